@@ -509,6 +509,104 @@ static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 	}
 }
 
+#if __has_include("fs/tree/records/lineage.h")
+static bool on_waivable(void *context, struct bytes key, struct bytes value)
+{
+	struct dormant_search *s = context;
+	struct dormant d = {0};
+	bool is_nameless = below(s->g, 2) == 0;
+
+	(void)!dormant_decode(key, value, &d);
+	fs_reclaim_waive(&s->g->data, d.ino, is_nameless,
+			 dormant_count_defeats(&d, s->kept) + maybe(s->g, 1));
+	dormant_deinit(&d);
+	return true;
+}
+
+static void add_waivers(struct replay_ops *g, struct fs_op *op)
+{
+	struct dormant_search s = {.g = g, .kept = op->kept_session};
+	struct key key;
+	struct bytes all = key_all(&key, KEY_DORMANT);
+
+	(void)!kv_scan(g->state, all, all, on_waivable, &s);
+	op->data = buffer_bytes(&g->data);
+}
+
+/* Take a step towards an append that would pass the largest offset. */
+static void fill_largest_file(struct replay_ops *g, struct fs_op *op)
+{
+	struct bytes name = bytes_of_text("largest");
+	struct fs_attr file;
+
+	if (fs_lookup(g->state, FS_ROOT, name, &file) != 0) {
+		*op = (struct fs_op){
+			.kind = FS_OP_CREATE, .dir = FS_ROOT, .name = name};
+		return;
+	}
+	*op = (struct fs_op){
+		.kind = FS_OP_WRITE, .ino = file.ino, .data = name};
+	if (below(g, 2) == 0) {
+		op->flags = FS_APPEND;
+	} else {
+		op->offset = INT64_MAX - below(g, 20);
+	}
+}
+
+/* Take a step towards a deleted file in use that does not fit into its quota. */
+static void fill_excess(struct replay_ops *g, struct fs_op *op)
+{
+	struct bytes name = bytes_of_text("excess");
+	struct fs_attr file;
+
+	*op = (struct fs_op){0};
+	if (g->deleted != 0 && below(g, 2) == 0) {
+		op->kind = FS_OP_QUOTA;
+		op->ino = g->limited;
+		op->limits.bytes = FS_QUOTA_KEEP;
+		op->limits.inodes = 1;
+	} else if (g->deleted != 0) {
+		op->kind = FS_OP_COUNT_ORPHANS;
+		op->inos[op->ino_count++] = g->deleted;
+		g->deleted = 0;
+	} else if (fs_lookup(g->state, g->limited, name, &file) == 0) {
+		*op = (struct fs_op){
+			.kind = FS_OP_UNLINK, .dir = g->limited, .name = name};
+		g->deleted = file.ino;
+	} else {
+		*op = (struct fs_op){.kind = FS_OP_SET,
+				     .dir = g->limited,
+				     .name = name,
+				     .data = name};
+	}
+}
+
+/* Add what level 7 brings to an operation of any kind. */
+static void fill_level_7(struct replay_ops *g, struct fs_op *op, uint32_t level)
+{
+	g->tree.has_empties = level >= FS_LEVEL_EMPTYING;
+	if (level < FS_LEVEL_EMPTYING) {
+		return;
+	}
+	if (op->kind == FS_OP_ALLOCATE || op->kind == FS_OP_ZERO) {
+		op->flags |= maybe(g, FS_RESERVE);
+		op->flags |= maybe(g, FS_KILLPRIV | FS_KILL_SETGID);
+	} else if (op->kind == FS_OP_RECLAIM && below(g, 2) == 0) {
+		add_waivers(g, op);
+	} else if ((op->flags & FS_KILLPRIV) && op->kind != FS_OP_SETXATTR) {
+		op->flags |= below(g, 2) == 0 ? FS_KILL_SETGID : 0;
+	} else if (takes_room(op) && below(g, 30) == 0) {
+		fill_largest_file(g, op);
+	} else if (takes_room(op) && g->limited != 0 && below(g, 10) == 0) {
+		fill_excess(g, op);
+	}
+}
+#else /* release 0.4.0 */
+static void fill_level_7(struct replay_ops *g, struct fs_op *op, uint32_t level)
+{
+}
+#endif
+
 /* The condition is mostly true, if the file exists. */
 static void fill_if_version(struct replay_ops *g, struct fs_op *op)
 {
@@ -533,13 +631,6 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 	g->tree.has_quotas = level >= FS_LEVEL_QUOTAS;
 	g->tree.quota_bytes_max = QUOTA_BYTES;
 #endif
-#if __has_include("fs/tree/records/lineage.h")
-	g->tree.has_empties = level >= FS_LEVEL_EMPTYING;
-	if (level >= FS_LEVEL_RESERVING &&
-	    (op->kind == FS_OP_ALLOCATE || op->kind == FS_OP_ZERO)) {
-		op->flags |= maybe(g, FS_RESERVE);
-	}
-#endif
 	if (below(g, 6) == 0) { /* runs and registrations need several steps */
 		uint64_t kind =
 			FS_OP_RUN_CHECK +
@@ -555,6 +646,7 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 	fill_new_kind(g, op, session);
 	if (level > FS_LEVEL_CONDITIONS) {
 		fill_level_6(g, op);
+		fill_level_7(g, op, level);
 	}
 	if ((op->kind == FS_OP_SET || op->kind == FS_OP_UNLINK ||
 	     op->kind == FS_OP_WRITE) &&

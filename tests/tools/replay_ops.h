@@ -16,6 +16,7 @@ struct replay_ops {
 	uint64_t files[4];	 /* the regular files that were used last */
 	uint64_t staging;	 /* the newest staging directory */
 	uint64_t limited;	 /* a directory that has or had limits */
+	uint64_t deleted; /* a file of such a directory, not counted yet */
 	uint64_t tickets;
 	uint64_t succeeded; /* a bit for each kind */
 	struct buffer data;
