@@ -10,7 +10,6 @@
 #include "base/invitation.h"
 #include "base/text/ip_typo.h"
 #include "fs/cli/commands/table.h"
-#include "fs/cli/person.h"
 #include "fs/cli/run.h"
 #include "fs/control/member_args.h"
 
@@ -24,7 +23,7 @@ static int check_invited_name(const char *name)
 	if (!ip_typo_in_name(name)) {
 		return EXIT_SUCCESS;
 	}
-	if (!name_valid(name) || person_has_typed()) {
+	if (!name_valid(name)) {
 		return error_usage(NAME_NOT_ADDRESS, name);
 	}
 	error_print("invite: warning: " NAME_NOT_ADDRESS, name);

@@ -55,7 +55,7 @@ END
 replies 0 "n1 ${ADDR[1]} voter*" ctl 1 member ls
 must test "$(ctl 1 member list --json | jq -c 'map([.name, .voter])')" = '[["n1",true]]'
 
-mentions 2 'takes the name' \
+mentions 1 'warning: *takes the name*encrypt' \
 	in_time script -qec "exec $RAFTFSCTL --data ${DATA[1]} invite 127.0.0.5" \
 	/dev/null </dev/null
 mentions 1 'warning: *takes the name*encrypt' ctl 1 invite 127.0.0.5

@@ -1,12 +1,17 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # invite_released.sh - `invite` prints the same for a script and for a terminal, whether
-# the daemon and raftfsctl are of the last release or current.
+# the daemon and raftfsctl are current, of the last release or of 0.4.0, whose daemon
+# sends the invitation only within a line of text.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-old=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$old"; exit "$rc"; }
+builds=()
+for release in 0.4.0 0.5.0; do
+	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
+	builds+=("$old")
+done
 hide_secret() { sed -E 's/\r//; s/-[0-9a-f]{32}@/-SECRET@/'; }
 invites() { # RAFTFSCTL
 	local command="$1 --data ${DATA[1]} invite n2"
@@ -19,12 +24,18 @@ must "$RAFTFSCTL" secret "$CLUSTER_DIR/secret" >/dev/null
 expected="raftfs --join n2-SECRET@${ADDR[1]} /mnt/raftfs
 Type this as root on n2, within an hour:
     raftfsctl join n2-SECRET@${ADDR[1]}"
-for daemon in "$old/raftfs" "$RAFTFS"; do
+for daemon in "${builds[@]/%//raftfs}" "$RAFTFS"; do
 	RAFTFS=$daemon node_start 1 --secret "$CLUSTER_DIR/secret"
 	must wait_for 20 ctl 1 invite n2 >/dev/null
-	for client in "$old/raftfsctl" "$RAFTFSCTL"; do
+	for client in "${builds[@]/%//raftfsctl}" "$RAFTFSCTL"; do
 		said=$(invites "$client")
 		[ "$said" = "$expected" ] || fail "$client with $daemon says: $said"
 	done
 	must node_stop 1
 done
+
+note "a name that is an address gets a warning and its invitation, also on a terminal"
+node_start 1 --secret "$CLUSTER_DIR/secret"
+must wait_for 20 ctl 1 member remove n2
+mentions 0 'warning: *raftfsctl join 127.0.0.5-' within 20 \
+	script -qec "exec $RAFTFSCTL --data ${DATA[1]} invite 127.0.0.5" /dev/null </dev/null
