@@ -72,11 +72,10 @@ void hard_report_health(const struct kv_status *s, struct health *h)
 			    obstacle);
 	}
 	if (facts.is_wanted && panics_over_hung_tasks()) {
-		health_add(
-			h, HEALTH_WARNING, "mount",
-			"set kernel.hung_task_panic to 0, or hard = no",
-			"the kernel panics over hung tasks, and so it can "
-			"when calls wait in the hard mount during an outage");
+		health_note(h, "panic",
+			    "calls that wait in a long outage can make the "
+			    "kernel panic: set kernel.hung_task_panic to 0, "
+			    "or hard = no");
 	}
 	if (facts.waiting_ms >= LONG_WAIT_MS) {
 		health_add(h, HEALTH_WARNING, "waiting",
