@@ -8,6 +8,10 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "fs/cli/countdown.h"
+
+#define QUESTION "Continue? [y/N] "
+
 /* The numbers that follow the state in /proc/PID/stat. */
 enum { PARENT, GROUP, SESSION, TERMINAL, FOREGROUND, NUMBERS };
 enum { LINE_BYTES = 256 };
@@ -38,38 +42,54 @@ static bool read_sudo(long pid, long numbers[NUMBERS])
 	return true;
 }
 
+static enum person_presence presence_of(long pid, long foreground, long session)
+{
+	if (pid != foreground) {
+		return PERSON_ABSENT;
+	}
+	return pid == session ? PERSON_POSSIBLE : PERSON_PRESENT;
+}
+
 /* Depending on its settings, sudo makes each command the leader on a new terminal, or
- * none. So what counts is whether the outermost sudo leads. */
-bool person_has_typed(void)
+ * none. So what counts is what the outermost sudo leads. */
+enum person_presence person_presence(void)
 {
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
 	long numbers[NUMBERS];
-	bool leads;
+	enum person_presence presence;
 
 	if (fd < 0) {
-		return false;
+		return PERSON_ABSENT;
 	}
-	leads = tcgetpgrp(fd) == getpid();
+	presence = presence_of(getpid(), tcgetpgrp(fd), getsid(0));
 	close(fd);
 	for (long pid = getppid(); read_sudo(pid, numbers);
 	     pid = numbers[PARENT]) {
-		leads = numbers[FOREGROUND] == pid;
+		presence =
+			presence_of(pid, numbers[FOREGROUND], numbers[SESSION]);
 	}
-	return leads;
+	return presence;
 }
 
-bool person_agrees(const char *text)
+bool person_agrees(enum person_presence presence, const char *text)
 {
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
 	char line[LINE_BYTES] = "";
+	bool is_unattended = false;
 
 	if (fd < 0) {
 		return false;
 	}
-	dprintf(fd, "%sContinue? [y/N] ", text);
-	if (read(fd, line, sizeof line - 1) <= 0) {
-		dprintf(fd, "\n");
+	dprintf(fd, "%s", text);
+	if (presence == PERSON_POSSIBLE) {
+		is_unattended = !countdown_ask(fd, QUESTION, line, sizeof line);
+	} else {
+		dprintf(fd, QUESTION);
+		if (read(fd, line, sizeof line - 1) <= 0) {
+			dprintf(fd, "\n");
+		}
 	}
 	close(fd);
-	return strcasecmp(line, "y\n") == 0 || strcasecmp(line, "yes\n") == 0;
+	return is_unattended || strcasecmp(line, "y\n") == 0 ||
+	       strcasecmp(line, "yes\n") == 0;
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -232,13 +233,23 @@ static void describe_danger(struct preview *p, struct buffer *out)
 	}
 }
 
+/* The variable is for scripts that must also work with releases that refuse --yes. */
+static bool is_confirmed(const struct arguments *a)
+{
+	const char *variable = getenv("RAFTFS_YES");
+
+	return arguments_option(a, "--yes") != NULL ||
+	       (variable != NULL && strcmp(variable, "1") == 0);
+}
+
 int preview_confirm(const struct run *run, const char *directory)
 {
 	struct preview p = {.run = run, .directory = directory};
 	struct buffer danger = {0};
+	enum person_presence presence = person_presence();
 	int exit_code;
 
-	if (arguments_option(run->a, "--yes") != NULL || !person_has_typed()) {
+	if (is_confirmed(run->a) || presence == PERSON_ABSENT) {
 		return EXIT_SUCCESS;
 	}
 	exit_code = load(&p);
@@ -253,7 +264,7 @@ int preview_confirm(const struct run *run, const char *directory)
 		compare(&p);
 		describe_danger(&p, &danger);
 	}
-	if (danger.size > 0 && !person_agrees(buffer_text(&danger))) {
+	if (danger.size > 0 && !person_agrees(presence, buffer_text(&danger))) {
 		error_print("%s: " RUN_UNCHANGED "; --yes skips the question",
 			    run->a->command->name);
 		exit_code = EXIT_FAILURE;

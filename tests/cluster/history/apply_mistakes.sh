@@ -10,7 +10,8 @@ fill() { must ctl 1 apply full /app >/dev/null 2>&1; }
 answer() { # ANSWER LINE: runs the line on a terminal; an empty answer is Ctrl-D
 	printf %b "${1:+$1\n}" | SHELL=$BASH in_time script -qec "$2" /dev/null
 }
-typed() { answer "$1" "exec $CTL ${*:2}"; } # ANSWER ARGUMENT...
+as_job() { answer "$1" "set -m; $2; exit \$?"; } # ANSWER LINE
+typed() { as_job "$1" "$CTL ${*:2}"; } # ANSWER ARGUMENT...
 is_intact() { must in_time diff -r full "$M/app"; }
 
 a_person_is_asked_before_a_loss() {
@@ -39,8 +40,9 @@ a_script_is_not_asked_with_or_without_sudo() {
 	must install -D "$(type -P script)" pty/sudo
 	for line in "$apply" "plain/sudo --foreground 60 $apply" \
 		"pty/sudo -qec 'exec $apply' /dev/null </dev/null"; do
-		mentions 1 'Continue?' answer '' "exec $line"
-		mentions 0 Replaced answer '' "$line; exit \$?"
+		mentions 1 'Continue?' as_job '' "$line"
+		replies 0 '!(*Continue*)' answer '' "$line; exit \$?"
+		must in_time diff -r small "$M/app"
 		fill
 	done
 }
