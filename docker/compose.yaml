@@ -5,9 +5,10 @@
 #   docker compose exec n1 sh -c 'echo v >/mnt/raftfs/key'
 #   docker compose exec n2 cat /mnt/raftfs/key
 #
-# The nodes create an encrypted cluster with a shared secret, which the first of them writes
-# to the volume `secret`. To use a file of your own, set RAFTFS_SECRET to its path, such as
-# ./secret. The secret only admits new nodes, so an existing cluster runs with either.
+# The nodes create an encrypted cluster with a shared secret. They use the file that
+# RAFTFS_SECRET names, or else the file `secret` beside this one. If there is neither, the first
+# node generates a secret in the volume `secret`. The secret only admits new nodes, so an
+# existing cluster runs with any of them.
 
 x-node: &node
   image: raftfs
@@ -20,12 +21,22 @@ x-node: &node
   security_opt: # the default profiles of AppArmor and SELinux forbid mounting
     - apparmor=unconfined
     - label=disable
+  environment:
+    RAFTFS_SECRET: ${RAFTFS_SECRET:-}
+  secrets:
+    - source: named
+      target: /named-secret
   entrypoint:
     - sh
     - -ec
     - |
-      secret=/secret
-      if [ -d /secret ]; then
+      secret=/compose/secret
+      if [ -n "$$RAFTFS_SECRET" ]; then
+        secret=/named-secret
+        [ ! -d $$secret ] || secret=$$secret/secret
+      fi
+      [ -f $$secret ] || secret=/secret
+      if [ -d $$secret ]; then
         secret=/secret/secret
         flock /secret sh -c "test -s $$secret || raftfsctl secret >$$secret"
       fi
@@ -54,21 +65,24 @@ services:
     command: --id n1 --listen 0.0.0.0:7000 --secret /run/secrets/raftfs --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /mnt/raftfs
     volumes:
       - n1:/var/lib/raftfs
-      - ${RAFTFS_SECRET:-secret}:/secret
+      - secret:/secret
+      - .:/compose:ro
   n2:
     <<: *node
     hostname: n2
     command: --id n2 --listen 0.0.0.0:7000 --secret /run/secrets/raftfs --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /mnt/raftfs
     volumes:
       - n2:/var/lib/raftfs
-      - ${RAFTFS_SECRET:-secret}:/secret
+      - secret:/secret
+      - .:/compose:ro
   n3:
     <<: *node
     hostname: n3
     command: --id n3 --listen 0.0.0.0:7000 --secret /run/secrets/raftfs --peers n1=n1:7000,n2=n2:7000,n3=n3:7000 /mnt/raftfs
     volumes:
       - n3:/var/lib/raftfs
-      - ${RAFTFS_SECRET:-secret}:/secret
+      - secret:/secret
+      - .:/compose:ro
 
 networks:
   raftfs:
@@ -78,3 +92,7 @@ volumes:
   n2:
   n3:
   secret:
+
+secrets:
+  named: # Compose has no optional files. The default exists everywhere, and is never read.
+    file: ${RAFTFS_SECRET:-/etc/hosts}
