@@ -72,6 +72,13 @@ commands_of_level_6() {
 	try limits /d --bytes 1M
 }
 
+commands_of_level_7() {
+	try apply --dry-run "$CLUSTER_DIR/local" /d
+	try apply --yes "$CLUSTER_DIR/local" /dir
+	try member ls | head -n 2
+	try member list --json | head -n 4
+}
+
 session() { # RELEASE DAEMON CLIENT
 	local RAFTFS=$2 RAFTFSCTL=$3
 	cluster_start
@@ -79,6 +86,7 @@ session() { # RELEASE DAEMON CLIENT
 	[ "$1" = 0.1.0 ] || later_commands
 	[[ $1 == 0.[12].0 ]] || commands_of_level_5
 	[[ $1 == 0.[123].0 ]] || commands_of_level_6
+	[[ $1 == 0.[1-4].0 ]] || commands_of_level_7
 	try member add n2 "${ADDR[1]%:*}:7421" --learner | head -n 1
 	members_of 1
 	must node_stop 1
@@ -88,7 +96,7 @@ session() { # RELEASE DAEMON CLIENT
 cluster_begin 1
 must mkdir "$CLUSTER_DIR/local"
 echo one >"$CLUSTER_DIR/local/f"
-for release in 0.1.0 ${LONG:+0.2.0 0.3.0} 0.4.0; do
+for release in 0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0} 0.5.0; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	session "$release" "$old/raftfs" "$old/raftfsctl" >"$CLUSTER_DIR/alone"
 	grep -q 'n2=' "$CLUSTER_DIR/alone" || fail "$release: $(cat "$CLUSTER_DIR/alone")"

@@ -9,6 +9,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/clocks.sh
 . tests/lib/sh/guard.sh
+RELEASE=0.4.0
 . tests/lib/sh/two_releases.sh
 
 set_all() { for n in 1 2 3; do set_wall_clock "$n" "$1"; done; } # SECONDS

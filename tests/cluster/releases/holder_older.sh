@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
-# long
-# holder_older.sh - the promises of holder_released.sh also hold for release 0.3.0.
+# limit: 480
+# long half
+# holder_older.sh - the promises of holder_released.sh also hold for release 0.4.0, from
+# which the level rises. The long half adds 0.3.0.
 set -u
-RELEASE=0.3.0 exec "$(dirname "$0")/holder_released.sh"
+for release in ${LONG:+0.3.0} 0.4.0; do
+	RELEASE=$release "$(dirname "$0")/holder_released.sh" || exit
+done

@@ -160,6 +160,19 @@ quota_facts() {
 	ctl 1 metrics | metric_facts | label 'metrics with a full directory'
 }
 
+# What came with release 0.5.0.
+# shellcheck disable=SC2086 # each string is a list of arguments
+preview_facts() {
+	local words from=$CLUSTER_DIR/local
+	ctl 1 apply --dry-run "$from" /q | label 'apply --dry-run'
+	for words in "apply --dry-run $from /dir" "apply --dry-run $from /none/dir" \
+		"apply --yes $from /dir" 'restore --yes /f@999' 'member ls' \
+		'member remove n9 --json'; do
+		exit_code "$RAFTFSCTL" $words
+	done
+	ctl 1 member list --json | json_facts | label 'member list --json'
+}
+
 describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 	local RAFTFS=$2/raftfs RAFTFSCTL=$2/raftfsctl facts=$CLUSTER_DIR/$1 program
 	for program in raftfs raftfsctl; do
@@ -175,6 +188,7 @@ describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 	[ "$1" = 0.1.0 ] || later_facts >>"$facts"
 	[ ! -x "$2/raftfs-volumes" ] || script_facts "$2" >>"$facts"
 	! grep -qx 'raftfs --help: --hard' "$facts" || quota_facts >>"$facts"
+	! grep -qx 'manuals: --dry-run' "$facts" || preview_facts >>"$facts"
 	running_facts >>"$facts"
 	must node_stop 1
 	{
@@ -191,7 +205,7 @@ only_in() { comm -23 "$CLUSTER_DIR/$1" "$CLUSTER_DIR/$2"; } # NAME OTHER
 
 cluster_begin 1
 describe new "$RAFTFS_BUILD" man
-for release in ${1:-0.1.0 ${LONG:+0.2.0 0.3.0} 0.4.0}; do
+for release in ${1:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0} 0.5.0}; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	describe "$release" "$old" "$old/man"
 	only_in "$release" new | label missing | grep . &&
@@ -227,7 +241,7 @@ for fact in 'raftfsctl --help: --socket' 'raftfsctl --help: transfer' \
 	'.raftfs: leader' 'status: lag: number' 'status --json: .members[].voter bool' \
 	'status --json: .term int' 'manuals: --at-start' 'metrics: raftfs_term' \
 	'limits --json: .max_file int' 'log --json: .old_path str' \
-	'limits PATH --json: .bytes_used int' \
+	'limits PATH --json: .bytes_used int' 'member list --json: [].voter bool' \
 	'log: n1 root mv rename /g /f' 'exit code 2: raftfsctl log --count x'; do
 	only_in "$release" reduced | grep -qxF "$fact" || fail "this loss was not noticed: $fact"
 done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# top_released.sh - `raftfsctl top` shows what the daemon of the last release knows, and a
+# top_released.sh - `raftfsctl top` shows what the daemon of release 0.4.0 knows, and a
 # current daemon sends that one no message that it does not understand.
 #
 # long

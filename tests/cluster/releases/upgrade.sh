@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 6000
+# limit: 7500
 # long half
 # upgrade.sh - three nodes of each release are upgraded and rolled back one
 # by one, in random order, while clients write on all of them. Some are killed
 # instead of stopped. Old and new nodes form one cluster: calls fail only on the
 # node that restarts, no acknowledged change is lost, and the trees stay equal.
 # Once the level of the cluster is raised, the old program refuses the data
-# directory and does not change it.
+# directory and does not change it. A release that knows the newest level takes it back.
 #
 # Variables: RELEASES (the first and the last; the long half: all), COUNT rounds for
 # each (1; the long half: 20) and SEED.
@@ -23,7 +23,7 @@ COUNT=${COUNT:-1}
 SEED=${SEED:-$$}
 RANDOM=$((SEED % 32768))
 new=$RAFTFS
-declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5 [0.4.0]=6) REFUSAL_OF=(
+declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5 [0.4.0]=6 [0.5.0]=7) REFUSAL_OF=(
 	[0.1.0]="cannot read the file identity: unknown version"
 	[0.2.0]="this raftfs, 0.2.0, is too old"
 	[0.3.0]="this raftfs, 0.3.0, is too old"
@@ -99,15 +99,27 @@ no_way_back() {
 	wait_for 20 cluster_is_one || fail "n1 did not come back"
 	trees_are_equal || fail "the trees differ"
 }
+way_back_stays_open() {
+	ctl 1 level now
+	must test "$(ctl 1 level)" = "${LEVEL_OF[$release]}"
+	must node_stop 1
+	RAFTFS=$old node_start 1
+	wait_for 20 cluster_is_one || fail "n1 did not go back"
+	trees_are_equal || fail "the trees differ"
+}
 
 cluster_begin 3
 echo "seed $SEED"
-for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0 0.3.0} 0.4.0}; do
+for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0} 0.5.0}; do
 	note "release $release"
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	old=$old/raftfs
 	back_and_forth
-	no_way_back
+	if [ -n "${REFUSAL_OF[$release]:-}" ]; then
+		no_way_back
+	else
+		way_back_stays_open
+	fi
 	for i in 1 2 3; do must node_stop "$i"; done
 	rm -r "${DATA[@]}"
 done

@@ -6,12 +6,13 @@
 #   launch 1 "$old/raftfs"    installs the program for n1 alone, and starts it
 #   upgrade 1                 installs the current program, and n1 changes to it
 #   goes_back 1 TEXT          n1 changes to the release, unless that refuses
-#   raise_level 1             afterwards the release must refuse to take n1 back
+#   raise_level 1             afterwards the release must refuse to take n1 back; if it
+#                             knows the newest level, n1 goes back and returns
 #
 # $RELEASE names the release, by default the last one. $old is its directory
 # (released.sh), and $OLD_LEVEL its newest level.
 
-RELEASE=${RELEASE:-0.4.0}
+RELEASE=${RELEASE:-0.5.0}
 old=$(tests/lib/sh/released.sh "$RELEASE") || { rc=$?; echo "$old"; exit "$rc"; }
 OLD_LEVEL=$(grep -oP 'LEVEL_NEWEST = \K\d+' -rh --include=level.h "$old/source/raft")
 
@@ -57,8 +58,15 @@ goes_back() { # N TEXT
 }
 
 raise_level() { # N
+	local newest refusal="does not know the cluster's level"
+	newest=$(ctl 1 status --json | grep -oP '"level_known": \K\d+')
 	must all_are_at "$OLD_LEVEL"
 	must ctl 1 level now
-	must wait_for 20 all_are_at "$(ctl 1 status --json | grep -oP '"level_known": \K\d+')"
-	! goes_back "$1" "does not know the cluster's level" || fail "n$1 went back"
+	must wait_for 20 all_are_at "$newest"
+	if [ "$newest" = "$OLD_LEVEL" ]; then
+		must goes_back "$1" "$refusal"
+		daemon_upgrade "$1" "$(path_of "$1")"
+	else
+		! goes_back "$1" "$refusal" || fail "n$1 went back"
+	fi
 }
