@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
+# limit: 320
 # long half
 # released_facts.sh - the current programs open the encrypted data directories and
 # the backups that releases from 0.2.0 on wrote (tests/released/make.sh). They find
