@@ -51,7 +51,7 @@ declare -A sets=(
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-x86 qemu-user kmod pebble redis-server python3-plyvel podman
-		resource-agents psmisc openssh-client openssh-server faketime locales gcovr'
+		resource-agents psmisc openssh-client openssh-server faketime locales gcovr nginx-light'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 # Docker may be installed from another source, and Debian's packages
@@ -116,6 +116,7 @@ apt() {
 declare -A services=(
 	[etcd-server]='etcd.service'
 	[haproxy]='haproxy.service'
+	[nginx-light]='nginx.service'
 	[prometheus]='prometheus.service'
 	[prometheus-node-exporter]='prometheus-node-exporter.service'
 	[nfs-ganesha]='nfs-ganesha.service nfs-ganesha-lock.service'

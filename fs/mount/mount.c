@@ -32,6 +32,7 @@
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/paths/old_paths.h"
 #include "fs/mount/request/lock_loss.h"
 #include "fs/mount/request/reply_cache.h"
 #include "fs/mount/serve/fuse_threads.h"
@@ -113,6 +114,15 @@ static void on_wake(void *context)
 	workers_submit_later(&m->common.workers, &m->locker_work);
 }
 
+/* The locker has not seen the changes that wait for their paths yet (locker.h, LC10). */
+static bool holds_back(void *context, uint64_t since_ms)
+{
+	struct mount *m = context;
+
+	return (hard_is_on(m) && m->path_wait_count > 0) ||
+	       truncate_order_holds_back(m, since_ms);
+}
+
 static void start_locker(struct mount *m)
 {
 	struct locker_config config = {.kv = m->kv,
@@ -120,7 +130,7 @@ static void start_locker(struct mount *m)
 				       .takeover_state =
 					       m->config.takeover_state,
 				       .wake = on_wake,
-				       .holds_back = truncate_order_holds_back,
+				       .holds_back = holds_back,
 				       .lost = lock_loss_mark_handles,
 				       .overtaken = lock_loss_doubt_stores,
 				       .node_name = m->common.node_name,
@@ -175,6 +185,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	}
 	handles_init(&m->handles, m->kv, config->takeover_state);
 	m->closes = close_queue_new(&m->common, &m->handles);
+	m->paths = old_paths_new(&m->common);
 	m->drafts = drafts_new();
 	m->copies = page_copies_new();
 	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
@@ -188,6 +199,7 @@ static void mount_free(struct mount *m)
 {
 	repair_wait_free(m->repair_wait);
 	close_queue_free(m->closes);
+	old_paths_free(m->paths);
 	drafts_free(m->drafts);
 	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
@@ -310,6 +322,7 @@ static void stop_waits(struct mount *m)
 	m->hard.last_session =
 		hard_is_on(m) ? locker_sound_session(m->locker) : 0;
 	atomic_store(&m->common.stopping, true);
+	old_paths_stop(m->paths);
 	repair_wait_stop(m->repair_wait);
 	kv_unwatch(m->kv, invalidate_queue_on_notification, &m->invalidations);
 	event_file_stop(m);

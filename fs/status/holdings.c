@@ -33,6 +33,7 @@ static struct tally {
 	[HOLDING_WAITING_BYTES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_WAITING_READS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 	[HOLDING_LISTINGS] = {.lock = PTHREAD_MUTEX_INITIALIZER},
+	[HOLDING_OLD_NAMES] = {.lock = PTHREAD_MUTEX_INITIALIZER},
 };
 
 /* --- With the lock held --------------------------------------------------- */

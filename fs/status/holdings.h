@@ -32,6 +32,7 @@ enum holding {
 	HOLDING_WAITING_BYTES, /* fs/mount/request/shares.h */
 	HOLDING_WAITING_READS, /* fs/mount/request/shares.h */
 	HOLDING_LISTINGS,      /* fs/mount/handle/listing_head.h */
+	HOLDING_OLD_NAMES,     /* fs/mount/paths/name_lists.h */
 	HOLDINGS,
 };
 

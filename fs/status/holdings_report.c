@@ -58,6 +58,12 @@ static const struct wording {
 			      "a listing is more likely to miss a file that is "
 			      "renamed meanwhile",
 			      "have that user's programs close directories"},
+	[HOLDING_OLD_NAMES] = {"old_names",
+			       "names that were looked up in an outage",
+			       "files that are opened in an outage cannot be "
+			       "written or locked",
+			       "restore the quorum, or have that user's "
+			       "programs close files"},
 };
 
 const char *holdings_report_label(enum holding kind)

@@ -235,6 +235,9 @@ static int attempt(struct runner *r)
 	}
 	if (error == 0) {
 		error = take_lock(r);
+		if (error == ESTALE) {
+			return AGAIN; /* the file was replaced during an outage */
+		}
 	}
 	if (error != 0) {
 		return error == EINTR ? AGAIN : error;

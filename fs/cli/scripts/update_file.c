@@ -193,7 +193,7 @@ static int replace(struct update_file *f, struct bytes content)
 	}
 	descriptors_close_one(&fd);
 	f->refused_version = rc == -ECANCELED ? f->version : 0;
-	return rc == -ECANCELED ? EAGAIN : -rc;
+	return rc == -ECANCELED || rc == -ESTALE ? EAGAIN : -rc;
 }
 
 /* --- A file that is missing ----------------------------------------------- */

@@ -14,6 +14,7 @@
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/path_check.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
 #include "fs/status/holdings.h"
@@ -191,12 +192,12 @@ static void set_passed(struct request *r, int error)
 
 /* The truncation of an open(O_TRUNC) must come before the lock, as it does on a
  * local disk. Later it could remove what another lock owner has written. */
-static void set(struct request *r)
+static void set(struct request *r, int error)
 {
 	struct fs_lock *lock = &r->call.lock;
 
-	if (lock->type == FS_UNLOCKED) {
-		set_passed(r, 0);
+	if (error != 0 || lock->type == FS_UNLOCKED) {
+		set_passed(r, error);
 		return;
 	}
 	memcpy(lock->node, r->mount->common.node_name, sizeof lock->node);
@@ -204,12 +205,23 @@ static void set(struct request *r)
 	truncate_order_enter(r, TRUNCATE_ORDER_SYNC, set_passed);
 }
 
-static void setlk_prepared(struct request *r, int error)
+static void check_path(struct request *r, request_next passed)
+{
+	if (r->call.lock.type == FS_UNLOCKED) {
+		passed(r, 0);
+	} else {
+		path_check_handle(r, false, passed);
+	}
+}
+
+static void setlk_checked(struct request *r, int error)
 {
 	if (error != 0) {
 		request_reply_error(r, error);
+	} else if (databases_lock(r, false)) {
+		databases_prepare_lock(r, set);
 	} else {
-		set(r);
+		request_reply_error(r, EAGAIN);
 	}
 }
 
@@ -229,11 +241,7 @@ void ops_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	    !caller_waits_for_ofd_lock(fuse_req_ctx(req)->pid)) {
 		r->call.lock.flags |= FS_LOCK_PROCESS;
 	}
-	if (databases_lock(r, false)) {
-		databases_prepare_lock(r, setlk_prepared);
-	} else {
-		request_reply_error(r, EAGAIN);
-	}
+	check_path(r, setlk_checked);
 }
 
 /* In `exec 9>file; flock 9`, flock(1) exits at once. The shell keeps the lock, so
@@ -266,7 +274,7 @@ void ops_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi,
 	r->call.lock.owner = r->handle->id;
 	r->call.lock.pid = op & LOCK_UN ? 0 : flock_process(r);
 	r->call.may_wait = (op & (LOCK_NB | LOCK_UN)) == 0;
-	set(r);
+	check_path(r, set);
 }
 
 /* --- getlk ---------------------------------------------------------------- */

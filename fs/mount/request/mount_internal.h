@@ -9,8 +9,8 @@
  * inotify(7). Two loaders read ahead, and one thread frees what they have loaded.
  *
  * Lock order: the lock of a request, libfuse's own, the locker's or the registrar's, that of the
- * handles. No lock is held while calling the kernel, or a function of kv that
- * calls back. The exception is the revocation of attributes, which does not
+ * handles, that of the old paths. No lock is held while calling the kernel, or a function of
+ * kv that calls back. The exception is the revocation of attributes, which does not
  * block (attr_cache.h). See also event_file.h, EF2. */
 #ifndef FS_MOUNT_REQUEST_MOUNT_INTERNAL_H
 #define FS_MOUNT_REQUEST_MOUNT_INTERNAL_H
@@ -47,6 +47,8 @@ struct mount {
 	struct page_copies *copies;
 	struct attr_cache *attrs;
 	struct dentry_cache *names;
+	struct old_paths *paths;
+	atomic_uint path_wait_count; /* of the requests in path_check.h */
 	struct read_ahead *read_ahead;
 	struct close_queue *closes;
 	struct drafts *drafts;

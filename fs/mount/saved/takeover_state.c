@@ -55,6 +55,7 @@ static const struct shape {
 					 256},
 	[TAKEOVER_STATE_HANDLE_EXTRAS] = {1 << 15, 56, 128},
 	[TAKEOVER_STATE_DATABASES] = {TAKEOVER_STATE_DATABASES_MAX, 56, 128},
+	[TAKEOVER_STATE_OLD_NAMES] = {1 << 12, 56, 128},
 };
 
 struct cell {
@@ -108,19 +109,22 @@ static void *attachment_in(struct cell *c, enum takeover_state_table table)
 		       : NULL;
 }
 
+/* The content of records uses the places of tables that have no attachments. */
+static const enum takeover_state_table content_places[TAKEOVER_STATE_TABLES] = {
+	[TAKEOVER_STATE_TRANSACTIONS] = TAKEOVER_STATE_HOLDERS,
+	[TAKEOVER_STATE_DATABASES] = TAKEOVER_STATE_UNLOCKS,
+	[TAKEOVER_STATE_OLD_NAMES] = TAKEOVER_STATE_HANDLES,
+};
+
 static bool has_content(enum takeover_state_table table)
 {
-	return table == TAKEOVER_STATE_TRANSACTIONS ||
-	       table == TAKEOVER_STATE_DATABASES;
+	return content_places[table] != 0;
 }
 
-/* The content of records uses the places of tables that have no attachments. */
 static off_t outside_pos(enum takeover_state_table table, uint32_t slot)
 {
 	if (has_content(table)) {
-		table = table == TAKEOVER_STATE_TRANSACTIONS
-				? TAKEOVER_STATE_HOLDERS
-				: TAKEOVER_STATE_UNLOCKS;
+		table = content_places[table];
 	}
 	return (off_t)start_of(TAKEOVER_STATE_FIRST_TABLES) +
 	       ((off_t)slot * TAKEOVER_STATE_FIRST_TABLES + table) *

@@ -61,12 +61,23 @@ enum takeover_state_table {
 	/* handle.c. Release 0.4.0 ignores it, and may leave it outdated. */
 	TAKEOVER_STATE_HANDLE_EXTRAS,
 	TAKEOVER_STATE_DATABASES, /* database_memory.c; empty below level 7 */
+	/* name_lists.c. Release 0.5.0 ignores it, and may leave it outdated. */
+	TAKEOVER_STATE_OLD_NAMES,
 	TAKEOVER_STATE_TABLES,
 };
 
 enum {
 	TAKEOVER_STATE_FIRST_TABLES = TAKEOVER_STATE_ENROLLMENTS,
 	TAKEOVER_STATE_LATER_TABLES_MAX = 8,
+};
+
+/* paths/old_paths.h */
+struct saved_old_paths {
+	_Atomic uint64_t last_number, judged_number;
+	/* Whose names have found no room here: handles with ids in this range, or
+	 * any caller. */
+	_Atomic uint64_t first_lacking_handle, last_lacking_handle;
+	atomic_bool lacks_callers;
 };
 
 struct takeover_state_head {
@@ -119,6 +130,7 @@ struct takeover_state_head {
 	/* The level is 7 or higher, so the next daemon tells of a write-back that the
 	 * holder fails, and withdraws a failed request for a lock (absence.h, AB5). */
 	atomic_bool tells_lost_stores;
+	struct saved_old_paths old_paths;
 };
 
 struct takeover_state;
@@ -176,9 +188,9 @@ void takeover_state_attachment(const struct takeover_state *state,
 			       enum takeover_state_table table, uint32_t slot,
 			       struct buffer *out);
 
-/* A record of TAKEOVER_STATE_TRANSACTIONS or TAKEOVER_STATE_DATABASES has room for
- * LIMIT_WRITE_BYTES of content. Store some at pos, unless state is NULL. False: the system
- * refuses the memory. */
+/* A record of TAKEOVER_STATE_TRANSACTIONS, TAKEOVER_STATE_DATABASES or
+ * TAKEOVER_STATE_OLD_NAMES has room for LIMIT_WRITE_BYTES of content. Store some at pos,
+ * unless state is NULL. False: the system refuses the memory. */
 MUST_USE bool takeover_state_put_content(struct takeover_state *state,
 					 enum takeover_state_table table,
 					 uint32_t slot, size_t pos,

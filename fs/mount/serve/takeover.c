@@ -15,6 +15,7 @@
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
+#include "fs/mount/paths/old_paths.h"
 #include "fs/mount/saved/kernel_request.h"
 #include "fs/mount/serve/repair_wait.h"
 #include "fs/mount/serve/request_serve.h"
@@ -305,6 +306,7 @@ static void restore_handles(struct mount *m)
 {
 	handles_restore(&m->handles, &m->inodes);
 	handle_fence_restore(&m->handles);
+	old_paths_restore(m->paths, &m->handles);
 	wal_transactions_restore(m);
 	refuse_kept_writes(m);
 	recall_truncations(m);

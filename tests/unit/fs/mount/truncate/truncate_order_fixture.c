@@ -12,6 +12,7 @@
 
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/path_check.h"
 #include "fs/tree/records/inode.h"
 
 struct proposal proposed[PROPOSALS_MAX];
@@ -161,6 +162,17 @@ void wal_frames_await(struct request *r, enum wal_access access,
 		      request_next passed)
 {
 	(void)access;
+	passed(r, 0);
+}
+
+void path_check_change(struct request *r, request_next passed)
+{
+	passed(r, 0);
+}
+
+void path_check_handle(struct request *r, bool catches_up, request_next passed)
+{
+	(void)catches_up;
 	passed(r, 0);
 }
 

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* old_names.h - names that were looked up in an old copy of the tree, and what they have
+ * turned out to be (old_paths.h).
+ *
+ * The kernel asks for one name at a time, and does not say where a path begins. So a path
+ * is reconstructed backwards: it has the name of its file, the name of that one's
+ * directory, and so on. A symbolic link belongs to it if its target ends in one of these
+ * names. That may include a link that was not followed, which errs on the safe side.
+ *
+ * A list of names is a buffer of struct old_name, in no order. Nothing here takes a lock. */
+#ifndef FS_MOUNT_PATHS_OLD_NAMES_H
+#define FS_MOUNT_PATHS_OLD_NAMES_H
+
+#include "fs/tree/tree.h"
+
+struct access_rights {
+	uint32_t mode, uid, gid;
+	uint32_t acl_hash; /* 0: there is no ACL */
+};
+
+/* What a look-up finds. */
+struct name_state {
+	uint64_t ino; /* 0: the name is absent */
+	struct access_rights file, dir;
+};
+
+/* The takeover state stores this (takeover_state.h, LE3). */
+struct old_name {
+	uint64_t number; /* in the order of the look-ups */
+	uint64_t dir;
+	struct name_state old;
+	struct name_state present; /* until it is judged, the same as `old` */
+	uint32_t text_hash;
+	/* Of a symbolic link: the last name in its target, or 0 if that is "." or "..". Then
+	 * the directory of that name, or 0 if the way there leaves the tree or has a link. */
+	uint32_t target_hash;
+	uint64_t target_dir;
+	char text[LIMIT_NAME_BYTES + 1];
+};
+
+/* Describe a look-up that has found attr, or nothing if that is NULL. */
+struct old_name old_name_of(struct kv_reader *state, uint64_t dir,
+			    struct bytes text, const struct fs_attr *attr);
+/* Set name->present. A name that cannot be read counts as absent. */
+void old_name_judge(struct old_name *name, struct kv_reader *state);
+bool old_name_has_changed(const struct old_name *name);
+
+static inline size_t old_names_count(const struct buffer *names)
+{
+	return names->size / sizeof(struct old_name);
+}
+
+static inline struct old_name *old_names_at(const struct buffer *names,
+					    size_t i)
+{
+	return (struct old_name *)(void *)names->data + i;
+}
+
+/* Return the index of the same look-up with the same result, or else the count. */
+size_t old_names_find(const struct buffer *names, const struct old_name *name);
+size_t old_names_oldest(const struct buffer *names); /* 0 if it is empty */
+bool old_names_have_changed(const struct buffer *names);
+
+/* Append the names that may have led to ino to the empty list `path`. is_last_walk: the names
+ * are those of one thread, which has looked up nothing since it found ino. */
+void old_names_trace(const struct buffer *names, uint64_t ino,
+		     bool is_last_walk, struct buffer *path);
+/* Does the path lead elsewhere now, or may the user have lost a permission that it needs?
+ * access: R_OK or W_OK, for ino. */
+bool old_names_mislead(const struct buffer *path, uint64_t ino, uint32_t uid,
+		       uint32_t access);
+
+#endif

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/path_check.h"
+
+#include <linux/fuse.h>
+
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/paths/old_paths.h"
+#include "fs/mount/request/shares.h"
+
+static struct path_caller caller_of(const struct request *r)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
+
+	return (struct path_caller){caller->pid, caller->uid,
+				    r->pending.unique};
+}
+
+/* --- Look-ups and opens --------------------------------------------------- */
+
+/* With --reads local no barrier falls back. A change has a deadline while there is no leader. */
+bool path_check_reads_old_copy(const struct request *r)
+{
+	return r->fell_back ||
+	       (r->mount->config.reads == KV_READS_LOCAL &&
+		kv_deadline(r->mount->kv, UINT64_MAX) != UINT64_MAX);
+}
+
+void path_check_remember(const struct request *r, bool is_found)
+{
+	old_paths_add(r->mount->paths, caller_of(r),
+		      old_name_of(kv_newest(r->mount->kv), r->ino,
+				  buffer_bytes(&r->text),
+				  is_found ? &r->attr : NULL));
+}
+
+void path_check_refused(const struct request *r)
+{
+	old_paths_refused(r->mount->paths, caller_of(r),
+			  r->opcode == FUSE_LOOKUP ||
+				  r->opcode == FUSE_GETATTR ||
+				  r->opcode == FUSE_GETXATTR ||
+				  r->opcode == FUSE_READLINK);
+}
+
+/* With a quorum, the path can be resolved again at once. Otherwise OP2 applies. */
+bool path_check_is_stale_open(const struct request *r)
+{
+	struct path_call call = {caller_of(r), {r->ino}, true};
+
+	return !old_paths_is_empty(r->mount->paths) &&
+	       call.caller.thread != 0 && !path_check_reads_old_copy(r) &&
+	       old_paths_is_stale_call(r->mount->paths, &call);
+}
+
+void path_check_opened(const struct request *r)
+{
+	old_paths_open(r->mount->paths, caller_of(r), r->handle);
+}
+
+/* --- Changes -------------------------------------------------------------- */
+
+/* fchmod(2), fsetxattr(2) and their like send no handle. */
+static bool may_use_descriptor(const struct request *r)
+{
+	return r->kind == METRIC_XATTR || (r->op.kind == FS_OP_SETATTR &&
+					   (r->op.valid & FS_SET_SIZE) == 0);
+}
+
+/* Which descriptor such a call uses is not known. It is taken to be stale if the thread has
+ * opened a stale one, or if all of this file are. */
+static bool has_stale_descriptor(const struct request *r)
+{
+	struct handles *h = &r->mount->handles;
+	const struct open_inode *inode;
+	const struct handle *handle;
+	bool is_own = false, are_all;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, r->ino);
+	are_all = inode != NULL;
+	handle = inode != NULL ? LIST_FIRST(&inode->handles) : NULL;
+	for (; handle != NULL && !is_own;
+	     handle = LIST_NEXT(handle, inode_link)) {
+		if (old_paths_is_stale_handle(r->mount->paths, handle)) {
+			is_own = handle->opening.caller ==
+				 request_caller(r->req);
+		} else {
+			are_all = false;
+		}
+	}
+	pthread_mutex_unlock(&h->lock);
+	return is_own || are_all;
+}
+
+/* The caller is examined only if that matters. */
+static bool is_stale_target(const struct request *r, struct path_call *call)
+{
+	bool by_path = old_paths_is_stale_call(r->mount->paths, call);
+	bool by_descriptor = has_stale_descriptor(r);
+
+	if (!by_path && !by_descriptor) {
+		return false;
+	}
+	switch (caller_target(call->caller.thread)) {
+	case TARGET_PATH:
+		return by_path;
+	case TARGET_DESCRIPTOR:
+		return by_descriptor;
+	default:
+		call->is_repeatable = false;
+		return old_paths_is_stale_call(r->mount->paths, call);
+	}
+}
+
+/* The kernel repeats neither a call through a descriptor nor bind(2). */
+static bool is_stale_change(const struct request *r)
+{
+	struct path_call call = {caller_of(r), {r->ino}, true};
+
+	if (r->dir != 0) {
+		call.inos[0] = r->dir;
+		call.inos[1] =
+			r->op.kind == FS_OP_LINK ? r->op.ino : r->op.new_dir;
+		call.is_repeatable = !S_ISSOCK(r->op.mode);
+	}
+	return may_use_descriptor(r)
+		       ? is_stale_target(r, &call)
+		       : old_paths_is_stale_call(r->mount->paths, &call);
+}
+
+static void conclude(struct request *r, int error)
+{
+	if (error == 0 &&
+	    (r->path.is_of_handle
+		     ? old_paths_is_stale_handle(r->mount->paths, r->handle)
+		     : is_stale_change(r))) {
+		error = ESTALE;
+	}
+	r->path.passed(r, error);
+}
+
+/* The change counts as waiting until the locker has it (locker.h, LC10). */
+static void look_again(struct request *r, int error)
+{
+	struct mount *m = r->mount;
+
+	if (error == 0 && !old_paths_is_judged(m->paths, r->path.number)) {
+		request_pause(r, look_again);
+		return;
+	}
+	conclude(r, error == ETIMEDOUT ? EROFS : error);
+	m->path_wait_count--;
+}
+
+/* What an earlier daemon has proposed, it has also checked. */
+static void check(struct request *r, bool catches_up)
+{
+	struct mount *m = r->mount;
+
+	if (pending_outcome(r->pending.record, r->done_bytes) !=
+	    KV_NOT_APPLIED) {
+		r->path.passed(r, 0);
+		return;
+	}
+	r->path.number = old_paths_last_number(m->paths, catches_up);
+	if (old_paths_is_judged(m->paths, r->path.number)) {
+		conclude(r, 0);
+	} else if (!shares_admit_change(r, &r->op)) {
+		conclude(r, EAGAIN);
+	} else {
+		request_keep_data(r);
+		m->path_wait_count++;
+		request_pause(r, look_again);
+	}
+}
+
+/* A caller without old names waits too, or its rename could outdate those of a handle. */
+void path_check_change(struct request *r, request_next passed)
+{
+	if (old_paths_is_empty(r->mount->paths)) {
+		passed(r, 0);
+		return;
+	}
+	r->path = (struct request_path){.passed = passed};
+	check(r, false);
+}
+
+void path_check_handle(struct request *r, bool catches_up, request_next passed)
+{
+	struct old_paths *paths = r->mount->paths;
+
+	if (!catches_up && (old_paths_is_empty(paths) ||
+			    !old_paths_has_handle(paths, r->handle))) {
+		passed(r, 0);
+		return;
+	}
+	r->path = (struct request_path){.passed = passed, .is_of_handle = true};
+	check(r, catches_up);
+}

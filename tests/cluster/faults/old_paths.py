@@ -1,0 +1,226 @@
+# SPDX-License-Identifier: Apache-2.0
+"""No change acts on a path that a node has resolved from its old copy during an outage.
+
+These are the cases of old_paths.sh. A site is a directory with release/f, and with a link
+`current` to `release`. Another node alters it after the outage has begun.
+"""
+import fcntl
+import itertools
+import os
+import resource
+import shutil
+import signal
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any, Callable, Iterator
+
+from cases import CLUSTER, LONG, NODES, Node, error_of, fork, join, play_all, run
+from takeover_client import expect, opened, wait_for
+
+HARD, SOFT, CONTAINED = NODES
+USER = 1234
+
+
+@contextmanager
+def cut_off(node: Node) -> Iterator[None]:
+    link = "ip", "-n", os.environ["HUB"], "link", "set", f"to{node.name[1:]}"
+    (HARD if node is SOFT else SOFT).lead()
+    os.listdir(node.mount)  # it has caught up
+    run(*link, "nomaster")
+    try:
+        wait_for(f"{node} is cut off", lambda: node.status("quorum") != "yes")
+        yield
+    finally:
+        run(*link, "master", "hub")
+    wait_for(f"{node} is back", lambda: node.status("quorum") == "yes")
+
+
+def crash(node: Node) -> None:
+    os.kill(node.daemon(), signal.SIGKILL)
+    node.status("role")
+
+
+def metric(node: Node, name: str) -> int:
+    return int((node / ".raftfs/metrics").read_text().partition(f"\n{name} ")[2].split()[0])
+
+
+def fill(release: Path, text: str) -> None:
+    release.mkdir(parents=True, exist_ok=True)
+    (release / "f").write_text(text)
+    (release / "f").chmod(0o666)
+
+
+def make_site(site: Path) -> None:
+    fill(site / "release", "old")
+    (site / "current").symlink_to("release")
+
+
+def alter(site: Path, what: str) -> None:
+    if what in ("file", "directory"):
+        (site / ("release/f" if what == "file" else "release")).rename(site / "backup")
+        fill(site / "release", "new")
+    elif what == "link":
+        fill(site / "next", "new")
+        (site / "current").unlink()
+        (site / "current").symlink_to("next")
+
+
+def tree_of(site: Path) -> list[tuple[Any, ...]]:
+    return [(str(path.relative_to(site)), path.lstat().st_mode,
+             path.is_file() and (path.read_text(), os.listxattr(path)))
+            for path in sorted(site.rglob("*"))]
+
+
+ALTERATIONS = "nothing", "file", "directory", "link"
+CHANGES: dict[str, Callable[[Path], Any]] = {
+    "overwrite": lambda f: f.write_text("mine"),
+    "create": lambda f: f.with_name("g").write_text("mine"),
+    "chmod": lambda f: f.chmod(0o600),
+    "setxattr": lambda f: os.setxattr(f, "user.mine", b""),
+    "link": lambda f: os.link(f, f.with_name("g")),
+    "symlink": lambda f: f.with_name("g").symlink_to("f"),
+    "rename": lambda f: f.rename(f.with_name("g")),
+    "unlink": lambda f: f.unlink(),
+}
+
+
+def waiting_changes_act_as_on_a_local_disk(directory: Path, node: Node, crashes: bool) -> None:
+    sites = {directory / f"{name}-{what}": (CHANGES[name], what)
+             for name, what in itertools.product(CHANGES, ALTERATIONS)}
+    for site, (change, what) in sites.items():
+        make_site(SOFT / site)
+        make_site(CLUSTER / site)
+        alter(CLUSTER / site, what)
+        change(CLUSTER / site / "current/f")
+    with cut_off(node):
+        for site, (_, what) in sites.items():
+            alter(SOFT / site, what)
+        pids = {site: fork(change, node / site / "current/f")
+                for site, (change, _) in sites.items()}
+        wait_for("all changes wait", lambda: metric(node, "raftfs_waiting_calls") == len(pids))
+        if crashes:
+            crash(node)
+    for site, pid in pids.items():
+        join(site.name, pid)
+        expect(site.name, tree_of(SOFT / site), tree_of(CLUSTER / site))
+
+
+def descriptor_is_judged_once(directory: Path, node: Node, crashes: bool) -> None:
+    """A rotation after the outage does no harm, and a waiting append lands once."""
+    for what in ALTERATIONS:
+        make_site(SOFT / directory / what)
+    with ExitStack() as stack:
+        with cut_off(node):
+            for what in ALTERATIONS:
+                alter(SOFT / directory / what, what)
+            *stale, log, idle = [
+                stack.enter_context(opened(node / directory / what / "current/f", os.O_APPEND))
+                for what in (*reversed(ALTERATIONS), "nothing")]
+            writer = fork(os.write, log, b", waiting")
+            wait_for("the append waits", lambda: metric(node, "raftfs_waiting_calls") == 1)
+            if crashes:
+                crash(node)
+        join("the append", writer)
+        alter(SOFT / directory / "nothing", "file")
+        if crashes:
+            crash(node)
+        os.write(idle, b", rotated")
+        for fd in stale:
+            expect("a write", error_of(os.write, fd, b"x"), "ESTALE")
+            expect("ftruncate", error_of(os.ftruncate, fd, 1), "ESTALE")
+            expect("flock", error_of(fcntl.flock, fd, fcntl.LOCK_EX), "ESTALE")
+            expect("lockf", error_of(fcntl.lockf, fd, fcntl.LOCK_EX), "ESTALE")
+            if node is HARD:
+                expect("fchmod", error_of(os.fchmod, fd, 0o600), "ESTALE")
+            expect("a read", os.pread(fd, 9, 0), b"old")
+    expect("the log", (SOFT / directory / "nothing/backup").read_text(), "old, waiting, rotated")
+
+
+def only_a_lost_permission_stops_a_user(directory: Path) -> None:
+    def write(name: str, flags: int, wanted: str | None) -> None:
+        os.setuid(USER)
+        path = HARD / directory / name / "f"
+        expect(name, error_of(lambda: os.write(os.open(path, os.O_WRONLY | flags), b"x")), wanted)
+
+    users = [("emptied", 0o644, os.O_TRUNC, "EACCES"), ("appended", 0o644, os.O_APPEND, "ESTALE"),
+             ("allowed", 0o622, os.O_APPEND, None)]
+    for name, *_ in users:
+        fill(SOFT / directory / name, "old")
+    with cut_off(HARD):
+        for name, mode, *_ in users:
+            (SOFT / directory / name / "f").chmod(mode)
+        pids = [fork(write, name, flags, wanted) for name, _, flags, wanted in users]
+        wait_for("all wait", lambda: metric(HARD, "raftfs_waiting_calls") == len(pids))
+    for pid in pids:
+        join("a user", pid)
+
+
+def long_paths_and_many_names_fail_safely(directory: Path) -> None:
+    """A thread keeps only its last 64 names. An earlier descriptor depends on none of them."""
+    deep = directory / "top" / ("d/" * 70)
+    fill(SOFT / deep, "old")
+    fill(SOFT / directory, "old")
+    with opened(HARD / deep / "g") as earlier, ExitStack() as stack:
+        with cut_off(HARD):
+            (SOFT / directory / "top").rename(SOFT / directory / "backup")
+            moved = stack.enter_context(opened(HARD / deep / "f"))
+            unchanged = stack.enter_context(opened(HARD / directory / "f"))
+        os.fchmod(earlier, 0o600)
+        os.write(unchanged, b"new")
+        expect("a write", error_of(os.write, moved, b"x"), "ESTALE")
+
+
+def unsaved_names_fail_safely(directory: Path) -> None:
+    """The takeover state has room for the names of 4,096 threads and open files."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (8192, 8192))
+    make_site(SOFT / directory)
+    path = HARD / directory / "current/f"
+    with ExitStack() as stack:
+        with cut_off(HARD):
+            alter(SOFT / directory, "link")
+            fds = [stack.enter_context(opened(path)) for _ in range(4200)]
+            writer = fork(path.write_text, "mine")
+            wait_for("the change waits", lambda: metric(HARD, "raftfs_waiting_calls") == 1)
+            crash(HARD)
+        join("the change", writer)
+        expect("the writes", {error_of(os.write, fd, b"x") for fd in fds}, {"ESTALE"})
+    expect("the files", [(SOFT / directory / d / "f").read_text() for d in ("release", "next")],
+           ["old", "mine"])
+
+
+def soft_change_fails_and_never_lands(directory: Path) -> None:
+    fill(HARD / directory, "old")
+    with cut_off(SOFT):
+        expect("unlink", error_of(os.unlink, SOFT / directory / "f"), "EROFS")
+    (SOFT / directory / "later").mkdir()
+    expect("the content", (HARD / directory / "f").read_text(), "old")
+    expect("names that are left", metric(SOFT, 'raftfs_resource_used{resource="old_names"}'), 0)
+
+
+def nginx_starts_and_serves(directory: Path, node: Node) -> None:
+    """Its configuration, its page and its log are in the tree."""
+    site, local = node / directory, CLUSTER / directory
+    local.mkdir()
+    (site / "page").write_text("hello")
+    (site / "log").touch()
+    (site / "conf").write_text(f"""user root; pid {local}/pid; events {{}}
+        http {{ server {{ listen unix:{local}/socket; root {site}; sendfile on; access_log off;
+        location /logged {{ access_log {site}/log; }} }} }}""")
+    nginx = shutil.which("nginx") or "/usr/sbin/nginx", "-c", site / "conf", "-e", local / "errors"
+    curl = "curl", "--silent", "--noproxy", "*", "--unix-socket", local / "socket"
+    with ExitStack() as stack:
+        with cut_off(node):
+            run(*nginx)
+            stack.callback(run, *nginx, "-s", "stop")
+            expect("the page", run(*curl, "http://localhost/page"), "hello")
+        run(*curl, "http://localhost/logged")
+        wait_for("nginx logs", lambda: "/logged" in (site / "log").read_text())
+
+
+play_all([
+    *[(case, *where) for case in (waiting_changes_act_as_on_a_local_disk, descriptor_is_judged_once)
+      for where in [(HARD, True), (CONTAINED, False)] + [(HARD, False)] * LONG],
+    only_a_lost_permission_stops_a_user, long_paths_and_many_names_fail_safely,
+    *[soft_change_fails_and_never_lands, unsaved_names_fail_safely,
+      (nginx_starts_and_serves, HARD), (nginx_starts_and_serves, SOFT)] * LONG,
+])
