@@ -22,7 +22,8 @@
  *
  * REFUSED: the write that carried the truncation was refused. The file keeps
  * its old content, as the writer was told. A later write through the handle
- * carries the truncation again, but closing the file must not empty it.
+ * carries the truncation again if that content is unchanged, and else has it sent
+ * alone. Closing the file must not empty it.
  *
  * FAILED: the truncation was sent alone, and the tree has refused it for good. The
  * file keeps its content. Closes, syncs and changes through the handle report that,
@@ -34,8 +35,8 @@
  * truncation is PENDING again; if it is applied, the state is AGAIN.
  *
  * AGAIN: the truncation is done, but for a short time the first write through
- * the handle carries it once more. So if two programs run `echo v > f` at the
- * same time, each of them replaces the whole content in one entry.
+ * the handle may carry it once more (truncate_order.h, TO7). So if two programs run
+ * `echo v > f` at the same time, each of them replaces the whole content in one entry.
  *
  * REFUSED and AGAIN end (truncate_state_abandon()) when a change through
  * another handle passes (truncate_order.h).

@@ -5,10 +5,9 @@ These are cases of overwrites.sh. A case proves nothing if this program was too
 slow, so each measures that. The journal shows whether a truncation was committed
 alone, even if no reader would have been fast enough to see the empty file.
 """
+import multiprocessing
 import os
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -34,37 +33,55 @@ def changes_of(path):
                .split('"kind": "write"')) - 2
 
 
-def begin_write(pool, fd, data):
-    """Return when a thread waits within write(2), or has left it."""
-    threads = []
+class Writer:
+    """A process that opens a file with O_TRUNC and then writes, each when it is told to."""
 
-    def write():
-        threads.append(threading.get_native_id())
-        os.write(fd, data)
+    def __init__(self, path, data):
+        self.pipe, theirs = multiprocessing.Pipe()
+        self.data = data
+        self.pid = fork(self.serve, theirs, path)
+        theirs.close()
 
-    def is_waiting():
-        call = Path(f"/proc/self/task/{threads[0]}/syscall").read_text().split()
-        return call[1:4:2] == [hex(fd), hex(len(data))]
+    def serve(self, pipe, path):
+        """Without a descriptor for writing, its open would wait for the earlier writers."""
+        os.read(os.open(path, os.O_RDWR), 1)
+        pipe.send(None)
+        pipe.recv()
+        with opened(path, os.O_TRUNC) as fd:
+            pipe.send(fd)
+            pipe.recv()
+            os.write(fd, self.data)
+            pipe.send(None)
 
-    future = pool.submit(write)
-    while not (future.done() or (threads and is_waiting())):
-        time.sleep(0.001)
-    return future
+    def open(self):
+        self.pipe.send(None)
+        self.fd = self.pipe.recv()
+
+    def begin_write(self):
+        """Return when it waits within write(2), or has left it."""
+        self.pipe.send(None)
+        while not self.pipe.poll(0.001):
+            call = Path(f"/proc/{self.pid}/syscall").read_text().split()
+            if call[1:4:2] == [hex(self.fd), hex(len(self.data))]:
+                return
 
 
 def replace_during(paths, node, contents, stalled, is_over):
     """Open each file for each of the contents. Write them while the nodes are stalled."""
     daemons = [other.daemon() for other in stalled]
-    with ThreadPoolExecutor(len(paths) * len(contents)) as pool, ExitStack() as stack:
-        began = time.monotonic()
-        writes = [(stack.enter_context(opened(node / path, os.O_TRUNC)), data)
-                  for path in paths for data in contents]
-        with frozen(*daemons):
-            futures = [begin_write(pool, fd, data) for fd, data in writes]
-            taken = time.monotonic() - began
-            is_over(began)
-        for future in futures:
-            future.result()
+    writers = [Writer(node / path, data) for path in paths for data in contents]
+    for writer in writers:
+        writer.pipe.recv()
+    began = time.monotonic()
+    for writer in writers:
+        writer.open()
+    with frozen(*daemons):
+        for writer in writers:
+            writer.begin_write()
+        taken = time.monotonic() - began
+        is_over(began)
+    for writer in writers:
+        join("a writer", writer.pid)
     if taken > PROMPT_SECONDS:
         raise NotReached(f"the writers themselves took {taken:.2f} s")
     for path in paths:

@@ -86,6 +86,64 @@ def fstat_does_not_split_a_replacement(directory: Path, node: Node) -> None:
     expect("the number of writes, with that of the old content", writes, 2)
 
 
+def python_replaces_in_one_commit(directory: Path) -> None:
+    path = old_file(directory)
+    began = time.monotonic()
+    with open(PLAIN / path, "w") as file:
+        file.write("new")
+    if time.monotonic() - began > 0.08:
+        raise NotReached("the writer was slow")
+    writes = PLAIN.ctl("log", f"/{path}", "--json").count('"kind": "write"')
+    expect("the number of writes, with that of the old content", writes, 2)
+
+
+def fstat_does_not_empty_the_file_for_sendfile(directory: Path) -> None:
+    path = old_file(directory)
+    with open(PLAIN / path, "rb") as reader, open(os.devnull, "wb") as sink, \
+            truncating(PLAIN, path) as fd:
+        os.fstat(fd)
+        sent = os.sendfile(sink.fileno(), reader.fileno(), 0, 99)
+        require_pending(path)
+    expect("the bytes that were sent", sent, len(OLD))
+
+
+def end_of_an_emptied_file_is_its_start(directory: Path, node: Node) -> None:
+    for uses_earlier in False, True:
+        path = old_file(directory)
+        with opened(node / path) as earlier:
+            os.read(earlier, 1)
+            with truncating(node, path) as fd:
+                os.fstat(fd)
+                expect("the end", os.lseek(earlier if uses_earlier else fd, 0, os.SEEK_END), 0)
+
+
+def second_descriptor_erases_nothing(directory: Path, node: Node) -> None:
+    path = old_file(directory)
+    run("bash", "-c", '{ /bin/echo 12345; /bin/echo -n w >&2; } >"$0" 2>"$0"', node / path)
+    expect("the log", (OTHER / path).read_bytes(), b"w2345\n")
+    with truncating(node, path) as first, truncating(node, path) as second:
+        os.pwrite(first, b"AA", 0)
+        os.pwrite(second, b"BB", 2)
+    expect("the parts", (OTHER / path).read_bytes(), b"AABB")
+
+
+def retry_of_a_failed_write(directory: Path, between: str, wanted: bytes) -> None:
+    OTHER.ctl("limits", f"/{directory}", "--bytes", "64K")
+    path = old_file(directory)
+    with truncating(PLAIN, path) as fd:
+        for _ in range(2):
+            expect("a large write", error_of(os.write, fd, bytes(1 << 17)), "ENOSPC")
+        require_pending(path)
+        if between == "append":
+            append(OTHER / path, b"later\n")
+        elif between == "seek":
+            os.lseek(fd, 0, os.SEEK_END)
+        elif between == "ftruncate":
+            os.ftruncate(fd, 2)
+        os.write(fd, b"x")
+    expect("the content", (OTHER / path).read_bytes(), wanted)
+
+
 def later_append_stays(directory: Path, node: Node) -> None:
     path = old_file(directory)
     with truncating(node, path) as fd:
@@ -158,7 +216,11 @@ play_all([
     close_at_exec_does_not_hang,
     *[(case, node) for node in (PLAIN, CONTAINED)
       for case in (this_node_never_sees_the_old_content, fstat_does_not_split_a_replacement,
+                   end_of_an_emptied_file_is_its_start, second_descriptor_erases_nothing,
                    later_append_stays)],
+    python_replaces_in_one_commit, fstat_does_not_empty_the_file_for_sendfile,
+    *[(retry_of_a_failed_write, *case) for case in [
+        ("nothing", b"x"), ("append", b"xater\n"), ("seek", b"x"), ("ftruncate", b"x\0")]],
     later_replacement_stays, later_append_stays_over_a_crash, conflict_is_reported,
     ftruncate_makes_up_for_a_failure,
 ])

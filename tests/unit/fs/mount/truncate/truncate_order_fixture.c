@@ -68,6 +68,7 @@ static int get_record(struct kv_reader *r, struct bytes key,
 	inode_init(&inode, 7, S_IFREG);
 	inode.in_blocks = true;
 	inode.attr.size = file_size;
+	inode.attr.version = SEEN_VERSION;
 	wanted_record = value;
 	inode_put(&(struct kv_batch){.ops = &ops}, &inode);
 	inode_deinit(&inode);
@@ -176,6 +177,18 @@ void path_check_handle(struct request *r, bool catches_up, request_next passed)
 	passed(r, 0);
 }
 
+/* Each open and each request is that of another thread. */
+static pid_t last_thread;
+
+const struct fuse_ctx *fuse_req_ctx(fuse_req_t req)
+{
+	static struct fuse_ctx caller;
+
+	(void)req;
+	caller.pid = ++last_thread;
+	return &caller;
+}
+
 void mount_busy(struct mount_common *c)
 {
 	(void)c;
@@ -232,7 +245,8 @@ void GIVEN_MOUNT(struct mount *m)
 
 struct handle *GIVEN_TRUNCATING(struct mount *m, uint64_t ino)
 {
-	struct handle *handle = handle_new(&m->handles, ino, false, 1);
+	struct handle *handle =
+		handle_new(&m->handles, ino, false, ++last_thread);
 
 	handle->deferred.seen = (struct seen_content){SEEN_VERSION, SEEN_SIZE};
 	truncate_order_open(m, handle);
