@@ -156,7 +156,6 @@ void kv_cancel_exit(struct kv *kv); /* the process does not exit after all */
  * 0: the operation was applied. result is the machine's, borrowed.
  * STATUS_TIMED_OUT, STATUS_ENDED, STATUS_FULL, STATUS_TOO_BIG, STATUS_NO_SPACE,
  * STATUS_SESSION_ENDED, STATUS_INTERRUPTED: it was not applied and never will be.
- * An exception is STATUS_INTERRUPTED a second after kv_interrupt(): see there.
  * STATUS_UNKNOWN: it was handed over and may still take effect, at most
  * once. */
 typedef void (*kv_done)(void *context, int status, struct bytes result);
@@ -183,7 +182,7 @@ void kv_drive(struct kv *kv);
 void kv_wake(struct kv *kv);
 /* Interrupt a proposal, because a signal has arrived. If it has not been handed
  * over, it is answered with STATUS_INTERRUPTED at once. Otherwise it gets its
- * result, or STATUS_INTERRUPTED after a second; the outcome is unknown then.
+ * result, or STATUS_UNKNOWN after a second.
  * Numbers that are unknown or answered are ignored. */
 void kv_interrupt(struct kv *kv, uint64_t number);
 

@@ -383,9 +383,9 @@ struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 
 static int status_when_due(const struct proposal *a)
 {
-	return a->interrupted	? STATUS_INTERRUPTED
-	       : a->number == 0 ? STATUS_TIMED_OUT
-				: STATUS_UNKNOWN;
+	return a->number != 0	? STATUS_UNKNOWN
+	       : a->interrupted ? STATUS_INTERRUPTED
+				: STATUS_TIMED_OUT;
 }
 
 /* Nothing is handed over any more. */

@@ -53,7 +53,7 @@ struct proposal {
 	uint64_t id;	      /* for kv_interrupt() */
 	uint64_t number;      /* in the session; 0: not handed over */
 	bool offer;	      /* it was handed over and must be offered again */
-	bool interrupted;     /* its answer at the deadline is INTERRUPTED */
+	bool interrupted;     /* proposals_interrupt() has set the deadline */
 	uint64_t session;     /* to which it is bound; 0: none */
 	uint64_t paced_bytes; /* the credit that it needs (P6); 0: not paced */
 	uint64_t due_ms;

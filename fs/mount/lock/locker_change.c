@@ -85,7 +85,7 @@ static void answer(struct change *c, int status, struct bytes result)
 	c->state = ANSWERED;
 	free_if_unused(c);
 	locker_unlock_and_act(l);
-	if (call.is_inherited && status != 0 && status != STATUS_INTERRUPTED) {
+	if (call.is_inherited && status != 0) {
 		status = STATUS_UNKNOWN;
 	}
 	call.done(call.context, status, result);

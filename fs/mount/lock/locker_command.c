@@ -169,6 +169,15 @@ static bool is_late(const struct lock_file *f, const struct lock_command *c,
 				  : deadline_ms);
 }
 
+/* EINTR says that nothing has happened, but no withdrawal brings an exclusive lock back. */
+static bool may_have_downgraded(const struct lock_file *f,
+				const struct lock_command *c)
+{
+	return c->kind == COMMAND_ACQUIRE && c->lock.type == FS_SHARED &&
+	       c->holder->fence != 0 && !c->has_waited &&
+	       (c == f->proposed || c->may_be_stored);
+}
+
 static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 {
 	if (is_patient(c)) {
@@ -176,7 +185,7 @@ static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 	}
 	if (c->call != NULL && c->call->interrupted_ms != 0 &&
 	    now_ms >= c->call->interrupted_ms + INTERRUPT_MS) {
-		give_up(f, c, EINTR);
+		give_up(f, c, may_have_downgraded(f, c) ? ETIMEDOUT : EINTR);
 	} else if (!c->has_waited && is_late(f, c, now_ms)) {
 		give_up(f, c, c == f->proposed ? ETIMEDOUT : EROFS);
 	}

@@ -162,7 +162,7 @@ static void a_signal_ends_the_wait(void **state)
 	kv_interrupt(fixture->kv, c.id);
 	assert_told(fixture, "c=interrupted ");
 	fakenode_sleep(fixture->node, 1000);
-	assert_told(fixture, "a=interrupted ");
+	assert_told(fixture, "a=outcome unknown ");
 
 	reconnect(fixture);
 	assert_told(fixture, "b=ok:b; ");

@@ -446,7 +446,7 @@ static void an_interrupt_gives_a_sent_proposal_a_second(void **state)
 	assert_int_equal(t.p->due_ms, 1010);
 	proposals_expire(t.p, 1010, &t.answers);
 
-	assert_told(&t, "b=ok:r a=interrupted ");
+	assert_told(&t, "b=ok:r a=outcome unknown ");
 	drop(&t);
 }
 

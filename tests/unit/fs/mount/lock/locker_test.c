@@ -70,6 +70,16 @@ static void a_signal_ends_a_wait_without_a_quorum(void **state)
 	assert_int_equal(a.answer, EINTR);
 }
 
+static void a_downgrade_that_may_still_land_does_not_get_eintr(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS();
+	set(&a, FS_SHARED, true);
+	locker_interrupt(node.locker, &a.call);
+	pass(1000);
+	assert_int_equal(a.answer, ETIMEDOUT);
+}
+
 static void a_wait_outlives_its_session_and_a_lost_quorum(void **state)
 {
 	(void)state;
@@ -380,6 +390,7 @@ int main(void)
 		TEST(a_lock_with_an_unknown_outcome_is_withdrawn),
 		TEST(a_grant_that_races_a_signal_is_given_back),
 		TEST(a_signal_ends_a_wait_without_a_quorum),
+		TEST(a_downgrade_that_may_still_land_does_not_get_eintr),
 		TEST(a_wait_outlives_its_session_and_a_lost_quorum),
 		TEST(a_lost_lock_fences_its_handle_until_the_release),
 		TEST(a_lost_database_lock_ends_with_an_unlock_of_all),
