@@ -116,6 +116,7 @@ static struct fs_attr events_attr(const struct mount *m)
 
 	attr.ino = EVENT_FILE_NODE;
 	attr.mode = S_IFREG | 0400;
+	attr.size = 4096; /* with 0, splice(2) would end without asking */
 	attr.nlink = 1;
 	return attr;
 }

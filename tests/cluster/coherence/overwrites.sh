@@ -21,6 +21,8 @@ unequal_cluster_start --timeout 60 --session-timeout 60
 ! wanted echo || run_cases tests/cluster/coherence/overwrites_echo.py
 ! wanted async || run_cases tests/cluster/coherence/overwrites_async.py
 ! wanted emptying || run_cases tests/cluster/coherence/overwrites_emptying.py
+! wanted signals || run_cases tests/cluster/coherence/overwrites_signals.py
+! wanted cat || run_cases tests/cluster/coherence/overwrites_cat.py
 ! wanted growth || run_cases tests/cluster/coherence/overwrites_growth.py
 ! wanted memory || run_cases tests/cluster/coherence/overwrites_memory.py
 if wanted maps && kernel_allows 6 6 "shared maps of ordinary files"; then

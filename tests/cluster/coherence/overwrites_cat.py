@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every cat prints what was written, also one that prefers sendfile(2) or splice(2).
+
+These are cases of overwrites.sh.
+"""
+import os
+import select
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+
+from cases import CLUSTER, LONG, NODES, fork, play_all
+from takeover_client import expect, wait_for
+
+PLAIN, OTHER, _ = NODES
+SHORT, LONGER = b"on\n", b"off, until further notice\n"
+
+
+def cat_of(directory: Path, program: str) -> Path:
+    """Both programs choose their command by the name of a link."""
+    cat: Path = CLUSTER / directory / "cat"
+    cat.parent.mkdir()
+    cat.symlink_to(shutil.which(program) or program)
+    return cat
+
+
+def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
+    """As on a local disk, its second read may find the tail of a longer value. The file is
+    empty if a busy machine delays the writer."""
+    def keep_replacing() -> None:
+        while True:
+            for value in SHORT, LONGER:
+                (OTHER / directory / "f").write_bytes(value)
+
+    cat = cat_of(directory, program)
+    (OTHER / directory / "f").write_bytes(SHORT)
+    writer = fork(keep_replacing)
+    try:
+        seen = {subprocess.check_output([cat, PLAIN / directory / "f"])
+                for _ in range(3000 if LONG else 400)}
+    finally:
+        os.kill(writer, signal.SIGKILL)
+        os.waitpid(writer, 0)
+    expect("the outputs", seen - {SHORT + LONGER[len(SHORT):], b""}, {SHORT, LONGER})
+
+
+def cat_follows_the_events(directory: Path, program: str) -> None:
+    def has_output() -> bool:
+        (OTHER / directory / "f").write_bytes(SHORT)
+        return bool(select.select([cat.stdout], [], [], 0)[0])
+
+    with subprocess.Popen([cat_of(directory, program), PLAIN / ".raftfs/events"],
+                          stdout=subprocess.PIPE, text=True) as cat:
+        try:
+            wait_for("cat prints or ends", has_output)
+            expect("cat prints the change", any(f"{directory}/f" in line for line in cat.stdout),
+                   True)
+        finally:
+            cat.kill()
+
+
+play_all([(case, program) for program in ("busybox", "coreutils")
+          for case in (cat_prints_the_old_or_the_new_value, cat_follows_the_events)])
