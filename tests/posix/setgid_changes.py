@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A change clears the setgid bit of a file that its group may not execute, unless the caller is
-root or in that group. The arguments are two mounts of one tree, or twice a local directory."""
+root, root of a user namespace that has the file, or in that group.
+
+The arguments are two mounts of one tree, or twice a local directory."""
 import ctypes
 import itertools
 import os
+import signal
+import subprocess
 import sys
 from pathlib import Path
 
@@ -51,6 +55,38 @@ def wrong_modes():
             yield f"{name} by {uid}, group {gid}: {before:o} became {mode:o}, not {after:o}"
 
 
+def change_as_root_of_a_namespace(change):
+    """The namespace has the user USER and the groups USER and FOREIGN."""
+    new_user_namespace = 0x10000000
+    pid = os.fork()
+    if pid == 0:
+        assert ctypes.CDLL(None).unshare(new_user_namespace) == 0
+        os.kill(os.getpid(), signal.SIGSTOP)
+        os.setuid(0)
+        with HERE.open("r+") as file:
+            change(file.fileno())
+        os._exit(0)
+    os.waitpid(pid, os.WUNTRACED)
+    Path(f"/proc/{pid}/uid_map").write_text(f"0 {USER} 1")
+    Path(f"/proc/{pid}/gid_map").write_text(f"0 {USER} 1\n1 {FOREIGN} 1")
+    os.kill(pid, signal.SIGCONT)
+    assert os.waitpid(pid, 0)[1] == 0
+
+
+def wrong_modes_in_a_namespace():
+    changes = {"write": CHANGES["write"], "ftruncate": CHANGES["ftruncate"],
+               "an ACL": lambda _: subprocess.check_call(["setfacl", "-m", "u:0:rw", HERE])}
+    for name, (gid, after) in itertools.product(changes, [(FOREIGN, 0o2666), (FOREIGN + 1, 0o666)]):
+        HERE.unlink()
+        HERE.write_text("content")
+        os.chown(HERE, USER, gid)
+        HERE.chmod(0o2666)
+        change_as_root_of_a_namespace(changes[name])
+        mode = THERE.stat().st_mode & 0o7777
+        if mode != after:
+            yield f"{name} in a namespace, group {gid}: the mode is {mode:o}, not {after:o}"
+
+
 os.setgroups([SUPPLEMENTARY])
 os.setgid(USER)
-sys.exit("\n".join(wrong_modes()) or 0)
+sys.exit("\n".join([*wrong_modes(), *wrong_modes_in_a_namespace()]) or 0)

@@ -2,6 +2,7 @@
 #include "fs/mount/request/privileges.h"
 
 #include "base/mem.h"
+#include "fs/mount/kernel/caller.h"
 
 static bool has_supplementary_group(fuse_req_t req, gid_t gid)
 {
@@ -17,10 +18,13 @@ static bool has_supplementary_group(fuse_req_t req, gid_t gid)
 	return found;
 }
 
-static bool is_in_group(fuse_req_t req, gid_t gid)
+static bool is_in_group_or_capable(fuse_req_t req, const struct fs_attr *attr)
 {
-	return fuse_req_ctx(req)->gid == gid ||
-	       has_supplementary_group(req, gid);
+	const struct fuse_ctx *caller = fuse_req_ctx(req);
+
+	return caller->gid == attr->gid ||
+	       has_supplementary_group(req, attr->gid) ||
+	       caller_may_keep_setgid(caller->pid, attr->uid, attr->gid);
 }
 
 static bool has_setgid(fuse_req_t req, uint64_t ino, struct fs_attr *attr)
@@ -38,7 +42,7 @@ uint32_t privileges_flags(fuse_req_t req, uint64_t ino)
 	}
 	if (kv_level(mount_of(req)->kv) >= FS_LEVEL_KILL_SETGID &&
 	    has_setgid(req, ino, &attr) && !S_ISDIR(attr.mode) &&
-	    !is_in_group(req, attr.gid)) {
+	    !is_in_group_or_capable(req, &attr)) {
 		return FS_KILLPRIV | FS_KILL_SETGID;
 	}
 	return FS_KILLPRIV;
@@ -48,7 +52,7 @@ gid_t privileges_caller_gid(fuse_req_t req, uint64_t ino)
 {
 	struct fs_attr attr;
 
-	return has_setgid(req, ino, &attr) && is_in_group(req, attr.gid)
+	return has_setgid(req, ino, &attr) && is_in_group_or_capable(req, &attr)
 		       ? attr.gid
 		       : fuse_req_ctx(req)->gid;
 }

@@ -3,7 +3,9 @@
  *
  * The kernel clears only some of them itself, and libfuse does not pass on its decision
  * about the others. The file's mode and group are taken from the newest applied state.
- * Supplementary groups are read from /proc, so a hidden caller has none (caller.h). */
+ * Supplementary groups and capabilities are read from /proc, so a hidden caller has none
+ * (caller.h). FUSE_SETXATTR_EXT would bring the kernel's verdict on an ACL, but it changes
+ * the reply to INIT, which a mount keeps through upgrades (takeover_state.h, LE3). */
 #ifndef FS_MOUNT_REQUEST_PRIVILEGES_H
 #define FS_MOUNT_REQUEST_PRIVILEGES_H
 
@@ -12,7 +14,7 @@
 /* Return the fs_op.flags for a change of the content of ino. Root keeps both bits. */
 uint32_t privileges_flags(fuse_req_t req, uint64_t ino);
 /* Return fs_op.caller_gid for a new access ACL of ino. Like chmod, that clears setgid
- * unless the caller is in the group of the file. */
+ * unless the caller is in the group of the file, or has CAP_FSETID over it. */
 gid_t privileges_caller_gid(fuse_req_t req, uint64_t ino);
 
 #endif
