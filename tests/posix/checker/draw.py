@@ -22,7 +22,7 @@ INTERRUPTIONS = ("", "kill", "", "upgrade", "", "flap", "", "kill", "", "restart
 PRESSURES = ("", "snapshot", "fill-directory", "", "fill-disk")
 FAULTS = [kind for kind in ABSENCES + INTERRUPTIONS + PRESSURES if kind]
 # What is answered before the commit, and the locks that guard it, weigh most.
-GROUPS = {"content": 1, "emptying": 3, "names": 1, "maps": 4, "locks": 5, "database": 4}
+GROUPS = {"content": 1, "emptying": 3, "names": 3, "maps": 4, "locks": 5, "database": 4}
 # The programs share the daemons, and one call that waits there changes the path of all others. So
 # in about half of the seeds, the node in trouble gets only calls of one kind.
 RESTRAINTS: list[tuple[str, ...]] = [
@@ -97,6 +97,8 @@ class Author:
         self.is_filled = random.random() < 0.5
         self.beginnings: list[Operation] = []
         self.operations = self.draw_operations(has_maps)
+        # The libraries of the databases would hide an EINTR behind errors of their own.
+        self.has_signals = self.advance not in self.operations and random.random() < 0.4
 
     def some(self, items: list[str], share: float) -> list[str]:
         return [i for i in items if self.random.random() < share] or [self.random.choice(items)]
@@ -104,8 +106,9 @@ class Author:
     def draw_operations(self, has_maps: bool) -> list[Operation]:
         groups: dict[str, list[Operation]] = {
             "content": [self.write, self.append, self.resize, self.fsync],
-            "emptying": [self.empty_or_append, self.empty, self.replace, self.read],
-            "names": [self.unlink, self.rename, self.replace, self.open],
+            "emptying": [self.empty_or_append, self.empty, self.replace, self.read,
+                         self.redirect_twice, self.write],
+            "names": [self.swap_or_change, self.unlink, self.rename, self.replace, self.open],
             "maps": [self.store, self.load, self.msync, self.unmap, self.resize],
             "locks": [self.lock_or_unlock, self.lock, self.write, self.append, self.close],
             "database": [self.advance, self.transaction, self.use_database],
@@ -156,6 +159,8 @@ class Author:
         for self.actor in self.random.sample(self.actors, len(self.actors)):
             if self.random.random() < (share if self.actor[1] == self.victim else 1.5 * share):
                 self.work(self.random.randint(1, self.pace))
+                if self.has_signals:
+                    self.add("signal")
 
     def use_what_is_held(self) -> None:
         """A loss shows only when the process goes on. Many then close a descriptor."""
@@ -257,6 +262,12 @@ class Author:
             self.holds["1"] = "w"
             self.add(f"open 1 {self.file()} w,trunc")
 
+    def redirect_twice(self) -> None:
+        """This is `job >log 2>log`."""
+        name = self.file()
+        self.add(f"open 2 {name} w,creat,trunc", f"open 3 {name} w,creat,trunc", "write 2 0 2",
+                 "write 3 0 1", "close 2", "close 3")
+
     def empty_or_append(self) -> None:
         """They take turns, because emptying an empty file shows nothing."""
         self.is_filled = not self.is_filled
@@ -290,6 +301,14 @@ class Author:
 
     def rename(self) -> None:
         self.add("rename " + " ".join(self.random.sample(FILES, 2)))
+
+    def swap_or_change(self) -> None:
+        """The node in trouble uses a name, while the others give it a new file, like `sed -i`."""
+        if self.actor[1] == self.victim:
+            self.random.choice((self.append, self.replace, self.read))()
+        else:
+            self.create(FILES[1])
+            self.add(f"rename {FILES[1]} {FILES[0]}")
 
     def mapped(self) -> str:
         slots = [slot for slot in "01" if f"map {slot}" in self.holds]

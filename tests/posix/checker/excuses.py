@@ -1,36 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
 """Everything that a local disk would not do and a mount may, with the words of raftfs(7).
 
-tests/check/checker_verdict.sh checks that the manual has these words.
+For files, names and locks, only the closed list of exceptions in docs/guarantees.md excuses a
+result. tests/check/checker_verdict.sh checks that the manual has the words that are cited here.
 """
 from collections import Counter
 from typing import Iterator
 
 from history import CHANGES, NEVER, Call, History, Reference, overlap, settled
 from locks import Holding, Locks
-from nodes import TIMEOUT_SECONDS
+from nodes import SLOW, TIMEOUT_SECONDS
+from truncations import Truncation
 
-EXCUSES = {
-    "old read": "it answers all reads immediately from its own copy, which may be stale",
-    "one step": "The truncation is committed together with the first write.",
-    "deferred": "If no write follows within 0.1 s, the truncation is committed on its own",
-    "not emptied": "If that write fails, closing the descriptor does not empty the file.",
-    "overtaken": "retries the truncation, unless this node has changed the file in between",
-    "late store": "Stores into a shared map are durable after msync, fsync or an unlock",
-    "lagging map": "A change made on another node appears in a map after a few milliseconds",
+# By the number of the exception. No program of the checker meets 5 or 6.
+CORE = {
+    1: {"old read": "it answers all reads immediately from its own copy, which may be stale"},
+    2: {"one step": "The truncation is committed together with the first write.",
+        "deferred": "If no write follows within 0.1 s, the truncation is committed on its own",
+        "early size": "A process that has the file open for writing is given the size 0",
+        "not emptied": "If that write fails, closing the descriptor does not empty the file."},
+    3: {"unknown": "The change may still take effect when the quorum returns, but at most once."},
+    4: {"lost lock": "A process that has lost a lock gets EIO for every change in the tree",
+        "late close": "The kernel reports the last close of a file asynchronously",
+        "late unlock": "an unlock succeeds, and takes effect when the quorum is back."},
+}
+# These let a call fail. They never excuse the result of one that has succeeded.
+CAUSES = {
     "soft": "A mount is soft by default: a call that cannot be served in time fails.",
     "full": "A change that does not fit fails with ENOSPC and has no effect",
-    "lost lock": "A process that has lost a lock gets EIO for every change in the tree",
+    "signal": "A signal interrupted the call, and the change was definitely not made.",
+    "old path": "changes and locks through that descriptor fail with ESTALE.",
+    "conflict": "the truncation may fail and leave the content in place.",
+    "deleted": "a deleted file that is still open then returns ESTALE",
+    "one node": "Until that node closes the database, other nodes are refused",
+}
+# These need a shared map.
+EDGE = {
+    "late store": "Stores into a shared map are durable after msync, fsync or an unlock",
+    "lagging map": "A change made on another node appears in a map after a few milliseconds",
     "bystander": "so other programs on the node that map such a file get SIGBUS during this time",
     "freed lock": "write-backs of dirty pages are refused in files that another node has changed",
     "heir": "children have inherited from any process of the same program that has since exited",
     "given up": "The node was repaired or replaced, a write-back failed, or a configuration reload",
-    "late close": "The kernel reports the last close of a file asynchronously",
-    "late unlock": "Without a quorum an unlock succeeds, and takes effect when the quorum is back.",
     "write-back": "In that case msync and fsync fail with EIO.",
-    "deleted": "a deleted file that is still open then returns ESTALE",
-    "one node": "Until that node closes the database, other nodes are refused",
 }
+EXCUSES = {name: words for group in (*CORE.values(), CAUSES, EDGE) for name, words in group.items()}
 WAITS = ("ETIMEDOUT", "EROFS", "ENOMEM")
 MAP_CALLS = ("store", "load")
 
@@ -39,76 +53,71 @@ class Excuses:
     def __init__(self, history: History, locks: Locks) -> None:
         self.history, self.locks = history, locks
         self.used: Counter[str] = Counter()
+        self.truncations = {c.number: Truncation(c, history, locks)
+                            for c in history.where("open", error="") if "trunc" in c.flags}
 
     def grant(self, name: str, applies: object = True) -> bool:
         assert name in EXCUSES
         self.used[name] += bool(applies)
         return bool(applies)
 
-    def earliest_view(self, call: Call) -> float:
-        """Return the earliest time whose state the call may see."""
-        if not self.grant("old read", self.history.during("old", call.begin, call.end, call.node)):
-            return call.begin
-        own = self.history.where(*CHANGES, node=call.node, error="")
-        return max((change.begin for change in own if change.end < call.begin), default=0)
-
     def is_soft_outage(self, begin: float, end: float) -> bool:
         return not self.history.is_hard and bool(self.history.during("outage", begin, end))
 
+    # Old reads and old paths
+
+    def may_be_old(self, call: Call) -> bool:
+        """Maps and databases have caches, which even strict reads do not reach."""
+        is_cached = call.database or call.verb in MAP_CALLS
+        return bool(not call.is_change and (self.history.reads != "strict" or is_cached)
+                    and self.history.during("old", call.begin, call.end, call.node))
+
+    def earliest_view(self, call: Call) -> float:
+        """Return the earliest time whose state the call may see."""
+        if not self.grant("old read", self.may_be_old(call)):
+            return call.begin
+        return max((c.begin for c in self.history.where(node=call.node, error="")
+                    if (c.verb in CHANGES or c.needs_its_path) and c.end < call.begin), default=0)
+
+    def seen_before(self, call: Call) -> tuple[Call, ...]:
+        """Even an old copy has the changes that its node has confirmed, and never goes back.
+
+        A fresh read proves nothing about the rest of the copy, because a lease may have served it.
+        """
+        if not self.may_be_old(call) or call.verb == "load":
+            return ()
+        return tuple(c for c in self.history.where(*CHANGES, "open", "stat", "fstat", "read",
+                                                   node=call.node)
+                     if c.end < call.begin and c.error in ("", "ENOENT", "EEXIST")
+                     and (self.may_be_old(c) or (c.is_change and "trunc" not in c.flags)))
+
+    def path_is_judged_by(self, opening: Call) -> float:
+        """That happens once, when the quorum returns. A later rename must break nothing."""
+        return self.history.due(opening, TIMEOUT_SECONDS * SLOW, "outage")
+
+    def has_old_path(self, call: Call) -> bool:
+        """names.py checks that the path of its descriptor has really led elsewhere."""
+        opening = self.history.opens.get(call.description)
+        return call.needs_its_path and opening is not None and self.may_be_old(opening)
+
+    def may_be_freed(self, call: Call) -> bool:
+        """names.py checks that the file of its descriptor has really been deleted."""
+        return call.inode != 0 and self.is_deleted(call, call.end)
+
     # Truncations by O_TRUNC
 
-    def first_write(self, opening: Call) -> list[Call]:
-        """Return the writes that can be one step with the open. Only failed ones come before."""
-        writes: list[Call] = []
-        for write in self.history.where("write", description=opening.number):
-            if all(earlier.error or earlier.end > write.begin for earlier in writes):
-                writes.append(write)
-        return writes
-
-    def is_overtaken(self, opening: Call) -> bool:
-        """Did this node change the file between a failed first write and the next one?"""
-        writes = self.first_write(opening)
-        return self.grant("overtaken", len(writes) > 1 and any(
-            c.description != opening.number and c.begin < writes[-1].end
-            and writes[0].begin < self.lands_until(c)
-            for c in self.history.where("write", "truncate", "allocate", "store",
-                                        node=opening.node, inode=opening.inode)))
-
-    def deferred_until(self, opening: Call) -> float:
-        """Return the time from which other nodes must see the truncation."""
-        history = self.history
-        ends = [call.end for call in history.where("write", "truncate", "allocate", "fsync",
-                                                   description=opening.number, error="")]
-        closes = [r.ended for r in history.descriptors(opening.number)
-                  if r.process is opening.process]
-        if closes and not any(call.error for call in closes):
-            last = max(closes, key=lambda call: call.end)
-            if not (last.is_last and history.during("outage", opening.begin, last.end)):
-                ends.append(last.end)
-        return min(ends + [history.quiet, max(opening.end, self.locks.deadline(opening))])
-
-    def may_not_empty(self, opening: Call) -> bool:
-        """Has the descriptor or health told that the truncation may have failed?"""
-        until = self.deferred_until(opening)
-        failed = [call for call in self.history.where(description=opening.number)
-                  if call.error and call.verb in ("write", "truncate", "allocate", "fsync", "close")
-                  and (call.begin < until or self.locks.deadline(opening) <= until)
-                  and (call.error != "KILLED" or call.verb == "write")]
-        return self.grant("not emptied", failed or self.history.is_named_by_health(opening.node,
-                                                                                   opening.inode))
-
     def truncation_can_fail(self, call: Call) -> bool:
-        opening = self.history.opens.get(call.description)
-        if not opening or "trunc" not in opening.flags:
+        truncation = self.truncations.get(call.description)
+        if not truncation:
             return False
-        until = min(self.deferred_until(opening), call.end)
+        opening, until = truncation.opening, min(truncation.pending_until, call.end)
         others = [c for c in self.history.where("write", "truncate", "allocate", "store",
                                                 inode=call.inode)
                   if c.node != call.node or c.verb == "store"]
         if self.may_have_lost_lock(opening, opening.begin, until):
             return True
         return self.is_soft_outage(opening.begin, until) or any(
-            c.begin <= until and self.earliest_view(opening) <= self.lands_until(c) for c in others)
+            c.begin <= until and opening.begin <= self.lands_until(c) for c in others)
 
     # Stores into maps
 
@@ -221,7 +230,8 @@ class Excuses:
             if other.inode in (0, call.inode) and other.begin <= call.end:
                 if other.verb == "truncate" and begin <= settled(other):
                     return True
-                if "trunc" in other.flags and (other.error or begin <= self.deferred_until(other)):
+                if "trunc" in other.flags and (
+                        other.error or begin <= self.truncations[other.number].awaited_until):
                     return True
         return False
 
@@ -248,19 +258,20 @@ class Excuses:
     def may_block(self, holding: Holding, request: Holding) -> bool:
         if not holding.conflicts_with(request) or holding.call.begin > request.call.end:
             return False
-        end = holding.possible_until
-        is_closed = all(call.end != end for call in self.history.where("lock"))
+        call, end = holding.call, holding.possible_until
+        if call.is_refused:  # It may have been granted, lost with its session and tried again.
+            return self.grant("lost lock", request.call.begin <= call.end
+                              and self.history.during("lapse", call.begin, call.end, call.node))
+        is_closed = all(c.end != end for c in self.history.where("lock"))
         return request.call.begin <= end or self.grant(
-            "late close", is_closed and (holding.call.words[2] != "posix" or holding.call.error)
+            "late close", is_closed and (call.words[2] != "posix" or call.error)
         ) or self.grant("late unlock", any(request.call.begin <= episode.end for episode
                                            in self.history.during("outage", end, end)))
 
     def is_deleted(self, call: Call, end: float) -> bool:
         opening = self.history.opens.get(call.description, call)
-        removals = (self.history.removals(call.inode) if call.inode
-                    else self.history.where("unlink", "rename"))
         return bool(self.history.during("lapse", opening.begin, end, call.node)
-                    and overlap(removals, 0, end))
+                    and overlap(self.history.removals(call.inode), 0, end))
 
     # Errors and signals
 
@@ -297,7 +308,13 @@ class Excuses:
             return self.excuse_database(call)
         if error == "SIGBUS" and call.verb in MAP_CALLS and self.is_beyond_the_end(call):
             return True
-        is_told = error in ("EIO", "SIGBUS", "ENOSPC", "ESTALE", *WAITS)
+        if error == "EINTR":
+            signals = history.where("signal", process=call.process)
+            return self.grant("signal", overlap(signals, call.begin, call.end))
+        if error == "ESTALE":
+            return (self.grant("old path", self.has_old_path(call))
+                    or self.grant("deleted", self.may_be_freed(call)))
+        is_told = error in ("EIO", "SIGBUS", "ENOSPC", *WAITS)
         return is_told and (
             self.grant("soft", error in ("SIGBUS", *WAITS) and (
                 self.is_soft_outage(call.begin, call.end) or self.has_timed_out(call)))
@@ -306,7 +323,6 @@ class Excuses:
             or self.grant("lost lock", error in ("EIO", "SIGBUS") and (
                 self.may_have_lost_lock(call, call.begin, call.end)
                 or (call.verb in ("msync", *MAP_CALLS) and self.is_marked(call, call.end))))
-            or self.grant("deleted", error in ("ESTALE", "SIGBUS")
-                          and self.is_deleted(call, call.end))
+            or self.grant("deleted", error == "SIGBUS" and self.is_deleted(call, call.end))
             or self.grant("write-back", self.follows_failed_write_back(call))
-            or self.grant("not emptied", self.truncation_can_fail(call)))
+            or self.grant("conflict", self.truncation_can_fail(call)))

@@ -9,7 +9,8 @@ from typing import Any, Iterable, Optional
 from plan import DATABASES
 
 NEVER = math.inf
-CHANGES = ("write", "truncate", "allocate", "unlink", "rename")
+FILE_CHANGES = ("write", "truncate", "allocate")
+CHANGES = (*FILE_CHANGES, "unlink", "rename")
 
 
 @dataclass
@@ -20,6 +21,7 @@ class Episode:
     old       the node was cut off from its leader
     lapse     the node's session has ended
     takeover  the node's daemon was replaced; stop: it had none for a while
+    freeze    the node's daemon did not run
     full      there was no room; disk: on the node's disk; directory: in the limited directory
     snapshot  the node has missed more than the log keeps
     """
@@ -41,7 +43,10 @@ class Process:
 
 @dataclass(eq=False)
 class Call:
-    """The end of each process is a call too: exit, kill, or die after a signal."""
+    """The end of each process is a call too: exit, kill, or die after a fatal signal.
+
+    So is the arrival of a handled signal.
+    """
     number: int
     process: Process
     words: tuple[str, ...]
@@ -78,7 +83,19 @@ class Call:
     @property
     def is_refused(self) -> bool:
         """It has certainly changed nothing."""
-        return self.error in ("ENOSPC", "EROFS", "ENOENT", "EEXIST", "EAGAIN", "EDEADLOCK", "BUSY")
+        return self.error in ("ENOSPC", "EROFS", "ENOENT", "EEXIST", "EAGAIN", "EDEADLOCK", "BUSY",
+                              "EINTR", "ESTALE")
+
+    @property
+    def is_change(self) -> bool:
+        """It has changed the tree, or may have. A plain O_CREAT may only have found a file."""
+        return not self.is_refused and (self.verb in CHANGES or "trunc" in self.flags
+                                        or {"creat", "excl"} <= set(self.flags))
+
+    @property
+    def needs_its_path(self) -> bool:
+        """It changes or locks the file of a descriptor."""
+        return self.verb in FILE_CHANGES or (self.verb == "lock" and self.words[3] != "un")
 
     def __str__(self) -> str:
         return f"{self.process.name} {' '.join(self.words)}"
@@ -111,9 +128,9 @@ class Finding:
 
 
 class History:
-    def __init__(self, directory: str, is_hard: bool, calls: list[Call], episodes: list[Episode],
-                 health: dict[int, str], quiet: float) -> None:
-        self.directory, self.is_hard = directory, is_hard
+    def __init__(self, directory: str, is_hard: bool, reads: str, calls: list[Call],
+                 episodes: list[Episode], health: dict[int, str], quiet: float) -> None:
+        self.directory, self.is_hard, self.reads = directory, is_hard, reads
         self.calls = sorted(calls, key=lambda call: call.begin)
         self.episodes, self.health = episodes, health
         self.quiet = quiet  # Later calls only read the final tree.
@@ -150,6 +167,15 @@ class History:
         """Return the episodes of this time with the fact, for the node or else for any."""
         return [e for e in self.episodes if e.begin <= end and begin <= e.end
                 and any(word == fact and node in (0, n) for word, n in e.facts)]
+
+    def due(self, call: Call, seconds: float, *facts: str, node: int = 0) -> float:
+        """Return the end of a time that begins after the call, and again after such trouble."""
+        end = call.end + seconds
+        while later := [episode.end + seconds for fact in facts
+                        for episode in self.during(fact, call.begin, end, node)
+                        if episode.end + seconds > end]:
+            end = max(later)
+        return end
 
     def may_be_hole(self, inode: int) -> bool:
         calls = self.where("write", "truncate", "allocate", inode=inode)

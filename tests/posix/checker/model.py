@@ -1,77 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What calls do on a local disk, as events of order.py.
-
-The directory, each file and each database are judged apart, because a history is linearizable if
-those of all its objects are (Herlihy and Wing, "Linearizability", 1990, section 3.1).
-"""
-from dataclasses import replace
-from typing import Callable, Iterator, NamedTuple, Optional
+"""What calls do to the content of a file or a database, as events of order.py."""
+from typing import Iterator, NamedTuple, Optional
 
 from excuses import Excuses
-from history import CHANGES, NEVER, Call, settled
+from history import NEVER, Call, settled
 from order import Event
-from plan import FILES
+from truncations import DEFERRAL_SECONDS, Truncation
 
-UNKNOWN = -1  # the inode of a file whose creator has not seen it
-DEFERRAL_SECONDS = 0.09  # a little less than a truncation waits for its write
-
-
-class Directory(NamedTuple):
-    inodes: tuple[int, ...] = (0,) * len(FILES)  # of each name
-    known: frozenset[int] = frozenset()
+# For each truncation that may not be committed yet, the content without it. The oldest is first.
+Pending = tuple[tuple[Truncation, bytes], ...]
 
 
 class File(NamedTuple):
     cells: bytes = b""
-    emptied: frozenset[int] = frozenset()  # by these opens
-
-
-def named(state: Directory, name: int, inode: int) -> Directory:
-    return Directory(state.inodes[:name] + (inode,) + state.inodes[name + 1:],
-                     state.known | {inode} if inode > 0 else state.known)
-
-
-def look_up(state: Directory, name: int, inode: int, may_create: bool) -> Optional[Directory]:
-    if state.inodes[name] == inode:
-        return state
-    is_new = state.inodes[name] == UNKNOWN or (may_create and state.inodes[name] == 0)
-    return named(state, name, inode) if is_new and inode not in state.known else None
-
-
-def move(state: Directory, names: list[int]) -> Optional[Directory]:
-    """Rename, or with one name unlink."""
-    inode = state.inodes[names[0]]
-    state = named(state, names[0], 0)
-    return None if inode == 0 else named(state, names[1], inode) if names[1:] else state
-
-
-def change(call: Call) -> tuple[float, float]:
-    return call.begin, settled(call)
-
-
-def name_events(call: Call, excuses: Excuses) -> Iterator[Event[Directory]]:
-    names = [FILES.index(word) for word in call.words[1:] if word in FILES]
-    name, creates = names[0], "creat" in call.flags
-    if call.error in ("ENOENT", "EEXIST"):
-        exists = call.error == "EEXIST"
-        is_possible = (creates and "excl" in call.flags) if exists else not creates
-        yield Event(call, excuses.earliest_view(call), call.end, lambda s: s if is_possible
-                    and (s.inodes[name] != 0) == exists else None, is_read=True)
-    elif call.is_refused:
-        return
-    elif call.verb in ("unlink", "rename"):
-        yield Event(call, *change(call), lambda s: move(s, names), is_optional=bool(call.error))
-    elif call.error:
-        if creates:
-            yield Event(call, *change(call), lambda s: None if s.inodes[name]
-                        else named(s, name, UNKNOWN), is_optional=True)
-    elif creates and "excl" in call.flags:
-        yield Event(call, *change(call), lambda s: None if s.inodes[name]
-                    else look_up(s, name, call.inode, True))
-    else:
-        inode = call.inode or call.result[0]
-        yield Event(call, excuses.earliest_view(call), call.end,
-                    lambda s: look_up(s, name, inode, creates))
+    emptied: frozenset[Truncation] = frozenset()
+    pending: Pending = ()
 
 
 def resized(cells: bytes, count: int) -> bytes:
@@ -88,25 +31,29 @@ def changed(cells: bytes, call: Call, appends: bool) -> bytes:
     return resized(cells, count if call.verb == "truncate" else max(count, len(cells)))
 
 
-def reading(call: Call, begin: float, sees: Callable[[bytes], bool]) -> Event[File]:
-    return Event(call, begin, call.end, lambda s: s if sees(s.cells) else None, is_read=True)
+def shows(call: Call, cells: bytes) -> bool:
+    if call.verb in ("read", "query"):
+        return cells == bytes(call.result)
+    if call.verb == "load":
+        return bool(resized(cells, call.cell + 1)[-1] == call.result)
+    return bool(len(cells) == (call.result[1] if call.verb == "stat" else call.result))
 
 
 class FileModel:
     def __init__(self, inode: int, excuses: Excuses) -> None:
         self.inode, self.excuses, self.history = inode, excuses, excuses.history
         self.stores = self.history.where("store", inode=inode, error="")
-        self.emptyings = [c for c in self.history.where("open", inode=inode) if "trunc" in c.flags]
+        self.truncations = [t for t in excuses.truncations.values() if t.opening.inode == inode]
 
     def events(self) -> Iterator[Event[File]]:
         names = self.history.names_of(self.inode)
         for call in self.history.calls:
-            if call in self.emptyings:
-                yield from self.emptying(call)
+            if "trunc" in call.flags and call.inode == self.inode:
+                yield from self.emptying(self.excuses.truncations[call.number])
             elif "trunc" in call.flags and call.error:
                 if not call.is_refused and call.words[2] in names:
-                    yield Event(call, self.excuses.earliest_view(call), NEVER,
-                                lambda s: File(b"", s.emptied), is_optional=True)
+                    yield Event(call, call.begin, NEVER, lambda s: File(b"", s.emptied),
+                                is_optional=self.excuses.grant("unknown"))
             elif call.verb == "stat" and not call.error and call.result[0] == self.inode:
                 yield from self.read(call)
             elif call.inode != self.inode or call.is_refused:
@@ -116,21 +63,21 @@ class FileModel:
             elif call.verb in ("read", "fstat", "map", "load") and not call.error:
                 yield from self.read(call)
 
-    def emptying(self, opening: Call) -> Iterator[Event[File]]:
-        writes = [write for write in self.excuses.first_write(opening) if not write.is_refused]
-        if not self.is_echo(opening, writes):
-            is_optional = self.excuses.grant("one step", writes)
-            # Even an old copy has the changes that its node has confirmed.
-            own = self.history.where(*CHANGES, node=opening.node, inode=self.inode, error="")
-            end = writes[-1].end if writes and self.excuses.is_overtaken(opening) else opening.end
-            yield Event(opening, self.excuses.earliest_view(opening), end,
-                        lambda s: File(b"", s.emptied | {opening.number}),
-                        is_optional=is_optional or self.excuses.may_not_empty(opening),
-                        after=tuple(call for call in own if call.end < opening.begin))
+    def emptying(self, truncation: Truncation) -> Iterator[Event[File]]:
+        opening, grant = truncation.opening, self.excuses.grant
+
+        def apply(state: File) -> File:
+            pending = tuple(p for p in state.pending if opening.begin <= p[0].pending_until)
+            return File(b"", state.emptied | {truncation}, (*pending, (truncation, state.cells)))
+
+        if not self.is_echo(opening, truncation.carriers):
+            yield Event(opening, opening.begin, opening.end, apply, after=(opening,),
+                        is_optional=grant("not emptied", truncation.may_fail())
+                        or grant("one step", truncation.carriers))
 
     def is_echo(self, opening: Call, writes: list[Call]) -> bool:
         """Did the write follow so soon and so undisturbed that both must be one step?"""
-        if not writes or writes[0].error or writes[0].end > opening.begin + DEFERRAL_SECONDS:
+        if not writes or writes[0].error or writes[0].end > opening.begin + 0.9 * DEFERRAL_SECONDS:
             return False
         between = [c for c in self.history.where(node=opening.node)
                    if c.end > opening.begin and c.begin < writes[0].end
@@ -139,8 +86,9 @@ class FileModel:
                    for c in between) and [c.verb for c in between] in ([], ["dup", "close"]) and (
             not self.history.during("outage", opening.begin, writes[0].end)
             and all(c.node != opening.node for c in self.stores)
-            and all(c is opening or c.node != opening.node or c.begin > writes[0].end
-                    or self.excuses.deferred_until(c) < opening.begin for c in self.emptyings))
+            and all(t.opening is opening or t.opening.node != opening.node
+                    or t.opening.begin > writes[0].end or t.awaited_until < opening.begin
+                    for t in self.truncations))
 
     def earlier_stores(self, call: Call, cells: range) -> tuple[Call, ...]:
         """A node sees its own stores at once."""
@@ -149,15 +97,19 @@ class FileModel:
                      and not self.excuses.write_back_can_fail(store))
 
     def change(self, call: Call) -> Event[File]:
-        opening = self.history.opens[call.description]
-        appends = "append" in opening.flags
-        may_empty = (opening in self.emptyings and call in self.excuses.first_write(opening)
-                     and not self.excuses.is_overtaken(opening))
+        appends = "append" in self.history.opens[call.description].flags
+        carried = {t for t in self.truncations if call in t.carriers}
+        retried = {t for t in self.truncations if t.is_retried_by(call)}
+        passed = {t for t in self.truncations
+                  if call.begin <= t.pending_until and not t.is_committed_by(call)}
 
-        def apply(state: File) -> File:
-            if may_empty and opening.number not in state.emptied:
-                state = File(b"", state.emptied | {opening.number})
-            return File(changed(state.cells, call, appends), state.emptied)
+        def apply(state: File) -> Optional[File]:
+            if retried - state.emptied:
+                return None
+            if carried - state.emptied:
+                state = File(b"", state.emptied | carried)
+            return File(changed(state.cells, call, appends), state.emptied, tuple(
+                (t, changed(cells, call, appends)) for t, cells in state.pending if t in passed))
 
         if call.verb == "store":
             self.excuses.grant("late store")
@@ -167,7 +119,8 @@ class FileModel:
                          after=self.earlier_stores(call, range(call.cell, call.cell + 1)))
         first = int(call.words[2])
         cells = range(first, first + int(call.words[3])) if call.verb == "write" else range(0)
-        return Event(call, *change(call), apply, is_optional=bool(call.error),
+        return Event(call, call.begin, settled(call), apply,
+                     is_optional=self.excuses.grant("unknown", call.error),
                      after=() if appends else self.earlier_stores(call, cells))
 
     def read(self, call: Call) -> Iterator[Event[File]]:
@@ -179,24 +132,31 @@ class FileModel:
                     s.node == call.node and s.cell == call.cell for s in self.stores):
                 return
             begin = min(begin, max(locks))
-        if self.excuses.grant("deferred", any(
-                (c.node != call.node or call.verb == "load") and c.begin <= call.end
-                and begin <= self.excuses.deferred_until(c) for c in self.emptyings
-                if not self.is_echo(c, self.excuses.first_write(c)))):
-            return
-        if call.verb == "read":
-            event = reading(call, begin, lambda cells: cells == bytes(call.result))
-            yield replace(event, after=self.earlier_stores(call, range(len(call.result))))
-        elif call.verb == "load":
-            value: int = call.result
-            yield reading(call, begin, lambda cells: resized(cells, call.cell + 1)[-1] == value)
-        else:
-            size: float = call.result[1] if call.verb == "stat" else call.result
-            yield reading(call, begin, lambda cells: len(cells) == size)
+        is_old = self.excuses.may_be_old(call) or call.verb == "load"
+        missed = {t for t in self.truncations
+                  if t.opening.begin <= call.end and begin <= t.pending_until
+                  and (t.opening.node != call.node or t.is_refused or is_old)}
+        awaited = {t for t in self.truncations if t.is_awaited_by(call) and not is_old}
+        is_early = shows(call, b"") and any(t.shows_empty_early(call) for t in self.truncations)
+        self.excuses.grant("deferred", missed)
+
+        def apply(state: File) -> Optional[File]:
+            """A read that sees a truncation proves that it is committed."""
+            for i, (truncation, cells) in enumerate(state.pending):
+                if truncation in missed and shows(call, cells):
+                    return state._replace(pending=state.pending[i:])
+            is_right = shows(call, state.cells) and awaited <= state.emptied
+            return state._replace(pending=()) if is_right else None
+
+        stores = self.earlier_stores(call, range(len(call.result))) if call.verb == "read" else ()
+        if not self.excuses.grant("early size", is_early):
+            yield Event(call, begin, call.end, apply, is_read=True,
+                        after=(call, *stores, *self.excuses.seen_before(call)))
 
 
 def database_event(call: Call, excuses: Excuses) -> Event[File]:
     if call.verb == "query":
-        return reading(call, excuses.earliest_view(call), lambda c: c == bytes(call.result))
-    return Event(call, *change(call), lambda s: File(s.cells + bytes([call.value])),
+        return Event(call, excuses.earliest_view(call), call.end,
+                     lambda s: s if shows(call, s.cells) else None, is_read=True)
+    return Event(call, call.begin, settled(call), lambda s: File(s.cells + bytes([call.value])),
                  is_optional=bool(call.error))

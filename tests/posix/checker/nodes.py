@@ -127,7 +127,7 @@ class Nodes:
         self.active.discard(("cut", node))
 
     async def freeze(self, node: int) -> None:
-        await self.begin_lasting("freeze", node, "freeze_daemon", "outage", "old")
+        await self.begin_lasting("freeze", node, "freeze_daemon", "outage", "old", "freeze")
 
     async def stop(self, node: int) -> None:
         await self.begin_lasting("stop", node, "stop", "outage", "takeover", "lapse", "stop")
@@ -243,5 +243,5 @@ class Nodes:
                 return episode
         begin = max((e.end for e in self.episodes if e.end < moment), default=self.began)
         end = min((e.end for e in self.episodes if e.end > moment), default=time.monotonic())
-        self.episodes.append(Episode(begin, end, {("unplanned", 0)}))
+        self.episodes.append(Episode(begin, end, {("unplanned", node) for node in NODES}))
         return self.episodes[-1]

@@ -10,6 +10,7 @@ from typing import Callable, Generic, Hashable, Optional, TypeVar
 from history import Call
 
 State = TypeVar("State", bound=Hashable)
+Other = TypeVar("Other", bound=Hashable)
 STATES_MAX = 100_000
 
 
@@ -24,9 +25,13 @@ class Event(Generic[State]):
     begin: float
     end: float
     apply: Callable[[State], Optional[State]]  # None if it cannot happen in this state
-    is_read: bool = False
+    is_read: bool = False  # It observes the state, and changes it only if it must to fit.
     is_optional: bool = False
-    after: tuple[Call, ...] = ()  # whose events come first, although they may end later
+    after: tuple[Call, ...] = ()  # whose other events come first, although they may end later
+
+    def with_effect(self, apply: Callable[[Other], Optional[Other]]) -> "Event[Other]":
+        return Event(self.call, self.begin, self.end, apply, self.is_read, self.is_optional,
+                     self.after)
 
 
 def has_order(events: list[Event[State]], first: State) -> bool:
@@ -37,7 +42,8 @@ def has_order(events: list[Event[State]], first: State) -> bool:
     events = sorted((e for e in events if e.begin <= e.end or not e.is_optional),
                     key=lambda event: event.end)
     needed = mask(lambda event: not event.is_optional)
-    before = [mask(lambda e: e.end < event.begin or e.call in event.after) for event in events]
+    before = [mask(lambda e: e.end < event.begin or (e.call in event.after and e is not event))
+              for event in events]
     stack, seen = [(0, first)], {(0, first)}
     while stack:
         past, state = stack.pop()
@@ -49,8 +55,8 @@ def has_order(events: list[Event[State]], first: State) -> bool:
                 continue
             if (then := event.apply(state)) is not None:
                 choices.append((past | 1 << i | before[i], then))
-                if event.is_read and before[i] & ~past == 0:  # It rules nothing out.
-                    choices = choices[-1:]
+                if event.is_read and then == state and before[i] & ~past == 0:
+                    choices = choices[-1:]  # It rules nothing out.
                     break
         stack += [choice for choice in reversed(choices) if choice not in seen]
         seen.update(choices)

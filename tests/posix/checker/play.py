@@ -78,6 +78,14 @@ class Puppet:
         self.killed = min(self.killed, time.monotonic())
         self.flush()
 
+    def interrupt(self) -> None:
+        if self.writer and not self.writer.is_closing():
+            begin = time.monotonic()
+            with suppress(ProcessLookupError):
+                signal.pidfd_send_signal(self.pidfd, signal.SIGUSR1)
+            self.player.calls.append(Call(next(SERIALS), self.who, ("signal",), begin=begin,
+                                          end=time.monotonic()))
+
     def may_wait_for_a_lock(self) -> bool:
         words = self.queue[0].words if self.queue else ("",)
         return words[-1] == "wait" or " ".join(words).startswith(("begin lmdb", "connect wal"))
@@ -124,7 +132,8 @@ class Puppet:
     def record_end(self, cause: str) -> None:
         now = time.monotonic()
         call = self.queue[0] if self.queue and self.queue[0].begin != NEVER else None
-        own = [c.begin for c in [*self.player.calls, call] if c and c.process is self.who]
+        own = [c.begin for c in [*self.player.calls, call]
+               if c and c.process is self.who and c.verb != "signal"]
         last = Call(next(SERIALS), self.who, ("kill",), begin=max([self.killed, *own]), end=now)
         if call and call.verb == "exit":
             last.words, last.begin = call.words, call.begin
@@ -185,6 +194,8 @@ class Player:
             del self.actors[actor]
         if verb == "kill":
             puppet.kill()
+        elif verb == "signal":
+            puppet.interrupt()
         elif verb == "fork":
             puppet.send(verb, child=self.new_puppet("k" + actor[1], puppet.who))
         else:
@@ -327,8 +338,8 @@ class Stage:
         server = await asyncio.start_unix_server(self.greet, self.address, backlog=1024)
         try:
             await self.perform()
-            outcome = Outcome([History(p.directory, self.plan.is_hard, list(p.calls),
-                                       nodes.episodes, nodes.health, p.quiet)
+            outcome = Outcome([History(p.directory, self.plan.is_hard, self.plan.reads,
+                                       list(p.calls), nodes.episodes, nodes.health, p.quiet)
                                for p in self.players], nodes.faults, nodes.snapshots)
         except Broken as error:
             outcome.findings.append(Finding("the nodes do not recover", None, str(error)))

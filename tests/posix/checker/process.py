@@ -6,6 +6,9 @@ uses. A store changes only the first byte of a cell, because larger stores are n
 first bytes of the cells are the content that is judged.
 
 Each public method of Calls is a call. Its arguments are the words of the step.
+
+The step "signal" sends a signal that has a handler. Python repeats most calls after EINTR, so a
+change that lands in spite of that error shows as one that was made twice.
 """
 import ctypes
 import errno
@@ -279,6 +282,7 @@ def start(calls: Calls, serial: int, user: int) -> int:
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         signal.signal(signal.SIGCHLD, signal.SIG_IGN)
         signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.signal(signal.SIGUSR1, lambda *_: None)
         os.umask(0)
         os.setgroups([])
         os.setgid(user)

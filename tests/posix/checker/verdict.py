@@ -13,13 +13,14 @@ from typing import Iterator
 from excuses import MAP_CALLS, Excuses
 from history import Call, Finding, History
 from locks import Locks
-from model import Directory, File, FileModel, database_event, name_events
+from model import File, FileModel, database_event
+from names import NAME_CALLS, Directory, name_events
 from order import Event, State, Undecided, has_order
 from plan import DATABASES
+from tree import Tree, TreeModel
 
-NAME_CALLS = ("open", "stat", "unlink", "rename")
 SETTINGS = {"outage", "lapse", "takeover", "snapshot", "disk", "directory", "soft",
-            "O_TRUNC", "store", "lock", "unlink", "rename", "fork", *DATABASES}
+            "O_TRUNC", "store", "lock", "unlink", "rename", "fork", "signal", *DATABASES}
 
 
 def is_ordinary(call: Call) -> bool:
@@ -28,6 +29,16 @@ def is_ordinary(call: Call) -> bool:
             or (call.error in ("ENOENT", "EEXIST") and call.verb in NAME_CALLS)
             or (call.verb == "lock"
                 and call.error == ("EDEADLOCK" if call.words[-1] == "wait" else "EAGAIN")))
+
+
+def fault_of(event: Event[State], first: State) -> str:
+    """Say what is wrong with the call if all else is right without this event."""
+    call = event.call
+    if call.error == "ESTALE":
+        return "gets ESTALE without a cause"
+    if event.is_read and call.needs_its_path:
+        return "reaches a replaced file"
+    return "has a wrong result" if event.is_read or is_look_up(event, first) else "is lost"
 
 
 def is_look_up(event: Event[State], first: State) -> bool:
@@ -49,21 +60,33 @@ class Verdict:
         yield from self.locks.double_grants()
         for call in history.where("lock", error="EAGAIN"):
             if not any(excuses.may_block(holding, request) for request in self.locks.requests
-                       if request.call is call for holding in self.locks.holdings):
+                       if request.call is call for holding in self.locks.requests):
                 yield Finding("a free lock is refused", call)
         for call in history.calls:
             if not is_ordinary(call) and not excuses.excuse_error(call):
                 yield Finding(f"{what(call)} gets {call.error} without a cause", call)
                 break  # Later errors may only follow from this one.
-        yield from self.judge([event for call in history.where(*NAME_CALLS)
-                               for event in name_events(call, excuses)], Directory())
-        for inode in sorted({call.inode for call in history.calls} - {0}):
-            yield from self.judge(list(FileModel(inode, excuses).events()), File())
+        yield from self.judge_tree()
         for name in DATABASES:
             calls = [c for c in history.where("commit", "query", database=name)
                      if not c.error or (c.verb == "commit" and not c.is_refused)]
             yield from self.judge([database_event(call, excuses) for call in calls], File())
         self.counts.update({f"excuse: {name}": count for name, count in excuses.used.items()})
+
+    def judge_tree(self) -> list[Finding]:
+        """The parts come first, because their searches are small and name a fault best."""
+        history = self.history
+        names = list(name_events(self.excuses))
+        files = {inode: list(FileModel(inode, self.excuses).events())
+                 for inode in sorted({call.inode for call in history.calls} - {0})}
+        findings = list(self.judge(names, Directory()))
+        for events in files.values():
+            findings += self.judge(events, File())
+        # Stores can land so late that their orders would multiply beyond any search.
+        tree = TreeModel(history, names, {inode: [self.fenced(event) for event in events]
+                                          for inode, events in files.items()
+                                          if not history.where("store", inode=inode)})
+        return findings or list(self.judge(tree.events, tree.first))
 
     def fenced(self, event: Event[State]) -> Event[State]:
         call = event.call
@@ -72,19 +95,20 @@ class Verdict:
         deadline = self.locks.deadline(call)
         if deadline >= event.end:
             return event
-        self.counts["changes that a lock has bounded"] += 1
         # These two are answered before they are made, so they cannot always be refused.
         is_void = deadline < event.begin and call.verb in ("store", "open")
         return replace(event, end=deadline, is_optional=event.is_optional or is_void)
 
     def judge(self, free: list[Event[State]], first: State) -> Iterator[Finding]:
-        events = [event if is_look_up(event, first) else self.fenced(event) for event in free]
+        is_whole = isinstance(first, Tree)  # Its parts have been fenced and counted.
+        events = [e if is_whole or is_look_up(e, first) else self.fenced(e) for e in free]
+        self.counts["changes that a lock has bounded"] += sum(e not in free for e in events)
         try:
             is_explained = has_order(events, first)
         except Undecided:
             self.counts["undecided searches"] += 1
             return
-        self.counts["events in order"] += len(events)
+        self.counts["events in order"] += 0 if is_whole else len(events)
         if not is_explained:
             yield self.explain(events, free, first)
 
@@ -103,9 +127,7 @@ class Verdict:
         # A store can land so late that a read is easily blamed for its loss.
         for i, event in sorted(latest_first, key=lambda e: (e[1].call.verb != "store",
                                                             not e[1].is_read)):
-            only_looks = event.is_read or is_look_up(event, first)
-            suspects.append((i, replace(event, is_optional=True),
-                             "has a wrong result" if only_looks else "is lost"))
+            suspects.append((i, replace(event, is_optional=True), fault_of(event, first)))
         suspects += [(i, replace(event, end=self.history.quiet), "lands late")
                      for i, event in latest_first if not event.is_read]
         for i, event, fault in suspects:

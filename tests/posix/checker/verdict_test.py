@@ -2,7 +2,8 @@
 """The verdict finds each kind of planted fault, and accepts the nearest history that is right.
 
 A history is written as calls that follow each other, with their results after "=". A line that
-begins with "*" starts an episode with these facts on n1, or without facts ends it.
+begins with "*" starts an episode with these facts on n1, or without facts ends it. A call takes
+0.02 s, or until the end if it has "&". The line "+ 9" lets nine seconds pass.
 """
 import json
 import sys
@@ -11,8 +12,10 @@ from pathlib import Path
 
 from excuses import EXCUSES
 from history import Call, Episode, History, Process
+from nodes import SLOW
 from verdict import judge
 
+END = 100 * SLOW
 FILE = "a1 open 0 f rw,creat = 7; a1 write 0 0 2; a2 open 0 f rw,append = 7;"  # has [1, 1]
 MAP = FILE + "a1 map 0 = 2; a1 store 0 0;"
 LOCK = FILE + "a1 lock 0 flock ex all try;"
@@ -20,6 +23,11 @@ TAKEN = LOCK + "* outage lapse; a2 lock 0 flock ex all try; *;"
 OVERTAKEN = LOCK + ("a1 open 1 g rw,creat = 8; a1 write 1 0 2; a1 map 1 = 2; a2 open 1 g rw = 8;"
                     "* outage lapse; a2 lock 0 flock ex all try; a1 store 1 0;")  # g has [2, 2]
 WAL = "a1 connect wal off; a1 begin wal; a1 commit wal;"
+REPLACE = "b2 open 0 g w,creat = 8; b2 rename g f;"
+CUT = FILE + "* outage old;"
+REPLACED = CUT + REPLACE
+EMPTIED = FILE + "b1 open 0 f w,trunc = 7;"
+REFUSED = EMPTIED + "* full; b1 write 0 0 1 = ENOSPC; *;"
 CASES = [  # the common part, the right end, the wrong end, and its finding
     (FILE + "a2 write 0 0 1; z3 open 0 f r = 7;", "z3 read 0 = [1,1,2]", "z3 read 0 = [1,1]",
      "read has a wrong result"),
@@ -46,6 +54,9 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
      "two conflicting locks are held"),
     (LOCK + "a1 lock 0 flock un all try;", "a2 lock 0 flock ex all try",
      "a2 lock 0 flock ex all try = EAGAIN", "a free lock is refused"),
+    (FILE + "a1 lock 0 flock ex all try & = EAGAIN; a2 lock 0 flock ex all try = EAGAIN;",
+     "* outage lapse; a2 lock 0 flock ex all try", "a2 lock 0 flock ex all try",
+     "a free lock is refused"),
     (TAKEN, "a1 write 0 0 1 = EIO", "a1 write 0 0 1", "write lands after its lock has gone"),
     (TAKEN + "a1 map 0 = 2; a1 store 0 0; z2 open 0 f r = 7;", "z2 read 0 = [1,1]",
      "z2 read 0 = [2,1]", "store lands after its lock has gone"),
@@ -68,18 +79,88 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
      "commit wal gets BUSY without a cause"),
     (WAL + "* outage full;", "a1 begin wal = SQLITE_FULL", "a1 begin wal = SIGBUS",
      "begin wal gets SIGBUS without a cause"),
+
+    # An old read never covers a change.
+    (REPLACED, "b1 open 0 f w,trunc = 8", "b1 open 0 f w,trunc = 7", "O_TRUNC has a wrong result"),
+    (REPLACED + "b1 open 0 f w = 7; *;", "b1 write 0 0 1 = ESTALE", "b1 write 0 0 1",
+     "write reaches a replaced file"),
+    (REPLACED + "b1 open 0 f rw = 7; *;", "b1 lock 0 flock ex all try = ESTALE",
+     "b1 lock 0 flock ex all try", "lock reaches a replaced file"),
+    (CUT + "a2 write 0 0 1; b1 open 0 f w,trunc = 7; b1 close 0; *;", "a2 read 0 = []",
+     "a2 read 0 = [2]", "read has a wrong result"),
+    (CUT, "a2 stat g = ENOENT; b1 open 0 g w,creat = 8", "a2 unlink g; b1 open 0 g w,creat = 8",
+     "unlink is lost"),
+    ("strict;" + CUT + "a2 write 0 0 1;", "a1 read 0 = [1,1,2]", "a1 read 0 = [1,1]",
+     "read has a wrong result"),
+    (CUT + "a2 write 0 0 1;", "a1 read 0 = [1,1]", "a1 lock 0 flock ex all try; a1 read 0 = [1,1]",
+     "read has a wrong result"),
+
+    # ESTALE needs a path from the old copy that led elsewhere when the quorum returned.
+    (CUT + "b1 open 0 f w = 7; *; + 9;" + REPLACE, "b1 write 0 0 1", "b1 write 0 0 1 = ESTALE",
+     "write gets ESTALE without a cause"),
+    (REPLACED + "*;", "a1 write 0 0 1", "a1 write 0 0 1 = ESTALE",
+     "write gets ESTALE without a cause"),
+    (REPLACED + "b1 open 0 f rw = 7; *;", "b1 read 0 = [1,1]", "b1 read 0 = ESTALE",
+     "read gets ESTALE without a cause"),
+    (FILE + "* outage old lapse;" + REPLACE, "b1 unlink f", "b1 unlink f = ESTALE",
+     "unlink gets ESTALE without a cause"),
+    (FILE + "* outage lapse;", "a2 unlink f; a1 read 0 = ESTALE",
+     "a2 rename f g; a1 read 0 = ESTALE", "read gets ESTALE without a cause"),
+
+    # Names and files have one order.
+    (CUT + "a2 write 0 0 1; a2 rename f g;", "a1 stat g = [7,3]", "a1 stat g = [7,2]",
+     "stat has a wrong result"),
+    (CUT + "a2 unlink f; a2 write 0 0 1; a1 read 0 = [1,1,2];", "a1 stat f = ENOENT",
+     "a1 open 1 f r = 7", "read has a wrong result"),
+    (REPLACED + "b1 open 0 f w = 7; b1 write 0 0 1 = KILLED; *;", "a2 read 0 = [1,1]",
+     "a2 read 0 = [2,1]", "read has a wrong result"),
+    (CUT, "b1 open 0 f w,trunc = KILLED;" + REPLACE + "a2 read 0 = []",
+     REPLACE + "b1 open 0 f w,trunc = KILLED; a2 read 0 = []", "read has a wrong result"),
+
+    # Only a prompt first write is one step with its open.
+    (EMPTIED + "a2 write 0 0 2;", "b1 write 0 0 1; a2 read 0 = [3]",
+     "+ 9; b1 write 0 0 1; a2 read 0 = [3]", "read has a wrong result"),
+    (EMPTIED + "a2 write 0 0 2;", "* outage freeze; + 9; *; b1 write 0 0 1; a2 read 0 = [3]",
+     "* outage old; + 9; *; b1 write 0 0 1; a2 read 0 = [3]", "read has a wrong result"),
+    (EMPTIED, "c1 open 1 f w,trunc = 7; b1 write 0 0 2; c1 write 1 0 1; a2 read 0 = [3]",
+     "b1 open 1 f w,trunc = 7; b1 write 0 0 2; b1 write 1 0 1; a2 read 0 = [3]",
+     "read has a wrong result"),
+    (REFUSED + "a1 read 0 = [1,1]; a2 write 0 0 2; b1 write 0 0 1;", "a2 read 0 = [4,3]",
+     "a2 read 0 = [4]", "read has a wrong result"),
+    (REFUSED + "b1 write 0 0 1;", "a2 read 0 = [3]", "a2 read 0 = [3,1]",
+     "read has a wrong result"),
+    (EMPTIED + "* full;", "b1 write 0 0 1 = ENOSPC; b1 close 0; a2 read 0 = [1,1]",
+     "+ 9; b1 write 0 0 1 = ENOSPC; b1 close 0; a2 read 0 = [1,1]", "read has a wrong result"),
+
+    # Until a truncation is committed, other nodes see the old content or the new one.
+    (EMPTIED, "a2 read 0 = []", "a2 read 0 = [0,0]", "read has a wrong result"),
+    (EMPTIED + "a2 write 0 0 1;", "a2 fstat 0 = 3", "a2 fstat 0 = 2", "fstat has a wrong result"),
+    (EMPTIED + "a1 pause; b1 write 0 0 1 &;", "a2 read 0 = [2]", "a2 read 0 = [2,1]",
+     "read has a wrong result"),
+    (EMPTIED, "a2 read 0 = [1,1]; a2 read 0 = []", "a2 read 0 = []; a2 read 0 = [1,1]",
+     "read has a wrong result"),
+    (EMPTIED + "+ 9;", "a2 read 0 = []", "a2 read 0 = [1,1]", "read has a wrong result"),
+    (EMPTIED, "a1 read 0 = []; b1 write 0 0 1", "a1 read 0 = [1,1]; b1 write 0 0 1",
+     "read has a wrong result"),
+
+    # EINTR needs a signal, and means that nothing happened.
+    (FILE + "a1 unlink f & = EINTR;", "a1 signal", "a2 signal",
+     "unlink gets EINTR without a cause"),
+    (FILE + "a1 write 0 0 1 & = EINTR; a1 signal;", "a2 read 0 = [1,1]", "a2 read 0 = [2,1]",
+     "read has a wrong result"),
 ]
 
 
-def make_call(number: int, process: Process, line: str, earlier: list[Call]) -> Call:
+def make_call(number: int, now: float, process: Process, line: str, earlier: list[Call]) -> Call:
     text, _, result = line.partition(" = ")
-    call = Call(number, process, tuple(text.split()), begin=number, end=number + 0.5)
+    call = Call(number, process, tuple(text.rstrip("&").split()), begin=now,
+                end=END - 1 if "&" in text else now + 0.02)
     call.value = 1 + sum(c.verb in ("write", "store", "commit") for c in earlier)
     if result[:1].isalpha():
         call.error = result
     elif result:
         call.result = json.loads(result)
-    if call.verb == "open":
+    if call.verb == "open" and not call.error:
         call.description, call.inode = number, call.result
     for other in earlier:
         slot = {"open": other.words[1:2], "dup": other.words[2:3]}.get(other.verb)
@@ -89,22 +170,28 @@ def make_call(number: int, process: Process, line: str, earlier: list[Call]) -> 
 
 
 def findings_of(story: str) -> list[str]:
-    """The mounts are hard, and the calls of z read the final tree."""
+    """The mounts are hard, and the calls of z read the final tree. "strict" sets the reads."""
     processes: dict[str, Process] = {}
     calls: list[Call] = []
     episodes: list[Episode] = []
+    now, reads = 0.0, "fresh"
     for number, line in enumerate(story.split(";"), 1):
         name, _, rest = line.strip().partition(" ")
-        if name != "*":
+        now += 0.04
+        if name == "strict":
+            reads = name
+        elif name == "+":
+            now += float(rest) * SLOW
+        elif name != "*":
             process = processes.setdefault(name, Process(name, int(name[1])))
-            calls.append(make_call(number, process, rest, calls))
+            calls.append(make_call(number, now, process, rest, calls))
         elif rest:
-            episodes.append(Episode(number, facts={(fact, 1) for fact in rest.split()}))
+            episodes.append(Episode(now, facts={(fact, 1) for fact in rest.split()}))
         else:
-            episodes[-1].end = number
-    quiet = min((call.begin for call in calls if call.process.name[0] == "z"), default=99) - 0.1
-    calls += [Call(0, process, ("exit",), begin=100, end=101) for process in processes.values()]
-    history = History("p0", True, calls, episodes, {1: "", 2: "", 3: ""}, quiet)
+            episodes[-1].end = now
+    quiet = min((call.begin for call in calls if call.process.name[0] == "z"), default=END) - 0.01
+    calls += [Call(0, process, ("exit",), begin=END, end=END) for process in processes.values()]
+    history = History("p0", True, reads, calls, episodes, {1: "", 2: "", 3: ""}, quiet)
     return [finding.kind for finding in judge(history, Counter())]
 
 
