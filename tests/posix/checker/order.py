@@ -12,6 +12,7 @@ from history import Call
 State = TypeVar("State", bound=Hashable)
 Other = TypeVar("Other", bound=Hashable)
 STATES_MAX = 100_000
+WAYS_MAX = 32  # Comparing with more costs more time than it saves.
 
 
 class Undecided(Exception):
@@ -45,6 +46,7 @@ def has_order(events: list[Event[State]], first: State) -> bool:
     before = [mask(lambda e: e.end < event.begin or (e.call in event.after and e is not event))
               for event in events]
     stack, seen = [(0, first)], {(0, first)}
+    ways = {(0, first): [0]}  # the first pasts that had these needed events and this state
     while stack:
         past, state = stack.pop()
         if needed & ~past == 0:
@@ -58,8 +60,14 @@ def has_order(events: list[Event[State]], first: State) -> bool:
                 if event.is_read and then == state and before[i] & ~past == 0:
                     choices = choices[-1:]  # It rules nothing out.
                     break
-        stack += [choice for choice in reversed(choices) if choice not in seen]
-        seen.update(choices)
+        for past, state in reversed(choices):
+            # It gains nothing to reach the same point with fewer optional events left.
+            others = ways.setdefault((past & needed, state), [])
+            if (past, state) not in seen and all(other & ~past for other in others):
+                seen.add((past, state))
+                stack.append((past, state))
+                if len(others) < WAYS_MAX:
+                    others.append(past)
         if len(seen) > STATES_MAX:
             raise Undecided
     return False
