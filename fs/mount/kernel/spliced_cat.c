@@ -1,37 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/kernel/spliced_cat.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <unistd.h>
 
 #include "fs/mount/kernel/caller.h"
 
 enum { BUSYBOX_BYTES = 16 << 20 };
 
-/* All commands of BusyBox share one loop, which survives any failure. It calls
- * sendfile(out, in, NULL, BUSYBOX_BYTES). */
-static bool is_busybox(const struct system_call *call)
-{
-	return call->number == SYS_sendfile && call->arguments[2] == 0 &&
-	       call->arguments[3] == BUSYBOX_BYTES;
-}
-
-/* Other cats survive only the failure of their first splice(in, NULL, ...). */
-static bool is_first_splice_of_cat(pid_t pid, const struct system_call *call)
+static bool is_cat(pid_t pid)
 {
 	char name[FS_PROCESS_BYTES + 1];
 
-	if (call->number != SYS_splice || call->arguments[1] != 0) {
-		return false;
-	}
 	caller_name(pid, name, sizeof name);
-	return strcmp(name, "cat") == 0 &&
-	       caller_is_at_start(pid, (int)call->arguments[0]);
+	return strcmp(name, "cat") == 0;
 }
 
+static bool is_busybox(pid_t pid)
+{
+	char link[32], program[PATH_MAX] = "";
+
+	snprintf(link, sizeof link, "/proc/%d/exe", (int)pid);
+	return readlink(link, program, sizeof program - 1) > 0 &&
+	       strstr(basename(program), "busybox") != NULL;
+}
+
+/* All commands of BusyBox share one loop, which survives any failure of its
+ * sendfile(out, in, NULL, BUSYBOX_BYTES). Other cats survive only that of their first
+ * splice(in, NULL, ...). */
 bool spliced_cat_falls_back(pid_t pid)
 {
 	struct system_call call = caller_system_call(pid);
 
-	return is_busybox(&call) || is_first_splice_of_cat(pid, &call);
+	if (call.number == SYS_sendfile) {
+		return call.arguments[2] == 0 &&
+		       call.arguments[3] == BUSYBOX_BYTES &&
+		       (is_cat(pid) || is_busybox(pid));
+	}
+	return call.number == SYS_splice && call.arguments[1] == 0 &&
+	       is_cat(pid) && caller_is_at_start(pid, (int)call.arguments[0]);
 }

@@ -60,5 +60,12 @@ def cat_follows_the_events(directory: Path, program: str) -> None:
             cat.kill()
 
 
-play_all([(case, program) for program in ("busybox", "coreutils")
-          for case in (cat_prints_the_old_or_the_new_value, cat_follows_the_events)])
+def other_programs_may_call_what_busybox_calls(directory: Path) -> None:
+    (OTHER / directory / "f").write_bytes(SHORT)
+    with open(PLAIN / directory / "f") as file, open(os.devnull, "w") as sink:
+        expect("sendfile", os.sendfile(sink.fileno(), file.fileno(), None, 16 << 20), len(SHORT))
+
+
+play_all([other_programs_may_call_what_busybox_calls,
+          *[(case, program) for program in ("busybox", "coreutils")
+            for case in (cat_prints_the_old_or_the_new_value, cat_follows_the_events)]])
