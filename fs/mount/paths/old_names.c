@@ -22,13 +22,16 @@ static struct access_rights rights_of(struct kv_reader *state,
 				      const struct fs_attr *attr)
 {
 	struct access_rights rights = {attr->mode, attr->uid, attr->gid, 0};
-	struct buffer acl = {0};
+	struct buffer value = {0};
+	int rc = S_ISLNK(attr->mode)
+			 ? fs_readlink(state, attr->ino, &value)
+			 : fs_getxattr(state, attr->ino,
+				       bytes_of_text(FS_ACL_ACCESS), &value);
 
-	if (fs_getxattr(state, attr->ino, bytes_of_text(FS_ACL_ACCESS), &acl) ==
-	    0) {
-		rights.acl_hash = hash_of(buffer_bytes(&acl));
+	if (rc == 0) {
+		rights.hash = hash_of(buffer_bytes(&value));
 	}
-	buffer_deinit(&acl);
+	buffer_deinit(&value);
 	return rights;
 }
 
@@ -172,14 +175,15 @@ static uint64_t end_of_earlier_walks(const struct buffer *names)
 	return before;
 }
 
-/* A link that leaves the tree can come back under any name. */
+/* The kernel does not ask for "..", and a link that leaves the tree can come back under any
+ * name. So all links of a walk count. */
 static bool may_precede(const struct old_name *name,
 			const struct old_name *next, bool is_last_walk)
 {
 	if (name->old.ino == next->dir || !S_ISLNK(name->old.file.mode)) {
 		return name->old.ino == next->dir;
 	}
-	if (name->target_hash == 0 || (name->target_dir == 0 && is_last_walk)) {
+	if (name->target_hash == 0 || is_last_walk) {
 		return true;
 	}
 	return name->target_hash == next->text_hash &&
@@ -217,12 +221,20 @@ static bool may_have_lost(const struct access_rights *old,
 {
 	uint32_t bits = now->uid == uid ? access << 6 : access << 3 | access;
 	bool is_sure = (now->mode & bits) == bits &&
-		       (now->uid == uid || now->acl_hash == 0);
+		       (now->uid == uid || now->hash == 0);
 
 	return uid != 0 && !is_sure &&
 	       ((old->mode & ~now->mode & bits) != 0 ||
 		(old->uid == uid) != (now->uid == uid) ||
-		old->gid != now->gid || old->acl_hash != now->acl_hash);
+		old->gid != now->gid || old->hash != now->hash);
+}
+
+/* `ln -sfn` makes a new link even if the target stays. */
+static bool leads_elsewhere(const struct old_name *n)
+{
+	return S_ISLNK(n->old.file.mode) && S_ISLNK(n->present.file.mode)
+		       ? n->present.file.hash != n->old.file.hash
+		       : n->present.ino != n->old.ino;
 }
 
 bool old_names_mislead(const struct buffer *path, uint64_t ino, uint32_t uid,
@@ -231,7 +243,7 @@ bool old_names_mislead(const struct buffer *path, uint64_t ino, uint32_t uid,
 	for (size_t i = 0; i < old_names_count(path); i++) {
 		const struct old_name *n = old_names_at(path, i);
 
-		if (n->present.ino != n->old.ino ||
+		if (leads_elsewhere(n) ||
 		    may_have_lost(&n->old.dir, &n->present.dir, uid, X_OK) ||
 		    (n->old.ino == ino &&
 		     may_have_lost(&n->old.file, &n->present.file, uid,

@@ -5,7 +5,8 @@
  * The kernel asks for one name at a time, and does not say where a path begins. So a path
  * is reconstructed backwards: it has the name of its file, the name of that one's
  * directory, and so on. A symbolic link belongs to it if its target ends in one of these
- * names. That may include a link that was not followed, which errs on the safe side.
+ * names, or if the same thread has just looked it up. That may include a link that was not
+ * followed, which errs on the safe side.
  *
  * A list of names is a buffer of struct old_name, in no order. Nothing here takes a lock. */
 #ifndef FS_MOUNT_PATHS_OLD_NAMES_H
@@ -15,7 +16,8 @@
 
 struct access_rights {
 	uint32_t mode, uid, gid;
-	uint32_t acl_hash; /* 0: there is no ACL */
+	uint32_t
+		hash; /* of the ACL, or of the target of a link; 0: there is neither */
 };
 
 /* What a look-up finds. */

@@ -7,6 +7,10 @@
 #include "base/mem.h"
 #include "fs/mount/paths/name_lists.h"
 
+/* OP4. While changes of hidden callers follow each other this closely, more may be queued
+ * in the kernel. A busy program looks the same, so there is a limit. */
+enum { DRAIN_MS = 1000, DRAIN_GAP_MS = 250, DRAIN_MS_MAX = 10000 };
+
 struct old_paths {
 	struct mount_common *common;
 	pthread_mutex_t lock;
@@ -23,7 +27,7 @@ struct old_paths {
 	uint64_t round_number; /* it judges the names up to this one */
 	_Atomic uint64_t barrier;
 	int barrier_status;
-	uint64_t drained_ms; /* OP4 */
+	uint64_t drain_began_ms, hidden_change_ms; /* OP4 */
 };
 
 static struct name_list *list_of_handle(const struct old_paths *p,
@@ -73,7 +77,7 @@ static void judge(struct old_paths *p)
 			name_lists_remove(&p->lists, list);
 		} else if (!old_paths_is_judged(p, list->record.last_number)) {
 			if (list->record.owner == OWNER_HIDDEN) {
-				p->drained_ms = clock_ms() + OLD_PATHS_DRAIN_MS;
+				p->drain_began_ms = clock_ms();
 			}
 			judge_list(p, list);
 		}
@@ -99,19 +103,29 @@ static void save_the_rest(struct old_paths *p)
 	}
 }
 
+/* OP4. The lock is held. */
+static bool is_drained(const struct old_paths *p)
+{
+	uint64_t now_ms = clock_ms();
+	bool is_quiet = now_ms >= p->hidden_change_ms + DRAIN_GAP_MS;
+
+	return now_ms >=
+	       p->drain_began_ms + (is_quiet ? DRAIN_MS : DRAIN_MS_MAX);
+}
+
 /* Return whether another round is needed. The lock is held. */
 static bool conclude_round(struct old_paths *p)
 {
 	struct name_list *hidden;
 
 	if (p->barrier_status != 0) {
-		p->drained_ms = clock_ms() + OLD_PATHS_DRAIN_MS;
+		p->drain_began_ms = clock_ms();
 		return true;
 	}
 	judge(p);
 	hidden = name_lists_find(&p->lists, OWNER_HIDDEN);
 	if (p->saved->last_number > p->round_number ||
-	    (hidden != NULL && clock_ms() < p->drained_ms)) {
+	    (hidden != NULL && !is_drained(p))) {
 		return true;
 	}
 	name_lists_remove(&p->lists, hidden);
@@ -250,17 +264,22 @@ void old_paths_refused(struct old_paths *p, struct path_caller caller,
 	pthread_mutex_unlock(&p->lock);
 }
 
-/* May the path have begun with names that the list has given up? */
+/* May the path have had names that the list has given up? A thread keeps the end of its
+ * last walk, but hidden callers displace each other's names. */
 static bool is_cut_short(const struct name_list *list,
 			 const struct buffer *path)
 {
 	const struct buffer *names = &list->names;
+	const struct old_name *oldest;
 
-	return list->record.is_incomplete &&
-	       (path->size == 0 ||
-		old_names_find(path,
-			       old_names_at(names, old_names_oldest(names))) <
-			old_names_count(path));
+	if (!list->record.is_incomplete) {
+		return false;
+	}
+	if (path->size == 0) {
+		return names->size == 0 || list->record.owner == OWNER_HIDDEN;
+	}
+	oldest = old_names_at(names, old_names_oldest(names));
+	return old_names_find(path, oldest) < old_names_count(path);
 }
 
 /* OP3 */
@@ -305,6 +324,10 @@ bool old_paths_is_stale_call(struct old_paths *p, const struct path_call *call)
 	pthread_mutex_lock(&p->lock);
 	list = list_of_caller(p, call->caller);
 	is = list != NULL && is_stale(p, list, call);
+	if (call->caller.thread == 0 &&
+	    !is) { /* a retry must not keep itself failing */
+		p->hidden_change_ms = clock_ms();
+	}
 	pthread_mutex_unlock(&p->lock);
 	return is;
 }
@@ -440,7 +463,7 @@ void old_paths_restore(struct old_paths *p, const struct handles *h)
 		   !old_paths_is_judged(p, p->saved->last_number)) {
 		(void)next_number(p);
 	}
-	p->drained_ms = clock_ms() + OLD_PATHS_DRAIN_MS;
+	p->drain_began_ms = clock_ms();
 	pthread_mutex_unlock(&p->lock);
 }
 

@@ -16,7 +16,7 @@
  *   OP3  If a call may not be repeated, only the names that lead to its inodes count.
  *   OP4  Callers without a thread id share one list. A repeated call cannot be told from
  *        that of another caller, so OP3 applies, and no ESTALE ends these names. They end
- *        when the calls that were queued in the kernel have had OLD_PATHS_DRAIN_MS to arrive.
+ *        when the calls that were queued in the kernel have had the time to arrive.
  *   OP5  All of this survives a takeover. A name that found no room counts as changed.
  *
  * Any thread. There is one lock, which is not taken while nothing is remembered. */
@@ -26,8 +26,6 @@
 #include "fs/mount/common/mount_common.h"
 #include "fs/mount/handle/handle.h"
 #include "fs/mount/paths/old_names.h"
-
-enum { OLD_PATHS_DRAIN_MS = 1000 };
 
 struct old_paths;
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/request/path_check.h"
 
+#include <fcntl.h>
 #include <linux/fuse.h>
 
 #include "fs/mount/kernel/caller.h"
@@ -42,13 +43,16 @@ void path_check_refused(const struct request *r)
 				  r->opcode == FUSE_READLINK);
 }
 
-/* With a quorum, the path can be resolved again at once. Otherwise OP2 applies. */
+/* With a quorum, the path can be resolved again at once. Otherwise OP2 applies. The second
+ * try of a hidden caller may fail too, which is better than a descriptor that cannot write. */
 bool path_check_is_stale_open(const struct request *r)
 {
 	struct path_call call = {caller_of(r), {r->ino}, true};
 
 	return !old_paths_is_empty(r->mount->paths) &&
-	       call.caller.thread != 0 && !path_check_reads_old_copy(r) &&
+	       (call.caller.thread != 0 ||
+		(r->fi.flags & O_ACCMODE) != O_RDONLY) &&
+	       !path_check_reads_old_copy(r) &&
 	       old_paths_is_stale_call(r->mount->paths, &call);
 }
 

@@ -10,6 +10,7 @@ import os
 import resource
 import shutil
 import signal
+import socket
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, Callable, Iterator
@@ -160,14 +161,44 @@ def long_paths_and_many_names_fail_safely(directory: Path) -> None:
     deep = directory / "top" / ("d/" * 70)
     fill(SOFT / deep, "old")
     fill(SOFT / directory, "old")
+    (SOFT / directory / "other").mkdir()
     with opened(HARD / deep / "g") as earlier, ExitStack() as stack:
         with cut_off(HARD):
             (SOFT / directory / "top").rename(SOFT / directory / "backup")
             moved = stack.enter_context(opened(HARD / deep / "f"))
             unchanged = stack.enter_context(opened(HARD / directory / "f"))
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.bind(str(HARD / directory / "other/s"))
         os.fchmod(earlier, 0o600)
         os.write(unchanged, b"new")
         expect("a write", error_of(os.write, moved, b"x"), "ESTALE")
+
+
+def link_counts_by_its_target(directory: Path) -> None:
+    """The kernel does not look up the ".." behind it."""
+    for name in "v1/bin", "v2/bin", "v1", "v2":
+        fill(SOFT / directory / name, "old")
+    for link in "moved", "renewed":
+        (SOFT / directory / link).symlink_to("v1/bin")
+    with ExitStack() as stack:
+        with cut_off(HARD):
+            run("ln", "-sfn", "v2/bin", SOFT / directory / "moved")
+            run("ln", "-sfn", "v1/bin", SOFT / directory / "renewed")
+            fds = [stack.enter_context(opened(HARD / directory / link / "../f"))
+                   for link in ("renewed", "moved")]
+        expect("the writes", [error_of(os.write, fd, b"x") for fd in fds], [None, "ESTALE"])
+
+
+def hidden_callers_get_no_dead_descriptor_afterwards(directory: Path) -> None:
+    make_site(SOFT / directory)
+    with cut_off(CONTAINED):
+        alter(SOFT / directory, "link")
+        (CONTAINED / directory / "current/f").stat()
+    (CONTAINED / directory / "judged").mkdir()
+    path, fds = CONTAINED / directory / "release/f", []
+    wait_for("it opens", lambda: not error_of(lambda: fds.append(os.open(path, os.O_WRONLY))))
+    os.write(fds[0], b"new")
+    os.close(fds[0])
 
 
 def unsaved_names_fail_safely(directory: Path) -> None:
@@ -221,6 +252,8 @@ play_all([
     *[(case, *where) for case in (waiting_changes_act_as_on_a_local_disk, descriptor_is_judged_once)
       for where in [(HARD, True), (CONTAINED, False)] + [(HARD, False)] * LONG],
     only_a_lost_permission_stops_a_user, long_paths_and_many_names_fail_safely,
+    link_counts_by_its_target,
     *[soft_change_fails_and_never_lands, unsaved_names_fail_safely,
+      hidden_callers_get_no_dead_descriptor_afterwards,
       (nginx_starts_and_serves, HARD), (nginx_starts_and_serves, SOFT)] * LONG,
 ])
