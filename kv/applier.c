@@ -90,6 +90,7 @@ static void handle_events(struct kv *kv, struct proposal_list *answers)
 
 		switch (e->kind) {
 		case APPLY_DONE:
+			rollback_check_result(kv, e, answers);
 			on_done(kv, e, answers);
 			break;
 		case APPLY_ENDED:
@@ -222,11 +223,11 @@ static size_t apply_all(struct kv *kv, struct entry **entries, size_t count,
 		if (!apply(kv, entries + done, part, bytes)) {
 			break;
 		}
+		kv->space.unmeasured_bytes += bytes;
+		finish_batch(kv, bytes, part);
 		for (size_t end = done + part; done < end; done++) {
 			entry_unref(entries[done]);
 		}
-		kv->space.unmeasured_bytes += bytes;
-		finish_batch(kv, bytes, part);
 	}
 	return done;
 }

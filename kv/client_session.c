@@ -29,7 +29,9 @@ struct entry *client_session_take_open(struct kv *kv, uint64_t now)
 
 	kv->session.is_open_offered = true;
 	kv->session.open_offered_ms = now;
-	return command_open(&owner, kv->proposals.keeps_from);
+	return command_open(&owner, kv->proposals.has_gone_back
+					    ? 0
+					    : kv->proposals.keeps_from);
 }
 
 static bool is_wanted(const struct kv *kv, const struct session_owner *owner)
@@ -57,6 +59,7 @@ void client_session_on_opened(struct kv *kv, uint64_t session,
 		pthread_cond_broadcast(&kv->session.ended);
 		proposals_lost(&kv->proposals, answers);
 	}
+	kv->rollback.has_past = true;
 	client_session_renew(kv, clock_ms());
 	proposals_open(&kv->proposals, session);
 	barriers_session_opened(&kv->barriers);

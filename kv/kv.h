@@ -203,6 +203,10 @@ uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms);
 /* Let this node's later openings keep its ended sessions from the id `first` on
  * (kv/apply/session.h, SE5). 0: they keep none. */
 void kv_keep_sessions(struct kv *kv, uint64_t first);
+/* Return how often this process has learned that it went back in time (rollback.h). A
+ * change that waited at that moment may have been applied, and must not be proposed. The
+ * count rises before the next session is in use. */
+uint64_t kv_rollback_count(struct kv *kv);
 
 /* --- Reading -------------------------------------------------------------- */
 

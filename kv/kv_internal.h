@@ -38,6 +38,7 @@
 #include "kv/node_events.h"
 #include "kv/propose.h"
 #include "kv/read_lease.h"
+#include "kv/rollback.h"
 #include "kv/route.h"
 #include "kv/space.h"
 #include "kv/state/flusher.h"
@@ -117,6 +118,7 @@ struct kv {
 	struct usage_scan usage;
 	struct backup_thread backup;
 	struct eraser eraser;
+	struct rollback rollback;
 
 	pthread_mutex_t lock;
 	/* (lock): all below. */

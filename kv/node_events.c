@@ -426,6 +426,7 @@ const struct node_client kv_client = {
 	.read_done = kv_route_on_read_done,
 	.message = on_message,
 	.role = on_role,
+	.went_back = rollback_on_loss,
 	.tick = on_tick,
 	.failed = on_failed,
 	.repair_wanted = on_repair_wanted,

@@ -117,6 +117,12 @@ void proposals_save_result(struct kv_saved_result *saved_result,
 	saved_result->outcome = KV_APPLIED;
 }
 
+void proposals_save_unknown(struct kv_saved_result *saved_result)
+{
+	saved_result->session = 0;
+	saved_result->outcome = KV_UNKNOWN;
+}
+
 static void save_result(const struct proposal *a, struct bytes result)
 {
 	if (a->saved_result != NULL) {
@@ -274,6 +280,7 @@ void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
 void proposals_open(struct proposals *p, uint64_t session)
 {
 	CHECK(p->low == p->next); /* all of the previous session are settled */
+	p->has_gone_back = false;
 	p->session = session;
 	p->usable = true;
 	p->low = 1;
@@ -366,6 +373,21 @@ static void answer(struct proposals *p, struct proposal *a, int status,
 	TAILQ_INSERT_TAIL(answers, a, link);
 }
 
+/* The first entry of a proposal answers it, as does a snapshot that covers that entry. So
+ * only a void proposal can still be waiting when a copy is applied. */
+bool proposals_is_foreign(struct proposals *p, uint64_t number,
+			  struct bytes operation, bool is_copy)
+{
+	const struct proposal *own = *slot(p, number);
+	struct kv_command c;
+
+	if (own == NULL || own->number != number || own->is_void) {
+		return number >= p->next;
+	}
+	return is_copy || command_decode(&c, entry_bytes(own->entry)) != 0 ||
+	       !bytes_equal(c.operation, operation);
+}
+
 struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 				   uint64_t number, struct bytes result,
 				   struct proposal_list *answers)
@@ -428,6 +450,25 @@ void proposals_lost(struct proposals *p, struct proposal_list *answers)
 	}
 	CHECK(p->low == p->next && p->handed_bytes == 0);
 	leave_session(p, answers);
+}
+
+void proposals_went_back(struct proposals *p, struct proposal_list *answers)
+{
+	struct proposal *at;
+	struct proposal *next;
+
+	if (p->resume_point != NULL) {
+		p->resume_point->next = KV_RESUME_WENT_BACK;
+	}
+	p->has_gone_back = true;
+	p->session = 0;
+	proposals_suspend(p);
+	HASH_ITER (by_id, p->by_id, at, next) {
+		if (at->saved_result != NULL) {
+			proposals_save_unknown(at->saved_result);
+		}
+		answer(p, at, STATUS_UNKNOWN, bytes_of("", 0), answers);
+	}
 }
 
 void proposals_refuse_paced(struct proposals *p, struct proposal_list *answers)

@@ -81,6 +81,7 @@ struct proposals {
 	uint64_t due_ms;      /* no proposal has an earlier deadline */
 
 	uint64_t keeps_from; /* for the next opening (session.h, SE5), and P7 */
+	bool has_gone_back; /* so that opening keeps nothing (rollback.h, RB4) */
 
 	uint64_t session; /* 0: none. The numbers below belong to it. */
 	bool usable;	  /* proposals may be handed over in it */
@@ -112,6 +113,8 @@ void proposals_refuse_paced(struct proposals *p, struct proposal_list *answers);
 /* Store a result, and then say that it is valid. */
 void proposals_save_result(struct kv_saved_result *saved_result,
 			   struct bytes result);
+/* Say that the outcome is unknown, and that no session can tell it. */
+void proposals_save_unknown(struct kv_saved_result *saved_result);
 /* Save the result of the proposal that was just added (session_resume.h). */
 void proposals_want_saved_result(struct proposals *p,
 				 struct kv_saved_result *saved_result);
@@ -139,6 +142,8 @@ void proposals_ended(struct proposals *p, uint64_t session,
 /* The session has ended within a snapshot that does not keep it (P3a), or the state
  * has lost it. */
 void proposals_lost(struct proposals *p, struct proposal_list *answers);
+/* Leave the session, and answer all proposals with STATUS_UNKNOWN (rollback.h, RB3). */
+void proposals_went_back(struct proposals *p, struct proposal_list *answers);
 /* Offer everything again that was handed over, because it may be lost. */
 void proposals_offer_again(struct proposals *p);
 /* Call this at each tick. It offers the oldest proposal again after each
@@ -146,6 +151,10 @@ void proposals_offer_again(struct proposals *p);
 void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
 			     uint64_t interval_ms);
 
+/* The session has a result for this entry. Is that the result of an operation that this
+ * process has not proposed? is_copy: the result stems from an earlier entry. */
+bool proposals_is_foreign(struct proposals *p, uint64_t number,
+			  struct bytes operation, bool is_copy);
 /* The proposal with this number was applied. result is borrowed until
  * proposals_tell(). Return the proposal, or NULL if none waited here. */
 struct proposal *proposals_applied(struct proposals *p, uint64_t session,

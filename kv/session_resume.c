@@ -57,6 +57,7 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 	kv->session.is_resuming = s->deadline_ms != 0;
 	kv->session.opened_index = known_index(kv);
 	kv->proposals.keeps_from = s->kept_session;
+	rollback_inherit(kv, s);
 	if (resume_point == NULL || resume_point->session == 0) {
 		return;
 	}

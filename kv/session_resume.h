@@ -34,6 +34,10 @@ struct kv_resume_point {
 	_Atomic uint64_t renewed_ms;
 };
 
+/* As `next`: the node has gone back in time (rollback.h, RB5). No window is that large, so
+ * an older release does not continue the session either. */
+#define KV_RESUME_WENT_BACK UINT64_MAX
+
 enum kv_outcome {
 	KV_NOT_APPLIED, /* and it never will be */
 	KV_UNKNOWN,

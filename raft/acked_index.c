@@ -179,7 +179,7 @@ static void take(struct raft *r, const struct raft_acked_index *other)
 
 /* The acked index that follows from what a leader knows of a member. The term
  * of an entry below the log's base is unknown, so there is no acked index then.
- * The member got one earlier, when it acknowledged the entry or soon after. */
+ * acked_index_keep() has stored it before the compaction. */
 static struct raft_acked_index acknowledged(const struct raft *r,
 					    const struct raft_progress *p)
 {

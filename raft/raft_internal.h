@@ -366,7 +366,8 @@ void acked_index_greet(struct raft *r, raft_id peer,
 		       const struct raft_greeting *g);
 /* A node that has diverged has this acked index for this node. */
 void acked_index_void(struct raft *r, const struct raft_acked_index *acked);
-void acked_index_keep(struct raft *r);	    /* before a leader steps down */
+/* Call it before a leader steps down or compacts its log. */
+void acked_index_keep(struct raft *r);
 void acked_index_on_leader(struct raft *r); /* a leader is known */
 void acked_index_on_early_commit(struct raft *r);
 void acked_index_before_truncation(

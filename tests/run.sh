@@ -300,11 +300,11 @@ sanitized() { # GROUP SCRIPT...
 		ROUNDS="$rounds" SLOW=$((4 * SLOW)) MINIMUM=150 tests/cluster/faults/rounds.sh
 }
 
-# Without LONG, the simulator plays only the last four of its kept seeds, and ten others.
+# Without LONG, the simulator plays only four of its kept seeds, and ten others.
 asan_sim() {
 	local make=("$MAKE" --no-print-directory "${variables[@]}")
 	if [ -z "$LONG" ]; then
-		tail -n 4 tests/sim/SEEDS >"$LOGS/asan-seeds.list"
+		grep -E '^[1-4][0-9]{6} ' tests/sim/SEEDS | tail -n 4 >"$LOGS/asan-seeds.list"
 		queue "$CORE" asan/sim 1200 "${make[@]}" KEPT="$LOGS/asan-seeds.list" \
 			FROM=20001 COUNT=10 WORKERS=1 sim
 		return
@@ -341,7 +341,7 @@ group_tsan() {
 # they use the time in which the later groups wait. They are recorded in a copy of the
 # ledger, so the next run repeats them unless that copy replaces tests/sim/LEDGER.
 group_sim() {
-	local combined=1000000 quotas=2000000 takeovers=3000000 clocks=4000000
+	local combined=1000000 quotas=2000000 takeovers=3000000 clocks=4000000 rollbacks=5000000
 	build sim/build build-sim || return
 	if [ -n "$LONG" ]; then
 		queue "$WHOLE" sim/floors 3600 "$MAKE" --no-print-directory sim
@@ -363,6 +363,8 @@ group_sim() {
 			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=50 WORKERS=1 sim
 		queue "$CORE" sim/clocks 1200 "$MAKE" --no-print-directory \
 			KEPT=/dev/null FROM=$((clocks + 1)) COUNT=50 WORKERS=1 sim
+		queue "$CORE" sim/rollbacks 1200 "$MAKE" --no-print-directory \
+			KEPT=/dev/null FROM=$((rollbacks + 1)) COUNT=30 WORKERS=1 sim
 		queue "$UNIT" sim/starved 240 tests/sim/starved.sh
 	fi
 }
@@ -382,7 +384,7 @@ group_coverage() {
 	mkdir -p "$dir/test-logs"
 	SLOW=$((2 * SLOW)) queue_units coverage "$dir"
 	queue "$SCRIPT" coverage/golden 300 "${make[@]}" golden
-	for from in 2000001 3000001 4000001; do
+	for from in 2000001 3000001 4000001 5000001; do
 		queue "$CORE" "coverage/sim-$from" 1200 "${make[@]}" KEPT=/dev/null FROM="$from" \
 			COUNT=60 WORKERS=1 sim
 	done

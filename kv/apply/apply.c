@@ -216,6 +216,8 @@ static int apply_operation(struct applier *a, struct kv_batch *b,
 			     .kind = APPLY_DONE,
 			     .session = c->session,
 			     .number = c->number,
+			     .is_copy = verdict == SESSION_SETTLED,
+			     .operation = c->operation,
 			     .start = a->results.size,
 			     .size = a->result.size,
 		     });

@@ -34,7 +34,9 @@ struct apply_event {
 	uint64_t number;
 	struct session_owner owner;
 	bool is_requested;
-	size_t start; /* of the result, in applier.results */
+	bool is_copy;		/* DONE: an earlier entry has made the result */
+	struct bytes operation; /* DONE: borrowed from the entry */
+	size_t start;		/* of the result, in applier.results */
 	size_t size;
 };
 

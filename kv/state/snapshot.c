@@ -260,7 +260,8 @@ struct outcomes {
 	} * results;
 	size_t count;
 	struct buffer bytes;
-	struct session own; /* id 0: none */
+	struct session used; /* if it is live or kept */
+	struct session own;  /* id 0: none */
 	raft_id self;
 };
 
@@ -304,7 +305,6 @@ static int find_outcomes(struct kv *kv, struct outcomes *f)
 	struct kv_reader *r = &kv->store->reader;
 	struct record_key has_root = record_has_root();
 	struct buffer value = {0};
-	struct session used;
 	uint64_t session;
 	uint64_t low;
 	uint64_t next;
@@ -323,12 +323,12 @@ static int find_outcomes(struct kv *kv, struct outcomes *f)
 		rc = session_each(r, find_own, f);
 	}
 	if (rc == 0 && session != 0) {
-		rc = session_load(r, session, &used);
+		rc = session_load(r, session, &f->used);
 		f->live = rc == 0;
 		rc = rc == STATUS_NOT_FOUND ? 0 : rc;
 	}
 	if (rc == 0 && session != 0 && !f->live) {
-		rc = kept_session_load(r, session, &used);
+		rc = kept_session_load(r, session, &f->used);
 		f->is_kept = rc == 0;
 		rc = rc == STATUS_NOT_FOUND ? 0 : rc;
 	}
@@ -346,6 +346,7 @@ static void settle(struct kv *kv, const struct outcomes *f,
 	struct proposals *p = &kv->proposals;
 
 	kv->has_root = f->has_root;
+	rollback_check_session(kv, &f->used, answers);
 	for (size_t i = 0; i < f->count; i++) {
 		struct bytes result =
 			f->results[i].size == 0
@@ -366,6 +367,7 @@ static void settle(struct kv *kv, const struct outcomes *f,
 	}
 	if (f->own.id != 0) {
 		client_session_on_opened(kv, f->own.id, &f->own.owner, answers);
+		rollback_check_session(kv, &f->own, answers);
 	}
 }
 

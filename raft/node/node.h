@@ -62,6 +62,10 @@ struct node_client {
 	void (*message)(void *context, raft_id from, struct bytes message);
 	/* The role, the term or the leader has changed. */
 	void (*role)(void *context, const struct raft_status *status);
+	/* This node had acknowledged the entries up to `lost`, and lacks them
+	 * (raft/acked_index.c). It is called before they are delivered, and again if a
+	 * peer knows of later ones. The process may exit right after it. NULL: not wanted. */
+	void (*went_back)(void *context, raft_index lost);
 	/* Answers node_change(). text is a line for the user. If a node has been invited,
 	 * `invited` is not NULL, and text is only a remark or empty. */
 	void (*changed)(void *context, uint64_t ticket, int status,
@@ -145,6 +149,7 @@ struct node_config {
 	uint32_t level_newest, level_rest_ms;
 	uint32_t commit_sync_ms;      /* for simulations; 0: as in pipeline.h */
 	bool serves_learners_at_once; /* for simulations */
+	bool drops_acked_indexes;     /* for simulations (raft_config) */
 	/* Size of the log that is kept for absent members. */
 	uint32_t log_bytes;
 	/* Bytes a second that are sent of snapshots; 0: as in limits.h. */

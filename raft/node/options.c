@@ -190,6 +190,7 @@ int options_take(struct node *n, const struct node_config *config,
 		.election_ms = config->election_ms,
 		.disk_stall_ms = config->disk_stall_ms,
 		.notice_ms = NOTICE_MS,
+		.drops_acked_indexes = config->drops_acked_indexes,
 		.learner_batch_ms =
 			config->serves_learners_at_once ? 0 : LEARNER_BATCH_MS,
 	};

@@ -19,6 +19,7 @@
 #define XXH_STATIC_LINKING_ONLY
 #include <xxhash.h>
 
+#include "tests/sim/machine_image.h"
 #include "tests/sim/sim_internal.h"
 
 void *__real_malloc(size_t size);
@@ -34,7 +35,7 @@ int __wrap_vasprintf(char **text, const char *format, va_list args)
 XXH3_state_t *__wrap_XXH3_createState(void);
 XXH_errorcode __wrap_XXH3_freeState(XXH3_state_t *state);
 
-enum { OWNERS = SIM_NODES_MAX + 1, CLASSES = 160 };
+enum { OWNERS = 2 * SIM_NODES_MAX + 1, CLASSES = 160 };
 
 static size_t place_of(int owner)
 {
@@ -105,6 +106,13 @@ uint64_t arena_used(int owner)
 {
 	(void)owner;
 	return 0;
+}
+
+void arena_save(int owner, struct machine_image *image)
+{
+	(void)owner;
+	(void)image;
+	CHECK(MACHINE_IMAGES_WORK);
 }
 
 #else
@@ -227,18 +235,47 @@ uint64_t arena_used(int owner)
 	return arenas[place_of(owner)].used;
 }
 
+void arena_save(int owner, struct machine_image *image)
+{
+	size_t place = place_of(owner);
+
+	machine_image_add(image, &arenas[place], sizeof arenas[place]);
+	machine_image_add(image, ranges + place * RANGE_BYTES,
+			  arenas[place].used);
+}
+
 #endif
 
 /* --- Replacements for the C library --------------------------------------- */
 
+static int devices_in_use = SIM_WORLD;
+
+void arena_use_devices(int node)
+{
+	devices_in_use = node;
+}
+
+static int current_owner(void)
+{
+	int node = sim.who == SIM_DEVICE && task_current() != NULL
+			   ? task_current()->node
+			   : devices_in_use;
+
+	if (sim.who >= 0) {
+		return sim.who;
+	}
+	return sim.plan.has_rollbacks && node != SIM_WORLD ? ARENA_DEVICES(node)
+							   : SIM_WORLD;
+}
+
 void *__wrap_malloc(size_t size)
 {
-	return arena_alloc(sim.who, size);
+	return arena_alloc(current_owner(), size);
 }
 
 void *__wrap_calloc(size_t count, size_t size)
 {
-	void *block = arena_alloc(sim.who, count * size);
+	void *block = arena_alloc(current_owner(), count * size);
 
 	memset(block, 0, count * size);
 	return block;
@@ -252,7 +289,7 @@ void *__wrap_realloc(void *block, size_t size)
 	if (old == SIZE_MAX) {
 		return __real_realloc(block, size);
 	}
-	fresh = arena_alloc(sim.who, size);
+	fresh = arena_alloc(current_owner(), size);
 	if (block != NULL) {
 		memcpy(fresh, block, old < size ? old : size);
 		arena_free(block);
@@ -276,7 +313,7 @@ int __wrap_vasprintf(char **text, const char *format, va_list args)
 	size = vsnprintf(NULL, 0, format, again);
 	va_end(again);
 	if (size >= 0) {
-		*text = arena_alloc(sim.who, (size_t)size + 1);
+		*text = arena_alloc(current_owner(), (size_t)size + 1);
 		size = vsnprintf(*text, (size_t)size + 1, format, args);
 	}
 	return size;

@@ -13,6 +13,7 @@
 
 #include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
+#include "tests/sim/rollbacks.h"
 #include "tests/sim/state_faults.h"
 
 enum {
@@ -68,6 +69,12 @@ static uint64_t up_to_ms(uint64_t ms)
 static bool is_up(int node)
 {
 	return sim_state(node) == SIM_UP;
+}
+
+/* No fault is injected while a machine comes back from an image. */
+static bool is_restoring(void)
+{
+	return old_disks_is_on() || rollbacks_is_on();
 }
 
 /* --- Deaths and restarts -------------------------------------------------- */
@@ -439,7 +446,7 @@ static void on_lapse(void *host, uint64_t number)
 		      up_to_ms(3 * (uint64_t)sim.plan.election_ms);
 
 	if (number != partition.number || sim.phase == SIM_RECOVERY ||
-	    old_disks_is_on()) {
+	    is_restoring()) {
 		return;
 	}
 	memset(partition.cut, 0, sizeof partition.cut);
@@ -509,9 +516,9 @@ static void inject_faults(void)
 	for (size_t i = 0; i < COUNT_OF(kinds); i++) {
 		draw_next(&kinds[i]);
 	}
-	while (sim.now < end || old_disks_is_on()) {
+	while (sim.now < end || is_restoring()) {
 		for (size_t i = 0; i < COUNT_OF(kinds); i++) {
-			if (kinds[i].next <= sim.now && !old_disks_is_on()) {
+			if (kinds[i].next <= sim.now && !is_restoring()) {
 				kinds[i].action();
 				draw_next(&kinds[i]);
 			}
@@ -581,6 +588,7 @@ void fault_main(void *context)
 	sim.phase = SIM_FAULTS;
 	report(SIM_EV_PHASE, SIM_WORLD, "faults");
 	old_disks_begin();
+	rollbacks_begin();
 	inject_faults();
 	recovery_begin();
 	recovery_await();

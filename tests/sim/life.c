@@ -15,6 +15,7 @@
 #include "fs/tree/tree.h"
 #include "raft/transport/wire.h"
 #include "tests/sim/leader_contact.h"
+#include "tests/sim/machine_image.h"
 #include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
 
@@ -47,6 +48,12 @@ bool life_is(int node, unsigned life)
 void life_reset(void)
 {
 	memset(lives, 0, sizeof lives);
+}
+
+void life_save(int node, struct machine_image *image)
+{
+	machine_image_add(image, &lives[node], sizeof lives[node]);
+	machine_image_add(image, &sim.hosts[node], sizeof sim.hosts[node]);
 }
 
 /* --- Oracle hooks in the state machine ------------------------------------ */
@@ -315,6 +322,23 @@ static void list_founders(struct kv_peer *peers)
 	}
 }
 
+static struct node_config tuning_of(const struct sim_plan *p)
+{
+	return (struct node_config){
+		.heartbeat_ms = p->heartbeat_ms,
+		.election_ms = p->election_ms,
+		.disk_stall_ms = p->disk_stall_ms,
+		.commit_sync_ms = p->commit_sync_ms,
+		/* The lower seeds keep their runs. */
+		.serves_learners_at_once = p->seed < SIM_SEED_CLOCKS,
+		.drops_acked_indexes = p->seed < SIM_SEED_ROLLBACKS,
+		.segment_bytes = p->segment_bytes,
+		.message_bytes = p->message_bytes,
+		.cut_tail_entries = p->cut_tail_entries,
+		.log_bytes = p->log_bytes,
+	};
+}
+
 static int open_kv(int node, struct buffer *problem)
 {
 	struct host *h = &sim.hosts[node];
@@ -330,18 +354,7 @@ static int open_kv(int node, struct buffer *problem)
 		.usage_scan = on_usage_scan,
 	};
 	const struct sim_plan *p = &sim.plan;
-	struct node_config tuning = {
-		.heartbeat_ms = p->heartbeat_ms,
-		.election_ms = p->election_ms,
-		.disk_stall_ms = p->disk_stall_ms,
-		.commit_sync_ms = p->commit_sync_ms,
-		/* The lower seeds keep their runs. */
-		.serves_learners_at_once = p->seed < SIM_SEED_CLOCKS,
-		.segment_bytes = p->segment_bytes,
-		.message_bytes = p->message_bytes,
-		.cut_tail_entries = p->cut_tail_entries,
-		.log_bytes = p->log_bytes,
-	};
+	struct node_config tuning = tuning_of(p);
 	struct kv_backend below = {
 		.store_open = state_open,
 		.store_peek = state_peek,
@@ -525,6 +538,7 @@ static void reap(int node, enum sim_death death, const char *line)
 	lives[node].is_dying = false;
 	net_life_over(node, silent);
 	descriptors_life_over(node);
+	arena_use_devices(node);
 	state_life_over(node);
 	arena_reset(node);
 	if (silent) {
@@ -533,6 +547,7 @@ static void reap(int node, enum sim_death death, const char *line)
 		h->lost_pages = false;
 		clock_begin(node);
 	}
+	arena_use_devices(SIM_WORLD);
 	report(SIM_EV_LIFE, node, "%s%s%s", death_text(death),
 	       line[0] != 0 ? ": " : "", line);
 	if (life_oracle()->died != NULL) {

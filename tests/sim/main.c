@@ -49,7 +49,7 @@ static int play_one(const struct arguments *a)
 {
 	static struct sim_result result;
 	struct sim_options options = {.seed = a->seed,
-				      .oracle = &oracle,
+				      .oracle = oracle_of(a->seed),
 				      .has_texts = a->tell || a->html != NULL};
 
 	if (a->html != NULL) {

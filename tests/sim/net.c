@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "raft/transport/connection.h"
 #include "raft/transport/wire.h"
+#include "tests/sim/machine_image.h"
 
 struct packet {
 	struct packet *next;
@@ -513,6 +514,32 @@ void net_life_over(int node, bool silent)
 		}
 	}
 	sim.hosts[node].listener = NULL;
+}
+
+void net_save(int node, struct machine_image *image)
+{
+	struct listener *l = sim.hosts[node].listener;
+
+	machine_image_add(image, &l->handle, sizeof(uv_tcp_t *));
+	for (struct end *e = net.ends; e != NULL; e = e->next) {
+		if (e->node == node && e->handle != NULL) {
+			machine_image_add(image, &e->handle,
+					  sizeof(uv_tcp_t *));
+		}
+	}
+}
+
+/* The sequence numbers of TCP have moved on, so no connection survives. */
+void net_restored(int node)
+{
+	sim.hosts[node].listener->count = 0;
+	for (struct end *e = net.ends; e != NULL; e = e->next) {
+		if (e->node == node && e->handle != NULL) {
+			net_read(e, e->in.size - e->in_start);
+			e->error = UV_ECONNRESET;
+			poke(e);
+		}
+	}
 }
 
 /* --- Cuts ----------------------------------------------------------------- */

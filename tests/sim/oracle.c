@@ -19,6 +19,7 @@
 #include "tests/sim/registration_client.h"
 #include "tests/sim/registration_history.h"
 #include "tests/sim/replica_agreement.h"
+#include "tests/sim/rollback_client.h"
 #include "tests/sim/stat_client.h"
 #include "tests/sim/takeover_client.h"
 #include "tests/sim/takeover_history.h"
@@ -106,12 +107,21 @@ static const char *const names[ORACLE_COUNTS] = {
 	[ORACLE_QUOTA_LIMITS] = "limits set on directories",
 	[ORACLE_QUOTA_REFUSALS] = "changes beyond such a limit",
 	[ORACLE_QUOTA_CROSSINGS] = "changes across such a boundary",
+	[ORACLE_ROLLBACKS] = "rollbacks that all peers know of",
+	[ORACLE_ROLLBACKS_UNKNOWN] = "rollbacks that not all peers know of",
+	[ORACLE_ROLLBACKS_OF_LEADERS] = "rollbacks of leaders",
+	[ORACLE_CONDITIONAL_SETS] = "conditional sets",
 	[ORACLE_EXCUSED] = "answers excused by a state fault",
 };
 
 const char *oracle_count_name(enum oracle_count count)
 {
 	return names[count];
+}
+
+void oracle_reset_counts(void)
+{
+	memset(counts, 0, sizeof counts);
 }
 
 void oracle_count(enum oracle_count count)
@@ -130,11 +140,27 @@ void oracle_set_watch(oracle_watch watch, oracle_role role)
 	watch_role = role;
 }
 
+void oracle_report_event(const struct sim_event *event)
+{
+	if (watch_event != NULL) {
+		watch_event(event);
+	}
+}
+
+void oracle_report_roles(int node, const struct raft_out *out)
+{
+	for (size_t i = 0; watch_role != NULL && i < out->count; i++) {
+		if (out->actions[i].kind == RAFT_DO_ROLE) {
+			watch_role(node, &out->actions[i]);
+		}
+	}
+}
+
 /* --- Hooks ---------------------------------------------------------------- */
 
 static void on_begin(void)
 {
-	memset(counts, 0, sizeof counts);
+	oracle_reset_counts();
 	invariants_begin();
 	agreement_begin();
 	history_begin();
@@ -176,9 +202,7 @@ static void on_event(const struct sim_event *event)
 	}
 	takeover_history_event(event);
 	marked_leader_event(event);
-	if (watch_event != NULL) {
-		watch_event(event);
-	}
+	oracle_report_event(event);
 }
 
 static void on_booted(int node, const struct raft *core,
@@ -207,11 +231,7 @@ static void on_stepped(int node, const struct raft *core,
 		takeover_history_skipped(node);
 		registration_history_installed(node);
 	}
-	for (size_t i = 0; watch_role != NULL && i < out->count; i++) {
-		if (out->actions[i].kind == RAFT_DO_ROLE) {
-			watch_role(node, &out->actions[i]);
-		}
-	}
+	oracle_report_roles(node, out);
 }
 
 static void on_applied(int node, const struct kv_at *at, struct bytes operation,
@@ -323,7 +343,7 @@ static void on_end(void)
 	counts[ORACLE_UNDECIDED] = undecided;
 }
 
-const struct sim_oracle oracle = {
+static const struct sim_oracle oracle = {
 	.begin = on_begin,
 	.event = on_event,
 	.booted = on_booted,
@@ -345,3 +365,8 @@ const struct sim_oracle oracle = {
 	.grace_ns = lock_client_yield_ns,
 	.end = on_end,
 };
+
+const struct sim_oracle *oracle_of(uint64_t seed)
+{
+	return seed >= SIM_SEED_ROLLBACKS ? &rollback_oracle : &oracle;
+}

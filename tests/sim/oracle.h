@@ -103,13 +103,19 @@ enum oracle_count {
 	ORACLE_QUOTA_LIMITS,
 	ORACLE_QUOTA_REFUSALS,
 	ORACLE_QUOTA_CROSSINGS,
+	ORACLE_ROLLBACKS,
+	ORACLE_ROLLBACKS_UNKNOWN,
+	ORACLE_ROLLBACKS_OF_LEADERS,
+	ORACLE_CONDITIONAL_SETS,
 	ORACLE_EXCUSED, /* answers of a node with a state fault */
 	ORACLE_COUNTS,
 };
 const char *oracle_count_name(enum oracle_count count);
 
-extern const struct sim_oracle oracle;
+/* Return these checks, or those of rollback_client.h. */
+const struct sim_oracle *oracle_of(uint64_t seed);
 
+void oracle_reset_counts(void);
 void oracle_count(enum oracle_count count);
 /* Return a counter of the last run. It is valid once that run has ended. */
 uint64_t oracle_counted(enum oracle_count count);
@@ -119,5 +125,8 @@ typedef void (*oracle_watch)(const struct sim_event *event);
 /* A report's callback for every change of a node's role, term or leader. */
 typedef void (*oracle_role)(int node, const struct raft_action *action);
 void oracle_set_watch(oracle_watch watch, oracle_role role);
+/* Call those callbacks. */
+void oracle_report_event(const struct sim_event *event);
+void oracle_report_roles(int node, const struct raft_out *out);
 
 #endif

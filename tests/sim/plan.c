@@ -102,7 +102,7 @@ static void draw_network(struct sim_rates *s, const struct sim_plan *p)
 {
 	uint64_t most = p->heartbeat_ms * SIM_MS / 5;
 
-	if (maybe(15)) {
+	if (maybe(15) && !p->has_rollbacks) {
 		/* Until the recovery phase, links are so slow that elections
 		 * collide. */
 		most = p->election_ms * SIM_MS / 2;
@@ -132,7 +132,8 @@ static void draw_network(struct sim_rates *s, const struct sim_plan *p)
  * not change. */
 static bool has_slow_links(uint64_t seed)
 {
-	return seed % 20 == 3 || seed % 20 == 4 || seed % 20 >= 18;
+	return seed < SIM_SEED_ROLLBACKS &&
+	       (seed % 20 == 3 || seed % 20 == 4 || seed % 20 >= 18);
 }
 
 /* Draw the bandwidth of slow links, relative to the election timeout. Either
@@ -304,6 +305,24 @@ static void draw_takeovers(struct sim_rates *s)
 	}
 }
 
+/* The other nodes must make progress while one is off, so they keep their disks and their
+ * membership. rollback_client.h does not model a clean stop. */
+static void draw_rollbacks(struct sim_rates *s, struct sim_plan *p)
+{
+	p->hard_nodes = (uint32_t)between(0, (1U << p->nodes) - 1);
+	p->faults_ms = (unsigned)between(10000, 25000);
+	p->spares = 0;
+	s->full_ms = s->corrupt_ms = s->sync_fail_ms = s->all_ms = 0;
+	s->churn_ms = s->stop_ms = s->outage = s->corrupt = 0;
+	if (maybe(60)) {
+		s->kill_ms = s->power_ms = s->cut_ms = s->pause_ms =
+			s->stall_ms = 0;
+	}
+	if (maybe(50)) {
+		p->session_ms = LIMIT_SESSION_MS_MIN;
+	}
+}
+
 static void select_features_by_digits(struct sim_plan *p)
 {
 	p->level_newest = LEVEL_OF_LOW_SEEDS;
@@ -380,6 +399,9 @@ static void draw_rates_of_features(struct sim_plan *p)
 	if (p->has_takeovers) {
 		draw_takeovers(&sim.rates);
 	}
+	if (p->has_rollbacks) {
+		draw_rollbacks(&sim.rates, p);
+	}
 	if (p->seed >= SIM_SEED_CLOCKS) {
 		sim.rates.jump_ms = (uint32_t)scaled(200, 2000);
 	}
@@ -395,6 +417,10 @@ void plan_draw(void)
 		p->level_newest = LEVEL_NEWEST;
 		p->has_takeovers = true;
 		p->nodes = 3 + (p->nodes > 5);
+	} else if (p->seed >= SIM_SEED_ROLLBACKS) {
+		p->level_newest = LEVEL_NEWEST;
+		p->has_rollbacks = true;
+		p->nodes = 3 + (p->nodes > 4);
 	} else if (p->seed >= SIM_SEED_COMBINED) {
 		draw_features(p);
 	} else {

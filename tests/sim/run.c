@@ -109,9 +109,11 @@ static void begin(const struct sim_options *options, struct sim_result *result)
 	state_faults_begin();
 	reference_begin();
 	for (int i = 0; i < (int)sim_nodes(); i++) {
+		arena_use_devices(i);
 		disk_begin(i);
 		state_begin(i);
 	}
+	arena_use_devices(SIM_WORLD);
 }
 
 static void end(struct sim_result *result)
@@ -125,7 +127,7 @@ static void end(struct sim_result *result)
 	task_reset();
 	net_reset();
 	descriptors_reset();
-	for (int i = SIM_WORLD; i < SIM_NODES_MAX; i++) {
+	for (int i = SIM_WORLD; i < ARENA_DEVICES(SIM_NODES_MAX); i++) {
 		arena_reset(i);
 	}
 }

@@ -81,7 +81,7 @@ static void die(const char *what)
 
 static void play(uint64_t seed, struct report *r)
 {
-	struct sim_options options = {.seed = seed, .oracle = &oracle};
+	struct sim_options options = {.seed = seed, .oracle = oracle_of(seed)};
 
 	*r = (struct report){.seed = seed};
 	sim_run(&options, &r->result);
@@ -491,6 +491,15 @@ static const struct oracle_floor takeover_floors[] = {
 	{ORACLE_LOCKS_BACK_LOCAL, 500}, {ORACLE_TAKEOVERS, 1200},
 };
 
+/* The only ones from SIM_SEED_ROLLBACKS on. */
+static const struct oracle_floor rollback_floors[] = {
+	{ORACLE_ROLLBACKS, 500},
+	{ORACLE_ROLLBACKS_UNKNOWN, 200},
+	{ORACLE_ROLLBACKS_OF_LEADERS, 100},
+	{ORACLE_LOCKED_WRITES, 40000},
+	{ORACLE_CONDITIONAL_SETS, 70000},
+};
+
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,
 		      uint64_t played)
 {
@@ -520,6 +529,10 @@ bool seeds_floors(const struct seeds_totals *t)
 {
 	bool enough = true;
 
+	if (t->next > SIM_SEED_ROLLBACKS) {
+		return are_enough(t, rollback_floors,
+				  COUNT_OF(rollback_floors));
+	}
 	if (t->next > SIM_SEED_TAKEOVERS && t->next <= SIM_SEED_CLOCKS) {
 		return are_enough(t, takeover_floors,
 				  COUNT_OF(takeover_floors));

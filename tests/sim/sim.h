@@ -45,6 +45,9 @@
 #include "raft/raft.h"
 
 enum { SIM_NODES_MAX = 9, SIM_WORLD = -1 };
+/* The world, where it plays the disk or the store of the node whose task runs. What it
+ * allocates there belongs to an image of that machine (machine_image.h). */
+enum { SIM_DEVICE = -2 };
 #define SIM_MS 1000000ULL /* in the unit of sim_now() */
 #define SIM_S 1000000000ULL
 
@@ -139,6 +142,9 @@ enum { SIM_SEED_TAKEOVERS = 3000001 };
 /* From this seed on, features are combined again, at the newest level and with steps of
  * the wall clocks in every run. */
 enum { SIM_SEED_CLOCKS = 4000001 };
+/* From this seed on, machines are rolled back with their memory, and runs have no other
+ * feature. */
+enum { SIM_SEED_ROLLBACKS = 5000001 };
 
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
@@ -168,6 +174,7 @@ struct sim_plan {
 	bool has_hard_mounts;	/* hard_client.h */
 	bool has_quotas;	/* quota_client.h */
 	bool has_takeovers;	/* takeover_client.h */
+	bool has_rollbacks;	/* rollbacks.h */
 	uint32_t hard_nodes;	/* bit i: the mount of node i is hard */
 	uint64_t verify_rate;	/* as in struct kv_backend */
 };
@@ -220,8 +227,8 @@ void sim_yield(void);
  * if the node was not up or has died meanwhile. */
 bool sim_call(int node, void (*main)(void *context), void *context);
 
-/* Run as the world until the result is passed to sim_leave(). who must be
- * SIM_WORLD. Tasks are not switched meanwhile, so nothing else happens. */
+/* Run as the world until the result is passed to sim_leave(). who is SIM_WORLD or
+ * SIM_DEVICE. Tasks are not switched meanwhile, so nothing else happens. */
 int sim_enter(int who);
 void sim_leave(int was);
 int sim_who(void);

@@ -24,6 +24,7 @@
  *
  *   fault.c         which faults are injected, and when
  *   quorums.c       which faults the cluster can survive
+ *   rollbacks.c     machines that go back in time with their memory
  *   state_faults.c  silent changes and rot
  *   round_requests.c  rounds of verification
  *   bulk_writer.c   background writes
@@ -101,6 +102,10 @@ void arena_reset(int owner);
 uint64_t arena_used(int owner); /* the peak, in bytes */
 void *arena_alloc(int owner, size_t size);
 void arena_free(void *block);
+/* The owner of a node's files and databases in a run with rollbacks. */
+#define ARENA_DEVICES(node) (SIM_NODES_MAX + (node))
+/* Give all new blocks to the node's devices, until this is called with SIM_WORLD. */
+void arena_use_devices(int node);
 
 /* --- Stacks (fiber.c) ----------------------------------------------------- */
 
@@ -132,14 +137,16 @@ struct sim_task {
 	struct sim_wait *waits;
 	struct sim_task *next, *previous; /* in the queue `waits` */
 	uint64_t waiting; /* counts waits, to detect stale timers */
+	uint64_t due_ns;  /* when the wait times out; UINT64_MAX: never */
 	bool woken;
 	int saved_errno;
 	int who;
-	struct sim_task *next_of_all;
 	struct sim_wait over; /* the tasks that wait for its end */
 	bool is_joined;
+	bool is_in_image; /* so its stack is not used again when it ends */
 	void *(*start)(void *context); /* of a pthread */
 	void *result;
+	struct sim_task *next_of_all; /* last, because no image includes it */
 };
 
 typedef void (*sim_due)(void *context, uint64_t number);
@@ -218,7 +225,8 @@ struct host {
 	unsigned sync_fails;	/* this many of the next syncs fail */
 	bool lost_pages;	/* a sync failed in this life */
 	struct listener *listener;
-	void *store; /* state.c */
+	void *store;  /* state.c */
+	void *client; /* rollback_client.c */
 	/* Faults. */
 	bool is_founded;     /* it has had a core */
 	bool in_use;	     /* false: never started, or removed */

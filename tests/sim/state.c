@@ -44,9 +44,6 @@ struct front {
 	LIST_ENTRY(front) link;
 };
 
-/* The open stores of all nodes. */
-static LIST_HEAD(, front) fronts;
-
 static struct front *front_of(struct store *s)
 {
 	return CONTAINER_OF(s, struct front, store);
@@ -66,8 +63,8 @@ static void sum_up_faults(int node)
 	bool is_open = false, is_wrong = false, is_rotten = false;
 	struct front *f;
 
-	LIST_FOREACH (f, &fronts, link) {
-		if (f->node == node && f->disk != NULL) {
+	LIST_FOREACH (f, &state_of(node)->fronts, link) {
+		if (f->disk != NULL) {
 			is_open = true;
 			is_wrong = is_wrong || f->is_wrong;
 			is_rotten = is_rotten || f->rot->is_present;
@@ -107,7 +104,7 @@ static int commit_inner(struct front *f, struct kv_batch *b)
 /* The world reads past the rot. */
 static bool is_rotten(const struct front *f, struct bytes key)
 {
-	return f->rot->key.size > 0 && sim_who() != SIM_WORLD &&
+	return f->rot->key.size > 0 && sim_who() >= 0 &&
 	       bytes_equal(key, f->rot->key);
 }
 
@@ -115,8 +112,8 @@ struct kv_reader *state_newest(int node)
 {
 	struct front *f;
 
-	LIST_FOREACH (f, &fronts, link) {
-		if (f->node == node && f->disk != NULL) {
+	LIST_FOREACH (f, &state_of(node)->fronts, link) {
+		if (f->disk != NULL) {
 			return &f->inner->reader;
 		}
 	}
@@ -189,7 +186,7 @@ static int get(const struct front *f, struct kv_reader *inner, struct bytes key,
 	if (is_rotten(f, key)) {
 		return STATUS_CORRUPT;
 	}
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	rc = inner->ops->get(inner, key, value);
 	sim_leave(was);
 	return rc;
@@ -214,7 +211,7 @@ static bool visit_now(void *context, struct bytes key, struct bytes value)
 	sim_leave(s->was);
 	s->met_rot = is_rotten(s->front, key);
 	goes_on = !s->met_rot && s->visit(s->context, key, value);
-	s->was = sim_enter(SIM_WORLD);
+	s->was = sim_enter(SIM_DEVICE);
 	return goes_on;
 }
 
@@ -253,7 +250,7 @@ static int scan(const struct front *f, struct kv_reader *inner,
 	struct scanning s = {.front = f, .visit = visit, .context = context};
 	int rc;
 
-	s.was = sim_enter(SIM_WORLD);
+	s.was = sim_enter(SIM_DEVICE);
 	if (sim.plan.rocksdb) {
 		rc = inner->ops->scan(inner, from, prefix, keep, &s);
 		visit_kept(&s);
@@ -326,7 +323,7 @@ static const struct kv_reader_ops batch_reader_ops = {batch_get, batch_scan};
 
 static void batch_put(struct kv_batch *b, struct bytes key, struct bytes value)
 {
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 
 	batched(b)->ops->put(batched(b), key, value);
 	sim_leave(was);
@@ -334,7 +331,7 @@ static void batch_put(struct kv_batch *b, struct bytes key, struct bytes value)
 
 static void batch_remove(struct kv_batch *b, struct bytes key)
 {
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 
 	batched(b)->ops->remove(batched(b), key);
 	sim_leave(was);
@@ -358,7 +355,7 @@ front_begin(struct store *s, void (*note)(void *context, struct bytes note),
 	int was;
 
 	task_point();
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	b = mem_zalloc(sizeof *b);
 	b->batch.ops = &batch_ops;
 	b->batch.reader.ops = &batch_reader_ops;
@@ -376,7 +373,7 @@ static int front_end(struct store *s, struct kv_batch *batch,
 	int was, rc;
 
 	task_point();
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	rc = end(f, batched(batch));
 	mem_free(f->batch);
 	f->batch = NULL;
@@ -404,7 +401,7 @@ static int drop(struct front *f, struct kv_batch *batch)
 	int was;
 
 	(void)front_end(&f->store, batch, abort_inner);
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	CHECK(applied_load(&f->inner->reader, &applied) == 0);
 	if (oracle != NULL && oracle->dropped != NULL) {
 		oracle->dropped(f->node, applied.index);
@@ -435,8 +432,8 @@ struct kv_reader *sim_batch(int node)
 	if (node == SIM_WORLD) {
 		return reference_batch();
 	}
-	LIST_FOREACH (f, &fronts, link) {
-		if (f->node == node && f->batch != NULL && !sim.plan.rocksdb) {
+	LIST_FOREACH (f, &state_of(node)->fronts, link) {
+		if (f->batch != NULL && !sim.plan.rocksdb) {
 			return &f->batch->inner->reader;
 		}
 	}
@@ -448,7 +445,7 @@ struct kv_reader *sim_batch(int node)
 static struct kv_view *front_view(struct store *s)
 {
 	struct front *f = front_of(s);
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 	struct front_view *v = mem_zalloc(sizeof *v);
 
 	v->view.reader.ops = &view_ops;
@@ -468,7 +465,7 @@ static void close_view(struct front *f, struct front_view *v)
 
 static void front_view_close(struct store *s, struct kv_view *view)
 {
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 
 	close_view(front_of(s), CONTAINER_OF(view, struct front_view, view));
 	sim_leave(was);
@@ -482,7 +479,7 @@ static int front_flush(struct store *s)
 
 	sim_sleep(sim_below(&sim.stores, 4 * sim.rates.sync_ns + 1));
 	task_point();
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	rc = is_full(f) ? STATUS_NO_SPACE : f->inner->ops->flush(f->inner);
 	sim_leave(was);
 	sim_sleep(sim_below(&sim.stores, sim.rates.sync_ns + 1));
@@ -496,7 +493,7 @@ static int front_checkpoint(struct store *s, const char *directory)
 	struct front *f = front_of(s);
 	struct state *state = state_of(f->node);
 	struct rot rot = *f->rot;
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 	int rc = state_disk_copy(f->inner, directory);
 
 	if (rc == 0) {
@@ -517,7 +514,7 @@ static void front_shrink(struct store *s)
 
 	sim_sleep(sim_below(&sim.stores, 4 * sim.rates.sync_ns + 1));
 	task_point();
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	f->inner->ops->shrink(f->inner);
 	sim_leave(was);
 }
@@ -540,7 +537,7 @@ static int front_scrub(struct store *s, store_pace pace, void *context)
 	if (pace != NULL && !pace(context, s->ops->bytes(s))) {
 		return STATUS_ENDED;
 	}
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	rc = f->rot->is_present ? STATUS_CORRUPT
 				: f->inner->ops->scrub(f->inner, NULL, NULL);
 	sim_leave(was);
@@ -557,7 +554,7 @@ static uint64_t front_failures(struct store *s)
 static uint64_t front_need(struct store *s)
 {
 	struct store *inner = front_of(s)->inner;
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 	uint64_t need = sim.plan.rocksdb ? inner->ops->need(inner) : NEED_BYTES;
 
 	sim_leave(was);
@@ -567,7 +564,7 @@ static uint64_t front_need(struct store *s)
 static bool front_fits(struct store *s, uint64_t bytes)
 {
 	struct store *inner = front_of(s)->inner;
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 	bool fits = sim.plan.rocksdb && inner->ops->fits(inner, bytes);
 
 	sim_leave(was);
@@ -586,7 +583,7 @@ static uint64_t front_bytes(struct store *s)
 static void front_close(struct store *s)
 {
 	struct front *f = front_of(s);
-	int was = sim_enter(SIM_WORLD);
+	int was = sim_enter(SIM_DEVICE);
 
 	CHECK(f->batch == NULL && LIST_EMPTY(&f->views));
 	f->inner->ops->close(f->inner);
@@ -628,7 +625,7 @@ static struct front *front_new(int node, struct store *inner,
 	f->node = node;
 	f->inner = inner;
 	f->rot = rot;
-	LIST_INSERT_HEAD(&fronts, f, link);
+	LIST_INSERT_HEAD(&state_of(node)->fronts, f, link);
 	return f;
 }
 
@@ -663,7 +660,7 @@ int state_open(void *context, const char *path, struct store **store,
 	int was, rc;
 
 	task_point();
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	rc = state_disk_open(h->store, path, &inner, problem);
 	if (rc == 0) {
 		*store = front_open((int)(h - sim.hosts), inner);
@@ -682,7 +679,7 @@ int state_peek(void *context, const char *path, struct store **store,
 
 	(void)problem;
 	task_point();
-	was = sim_enter(SIM_WORLD);
+	was = sim_enter(SIM_DEVICE);
 	rc = state_disk_peek(path, &inner);
 	if (rc == 0) {
 		*store = front_peek((int)(h - sim.hosts), inner, path);
@@ -699,11 +696,8 @@ void state_life_over(int node)
 	struct state_disk *d;
 	struct front *f, *next;
 
-	for (f = LIST_FIRST(&fronts); f != NULL; f = next) {
+	for (f = LIST_FIRST(&state_of(node)->fronts); f != NULL; f = next) {
 		next = LIST_NEXT(f, link);
-		if (f->node != node) {
-			continue;
-		}
 		if (f->batch != NULL) {
 			f->inner->ops->abort(f->inner, f->batch->inner);
 			f->batch = NULL;

@@ -26,6 +26,7 @@ struct state_disk {
 /* All databases that a node's directories hold or have held. */
 struct state {
 	LIST_HEAD(, state_disk) disks;
+	LIST_HEAD(, front) fronts; /* the open stores */
 	uint64_t ids;		   /* given so far */
 	char directory[64];	   /* the real directory for RocksDB, or "" */
 	struct state_disk *opened; /* last; NULL: none yet */

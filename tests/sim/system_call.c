@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "tests/sim/machine_image.h"
+
 enum { FDS_MAX = 1 << 16 };
 
 static struct descriptor *table; /* FDS_MAX of them, the world's */
@@ -21,7 +23,7 @@ struct call call_begin(void)
 	CHECK(c.node != SIM_WORLD);
 	task_point();
 	c.host = &sim.hosts[c.node];
-	c.was = sim_enter(SIM_WORLD);
+	c.was = sim_enter(SIM_DEVICE);
 	return c;
 }
 
@@ -47,7 +49,7 @@ void call_take_time(struct call *c, uint64_t about_ns)
 	while (sim.now < c->host->stalled_until) {
 		sim_sleep(10 * SIM_MS);
 	}
-	c->was = sim_enter(SIM_WORLD);
+	c->was = sim_enter(SIM_DEVICE);
 }
 
 struct descriptor *descriptor_of(int fd)
@@ -97,4 +99,13 @@ bool descriptor_is_locked(const struct descriptor *d)
 		}
 	}
 	return false;
+}
+
+void descriptors_save(int node, struct machine_image *image)
+{
+	for (int i = 0; i < table_count; i++) {
+		if (table[i].node == node && table[i].is_open) {
+			machine_image_add(image, &table[i], sizeof table[i]);
+		}
+	}
 }

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/machine_image.h"
 #include "tests/sim/sim_internal.h"
 
 struct due {
@@ -223,6 +224,7 @@ bool task_wait(struct sim_wait *w, uint64_t ns)
 	if (w != NULL) {
 		wait_add(w, t);
 	}
+	t->due_ns = ns != UINT64_MAX ? sim.now + ns : ns;
 	if (ns != UINT64_MAX) {
 		task_after(ns, on_timeout, t, t->waiting);
 	}
@@ -269,7 +271,7 @@ void task_point(void)
 	struct host *h;
 	uint64_t draw;
 
-	if (t == NULL || sim.who == SIM_WORLD) {
+	if (t == NULL || sim.who < 0) {
 		return;
 	}
 	h = &sim.hosts[t->node];
@@ -384,7 +386,7 @@ int sim_enter(int who)
 {
 	int was = sim.who;
 
-	CHECK(who == SIM_WORLD);
+	CHECK(who == SIM_WORLD || who == SIM_DEVICE);
 	sim.who = who;
 	return was;
 }
@@ -404,6 +406,13 @@ struct sim_task *task_current(void)
 	return tasks.current;
 }
 
+static void drop_stack(struct sim_task *t)
+{
+	if (t->fiber.bottom != NULL && !t->is_in_image) {
+		fiber_drop(&t->fiber);
+	}
+}
+
 static void drop(struct sim_task *t)
 {
 	if (t->place != SIZE_MAX) {
@@ -412,9 +421,7 @@ static void drop(struct sim_task *t)
 	wait_remove(t);
 	t->state = TASK_DONE;
 	sim_wake(&t->over); /* the world may wait for it */
-	if (t->fiber.bottom != NULL) {
-		fiber_drop(&t->fiber);
-	}
+	drop_stack(t);
 }
 
 /* Unlink the tasks that have ended. Their memory stays, because timers may
@@ -443,6 +450,65 @@ void task_kill_all(int node)
 	unlink_over();
 }
 
+/* --- Images --------------------------------------------------------------- */
+
+bool task_serves_world(int node)
+{
+	const struct sim_task *t = tasks.all;
+
+	while (t != NULL && (t->node != node || t->main != run_call)) {
+		t = t->next_of_all;
+	}
+	return t != NULL;
+}
+
+void task_save(int node, struct machine_image *image)
+{
+	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+		if (t->node == node && t->state != TASK_DONE) {
+			uint8_t *top =
+				(uint8_t *)t->fiber.bottom + t->fiber.bytes;
+
+			t->is_in_image = true;
+			machine_image_add(image, t,
+					  offsetof(struct sim_task,
+						   next_of_all));
+			machine_image_add(
+				image, t->fiber.pointer,
+				(size_t)(top - (uint8_t *)t->fiber.pointer));
+		}
+	}
+}
+
+void task_restored(uint64_t stopped_ns)
+{
+	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+		if (!t->is_in_image) {
+			continue;
+		}
+		t->waiting = tasks.sequence
+			     << 24; /* above all earlier timers */
+		t->place = SIZE_MAX;
+		if (t->state == TASK_READY) {
+			make_ready(t);
+		} else if (t->due_ns != UINT64_MAX) {
+			t->due_ns += stopped_ns;
+			task_at(t->due_ns, on_timeout, t, t->waiting);
+		}
+	}
+}
+
+void task_forget_image(void)
+{
+	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+		t->is_in_image = false;
+		if (t->state == TASK_DONE) {
+			drop_stack(t);
+		}
+	}
+	unlink_over();
+}
+
 /* --- The scheduler -------------------------------------------------------- */
 
 static void run_one(void)
@@ -458,7 +524,7 @@ static void run_one(void)
 	tasks.current = NULL;
 	sim.who = SIM_WORLD;
 	if (tasks.finished != NULL) {
-		fiber_drop(&tasks.finished->fiber);
+		drop_stack(tasks.finished);
 		unlink_over();
 	}
 	sim.now += sim.rates.step_ns;

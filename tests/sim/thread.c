@@ -50,7 +50,7 @@ static void lock(struct mutex *m)
 
 	while (m->owner != NULL) {
 		/* The world never waits for a node. */
-		CHECK(t != NULL && sim.who != SIM_WORLD && m->owner != t);
+		CHECK(t != NULL && sim.who >= 0 && m->owner != t);
 		(void)task_wait(&m->waiters, UINT64_MAX);
 	}
 	m->owner = t;

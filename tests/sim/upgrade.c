@@ -31,7 +31,8 @@ void upgrade_begin(void)
 	upgrade.random = sim_stream(STREAM_UPGRADE);
 	chance = sim_below(r, 100);
 	upgrade.kind = chance < 60 ? TODAY : chance < 70 ? ALL_OLD : MIXED;
-	if (sim.plan.has_state_faults || sim.plan.has_takeovers) {
+	if (sim.plan.has_state_faults || sim.plan.has_takeovers ||
+	    sim.plan.has_rollbacks) {
 		upgrade.kind = TODAY; /* no old release has what these need */
 	}
 	if ((sim.plan.has_registrations || sim.plan.has_marks ||

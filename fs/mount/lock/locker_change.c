@@ -16,7 +16,8 @@ struct change {
 	struct locker_change call;
 	enum change_state state;
 	uint64_t began_ms;
-	uint64_t session; /* in which it was last proposed */
+	uint64_t rollback_count; /* kv_rollback_count() at that time */
+	uint64_t session;	 /* in which it was last proposed */
 	/* Until then: the one in which an earlier daemon proposed it, or 0. */
 	uint64_t inherited_session;
 	bool counts_as_parked; /* until it is proposed again or answered */
@@ -211,6 +212,7 @@ void locker_propose(struct locker *l, const struct locker_change *change)
 	*c = (struct change){.locker = l,
 			     .call = *change,
 			     .state = JUDGED,
+			     .rollback_count = kv_rollback_count(l->config.kv),
 			     .began_ms = clock_ms()};
 	if (change->is_inherited) {
 		c->inherited_session = change->saved_result->session;
@@ -248,6 +250,11 @@ static void review(struct change *c, bool has_session, struct change_queue *due,
 	c->status = c->locker->is_stopped
 			    ? STATUS_ENDED
 			    : c->call.patience(c->call.context, is_proposed);
+	if (!is_proposed &&
+	    c->rollback_count != kv_rollback_count(c->locker->config.kv)) {
+		c->status =
+			STATUS_UNKNOWN; /* it may have landed (rollback.h, RB3) */
+	}
 	if (is_proposed && c->status != 0) {
 		buffer_append(endings, &(struct ending){c->number, c->status},
 			      sizeof(struct ending));

@@ -311,21 +311,45 @@ static raft_id sender_of(const struct raft_event *ev)
 	return ev->kind == RAFT_EV_RECV ? ev->recv.msg.from : 0;
 }
 
-enum restored_lead restored_lead(const struct node *n,
-				 const struct raft_event *ev)
+/* RS8: does the log end in uncommitted entries that this process has appended as the
+ * leader of p? */
+static bool has_own_tail(const struct node *n, const struct peer *p)
 {
+	return p != NULL && n->raft.last > n->raft.commit &&
+	       p->greeted.followed == raft_term_at(n->core, n->raft.last);
+}
+
+enum restored_lead restored_lead(struct node *n, const struct raft_event *ev)
+{
+	raft_id id = sender_of(ev);
+	struct peer *p = id != 0 ? peers_by_id(n, id) : NULL;
 	struct raft_peer_status sender;
 
 	if (n->raft.role != RAFT_LEADER) {
-		return RESTORED_FOLLOWS;
+		return has_own_tail(n, p) ? RESTORED_LEADS : RESTORED_FOLLOWS;
 	}
-	if (raft_peer(n->core, sender_of(ev), &sender) == 0 &&
-	    sender.match == 0 && n->configs.now.level >= LEVEL_DIVERGENCE &&
+	if (raft_peer(n->core, id, &sender) != 0) {
+		return RESTORED_LEADS;
+	}
+	if (p != NULL && sender.match != 0) {
+		p->greeted.followed = n->raft.term;
+	}
+	if (sender.match == 0 && n->configs.now.level >= LEVEL_DIVERGENCE &&
 	    atomic_load(&n->repair.has_other_voters) &&
 	    raft_term_at(n->core, n->raft.commit) == n->raft.term) {
 		return RESTORED_LEADS_OTHERS;
 	}
 	return RESTORED_LEADS;
+}
+
+static void tell_client(struct node *n)
+{
+	raft_index lost = n->raft.lost.index;
+
+	if (lost != n->restored.told && n->client->went_back != NULL) {
+		n->restored.told = lost;
+		n->client->went_back(n->context, lost);
+	}
 }
 
 void restored_look(struct node *n, enum restored_lead lead)
@@ -334,6 +358,7 @@ void restored_look(struct node *n, enum restored_lead lead)
 	bool lacks = raft->lost.index != 0 && !raft->repairing;
 
 	if (lacks) {
+		tell_client(n);
 		keep_loss(n);
 	}
 	if (lacks == n->restored.lacks) {

@@ -43,6 +43,9 @@
  *        leader only resigns, and raft/divergence.c finds out which side has
  *        diverged. Until then it takes any snapshot for a contradiction. This
  *        needs LEVEL_DIVERGENCE.
+ *   RS8  A leader whose memory was restored may resign before it reaches a peer.
+ *        RS5 applies to it as long as its log ends in its own uncommitted entries,
+ *        if it learns of the loss from a member that had followed it.
  *
  * A node of release 0.1.0 sends no process nonce (RS1). Its newest connection
  * counts.
@@ -87,6 +90,7 @@ struct restored {
 	raft_ms saved; /* when they were last written */
 	/* The log has gone back in time, and that was logged. */
 	bool lacks;
+	raft_index told;      /* the last argument of node_client.went_back */
 	bool has_own_history; /* RS7 has spared it, and it still lacks */
 	raft_term kept; /* the term for which that is durable in the file */
 	/* Since when this node is refused as a copy; 0: it is not. */
@@ -97,7 +101,7 @@ struct restored {
 	char why[2 * LIMIT_NODE_NAME_BYTES + 64];
 };
 
-/* What the peer's HELLOs contained. */
+/* What the peer's HELLOs contained, and what is needed to judge them. */
 struct greeted {
 	struct raft_greeting greeting; /* the newest one */
 	/* What the peer had acknowledged and lacked at the newest HELLO. */
@@ -105,6 +109,8 @@ struct greeted {
 	/* Of the process behind the accepted connection. */
 	uint64_t process_nonce;
 	raft_index config; /* index of its newest configuration */
+	raft_term
+		followed; /* the last in which it followed this process (RS8) */
 };
 
 struct node;
@@ -133,11 +139,10 @@ bool restored_is_mute(const struct node *n);
 /* What this node is before a step of the core, in case the event shows a loss. */
 enum restored_lead {
 	RESTORED_FOLLOWS,
-	RESTORED_LEADS,	       /* RS5 */
+	RESTORED_LEADS,	       /* RS5, RS8 */
 	RESTORED_LEADS_OTHERS, /* RS7 */
 };
-enum restored_lead restored_lead(const struct node *n,
-				 const struct raft_event *ev);
+enum restored_lead restored_lead(struct node *n, const struct raft_event *ev);
 /* Check for a loss after each step of the core. */
 void restored_look(struct node *n, enum restored_lead lead);
 /* Check what the HELLO of a node of this cluster says about this node (RS5). */

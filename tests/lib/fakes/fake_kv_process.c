@@ -28,6 +28,12 @@ uint64_t kv_session_in_use(struct kv *kv)
 	return kv_session(kv);
 }
 
+uint64_t kv_rollback_count(struct kv *kv)
+{
+	(void)kv;
+	return 0;
+}
+
 void kv_keep_sessions(struct kv *kv, uint64_t first)
 {
 	(void)kv;

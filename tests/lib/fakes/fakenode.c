@@ -141,6 +141,11 @@ void fakenode_route(struct node *n, bool open)
 	n->client->route(n->context, open);
 }
 
+void fakenode_went_back(struct node *n, raft_index lost)
+{
+	n->client->went_back(n->context, lost);
+}
+
 void fakenode_role(struct node *n, raft_id leader)
 {
 	struct raft_status raft;

@@ -56,6 +56,8 @@ void fakenode_heard(struct node *n, uint32_t voters);
 
 /* Make the node one that has diverged from its cluster. */
 void fakenode_diverge(struct node *n);
+/* Report that the node had acknowledged the entries up to `lost`, and lacks them. */
+void fakenode_went_back(struct node *n, raft_index lost);
 
 /* Set whether the data disk is nearly full. The next tick reports it. */
 void fakenode_low(struct node *n, bool low);

@@ -328,6 +328,23 @@ static void a_leader_that_resigned_still_knows(void **state)
 	single_core_deinit(&s);
 }
 
+static void a_leader_that_compacted_still_knows(void **state)
+{
+	(void)state;
+
+	single_core_init_leader(&s);
+	single_core_propose(&s);
+	single_core_save_newest(&s);
+	single_core_acknowledge(&s, 3, 3);
+	single_core_step(&s, (struct raft_event){.kind = RAFT_EV_APPLIED,
+						 .applied.index = 3});
+	single_core_step(
+		&s, (struct raft_event){.kind = RAFT_EV_COMPACTED,
+					.compacted = {.index = 3, .term = 2}});
+	assert_int_equal(raft_acked_index_of(s.core, 2).pos.index, 2);
+	single_core_deinit(&s);
+}
+
 /* --- An old disk ---------------------------------------------------------- */
 
 static const struct raft_greeting plain = {.term = 3, .last = {3, 3}};
@@ -634,6 +651,7 @@ int main(void)
 		cmocka_unit_test(a_further_acked_index_does_not_hide_a_loss),
 		cmocka_unit_test(heartbeats_spread_what_members_acknowledged),
 		cmocka_unit_test(a_leader_that_resigned_still_knows),
+		cmocka_unit_test(a_leader_that_compacted_still_knows),
 		cmocka_unit_test(an_old_disk_waits_for_every_voter),
 		cmocka_unit_test(
 			an_old_disk_goes_on_without_those_who_never_come),

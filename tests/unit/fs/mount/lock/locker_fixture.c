@@ -109,6 +109,12 @@ void kv_keep_sessions(struct kv *kv, uint64_t first)
 	node.first_kept = first;
 }
 
+uint64_t kv_rollback_count(struct kv *kv)
+{
+	(void)kv;
+	return node.rollback_count;
+}
+
 void kv_give_up_session(struct kv *kv)
 {
 	(void)kv;

@@ -22,6 +22,7 @@ struct test_node {
 	struct takeover_state *takeover_state;
 	uint64_t closed; /* a handle */
 	uint64_t now_ms;
+	uint64_t rollback_count;
 	uint64_t session;
 	bool is_tick_due;
 	bool holds_back;

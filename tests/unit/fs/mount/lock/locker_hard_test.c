@@ -1003,9 +1003,26 @@ static void an_inherited_change_waits_until_its_outcome_is_known(void **state)
 	assert_true(node.done == NULL);
 }
 
+static void a_change_that_waited_at_a_rollback_is_never_proposed(void **state)
+{
+	(void)state;
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	begin_outage();
+	propose_change(false);
+	node.rollback_count++;
+	end_outage();
+
+	assert_int_equal(change.answer, STATUS_UNKNOWN);
+	assert_true(node.done == NULL);
+	propose_change(false);
+	commit();
+	assert_int_equal(change.answer, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(a_change_that_waited_at_a_rollback_is_never_proposed),
 		TEST(a_dormant_local_lock_is_not_granted_again),
 		TEST(a_lock_comes_back_before_the_change_that_waits),
 		TEST(a_reclaim_is_repeated_after_another_outage),
