@@ -130,7 +130,7 @@ go_back() { # N
 	trees_are_equal || fail "the trees differ"
 }
 status_inodes() { # N
-	within 20 stat -c '%n %i %F' "${MNT[$1]}"/.raftfs/{status,status.json,health,leader} \
+	within 20 stat -c '%n %i %A' "${MNT[$1]}"/.raftfs/{status,status.json,health,leader} \
 		"${MNT[$1]}"/.raftfs/{socket,metrics,events,history}
 }
 
