@@ -57,13 +57,16 @@ class Writer:
         self.pipe.send(None)
         self.fd = self.pipe.recv()
 
-    def begin_write(self):
-        """Return when it waits within write(2), or has left it."""
+    def write(self):
         self.pipe.send(None)
-        while not self.pipe.poll(0.001):
+
+    def await_write(self):
+        """Return when it waits within write(2), or has left it."""
+        while not self.pipe.poll():
             call = Path(f"/proc/{self.pid}/syscall").read_text().split()
             if call[1:4:2] == [hex(self.fd), hex(len(self.data))]:
                 return
+            time.sleep(0.001)
 
 
 def replace_during(paths, node, contents, stalled, is_over):
@@ -77,7 +80,9 @@ def replace_during(paths, node, contents, stalled, is_over):
         writer.open()
     with frozen(*daemons):
         for writer in writers:
-            writer.begin_write()
+            writer.write()
+        for writer in writers:
+            writer.await_write()
         taken = time.monotonic() - began
         is_over(began)
     for writer in writers:
@@ -116,7 +121,7 @@ def writers_do_not_mix_over_an_election(directory, node):
 def stalled_daemon_shows_no_empty_file(directory, node, writers, seconds):
     """The timers of the truncations expire while the writes wait in the device."""
     OTHER.lead()
-    paths = [old_file(directory, name) for name in "abcdef"[::writers]]
+    paths = [old_file(directory, name) for name in "abcd"[::writers]]
     replace_during(paths, node, CONTENTS[:writers], [node], after(seconds))
 
 
