@@ -152,7 +152,13 @@ static void look_again(struct request *r, int error)
 		request_pause(r, look_again);
 		return;
 	}
-	conclude(r, error == ETIMEDOUT ? EROFS : error);
+	if (r->path.rollback_count != kv_rollback_count(m->kv)) {
+		conclude(
+			r,
+			ETIMEDOUT); /* it may have landed (kv/rollback.h, RB3) */
+	} else {
+		conclude(r, error == ETIMEDOUT ? EROFS : error);
+	}
 	m->path_wait_count--;
 }
 
@@ -173,6 +179,7 @@ static void check(struct request *r, bool catches_up)
 		conclude(r, EAGAIN);
 	} else {
 		request_keep_data(r);
+		r->path.rollback_count = kv_rollback_count(m->kv);
 		m->path_wait_count++;
 		request_pause(r, look_again);
 	}
