@@ -91,15 +91,16 @@ timeout -s INT 0.3 mkdir d 2>/dev/null
 [ $(($(date +%s%3N) - start)) -lt $((1500 * SLOW)) ] || fail "signals do not end a wait"
 heal
 echo x >f
-python3 - <<'EOF' || fail "a handled signal ends the wait for a change"
-import errno, os, signal
+python3 - <<'EOF' || fail "a handled signal ends a call too soon, or never"
+import os, signal, time
 signal.signal(signal.SIGALRM, lambda *_: None)
 open(os.environ["CUT"], "w").close()
 signal.setitimer(signal.ITIMER_REAL, 0.2)
+start = time.monotonic()
 try:
     os.mkdir("d")
-except OSError as error:
-    assert error.errno == errno.EROFS, error
+except InterruptedError:
+    assert time.monotonic() - start >= 1.2
 else:
     raise AssertionError("there is no quorum")
 EOF
