@@ -46,7 +46,7 @@ declare -A sets=(
 	[test]="libcmocka-dev clang clang-format $runtime
 		git patch spin vim ed rsync sqlite3 xxd file acl attr man-db curl jq
 		python3 python3-lmdb iproute2 util-linux debootstrap iptables tmux btrfs-progs
-		xfsprogs haproxy"
+		xfsprogs haproxy e2fsprogs nodejs rust-coreutils"
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils

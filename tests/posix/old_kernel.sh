@@ -6,7 +6,8 @@
 # Debian 12. They name what they skip there. SQLite's WAL mode is not skipped.
 #
 # The kernel runs in an emulator, where the tests take almost an hour on a busy host.
-# ONLY=posix/locks runs one script, which need not be in the list.
+# ONLY=posix/locks runs one script, which need not be in the list. MINUTES=10 is passed on to
+# it, and counts by the clock of the guest.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -22,9 +23,11 @@ SCRIPTS=(
 
 passes() { # SCRIPT: prints all of its output if it fails, or else what it skips
 	local output=$TMPDIR/output rc=0
-	SINGLE=1 within 600 "tests/$1.sh" >"$output" 2>&1 || rc=$?
+	SINGLE=1 STORIES=3 within $((600 + 60 * ${MINUTES:-0})) "tests/$1.sh" >"$output" 2>&1 ||
+		rc=$?
 	if [ "$rc" = 0 ]; then
 		echo "ok $1"
+		[ -z "${MINUTES:-}" ] || cat "$output"
 		grep '^skipped: ' "$output" | sort -u
 	else
 		cat "$output"
@@ -41,7 +44,7 @@ if [ "${1:-}" != in-guest ]; then
 	# The system's own programs start faster than wrappers in the user's PATH.
 	PATH=/usr/sbin:/usr/bin:/sbin:/bin exec tests/lib/sh/emulate.sh env SLOW=3 \
 		BUILD="$BUILD" RAFTFS_BUILD="$RAFTFS_BUILD" ONLY="${SCRIPTS[*]}" \
-		tests/posix/old_kernel.sh in-guest
+		MINUTES="${MINUTES:-}" tests/posix/old_kernel.sh in-guest
 fi
 
 unset ONLY

@@ -86,7 +86,7 @@ second_stage() { # COMMAND...
 		ln -s fd/1 /dev/stdout
 		ln -s fd/2 /dev/stderr
 		mount --bind "$GUEST/lib/modules" /lib/modules
-		modprobe fuse
+		modprobe --all fuse loop
 		chmod 666 /dev/fuse
 		mount -t fusectl fusectl /sys/fs/fuse/connections
 		echo localhost >/proc/sys/kernel/hostname

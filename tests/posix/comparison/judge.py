@@ -1,0 +1,264 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides whether a local disk gives the results and the tree that the mounts gave.
+
+There is no model. The steps are played in a local directory, without those that have failed for
+a permitted cause. Where an exception allows a second outcome, they are played again in that
+variation: for example, an old read is moved before the changes that it has missed.
+
+The numbers are those of the exceptions in docs/guarantees.md, and quotations are from raftfs(7).
+"""
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import local
+from cluster import MOUNTS, Trouble
+from mounted import Record, is_half_done
+from story import COPIES, READS, SLOW, TIMEOUT_SECONDS, WRITES, Event, Step
+from tree import Tree, differing
+
+MOMENT_SECONDS = SLOW  # how late a busy machine may do what it should do at once
+ONE_STEP_SECONDS = 0.1 + MOMENT_SECONDS
+
+Order = list[Step]
+Outcomes = dict[Step, local.Outcome]
+
+
+class Verdict(NamedTuple):
+    agreed: int  # the number of steps before the difference
+    difference: str = ""
+    exceptions: tuple[str, ...] = ()
+
+
+class Judge:
+    def __init__(self, record: Record, troubles: list[Trouble]) -> None:
+        self.events, self.trees = record
+        self.troubles = troubles
+
+    # What is known about an event
+
+    def during(self, kind: str, event: Event, node: int = 0) -> list[Trouble]:
+        return [each for each in self.troubles
+                if (each.kind, each.node) == (kind, node or event.step.node)
+                and each.begin <= event.end and event.begin <= each.end]
+
+    def before(self, event: Event) -> list[Event]:
+        return self.events[:self.events.index(event)]
+
+    def opens_of(self, event: Event) -> list[Event]:
+        return [each for each in self.before(event)
+                if each.step.verb == "open" and each.step.descriptors[0] in event.step.descriptors]
+
+    def may_be_old(self, event: Event) -> bool:
+        """An old read never covers a change that has succeeded, unless that derives from it."""
+        step = event.step
+        return (step.verb in (*READS, "close", "fsync") or step.derives or "UN" in step.arguments
+                or (step.verb == "open" and not re.search("TRUNC|EXCL", step.line))
+                or bool(event.result.error))
+
+    def missed_by(self, event: Event) -> list[Event]:
+        """Return the changes of other nodes that the event need not see (1 and 2), latest first."""
+        missed = []
+        for each in reversed(self.before(event)):
+            if each.step.node == event.step.node:
+                if not self.may_be_old(each) and not each.step.truncates:
+                    break
+            elif each.step.verb not in READS and (
+                    any(each.end > outage.begin - MOMENT_SECONDS
+                        for outage in self.during("outage", event))
+                    or (each in event.truncations and event.begin - each.end < ONE_STEP_SECONDS)):
+                missed.append(each)
+        return missed
+
+    def may_miss_truncation(self, event: Event) -> bool:
+        """1: "During an outage, reads do not wait for the truncation"."""
+        return any(self.during("outage", event, each.step.node) for each in event.truncations)
+
+    def may_time_out(self, event: Event) -> bool:
+        """A change fails "within --timeout, or immediately if the node has already been without a
+        leader for that long"."""
+        return MOUNTS == "soft" and any(event.end - outage.begin > TIMEOUT_SECONDS
+                                        for outage in self.during("outage", event))
+
+    def has_old_path(self, event: Event, outcomes: Outcomes) -> bool:
+        """The event came in an outage, during which another node changed one of its paths."""
+        others = [each for each in self.events for outage in self.during("outage", event)
+                  if each.step.node != event.step.node and each.step in outcomes
+                  and outage.begin - MOMENT_SECONDS < each.end and each.begin < outage.end]
+        return any(route != outcomes[each.step].after.routes[path] for each in others
+                   for path, route in outcomes[each.step].before.routes.items()
+                   if event.step.names(path))
+
+    def lockers(self, event: Event) -> list[Event]:
+        return [each for each in (*self.before(event), event) if each.step.locks]
+
+    def lost_locks(self, event: Event) -> list[Event]:
+        return [each for each in self.lockers(event)
+                if self.during("expiry", event, each.step.node)]
+
+    # The exceptions
+
+    def permitted_failures(self, event: Event, outcomes: Outcomes) -> Iterator[str]:
+        step = event.step
+        if self.may_time_out(event):
+            yield from ("EROFS", "ETIMEDOUT")
+        if step.is_signalled and self.during("outage", event):
+            yield "EINTR"
+        if any(each.step.process == step.process for each in self.lost_locks(event)):  # 4
+            yield "EIO"
+        # A descriptor that was opened by an old path takes no changes.
+        for opened in [event] if step.is_program else self.opens_of(event):
+            if step.verb not in READS and self.has_old_path(opened, outcomes):
+                yield "ESTALE"
+        # "If a deleted file is in use only on a node that has no session, it is freed".
+        if self.during("expiry", event) and any(
+                outcomes[opened.step].after.inode(opened.step.arguments[1])
+                not in outcomes[each.step].after.inodes.values()
+                for opened in self.opens_of(event) if opened.step in outcomes
+                for each in self.before(event) if each.step in outcomes and each.end > opened.end):
+            yield "ESTALE"
+
+    def old_reads(self, order: Order, event: Event) -> Iterator[Order]:
+        """1, 2: the latest steps of the event's node come before the changes that it has missed."""
+        if event.step not in order or not self.may_be_old(event):
+            return
+        end = order.index(event.step) + 1
+        for missed in self.missed_by(event):
+            if missed.step in order[:end]:
+                begin = order.index(missed.step)
+                moved = sorted(order[begin:end], key=lambda step: step.node != event.step.node)
+                yield order[:begin] + moved + order[end:]
+
+    def is_late_first_write(self, event: Event) -> bool:
+        """2: the truncation comes with this write, after another process has changed the file."""
+        return event.step.verb in WRITES + COPIES and any(
+            opened.step.descriptors[0] == event.step.descriptors[0]
+            and (event.begin - opened.end < ONE_STEP_SECONDS or self.during("outage", each))
+            and each.end > opened.end and each.step.verb not in READS
+            and (each.step.process != event.step.process or each.step.is_program)
+            for opened in event.truncations for each in self.before(event))
+
+    def may_meet_released_lock(self, event: Event) -> bool:
+        """4: a release is late after a close, and in an outage of the node that held the lock."""
+        return event.step.locks and event.result.error in ("EAGAIN", "exit 1") and any(
+            self.during("outage", event, held.step.node)
+            or (each.step.verb == "close" and each.step.descriptors == held.step.descriptors
+                and event.begin - each.end < MOMENT_SECONDS)
+            for held in self.lockers(event)[:-1] for each in self.before(event))
+
+    def variations(self, order: Order, agreed: int) -> Iterator[tuple[str, Order]]:
+        for event in self.events[agreed:agreed + 1]:
+            if self.may_meet_released_lock(event):
+                yield "late release", [step for step in order if step is not event.step]
+            for each in (event, *self.opens_of(event)):
+                yield from (("old read", varied) for varied in self.old_reads(order, each))
+        for event in self.events[:agreed]:
+            step = event.step
+            earlier = {each.step for each in self.before(event)}
+            at = max((i + 1 for i, each in enumerate(order) if each in earlier), default=0)
+            if "ETIMEDOUT" in event.failures and step not in order:  # 3
+                close = [Step(f"{step.process} close {step.arguments[0]}")] * (step.verb == "open")
+                yield "late change", order[:at] + [step, *close] + order[at:]
+            if self.is_late_first_write(event):
+                truncation = Step(f"{step.process} truncate {step.arguments[0]} 0")
+                yield "one step", order[:at] + [truncation] + order[at:]
+
+    def reason_to_stop(self, order: Order, agreed: int) -> str:
+        """Name the exception, if any, whose outcome no order of whole steps can reproduce."""
+        for event in self.events[agreed:agreed + 1]:
+            # Some programs do not print the error that they got, such as the head of uutils.
+            if event.step.is_program and event.result.error and event.failures <= {"EIO"}:
+                if set(self.permitted_failures(event, local.play(order)[0])) - {"EINTR"}:
+                    return "unnamed failure"
+            if event.step.locks and not event.result.error and self.lost_locks(event):  # 4
+                return "lost lock"
+            if event.step.verb in READS and not event.failures:
+                # 1: the node has caught up between two requests of the step.
+                if (self.during("outage", event) and self.missed_by(event)
+                        and not any(event.end < cut.end for cut in self.during("cut", event))):
+                    return "partly old read"
+                if self.may_miss_truncation(event):
+                    return "truncation in an outage"
+        for each in self.events[:agreed + 1]:
+            if each.step.derives and (self.missed_by(each) or self.may_miss_truncation(each)):
+                return "derived from an old read"  # 1
+            # Some go on after an error, as `ln -f` of uutils does if its unlink fails.
+            if each.step.verb == "derives" and not each.failures and self.may_time_out(each):
+                return "ignored failure"
+        return ""
+
+    # The comparison
+
+    def changes_the_past(self, event: Event, outcomes: Outcomes) -> bool:
+        """No step that was moved as an old read may change anything, and neither may a descriptor
+        that it has opened, unless the path still leads to that file."""
+        order = list(outcomes)
+        for moved in (event, *self.opens_of(event)[:1]):
+            overtaken = [each.step for each in self.before(moved) if moved.step in order
+                         and each.step in order[order.index(moved.step):]]
+            if not overtaken:
+                continue
+            _, before, after = outcomes[moved.step]
+            if before != after:
+                return True
+            if moved is not event and not self.may_be_old(event):
+                path = moved.step.arguments[1]
+                return all(outcomes[step].after.inode(path) != after.inode(path)
+                           for step in order[max(map(order.index, overtaken)):])
+        return False
+
+    def compare_step(self, event: Event, outcomes: Outcomes) -> str:
+        if event.failures:
+            if event.failures.isdisjoint(self.permitted_failures(event, outcomes)):
+                return f"mount: {event.result}\nlocal: no such failure, and it has no cause"
+        elif event.step in outcomes:
+            result = outcomes[event.step].result
+            if result[:2] != event.result[:2]:
+                return f"mount: {event.result}\nlocal: {result}"
+            if self.changes_the_past(event, outcomes):
+                return "it has changed a file that its path no longer led to"
+        return ""
+
+    def compare_trees(self, expected: Tree, outcomes: Outcomes) -> str:
+        """A step that is half done may leave temporary files, and any state of the files that it
+        would have changed. All other files must be right."""
+        for node, found in self.trees.items():
+            names = differing(expected, found)
+            for event in filter(is_half_done, self.events):
+                names &= set(expected)
+                for each in (event, *event.truncations):
+                    names -= outcomes[each.step].touched(each.step)
+            if names:
+                return "\n".join(f"{name} on n{node}: {found.get(name)}\n"
+                                 f"{name} local: {expected.get(name)}" for name in sorted(names))
+        return ""
+
+    def compare(self, order: Order) -> Verdict:
+        outcomes, tree = local.play(order)
+        for index, event in enumerate(self.events):
+            if difference := self.compare_step(event, outcomes):
+                return Verdict(index, f"{event.step.line}\n{difference}")
+        difference = self.compare_trees(tree, outcomes)
+        return Verdict(len(self.events), difference and f"the final tree\n{difference}")
+
+    def search(self, order: Order, verdict: Verdict) -> Verdict:
+        """Follow each variation that explains the difference. Return the one that gets furthest."""
+        if not verdict.difference:
+            return verdict
+        best = verdict
+        for name, varied in self.variations(order, verdict.agreed):
+            other = self.compare(varied)._replace(exceptions=(*verdict.exceptions, name))
+            if other.agreed > verdict.agreed:
+                other = self.search(varied, other)
+            if not other.difference:
+                return other
+            best = max(best, other, key=lambda each: each.agreed)
+        return best
+
+    def decide(self) -> Verdict:
+        order = [event.step for event in self.events
+                 if not event.failures or event.step.verb == "close" or is_half_done(event)]
+        verdict = self.search(order, self.compare(order))
+        if verdict.difference and (reason := self.reason_to_stop(order, verdict.agreed)):
+            return Verdict(verdict.agreed, "", (*verdict.exceptions, f"{reason} (rest not judged)"))
+        return verdict

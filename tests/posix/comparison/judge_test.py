@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The judge accepts each exception only within its bounds.
+
+A local directory stands in for the mounts. In a story, "A => B" is a step A for which they do B
+instead, and "A => ERRNO" is one that fails. Each step takes two seconds.
+"""
+import os
+import sys
+
+import local
+from cluster import MOUNTS, Trouble
+from judge import Judge
+from mounted import Record
+from story import FAILURES, Event, Result, Step
+
+CUT = [Trouble("outage", 1, 0), Trouble("cut", 1, 0)]
+OLD_READ = "2r rename a b EXCHANGE; 1r stat a/f => 1r stat b/f"
+OLD_OPEN = "2r rename a b EXCHANGE; 1r open d1 a/f RDWR => 1r open d1 b/f RDWR; 1r read d1 9"
+OPEN = "1r open d1 a/f RDWR|APPEND"
+CASES: list[tuple[bool, list[Trouble], str]] = [
+    (True, CUT, OLD_READ),
+    (False, [], OLD_READ),
+    (False, CUT, "2r rename a b EXCHANGE; 1r mkdir c; 1r stat a/f => 1r stat b/f"),
+    (False, CUT, "2r rename a b EXCHANGE; 1r stat a/f => 1r stat b/g"),
+    (False, CUT, "2r rename a b EXCHANGE; 1r chmod a/f 0 => 1r chmod b/f 0"),
+    (True, CUT, f"{OLD_OPEN}; 1r write d1 x 1 => ESTALE"),
+    (False, CUT, f"{OLD_OPEN}; 1r write d1 x 1"),
+    (False, CUT, f"2r unlink b/f; {OPEN}; 1r write d1 x 1 => ESTALE"),
+    (False, CUT, f"{OPEN}; 1r! write d1 x 2 => 1r write d1 x 2, 1r write d1 x 2"),
+    (False, CUT, f"{OPEN}; 1r! write d1 x 2 => 1r write d1 x 2, EINTR"),
+    (False, CUT, "1r mkdir c => ETIMEDOUT"),
+    (MOUNTS == "soft", CUT, "1r stat a; 1r stat a; 1r mkdir c => 1r mkdir c, ETIMEDOUT"),
+    (False, CUT, "1r stat a; 1r stat a; 1r mkdir c => 1r mkdir c, EROFS"),
+    (False, [], "1r stat a; 1r stat a; 1r mkdir c => EROFS"),
+]
+
+
+def record(story: str) -> Record:
+    lines = [line.split(" => ") for line in story.split("; ")]
+    done = [[Step(text) for text in line[-1].split(", ") if text not in FAILURES] for line in lines]
+    outcomes, tree = local.play(sum(done, []))
+    events = []
+    for index, (line, steps) in enumerate(zip(lines, done)):
+        failures = FAILURES.keys() & line[-1].split(", ")
+        result = Result("", *failures) if failures else outcomes[steps[-1]].result
+        events.append(Event(Step(line[0]), result, 2 * index, 2 * index + 2, failures, []))
+    return Record(events, {1: tree})
+
+
+if __name__ == "__main__":
+    os.umask(0)
+    for is_allowed, troubles, story in CASES:
+        verdict = Judge(record(story), troubles).decide()
+        if is_allowed == bool(verdict.difference):
+            sys.exit(f"FAILED: the judge is wrong about: {story}\n{verdict}")

@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Plays steps in a local directory, and records their results and the state around each."""
+import os
+import shutil
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+import tree
+from draw import DIRECTORIES, FILES
+from process import started
+from story import READS, Result, Step
+
+
+class State(NamedTuple):
+    tree: tree.Tree
+    routes: dict[str, list[tuple[int, ...]]]  # by path: inode, mode and owner of each name on it
+    inodes: dict[str, int]  # by name in the tree
+
+    def inode(self, path: str) -> int:
+        return self.routes[path][-1][0] if self.routes[path] else 0
+
+
+class Outcome(NamedTuple):
+    result: Result
+    before: State
+    after: State
+
+    def touched(self, step: Step) -> set[str]:
+        """Return the names of the files that the step has changed, or that its paths lead to."""
+        inodes = {self.before.inode(path) for path in self.before.routes if step.names(path)}
+        return (tree.differing(self.before.tree, self.after.tree)
+                | {name for name, inode in self.before.inodes.items() if inode in inodes})
+
+
+def observe(top: Path, pins: dict[int, int]) -> State:
+    """Each inode is kept open in `pins`, because ext4 would give its number to the next file."""
+    def route(path: str, links_left: int = 3) -> list[tuple[int, ...]]:
+        parent = os.path.dirname(path)
+        names = route(parent, links_left) if parent else []
+        with suppress(OSError):
+            status = os.lstat(f"{top}/{path}")
+            if status.st_ino not in pins:
+                pins[status.st_ino] = os.open(top / path, os.O_PATH | os.O_NOFOLLOW)
+            names.append((status.st_ino, status.st_mode, status.st_uid, status.st_gid))
+            if links_left:
+                names += route(os.path.join(parent, os.readlink(f"{top}/{path}")), links_left - 1)
+        return names
+
+    files = tree.read(top)
+    return State(files, {path: route(path) for path in FILES + DIRECTORIES},
+                 {name: os.lstat(f"{top}/{name}").st_ino for name in files})
+
+
+def play(steps: list[Step]) -> tuple[dict[Step, Outcome], tree.Tree]:
+    top = Path(sys.argv[1], str(os.getpid()))
+    tree.create(top)
+    outcomes = {}
+    pins: dict[int, int] = {}
+    with started(steps, lambda _: top) as processes:
+        state = observe(top, pins)
+        for step in steps:
+            result = Result() if step.verb == "pause" else processes[step.process].run(step)
+            before, state = state, state if step.verb in READS else observe(top, pins)
+            outcomes[step] = Outcome(result, before, state)
+    for fd in pins.values():
+        os.close(fd)
+    shutil.rmtree(top)
+    return outcomes, state.tree
