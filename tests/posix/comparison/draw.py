@@ -9,7 +9,8 @@ from tree import CONTAINER
 
 FILES = ["a/f", "a/g", "a/h", "b/f", "l/f", "s"]
 DIRECTORIES = ["a", "b", "c", "l", "a/sub"]
-FAULTS = ["none", "cut", "election", "crash", "cut", "none", "cut+crash", "cut", "cut-all", "cut"]
+FAULTS = ["none", "brief", "election", "crash", "cut", "brief", "cut+crash", "cut", "brief",
+          "cut-all", "cut"]
 GAPS = {
     "directory": DIRECTORIES,
     "tools": ["gnu", "busybox", "uutils"],
@@ -56,7 +57,10 @@ KINDS = {
 def draw_fault(seed: int) -> Fault:
     random = Random(seed)
     kind = FAULTS[seed % len(FAULTS)]
-    seconds = random.uniform(*random.choice([(0.5, 2), (2, 3), (2, 4), (4, 15)]))
+    if kind == "brief":  # A follower notices this cut, but its connections and calls outlast it.
+        node, leader = random.sample(NODES, 2)
+        return Fault("cut", node, round(random.uniform(1.8, 2.6), 1), leader)
+    seconds = random.uniform(*random.choice([(0.5, 2), (2, 4), (4, 15)]))
     return Fault(kind, random.choice(NODES), round(seconds, 1) if "cut" in kind else 0,
                  random.choice(NODES))
 
@@ -116,10 +120,11 @@ class Author:
         elif timing == "in flight":  # The node proposes a write before it notices the fault.
             process = self.process_on({fault.node})
             self.add(process, self.random.choice([APPENDING, APPENDING, OPENS[0]]))
+            newest = "".join(self.descriptors[process][-1:]) or "<fd>"
             self.story += [READY, STRUCK]
             self.signal_rate = max(self.signal_rate, 0.7)
-            self.add(process, self.random.choice(KINDS["writes"]))
-            self.add(process, "stat <fd>")
+            self.add(process, self.random.choice(KINDS["writes"]).replace("<fd>", newest))
+            self.add(process, f"stat {newest}")
         else:  # The other nodes change what this one is about to use.
             self.story += [READY, STRUCK]
             self.add_turns(self.random.randint(0, 2), everywhere - {fault.node},
