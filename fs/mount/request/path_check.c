@@ -152,23 +152,19 @@ static void look_again(struct request *r, int error)
 		request_pause(r, look_again);
 		return;
 	}
-	if (r->path.rollback_count != kv_rollback_count(m->kv)) {
-		conclude(
-			r,
-			ETIMEDOUT); /* it may have landed (kv/rollback.h, RB3) */
-	} else {
-		conclude(r, error == ETIMEDOUT ? EROFS : error);
-	}
+	conclude(r, error == ETIMEDOUT ? EROFS : error);
 	m->path_wait_count--;
 }
 
-/* What an earlier daemon has proposed, it has also checked. */
+/* What an earlier daemon has proposed, it has also checked. A lock or an open has no
+ * operation, but a rollback gives it an unknown outcome too. */
 static void check(struct request *r, bool catches_up)
 {
 	struct mount *m = r->mount;
 
-	if (pending_outcome(r->pending.record, r->done_bytes) !=
-	    KV_NOT_APPLIED) {
+	if (r->op.kind != 0 &&
+	    pending_outcome(r->pending.record, r->done_bytes) !=
+		    KV_NOT_APPLIED) {
 		r->path.passed(r, 0);
 		return;
 	}
@@ -179,7 +175,6 @@ static void check(struct request *r, bool catches_up)
 		conclude(r, EAGAIN);
 	} else {
 		request_keep_data(r);
-		r->path.rollback_count = kv_rollback_count(m->kv);
 		m->path_wait_count++;
 		request_pause(r, look_again);
 	}

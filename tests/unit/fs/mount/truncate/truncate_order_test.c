@@ -153,6 +153,24 @@ static void a_sync_sends_it_and_has_its_error(void **state)
 	handles_deinit(&m.handles);
 }
 
+static void a_sync_waits_although_a_rollback_has_marked_it(void **state)
+{
+	struct pending_record record = {.saved_result.outcome = KV_UNKNOWN};
+	struct mount m;
+	struct request r = {
+		.mount = &m, .pending.record = &record, .error = NOT_PASSED};
+	(void)state;
+
+	GIVEN_MOUNT(&m);
+	r.handle = GIVEN_TRUNCATING(&m, 7);
+
+	truncate_order_enter(&r, TRUNCATE_ORDER_SYNC, on_passed);
+	assert_int_equal(r.error, NOT_PASSED);
+	answer(0, 0);
+	assert_int_equal(r.error, 0);
+	handles_deinit(&m.handles);
+}
+
 static void a_sync_does_not_wait_for_another_handle(void **state)
 {
 	struct mount m;
@@ -527,6 +545,8 @@ int main(void)
 		cmocka_unit_test(
 			a_refused_truncation_of_another_handle_is_not_its_error),
 		cmocka_unit_test(a_sync_sends_it_and_has_its_error),
+		cmocka_unit_test(
+			a_sync_waits_although_a_rollback_has_marked_it),
 		cmocka_unit_test(a_sync_does_not_wait_for_another_handle),
 		cmocka_unit_test(
 			a_close_sends_what_is_owed_and_keeps_the_inode_till_then),
