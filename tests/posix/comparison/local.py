@@ -15,7 +15,7 @@ from story import READS, Result, Step
 
 class State(NamedTuple):
     tree: tree.Tree
-    routes: dict[str, list[tuple[int, ...]]]  # by path: inode, mode and owner of each name on it
+    routes: dict[str, list[tuple[int, ...]]]  # by path: inode and permissions of each name on it
     inodes: dict[str, int]  # by name in the tree
 
     def inode(self, path: str) -> int:
@@ -34,6 +34,12 @@ class Outcome(NamedTuple):
                 | {name for name, inode in self.before.inodes.items() if inode in inodes})
 
 
+def acl_of(path: Path) -> int:
+    with suppress(OSError):
+        return hash(os.getxattr(path, "system.posix_acl_access", follow_symlinks=False))
+    return 0
+
+
 def observe(top: Path, pins: dict[int, int]) -> State:
     """Each inode is kept open in `pins`, because ext4 would give its number to the next file."""
     def route(path: str, links_left: int = 3) -> list[tuple[int, ...]]:
@@ -43,7 +49,8 @@ def observe(top: Path, pins: dict[int, int]) -> State:
             status = os.lstat(f"{top}/{path}")
             if status.st_ino not in pins:
                 pins[status.st_ino] = os.open(top / path, os.O_PATH | os.O_NOFOLLOW)
-            names.append((status.st_ino, status.st_mode, status.st_uid, status.st_gid))
+            names.append((status.st_ino, status.st_mode, status.st_uid, status.st_gid,
+                          acl_of(top / path)))
             if links_left:
                 names += route(os.path.join(parent, os.readlink(f"{top}/{path}")), links_left - 1)
         return names
