@@ -21,6 +21,7 @@ struct proposal_list;
 
 /* All fields are (lock). */
 struct client_session {
+	uint64_t first_opening; /* of this process; it is random */
 	uint64_t opening; /* number of the opening that is wanted or in use */
 	bool is_open_offered; /* the node has taken the entry for that opening */
 	uint64_t open_offered_ms;

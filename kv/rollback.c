@@ -23,7 +23,8 @@ static void drop_session(struct kv *kv, raft_index index,
 		 kv->proposals.session, kv->proposals.count);
 	kv->rollback.count++;
 	proposals_went_back(&kv->proposals, answers);
-	s->opening = MAX(s->opening + 1, index * OPENINGS_PER_INDEX);
+	s->opening = MAX(s->opening + 1,
+			 s->first_opening + index * OPENINGS_PER_INDEX);
 	s->is_open_offered = false;
 	pthread_cond_broadcast(&s->ended);
 }

@@ -245,6 +245,7 @@ int kv_load(struct kv *kv, struct buffer *problem)
 	/* A disk that was restored from an image may count a start again. Its
 	 * session must not be taken for the one of the other start. */
 	kv->session.opening += kv->identity.process_nonce / 2;
+	kv->session.first_opening = kv->session.opening;
 	kv->began_under_repair = node_repairs(kv->node);
 	atomic_store(&kv->barriers.may_go_back, kv->began_under_repair);
 	node_log(kv->node, &base, &commit, &last);
