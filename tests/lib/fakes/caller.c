@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "raft/transport/bulk_queue.h"
 #include "raft/transport/wire.h"
 
 enum {
@@ -226,6 +227,17 @@ static bool listen_until(struct caller_ear *ear, int64_t until)
 	return size > 0;
 }
 
+static void echo_mark(struct caller_ear *ear, const struct frame *frame)
+{
+	struct buffer body = {0};
+
+	if (ear->echo_number != 0 && frame->kind == BULK_QUEUE_MARK) {
+		buffer_append_bytes(&body, frame->body);
+		caller_say_frame(ear->fd, &ear->echo_number, BULK_QUEUE_ECHO,
+				 &body);
+	}
+}
+
 bool caller_hears(struct caller_ear *ear, uint8_t kind, struct bytes *body)
 {
 	int64_t until = now_ms() + CALLER_TIMEOUT_MS;
@@ -240,6 +252,7 @@ bool caller_hears(struct caller_ear *ear, uint8_t kind, struct bytes *body)
 		if (rc == 0) {
 			ear->number++;
 			ear->at += used;
+			echo_mark(ear, &frame);
 		} else if (rc != STATUS_SHORT || !listen_until(ear, until)) {
 			return false;
 		}

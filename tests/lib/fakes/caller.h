@@ -47,7 +47,8 @@ int caller_called(const struct fixture_node *k);
  * deinitialises `in`. */
 struct caller_ear {
 	int fd;
-	uint64_t number; /* of the next frame */
+	uint64_t echo_number; /* of its next frame; 0: it echoes no marks */
+	uint64_t number;      /* of the next frame */
 	struct buffer in;
 	size_t at; /* offset of the first unparsed byte */
 };

@@ -178,6 +178,7 @@ static struct stand_in *GIVEN_STAND_IN(void)
 	s->in = caller_links(s->away, s->leader);
 	s->in_number = 1;
 	s->link = answer(s, WIRE_FOR_LINK);
+	s->link.echo_number = 1;
 	assert_int_equal(pthread_create(&s->thread, NULL, stand_there, s), 0);
 	return s;
 }
