@@ -30,6 +30,7 @@ struct machine {
 	struct locker *locker;
 	bool is_tick_due;
 	bool has_had_session;
+	bool has_ended_session;
 	unsigned entering_count; /* calls on their way into the daemon */
 	unsigned finished_count; /* processes */
 	uint64_t last_handle;
@@ -225,6 +226,16 @@ static bool holds_nothing_back(void *context, uint64_t since_ms)
 	return false;
 }
 
+/* This stands for the restart that raftfs(7) asks for after a rollback. */
+static void free_forgotten_locks(struct machine *m)
+{
+	if (sim_phase() == SIM_RECOVERY && !m->has_ended_session &&
+	    rollback_history_may_be_unaware(m->node)) {
+		m->has_ended_session = true;
+		kv_give_up_session(sim_kv(m->node));
+	}
+}
+
 static void mount_main(void *context)
 {
 	struct machine *m = mem_zalloc(sizeof *m);
@@ -249,6 +260,7 @@ static void mount_main(void *context)
 	}
 	for (;;) {
 		sim_sleep(TICK_MS * SIM_MS);
+		free_forgotten_locks(m);
 		if (m->is_tick_due) {
 			m->is_tick_due = false;
 			locker_tick(m->locker);

@@ -35,6 +35,7 @@ static struct {
 	raft_index highest;
 	uint32_t last_locked;
 	struct excuse excuses[SIM_NODES_MAX];
+	bool may_be_unaware[SIM_NODES_MAX];
 } past;
 
 void rollback_history_begin(void)
@@ -52,6 +53,12 @@ void rollback_history_restored(int node, bool is_known)
 void rollback_history_loads_snapshot(int node)
 {
 	past.excuses[node].has_snapshot |= past.excuses[node].until != 0;
+	past.may_be_unaware[node] |= past.excuses[node].has_snapshot;
+}
+
+bool rollback_history_may_be_unaware(int node)
+{
+	return past.may_be_unaware[node];
 }
 
 static bool is_excused(uint32_t number, bool needs_snapshot)

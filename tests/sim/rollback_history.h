@@ -27,5 +27,8 @@ void rollback_history_applied(int node, const struct kv_at *at,
 			      struct bytes operation, struct bytes result);
 void rollback_history_restored(int node, bool is_known);
 void rollback_history_loads_snapshot(int node);
+/* May a snapshot have hidden a rollback from the node? Its session can then have a lock that
+ * it has forgotten, until it is restarted. */
+bool rollback_history_may_be_unaware(int node);
 
 #endif
