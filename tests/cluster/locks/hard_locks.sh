@@ -130,6 +130,26 @@ a_shell_that_has_used_flock_is_fenced() {
 	gets shell 0 "exec 9>&-; echo closed >${MNT[1]}/$file.data; echo \$?"
 }
 
+# The close and the open fall into one millisecond only for some of the shells. With several
+# locks, the release of the last one waits for the truncation.
+a_truncation_right_after_the_close_is_not_fenced() {
+	local i locks='flock -s 7 && flock -s 8 && flock -s 9 && echo locked'
+	for i in {1..10}; do
+		echo old >"${MNT[1]}/$file.$i"
+		puppet_start "shell$i" 1 bash -s "$CLUSTER_DIR"
+		gets "shell$i" locked "f=${MNT[1]}/$file; exec 7>\$f 8>\$f 9>\$f; $locks"
+	done
+	lose_session
+	must flock -n "${MNT[2]}/$file" true
+	node_heal 1
+	must mkdir "${MNT[1]}/$file.back"
+	must wait_for 20 ctl 1 transfer n1 >/dev/null # its look-ups are faster
+	for i in {1..10}; do
+		gets "shell$i" 0 "exec 7>&- 8>&- 9>&-; exec 3>\$f.$i; echo \$?"
+		must wait_for 5 has_content "$file.$i" ''
+	done
+}
+
 a_closed_lock_takes_no_others_with_it() {
 	puppet old 1 "$file"
 	does old try flock ex, use 1, open "${MNT[1]}/$file.closed", try flock ex
@@ -284,6 +304,7 @@ run what_a_process_has_given_up_does_not_fence_it
 [ -n "${LONG:-}${ONLY:-}" ] || exit 0
 run the_lock_of_a_replaced_file_is_lost
 run a_shell_that_has_used_flock_is_fenced
+run a_truncation_right_after_the_close_is_not_fenced
 run a_closed_lock_takes_no_others_with_it
 run an_asynchronous_write_is_refused_after_the_loss
 run a_program_behind_a_write_back_can_be_killed
