@@ -15,13 +15,11 @@ guard_begin 3
 export STOP_ONCE=$CLUSTER_DIR/stop
 chmod 711 "$CLUSTER_DIR"
 cluster_start --hard
-# With CAP_FSETID, the kernel sees no bit to clear, and only the daemon does.
-for case in 2666:+fsetid 2666:-fsetid 4666:-fsetid; do
-	IFS=: read -r mode capability <<<"$case"
+for mode in 2666 4666; do
 	l=$(the_leader) && f=$(follower "$l") || exit 1
 	must install -m "$mode" <(echo old) "${MNT[l]}/$mode"
 	touch "$STOP_ONCE"
-	as_stranger --{inh,ambient}-caps="$capability" cp /dev/null "${MNT[f]}/$mode" &
+	as_stranger cp /dev/null "${MNT[f]}/$mode" &
 	opener=$!
 	must wait_for 10 test ! -e "$STOP_ONCE"
 	must wait_for 10 is_emptied "${MNT[l]}/$mode"
@@ -30,6 +28,13 @@ for case in 2666:+fsetid 2666:-fsetid 4666:-fsetid; do
 	daemon_kill9 "$f"
 	daemon_returns "$f"
 
-	wait "$opener" || fail "$case: the open failed"
-	[ "$(<"${MNT[l]}/$mode")" = later ] || fail "$case: the file was truncated twice"
+	wait "$opener" || fail "$mode: the open failed"
+	[ "$(<"${MNT[l]}/$mode")" = later ] || fail "$mode: the file was truncated twice"
+done
+
+note "with CAP_FSETID, setgid stays, as on a local disk"
+for file in "$CLUSTER_DIR/kept" "${MNT[1]}/kept"; do
+	must install -m 2666 <(echo old) "$file"
+	must as_stranger --{inh,ambient}-caps=+fsetid cp /dev/null "$file"
+	must test "$(stat -c '%a %s' "$file")" = '2666 0'
 done
