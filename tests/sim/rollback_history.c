@@ -102,7 +102,8 @@ static void check_lock(uint32_t number)
 
 	/* The previous write is missing only if it was excused from RH3. */
 	if (past.calls[c->previous].index != 0 &&
-	    c->previous != past.last_locked) {
+	    past.calls[c->previous].index <
+		    past.calls[past.last_locked].index) {
 		if (is_excused(number, false)) {
 			return;
 		}
