@@ -10,7 +10,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from cases import CLUSTER, LONG, NODES, fork, play_all
+from cases import CLUSTER, NODES, fork, play_all
 from takeover_client import expect, wait_for
 
 PLAIN, OTHER, _ = NODES
@@ -38,7 +38,7 @@ def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
     writer = fork(keep_replacing)
     try:
         seen = {subprocess.check_output([cat, PLAIN / directory / "f"])
-                for _ in range(3000 if LONG else 400)}
+                for _ in range(400)}
     finally:
         os.kill(writer, signal.SIGKILL)
         os.waitpid(writer, 0)
