@@ -45,7 +45,8 @@ struct process {
 	int node;
 	struct file files[TAKEOVER_FILES];
 	bool is_lost, may_lose_unlinked;
-	unsigned ends; /* when the request in progress began */
+	bool expects_refusal; /* only that would justify its loss */
+	unsigned ends;	      /* when the request in progress began */
 	struct {
 		uint64_t number; /* 0: there is none */
 		bool is_unlink, has_landed, must_fail;
@@ -302,6 +303,12 @@ void takeover_history_answered(const struct locker_call *call)
 
 	note_call(p, call, call->error == 0 ? "done" : strerror(call->error));
 	takeover_history_called(call);
+	if (p->expects_refusal && call->error != EAGAIN) {
+		sim_fail("TH5 process %u on %s has lost a lock that it was "
+			 "downgrading",
+			 p->pid, sim_name(p->node));
+	}
+	p->expects_refusal = false;
 	if (call->error != 0 && !fits(p, call)) {
 		sim_fail("%s a request of process %u on %s fails with '%s'",
 			 call->error == EIO ? "TH6" : "TH4", p->pid,
@@ -342,6 +349,22 @@ static bool holds_wanted_lock(const struct process *p)
 	return false;
 }
 
+static bool downgrades_wanted_lock(const struct process *p)
+{
+	for (unsigned n = 0; n < TAKEOVER_FILES; n++) {
+		for (unsigned i = 0; i < PLACES; i++) {
+			const struct place *at = &p->files[n].places[i];
+
+			if (at->asked == FS_SHARED &&
+			    conflicts(at->before, at->wanted)) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
+/* If a downgrade is refused, the loss is announced before that answer. */
 void takeover_history_lost(uint32_t pid)
 {
 	struct process *p = process_of(pid);
@@ -349,9 +372,13 @@ void takeover_history_lost(uint32_t pid)
 
 	sim_note(node, "process %u has lost its locks", pid);
 	if (!p->is_lost && !p->may_lose_unlinked && !holds_wanted_lock(p)) {
-		sim_fail("TH5 process %u on %s loses its locks, but no other "
-			 "node has wanted what it holds",
-			 pid, sim_name(node));
+		if (!downgrades_wanted_lock(p)) {
+			sim_fail("TH5 process %u on %s loses its locks, but no "
+				 "other "
+				 "node has wanted what it holds",
+				 pid, sim_name(node));
+		}
+		p->expects_refusal = true;
 	}
 	p->is_lost = p->change.has_lost = true;
 	sim_leave(node);
