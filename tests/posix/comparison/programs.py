@@ -22,7 +22,8 @@ READERS = [
     "<tools> wc -c <file>",
     "<tools> ls <directory>/",
     "<tools> stat -L -c %a:%u:%g:%h:%s <file>",
-    "<shell> 'read -r line < <file>; echo $line'",
+    # dash and BusyBox read a line byte by byte, and a hole makes a very long one.
+    "<shell> '{ [ $(stat -L -c %s -) -gt 9999 ] || read -r line; } < <file>; echo $line'",
     "sed -n '$p' <file>",
     "getfacl -n <name>",
     """py 'print(open("<file>").read())'""",
