@@ -61,7 +61,9 @@ class Judge:
         missed = []
         for each in reversed(self.before(event)):
             if each.step.node == event.step.node:
-                if not self.may_be_old(each) and not each.step.truncates:
+                # The kernel answers a rename of a file onto itself, even during a cut.
+                is_cut_off = any(each.end < cut.end for cut in self.during("cut", each))
+                if not (self.may_be_old(each) or each.step.truncates or is_cut_off):
                     break
             elif each.step.verb not in READS and (
                     any(each.end > outage.begin - MOMENT_SECONDS
@@ -159,6 +161,8 @@ class Judge:
             if "ETIMEDOUT" in event.failures and step not in order:  # 3
                 close = [Step(f"{step.process} close {step.arguments[0]}")] * (step.verb == "open")
                 yield "late change", order[:at] + [step, *close] + order[at:]
+            if step.verb == "open" and "CREAT" in step.line:  # 1: like touch, it found the old name
+                yield from (("old read", varied) for varied in self.old_reads(order, event))
             if self.is_late_first_write(event):
                 truncation = Step(f"{step.process} truncate {step.arguments[0]} 0")
                 yield "one step", order[:at] + [truncation] + order[at:]
