@@ -107,6 +107,13 @@ def fstat_does_not_empty_the_file_for_sendfile(directory: Path) -> None:
     expect("the bytes that were sent", sent, len(OLD))
 
 
+def emptied_file_has_a_new_time(directory: Path) -> None:
+    path = old_file(directory)
+    os.utime(OTHER / path, (4, 4))
+    with truncating(PLAIN, path) as fd:
+        expect("the time is new", os.fstat(fd).st_mtime > 4, True)
+
+
 def end_of_an_emptied_file_is_its_start(directory: Path, node: Node) -> None:
     for uses_earlier in False, True:
         path = old_file(directory)
@@ -218,6 +225,7 @@ play_all([
       for case in (this_node_never_sees_the_old_content, fstat_does_not_split_a_replacement,
                    end_of_an_emptied_file_is_its_start, second_descriptor_erases_nothing,
                    later_append_stays)],
+    emptied_file_has_a_new_time,
     python_replaces_in_one_commit, fstat_does_not_empty_the_file_for_sendfile,
     *[(retry_of_a_failed_write, *case) for case in [
         ("nothing", b"x"), ("append", b"xater\n"), ("seek", b"x"), ("ftruncate", b"x\0")]],
