@@ -35,8 +35,7 @@ BUILD=${BUILD:-build}
 MAKE=${MAKE:-make}
 JOBS=${JOBS:-$(nproc)}
 LONG=${LONG:-}
-[ -n "$LONG" ] || SLOW=${SLOW:-3}
-export SLOW=${SLOW:-1}
+. tests/lib/sh/deadline.sh
 LOGS=$BUILD/test-logs
 ASKED=" $* "
 passed=0 failed=0 skipped=0
@@ -48,11 +47,7 @@ mkdir -p "$LOGS"
 export BUILD MAKE LONG STRICT=yes # a compiler's warning is an error
 
 limit_of() { # SCRIPT: its own limit in seconds
-	local limit
-	limit=$(sed -n 's/^# limit: \([0-9]*\)$/\1/p' "$1" 2>/dev/null | head -n 1)
-	limit=${limit:-120}
-	[ -n "$LONG" ] || limit=$((2 * limit))
-	echo "$limit"
+	echo "$TEST_DEADLINE"
 }
 
 busy() { # LOG: the processor time of the test, in seconds

@@ -61,9 +61,9 @@ writes during
 goal=$(status_of "$lead" commit)
 began=$(milliseconds)
 node_start "$away"
-wait_for 300 installed || fail "n$away did not install the state"
+wait_for installed || fail "n$away did not install the state"
 took=$(($(milliseconds) - began))
-wait_for 60 caught_up || fail "n$away did not catch up"
+wait_for caught_up || fail "n$away did not catch up"
 caught=$(($(milliseconds) - began))
 end_writes during
 lead_peak=$(peak_of "$lead") away_peak=$(peak_of "$away")

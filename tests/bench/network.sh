@@ -18,14 +18,14 @@ start_network() {
 	for n in 1 2 3; do
 		node_launch "$n" --listen "${ADDR[n]%:*}:$NODE_PORT"
 	done
-	wait_for 20 cluster_is_one || fail "they did not become one cluster"
+	wait_for cluster_is_one || fail "they did not become one cluster"
 	lead_from_n1
 }
 
 n1_leads() { [ "$(metric_of 1 is_leader)" = 1 ] || { ctl 1 transfer n1 >&2 && false; }; }
-lead_from_n1() { wait_for 30 n1_leads || fail "n1 does not become the leader"; }
+lead_from_n1() { wait_for n1_leads || fail "n1 does not become the leader"; }
 n3_has_no_lease() { [[ $(ctl 3 status) == *'read-lease-ms: 0'* ]]; }
-await_idle_n3() { wait_for 30 n3_has_no_lease || fail "n3 keeps its read lease"; }
+await_idle_n3() { wait_for n3_has_no_lease || fail "n3 keeps its read lease"; }
 
 # Prints the measured round trip between n1 and the node that is farthest from it.
 set_delays() { # TAG MICROSECONDS_TO_N1 TO_N2 TO_N3

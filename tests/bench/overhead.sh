@@ -32,8 +32,8 @@ found() { # FIRST
 	for n in "$1" $(($1 + 1)) $(($1 + 2)); do
 		node_launch "$n" "${options[@]}"
 	done
-	must wait_for 20 node_is_up "$1"
-	must wait_for 20 ctl "$1" transfer "n$1" >/dev/null
+	must wait_for node_is_up "$1"
+	must wait_for ctl "$1" transfer "n$1" >/dev/null
 	must test "$(status_of "$1" encrypted)" = "$encrypted"
 	overwrite "$1" 1000
 }

@@ -34,7 +34,7 @@ etcd_leader_port() {
 	for port in 2371 2372 2373; do
 		{
 			printf 'GET /metrics HTTP/1.0\r\n\r\n' >&0
-			within 2 grep -qx 'etcd_server_is_leader 1'
+			in_time grep -qx 'etcd_server_is_leader 1'
 		} 2>/dev/null <>"/dev/tcp/127.0.0.1/$port" && echo "$port" && return
 	done
 	return 1
@@ -49,7 +49,7 @@ start_etcd() {
 			--initial-cluster "m1=$url:2381,m2=$url:2382,m3=$url:2383" &
 		cluster_state "pid $! $CLUSTER_DIR/m$i"
 	done
-	wait_for 30 etcd_leader_port || fail "etcd has no leader"
+	wait_for etcd_leader_port || fail "etcd has no leader"
 }
 
 moosefs_server() { # PROGRAM DIRECTORY SETTING...
@@ -58,7 +58,7 @@ moosefs_server() { # PROGRAM DIRECTORY SETTING...
 	bounded "$1" -c "$2/config" start
 }
 moosefs_has_three_copies() {
-	within 10 sh -c 'rm -f "$1" && echo x >"$1" && mfsfileinfo "$1"' _ "$MOUNT/probe" |
+	in_time sh -c 'rm -f "$1" && echo x >"$1" && mfsfileinfo "$1"' _ "$MOUNT/probe" |
 		grep 'copy 3'
 }
 start_moosefs() {
@@ -78,7 +78,7 @@ start_moosefs() {
 		bounded mfsmount "$mount" -H "$PEER_HOST" -o mfsnice=0
 	done
 	bounded mfssetgoal 3 "$MOUNT"
-	wait_for 60 moosefs_has_three_copies || fail "MooseFS does not make three copies"
+	wait_for moosefs_has_three_copies || fail "MooseFS does not make three copies"
 }
 
 start_glusterfs() {
@@ -94,13 +94,13 @@ start_glusterfs() {
 		"option transport.socket.bind-address $PEER_HOST" 'end-volume' \
 		>"$CLUSTER_DIR/config"
 	bounded glusterd -f "$CLUSTER_DIR/config" -L WARNING
-	wait_for 30 within 10 gluster volume info || fail "glusterd does not answer"
+	wait_for in_time gluster volume info || fail "glusterd does not answer"
 	bounded gluster --mode=script volume create bench replica 3 \
 		"$PEER_HOST:$CLUSTER_DIR"/brick{1,2,3} force
 	bounded gluster --mode=script volume start bench
 	for mount in "$MOUNT" "$OTHER_MOUNT"; do
 		bounded glusterfs --volfile-server="$PEER_HOST" --volfile-id=bench "$mount"
-		wait_for 30 mountpoint -q "$mount" && wait_for 30 within 10 touch "$mount/probe" ||
+		wait_for mountpoint -q "$mount" && wait_for in_time touch "$mount/probe" ||
 			fail "GlusterFS takes no writes"
 	done
 }

@@ -12,7 +12,7 @@ CLUSTER_BASE=$(cd "$CLUSTER_BASE" && pwd) || exit 1
 . tests/bench/machine.sh
 
 measure() { # N SERIES SIZE: on the mount of node N
-	must within 3600 python3 -B tests/bench/scale_load.py "$2" "$3" \
+	must at_length python3 -B tests/bench/scale_load.py "$2" "$3" \
 		"${MNT[$1]}" "${PID[$1]}" >>"$out/scale-$2"
 }
 
@@ -33,7 +33,7 @@ series_learners() { # COUNT
 		NODES=$n JOIN[n]=${ADDR[1]}
 		must ctl 1 member add "n$n" "${ADDR[n]}" --learner >/dev/null
 		node_start "$n" --listen "${ADDR[n]}"
-		wait_for 20 touch "${MNT[n]}/joined" || fail "n$n does not join"
+		wait_for touch "${MNT[n]}/joined" || fail "n$n does not join"
 		if ((n - 3 == $1 || ((n - 3) & (n - 4)) == 0)); then # 1, 2, 4, ...
 			l=$(the_leader) || exit 1
 			measure "$l" learners $((n - 3))

@@ -139,7 +139,7 @@ start_fuse() { # [DIRECTORY of the floor's logs]
 	OTHER_MOUNT=$MOUNT
 	"$BUILD/tests/bench/bare_fuse" "$MOUNT" "$@" &
 	cluster_state "pid $! $MOUNT"
-	wait_for 30 mountpoint -q "$MOUNT" || fail "bare_fuse does not mount"
+	wait_for mountpoint -q "$MOUNT" || fail "bare_fuse does not mount"
 }
 start_floor() {
 	must mkdir "$CLUSTER_DIR/logs"
@@ -173,7 +173,7 @@ turn_of_floor() { # ROW TURN
 turn_of_etcd() { # ROW TURN
 	local port
 	[[ $2 != 0 && $1 == @(overwrite|wear|read|threads|parallel) ]] || return 0
-	port=$(wait_for 30 etcd_leader_port) || fail "etcd has no leader"
+	port=$(wait_for etcd_leader_port) || fail "etcd has no leader"
 	case $1 in
 	overwrite) program etcd_load "$port" 1 "$SECONDS_EACH" put ;;
 	wear) disk_wear program etcd_load "$port" 1 "$(times_each 4)" put ;;

@@ -18,7 +18,7 @@ one_thread() { program small load "$HERE" 1 "$SECONDS_EACH" "$@"; }
 many_threads() { # SECONDS NAME...
 	program small load "$HERE" 32 "$@" | tagged many || exit 1
 }
-await_there() { wait_for 10 within 10 test -d "$THERE" || fail "$THERE does not appear"; }
+await_there() { wait_for in_time test -d "$THERE" || fail "$THERE does not appear"; }
 
 # --- Times and counts ---------------------------------------------------------
 
@@ -96,7 +96,7 @@ nodes_rest() {
 }
 # Compactions must not run into the next measurement.
 settle() {
-	[ -z "$NODE" ] || wait_for 10 nodes_rest ||
+	[ -z "$NODE" ] || wait_for nodes_rest ||
 		echo "# note The nodes were still busy long after a row." >>"$FIGURES"
 }
 

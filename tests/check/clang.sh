@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 600
 # long
 # clang.sh - `make CC=clang` builds the programs and the tests without a warning.
 # Clang's warnings do not depend on optimization, so that is off. In `make test`,

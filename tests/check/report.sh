@@ -12,7 +12,7 @@ scratch=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf "$scratch"' EXIT
 mkdir -p "$scratch/tests/cluster/subject" "$scratch/tests/lib/sh"
 cp tests/run.sh "$scratch/tests"
-cp tests/lib/sh/reap.sh "$scratch/tests/lib/sh"
+cp --parents tests/lib/{deadline.h,sh/deadline.sh,sh/reap.sh} "$scratch"
 echo 'all programs released: ;' >"$scratch/Makefile" # the build step passes, too
 
 script() { # NAME TEXT: makes a test of the group cluster

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 480
 # bind_mounts.sh - what docs/docker.md says about bind mounts, a node that is down, SQLite
 # and hidden files is true for real containers, and its commands work as they are written.
 #
@@ -73,7 +72,7 @@ the_table_of_a_stopped_node_is_true() {
 	eventually n1 "$(in_web 'grep established /tmp/events')"
 	gives n2 "$(in_web 'flock --nonblock /data/locked true || echo busy')" busy
 	type_on n1 'systemctl stop raftfs'
-	wait_for 130 eval "on n1 'timeout 5 stat /mnt/raftfs/probe'; [ \$? = 1 ]" &>/dev/null ||
+	wait_for eval "on n1 'timeout 5 stat /mnt/raftfs/probe'; [ \$? = 1 ]" &>/dev/null ||
 		fail "calls still wait after two minutes"
 	shell_gives 'echo early >&3' '*Connection timed out'
 	shell_gives 'cat /data/unknown' '*@(Cannot allocate memory|Connection timed out)'

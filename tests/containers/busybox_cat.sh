@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 300
 # busybox_cat.sh - the three nodes of docker/compose.yaml replicate echo to the cat of BusyBox,
 # while the container of the leader is killed.
 set -u
@@ -23,16 +22,16 @@ type_on n1 'docker load --input $SANDBOX/raftfs.tar'
 PROJECT=$SANDBOX/docker
 must install -D -t "$PROJECT" docker/compose.yaml
 must compose up --detach --no-build
-must wait_for 60 inside n1 'raftfsctl transfer n1; echo on >key'
+must wait_for inside n1 'raftfsctl transfer n1; echo on >key'
 must inside n3 'cat --help 2>&1 | grep -q BusyBox'
 
 inside n2 'until [ -e stop ]; do echo off-for-now >key; echo on >key; done; echo last >next' &
 writer=$!
 inside n3 'until [ -e stop ]; do cat key; done >/seen' &
 reader=$!
-must wait_for 60 has_read 500
+must wait_for has_read 500
 must compose kill n1
-must wait_for 60 has_read $(($(inside n3 'wc -l </seen') + 500))
+must wait_for has_read $(($(inside n3 'wc -l </seen') + 500))
 must inside n2 ': >stop'
 wait "$writer" || fail "an echo has failed"
 wait "$reader" || fail "a cat has failed"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 600
 # example.sh - docker/raftfs-example works as docs/docker.md and its README say. Applications
 # keep their volume while a node's container is stopped, killed or replaced. They never start
 # on the local disk, and no mount is left at the end. The test uses each version of

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 400
 # plugin.sh - containers with a volume of the plugin return after a stop of their node and
 # after a power cut. What docs/docker.md says about sizes, filling, moving and removing
 # volumes and about Compose works on two engines as it is written, and so does turning the
@@ -83,7 +82,7 @@ a_restart_waits_for_the_node() {
 	app_has_started 1
 	type_on n1 'systemctl stop raftfs'
 	type_on n1 'kill -KILL $(docker inspect --format "{{.State.Pid}}" app)'
-	must wait_for 60 plugin_has_logged 'waits for the node'
+	must wait_for plugin_has_logged 'waits for the node'
 	type_on n1 "docker volume ls && docker run --rm --network none -v /anonymous $IMAGE true"
 	type_on n1 'systemctl start raftfs'
 	app_has_started 2

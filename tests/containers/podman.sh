@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 300
 # podman.sh - what docs/docker.md says about Podman is true, and its commands work as they are
 # written. Podman keeps its volumes while the node is stopped, even with its default time limit.
 # A start that it gives up leaves no use.
@@ -50,7 +49,7 @@ a_start_waits_for_the_node() {
 	host_spawn n2 late podman run --rm -v uploads:/data:nocopy $IMAGE cat /data/note
 	sleep 10 # the length of the fault: twice the default limit of Podman
 	type_on n2 'systemctl start raftfs'
-	must wait_for 60 grep -qx hello "$SANDBOX/n2.late.log"
+	must wait_for grep -qx hello "$SANDBOX/n2.late.log"
 	eventually n2 'test -z "$(podman ps --all --quiet)"'
 }
 
@@ -69,7 +68,7 @@ a_start_that_is_given_up_leaves_no_use() {
 	type_on n2 'systemctl stop raftfs'
 	gives n2 'podman start app' '*Timeout*'
 	type_on n2 'systemctl start raftfs'
-	must wait_for 30 has_undone_a_mount
+	must wait_for has_undone_a_mount
 	gives n2 "podman rm app >/dev/null; ls $VOLUMES/.plugin/uses" ''
 }
 

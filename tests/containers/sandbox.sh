@@ -52,7 +52,7 @@ it_ends_at_its_limit() {
 
 it_ends_with_a_signal() {
 	KEEP='' tests/lib/sh/sandbox.sh bash -c "$LINGER; sleep 1000" >"$CLUSTER_DIR/said" &
-	must wait_for 20 test -s "$CLUSTER_DIR/said"
+	must wait_for test -s "$CLUSTER_DIR/said"
 	kill $!
 	wait $!
 	nothing_is_left_of "$(<"$CLUSTER_DIR/said")"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 600
 # secret.sh - the nodes of docker/compose.yaml find the secret wherever a release has let
 # users put it, with each version of Compose. Without one, they generate and keep their own.
 set -u
@@ -20,7 +19,7 @@ run_cluster() { # [RAFTFS_SECRET]
 	local NAMED=${1:-}
 	note "$COMPOSE, RAFTFS_SECRET=$NAMED"
 	type_on n1 "$(compose up --detach --no-build)"
-	must wait_for 60 has_quorum
+	must wait_for has_quorum
 	USED=$(on n1 "$(compose exec -T n3 cat /run/secrets/raftfs) 2>/dev/null") ||
 		fail "n3 has no secret"
 	type_on n1 "$(compose down --timeout 1)"

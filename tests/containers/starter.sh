@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 300
 # starter.sh - docker/starter.sh repeats each start that the engine has refused, also the very
 # first one of a container. It leaves alone what was only created, was stopped, has no restart
 # policy or lacks the label.
@@ -38,5 +37,5 @@ must states_are again=exited first=created idle=created once=created other=creat
 
 host_spawn n1 starter sh "$TOP/docker/starter.sh"
 tree_comes
-wait_for 20 states_are again=running first=running idle=created once=created other=created \
+wait_for states_are again=running first=running idle=created once=created other=created \
 	stopped=exited || fail "$(states)"

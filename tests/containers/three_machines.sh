@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 400
 # three_machines.sh - docker/raftfs-machine makes a cluster of machines that have only Docker, as
 # docker/README.md, "On three machines" says. After a crash of its machine, an application
 # comes back by itself, with the tree.

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 3600
 # debian13.sh - the sources build and pass `make check` on Debian 13,
 # which has a newer compiler and libraries, and packaging/deps.sh installs
 # what that needs. The test makes a root directory with packages of the

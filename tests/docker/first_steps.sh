@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 3600
 # first_steps.sh - the Docker commands of README.md work as they are written, ROUNDS (20) times
 # in a row, and so does docs/tutorial.md. They are typed without pauses, in a copy of the
 # sources that Git has checked out as it does on Windows.

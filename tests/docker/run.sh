@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1200
 # long half
 # run.sh - the image and the compose file work for a user: three containers
 # have one tree. The leader's container is killed while clients write, and
@@ -161,7 +160,7 @@ start_all() {
 	}
 	find_containers || return 1
 	for node in $NODES; do
-		wait_for 60 is_healthy "$node" || return 1
+		wait_for is_healthy "$node" || return 1
 	done
 }
 
@@ -206,8 +205,8 @@ longest_gap() { # NODE: the longest time in ms between two acknowledged lines
 both_write() { # COUNT: waits until both writers have made so many more
 	local a b
 	a=$(acknowledged "$A") b=$(acknowledged "$B")
-	wait_for 20 has_written "$A" $((a + $1)) &&
-		wait_for 20 has_written "$B" $((b + $1))
+	wait_for has_written "$A" $((a + $1)) &&
+		wait_for has_written "$B" $((b + $1))
 }
 wrote_well() { # NODE: no write was refused or took longer than the timeout
 	local gap
@@ -238,13 +237,13 @@ survivors_go_on() {
 	wrote_well "$B" || rc=1
 	returns_within 10000 "$A" 'echo survived >/mnt/raftfs/news' &&
 		gives "$B" 'cat /mnt/raftfs/news' survived &&
-		wait_for 10 knows_leader "$B" "$LOST" && return "$rc"
+		wait_for knows_leader "$B" "$LOST" && return "$rc"
 }
 
 killed_one_returns() {
 	docker start "$(container "$LOST")" >/dev/null &&
-		wait_for 60 is_healthy "$LOST" &&
-		wait_for 10 reads "$LOST" news survived &&
+		wait_for is_healthy "$LOST" &&
+		wait_for reads "$LOST" news survived &&
 		gives "$LOST" 'echo back >/mnt/raftfs/news' '' && all_read news back
 }
 load_is_everywhere() { # each node has each line once, and in order
@@ -279,7 +278,7 @@ rest_goes_on() {
 
 cut_one_returns() {
 	docker network connect --alias "$LOST" "$NETWORK" "$(container "$LOST")" &&
-		wait_for 30 container_has_quorum "$LOST" && wait_for 10 reads "$LOST" kept kept &&
+		wait_for container_has_quorum "$LOST" && wait_for reads "$LOST" kept kept &&
 		gives "$LOST" 'echo after >/mnt/raftfs/cut' '' && all_read cut after
 }
 
@@ -292,14 +291,14 @@ mount_outlives_daemon() {
 stops_cleanly() {
 	docker stop --time 15 "$(container n3)" >/dev/null &&
 		[ "$(docker inspect --format '{{.State.ExitCode}}' "$(container n3)")" = 0 ] &&
-		docker start "$(container n3)" >/dev/null && wait_for 60 is_healthy n3
+		docker start "$(container n3)" >/dev/null && wait_for is_healthy n3
 }
 
 # Writes more than the logs keep, so that a new member needs a snapshot.
 fill_the_log() {
 	LIMIT=150 in_node n1 'for i in $(seq 120); do
 		head -c 1048576 /dev/urandom >/mnt/raftfs/filler || exit 1
-	done' && wait_for 90 log_is_cut n1
+	done' && wait_for log_is_cut n1
 }
 log_is_cut() { # NODE: its log is smaller than what was written
 	[ "$(status_number "$1" log-bytes)" -lt 83886080 ]
@@ -316,15 +315,15 @@ loses_its_volume() { # n2
 }
 container_has_logged() { docker logs "$(container "$1")" 2>&1 | grep -qF "$2"; }
 is_told_to_be_replaced() {
-	wait_for 30 container_has_logged n2 'raftfsctl member replace n2 n2:7000' &&
+	wait_for container_has_logged n2 'raftfsctl member replace n2 n2:7000' &&
 		gives n1 'cat /mnt/raftfs/cut' after
 }
 
 # Docker starts the container again with the same command.
 is_replaced() {
 	in_node n3 'raftfsctl member replace n2 n2:7000' >/dev/null &&
-		wait_for 120 is_healthy n2 && wait_for 30 is_voter n2 &&
-		wait_for 10 reads n2 cut after
+		wait_for is_healthy n2 && wait_for is_voter n2 &&
+		wait_for reads n2 cut after
 }
 is_voter() {
 	in_node n1 'raftfsctl member list' 2>/dev/null | grep -q "^$1 .* voter"
@@ -336,7 +335,7 @@ newcomer_counts() {
 	docker stop --time 15 "$(container n3)" >/dev/null &&
 		returns_within 10000 n2 'echo two >/mnt/raftfs/two' &&
 		docker start "$(container n3)" >/dev/null &&
-		wait_for 60 is_healthy n3 && wait_for 10 reads n3 two two
+		wait_for is_healthy n3 && wait_for reads n3 two two
 }
 
 # The new containers get a secret file, as users of the releases up to 0.4.0 have one.
@@ -374,7 +373,7 @@ check 'the image has the programs that the Helm chart runs' gives n1 \
 	'hash curl flock grep jq mount prometheus-node-exporter timeout' ''
 check 'the cluster is encrypted' gives n1 'raftfsctl status | grep ^encrypted:' 'encrypted: yes'
 check 'what one container writes the others read' writes_are_replicated
-check 'a leader is known' wait_for 10 leader_is_found
+check 'a leader is known' wait_for leader_is_found
 check "under load, the leader's container ($LOST) is killed: no write fails" survivors_go_on
 check 'the killed container returns with everything' killed_one_returns
 check 'what was acknowledged is on every node, once' load_is_everywhere
@@ -385,7 +384,7 @@ check 'RAFTFS_SECRET names the secret' gives n2 'cat /run/secrets/raftfs' "$(<"$
 check 'all trees are equal' trees_are_equal
 [ -n "${LONG:-}" ] || finish
 
-check 'a leader is known again' wait_for 10 leader_is_found
+check 'a leader is known again' wait_for leader_is_found
 check "the leader's container ($LOST) is cut off from the network" cut_off
 check 'cut off, a change is refused in time' is_refused "$LOST"
 check 'cut off, reads are answered' cut_one_answers_reads

@@ -3,7 +3,6 @@
 # losses.sh - within small bounds, no committed entry is lost when a log is repaired
 # (raft/repair.c) or a disk goes back in time (raft/acked_index.c), even if nodes crash.
 # long half
-# limit: 3600
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 explore=${BUILD:-build}/tests/explore/explore

@@ -3,7 +3,6 @@
 # rewind.sh - within small bounds, a voter whose disk goes back in time does no
 # harm (raft/acked_index.c). Some minutes on one core.
 # long
-# limit: 1200
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 explore=${BUILD:-build}/tests/explore/explore

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # short.sh - a complete search within small bounds finds no violation, and the
 # model behaves like real cores. This takes about 20 seconds on one CPU.
-# limit: 240
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 BUILD=${BUILD:-build}

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # shell.sh - every script parses and has `set -u`. shellcheck finds no warning.
 set -u
 cd "$(dirname "$0")/../.." || exit 1

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 3000
 # long half
 # tidy.sh [FILE...] - clang-tidy finds nothing in these sources, or in any source of the
 # product and of the tests. Without arguments it also checks that a planted fault is found.

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 200
 # acls.sh - an ACL that is set on one node holds at once on another. cp, rsync
 # and tar keep ACLs and extended attributes, from two nodes at the same time.
 set -u
@@ -8,7 +7,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 # Runs a command as user 1234, who is also in group 77.
-as_member() { within 20 setpriv --reuid 1234 --regid 1234 --groups 77 "$@"; }
+as_member() { in_time setpriv --reuid 1234 --regid 1234 --groups 77 "$@"; }
 may_read() { as_member cat "$1" >/dev/null 2>&1; }
 has_mode() { [ "$(stat -c %a "$1")" = "$2" ]; }
 
@@ -33,7 +32,7 @@ setgid() { # only a member of the file's group keeps the bit
 
 # If the group may not execute the file, a change clears setgid only for a stranger.
 setgid_changes() {
-	must within 60 /usr/bin/python3 tests/posix/setgid_changes.py "$b" "$a"
+	must in_time /usr/bin/python3 tests/posix/setgid_changes.py "$b" "$a"
 }
 
 setuid() { # the bit is set on another node while the file is open
@@ -75,9 +74,9 @@ describe() ( # DIRECTORY
 )
 
 copy_into() { # DIRECTORY
-	mkdir -p "$1/tar" && within 30 cp -a "$source" "$1/cp" &&
-		within 30 rsync -aHAX "$source/" "$1/rsync" &&
-		within 30 tar --xattrs --xattrs-include='*' --acls -C "$1/tar" -xf "$source.tar"
+	mkdir -p "$1/tar" && in_time cp -a "$source" "$1/cp" &&
+		in_time rsync -aHAX "$source/" "$1/rsync" &&
+		in_time tar --xattrs --xattrs-include='*' --acls -C "$1/tar" -xf "$source.tar"
 }
 
 copies() {

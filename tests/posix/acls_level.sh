@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 400
 # acls_level.sh - below level 3 the mount refuses extended attributes, and works
 # for users as before. When the level rises, ACLs hold without a new mount.
 set -u
@@ -31,6 +30,6 @@ modes=$(stat --printf '%a ' "$d"/{copy,new,link})
 [ "$modes" = "644 640 777 " ] || fail "the modes are $modes"
 
 must ctl 1 level now
-must wait_for 20 has_acls
+must wait_for has_acls
 must setfacl -m u:1234:- "$d/f"
 ! as_user cat "$d/f" 2>/dev/null || fail "the ACL is not enforced"

@@ -10,7 +10,7 @@ cluster_begin 1
 cluster_start
 # The node may add entries of its own meanwhile, so the smallest of
 # several counts is used.
-within $((60 * SLOW)) python3 - "$RAFTFSCTL" "${DATA[1]}" "${MNT[1]}/f" <<'EOF' ||
+in_time python3 - "$RAFTFSCTL" "${DATA[1]}" "${MNT[1]}/f" <<'EOF' ||
 import json, os, subprocess, sys
 
 ctl, data, path = sys.argv[1:]

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 3000
 # long half
 # checker.sh - under random faults, random programs on three nodes get results that a local
 # disk could have given, or errors for a cause that raftfs(7) names (checker/verdict.py).

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1800
 # long half
 # comparison.sh - system calls and real programs get the same results on three nodes as in a
 # local directory, and leave the same tree, under faults and with default timeouts.
@@ -41,7 +40,7 @@ cut_off() { must ip -n "$(net_name 0)" link set "to$1" nomaster; } # N
 reconnect() { must ip -n "$(net_name 0)" link set "to$1" master hub; } # N
 crash() { daemon_kill9 "$1" && daemon_returns "$1"; } # N
 takes_over() { leads "$1" || { ctl "$1" transfer "n$1" &>/dev/null && leads "$1"; }; } # N
-elect() { wait_for 60 takes_over "$1" || fail "n$1 does not become the leader"; } # N
+elect() { wait_for takes_over "$1" || fail "n$1 does not become the leader"; } # N
 
 case $MOUNTS in
 soft) ;;
@@ -66,7 +65,7 @@ mount --mkdir -o loop,nosuid "$CLUSTER_DIR/disk/image" "$CLUSTER_DIR/local" ||
 export CLUSTER_DIR
 must python3 tests/posix/comparison/judge_test.py "$CLUSTER_DIR/local"
 cluster_start
-must wait_for 30 mkdir -p "${MNT[1]}/lease"
+must wait_for mkdir -p "${MNT[1]}/lease"
 
 must mkfifo "$CLUSTER_DIR"/{requests,replies}
 cluster_state "processes $CLUSTER_DIR/local"

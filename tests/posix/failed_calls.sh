@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # failed_calls.sh - a call keeps its promises whichever of its barriers, proposals and reads of
 # the store fails or is late. It leaks no handle and no view, or else the daemon would not exit
 # with 0. The cases are in failed_calls.py; ONLY=NAME runs one.
@@ -31,11 +30,11 @@ solo_start
 : >"$CLUSTER_DIR/cut"
 mkdir d 2>/dev/null &
 caller=$!
-must wait_for 20 is_waiting
+must wait_for is_waiting
 solo_stop
 ! wait "$caller" || fail "the call has succeeded without a quorum"
 
 note "a daemon that may not mount says so"
-mentions 1 "mounting at ${MNT[1]} failed: " within $((20 * SLOW)) \
+mentions 1 "mounting at ${MNT[1]} failed: " in_time \
 	setpriv --bounding-set -sys_admin \
 	"$RAFTFS_BUILD/tests/tools/raftfs-fake-kv" -f --id solo --data "${DATA[1]}" "${MNT[1]}"

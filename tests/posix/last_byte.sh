@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.." || exit 1
 kernel_allows 6 6 "a store to the last byte of a shared map stays" || exit 0
 cluster_begin 1
 cluster_start
-within $((60 * SLOW)) python3 - "${MNT[1]}/f" <<'EOF' || fail "writes through a map"
+in_time python3 - "${MNT[1]}/f" <<'EOF' || fail "writes through a map"
 import mmap, os, sys
 
 ROUNDS = 400

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 240
 # locking_programs.sh - programs that rely on locks work from two nodes at once:
 # they wait for each other or say that the file is busy, and lose no update.
 set -u
@@ -11,7 +10,7 @@ export LC_ALL=C GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
 
 ROUNDS=10
 
-run() { within $((30 * SLOW)) "$@"; }
+run() { in_time "$@"; }
 equal() { [ "$2" = "$3" ] || fail "$1: '$2' instead of '$3'"; }
 rounds() { # FUNCTION N
 	local i
@@ -40,7 +39,7 @@ fcntl.lockf(file, fcntl.LOCK_EX)
 open(sys.argv[2], "w")
 sys.stdin.read()' "$A/$1" "$T/locked")
 	holder=$!
-	must wait_for 20 test -e "$T/locked"
+	must wait_for test -e "$T/locked"
 	"${@:2}"
 	exec 7>&-
 	must wait "$holder"
@@ -73,7 +72,7 @@ certbot_runs_on_one_node_at_a_time() {
 	local first
 	exec 7> >(certbot_on 1 register --force-interactive >"$T/certbot" 2>&1)
 	first=$!
-	must wait_for 30 grep -qs 'Enter email address' "$T/certbot"
+	must wait_for grep -qs 'Enter email address' "$T/certbot"
 	is_refused 'Another instance of Certbot' certbot_on 2 certificates
 	echo c >&7
 	exec 7>&-
@@ -148,7 +147,7 @@ visudo_admits_one_editor() {
 	chmod +x "$T/editor"
 	exec 7> >(visudo_on 1)
 	first=$!
-	must wait_for 20 test -e "$T/editor.runs"
+	must wait_for test -e "$T/editor.runs"
 	is_refused busy visudo_on 2
 	echo 'one ALL=/bin/true' >&7
 	exec 7>&-

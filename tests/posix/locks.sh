@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long half
 # locks.sh - flock, POSIX and OFD locks keep their promises between two nodes,
 # the leader's and a follower's, both ways round. The two ways share out the kinds
@@ -189,13 +188,13 @@ overlapping_readers_do_not_starve_a_writer() {
 	local old=a new=c
 	does a try "$1" sh
 	blocks b wait "$1" ex, write b, close
-	wait_for 20 readers_change_over "$1" || fail "the writer starves"
+	wait_for readers_change_over "$1" || fail "the writer starves"
 	answers b ok
 }
 readers_change_over() { # KIND: true if the writer came in between
 	local was=$old
 	tell "$new" wait "$1" sh, read
-	must wait_for 10 is_granted_or_yields "$new"
+	must wait_for is_granted_or_yields "$new"
 	does "$old" try "$1" un
 	answers "$new" 'b?'
 	old=$new new=$was
@@ -255,7 +254,7 @@ many_waiters_hold_up_nothing() {
 		flock -w $((60 * SLOW)) 9 9<"${MNT[there]}/$file" &
 		crowd+=($!)
 	done
-	must wait_for 30 waiters_are "$there" 70
+	must wait_for waiters_are "$there" 70
 	gets b x write x, fsync, try posix ex, read, close
 	does b open "${MNT[there]}/$file.2", wait flock ex
 	does a close
@@ -311,7 +310,7 @@ killed_holder_and_killed_waiter_leave_nothing() {
 	blocks b wait "$1" ex
 	blocks d wait "$1" ex
 	puppet_kill b
-	must wait_for 10 waiters_are "$there" 1
+	must wait_for waiters_are "$there" 1
 	still_waits d
 	puppet_kill a
 	answers d ok
@@ -362,7 +361,7 @@ run() { # CASE KIND...
 		puppet d "$there" "$file"
 		"$1" "$kind"
 		puppets_end
-		wait_for 10 no_locks "$here" || fail "locks are left: $(ctl "$here" locks)"
+		wait_for no_locks "$here" || fail "locks are left: $(ctl "$here" locks)"
 	done
 }
 

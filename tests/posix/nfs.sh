@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long
 # nfs.sh - a client of NFS-Ganesha lists, reads and changes existing files that the
 # kernel has forgotten, and keeps them open while they are moved or deleted and

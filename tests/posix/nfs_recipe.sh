@@ -25,17 +25,17 @@ NAMED=10.0.0.21 STRANGER=10.0.0.23 GANESHA=''
 
 on() { # NAME COMMAND
 	[ "$2" != 'systemctl restart nfs-ganesha' ] || return 0 # the script does that
-	within $((30 * SLOW)) bash -c "$2" </dev/null 2>&1
+	in_time bash -c "$2" </dev/null 2>&1
 }
 restart_ganesha() {
 	if [ -n "$GANESHA" ]; then
 		must kill -TERM "$GANESHA"
-		wait_for 30 is_dead "$GANESHA" || fail "Ganesha does not end"
+		wait_for is_dead "$GANESHA" || fail "Ganesha does not end"
 	fi
 	rm -f "$CLUSTER_DIR/ganesha.log"
 	ganesha.nfsd -F -L "$CLUSTER_DIR/ganesha.log" -p /run/ganesha.pid &
 	GANESHA=$!
-	wait_for 30 grep -qs 'NFS SERVER INITIALIZED' "$CLUSTER_DIR/ganesha.log" ||
+	wait_for grep -qs 'NFS SERVER INITIALIZED' "$CLUSTER_DIR/ganesha.log" ||
 		fail "Ganesha does not start: $(tail "$CLUSTER_DIR/ganesha.log")"
 }
 # A connection to a local address comes from that address.

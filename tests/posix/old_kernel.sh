@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 3600
 # old_kernel.sh - the main tests of the mount pass under Linux 6.1, the kernel of
 # Debian 12. They name what they skip there. SQLite's WAL mode is not skipped.
 #
@@ -23,7 +22,7 @@ SCRIPTS=(
 
 passes() { # SCRIPT: prints all of its output if it fails, or else what it skips
 	local output=$TMPDIR/output rc=0
-	SINGLE=1 STORIES=3 within $((600 + 60 * ${MINUTES:-0})) "tests/$1.sh" >"$output" 2>&1 ||
+	SINGLE=1 STORIES=3 at_length "tests/$1.sh" >"$output" 2>&1 ||
 		rc=$?
 	if [ "$rc" = 0 ]; then
 		echo "ok $1"

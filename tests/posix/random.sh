@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 3600
 # long half
 # random.sh - random calls on the mounts of the leader and of a follower have
 # the outcomes that a model in memory predicts (random.c).
@@ -19,7 +18,7 @@ compare() { # SEED COUNT OMIT
 	kernel_allows 6 6 "random steps with shared maps" || omit+=' no-maps'
 	echo "$2 seeds from $1, leaving out: ${omit:-nothing}"
 	# shellcheck disable=SC2086 # omissions are words
-	within $(((300 + 10 * $2) * SLOW)) "$random" "${MNT[l]}" "${MNT[f]}" "$1" "$2" $omit ||
+	at_length "$random" "${MNT[l]}" "${MNT[f]}" "$1" "$2" $omit ||
 		fail "repeat the seed with: SEED=N COUNT=1 OMIT='$omit' tests/posix/random.sh"
 }
 
@@ -38,6 +37,6 @@ trees_are_equal || fail "the trees differ"
 # A planted difference is found and shrunk: on one mount, the POSIX locks of a
 # process do not exclude each other. Two opens and two locks show that.
 mkdir "$CLUSTER_DIR/local"
-story=$(within $((100 * SLOW)) "$random" "$CLUSTER_DIR/local" "$CLUSTER_DIR/local" 1 20 \
+story=$(at_length "$random" "$CLUSTER_DIR/local" "$CLUSTER_DIR/local" 1 20 \
 	no-watches no-pause)
 grep -q '^Shrunk to [1-9] steps' <<<"$story" || fail "the planted difference: $story"

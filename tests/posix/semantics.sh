@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 400
 # semantics.sh - the mount keeps the promises of POSIX that semantics.c lists,
 # on the leader and on a follower. At the end all trees are equal. With SINGLE=1
 # the cluster has one node, which costs a sixth.

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # single_node.sh - the mount behaves as documented when the quorum goes or comes
 # back at an exact moment: deferred O_TRUNC, deadlines, signals, and readers
 # beside a writer. Below the mount is a map without Raft whose quorum is a
@@ -14,13 +13,13 @@ cut() { : >"$CLUSTER_DIR/cut"; }
 heal() { rm -f "$CLUSTER_DIR/cut"; }
 is() { # FILE CONTENT
 	local got
-	got=$(within 5 cat "$1") || fail "$1 can not be read"
+	got=$(in_time cat "$1") || fail "$1 can not be read"
 	[ "$got" = "$2" ] || fail "$1 holds '$got', not '$2'"
 }
 refused() { # MESSAGE COMMAND...: it must fail with this message
 	local said=$1 out
 	shift
-	out=$(within 10 "$@" 2>&1) && fail "$*: was not refused"
+	out=$(in_time "$@" 2>&1) && fail "$*: was not refused"
 	[[ $out == *"$said"* ]] || fail "$*: $out"
 }
 
@@ -38,9 +37,9 @@ refused "Read-only file system" bash -c 'echo new >>f'
 refused "Read-only file system" mkdir d
 refused "Read-only file system" rm f
 is f old
-within 2 df . >/dev/null || fail df
-[ "$(within 2 ls)" = f ] || fail ls
-within 2 grep -q '^quorum: no' .raftfs/status || fail "status says nothing"
+in_time df . >/dev/null || fail df
+[ "$(in_time ls)" = f ] || fail ls
+in_time grep -q '^quorum: no' .raftfs/status || fail "status says nothing"
 is .raftfs/leader ''
 heal
 echo back >f
@@ -80,7 +79,7 @@ done
 emptied() { [ ! -s f ]; }
 echo x >f
 exec 4>f
-wait_for 2 emptied || fail "nobody wrote, and it was never truncated"
+wait_for emptied || fail "nobody wrote, and it was never truncated"
 exec 4>&-
 
 note "signals"
@@ -133,7 +132,7 @@ for fd in files:
     writes.submit(fd)
 os.execv("/bin/touch", ["touch", sys.argv[1]])
 EOF
-wait_for 20 test -e "$CLUSTER_DIR/executed" || fail "exec and the daemon wait for each other"
+wait_for test -e "$CLUSTER_DIR/executed" || fail "exec and the daemon wait for each other"
 is exec-39 new
 
 if kernel_allows 6 9 RWF_NOAPPEND; then
@@ -189,16 +188,16 @@ solo_stop
 
 note "before the cluster is founded"
 solo_start FAKE_KV_UNBORN=1
-[ -z "$(within 2 ls -A)" ] || fail "the unborn root is not empty"
+[ -z "$(in_time ls -A)" ] || fail "the unborn root is not empty"
 refused "No such file" cat f
-within 2 df . >/dev/null || fail df
-within 2 cat .raftfs/status >/dev/null || fail status
+in_time df . >/dev/null || fail df
+in_time cat .raftfs/status >/dev/null || fail status
 solo_stop
 
 note "in the background, and the session comes late"
 late=$CLUSTER_DIR/late
 launch() { # TIMEOUT: returns when it serves; sets $came if it had a session then
-	within 20 env FAKE_KV_NO_SESSION="$late" "$RAFTFS_BUILD/tests/tools/raftfs-fake-kv" \
+	in_time env FAKE_KV_NO_SESSION="$late" "$RAFTFS_BUILD/tests/tools/raftfs-fake-kv" \
 		--id solo --data "${DATA[1]}" --timeout "$1" "${MNT[1]}" \
 		>"$CLUSTER_DIR/said" 2>&1 </dev/null || fail "$(cat "$CLUSTER_DIR/said")"
 	came=yes
@@ -207,10 +206,10 @@ launch() { # TIMEOUT: returns when it serves; sets $came if it had a session the
 solo_ended() { ! pgrep --full -- "--data ${DATA[1]} " >/dev/null; }
 solo_end() {
 	must umount "${MNT[1]}"
-	wait_for 10 solo_ended || fail "it does not end"
+	wait_for solo_ended || fail "it does not end"
 }
 comes_late() {
-	wait_for 10 solo_is_up && sleep 0.3 && rm "$late"
+	wait_for solo_is_up && sleep 0.3 && rm "$late"
 }
 cluster_state "mount ${MNT[1]}"
 : >"$late"

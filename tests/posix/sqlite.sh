@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # long half
 # sqlite.sh - a database that several nodes use stays whole and keeps every
 # committed row, also if a node is killed or suspended within a transaction. In
@@ -20,7 +19,7 @@ UNFINISHED="PRAGMA cache_size=2; BEGIN IMMEDIATE; UPDATE total SET n = -1;
 writers=() connection_pid=() connection_fd=()
 
 sql() { # N [STATEMENTS]: without statements it reads stdin
-	within $((60 * SLOW)) sqlite3 -bail -cmd ".timeout $((50000 * SLOW))" \
+	in_time sqlite3 -bail -cmd ".timeout $((50000 * SLOW))" \
 		"${MNT[$1]}/$DB" "${@:2}"
 }
 transactions() { # WRITER
@@ -55,14 +54,14 @@ is_whole() { # N WRITERS: node N sees the rows of so many writers
 # Each node can have one connection that stays open.
 connect() { # N
 	local fd
-	exec {fd}> >(within 170 sqlite3 "${MNT[$1]}/$DB" >"$OUTPUT$1" 2>&1)
+	exec {fd}> >(at_length sqlite3 "${MNT[$1]}/$DB" >"$OUTPUT$1" 2>&1)
 	connection_pid[$1]=$!
 	connection_fd[$1]=$fd
 }
 tell() { # N STATEMENTS: returns when they have run
 	rm -f "$CLUSTER_DIR/done"
 	printf '%s\n.shell touch %s\n' "$2" "$CLUSTER_DIR/done" >&"${connection_fd[$1]}"
-	wait_for 30 test -e "$CLUSTER_DIR/done" || fail "n$1 does not answer $2"
+	wait_for test -e "$CLUSTER_DIR/done" || fail "n$1 does not answer $2"
 }
 disconnect() { # N [LAST_STATEMENTS]: returns the exit code of sqlite3
 	local fd=${connection_fd[$1]}
@@ -72,14 +71,14 @@ disconnect() { # N [LAST_STATEMENTS]: returns the exit code of sqlite3
 }
 begin_unfinished() { # FILE: which the transaction on n1 must have changed
 	local before
-	before=$(within 20 cksum "$1")
+	before=$(in_time cksum "$1")
 	tell 1 "$UNFINISHED"
-	[ "$(within 20 cksum "$1")" != "$before" ] ||
+	[ "$(in_time cksum "$1")" != "$before" ] ||
 		fail "nothing was written to $1: $(cat "${OUTPUT}1")"
 }
 # Each connection in WAL mode holds a lock on the WAL index.
 wait_until_unlocked() { # FILE
-	must within $((30 * SLOW)) python3 -c 'import fcntl, sys
+	must in_time python3 -c 'import fcntl, sys
 fcntl.lockf(open(sys.argv[1], "r+"), fcntl.LOCK_EX)' "$1"
 }
 
@@ -98,7 +97,7 @@ the_transaction_of_a_killed_node_is_rolled_back() {
 	writers_succeed
 	disconnect 1
 	node_start 1
-	must wait_for 15 cluster_is_one
+	must wait_for cluster_is_one
 	is_whole 1 8
 }
 
@@ -108,7 +107,7 @@ wal_works_on_one_node_at_a_time() {
 	tell 1 'SELECT n FROM total;'
 	start_writers 1 1 1 1
 	writers_succeed
-	if within $((60 * SLOW)) sqlite3 "${MNT[2]}/$DB" 'DELETE FROM rows' \
+	if in_time sqlite3 "${MNT[2]}/$DB" 'DELETE FROM rows' \
 		2>"$CLUSTER_DIR/err"; then
 		fail "a second node wrote in WAL mode"
 	fi
@@ -131,7 +130,7 @@ a_suspended_node_cannot_damage_the_wal() {
 	connect 2
 	tell 2 "$(transactions 0)"
 	node_thaw 1
-	must wait_for 15 cluster_is_one
+	must wait_for cluster_is_one
 	disconnect 1 $'COMMIT;\nPRAGMA wal_checkpoint(TRUNCATE);'
 	[ $? = $((128 + $(kill -l BUS))) ] || grep 'disk I/O error' "${OUTPUT}1" ||
 		fail "the late commit was not refused: $(cat "${OUTPUT}1")"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 240
 # ssh_recipe.sh - with the commands in docs/recipes.md, a machine without raftfs keeps a copy
 # of one directory over SSH. Its key lets it neither write nor read anything else.
 #
@@ -26,7 +25,7 @@ start_the_machines() {
 			rm -r /etc/ssh && mkdir /etc/ssh &&
 			ssh-keygen -q -t ed25519 -N "" -f /etc/ssh/ssh_host_ed25519_key'
 		host_spawn $name sshd /usr/sbin/sshd -D -e -f /usr/share/openssh/sshd_config
-		must wait_for 30 grep -q 'listening on 0.0.0.0' "$SANDBOX/$name.sshd.log"
+		must wait_for grep -q 'listening on 0.0.0.0' "$SANDBOX/$name.sshd.log"
 	done
 	type_on n4 'rm -r /usr/local/bin/*raftfs* /etc/ssh && mkdir -p /etc/ssh /etc/cron.d &&
 		mount --bind /dev/null /dev/fuse &&

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 900
 # long half
 # tools.sh - everyday tools work on the mount as in a local directory. A source
 # tree is unpacked, copied, moved, searched, committed and edited in both.

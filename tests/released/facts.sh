@@ -9,7 +9,7 @@ node_start_on() { # DATE N [OPTION...]
 	[ -e "$clock" ] || must "${CC:-gcc}" -shared -fPIC -o "$clock" tests/tools/wrongclock.c
 	WRONGCLOCK=$(($(date -d "$1 UTC" +%s) - $(date +%s))) LD_PRELOAD=$clock \
 		node_launch "${@:2}"
-	wait_for 15 node_is_up "$2" || fail "n$2 did not start"
+	wait_for node_is_up "$2" || fail "n$2 did not start"
 }
 
 # Prints these keys of each JSON object, because later releases may add others.

@@ -96,7 +96,7 @@ must_have_level() { [ "$(ctl 1 level)" = "$1" ] || fail "these programs are not 
 
 make_first() {
 	start 1 --insecure
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	(cd "${MNT[1]}" && write_first) || fail "writing"
 	must node_stop 1
 	start 1 --insecure
@@ -162,7 +162,7 @@ write_erasure_and_mark() {
 	must mv "${MNT[1]}/draft" "${MNT[1]}/secret"
 	end_version >/dev/null
 	must ctl 1 rm /secret
-	must within 120 "$RAFTFSCTL" --data "${DATA[1]}" forget --wait /secret # takes about 20 s
+	must at_length "$RAFTFSCTL" --data "${DATA[1]}" forget --wait /secret # takes about 20 s
 	must ctl 1 member mark n2
 }
 
@@ -195,7 +195,7 @@ leave_dormant_locks() {
 	must node_stop 3
 	puppets_end
 	must ctl 1 member remove n3
-	must within 20 flock "${MNT[1]}/moved" true
+	must in_time flock "${MNT[1]}/moved" true
 }
 
 run_as_reader() {
@@ -213,7 +213,7 @@ begin_scripts() {
 	scripts=("$!")
 	"$RAFTFSCTL" register "${MNT[2]}/scripts/service" 10.0.0.2:80 &
 	scripts+=("$!")
-	must wait_for 10 scripts_have_begun
+	must wait_for scripts_have_begun
 }
 scripts_have_begun() { [ -e "${MNT[1]}/scripts/service" ] && ctl 1 locks | grep -q 'sleep 60'; }
 end_scripts() {
@@ -236,7 +236,7 @@ make_with_facts() { # NAME
 	(($(ctl 1 level) < 7)) || write_lineages_and_reserve
 	must node_stop 1 # what follows is in the log alone
 	start 1
-	must wait_for 20 ctl 2 set /over third
+	must wait_for ctl 2 set /over third
 	puppet holder 2 hard
 	does holder try flock ex, try posix ex 10 5, try ofd sh 100 1
 	[ "$1" = 0.2.0 ] || begin_scripts

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 1500
 # archive.sh - three machines with systemd, and without the libraries of the build, install the
 # archive. They are a cluster within a minute, and again after a reboot. Installing it again
 # upgrades them under open files. Its removal leaves only data, secret and configuration, and

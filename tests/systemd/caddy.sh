@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 1200
 # caddy.sh - with the commands in docs/recipes.md, three instances of Debian's Caddy
 # serve the same certificate, and share its renewals, also when a machine is lost.
 # The commands in docs/security.md give another service's user one id, too.
@@ -36,7 +35,7 @@ agree() { # OLD NAME...: on one of pebble's certificates, but not on OLD
 	done
 }
 serve_other_than() { # OLD NAME...
-	wait_for $((3 * LIFETIME)) agree "$@" ||
+	wait_for agree "$@" ||
 		fail "${*:2} do not agree on a new one; issued: $(issued)"
 	note "${*:2} serve $SERIAL"
 }
@@ -71,7 +70,7 @@ another_node_answers_the_challenge() {
 	local before
 	type_on n3 'sed -i /renew_interval/d /etc/caddy/Caddyfile && systemctl restart caddy'
 	before=$(renewals_of n2)
-	must wait_for $((3 * LIFETIME)) has_renewed_more_than n2 "$before"
+	must wait_for has_renewed_more_than n2 "$before"
 }
 
 guide_found

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 1800
 # certificate.sh - with the commands in docs/recipes.md, "Reload a service when its
 # files change", nginx serves a certificate that another node has replaced.
 set -u

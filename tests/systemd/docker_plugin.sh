@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 1800
 # docker_plugin.sh - a real engine under systemd knows the volume plugin after each of its
 # starts. Where the plugin is off, nothing calls the engine, and the plugin never starts one.
 #

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 3600
 # keep_mount.sh - with keep-mount, the package and its units keep the mount for
 # containers as raftfs.service(8) and mount.raftfs(8) say, from the boot to the
 # shutdown. Without it, they leave the engines alone. ONLY="PROMISE..." runs some of

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 2400
 # process_1.sh - systemd and the node never wait for each other for long. A frozen daemon is
 # replaced while process 1 waits in the mount, path units follow each new mount, and a node
 # that lacks its quorum or its disk neither holds up the boot nor makes a unit give up.
@@ -53,7 +52,7 @@ a_frozen_daemon_is_replaced_while_process_1_waits() {
 			run 'systemd-run -u user --working-directory /mnt/raftfs sleep infinity'
 			pid=$(daemon)
 			run "kill -STOP $pid; systemctl start test &>/dev/null &"
-			must wait_for 3 init_waits
+			must wait_for init_waits
 			eventually n1 "! test -e /proc/$pid && grep A=1 /mnt/raftfs/env"
 			eventually n1 'systemctl is-active raftfs && systemctl start test'
 			[ $keep = no ] ||

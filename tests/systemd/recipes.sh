@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 2400
 # recipes.sh - the recipes of docs/recipes.md work as they are written, with
 # Debian's cron, systemd, HAProxy, nginx and certbot, and go on working when a
 # machine fails or is cut off. The certificate authority is a local pebble.
@@ -24,7 +23,7 @@ other_than() { [ "$1" = n1 ] && echo n2 || echo n1; } # NAME
 # --- A cron job -------------------------------------------------------------------
 
 runs_exceed() { [ "$(records runs | wc -l)" -gt "$1" ]; } # COUNT
-next_run() { wait_for 70 runs_exceed "$(records runs | wc -l)" || fail "the job does not run"; }
+next_run() { wait_for runs_exceed "$(records runs | wc -l)" || fail "the job does not run"; }
 have_started_it() { # MINUTE: the crons of all machines have
 	local name
 	for name in n1 n2 n3; do
@@ -40,7 +39,7 @@ recipe_cron() {
 	type_section 'Run a cron job on one node'
 	next_run
 	next_run # the first minute may have begun before all had the line
-	must wait_for 20 have_started_it "$(records runs | tail -n 1 | cut -d ' ' -f 1)"
+	must wait_for have_started_it "$(records runs | tail -n 1 | cut -d ' ' -f 1)"
 	for name in n1 n2 n3; do
 		gives "$name" 'journalctl -u cron | grep "discarding output"' ''
 	done
@@ -63,7 +62,7 @@ worker_has_left() { [ "$(latest_in beats)" != "$1" ]; } # NAME
 fails_over() { # COMMAND...: $ACTIVE is hit, and is then the next active node
 	local began=$SECONDS
 	"$@"
-	wait_for 40 worker_has_left "$ACTIVE" || fail "$*: nobody takes over"
+	wait_for worker_has_left "$ACTIVE" || fail "$*: nobody takes over"
 	ACTIVE=$(latest_in beats)
 	note "$*: $ACTIVE took over after $((SECONDS - began)) s"
 }
@@ -75,7 +74,7 @@ recipe_standby() {
 		echo $(date +%s%N) $(hostname) $RAFTFS_FENCE >>/root/beats; done'
 	type_section 'Run an active and a standby service'
 	all_want_the_lock
-	must wait_for 20 worker_has_left ''
+	must wait_for worker_has_left ''
 	ACTIVE=$(latest_in beats)
 	type_on "$ACTIVE" "systemctl reload raftfs && raftfsctl transfer $(other_than "$ACTIVE")"
 

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 1800
 # service.sh - the package and its units do what raftfs.service(8) and
 # mount.raftfs(8) say, on a machine with systemd. ONLY="PROMISE..." runs some of
 # the promises.

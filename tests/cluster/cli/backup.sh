@@ -9,12 +9,12 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 forget_mount() { umount -l "${MNT[$1]}" 2>/dev/null; }
-writable() { within 6 touch "${MNT[$1]}/.w" 2>/dev/null; }
+writable() { in_time touch "${MNT[$1]}/.w" 2>/dev/null; }
 says_foreign() { grep -q "another cluster" "${LOG[$1]}"; }
 write_on() { # DIRECTORY: until the file $CLUSTER_DIR/over exists
 	local i=0
 	while [ ! -e "$CLUSTER_DIR/over" ]; do
-		within 10 sh -c "echo $i >\"$1/load.$((i % 50))\"" || return
+		in_time sh -c "echo $i >\"$1/load.$((i % 50))\"" || return
 		i=$((i + 1))
 	done
 }
@@ -62,7 +62,7 @@ for ((i = 1; i <= 3; i++)); do
 	[ "$i" = "$f" ] || forget_mount "$i"
 done
 is_alone() { [[ $(status_of "$f" quorum) == no* ]]; }
-wait_for 10 is_alone || fail "n$f does not miss the others"
+wait_for is_alone || fail "n$f does not miss the others"
 said=$(ctl "$f" snapshot save "$CLUSTER_DIR/late" 2>"$CLUSTER_DIR/err") ||
 	fail "it saves nothing: $(cat "$CLUSTER_DIR/err")"
 [[ $said == "saved up to index "* ]] || fail "it says: $said"
@@ -72,7 +72,7 @@ grep -q "^raftfsctl: snapshot: warning: this node is cut off .* heard at 20" \
 note "and is recovered"
 node_kill9 "$f"
 forget_mount "$f"
-within 30 "$RAFTFSCTL" --data "${DATA[f]}" recover </dev/null \
+in_time "$RAFTFSCTL" --data "${DATA[f]}" recover </dev/null \
 	>"$CLUSTER_DIR/said" 2>"$CLUSTER_DIR/err" && fail "without a yes"
 grep -q "no terminal to ask for confirmation" "$CLUSTER_DIR/err" ||
 	fail "$(cat "$CLUSTER_DIR/err")"
@@ -80,7 +80,7 @@ grep -q "are lost" "$CLUSTER_DIR/said" || fail "$(cat "$CLUSTER_DIR/said")"
 recover_says() { # RC TEXT INPUT [OPTION...]: runs it on a terminal and types INPUT
 	local rc=$1 text=$2 input=$3 got
 	shift 3
-	printf '%s' "$input" | within 30 script -qec \
+	printf '%s' "$input" | in_time script -qec \
 		"$RAFTFSCTL --data ${DATA[f]} recover $*" /dev/null \
 		>"$CLUSTER_DIR/said"
 	got=$?
@@ -96,7 +96,7 @@ recover_says 1 "NOT NEEDED" $'no\n' --again
 all=$PEERS
 PEERS=n$f=${ADDR[f]}
 node_start "$f"
-wait_for 20 writable "$f" || fail "the recovered node takes no write"
+wait_for writable "$f" || fail "the recovered node takes no write"
 [ "$(status_of "$f" members)" = 1 ] || fail "it is not alone"
 tree_of "${MNT[f]}/tree" >"$CLUSTER_DIR/after"
 cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "the tree is another"
@@ -104,10 +104,10 @@ cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "the tree is another"
 note "an old node refuses it, and is refused"
 PEERS=$all
 node_launch "$l"
-wait_for 20 says_foreign "$l" || wait_for 5 says_foreign "$f" ||
+wait_for says_foreign "$l" || wait_for says_foreign "$f" ||
 	fail "the old node does not say that they are of two clusters"
 says_recovered() { ctl "$l" health | grep -q "was probably recovered elsewhere"; }
-wait_for 10 says_recovered || fail "n$l advises: $(ctl "$l" health)"
+wait_for says_recovered || fail "n$l advises: $(ctl "$l" health)"
 ! ctl "$l" health | grep -q "raftfsctl recover" || fail "it advises a second one"
 node_kill9 "$l"
 forget_mount "$l"
@@ -123,7 +123,7 @@ for ((i = 1; i <= 3; i++)); do
 done
 PEERS=n1=${ADDR[1]}
 node_launch 1 --restore "$CLUSTER_DIR/damaged"
-wait_for 20 node_is_gone 1 || fail "it started on a damaged backup"
+wait_for node_is_gone 1 || fail "it started on a damaged backup"
 wait "${PID[1]}" 2>/dev/null
 PID[1]=''
 grep -q "is damaged at offset" "${LOG[1]}" || fail "it does not say why"
@@ -131,12 +131,12 @@ grep -q "is damaged at offset" "${LOG[1]}" || fail "it does not say why"
 
 note "the backup becomes a new cluster"
 node_start 1 --restore "$CLUSTER_DIR/backup"
-wait_for 20 writable 1 || fail "the restored node takes no write"
+wait_for writable 1 || fail "the restored node takes no write"
 tree_of "${MNT[1]}/tree" >"$CLUSTER_DIR/after"
 cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "the tree is another"
 must node_stop 1
 node_launch 1 --restore "$CLUSTER_DIR/backup"
-wait_for 20 node_is_gone 1 || fail "it restored over a data directory"
+wait_for node_is_gone 1 || fail "it restored over a data directory"
 wait "${PID[1]}" 2>/dev/null
 PID[1]=''
 grep -q "is not empty" "${LOG[1]}" || fail "it does not say why"
@@ -146,8 +146,8 @@ note "and grows"
 must ctl 1 member add n2 "${ADDR[2]}"
 JOIN[2]=${ADDR[1]}
 node_start 2
-wait_for 60 members_are 1 "n1=voter n2=voter" || fail "$(members_of 1)"
-wait_for 20 writable 2 || fail "n2 takes no write"
+wait_for members_are 1 "n1=voter n2=voter" || fail "$(members_of 1)"
+wait_for writable 2 || fail "n2 takes no write"
 tree_of "${MNT[2]}/tree" >"$CLUSTER_DIR/after"
 cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "n2: the tree is another"
 must node_stop 2

@@ -7,7 +7,7 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-snapshot() { within 60 bin/raftfsctl snapshot "$@"; }
+snapshot() { in_time bin/raftfsctl snapshot "$@"; }
 leftovers() { find tmp . -maxdepth 2 -name 'raftfs-snapshot.*' -o -name '.raftfs-extract.*'; }
 is_clean() { [ -z "$(leftovers)" ]; }
 refuses() { # EXIT_CODE TEXT ARGUMENT...
@@ -141,7 +141,7 @@ start_stalled_extraction() { # DESTINATION: it waits for the rest, on descriptor
 	cluster_state "pid $! fifo"
 	exec 3>fifo
 	head -c -100 backup >&3
-	must wait_for 10 has_unpacked_a_file
+	must wait_for has_unpacked_a_file
 }
 
 a_signal_leaves_nothing() {
@@ -153,7 +153,7 @@ a_signal_leaves_nothing() {
 		kill -"$signal" $!
 		wait $! 2>/dev/null
 		must test $? = $((128 + $(kill -l "$signal")))
-		[ "$signal" != KILL ] || wait_for 10 is_clean
+		[ "$signal" != KILL ] || wait_for is_clean
 		is_clean || fail "SIG$signal leaves $(leftovers)"
 		exec 3>&-
 	done
@@ -169,7 +169,7 @@ a_destination_that_appears_meanwhile_is_kept() {
 	must is_clean
 }
 
-on_terminal() { within 60 script -qec "bin/raftfsctl snapshot $*" /dev/null </dev/null >out; }
+on_terminal() { in_time script -qec "bin/raftfsctl snapshot $*" /dev/null </dev/null >out; }
 
 a_terminal_shows_progress() {
 	must on_terminal verify backup

@@ -7,7 +7,7 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-backup() { within 60 ./raftfs-backup --data "${DATA[1]}" "$@" >out 2>err; }
+backup() { in_time ./raftfs-backup --data "${DATA[1]}" "$@" >out 2>err; }
 succeeds() { backup "$@" || fail "$*: $(cat err)"; }
 serials() {
 	find "$place" -type f -name 'raftfs-*Z.backup' | grep -oP 'raftfs-0+\K\d+(?=-)' |

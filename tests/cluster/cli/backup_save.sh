@@ -11,8 +11,8 @@ error_has() { grep -q -- "$1" err || fail "it says: $(cat err)"; }
 is_saving() { [ -d "${DATA[1]}/saving" ]; }
 saves_again() { save --stdout >/dev/null 2>&1; }
 has_cleaned_up() {
-	wait_for 10 eval '! is_saving' || fail "the checkpoint stays"
-	must wait_for 10 saves_again
+	wait_for eval '! is_saving' || fail "the checkpoint stays"
+	must wait_for saves_again
 }
 
 stdout_gets_only_the_backup() {
@@ -23,7 +23,7 @@ stdout_gets_only_the_backup() {
 }
 
 a_place_that_cannot_take_it_is_refused() {
-	within 20 script -qec "$RAFTFSCTL --data ${DATA[1]} snapshot save --stdout" /dev/null \
+	in_time script -qec "$RAFTFSCTL --data ${DATA[1]} snapshot save --stdout" /dev/null \
 		</dev/null >err && fail "it writes to a terminal"
 	error_has 'stdout is a terminal'
 	"$RAFTFSCTL" --data "${DATA[1]}" snapshot save --stdout >&- 2>err && fail "it is closed"
@@ -55,7 +55,7 @@ start_unread_backup() { # the test reads it from descriptor 3
 a_slow_reader_delays_nothing_else() {
 	mkfifo fifo
 	start_unread_backup
-	must within 10 sh -c "echo later >'${MNT[1]}/later'"
+	must in_time sh -c "echo later >'${MNT[1]}/later'"
 	must ctl 1 status >/dev/null
 	must is_saving
 	cat <&3 >>slow
@@ -102,7 +102,7 @@ a_damaged_node_says_so() {
 	ctl 2 snapshot save rotten 2>err && fail "the rot is saved"
 	error_has 'this node is damaged, so nothing was saved: save the backup on another node'
 	must test ! -e rotten -a ! -e rotten.partial
-	must wait_for 20 grep -q 'a snapshot of it does not read' "${LOG[2]}"
+	must wait_for grep -q 'a snapshot of it does not read' "${LOG[2]}"
 	rot 3
 	ctl 3 snapshot save --stdout >out 2>err && fail "the rot is sent"
 	error_has 'this node is damaged, so nothing was saved'

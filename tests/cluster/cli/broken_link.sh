@@ -11,7 +11,7 @@ has_count() { grep -qx "raftfs_tolerated_failures $2" <(ctl "$1" metrics); } # N
 all_tolerate() { # COUNT
 	local i
 	for i in 1 2 3; do
-		wait_for 20 has_count "$i" "$1" || fail "n$i: $(ctl "$i" health)"
+		wait_for has_count "$i" "$1" || fail "n$i: $(ctl "$i" health)"
 	done
 }
 set_link() { # add|del: the routes that drop what n2 and n3 send each other

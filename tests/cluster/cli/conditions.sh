@@ -27,8 +27,8 @@ cluster_begin 3
 node_launch 1 --timeout 60
 node_launch 2
 node_launch 3 --reads local
-for n in 1 2 3; do wait_for 20 node_is_up "$n" || fail "n$n did not start"; done
-wait_for 20 cluster_is_one || fail "they did not become one cluster"
+for n in 1 2 3; do wait_for node_is_up "$n" || fail "n$n did not start"; done
+wait_for cluster_is_one || fail "they did not become one cluster"
 
 note "of three nodes, one creates the file, and no increment is lost"
 pids=() codes=''
@@ -93,18 +93,18 @@ note "without a quorum, reads warn"
 warns() { [[ $(ctl "$1" get /counter 2>&1) = *'warning: '*'no quorum'*$'\n30' ]]; }
 must node_stop 2
 node_freeze 3
-must wait_for 20 warns 1
+must wait_for warns 1
 
 note "a conditional change waits for the next leader, as any other does"
 is_waiting() { [ "$(status_of 1 proposals)" -gt 0 ]; }
 ctl 1 set --if-absent /late x &
 late=$!
-must wait_for 10 is_waiting
+must wait_for is_waiting
 node_thaw 3
 must wait "$late"
 
 note "the same warning with --reads local, and nothing is known to be absent"
 must node_stop 1
-must wait_for 20 has_no_quorum 3
+must wait_for has_no_quorum 3
 must warns 3
 replies 1 '*no quorum*' ctl 3 get --default x /missing

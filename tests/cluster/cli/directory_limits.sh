@@ -12,7 +12,7 @@ export LC_ALL=C
 has() { # PATH "BYTES USED INODES USED"
 	[ "$(ctl 1 limits "$1" --json 2>&1 | grep -oP ': \K(null|\d+)' | xargs)" = "$2" ]
 }
-must_have() { wait_for 15 has "$@" || fail "$1 should have $2: $(ctl 1 limits "$1" --json)"; }
+must_have() { wait_for has "$@" || fail "$1 should have $2: $(ctl 1 limits "$1" --json)"; }
 given_limited() { must ctl 1 mkdir "$1" && must ctl 1 limits "$@" >/dev/null; } # PATH OPTION...
 df_shows() {
 	[ "$(in_time df -B1 --output=size,used,itotal,iused "$1" | tail -n 1 | xargs)" = "$2" ]
@@ -64,7 +64,7 @@ writers_on_all_nodes_meet_the_limits_exactly() {
 	done
 	mentions 0 1048576 in_time sh -c "cat $B/v/a/sub/* | wc -c"
 	mentions 0 40 in_time sh -c "find $B/v/a -mindepth 1 | wc -l"
-	must wait_for 10 df_shows "${MNT[3]}/v/a/sub/1" '1048576 1048576 40 40'
+	must wait_for df_shows "${MNT[3]}/v/a/sub/1" '1048576 1048576 40 40'
 	mentions 0 'the directory /v/a uses 1048576 of 1048576 bytes, /v/a uses 40 of 40 inodes' \
 		ctl 1 health
 	[[ $(in_time cat "$A/.raftfs/health") != */v/a* ]] || fail "every user can read the path"
@@ -97,7 +97,7 @@ deleted_files_in_use_count() {
 		given_limited "/scratch/$name" --bytes 64K --inodes 10
 	done
 	given_limited /scratch/many --bytes 64K --inodes 70
-	must within $((60 * SLOW)) python3 tests/cluster/cli/deleted_files.py {"$A","$B"}/scratch
+	must in_time python3 tests/cluster/cli/deleted_files.py {"$A","$B"}/scratch
 	must in_time rm -r "$A/scratch"
 }
 
@@ -179,7 +179,7 @@ limits_outlast_restarts_and_backups() {
 	mentions 0 'bytes: 4 MiB' ctl 1 limits /saved/b
 	mentions 0 '4194304 0 1536000 1' ioctl "$A/saved/b"
 	node_start 2
-	must wait_for 15 ctl 2 set /outside again
+	must wait_for ctl 2 set /outside again
 	mentions 1 'No space left' in_time dd if=/dev/zero of="$B/saved/b/more" bs=1M count=3
 }
 

@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # election.sh - each command and each call of the volume plugin that needs a quorum waits
 # for an election, in every read mode, although a read gives up on the leader after 1 s.
-# limit: 240
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -20,7 +19,7 @@ begin() { # COMMAND...
 		echo "$*: $said" >>"$CLUSTER_DIR/failed"; } &
 	CALLS+=($!)
 }
-tool() { within $((60 * SLOW)) "$RAFTFSCTL" "$@"; }
+tool() { in_time "$RAFTFSCTL" "$@"; }
 # These calls have a limit of their own, which an election on a busy machine may exceed.
 up_to_4_s() { "$@" &>/dev/null || [ "$(milliseconds)" -gt $((LOST + 4000)) ]; }
 misses_volume() { [[ $(ask "$1" Get Name=none) = *'no such volume'* ]]; }
@@ -61,21 +60,21 @@ NODE_OPTIONS+=" --timeout 50 --session-timeout 120"
 for n in "${!MODES[@]}"; do
 	node_launch "$n" --reads "${MODES[n]}"
 done
-must wait_for 30 cluster_is_one
+must wait_for cluster_is_one
 must mkdir "$CLUSTER_DIR/empty"
 for n in "${USED[@]}"; do
 	prepare "$n"
 done
 OLD=$(end_version) || exit 1
 [ "$(leader_by 1)" = 1 ] || must ctl 1 transfer n1
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 
 note "the leader is lost, and the election lacks one vote"
 LOST=$(milliseconds)
 for n in "${ABSENT[@]}"; do
 	node_freeze "$n"
 done
-must wait_for 20 is_cut_off
+must wait_for is_cut_off
 for n in "${USED[@]}"; do
 	begin_all "$n"
 done
@@ -87,7 +86,7 @@ sleep 1.5 # to outlast the wait of a read
 
 note "the vote comes"
 node_thaw 5
-must wait_for 20 has_new_leader
+must wait_for has_new_leader
 node_thaw 1
 node_thaw 6
 wait "${CALLS[@]}"

@@ -13,7 +13,7 @@ ODD=$'odd\xe2\x80\xae\xe2\x80\xa8\xff\x1b'
 is_escaped() { # TEXT: it has the name, but only in ASCII
 	[[ $1 = *odd* && $1 != *[$'\x1b\x80'-$'\xff']* ]] || fail "${*:2}: $(cat -v <<<"$1")"
 }
-escapes() { is_escaped "$(within $((20 * SLOW)) "$@" 2>&1)" "$@"; } # COMMAND...
+escapes() { is_escaped "$(in_time "$@" 2>&1)" "$@"; } # COMMAND...
 ctl_escapes() { escapes "$RAFTFSCTL" --data "${DATA[1]}" "$@"; }
 
 cluster_begin 1

@@ -14,7 +14,7 @@ advises() { # N PATTERN
 	said=$(ctl "$1" health)
 	grep -q "$2" <<<"$said" && ! grep -qE 'start (raftfs|the)|replace|recover' <<<"$said"
 }
-must_advise() { wait_for 20 advises "$@" || fail "n$1 says: $said"; }
+must_advise() { wait_for advises "$@" || fail "n$1 says: $said"; }
 both_ends_name_the_port() { # OPEN CLOSED
 	must_advise "$1" "^WARNING: n$2 .* is heard.*: open TCP port 7420 in the firewall of n$2"
 	must_advise "$2" '^CRITICAL: .*: open TCP port 7420 in the firewall of this machine'
@@ -35,7 +35,7 @@ PEERS=n1=${ADDR[1]},n3=${ADDR[3]} node_launch 3
 must_advise 1 '^CRITICAL: .*: give all founders the same --peers'
 must node_stop 3
 node_start 3
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 
 note "a member drops calls"
 must node_stop 1

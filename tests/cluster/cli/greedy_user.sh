@@ -27,11 +27,11 @@ note "a deleted file counts while it is open"
 must fill "$B/tmp/big" 1000k
 exec 3<"$B/tmp/big"
 must in_time rm "$A/tmp/big"
-must wait_for $((15 * SLOW)) prints_text '1024000 of these belong to uid 1234' ctl 1 health
+must wait_for prints_text '1024000 of these belong to uid 1234' ctl 1 health
 must metric_is top_uid deleted_bytes 1234
 must_print 'No space left' fill "$B/tmp/big" 1000k
 exec 3<&-
-must wait_for $((15 * SLOW)) metric_is used deleted_bytes 0
+must wait_for metric_is used deleted_bytes 0
 
 note "hard links count, also for df"
 for i in {1..13}; do must as_user ln "$B/tmp/big" "$B/tmp/$i"; done

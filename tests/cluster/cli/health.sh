@@ -20,7 +20,7 @@ health_is() {
 must_be() { # N CODE PATTERN: the same for node N, after a while
 	local data=$1
 	shift
-	wait_for 15 health_is "$@" --data "${DATA[data]}" health ||
+	wait_for health_is "$@" --data "${DATA[data]}" health ||
 		fail "n$data: not $1 $2: $(cat "$CLUSTER_DIR/health" "$CLUSTER_DIR/err")"
 	note "$(head -n 1 "$CLUSTER_DIR/health")"
 }
@@ -32,7 +32,7 @@ for i in 1 2 3; do
 	must_be "$i" 0 "^OK: n$i (leads|follows n[123]); members: 3, all there$ok_end"
 	[ "$(wc -l <"$CLUSTER_DIR/health")" = 1 ] || fail "more than one line"
 done
-[ "$(within 5 cat "${MNT[1]}/.raftfs/health")" = \
+[ "$(in_time cat "${MNT[1]}/.raftfs/health")" = \
 	"$("$RAFTFSCTL" --data "${DATA[1]}" health)" ] || fail "not so in .raftfs"
 
 must ctl 1 transfer n1 # the loss of a leader is critical until the election

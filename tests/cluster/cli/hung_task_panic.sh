@@ -26,12 +26,12 @@ for name in panic timeout_secs; do
 	must mount --bind "$CLUSTER_DIR/$name" "/proc/sys/kernel/hung_task_$name"
 done
 node_start 1
-must wait_for 20 has_no_note
+must wait_for has_no_note
 must node_stop 1
 
 configure 0 120
 node_start 1 --hard
-must wait_for 20 has_no_note
+must wait_for has_no_note
 configure 1 120
 replies 0 'OK*set kernel.hung_task_panic to 0*' ctl 1 health
 mentions 0 '"notes"*"panic"' ctl 1 health --json

@@ -25,7 +25,7 @@ head -c 2M /dev/urandom >"$CLUSTER_DIR/big"
 must in_time cp "$CLUSTER_DIR/big" "$A/big"
 must in_time touch "$A"/empty{1..16}
 mentions 0 'above a limit' ctl 3 limits --max-file 64k --bytes 1.5MiB --inodes 16
-must wait_for 10 df_shows 2 '1572864 16 0'
+must wait_for df_shows 2 '1572864 16 0'
 mentions 2 'CRITICAL: the tree uses 18 of 16 inodes' ctl 2 health
 mentions 2 'of 1572864 bytes' ctl 2 health
 mentions 1 'File too large' write_mib "$B/big" 2
@@ -49,6 +49,6 @@ note "higher limits, which a node that was down gets, too"
 must node_stop 3
 mentions 0 '"bytes": 21474836480,' ctl 2 limits --bytes=20G --json --max-file=2G
 node_start 3
-must wait_for 15 df_shows 3 '21474836480 16 14'
-must wait_for 15 cluster_is_one
+must wait_for df_shows 3 '21474836480 16 14'
+must wait_for cluster_is_one
 must write_mib "${MNT[3]}/big" 0

@@ -85,7 +85,7 @@ note "before the cluster is founded"
 node_start 1
 has_name_and_link 1
 node_start 2
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 has_name_and_link 2
 
 for promise in listing_agrees_with_lstat one_path_leads_to_a_file_of_each_node \

@@ -34,13 +34,13 @@ if pid == 0:
 while b"copying" not in os.read(terminal, 4096):
     pass
 os.kill(pid, 9)' "${CTL[@]}" restore "$UNDO"
-	must wait_for 30 in_time test -e "${MNT[1]}/many/sub/1500"
+	must wait_for in_time test -e "${MNT[1]}/many/sub/1500"
 }
 
 a_wait_is_counted() {
 	node_freeze 1
 	on_terminal "${CTL[@]}" level hold &
-	must wait_for 20 has_shown 'waiting for the daemon: [0-9]+ s'
+	must wait_for has_shown 'waiting for the daemon: [0-9]+ s'
 	node_thaw 1
 	must wait $!
 }
@@ -54,11 +54,11 @@ an_interrupted_backup_leaves_no_file() {
 		env --default-signal=INT "${CTL[@]}" snapshot save backup 2>"$signal" &
 		saver=$!
 		cluster_state "pid $saver snapshot"
-		must wait_for 20 is_saving
-		must wait_for 20 grep -q '^SigCgt:.*[2367abef]$' "/proc/$saver/status"
+		must wait_for is_saving
+		must wait_for grep -q '^SigCgt:.*[2367abef]$' "/proc/$saver/status"
 		kill "-$signal" "$saver"
 		wait "$saver" && fail "it succeeds after SIG$signal"
-		must wait_for 20 eval '! is_saving'
+		must wait_for eval '! is_saving'
 	done
 	SLOW=$((3 * SLOW)) must in_time "${CTL[@]}" snapshot save next
 	must test "$(head -c 7 backup)" = earlier -a ! -e backup.partial
@@ -79,22 +79,22 @@ an_interruption_spares_another_backup() {
 # A FUSE mount without a daemon hangs like a dead NFS server, until its descriptor is closed.
 a_cancelled_backup_that_hangs_affects_no_other() {
 	local saver
-	must wait_for 20 eval '! is_saving'
+	must wait_for eval '! is_saving'
 	mkdir dead && exec 4<>/dev/fuse
 	cluster_state "mount $PWD/dead"
 	must mount -i -t fuse -o fd=4,rootmode=40000,user_id=0,group_id=0 dead dead
 	"${CTL[@]}" snapshot save dead/backup 4<&- &
 	saver=$!
-	must wait_for 20 is_saving
+	must wait_for is_saving
 	ctl 1 snapshot save other &>waiter 4<&- &
-	must wait_for 20 has_waited
+	must wait_for has_waited
 	kill "$saver"
 	wait $!
 	mentions 1 'another backup is in progress' ctl 1 snapshot save other
 	mentions 0 'another backup is in progress' cat waiter
 	exec 4<&-
 	must umount --lazy --no-canonicalize "$PWD/dead"
-	must wait_for 20 eval '! is_saving'
+	must wait_for eval '! is_saving'
 	must ctl 1 snapshot save other
 }
 

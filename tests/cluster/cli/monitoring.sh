@@ -10,14 +10,14 @@ command -v tmux >/dev/null || skip "needs tmux"
 
 window() { SHELL=$BASH tmux -f /dev/null -S "$CLUSTER_DIR/tmux" "$@"; }
 window_has() { window capture-pane -p >"$CLUSTER_DIR/shown" && has_shown "$1"; }
-await_window() { wait_for 20 window_has "$1" || shows "$1"; }
-write_files() { for i in {1..10}; do must wait_for 20 ctl 1 set "/$i" value; done; }
+await_window() { wait_for window_has "$1" || shows "$1"; }
+write_files() { for i in {1..10}; do must wait_for ctl 1 set "/$i" value; done; }
 
 cluster_begin 3
 cluster_state "processes $CLUSTER_DIR/"
 chmod 755 "$CLUSTER_DIR"
 cluster_start --reads strict
-must wait_for 20 ctl 1 transfer n1
+must wait_for ctl 1 transfer n1
 
 note "counters"
 changes=$(metric 1 commit_seconds_count) syncs=$(metric 1 log_sync_seconds_count)
@@ -34,9 +34,9 @@ for name in $(ctl 1 metrics | awk '$2 == "TYPE" { print $3 }'); do
 done
 
 note "health, and top without a terminal"
-must wait_for 20 on_terminal "$RAFTFSCTL" "${MNT[1]}" health
+must wait_for on_terminal "$RAFTFSCTL" "${MNT[1]}" health
 shows $'quorum +\e\\[32mok '
-must wait_for 20 on_terminal env NO_COLOR=1 "$RAFTFSCTL" "${MNT[1]}" health
+must wait_for on_terminal env NO_COLOR=1 "$RAFTFSCTL" "${MNT[1]}" health
 shows '^quorum +ok '
 lacks $'\e'
 on_terminal "$RAFTFSCTL" "${MNT[1]}" health --json
@@ -67,7 +67,7 @@ await_window '^n3 +(follower|leader) +up '
 note "a broadcast is painted over"
 printf '\n\nBroadcast %s\n' {1..20} >"$(window display-message -p '#{pane_tty}')"
 is_clean() { window_has '^n1: [a-z]+ in term' && ! has_shown Broadcast; }
-wait_for 20 is_clean || fail "it stays garbled: $(cat "$CLUSTER_DIR/shown")"
+wait_for is_clean || fail "it stays garbled: $(cat "$CLUSTER_DIR/shown")"
 must node_stop 3
 write_files
 await_window '^n3 +voter +no link '
@@ -78,7 +78,7 @@ await_metric 1 voters_available = 2
 note "no quorum"
 node_kill9 2
 await_metric 1 has_leader = 0
-must within $((5 * SLOW)) setpriv --reuid 65534 --regid 65534 --clear-groups \
+must in_time setpriv --reuid 65534 --regid 65534 --clear-groups \
 	cat "${MNT[1]}/.raftfs/metrics" >"$CLUSTER_DIR/shown"
 shows '^raftfs_health\{check="quorum"\} 1$'
 ! chmod 755 "${MNT[1]}" 2>/dev/null || fail "a change without a quorum"

@@ -15,7 +15,7 @@ line_is() { # N PATTERN: and the exit code is 0
 notes() { # PATTERN N...
 	local i
 	for i in "${@:2}"; do
-		wait_for 10 line_is "$i" "$1" || fail "n$i does not note '$1': $LINE"
+		wait_for line_is "$i" "$1" || fail "n$i does not note '$1': $LINE"
 	done
 }
 has_in_json() { # N ABOUT WHAT
@@ -29,7 +29,7 @@ must mkdir "${DATA[3]}" "$CLUSTER_DIR/below"
 cluster_state "mount ${DATA[3]}"
 must mount -t tmpfs -o size=300m,mode=700 disk "${DATA[3]}"
 for i in 1 2 3; do node_launch "$i"; done
-wait_for 20 cluster_is_one || fail "they did not become one cluster"
+wait_for cluster_is_one || fail "they did not become one cluster"
 must ctl 1 member add n4 "${ADDR[4]}" --learner
 JOIN[4]=${ADDR[1]}
 node_start 4
@@ -65,7 +65,7 @@ notes '; tolerates 1 failure' 1 2 3 4
 note 'A voter that is down'
 must node_stop 2
 for i in 1 3 4; do
-	wait_for 10 has_in_json "$i" tolerance 'tolerates 0 failures (not ready: n2)' ||
+	wait_for has_in_json "$i" tolerance 'tolerates 0 failures (not ready: n2)' ||
 		fail "n$i: $(ctl "$i" health --json)"
 done
 

@@ -49,7 +49,7 @@ later_commands() {
 }
 
 # These commands take a path on the mount, and no --data.
-succeeds() { must within 20 env -C "${MNT[1]}" "$RAFTFSCTL" "$@" </dev/null; }
+succeeds() { must in_time env -C "${MNT[1]}" "$RAFTFSCTL" "$@" </dev/null; }
 
 commands_of_level_5() {
 	try mkdir /d

@@ -28,9 +28,9 @@ dashboard_as_rules() {
 scrape() ( # PATTERN
 	exec 3<>"/dev/tcp/${exporter/://}" || exit
 	printf 'GET /metrics HTTP/1.0\r\n\r\n' >&3
-	within $((5 * SLOW)) cat <&3 >"$CLUSTER_DIR/shown" && has_shown "$1"
+	in_time cat <&3 >"$CLUSTER_DIR/shown" && has_shown "$1"
 )
-await_scrape() { wait_for 20 scrape "$1" 2>/dev/null || shows "$1"; }
+await_scrape() { wait_for scrape "$1" 2>/dev/null || shows "$1"; }
 
 cluster_begin 2
 chmod 755 "$CLUSTER_DIR"
@@ -38,7 +38,7 @@ note "a founder that waits, a leader and a follower"
 node_start 1
 check_metrics 1
 node_start 2
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 check_metrics 1
 check_metrics 2
 

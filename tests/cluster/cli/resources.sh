@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 400
 # resources.sh - a user who holds all that one user may takes nothing from others, and
 # health names that user. Many watches sleep at once, and each gets its event.
 set -u
@@ -14,5 +13,5 @@ WATCHES=100 LIMIT=100
 guard_begin 1
 chmod 755 "$CLUSTER_DIR"
 node_start 1
-must within $((LIMIT * SLOW)) python3 tests/cluster/cli/resources.py "${MNT[1]}" \
+must at_length python3 tests/cluster/cli/resources.py "${MNT[1]}" \
 	"$WATCHES" "$RAFTFSCTL" --data "${DATA[1]}"

@@ -11,9 +11,9 @@ old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 
 trace_begin() { # N ARGUMENT...: returns when the nodes observe
 	rm -f "$out"
-	within 100 "$RAFTFSCTL" --data "${DATA[$1]}" trace "${@:2}" >"$out" &
+	at_length "$RAFTFSCTL" --data "${DATA[$1]}" trace "${@:2}" >"$out" &
 	tracer=$!
-	must wait_for 20 test -s "$out"
+	must wait_for test -s "$out"
 }
 shows() { # N PATTERN: a trace on node N has this line
 	ctl "$1" trace --seconds=1s >"$out" && grep "$2" "$out"
@@ -21,7 +21,7 @@ shows() { # N PATTERN: a trace on node N has this line
 # The commands make 20 changes on the follower and 10 on the leader.
 is_traced() { # SECONDS
 	trace_begin "$f" --seconds "$1" --json
-	must within 60 mkdir "${MNT[f]}/$1-f"{1..20} "${MNT[l]}/$1-l"{1..10}
+	must in_time mkdir "${MNT[f]}/$1-f"{1..20} "${MNT[l]}/$1-l"{1..10}
 	must wait "$tracer"
 	cat "$out"
 	python3 - "$out" "n$l" "n$f" <<'END'
@@ -43,9 +43,9 @@ assert times == sorted(times) and times[0] == 0 < times[-1]
 END
 }
 # Unlike cluster_is_one, this removes no file, whose purge a trace would count.
-all_write() { within 10 touch "${MNT[1]}" "${MNT[2]}" "${MNT[3]}"; }
+all_write() { in_time touch "${MNT[1]}" "${MNT[2]}" "${MNT[3]}"; }
 has_lease() { # N: a lookup makes the node ask for one
-	within 20 test ! -e "${MNT[$1]}/absent" && [ "$(status_of "$1" read-lease-ms)" -gt 0 ]
+	in_time test ! -e "${MNT[$1]}/absent" && [ "$(status_of "$1" read-lease-ms)" -gt 0 ]
 }
 
 cluster_begin 3
@@ -61,17 +61,17 @@ ctl 1 trace 2>&1 | grep 'in no cluster yet' || fail "a trace before the founding
 
 node_launch 2
 RAFTFS=$old/raftfs node_start 3
-must wait_for 20 all_write
-must wait_for 20 shows 1 '^n3.*: runs a release that cannot trace'
+must wait_for all_write
+must wait_for shows 1 '^n3.*: runs a release that cannot trace'
 grep 'does not decode' "${LOG[3]}" && fail "the old node was sent a message"
 must test "$(status_of 1 read-lease-ms)" = 0
 
 must node_stop 3
 node_start 3
-must wait_for 20 all_write
-must wait_for 20 ctl 1 level now
+must wait_for all_write
+must wait_for ctl 1 level now
 for n in 1 2 3; do
-	must wait_for 20 has_lease "$n"
+	must wait_for has_lease "$n"
 done
 
 # On a slow machine the changes may outlast a trace, so a longer one follows. The

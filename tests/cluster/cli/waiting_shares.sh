@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 300
 # waiting_shares.sh - in an outage, a user with too many waiting calls gets EAGAIN, and
 # health names that user. The calls of root and of other users still wait, and succeed.
 # Thousands of waiting writes leave the daemon time for its other work.
@@ -11,8 +10,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 outage() { # HERE THERE KIND
 	note "n$1: $3"
-	must wait_for 20 cluster_is_one
-	must within $((200 * SLOW)) python3 tests/cluster/cli/waiting_shares.py "$3" "${MNT[$1]}" \
+	must wait_for cluster_is_one
+	must at_length python3 tests/cluster/cli/waiting_shares.py "$3" "${MNT[$1]}" \
 		"${PID[$1]}" "${PID[$2]}" "$RAFTFSCTL" --data "${DATA[$1]}"
 }
 

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 # may hang, so they are taken away.
 ctl_without_sudo() { # ARGUMENT...
 	# shellcheck disable=SC2016 # the inner shell expands it
-	within 20 unshare --mount sh -c '
+	in_time unshare --mount sh -c '
 		findmnt -rn -t fuse.raftfs -o TARGET | grep -vF "${0%/*}/" |
 			xargs -r umount --lazy --no-canonicalize 2>/dev/null
 		mount --bind "$0" /var/lib && exec "$@"' "$LIB" \
@@ -22,7 +22,7 @@ gives() { # CODE PATTERN ARGUMENT...
 	code=$?
 	[ "$code" = "$1" ] && grep -q "$2" <<<"$said"
 }
-must_give() { wait_for 15 gives "$@" || fail "${*:3}: exit code $code: $said"; }
+must_give() { wait_for gives "$@" || fail "${*:3}: exit code $code: $said"; }
 
 cluster_begin 2
 LIB=$CLUSTER_DIR/lib

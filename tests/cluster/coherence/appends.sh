@@ -15,7 +15,7 @@ cluster_start
 pids=()
 for ((i = 1; i <= NODES; i++)); do
 	for how in flag pwritev2 io_submit io_uring; do
-		within $((60 * SLOW)) "$BUILD/tests/posix/appends" \
+		in_time "$BUILD/tests/posix/appends" \
 			"${MNT[i]}/log" "$how" "$how-on-n$i" "$LINES_EACH" &
 		pids+=($!)
 	done
@@ -35,7 +35,7 @@ done
 # An append through a descriptor that has created or emptied the file keeps what another node
 # has written since. The kernel soon learns the new size, so one try could miss that.
 for name in first-{1..20}{,}; do
-	must within $((60 * SLOW)) "$BUILD/tests/posix/appends" first \
+	must in_time "$BUILD/tests/posix/appends" first \
 		"${MNT[1]}/$name" "${MNT[2]}/$name"
 	[ "$(<"${MNT[3]}/$name")" = $'one\ntwo' ] || fail "$name has: $(<"${MNT[3]}/$name")"
 done

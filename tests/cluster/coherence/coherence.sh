@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # coherence.sh - while a file changes, all nodes see it whole: never empty,
 # never torn, and never an older content after a newer one. New and removed
 # names are seen at once.
@@ -70,7 +69,7 @@ overwrite_and_read() { # WRITER HOW
 	echo "1001 $filler 1001" >"${MNT[$1]}/$file"
 	: >"$CLUSTER_DIR/slow"
 	for ((i = 1; i <= NODES; i++)); do
-		within $((60 * SLOW)) bash -c "$(declare -f reader); reader \"\$1\"" \
+		in_time bash -c "$(declare -f reader); reader \"\$1\"" \
 			_ "${MNT[i]}/$file" >"$CLUSTER_DIR/reader.$i" &
 		pids+=($!)
 	done
@@ -99,7 +98,7 @@ appends() { # all nodes append at once, and no line is lost or torn
 	local i pids=()
 	: >"${MNT[1]}/log"
 	for ((i = 1; i <= NODES; i++)); do
-		within 60 bash -c 'for k in $(seq 100); do
+		in_time bash -c 'for k in $(seq 100); do
 			echo "line $2 $k $2 end" >>"$1" || exit 1; done' \
 			_ "${MNT[i]}/log" "$i" &
 		pids+=($!)
@@ -125,7 +124,7 @@ one_winner() { # COMMAND: all nodes run it at once with the same path; one succe
 	for ((round = 1; round <= 20; round++)); do
 		pids=() won=0
 		for ((i = 1; i <= NODES; i++)); do
-			LC_ALL=C within 20 bash -c "$1" _ "${MNT[i]}/race.$round" \
+			LC_ALL=C in_time bash -c "$1" _ "${MNT[i]}/race.$round" \
 				2>"$CLUSTER_DIR/race.$i" &
 			pids+=($!)
 		done

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long
 # databases.sh - LMDB and Berkeley DB work on one node at a time, no program goes on
 # with lost memory, and a lost lock on one SQLite database does not stop the others in a
@@ -20,5 +19,5 @@ unequal_cluster_start "${TIMEOUTS[@]}"
 run_cases tests/cluster/coherence/databases.py
 must node_stop 1
 node_start 1 "${TIMEOUTS[@]}" --hard
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 run_cases tests/cluster/coherence/databases.py hard

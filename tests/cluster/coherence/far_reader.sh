@@ -18,14 +18,14 @@ set_round_trip_of_n3() { # MS
 	done
 }
 n1_leads() { [ "$(status_of 1 role)" = leader ] || { ctl 1 transfer n1 && false; }; }
-n3_reads() { within 20 cat "${MNT[3]}/key"; }
+n3_reads() { in_time cat "${MNT[3]}/key"; }
 n3_has_lease() { n3_reads >/dev/null && [ "$(status_of 3 read-lease-ms)" -gt 0 ]; }
 n3_is_refused() { [[ $(status_of 3 read-lease-refused) == delay* ]]; }
 
 # The leader frees the replaced files with entries of its own.
 replace_on() { # N VALUE
 	# shellcheck disable=SC2016 # for the inner shell
-	must within 20 sh -c 'echo "$2" >"$1.new" && mv "$1.new" "$1"' _ "${MNT[$1]}/key" "$2"
+	must in_time sh -c 'echo "$2" >"$1.new" && mv "$1.new" "$1"' _ "${MNT[$1]}/key" "$2"
 }
 
 writes_of_n1_cost_n3_its_lease() {
@@ -42,11 +42,11 @@ set_round_trip_of_n3 0
 for n in 1 2 3; do
 	node_launch "$n" --listen "${ADDR[n]%:*}:$NODE_PORT"
 done
-wait_for 20 cluster_is_one || fail "they did not become one cluster"
-wait_for 20 n1_leads || fail "n1 does not become the leader"
+wait_for cluster_is_one || fail "they did not become one cluster"
+wait_for n1_leads || fail "n1 does not become the leader"
 replace_on 1 0
 set_round_trip_of_n3 150
-wait_for 20 n3_has_lease || fail "n3 gets no lease"
+wait_for n3_has_lease || fail "n3 gets no lease"
 
 note "n3 writes"
 for value in $(seq "$([ -n "${LONG:-}" ] && echo 60 || echo 4)"); do
@@ -55,11 +55,11 @@ for value in $(seq "$([ -n "${LONG:-}" ] && echo 60 || echo 4)"); do
 done
 
 note "n1 writes"
-wait_for 20 writes_of_n1_cost_n3_its_lease || fail "n3 keeps its lease"
+wait_for writes_of_n1_cost_n3_its_lease || fail "n3 keeps its lease"
 
 if [ -n "${LONG:-}" ]; then
 	note "nobody writes"
-	wait_for 20 n3_has_lease || fail "n3 does not get its lease again"
+	wait_for n3_has_lease || fail "n3 does not get its lease again"
 	must metric_is 3 'read_lease_refused{reason="delay"}' = 0
 fi
 input=${PROXY[1]}

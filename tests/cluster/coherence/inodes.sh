@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 400
 # long half
 # inodes.sh - a deleted inode lives while a kernel uses it, and no longer. A file
 # handle opens its file for as long as that exists. The cases are in inodes.py and
@@ -18,12 +17,12 @@ for i in 1 2 3; do
 done
 node_launch 4 --inotify off
 for i in 1 2 3 4; do
-	must wait_for 20 node_is_up "$i"
+	must wait_for node_is_up "$i"
 done
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 run_cases tests/cluster/coherence/inodes.py
 run_cases tests/cluster/coherence/inodes_handles.py
 must node_stop 2
 node_start 2
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 run_cases tests/cluster/coherence/inodes_handles.py restarted

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # leases.sh - under a read lease the kernel answers a hot stat(2) alone, and yet
 # no read is stale. The cases are in leases.py; ONLY=NAME runs one of them.
 set -u
@@ -8,7 +7,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 cases() { # GROUP N: N is the node that reads first
-	SLOW=$SLOW RAFTFSCTL=$RAFTFSCTL within $((150 * SLOW)) \
+	SLOW=$SLOW RAFTFSCTL=$RAFTFSCTL at_length \
 		python3 tests/cluster/coherence/leases.py "$CLUSTER_DIR" "$1" "$2" "${PID[@]}" ||
 		fail "$1"
 }

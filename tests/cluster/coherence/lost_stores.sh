@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # long half
 # lost_stores.sh - a store into a shared map is written, or its program gets an error or
 # SIGBUS and health names the file. The stores of a process that has lost a lock never
@@ -19,8 +18,8 @@ node_launch 1 --hard
 node_launch 2 --hard
 node_launch 3
 for n in 1 2 3; do
-	must wait_for 20 node_is_up "$n"
+	must wait_for node_is_up "$n"
 done
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 SWITCH=$(net_name 0) run_cases tests/cluster/coherence/lost_stores.py
 trees_are_equal || fail "the trees differ"

@@ -19,26 +19,26 @@ must mkdir -p "$CLUSTER_DIR"/many/{1..7} "$CLUSTER_DIR/site/keys"
 must touch "$CLUSTER_DIR"/many/{1..7}/{1..600} "$CLUSTER_DIR/site/keys/key"
 puppet_python p "$f" tests/cluster/coherence/open_files.py "${MNT[f]}"
 note "open 4200 files in /named, and as many in /deleted"
-must within $((60 * SLOW)) xargs -P 2 -n 1 "$RAFTFSCTL" --data "${DATA[l]}" \
+must in_time xargs -P 2 -n 1 "$RAFTFSCTL" --data "${DATA[l]}" \
 	apply "$CLUSTER_DIR/many" <<<'/named /deleted'
 does p open named
 does p open deleted
-must within $((60 * SLOW)) xargs -P 7 -n 1 rm -r < <(printf '%s\n' "${MNT[l]}"/deleted/*)
+must in_time xargs -P 7 -n 1 rm -r < <(printf '%s\n' "${MNT[l]}"/deleted/*)
 
 note "replace a directory, and change the leader"
 must ctl "$l" apply "$CLUSTER_DIR/site" /site
 must ctl "$l" apply "$CLUSTER_DIR/site" /site
-must wait_for 10 ctl "$l" transfer "n$third"
+must wait_for ctl "$l" transfer "n$third"
 # forget is refused while replaced content exists. That content is younger than
 # the deleted files, so their time of grace has passed when it is gone.
 is_freed() { ctl "$third" forget /site/keys/key >/dev/null 2>&1; }
 ! is_freed || fail "forget does not wait for the replaced content"
-wait_for 30 is_freed || fail "the replaced content is not freed"
+wait_for is_freed || fail "the replaced content is not freed"
 does p check deleted
 
 note "close the deleted files"
 # An entry purges at most 64 inodes, and nothing else is proposed so often.
 purged=$(($(status_of "$third" commit) + 4200 / 64))
 does p close deleted
-wait_for 10 node_has_applied "$third" "$purged" || fail "they are not freed"
+wait_for node_has_applied "$third" "$purged" || fail "they are not freed"
 puppets_end

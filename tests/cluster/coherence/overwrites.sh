@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 480
 # long half
 # overwrites.sh - the kernel writes and truncates files on behalf of programs: for
 # shared maps, for O_TRUNC, and after an asynchronous write. None of that undoes a

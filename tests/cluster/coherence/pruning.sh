@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 300
 # pruning.sh - when the kernel has many inodes, it is made to evict the unused ones. Open
 # files, working directories and watches go on working.
 set -u

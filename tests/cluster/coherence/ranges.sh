@@ -12,7 +12,7 @@ cluster_start
 l=$(the_leader) && f=$(follower "$l") || exit 1
 
 coherent() { # HERE THERE THIRD: three paths of one new file
-	within $((30 * SLOW)) python3 - "$@" <<'EOF' || fail "changes of $1"
+	in_time python3 - "$@" <<'EOF' || fail "changes of $1"
 import mmap, os, subprocess, sys
 
 BLOCK = 32768
@@ -73,7 +73,7 @@ echo v >"${MNT[l]}/short"
 seq 100000 >"${MNT[l]}/long"
 echo v >"${MNT[l]}/sparse" && must truncate -s 60000 "${MNT[l]}/sparse"
 for name in short long sparse; do
-	wait_for 5 replaces_at_once "${MNT[f]}/$name" || fail "cp of $name is not atomic"
+	wait_for replaces_at_once "${MNT[f]}/$name" || fail "cp of $name is not atomic"
 done
 
 must cp "${MNT[f]}/.raftfs/status" "${MNT[f]}/status"

@@ -12,7 +12,7 @@ cluster_start
 l=$(the_leader) && f=$(follower "$l") || exit 1
 
 paths=("${MNT[f]}/large" "${MNT[l]}/large")
-within $((30 * SLOW)) python3 - "${paths[@]}" <<'EOF' || fail "a read is wrong"
+in_time python3 - "${paths[@]}" <<'EOF' || fail "a read is wrong"
 import os, subprocess, sys
 
 MIB = 1 << 20

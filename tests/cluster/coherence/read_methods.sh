@@ -11,7 +11,7 @@ cluster_begin 3
 cluster_start
 l=$(the_leader) && f=$(follower "$l") || exit 1
 ways() { # FILE [OTHER]
-	within $((40 * SLOW)) "$BUILD/tests/posix/read_methods" "$@" || fail "ways $*"
+	in_time "$BUILD/tests/posix/read_methods" "$@" || fail "ways $*"
 }
 ways "${MNT[l]}/own"
 ways "${MNT[f]}/own"

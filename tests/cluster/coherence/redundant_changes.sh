@@ -14,7 +14,7 @@ node_launch 1 --reads local --hard
 node_launch 2
 node_launch 3
 for n in 1 2 3; do
-	must wait_for 20 node_is_up "$n"
+	must wait_for node_is_up "$n"
 done
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 run_cases tests/cluster/coherence/redundant_changes.py

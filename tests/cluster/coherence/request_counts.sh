@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # request_counts.sh - everyday programs need few requests and few commits. The
 # cases are in request_counts.py; ONLY=NAME runs one of them.
 set -u

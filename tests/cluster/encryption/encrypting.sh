@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # encrypting.sh - a cluster that runs with --insecure changes to encryption node
 # by node, and no write fails meanwhile. Afterwards a file's content is not on
 # the network, and no option, repair or old program leads back.
@@ -13,7 +12,7 @@ CLUSTER_NET=netns
 restart() { # N [OPTION...]
 	must node_stop "$1"
 	node_start "$@"
-	wait_for 20 cluster_is_one || fail "no cluster after the restart of n$1"
+	wait_for cluster_is_one || fail "no cluster after the restart of n$1"
 }
 # Prints whether n2's network card saw the text that n2 wrote to a file.
 on_network() {
@@ -51,15 +50,15 @@ must "$RAFTFSCTL" secret >"$CLUSTER_DIR/other"
 restart 2 --insecure --secret "$SECRET"
 restart 3 --insecure --secret "$CLUSTER_DIR/other"
 await_status 1 encrypted "no, waiting for n3 (another secret)"
-must wait_for 20 health_says 1 'WARNING: the traffic is not encrypted yet.*n3 (another secret)'
+must wait_for health_says 1 'WARNING: the traffic is not encrypted yet.*n3 (another secret)'
 must has_metric 1 'health{check="encrypt"} 1'
 must has_metric 1 'unfinished{change="encryption"} 1'
-must wait_for 20 grep -q 'not encrypted yet: waiting for n3 (another secret)' "${LOG[1]}"
+must wait_for grep -q 'not encrypted yet: waiting for n3 (another secret)' "${LOG[1]}"
 
 note "a node that loses its data meanwhile is replaced, if it has --insecure"
 must node_stop 2
 rm -r "${DATA[2]}"
-must wait_for 20 ctl 1 member replace n2 n2 "${ADDR[2]}" >/dev/null
+must wait_for ctl 1 member replace n2 n2 "${ADDR[2]}" >/dev/null
 node_start 2 --secret "$SECRET" --timeout=0.2
 await_status 2 quorum "its cluster is not encrypted yet"
 must node_stop 2

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # invitations.sh - an encrypted cluster lets in only the node with the right
 # invitation, once and in time, and tells the others why not. A removed member
 # is out, and one that was away while all others changed finds its way back.
@@ -52,7 +51,7 @@ note "a renewed invitation replaces the old one, and works once"
 invite 1 2
 is_refused 2 "n2 has no valid invitation" --join "$first"
 must test ! -e "${DATA[2]}/key"
-within 5 cat "${MNT[1]}"/.raftfs/{status,status.json,health} >"$CLUSTER_DIR/status.log"
+in_time cat "${MNT[1]}"/.raftfs/{status,status.json,health} >"$CLUSTER_DIR/status.log"
 node_start 2
 await_members 1 "n1=voter n2=voter"
 ctl 1 member list | grep -q "^n2 ${ADDR[2]} " || fail "n2 has another address"
@@ -80,7 +79,7 @@ node_ends 1 "node n1 was removed from cluster"
 must ctl 4 transfer n2
 must ctl 5 member remove n2
 node_ends 2 "node n2 was removed from cluster"
-must wait_for 20 ctl 5 transfer n5
+must wait_for ctl 5 transfer n5
 node_start 3
 replicates 3 4
 await_members 3 "n3=voter n4=voter n5=voter"
@@ -109,7 +108,7 @@ is_frozen_and_linked() {
 	return 1
 }
 replicates 2 "$n"
-must wait_for 20 is_frozen_and_linked
+must wait_for is_frozen_and_linked
 must ctl "$n" member remove n2
 replicates "$n" 5
 ! connections | grep -xFf "$CLUSTER_DIR/connections" || fail "n$n keeps these connections"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # keys.sh - founders need the same secret. A node whose key is lost says what to
 # do and can be replaced. A clone with the same key is refused. Recovery and
 # restoration give encrypted clusters again, and a backup holds no key.
@@ -28,7 +27,7 @@ advises_secret() { # N
 	[ "$(grep -c 'give all founders the same --secret' "$CLUSTER_DIR/health")" = 3 ]
 }
 for n in 1 2 3; do
-	wait_for 20 advises_secret "$n" || fail "n$n advises: $(cat "$CLUSTER_DIR/health")"
+	wait_for advises_secret "$n" || fail "n$n advises: $(cat "$CLUSTER_DIR/health")"
 done
 for n in 2 3; do
 	must node_stop "$n"
@@ -42,11 +41,11 @@ must node_stop 3
 must cp -a "${DATA[3]}" "${DATA[4]}"
 node_start 3
 for n in 1 2; do # so that both have a link to it
-	must wait_for 20 ctl 3 transfer "n$n"
+	must wait_for ctl 3 transfer "n$n"
 	replicates 3 "$n"
 done
 node_launch 4 --id n3 --listen "${ADDR[4]}"
-must wait_for 20 grep -q 'node n3 runs already' "${LOG[4]}"
+must wait_for grep -q 'node n3 runs already' "${LOG[4]}"
 replicates 3 1
 node_stop 4
 rm -r "${DATA[4]}"

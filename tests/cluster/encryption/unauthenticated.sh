@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # unauthenticated.sh - callers that are silent, slow or send garbage are closed, and
 # cost a node a bounded number of descriptors. Members connect all the same. An
 # invitation survives connections that break in each phase of the handshake.
@@ -17,7 +16,7 @@ in_background() { # WORD...: runs the program on the third machine until it is r
 	nsenter "--net=/run/netns/$(net_name 3)" "$user" "$@" >"$CLUSTER_DIR/said" &
 	background=$!
 	cluster_state "pid $background $user"
-	wait_for 90 grep -q ready "$CLUSTER_DIR/said" || fail "$*: not ready"
+	wait_for grep -q ready "$CLUSTER_DIR/said" || fail "$*: not ready"
 }
 
 encrypted_begin 3 1

@@ -12,7 +12,6 @@
 # there are fewer and larger ones, so that a log that is never cut would
 # exceed the bound as well.
 # long half
-# limit: 3600
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 if [ -n "${LONG:-}" ]; then
@@ -73,7 +72,7 @@ for ((i = 1; i <= NODES; i++)); do
 		"$THREADS" $((COUNT / 20 + 1)) "$BYTES" >/dev/null || fail "overwriting"
 	node_kill9 "$i"
 	restart "$i" SIGKILL
-	wait_for 20 cluster_is_one || fail "n$i did not come back"
+	wait_for cluster_is_one || fail "n$i did not come back"
 done
 for ((i = 1; i <= NODES; i++)); do
 	must node_stop "$i"
@@ -81,7 +80,7 @@ done
 for ((i = 1; i <= NODES; i++)); do
 	restart "$i" "a stop"
 done
-wait_for 20 cluster_is_one || fail "no cluster after the restart"
+wait_for cluster_is_one || fail "no cluster after the restart"
 trees_are_equal || fail "the trees differ"
 
 touch "$CLUSTER_DIR/over"

@@ -18,7 +18,7 @@ is_named() { # N: its status, its health and its log name n2
 all_name_it() {
 	local i
 	for i in 1 2 3; do
-		wait_for 15 is_named "$i" ||
+		wait_for is_named "$i" ||
 			fail "n$i: $(status_of "$i" clock), $(ctl "$i" health)"
 	done
 }
@@ -27,11 +27,11 @@ is_right() { [ "$(status_of "$1" clock)" = ok ]; }
 node_launch 1
 node_launch 3
 LD_PRELOAD=$CLUSTER_DIR/clock.so WRONGCLOCK=86400 node_launch 2
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 
 note "it leads"
 ctl 1 transfer n2 || is_agreed_leader 2 || fail "n2 does not lead"
-must wait_for 10 is_agreed_leader 2
+must wait_for is_agreed_leader 2
 all_name_it
 
 ctl 1 status --json | grep -q '"clock_ahead_ms": 86[34]' ||
@@ -39,12 +39,12 @@ ctl 1 status --json | grep -q '"clock_ahead_ms": 86[34]' ||
 
 note "it follows"
 must ctl 2 transfer n1
-must wait_for 10 is_agreed_leader 1
+must wait_for is_agreed_leader 1
 all_name_it
 
 note "it is right again"
 node_stop 2
 node_start 2
 for i in 1 2 3; do
-	wait_for 15 is_right "$i" || fail "n$i: $(status_of "$i" clock)"
+	wait_for is_right "$i" || fail "n$i: $(status_of "$i" clock)"
 done

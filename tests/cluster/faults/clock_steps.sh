@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 200
 # clock_steps.sh - after the leader's wall clock was wrong, only dates are wrong. Garbage
 # is freed, the history neither expires early nor late, a time selects the right version,
 # and an invitation lasts an hour. An idle cluster writes nothing, even over a step.
@@ -21,19 +20,19 @@ invitation_has_expired() { ctl 1 health | grep -q 'its invitation has expired'; 
 # The cluster clock gets the time that has passed with the next entry.
 pass() { # SECONDS
 	pass_time "$1"
-	must wait_for 30 ctl 1 set /tick "$SUSPENDED_S"
+	must wait_for ctl 1 set /tick "$SUSPENDED_S"
 }
 
 encrypted_begin 3 3
 clocks_begin
 for n in 1 2 3; do clocked "$n" node_launch "$n" --secret "$SECRET"; done
-must wait_for 30 cluster_is_one
-must wait_for 20 ctl 1 transfer n1
+must wait_for cluster_is_one
+must wait_for ctl 1 transfer n1
 
 note "an idle cluster writes nothing over a step"
 must ctl 1 set /f before
 before=$(end_version) || exit 1
-must wait_for 60 grep -q "verified: all" "${LOG[1]}" # it follows each start
+must wait_for grep -q "verified: all" "${LOG[1]}" # it follows each start
 index=$(status_of 1 commit)
 set_all "$TEN_YEARS"
 sleep 2.5 # the leader looks for work once a second
@@ -56,18 +55,18 @@ note "a time selects the present, with and without a change since the step back"
 must shows 0s ahead
 must ctl 1 set /f after
 must test "$(stat -c %Y "${MNT[2]}/f")" -le "$EPOCHSECONDS"
-must wait_for 5 shows 0s after
+must wait_for shows 0s after
 ctl 2 show /f@0s 2>&1 | grep -q "clock has been set back" || fail "show does not warn"
 
 note "what was replaced meanwhile is freed, and nothing has expired"
-must wait_for 40 dir_uses 409600
+must wait_for dir_uses 409600
 must shows "$before" before
 ! invitation_has_expired || fail "the invitation has expired early"
 
 note "the invitation expires after an hour, and the history after 30 days"
 pass 3600
-must wait_for 20 invitation_has_expired
+must wait_for invitation_has_expired
 pass $((29 * DAY))
 must shows "$before" before
 pass_time "$DAY"
-must wait_for 40 has_expired "$before"
+must wait_for has_expired "$before"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # cutoff.sh - when the leader's network link is cut, writes on its side are not
 # acknowledged, and the other nodes go on. When the link is back, all nodes have
 # every acknowledged write. The same holds for a follower.
@@ -9,7 +8,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 CLUSTER_NET=netns
 . tests/lib/sh/cluster.sh
 
-put() { within 10 bash -c 'echo "$1" >"$2"' _ "$3" "${MNT[$1]}/$2"; }
+put() { in_time bash -c 'echo "$1" >"$2"' _ "$3" "${MNT[$1]}/$2"; }
 majority_leads() { # N: the other nodes agree on one of them as leader
 	local i l
 	for ((i = 1; i <= NODES; i++)); do
@@ -30,17 +29,17 @@ cut_off() { # N WHAT
 	fi
 	grep -qE 'Read-only file system|Connection timed out' \
 		"$CLUSTER_DIR/err" || fail "$2: $(cat "$CLUSTER_DIR/err")"
-	wait_for 5 majority_leads "$n" || fail "$2: the others have no leader"
+	wait_for majority_leads "$n" || fail "$2: the others have no leader"
 	must put "$other" key kept
-	must wait_for 5 says_no_quorum "$n"
+	must wait_for says_no_quorum "$n"
 	# Reads still answer from the applied state, and the status says so.
-	[ "$(within 5 cat "${MNT[n]}/key")" = before ] ||
+	[ "$(in_time cat "${MNT[n]}/key")" = before ] ||
 		fail "$2: the node that is cut off does not answer"
 	grep '^reads' "${MNT[n]}/.raftfs/status"
 	node_heal "$n"
-	wait_for 15 cluster_is_one || fail "$2: no cluster with the link back"
+	wait_for cluster_is_one || fail "$2: no cluster with the link back"
 	for ((i = 1; i <= NODES; i++)); do
-		[ "$(within 5 cat "${MNT[i]}/key")" = kept ] ||
+		[ "$(in_time cat "${MNT[i]}/key")" = kept ] ||
 			fail "$2: n$i does not have what was acknowledged"
 	done
 	trees_are_equal || fail "$2: the trees differ"

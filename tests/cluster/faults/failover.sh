@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # alone
 # long
 # failover.sh - after the leader is killed or stopped, writes on the other nodes
@@ -15,7 +14,7 @@ LIMIT_MS=$((${LIMIT_MS:-2000} * SLOW))
 
 # Writes once on node N, and prints the milliseconds since START.
 first_write() { # N START TEXT
-	if within 20 bash -c 'echo "$1" >"$2"' _ "$3" "${MNT[$1]}/key.$1"; then
+	if in_time bash -c 'echo "$1" >"$2"' _ "$3" "${MNT[$1]}/key.$1"; then
 		echo $(($(milliseconds) - $2))
 	else
 		echo refused
@@ -42,16 +41,16 @@ one_run() { # WAY RUN: prints a line "N MS" for each remaining node
 	done
 	case $way in
 	kill)
-		wait_for 10 node_is_gone "$l" || fail "n$l survived SIGKILL"
+		wait_for node_is_gone "$l" || fail "n$l survived SIGKILL"
 		node_start "$l"
 		;;
 	stop) node_thaw "$l" ;;
 	esac
-	wait_for 15 cluster_is_one || fail "$way $2: no cluster afterwards"
+	wait_for cluster_is_one || fail "$way $2: no cluster afterwards"
 	# The node that was away must have the writes of the others.
 	for ((i = 1; i <= NODES; i++)); do
 		[ "$i" = "$l" ] ||
-			[ "$(within 5 cat "${MNT[l]}/key.$i")" = "$way$2" ] ||
+			[ "$(in_time cat "${MNT[l]}/key.$i")" = "$way$2" ] ||
 			fail "$way $2: a write of n$i is not on n$l"
 	done
 }

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # frozen.sh - a node that was frozen with SIGSTOP serves no old data when it
 # goes on, even if the others have a new leader by then. A read that begins
 # after the last write was acknowledged must find that write, unless the node
@@ -59,7 +58,7 @@ others_run() { # N POLICY: sets the scheduling policy of all threads but the mou
 number=0
 put() { # N: writes the next number; false if it is refused
 	number=$((number + 1))
-	within 10 bash -c 'echo "$1" >"$2"' _ "$number" "${MNT[$1]}/key"
+	in_time bash -c 'echo "$1" >"$2"' _ "$number" "${MNT[$1]}/key"
 }
 
 one_run() { # ROUND
@@ -75,7 +74,7 @@ one_run() { # ROUND
 		reader "${MNT[n]}/key" >"$CLUSTER_DIR/read.$i" &
 		cluster_state "pid $!"
 	done
-	wait_for 5 has_read_since 0 || fail "round $1: nothing is read"
+	wait_for has_read_since 0 || fail "round $1: nothing is read"
 
 	node_freeze "$n"
 	before=$(grep -c 'reads fall back' "${LOG[n]}")
@@ -95,9 +94,9 @@ one_run() { # ROUND
 		sleep 0.03 # between two looks
 	done
 	others_run "$n" --other
-	wait_for 10 has_read_since "$thawed" || fail "round $1: no read afterwards"
+	wait_for has_read_since "$thawed" || fail "round $1: no read afterwards"
 	rm "$CLUSTER_DIR/reading"
-	wait_for 5 readers_ended || fail "round $1: a read does not end"
+	wait_for readers_ended || fail "round $1: a read does not end"
 
 	old=$(cat "$CLUSTER_DIR"/read.? | awk -v since="$since" -v value="$acknowledged" \
 		'$1 >= since && ($3 + 0 < value || $3 == "none")' | sort -n)
@@ -107,7 +106,7 @@ one_run() { # ROUND
 			"miss $acknowledged, acknowledged at $since"
 	fi
 	[ -z "$old" ] || cut_off=$((cut_off + 1))
-	wait_for 15 cluster_is_one || fail "round $1: no cluster afterwards"
+	wait_for cluster_is_one || fail "round $1: no cluster afterwards"
 }
 readers_ended() { [ -z "$(jobs -rp | grep -vxF "$(printf '%s\n' "${PID[@]}")")" ]; }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long
 # full.sh - a full data disk ends no daemon and loses no data. If the disk of
 # one follower is full, the others go on. If it is the leader's, another node
@@ -33,7 +32,7 @@ caught_up() { # N
 }
 # With notrunc, because a truncation frees space: it is not refused, but waits.
 writes() { # N FILE MIB: ends within the deadline, and returns the outcome
-	within $((20 * SLOW)) dd if=/dev/urandom of="${MNT[$1]}/$2" bs=1M \
+	in_time dd if=/dev/urandom of="${MNT[$1]}/$2" bs=1M \
 		count="$3" conv=fsync,notrunc 2>"$CLUSTER_DIR/dd"
 }
 writes_again() { writes "$1" again 1; }
@@ -41,14 +40,14 @@ is_refused() { # N: it takes no new data
 	! writes "$1" refused 1 && grep -q 'No space left' "$CLUSTER_DIR/dd"
 }
 removes() { # N FILE: the file is gone at once, on another node, too
-	must within $((4 * SLOW)) rm "${MNT[$1]}/$2"
+	must in_time rm "${MNT[$1]}/$2"
 	[ ! -e "${MNT[$1]}/$2" ] && [ ! -e "${MNT[$1 % 3 + 1]}/$2" ] ||
 		fail "$2 is still there"
 }
 # Node N may lack the newest writes of the others. Then its reads must fail.
 reads_nothing_old() { # N FILE OTHER
 	local out
-	out=$(within 20 cmp "${MNT[$1]}/$2" "${MNT[$3]}/$2" 2>&1) ||
+	out=$(in_time cmp "${MNT[$1]}/$2" "${MNT[$3]}/$2" 2>&1) ||
 		[[ $out == *"No space left"* ]] ||
 		fail "n$1 shows an old $2: $out"
 }
@@ -71,14 +70,14 @@ follower_full() {
 	for n in 1 2 3 4; do
 		must writes "$l" "kept.$n" 1
 	done
-	wait_for 10 caught_up "$f" || fail "n$f does not catch up"
+	wait_for caught_up "$f" || fail "n$f does not catch up"
 	# If the node saw the disk filling up, it would flush. A flush that loses
 	# the race for the last room stops RocksDB for 5 s (raftfs(8)).
 	node_freeze "$f"
 	fill_disk "$f"
 	node_thaw "$f"
 	removes "$f" kept.1 # the node has not noticed the full disk yet
-	wait_for 5 is_low "$f" || fail "n$f does not say that its disk is low"
+	wait_for is_low "$f" || fail "n$f does not say that its disk is low"
 	removes "$f" kept.2
 	fill_disk "$f" # even the space that the node had in reserve
 	removes "$f" kept.3
@@ -89,10 +88,10 @@ follower_full() {
 	reads_nothing_old "$f" big "$l"
 	all_run "while a follower's disk was full"
 	empty_disk "$f"
-	wait_for 30 caught_up "$f" || fail "n$f does not catch up"
-	wait_for 5 has_room "$f" || fail "n$f: disk: $(disk_of "$f")"
+	wait_for caught_up "$f" || fail "n$f does not catch up"
+	wait_for has_room "$f" || fail "n$f: disk: $(disk_of "$f")"
 	trees_are_equal || fail "the trees differ"
-	must within 20 rm "${MNT[l]}/big"
+	must in_time rm "${MNT[l]}/big"
 }
 
 leads_not() { # N
@@ -113,24 +112,24 @@ leader_full() {
 	for ((n = 0; n < 40; n++)); do
 		writes "$f" "on.$n" 1 || fail "refused: $(cat "$CLUSTER_DIR/dd")"
 	done
-	wait_for 5 is_low "$l" || fail "n$l does not say that its disk is low"
-	wait_for 10 leads_not "$l" || fail "n$l leads on"
+	wait_for is_low "$l" || fail "n$l does not say that its disk is low"
+	wait_for leads_not "$l" || fail "n$l leads on"
 	fill_disk "$l" # also what the node has freed meanwhile
 	for ((; n < 80; n++)); do
 		writes "$f" "on.$n" 1 || fail "refused: $(cat "$CLUSTER_DIR/dd")"
 	done
 	is_refused "$l" || fail "n$l takes a write: $(cat "$CLUSTER_DIR/dd")"
 	reads_nothing_old "$l" "on.$((n - 1))" "$f"
-	must within 10 rm "${MNT[f]}/kept"
+	must in_time rm "${MNT[f]}/kept"
 	[ "$(leader)" != "$l" ] || fail "n$l leads again"
 	all_run "while the leader's disk was full"
 	empty_disk "$l"
-	wait_for 30 writes_again "$l" ||
+	wait_for writes_again "$l" ||
 		fail "writes do not resume: $(cat "$CLUSTER_DIR/dd")"
 	[ ! -e "${MNT[l]}/kept" ] || fail "rm did nothing"
-	wait_for 30 caught_up "$l" || fail "n$l does not catch up"
+	wait_for caught_up "$l" || fail "n$l does not catch up"
 	trees_are_equal || fail "the trees differ"
-	must within 20 rm "${MNT[f]}"/on.*
+	must in_time rm "${MNT[f]}"/on.*
 }
 
 # Two of three disks are full, so there is no majority with free space.
@@ -139,22 +138,22 @@ majority_full() {
 	l=$(the_leader) && f=$(follower "$l") || exit 1
 	note "two disks are full: n$l, n$f"
 	must writes "$l" kept 4
-	wait_for 20 refuses_when_filled "$f" "$l" "$((6 - l - f))" ||
+	wait_for refuses_when_filled "$f" "$l" "$((6 - l - f))" ||
 		fail "not refused: $(cat "$CLUSTER_DIR/dd")"
-	[ "$(within 5 df --output=avail "${MNT[6 - l - f]}" | tail -n 1)" -eq 0 ] ||
+	[ "$(in_time df --output=avail "${MNT[6 - l - f]}" | tail -n 1)" -eq 0 ] ||
 		fail "df promises room where nothing is taken"
-	must within 10 cmp "${MNT[1]}/kept" "${MNT[2]}/kept"
-	must within 10 rm "${MNT[6 - l - f]}/kept"
+	must in_time cmp "${MNT[1]}/kept" "${MNT[2]}/kept"
+	must in_time rm "${MNT[6 - l - f]}/kept"
 	all_run "while two disks were full"
 	empty_disk "$f"
 	empty_disk "$l"
 	for ((n = 1; n <= NODES; n++)); do # each node checks its disk by itself
-		wait_for 30 writes_again "$n" ||
+		wait_for writes_again "$n" ||
 			fail "n$n: writes do not resume: $(cat "$CLUSTER_DIR/dd")"
 	done
 	[ ! -e "${MNT[l]}/kept" ] || fail "rm did nothing"
 	for n in "$l" "$f"; do
-		wait_for 30 caught_up "$n" || fail "n$n does not catch up"
+		wait_for caught_up "$n" || fail "n$n does not catch up"
 	done
 	trees_are_equal || fail "the trees differ"
 }
@@ -184,16 +183,16 @@ users_fill_it() {
 	# A round of verification follows a start. What its view holds during the
 	# purge would be freed only by a later change.
 	for ((i = 1; i <= NODES; i++)); do
-		wait_for 60 is_verified "$i" || fail "n$i: $(status_of "$i" verified)"
+		wait_for is_verified "$i" || fail "n$i: $(status_of "$i" verified)"
 	done
 	before=$(status_of 1 state-bytes)
-	must within 60 rm "${MNT[2]}"/fill.*
-	wait_for 60 writes_again 1 ||
+	must in_time rm "${MNT[2]}"/fill.*
+	wait_for writes_again 1 ||
 		fail "writes do not resume: $(cat "$CLUSTER_DIR/dd")"
 	# Removed files are purged after 10 s, and then the
 	# database is compacted.
 	for ((i = 1; i <= NODES; i++)); do
-		wait_for 60 has_shrunk "$i" "$before" ||
+		wait_for has_shrunk "$i" "$before" ||
 			fail "n$i: $(status_of "$i" state-bytes) bytes, as $before before"
 	done
 	all_run "afterwards"
@@ -209,7 +208,7 @@ for ((i = 1; i <= NODES; i++)); do
 done
 cluster_start
 for ((i = 1; i <= NODES; i++)); do # made within a second of the founding
-	wait_for 10 test -s "${DATA[i]}/reserve-start" || fail "n$i has no reserve"
+	wait_for test -s "${DATA[i]}/reserve-start" || fail "n$i has no reserve"
 done
 # Only some shapes of the database show an unbounded compaction, so ask for the option.
 ! grep 'ignore_max_compaction_bytes_for_input=true' "${DATA[1]}"/state-*/OPTIONS-* ||

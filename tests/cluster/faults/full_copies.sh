@@ -24,22 +24,22 @@ fill() { # FILE
 }
 
 is_refused() { # n1 takes no new data
-	! within 20 dd if=/dev/zero of="${MNT[1]}/more" bs=64k count=1 \
+	! in_time dd if=/dev/zero of="${MNT[1]}/more" bs=64k count=1 \
 		2>"$CLUSTER_DIR/dd" && grep -q 'No space left' "$CLUSTER_DIR/dd"
 }
 takes_more() {
-	within 20 dd if=/dev/zero of="${MNT[1]}/more" bs=64k count=1 2>/dev/null
+	in_time dd if=/dev/zero of="${MNT[1]}/more" bs=64k count=1 2>/dev/null
 }
 
 goes_on_when_full() { # FILE: the file that fills the disk
 	local i
-	wait_for 20 is_refused || fail "not refused: $(cat "$CLUSTER_DIR/dd")"
+	wait_for is_refused || fail "not refused: $(cat "$CLUSTER_DIR/dd")"
 	for i in 1 2 3 4; do
-		must within 20 rm "${MNT[1]}/kept.$i"
+		must in_time rm "${MNT[1]}/kept.$i"
 	done
 	! node_is_gone 1 || fail "n1 ended on a full disk"
 	must rm "$1"
-	wait_for 60 takes_more || fail "writes do not resume"
+	wait_for takes_more || fail "writes do not resume"
 }
 
 cluster_begin 1

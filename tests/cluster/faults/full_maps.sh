@@ -12,7 +12,7 @@ FILE_MIB=128 # of zeros, which the database compresses to almost nothing
 
 # Stores random bytes, and has the kernel write them all back at once.
 stores() { # FILE MIB
-	within $((60 * SLOW)) python3 - "$@" 2>"$CLUSTER_DIR/error" <<'END'
+	in_time python3 - "$@" 2>"$CLUSTER_DIR/error" <<'END'
 import mmap, os, sys
 size = int(sys.argv[2]) << 20
 memory = mmap.mmap(os.open(sys.argv[1], os.O_RDWR), size)
@@ -53,33 +53,33 @@ for ((i = 1; i <= NODES; i++)); do
 done
 cluster_start
 for ((i = 1; i <= NODES; i++)); do
-	wait_for 10 test -s "${DATA[i]}/reserve-start" || fail "n$i has no reserve"
+	wait_for test -s "${DATA[i]}/reserve-start" || fail "n$i has no reserve"
 done
 must dd if=/dev/zero of="${MNT[1]}/zeros" bs=1M count=$FILE_MIB status=none
 must truncate -s 1M "${MNT[1]}/hole"
 
 note "the disk of n1 is nearly full"
-wait_for 20 is_filled 1 && wait_for 10 is_refused 1 || fail "n1 takes writes"
+wait_for is_filled 1 && wait_for is_refused 1 || fail "n1 takes writes"
 stores "${MNT[1]}/zeros" 1 || fail "n1: $(cat "$CLUSTER_DIR/error")"
 ! cmp -s -n 4096 "${MNT[2]}/zeros" /dev/zero || fail "n2 lacks the stores"
 expect_lost_stores "${MNT[1]}/hole" 1
 cmp -s -n $((1 << 20)) "${MNT[2]}/hole" /dev/zero || fail "n1 takes stores into a hole"
 
 note "two disks are nearly full"
-wait_for 20 is_filled 2 && wait_for 20 is_filled 1 && wait_for 10 is_refused 3 ||
+wait_for is_filled 2 && wait_for is_filled 1 && wait_for is_refused 3 ||
 	fail "n3 takes writes"
 stores "${MNT[3]}/zeros" 1 || fail "n3: $(cat "$CLUSTER_DIR/error")"
 
 note "n3 stores more than fits"
 expect_lost_stores "${MNT[3]}/zeros" $FILE_MIB
 for ((i = 1; i <= NODES; i++)); do
-	must within $((10 * SLOW)) chmod "60$i" "${MNT[i]}/hole"
+	must in_time chmod "60$i" "${MNT[i]}/hole"
 done
-must within $((10 * SLOW)) rm "${MNT[1]}/zeros"
+must in_time rm "${MNT[1]}/zeros"
 
 must rm "${DATA[1]}"/filler.* "${DATA[2]}"/filler.*
 for ((i = 1; i <= NODES; i++)); do
-	wait_for 30 writes "$i" || fail "n$i: writes do not resume"
+	wait_for writes "$i" || fail "n$i: writes do not resume"
 done
 trees_are_equal || fail "the trees differ"
 note "stores in place went on, and left room for a removal"

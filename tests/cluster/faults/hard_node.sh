@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long
 # hard_node.sh - a reload turns `hard` on and off. On a hard node without a quorum, the
 # status, `health` and the metrics report the calls that wait, raftfsctl and the volume
@@ -20,16 +19,16 @@ configure() { echo "hard = $1" >"$CLUSTER_DIR/n1.conf"; } # yes|no
 reload() { configure "$1" && must ctl 1 upgrade; } # yes|no
 start() { # [OPTION...]
 	node_start 1 --config "$CLUSTER_DIR/n1.conf" "$@"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 }
 lacks_quorum() { ctl 1 status | grep -q '^quorum: no'; }
 outage_begin() {
 	node_freeze 2
-	must wait_for 10 lacks_quorum
+	must wait_for lacks_quorum
 }
 outage_end() {
 	node_thaw 2
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 }
 metric() { ctl 1 metrics | sed -n "s/^raftfs_$1 //p"; } # NAME
 nothing_waits() { [ "$(metric waiting_calls)" = 0 ]; }
@@ -39,7 +38,7 @@ has_waited() { (($(metric waiting_seconds) > HOLDER_TIMEOUT)); }
 CHECKS=()
 exits_with() { # CODE SECONDS ARGUMENT...
 	(
-		said=$(within $((HOLDER_TIMEOUT + $2 * SLOW)) "$RAFTFSCTL" "${@:3}" 2>&1)
+		said=$(in_time "$RAFTFSCTL" "${@:3}" 2>&1)
 		rc=$?
 		[ "$rc" = "$1" ] || fail "raftfsctl ${*:3}: exit code $rc, not $1: $said"
 	) &
@@ -64,14 +63,14 @@ waiting_calls_are_reported() {
 	puppet writer 1 file
 	outage_begin
 	tell writer write once
-	must wait_for 10 has_waited
+	must wait_for has_waited
 	must test "$(metric waiting_calls)" = 1
 	must health_says 1 '^CRITICAL: writes wait'
 	must health_says 1 '^WARNING: calls wait in the hard mount: 1, the oldest for [1-9]'
 
 	note "the call outlasts a reload that keeps the option, and no other"
 	reload yes
-	must wait_for 10 has_waited
+	must wait_for has_waited
 	has_no_answer writer
 	reload no
 	answers writer 'EROFS|ETIMEDOUT'
@@ -111,7 +110,7 @@ programs_keep_their_limits() { # the limits of the supervisor would take longer
 	outage_end
 	answers job ok
 	must kill -TERM "${PUPPET[job]}"
-	must wait_for 10 puppet_is_gone job
+	must wait_for puppet_is_gone job
 	unset 'PUPPET[job]'
 	must plugin_stop 1
 }
@@ -120,7 +119,7 @@ the_daemon_stops_and_starts_without_a_quorum() {
 	puppet writer 1 file
 	outage_begin
 	tell writer write lost
-	must wait_for 10 has_waited
+	must wait_for has_waited
 	must node_stop 1
 	answers writer 'EROFS|ETIMEDOUT|EINTR|ENOTCONN'
 	puppets_end
@@ -131,10 +130,10 @@ the_daemon_stops_and_starts_without_a_quorum() {
 	puppet writer 1 kept
 	outage_begin
 	tell writer write once
-	must wait_for 10 has_waited
+	must wait_for has_waited
 	must node_stop 1
 	kept_start 1 --config "$CLUSTER_DIR/n1.conf"
-	must wait_for 10 has_waited
+	must wait_for has_waited
 	outage_end
 	answers writer ok
 	gets writer once read
@@ -153,10 +152,10 @@ a_write_back_holds_up_no_stop() {
 		outage_begin
 		sync --file-system "${MNT[1]}/mapped" 2>/dev/null &
 		sync=$!
-		must wait_for 10 has_waited
+		must wait_for has_waited
 		must node_stop 1
 		[ -z "$options" ] || holder_signal 1 TERM
-		must wait_for 10 has_exited "$sync"
+		must wait_for has_exited "$sync"
 		puppets_end
 		node_thaw 2
 	done
@@ -177,12 +176,12 @@ hidden_programs_keep_their_limits() {
 		outage_begin
 		check_programs 12 'does not answer in time'
 		# With strict reads, the look-ups of the plugin's watcher wait on.
-		[ "$reads" = strict ] || must wait_for 5 nothing_waits
+		[ "$reads" = strict ] || must wait_for nothing_waits
 		outage_end
 		[ "$reads" = strict ] || must test -d "${MNT[1]}/volumes/old"
 		must plugin_stop 1
 		must umount "${MNT[1]}"
-		must wait_for 10 node_is_gone 1
+		must wait_for node_is_gone 1
 	done
 }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 200
 # hard_readers.sh - on a hard mount without a quorum, a call that waits holds up no reader
 # unless the kernel forces that. The cases are in hard_readers.py; ONLY=NAME runs one.
 set -u

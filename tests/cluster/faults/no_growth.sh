@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 4500
 # no_growth.sh - after an hour of changes, restarts, backups and steps of the wall clocks, no
 # node has more memory, descriptors or data than after the first quarter, within 20 %.
 #
@@ -24,7 +23,7 @@ YEAR=$((365 * 86400))
 STEPS=($((10 * YEAR)) -86400 3600 $((-5 * YEAR)) 0)
 
 launch() { clocked "$1" node_launch "$1"; } # N
-patiently() { within $((60 * SLOW)) "$@"; }
+patiently() { in_time "$@"; }
 
 make_source() {
 	must mkdir -p "$SOURCE/small"
@@ -51,8 +50,8 @@ change_the_tree() { # WRITER READER
 restart() { # N
 	if ((round % 4 == 0)); then node_kill9 "$1"; else must node_stop "$1"; fi
 	launch "$1"
-	must wait_for 30 node_is_up "$1"
-	must wait_for 30 cluster_is_one
+	must wait_for node_is_up "$1"
+	must wait_for cluster_is_one
 }
 
 # Appends a line for each node: seconds, node, KiB of memory, descriptors, KiB of data.
@@ -102,7 +101,7 @@ make_source
 for n in 1 2 3; do
 	launch "$n"
 done
-must wait_for 30 cluster_is_one
+must wait_for cluster_is_one
 # By default, the history may grow for 30 days.
 must ctl 1 limits --history-bytes 4M --history-interval 5s >/dev/null
 

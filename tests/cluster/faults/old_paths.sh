@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long half
 # old_paths.sh - no change acts on a path that a node has resolved from its old copy during an
 # outage. The cases are in old_paths.py; ONLY=NAME runs one.
@@ -20,8 +19,8 @@ node_launch 1 --hard
 node_launch 2
 RAFTFS=$PROGRAMS/contained NODE_OPTIONS=${NODE_OPTIONS/--supervise/} node_launch 3 --hard
 for i in 1 2 3; do
-	wait_for 20 node_is_up "$i" || fail "n$i did not start"
+	wait_for node_is_up "$i" || fail "n$i did not start"
 done
-wait_for 20 cluster_is_one || fail "they did not become one cluster"
+wait_for cluster_is_one || fail "they did not become one cluster"
 HUB=$(net_name 0) run_cases tests/cluster/faults/old_paths.py
 trees_are_equal || fail "the trees differ"

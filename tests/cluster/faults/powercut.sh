@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 600
 # long half
 # powercut.sh - an acknowledged write survives if the power of all nodes is cut
 # right after it. All daemons get SIGKILL, and a layer below their data directories
@@ -32,7 +31,7 @@ layers_start() { # [ignore-sync]
 		"$forget" "${DATA[i]}" "$@" 2>>"$CLUSTER_DIR/layer.$i" &
 		LAYER[i]=$!
 		cluster_state "pid ${LAYER[i]} ${DATA[i]}"
-		wait_for 5 layer_is_there "$i" || fail "no layer under n$i"
+		wait_for layer_is_there "$i" || fail "no layer under n$i"
 	done
 }
 # A layer ends with its last mount, and the mount namespace of another test may have a copy
@@ -49,7 +48,7 @@ power_cut() {
 	local i
 	kill -KILL "${PID[@]}"
 	for ((i = 1; i <= NODES; i++)); do
-		wait_for 10 node_is_gone "$i" || fail "n$i survived SIGKILL"
+		wait_for node_is_gone "$i" || fail "n$i survived SIGKILL"
 		wait "${PID[i]}" 2>/dev/null
 		PID[i]=''
 	done
@@ -74,10 +73,10 @@ cut_all_logs() {
 	done
 	mkdir -p "${MNT[1]}/hot" || fail "no directory"
 	l=$(the_leader) || exit 1
-	within $((60 * SLOW)) "$BUILD/tests/bench/overwrite" "${MNT[l]}/hot" \
+	in_time "$BUILD/tests/bench/overwrite" "${MNT[l]}/hot" \
 		32 8 640 131072 >/dev/null || fail "overwriting"
 	for ((i = 1; i <= NODES; i++)); do
-		wait_for 20 log_was_cut "$i" || fail "n$i did not cut its log"
+		wait_for log_was_cut "$i" || fail "n$i did not cut its log"
 	done
 }
 log_was_cut() { [ "$(grep -c 'log cut' "${LOG[$1]}")" -gt "${CUTS[$1]}" ]; }
@@ -86,21 +85,21 @@ survives() { # RUN: writes in one of three ways, then cuts the power at once
 	local w=$(($1 % NODES + 1)) i
 	local m=${MNT[w]}
 	case $(($1 % 3)) in
-	0) must within 10 bash -c 'echo "$1" >"$2/new.$1"' _ "$1" "$m" ;;
-	1) must within 10 bash -c 'echo "$1" >"$2/same"' _ "$1" "$m" ;;
-	2) must within $((60 * SLOW)) bash -c 'for k in $(seq 200); do
+	0) must in_time bash -c 'echo "$1" >"$2/new.$1"' _ "$1" "$m" ;;
+	1) must in_time bash -c 'echo "$1" >"$2/same"' _ "$1" "$m" ;;
+	2) must in_time bash -c 'for k in $(seq 200); do
 		echo "$1 $k" >>"$2/log" || exit 1; done' _ "$1" "$m" ;;
 	esac
 	power_cut
 	launch_again
-	wait_for 30 cluster_is_one || fail "run $1: no cluster after the power cut"
+	wait_for cluster_is_one || fail "run $1: no cluster after the power cut"
 	for ((i = 1; i <= NODES; i++)); do
 		m=${MNT[i]}
 		case $(($1 % 3)) in
-		0) [ "$(within 5 cat "$m/new.$1")" = "$1" ] ;;
-		1) [ "$(within 5 cat "$m/same")" = "$1" ] ;;
+		0) [ "$(in_time cat "$m/new.$1")" = "$1" ] ;;
+		1) [ "$(in_time cat "$m/same")" = "$1" ] ;;
 		2) seq 200 | sed "s/^/$1 /" |
-			cmp - <(within 5 grep "^$1 " "$m/log") ;;
+			cmp - <(in_time grep "^$1 " "$m/log") ;;
 		esac || fail "run $1: what n$w acknowledged is lost on n$i"
 	done
 	trees_are_equal || fail "run $1: trees differ"
@@ -116,7 +115,7 @@ loss_is_shown() {
 	local text
 	HOW=$(grep -m 1 -hE "$NAMED" "${LOG[@]}") && return
 	cluster_is_one || return 1
-	if text=$(within 5 cat "${MNT[1]}/key" 2>&1); then
+	if text=$(in_time cat "${MNT[1]}/key" 2>&1); then
 		[ "$text" != precious ] || fail "nothing was lost: this shows nothing"
 		HOW="the key reads '$text'"
 	else
@@ -127,7 +126,7 @@ loss_is_shown() {
 ends_in_order() { # N: it runs or has ended by itself, but it has not crashed
 	local rc=0
 	node_is_gone "$1" || kill -TERM "${PID[$1]}"
-	wait_for 10 node_is_gone "$1" || fail "n$1 does not end"
+	wait_for node_is_gone "$1" || fail "n$1 does not end"
 	wait "${PID[$1]}" || rc=$?
 	PID[$1]=''
 	umount -l "${MNT[$1]}" 2>/dev/null
@@ -136,13 +135,13 @@ ends_in_order() { # N: it runs or has ended by itself, but it has not crashed
 }
 loses_it() { # WHAT: with this fault the acknowledged write must be lost
 	local i
-	must within 10 bash -c 'echo precious >"$1/key"' _ "${MNT[1]}"
+	must in_time bash -c 'echo precious >"$1/key"' _ "${MNT[1]}"
 	power_cut
 	for ((i = 1; i <= NODES; i++)); do
 		! grep -hE "$NAMED" "${LOG[i]}" || fail "n$i had lost it before"
 	done
 	launch_again
-	wait_for 20 loss_is_shown || fail "$1: neither read nor named as lost"
+	wait_for loss_is_shown || fail "$1: neither read nor named as lost"
 	echo "$1: lost, as it must be: $HOW"
 	for ((i = 1; i <= NODES; i++)); do
 		ends_in_order "$i"

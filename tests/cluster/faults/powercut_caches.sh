@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1200
 # long
 # powercut_caches.sh - no acknowledged change is lost, and no node finds damage, if
 # all nodes lose their power at once, and with it the write caches of their disks.
@@ -50,7 +49,7 @@ power_on() {
 		"$CLUSTER_DIR"/image.[123] >"$CLUSTER_DIR/caches" &
 	disks=$!
 	cluster_state "pid $disks $devices"
-	wait_for 10 test -e "$devices/1" || fail "the disks do not appear"
+	wait_for test -e "$devices/1" || fail "the disks do not appear"
 	for i in 1 2 3; do
 		must mount -t "$type" -o loop "$devices/$i" "$CLUSTER_DIR/disk.$i"
 	done
@@ -73,12 +72,12 @@ power_cut() { # WHEN
 	kill -USR1 "$disks"
 	kill -CONT "$disks"
 	for i in 1 2 3; do
-		wait_for 30 node_is_gone "$i" || fail "n$i survived SIGKILL"
+		wait_for node_is_gone "$i" || fail "n$i survived SIGKILL"
 		PID[i]=''
 		umount -l "${MNT[i]}" 2>/dev/null
-		wait_for 30 umount "$CLUSTER_DIR/disk.$i" 2>/dev/null || fail "disk $i stays in use"
+		wait_for umount "$CLUSTER_DIR/disk.$i" 2>/dev/null || fail "disk $i stays in use"
 	done
-	wait_for 30 umount "$devices" 2>/dev/null || fail "a loop device stays in use"
+	wait_for umount "$devices" 2>/dev/null || fail "a loop device stays in use"
 	wait "$disks" || fail "the disks have failed"
 	note "$type: cut $1, pieces of $piece: $(tail -n 1 "$CLUSTER_DIR/caches")"
 	cuts=$((cuts + 1))
@@ -95,7 +94,7 @@ cut_during_writes() { # BYTES
 		writers+=($!)
 	done
 	for i in 1 2 3; do
-		wait_for 60 has_written "$i" "$count" ||
+		wait_for has_written "$i" "$count" ||
 			fail "the writer of n$i is stuck: $(<"$CLUSTER_DIR/errors.$i")"
 	done
 	power_cut "during writes"
@@ -106,7 +105,7 @@ cut_during_recovery() {
 	power_on
 	kill -USR2 "$disks"
 	launch_nodes
-	wait_for 60 unless_damaged grep -q stalled "$CLUSTER_DIR/caches" ||
+	wait_for unless_damaged grep -q stalled "$CLUSTER_DIR/caches" ||
 		fail "$type: the nodes do not recover"
 	power_cut "during a recovery"
 }
@@ -117,15 +116,15 @@ unless_damaged() { finds_damage >/dev/null || "$@"; }
 boot() { # false: a node has found damage
 	power_on
 	launch_nodes
-	wait_for 60 unless_damaged all_are_mounted || fail "$type: a node does not start"
-	wait_for 60 unless_damaged cluster_is_one || fail "$type: they are not one cluster"
+	wait_for unless_damaged all_are_mounted || fail "$type: a node does not start"
+	wait_for unless_damaged cluster_is_one || fail "$type: they are not one cluster"
 	! finds_damage
 }
 
 has_every_step() {
 	local i
 	for i in 1 2 3; do
-		within $((60 * SLOW)) python3 "$steps" check "${MNT[i]}/steps$i" \
+		in_time python3 "$steps" check "${MNT[i]}/steps$i" \
 			"$(tail -n 1 "$CLUSTER_DIR/acknowledged.$i")"
 		case $? in
 		0) ;;

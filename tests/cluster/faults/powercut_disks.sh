@@ -24,7 +24,7 @@ disk_mount() {
 start_node() {
 	disk_mount
 	node_start 1
-	wait_for 30 cluster_is_one || fail "$TYPE: no leader"
+	wait_for cluster_is_one || fail "$TYPE: no leader"
 }
 
 power_cut() {
@@ -33,7 +33,7 @@ power_cut() {
 	must python3 -c 'import fcntl, os, struct, sys
 fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack("I", 2))' "$disk"
 	umount -l "${MNT[1]}" 2>/dev/null
-	wait_for 10 umount "$disk" || fail "the disk stays in use"
+	wait_for umount "$disk" || fail "the disk stays in use"
 }
 
 has_direct_file() {
@@ -47,7 +47,7 @@ has_direct_file() {
 append() { # MIB LINES: to the file in the tree, and to the expected one
 	local i
 	head -c "$1M" /dev/urandom >"$CLUSTER_DIR/more"
-	must within $((60 * SLOW)) dd if="$CLUSTER_DIR/more" of="${MNT[1]}/file" \
+	must in_time dd if="$CLUSTER_DIR/more" of="${MNT[1]}/file" \
 		bs=1M oflag=append conv=notrunc status=none
 	cat "$CLUSTER_DIR/more" >>"$expected"
 	for ((i = 0; i < $2; i++)); do
@@ -78,7 +78,7 @@ try_disk() { # TYPE SECTOR_BYTES MKFS_OPTION...
 	append 1 150
 	survives "small records in an allocated segment"
 	node_stop 1 || fail "n1 ended with exit code $?"
-	wait_for 10 umount "$disk" || fail "the disk stays in use"
+	wait_for umount "$disk" || fail "the disk stays in use"
 	note "$TYPE with sectors of $SECTOR_BYTES bytes lost nothing"
 }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # alone
 # quorum.sh - without a quorum nothing hangs: a write fails with the documented
 # errno within the timeout, reads answer at once, and the status names the
@@ -122,14 +121,14 @@ strict_reads() { # N
 
 all_work() { # WHAT
 	local i k
-	wait_for 10 cluster_is_one || fail "$1: no cluster when all are back"
+	wait_for cluster_is_one || fail "$1: no cluster when all are back"
 	for ((i = 1; i <= NODES; i++)); do
-		within 5 bash -c 'echo "$1" >"$2"' _ "$1 $i" "${MNT[i]}/key.$i" ||
+		in_time bash -c 'echo "$1" >"$2"' _ "$1 $i" "${MNT[i]}/key.$i" ||
 			fail "$1: n$i can not write"
 	done
 	for ((i = 1; i <= NODES; i++)); do
 		for ((k = 1; k <= NODES; k++)); do
-			[ "$(within 5 cat "${MNT[k]}/key.$i")" = "$1 $i" ] ||
+			[ "$(in_time cat "${MNT[k]}/key.$i")" = "$1 $i" ] ||
 				fail "$1: n$k does not see what n$i wrote"
 		done
 		grep -q '^quorum: yes' "${MNT[i]}/.raftfs/status" ||
@@ -141,8 +140,8 @@ all_work() { # WHAT
 cluster_begin 3
 NODE_OPTIONS="--timeout 2"
 cluster_start
-must within 5 mkdir "${MNT[1]}/dir"
-must within 5 bash -c 'echo value >"$1/dir/key"; echo v >"$1/victim"' \
+must in_time mkdir "${MNT[1]}/dir"
+must in_time bash -c 'echo value >"$1/dir/key"; echo v >"$1/victim"' \
 	_ "${MNT[1]}"
 
 l=$(the_leader) || exit 1
@@ -161,14 +160,14 @@ for ((n = 1; n <= NODES; n++)); do
 	[ "$n" = "$l" ] || node_launch "$n"
 done
 for ((n = 1; n <= NODES; n++)); do
-	wait_for 15 node_is_up "$n" || fail "n$n did not come back"
+	wait_for node_is_up "$n" || fail "n$n did not come back"
 done
 all_work "killed"
 # A change that failed with EROFS must never take effect.
-[ "$(within 5 cat "${MNT[1]}/dir/key")" = value ] || fail "the key changed"
+[ "$(in_time cat "${MNT[1]}/dir/key")" = value ] || fail "the key changed"
 
 # One that timed out may have removed the file.
-must within 5 bash -c 'echo v >"$1/victim"' _ "${MNT[1]}"
+must in_time bash -c 'echo v >"$1/victim"' _ "${MNT[1]}"
 
 l=$(the_leader) || exit 1
 note "the leader n$l and a follower are stopped: a follower is alone"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # restored.sh - a node whose data directory is replaced by an older copy notices
 # that, gets the missing entries from the others, and serves again. No
 # acknowledged change is lost. This also holds for a copy of a running node, for
@@ -33,12 +32,12 @@ write_some() { # NODE NAME
 	done
 }
 has() { # NODE NAME
-	[ "$(within 5 cat "${MNT[$1]}/$2".[1-5] 2>/dev/null)" = \
+	[ "$(in_time cat "${MNT[$1]}/$2".[1-5] 2>/dev/null)" = \
 		"$(printf "$2 %s\n" 1 2 3 4 5)" ]
 }
 is_back() { # NODE NAME: it has the files NAME, has logged what happened, and serves
-	wait_for 15 cluster_is_one || fail "no cluster after n$1 went back"
-	wait_for 10 has "$1" "$2" || fail "n$1 lacks $2"
+	wait_for cluster_is_one || fail "no cluster after n$1 went back"
+	wait_for has "$1" "$2" || fail "n$1 lacks $2"
 	grep -q 'the disk of this node has gone back in time' "${LOG[$1]}" ||
 		fail "n$1 does not say that its disk went back"
 	: >"${LOG[$1]}"
@@ -64,7 +63,7 @@ is_back 3 third
 note "the leader is put back from an image that was taken as it ran"
 leader=$(the_leader) || exit 1
 image_of "$leader"
-wait_for 10 cluster_is_one || fail "no cluster after a pause"
+wait_for cluster_is_one || fail "no cluster after a pause"
 write_some "$leader" fourth
 cut_short "$leader"
 put_back "$leader"
@@ -73,7 +72,7 @@ is_back "$leader" fourth
 
 note "a copy is started beside the original"
 image_of 3
-wait_for 10 cluster_is_one || fail "no cluster after a pause"
+wait_for cluster_is_one || fail "no cluster after a pause"
 NODES=4 MNT[4]=$CLUSTER_DIR/n4 DATA[4]=$CLUSTER_DIR/image LOG[4]=$CLUSTER_DIR/n4.log
 mkdir "${MNT[4]}"
 cluster_state "mount ${MNT[4]}"
@@ -81,11 +80,11 @@ cluster_state "mount ${MNT[4]}"
 	--listen "${ADDR[3]%3:*}4:7420" "${MNT[4]}" >"${LOG[4]}" 2>&1 </dev/null &
 PID[4]=$!
 cluster_state "pid ${PID[4]} ${MNT[4]}"
-wait_for 10 grep -q 'node n3 runs already, as n[12] says' "${LOG[4]}" ||
+wait_for grep -q 'node n3 runs already, as n[12] says' "${LOG[4]}" ||
 	fail "the copy does not say that it is one"
 : >"${LOG[3]}"
 write_some 3 beside
-wait_for 15 node_is_gone 4 || fail "the copy goes on"
+wait_for node_is_gone 4 || fail "the copy goes on"
 wait "${PID[4]}" && fail "the copy ended well"
 grep -q 'is a copy; .*raftfsctl member add' "${LOG[4]}" ||
 	fail "the copy does not say what to do"
@@ -100,7 +99,7 @@ NODES=2 PEERS=n1=${ADDR[1]},n2=${ADDR[2]}
 cluster_start
 write_some 1 first
 image_of 2
-wait_for 10 cluster_is_one || fail "no cluster after a pause"
+wait_for cluster_is_one || fail "no cluster after a pause"
 write_some 2 second
 cut_short 2
 put_back 2

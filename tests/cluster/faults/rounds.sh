@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1800
 # long half
 # rounds.sh - 8 writers on random nodes lose no acknowledged change while a
 # random node is killed or stopped and comes back; in every third round it is
@@ -29,7 +28,7 @@ start_round() { # ROUND: starts writers and watchers in the background
 	local w i least=$(((MINIMUM + WRITERS - 1) / WRITERS))
 	mkdir -p "$kept"
 	RUNNING=()
-	within 30 "$history" setup "${MNT[1]}/work/$1" "$WRITERS" ||
+	in_time "$history" setup "${MNT[1]}/work/$1" "$WRITERS" ||
 		fail "round $1 could not be set up"
 	for ((i = 1; i <= NODES; i++)); do
 		timeout $((ROUND_SECONDS + 40)) "$history" watch \
@@ -87,13 +86,13 @@ one_round() { # ROUND
 		wait "$pid" || fail "round $1: a writer did not end"
 	done
 	cat "$kept"/stale.* >"$kept/stale"
-	wait_for 15 cluster_is_one || fail "round $1: no cluster afterwards"
-	wait_for 15 applied_equal || fail "round $1: the nodes do not catch up"
+	wait_for cluster_is_one || fail "round $1: no cluster afterwards"
+	wait_for applied_equal || fail "round $1: the nodes do not catch up"
 	for ((i = 1; i <= NODES; i++)); do
 		trees+=("${MNT[i]}/work/$1")
 	done
 	printf 'round %s: %s: ' "$1" "$what"
-	within $((60 * SLOW)) "$judge" "$kept" "$MINIMUM" "${trees[@]}" ||
+	in_time "$judge" "$kept" "$MINIMUM" "${trees[@]}" ||
 		fail "round $1: the judge (seed $SEED, history in $kept)"
 	trees_are_equal "work/$1" || fail "round $1: the trees differ"
 }
@@ -102,7 +101,7 @@ cluster_begin 3
 echo "seed $SEED"
 READS=${READS:-fresh}
 cluster_start --reads="$READS"
-must within 10 mkdir "${MNT[1]}/work"
+must in_time mkdir "${MNT[1]}/work"
 for ((round = 1; round <= ROUNDS; round++)); do
 	if [ "$round" = $((ROUNDS / 2 + 1)) ] && [ "$ROUNDS" -gt 1 ]; then
 		# The second half uses the other read mode.

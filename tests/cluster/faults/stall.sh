@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 declare -a DISK
 has_lease() { cat "${MNT[l]}/old" >/dev/null && [ "$(status_of "$l" read-lease-ms)" -gt 0 ]; }
 has_lost_office() { [ "$(status_of "$f" term)" -gt "$term" ]; }
-write() { echo "$2" | within $((10 * SLOW)) tee "${MNT[$1]}/new" >/dev/null; }
+write() { echo "$2" | in_time tee "${MNT[$1]}/new" >/dev/null; }
 thaw_disks() { # CODE, which is returned
 	kill -CONT "${DISK[@]}" 2>/dev/null
 	return "$1"
@@ -24,7 +24,7 @@ for i in 1 2 3; do
 	"$BUILD/tests/tools/lossy_fs" "${DATA[i]}" &
 	DISK[i]=$!
 	cluster_state "pid ${DISK[i]} ${DATA[i]}"
-	wait_for 5 grep -qF " ${DATA[i]} " /proc/self/mountinfo || fail "no disk under n$i"
+	wait_for grep -qF " ${DATA[i]} " /proc/self/mountinfo || fail "no disk under n$i"
 done
 trap 'thaw_disks $?; cluster_end' EXIT
 cluster_start
@@ -32,14 +32,14 @@ l=$(the_leader) && f=$(follower "$l") || exit 1
 term=$(status_of "$l" term)
 echo old >"${MNT[l]}/old"
 must write "$l" 0
-wait_for 10 has_lease || fail "the leader gets no read lease"
+wait_for has_lease || fail "the leader gets no read lease"
 
 note "a stall that is longer than any election timeout"
 freeze "${DISK[l]}"
 end=$(($(milliseconds) + 1300))
 while [ "$(milliseconds)" -lt "$end" ]; do
 	must write "$f" 1
-	[ "$(within 2 cat "${MNT[l]}/old")" = old ] || fail "the leader does not read"
+	[ "$(in_time cat "${MNT[l]}/old")" = old ] || fail "the leader does not read"
 done
 must kill -CONT "${DISK[l]}"
 [ "$(cat "${MNT[l]}/new")" = 1 ] || fail "the leader lacks a write"
@@ -48,10 +48,10 @@ must kill -CONT "${DISK[l]}"
 note "a stall that lasts"
 freeze "${DISK[l]}"
 must write "$f" 2
-wait_for 15 has_lost_office || fail "the leader keeps its office"
+wait_for has_lost_office || fail "the leader keeps its office"
 must write "$f" 3
 must kill -CONT "${DISK[l]}"
-wait_for 10 trees_are_equal || fail "the trees differ"
+wait_for trees_are_equal || fail "the trees differ"
 for i in 1 2 3; do
 	must node_stop "$i"
 	must umount "${DATA[i]}"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # long half
 # apply.sh - `raftfsctl apply` and `restore` make an exact copy in one step, or
 # change nothing and leave nothing. apply_readers.py tests what readers see.
@@ -30,10 +29,10 @@ begin_apply() {
 	before=$(inodes)
 	python3 tests/cluster/history/apply_relay.py "$relay" "${DATA[f]}/control" &
 	cluster_state "pid $! $relay"
-	must wait_for 10 test -S "$relay"
+	must wait_for test -S "$relay"
 	"$RAFTFSCTL" --socket "$relay" apply "$many" /app &
 	client=$!
-	must wait_for 10 inodes_are -eq $((before + 10))
+	must wait_for inodes_are -eq $((before + 10))
 }
 
 command -v setfacl >/dev/null || skip "setfacl is not installed"
@@ -74,25 +73,25 @@ must ctl "$f" limits --bytes 1G --max-file 2M
 is_refused "$varied/large: File too large (see raftfsctl limits); nothing was changed" \
 	apply "$varied" /app
 must ctl "$f" limits --max-file 64M
-must wait_for 30 inodes_are -eq 3
+must wait_for inodes_are -eq 3
 begin_apply
 must kill -KILL "$client"
 wait "$client" 2>/dev/null
 must rm "$relay"
-must wait_for 30 inodes_are -eq 3
+must wait_for inodes_are -eq 3
 if [ -n "${LONG:-}" ]; then
 	begin_apply
 	node_kill9 "$f"
 	must rm "$relay"
 	wait "$client" && fail "apply succeeds without its daemon"
-	must wait_for 40 inodes_are -eq 3
+	must wait_for inodes_are -eq 3
 	node_start "$f"
 fi
 must test "$(ls -A "$app")" = old
 
 note "an apply continues over the death of the leader"
 inode=$(stat -c %i "$app")
-must wait_for 10 ctl "$f" transfer "n$l"
+must wait_for ctl "$f" transfer "n$l"
 begin_apply
 node_kill9 "$l"
 must rm "$relay"
@@ -156,14 +155,14 @@ is_refused 'lacks that version of a subdirectory' restore "/made@$version"
 must test -d "${MNT[other]}/made/sub"
 
 note "readers on other nodes"
-must wait_for 10 cluster_is_one
-must within $((60 * SLOW)) python3 tests/cluster/history/apply_readers.py "$RAFTFSCTL" \
+must wait_for cluster_is_one
+must in_time python3 tests/cluster/history/apply_readers.py "$RAFTFSCTL" \
 	"${DATA[f]}" "$CLUSTER_DIR" "${MNT[l]}" "${MNT[other]}"
 
 if [ -n "${LONG:-}" ]; then
 	note "all old content is freed"
 	# A reader has looked a name up in one replaced directory. The kernel keeps
 	# that name, and with it the directory's inode (raftfs(7)).
-	must wait_for 40 inodes_are -le $(($(find "${MNT[f]}" | wc -l) + 1))
+	must wait_for inodes_are -le $(($(find "${MNT[f]}" | wc -l) + 1))
 	must trees_are_equal
 fi

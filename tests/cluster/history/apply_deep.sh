@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 240
 # apply_deep.sh - a replaced directory is freed although it nests deeper than any
 # path, and although the kernel has cached all of it.
 set -u
@@ -12,7 +11,7 @@ is_freed() { ctl 1 limits | grep -q '^inodes: .*(2 used)'; }
 
 cluster_begin 1
 cluster_start
-must within $((90 * SLOW)) python3 -c '
+must at_length python3 -c '
 import os, sys
 os.chdir(sys.argv[1])
 for _ in range(4200):
@@ -20,4 +19,4 @@ for _ in range(4200):
     os.chdir("d")' "${MNT[1]}"
 mkdir "$CLUSTER_DIR/empty"
 must ctl 1 apply "$CLUSTER_DIR/empty" /d
-must wait_for $((45 * SLOW)) is_freed
+must wait_for is_freed

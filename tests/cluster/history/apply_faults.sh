@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 300
 # apply_faults.sh - an apply whose operations are in flight when the leader stalls
 # or changes makes an exact copy.
 set -u
@@ -36,10 +35,10 @@ begin_apply() { # N PATH
 	index=$(status_of "$1" applied)
 	python3 tests/cluster/history/apply_relay.py "$relay" "${DATA[$1]}/control" &
 	cluster_state "pid $! $relay"
-	must wait_for 10 test -S "$relay"
-	within $((60 * SLOW)) "$RAFTFSCTL" --socket "$relay" apply "$source" "$2" &
+	must wait_for test -S "$relay"
+	in_time "$RAFTFSCTL" --socket "$relay" apply "$source" "$2" &
 	client=$!
-	must wait_for 10 node_has_applied "$1" $((index + 2))
+	must wait_for node_has_applied "$1" $((index + 2))
 }
 is_copy() { diff <(describe "$source") <(describe "$1"); }
 
@@ -50,14 +49,14 @@ node_freeze "$l"
 must rm "$relay"
 must wait "$client"
 node_thaw "$l"
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 must is_copy "${MNT[l]}/stalled"
 
 note "the leadership goes round during an apply"
 begin_apply 1 /moved
 must rm "$relay"
 for n in 2 1 3 1; do
-	must wait_for 10 ctl "$n" transfer "n$n"
+	must wait_for ctl "$n" transfer "n$n"
 done
 must wait "$client"
 must is_copy "${MNT[2]}/moved"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 90
 # long half
 # apply_locks.sh - a lock on a file that `raftfsctl apply` or `restore` leaves
 # unchanged still excludes others. A warning names every other locked file.
@@ -65,7 +64,7 @@ must test "$(cat "$app/conf")" = first
 
 if [ -n "${LONG:-}" ]; then
 	note "the further names and the unused copies are removed"
-	must wait_for 60 nothing_else_is_left
+	must wait_for nothing_else_is_left
 	all_are_held
 fi
 
@@ -93,7 +92,7 @@ must sqlite3 "$new/db/d" 'pragma journal_mode=wal; create table t(k)' >/dev/null
 warns '' apply "$new/db" /db
 exec {sql}> >(exec sqlite3 "${MNT[2]}/db/d")
 echo "insert into t values('old');" >&"$sql"
-must wait_for 20 test -s "${MNT[3]}/db/d-wal"
+must wait_for test -s "${MNT[3]}/db/d-wal"
 warns '*replaced or removed 2 files *' apply "$new/db" /db
 exec {sql}>&-
 wait $!

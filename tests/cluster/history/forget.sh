@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long half
 # forget.sh - what `forget` has dropped leaves the data directory of every member,
 # and reaches no later backup and no new node. `forget --wait` says where it is
@@ -13,7 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 export LC_ALL=C
 
-slow_ctl() { within $((60 * SLOW)) "$RAFTFSCTL" --data "${DATA[$1]}" "${@:2}"; }
+slow_ctl() { in_time "$RAFTFSCTL" --data "${DATA[$1]}" "${@:2}"; }
 new_secret() { # NAME: prints it
 	head -c 48 /dev/urandom | base64 | tee "$CLUSTER_DIR/$1.whole" |
 		fold -w 16 >"$CLUSTER_DIR/$1"
@@ -62,7 +61,7 @@ node_stop "$away" || fail "n$away ended badly"
 sleep 600 3<"$M/open" >/dev/null 2>&1 &
 holder=$!
 cluster_state "pid $holder sleep 600"
-must wait_for 5 test "/proc/$holder/fd/3" -ef "$M/open"
+must wait_for test "/proc/$holder/fd/3" -ef "$M/open"
 echo harmless >"$M/keys/overwritten"
 must rm "$M"/keys/{deleted,large,brief} "$M/open"
 
@@ -78,7 +77,7 @@ waiter=$!
 mentions 0 'warning: the backup may have*still open' \
 	slow_ctl "$f" snapshot save "$CLUSTER_DIR/later" &
 saver=$!
-must wait_for 40 shows_tree 4
+must wait_for shows_tree 4
 for name in "${secrets[@]}"; do
 	must_lack "$name" "${DATA[4]}"
 done
@@ -95,12 +94,12 @@ node_start "$away"
 note "an open file is named, and erased after its close"
 wait "$waiter" || fail "forget --wait of an open file"
 must cmp "/proc/$holder/fd/3" "$CLUSTER_DIR/open.whole"
-must wait_for 30 health_says "$l" 'WARNING: forgotten files are not erased.*in use (1)'
+must wait_for health_says "$l" 'WARNING: forgotten files are not erased.*in use (1)'
 must has_metric "$l" 'unfinished{change="erasure"} 1'
 kill "$holder"
 wait "$holder"
 for name in open "${secrets[@]}"; do
-	wait_for 30 lacks "$name" "${DATA[@]}" || must_lack "$name" "${DATA[@]}"
+	wait_for lacks "$name" "${DATA[@]}" || must_lack "$name" "${DATA[@]}"
 done
 
 note "--wait returns when no member has it"
@@ -127,7 +126,7 @@ mentions 3 "not yet erased on n$l, n4*n$l: erased, but*damaged*n4: not erased: i
 must_lack silent "${DATA[1]}" "${DATA[2]}" "${DATA[3]}"
 must rmdir "${DATA[l]}/damaged"
 node_start 4
-wait_for 30 lacks silent "${DATA[4]}" || must_lack silent "${DATA[4]}"
+wait_for lacks silent "${DATA[4]}" || must_lack silent "${DATA[4]}"
 
 note "a file that was closed just now does not count as open"
 new_secret closed >"$M/closed"
@@ -148,7 +147,7 @@ node_stop "$away" || fail "n$away ended badly"
 mentions 3 "n$away: not erased" slow_ctl "$f" forget --wait /kept
 must_lack staged "${DATA[4]}"/incoming
 node_start "$away"
-must wait_for 20 has staged "${DATA[away]}"
+must wait_for has staged "${DATA[away]}"
 must has staged "${DATA[l]}"/snapshot-*
 echo harmless >"$M/staged"
 mentions 0 'n4: erased' slow_ctl "$f" forget --wait /staged
@@ -170,15 +169,15 @@ mentions 0 'warning: the backup may have*no leader' \
 for n in "$l" "$away" 4; do
 	node_start "$n"
 done
-wait_for 60 lacks crash "${DATA[@]}" || must_lack crash "${DATA[@]}"
+wait_for lacks crash "${DATA[@]}" || must_lack crash "${DATA[@]}"
 
 note "a restart repeats nothing, and a terminal shows the progress"
-mentions 0 'waiting until deleted files are freed*erasing*n4: erased' within 60 \
+mentions 0 'waiting until deleted files are freed*erasing*n4: erased' in_time \
 	script -qec "$RAFTFSCTL --data ${DATA[f]} forget --wait /kept" /dev/null
 count=$(grep -c 'forgotten content is erased' "${LOG[f]}")
 node_stop "$f" || fail "n$f ended badly"
 node_start "$f"
 must ctl "$f" snapshot save "$CLUSTER_DIR/later" >/dev/null
 must test "$(grep -c 'forgotten content is erased' "${LOG[f]}")" = "$count"
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 trees_are_equal

@@ -4,7 +4,6 @@
 # and owner: on every node, on one that got a snapshot, and after a backup was
 # restored. The history stays within its limit. SEED chooses the run.
 # long half
-# limit: 300
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -13,7 +12,7 @@ SEED=${SEED:-1}
 ROUNDS=8 OVERWRITES=10
 [ -z "${LONG:-}" ] || ROUNDS=25 OVERWRITES=300
 
-model() { within $((60 * SLOW)) python3 tests/cluster/history/history.py "$@"; }
+model() { in_time python3 tests/cluster/history/history.py "$@"; }
 all_come_back() { # N
 	must model compare "$PAST" "${MNT[$1]}/.raftfs/history"
 }
@@ -42,18 +41,18 @@ for n in 1 2 3; do
 done
 PEERS=n1=${ADDR[1]}
 node_start 1 --restore "$CLUSTER_DIR/backup"
-must wait_for 20 ctl 1 set /restored yes
+must wait_for ctl 1 set /restored yes
 all_come_back 1
 must ctl 1 member add n2 "${ADDR[2]}"
 JOIN[2]=${ADDR[1]}
 node_start 2
-must wait_for 30 has_snapshot
-must wait_for 30 members_are 2 "n1=voter n2=voter"
+must wait_for has_snapshot
+must wait_for members_are 2 "n1=voter n2=voter"
 all_come_back 2
 
 note "$OVERWRITES versions of 500 kB leave no more than the limit in the state"
 must ctl 1 limits --history-bytes 0 >/dev/null
-must wait_for 30 history_is_empty
+must wait_for history_is_empty
 must ctl 1 limits --history-bytes 2M >/dev/null
 for ((round = 1; round <= OVERWRITES; round++)); do
 	head -c 500000 /dev/urandom >"$CLUSTER_DIR/$((round % 4))"
@@ -64,4 +63,4 @@ done
 must cmp "$CLUSTER_DIR/$((round % 4))" "${MNT[2]}/.raftfs/history/$((version - 3))/hot"
 # RocksDB frees space in large steps, so only the long half can tell.
 note "the database has $(status_of 1 state-bytes) bytes"
-[ -z "${LONG:-}" ] || must wait_for 60 database_is_below $((64 << 20))
+[ -z "${LONG:-}" ] || must wait_for database_is_below $((64 << 20))

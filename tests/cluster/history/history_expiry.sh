@@ -14,7 +14,7 @@ level_6=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$level_6"; exit "$rc
 restart_40_days_later() { # N
 	must node_stop "$1"
 	LD_PRELOAD=$CLUSTER_DIR/clock.so WRONGCLOCK=$((40 * 86400)) node_launch "$1"
-	must wait_for 30 cluster_is_one
+	must wait_for cluster_is_one
 }
 has_expired() { ctl 1 show "/f@$old" 2>&1 | grep -q "history reaches from"; }
 history_is_small() { [ "$(history_bytes)" -le $((4 << 20)) ]; }
@@ -30,7 +30,7 @@ must mount -t tmpfs -o size=300m,mode=0700 raftfs-test "${DATA[3]}"
 RAFTFS=$level_6/raftfs cluster_start
 must node_stop 3
 node_start 3
-must wait_for 30 cluster_is_one
+must wait_for cluster_is_one
 must ctl 1 set /f old
 old=$(end_version) || exit 1
 must ctl 1 set /f new
@@ -38,22 +38,22 @@ must ctl 1 set /f new
 note "only the leader's clock is ahead"
 restart_40_days_later 2
 ctl 1 transfer n2
-must wait_for 20 is_agreed_leader 2
+must wait_for is_agreed_leader 2
 sleep 8 # nothing must happen, for longer than a session
 must test "$(ctl 1 show "/f@$old")" = old
 
 note "most clocks are"
 restart_40_days_later 1
 is_agreed_leader 2 || ctl 1 transfer n2
-must wait_for 30 has_expired
+must wait_for has_expired
 
 note "a follower's disk is full"
 head -c 60M /dev/urandom | split -b 1M - "${MNT[1]}/part" || fail "writing"
 end_version >/dev/null
 must rm "${MNT[1]}"/part*
 must test "$(history_bytes)" -gt $((60 << 20))
-must wait_for 30 cluster_is_one
+must wait_for cluster_is_one
 must fallocate -l "$(($(free_mib) - 2))M" "${DATA[3]}/filler"
-must wait_for 30 history_is_small
-must wait_for 60 has_room
-must wait_for 30 takes_writes
+must wait_for history_is_small
+must wait_for has_room
+must wait_for takes_writes

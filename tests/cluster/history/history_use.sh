@@ -29,14 +29,14 @@ must in_time install -m 4755 /bin/true "$M/setuid"
 names=$(in_time ls "$M/many")
 old=$(end_version) || exit 1
 OLD=$M/.raftfs/history/$old
-must wait_for 5 is_after "$EPOCHSECONDS"
+must wait_for is_after "$EPOCHSECONDS"
 time=$(TZ=UTC-2 date -Iseconds)
 must in_time chmod 755 "$M/secret" "$M/private"
 must in_time rm "$M/denied" "$M"/many/*[1-5]
 must in_time touch "$M/many/new"
 must in_time dd if=/dev/urandom of="$M/sparse" bs=32K count=1 conv=notrunc status=none
 must ctl 1 set /a@b newer
-must wait_for 5 is_after "$EPOCHSECONDS"
+must wait_for is_after "$EPOCHSECONDS"
 within=$(date -Iseconds)
 must in_time touch "$M/many/new"
 end_version >/dev/null
@@ -150,4 +150,4 @@ mentions 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-ve
 	--history-bytes auto --history-interval 1m
 mentions 1 'turned off' ctl 1 show "/a@b@$old"
 mentions 0 'does not have the old content' ctl 1 apply "$CLUSTER_DIR/empty" /private
-must wait_for 30 history_is_empty
+must wait_for history_is_empty

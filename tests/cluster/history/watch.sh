@@ -13,7 +13,7 @@ expect() { # FOUND PATTERN
 }
 log() { ctl 1 log "$@" | cut -d ' ' -f 3-; }
 answer() { ctl 1 "$@" 2>&1 || echo "exit $?"; }
-shows() { must wait_for 20 grep -qs -- "$2" "$D/$1"; } # FILE PATTERN
+shows() { must wait_for grep -qs -- "$2" "$D/$1"; } # FILE PATTERN
 start_watch() { # NAME ARGUMENT...
 	"$RAFTFSCTL" --data "${DATA[1]}" watch "${@:2}" >"$D/$1" 2>"$D/$1.err" &
 	cluster_state "pid $! ${DATA[1]}"
@@ -28,7 +28,7 @@ note "a tree of a lower level"
 node_start 1 --restore "$D/backup"
 expect "$(answer log)" '*at level 4; see raftfsctl level?exit 1'
 expect "$(answer watch)" '*at level 4; see raftfsctl level?exit 1'
-expect "$(within 20 cat "$M/.raftfs/events" 2>&1)" '*not supported'
+expect "$(in_time cat "$M/.raftfs/events" 2>&1)" '*not supported'
 must ctl 1 level now
 echo v >"$M/many/20"
 expect "$(log)" 'n1 root bash write /many/20'
@@ -104,7 +104,7 @@ wait "$watcher"
 expect "$? $(xargs <"$D/term")" '143 begun ended'
 
 note ".raftfs/events"
-must within $((60 * SLOW)) python3 tests/cluster/history/watch_file.py "$M" "${PID[1]}" \
+must in_time python3 tests/cluster/history/watch_file.py "$M" "${PID[1]}" \
 	"$RAFTFSCTL" --data "${DATA[1]}" upgrade
 
 note "a position that is too old"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 600
 # watch_once.sh - watchers see each change exactly once and in the order of the log,
 # while they are killed and resumed, leaders are killed, and a node is caught up by
 # a snapshot.
@@ -16,7 +15,7 @@ ROUNDS=2 EACH=500
 
 # A call whose outcome is unknown is repeated until the file exists.
 write() { # ROUND NODE...
-	within $((100 * SLOW)) python3 - "$EACH" "$CLUSTER_DIR" "$@" <<-'END'
+	at_length python3 - "$EACH" "$CLUSTER_DIR" "$@" <<-'END'
 		import concurrent.futures, os, sys, time
 		count, top, round_, *nodes = sys.argv[1:]
 		def make(i):
@@ -44,7 +43,7 @@ hop() {
 	done 2>/dev/null
 }
 has_seen() { [ "$(wc -l <"$seen.$1")" -ge "$2" ]; } # WATCHER COUNT
-await() { wait_for 60 has_seen "$@" || fail "$(wc -l "$seen".*)"; }
+await() { wait_for has_seen "$@" || fail "$(wc -l "$seen".*)"; }
 
 round_without_a_leader() {
 	local lead writer
@@ -71,10 +70,10 @@ round_with_a_snapshot() {
 	for ((i = 0; i < 120; i++)); do # more than a log keeps for an absent node
 		must dd if=/dev/zero of="${MNT[1]}/heavy" bs=1M count=1 status=none
 	done
-	must wait_for 30 log_was_cut 1 "$had"
-	must wait_for 30 log_was_cut 2 "$had"
+	must wait_for log_was_cut 1 "$had"
+	must wait_for log_was_cut 2 "$had"
 	node_start 3
-	must wait_for 60 has_a_snapshot
+	must wait_for has_a_snapshot
 }
 
 cluster_begin 3

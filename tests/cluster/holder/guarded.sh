@@ -16,7 +16,7 @@ start() { node_start 1 --config "$CLUSTER_DIR/conf"; }
 has_device() { find "/proc/$1/fd" -lname /dev/fuse | grep -q .; } # PID
 still_locks() {
 	container_works 1
-	! within 10 flock --nonblock "${BOUND[1]}/file" true || fail "the lock is lost"
+	! in_time flock --nonblock "${BOUND[1]}/file" true || fail "the lock is lost"
 }
 
 an_upgrade_turns_it_on() {
@@ -50,8 +50,8 @@ an_upgrade_names_another_holder() {
 	SOCKET[1]+=.next
 	configure 'keep-mount = yes'
 	daemon_upgrade 1
-	must wait_for 10 has_exited "$old"
-	must wait_for 10 holder_is_claimed 1
+	must wait_for has_exited "$old"
+	must wait_for holder_is_claimed 1
 	daemon_kill9 1
 	daemon_returns 1
 	still_locks
@@ -60,7 +60,7 @@ an_upgrade_names_another_holder() {
 an_upgrade_turns_it_off() {
 	configure
 	daemon_upgrade 1
-	must wait_for 10 holder_is_gone 1
+	must wait_for holder_is_gone 1
 	daemon_kill9 1
 	daemon_returns 1
 	still_locks
@@ -91,7 +91,7 @@ a_start_without_it_ends_the_holder() {
 	configure
 	start
 	container_works 1
-	must wait_for 10 holder_is_gone 1
+	must wait_for holder_is_gone 1
 	container_end 1
 	must node_stop 1
 	! node_is_mounted 1 || fail "the mount is left"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long half
 # hard_stop.sh - the programs on a hard mount see no error and keep their locks over a
 # stop or a takeover that lasts longer than --timeout. Meanwhile they can be killed, and
@@ -16,12 +15,12 @@ cd "$(dirname "$0")/../../.." || exit 1
 is_in_kernel() { [[ $(<"/proc/${PUPPET[$1]}/wchan") == *request_wait* ]]; } # NAME
 begins() { # NAME CALL...
 	tell "$@"
-	wait_for 10 is_in_kernel "$1" || puppet_fail "$1" "it does not wait"
+	wait_for is_in_kernel "$1" || puppet_fail "$1" "it does not wait"
 }
-is_locked() { ! within 10 flock --nonblock "${MNT[1]}/$1" true; } # FILE
+is_locked() { ! in_time flock --nonblock "${MNT[1]}/$1" true; } # FILE
 start() {
 	kept_start 1
-	must wait_for 10 cluster_is_one
+	must wait_for cluster_is_one
 }
 
 a_stop_costs_no_error_and_no_lock() {
@@ -32,9 +31,9 @@ a_stop_costs_no_error_and_no_lock() {
 	does closer try posix ex
 	puppet victim 1 victim
 	does victim try posix ex
-	within 30 "$RAFTFSCTL" run --wait "$SLOW" "${MNT[1]}/service" -- true &
+	in_time "$RAFTFSCTL" run --wait "$SLOW" "${MNT[1]}/service" -- true &
 	standby=$!
-	must wait_for 10 waiters_are 1 1
+	must wait_for waiters_are 1 1
 	must node_stop 1
 
 	begins service write 1
@@ -94,7 +93,7 @@ a_killed_waiter_costs_nobody_a_lock() {
 	must kill -CONT "${PID[1]}"
 	daemon_returns 1
 	does service write 4
-	must wait_for 10 waiters_are 1 0
+	must wait_for waiters_are 1 0
 	does service close
 	puppet next 1 wanted
 	does next wait posix ex
@@ -121,7 +120,7 @@ calls_fail_after_two_minutes() {
 	must node_stop 1
 	began=$(milliseconds)
 	begins service write 4
-	wait_for 130 has_answer service || fail "the call waits on"
+	wait_for has_answer service || fail "the call waits on"
 	waited=$(($(milliseconds) - began))
 	answers service ETIMEDOUT
 	((waited > 115000 && waited < 125000)) || fail "the call has waited for $waited ms"
@@ -141,7 +140,7 @@ if os.fork():
 time.sleep(int(sys.argv[2]))'
 	kept_umount 1
 	node_start 1
-	must wait_for 10 cluster_is_one
+	must wait_for cluster_is_one
 	puppet service 1 slow
 	does service try flock ex
 	printf '%s\n' '#!/bin/sh' "[ \$1 != --check-takeover ] || exec $RAFTFS \"\$@\"" \

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/holder.sh
 
 restart_and_check() {
-	must wait_for 10 holder_is_claimed 1
+	must wait_for holder_is_claimed 1
 	must node_stop 1
 	kept_start 1
 	container_works 1
@@ -35,7 +35,7 @@ it_mounts_before_the_node() {
 	must health_says 1 'other mount options'
 	must node_stop 1
 	kept_start 1 -o noexec
-	must wait_for 10 holder_is_claimed 1
+	must wait_for holder_is_claimed 1
 	must node_stop 1
 	kept_umount 1
 	[ -z "$(ls -A "${MNT[1]}")" ] || fail "files have landed on the local disk"
@@ -69,7 +69,7 @@ raftfsctl_says_what_to_do() {
 		--join "${ADDR[1]}" "${MNT[1]}" >>"${LOG[1]}" 2>&1 &
 	PID[1]=$!
 	cluster_state "pid $! ${MNT[1]}"
-	must wait_for 15 test -S "$CLUSTER_DIR/joiner/control"
+	must wait_for test -S "$CLUSTER_DIR/joiner/control"
 	fails_with 'its node is still starting' "$RAFTFSCTL" "${MNT[1]}" health
 	kept_umount 1
 }
@@ -84,13 +84,13 @@ it_is_replaced_under_a_running_node() {
 	count=$(claims)
 	holder_signal 1 KILL
 	container_works 1
-	must wait_for 10 has_more_claims "$count"
+	must wait_for has_more_claims "$count"
 	restart_and_check
 
 	note "another holder replaces the stand-in, with and without a daemon"
 	count=$(claims)
 	holder_start 1
-	must wait_for 10 has_more_claims "$count"
+	must wait_for has_more_claims "$count"
 	holder_signal 1 KILL # and a stop at once
 	must node_stop 1
 	holder_start 1
@@ -100,14 +100,14 @@ it_is_replaced_under_a_running_node() {
 	holder_signal 1 TERM
 	wait "${HOLDER[1]}" || fail "exit code $? after SIGTERM"
 	container_works 1
-	must wait_for 10 has_more_claims "$count"
+	must wait_for has_more_claims "$count"
 
 	note "health warns while there is none"
 	holder=$(holder_of 1)
 	must mv "$CLUSTER_DIR/run" "$CLUSTER_DIR/run.old"
 	must ln -s /dev/null "$CLUSTER_DIR/run"
 	must kill -KILL "$holder"
-	must wait_for 10 health_says 1 'no holder keeps the mount'
+	must wait_for health_says 1 'no holder keeps the mount'
 	must grep -qx 'keep-mount: yes (but no holder runs)' "${MNT[1]}/.raftfs/status"
 	must rm "$CLUSTER_DIR/run"
 	restart_and_check
@@ -142,7 +142,7 @@ it_may_exit_around_a_stop() {
 	injector=$(pgrep --parent "${PID[1]}" --exact raftfs-inotify) || fail "n1 has no injector"
 	freeze "$injector"
 	must kill "${PID[1]}"
-	must wait_for 10 is_leaving
+	must wait_for is_leaving
 	holder_start 1
 	must kill -CONT "$injector"
 	wait "${PID[1]}" || fail "n1 exits with $?"
@@ -155,7 +155,7 @@ it_may_exit_around_a_stop() {
 	must umount "${MNT[1]}"
 	wait "${PID[1]}" || fail "n1 exits with $? after umount"
 	PID[1]=''
-	must wait_for 10 holder_is_gone 1
+	must wait_for holder_is_gone 1
 	! node_is_mounted 1 || fail "the mount is back"
 }
 

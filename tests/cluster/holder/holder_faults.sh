@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 3600
 # holder_faults.sh - with --keep-mount, containers on three nodes outlive $ROUNDS
 # random faults of daemons, guards and holders. No acknowledged line or row is lost or
 # doubled, no call waits much beyond --timeout, no mount is detached, watches miss
@@ -63,15 +62,15 @@ holder_has_not_grown() {
 
 # Another node makes a name, which the watch of node N must report.
 mark() { # N
-	must wait_for 20 make_mark $(($1 % 3 + 1)) "$ROUND-during"
+	must wait_for make_mark $(($1 % 3 + 1)) "$ROUND-during"
 	MARKS+=("$ROUND-during")
 }
 make_mark() { # N NAME
 	local path=${MNT[$1]}/app/marks/$2
-	within 20 ln -s nowhere "$path" 2>/dev/null || within 20 test -L "$path"
+	in_time ln -s nowhere "$path" 2>/dev/null || in_time test -L "$path"
 }
 await_exit() { # N
-	wait_for 15 node_is_gone "$1" || fail "n$1 does not exit"
+	wait_for node_is_gone "$1" || fail "n$1 does not exit"
 	wait "${PID[$1]}" 2>/dev/null
 	PID[$1]=''
 }
@@ -105,7 +104,7 @@ stop_during_start() {
 	draw 2
 	must kill "-${signals[DRAWN]}" "${PID[$1]}"
 	await_exit "$1"
-	wait_for 15 has_no_daemon "$1" || fail "the daemon of n$1 outlives its guard"
+	wait_for has_no_daemon "$1" || fail "the daemon of n$1 outlives its guard"
 	come_back "$1"
 }
 has_no_daemon() { flock --nonblock "${DATA[$1]}/lock" true; } # N
@@ -115,7 +114,7 @@ kill_guard() {
 	local daemon
 	daemon=$(daemon_of "$1") || fail "n$1 has no daemon"
 	node_kill9 "$1"
-	wait_for 15 is_dead "$daemon" || fail "the daemon of n$1 outlives its guard"
+	wait_for is_dead "$daemon" || fail "the daemon of n$1 outlives its guard"
 	come_back "$1"
 }
 kill_guard_and_daemon() {
@@ -128,7 +127,7 @@ kill_holder() {
 	local holder n=$((($1 - 1) % 2 + 1))
 	holder=$(holder_of "$n") || fail "n$n has no holder"
 	must kill -KILL "$holder"
-	wait_for 15 has_new_holder "$n" "$holder" || fail "n$n: $(ctl "$n" health)"
+	wait_for has_new_holder "$n" "$holder" || fail "n$n: $(ctl "$n" health)"
 }
 upgrade() { daemon_upgrade "$1" >/dev/null; }
 
@@ -179,7 +178,7 @@ one_round() {
 	MARKS=("$ROUND-after") FROZEN_MS=0
 	does "c$n" walk
 	"$fault" "$n"
-	wait_for 30 cluster_is_one || fail "the nodes are not one cluster"
+	wait_for cluster_is_one || fail "the nodes are not one cluster"
 	must make_mark $((n % 3 + 1)) "$ROUND-after"
 	for n in 1 2 3; do
 		judge "$fault" "$n"
@@ -212,9 +211,9 @@ verify_and_end() {
 	puppets_end
 	trees_are_equal || fail "the trees differ"
 	for n in 1 2 3; do
-		must wait_for 20 umount "${MNT[n]}" # it is busy while an event is raised
+		must wait_for umount "${MNT[n]}" # it is busy while an event is raised
 		await_exit "$n"
-		must wait_for 10 holder_is_gone "$n"
+		must wait_for holder_is_gone "$n"
 		must rmdir "${MNT[n]}" # so nothing has landed on the disk
 	done
 }
@@ -230,7 +229,7 @@ NODE_OPTIONS+=" --session-timeout $((SESSION_MS / 1000))"
 for n in 1 2 3; do
 	launch "$n"
 done
-wait_for 30 cluster_is_one || fail "the nodes do not become one cluster"
+wait_for cluster_is_one || fail "the nodes do not become one cluster"
 start_containers
 OLDEST=$(holder_of 3) || fail "n3 has no holder"
 KIB=$(kib_of "$OLDEST") DESCRIPTORS=$(descriptors_of "$OLDEST")

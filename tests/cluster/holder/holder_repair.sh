@@ -14,16 +14,16 @@ holder_begin
 node_launch 2
 node_launch 3
 kept_start 1
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 container_begin 1
 
 # The counters of the tree get an unknown version. The next new file needs them.
 must node_stop 1
 must "$BUILD/tests/tools/state_fault" "${DATA[1]}"/state-* put 66 09
 kept_launch 1
-must wait_for 20 touch "${MNT[2]}/new"
-must wait_for 30 grep -q 'the daemon starts again' "${LOG[1]}"
-must wait_for 30 grep -q 'the mount serves the tree again' "${LOG[1]}"
+must wait_for touch "${MNT[2]}/new"
+must wait_for grep -q 'the daemon starts again' "${LOG[1]}"
+must wait_for grep -q 'the mount serves the tree again' "${LOG[1]}"
 container_works 1
 must test -e "${MNT[1]}/new"
 container_end 1

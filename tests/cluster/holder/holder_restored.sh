@@ -59,7 +59,7 @@ is_replaced_by() { # OPTION...
 	fails_with 'not connected' ls "${BOUND[1]}"
 	container_end 1
 	must test -e "$CLUSTER_DIR/peer/mount/.raftfs/status"
-	must wait_for 10 health_says 1 'OK.*hid'
+	must wait_for health_says 1 'OK.*hid'
 }
 
 enter_mount_namespace tests/cluster/holder/holder_restored.sh

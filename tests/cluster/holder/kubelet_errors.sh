@@ -23,7 +23,7 @@ must install "$(type -P stat)" "$CLUSTER_DIR/kubelet"
 must install "$(type -P stat)" "$CLUSTER_DIR/k3s-agent"
 node_launch 2
 kept_start 1
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 must mkdir "${MNT[1]}/volume"
 must mount --bind "${MNT[1]}/volume" "${BOUND[1]}"
 
@@ -33,7 +33,7 @@ only_the_kubelet_gets_ehostdown
 
 note "on a hard mount with strict reads and no quorum, other programs would wait"
 kept_start 1 --hard --reads strict
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 must node_stop 2
 fails_with 'Host is down' "$CLUSTER_DIR/kubelet" "${BOUND[1]}"
 must in_time umount "${BOUND[1]}"

@@ -26,12 +26,12 @@ node_contained() { # [UNSHARE-OPTIONS]
 	contained of-node "${1:-}" --keep-mount --id n1 --data "${DATA[1]}" &
 	PID[1]=$!
 	cluster_state "pid $! $CLUSTER_DIR"
-	wait_for 15 node_is_up 1 || fail "n1 did not start"
+	wait_for node_is_up 1 || fail "n1 did not start"
 }
 holder_contained() {
 	contained of-holder '' --hold &
 	cluster_state "pid $! $CLUSTER_DIR"
-	wait_for 15 holder_is 1 $! && wait_for 15 node_is_mounted 1 ||
+	wait_for holder_is 1 $! && wait_for node_is_mounted 1 ||
 		fail "the holder did not start"
 }
 
@@ -42,15 +42,15 @@ the_node_is_replaced() {
 	node_kill9 1
 	node_contained
 	container_works 1
-	must wait_for 10 holder_is_claimed 1
+	must wait_for holder_is_claimed 1
 }
 
 the_holder_is_replaced() {
 	holder_signal 1 TERM
 	container_works 1
 	holder_contained
-	must wait_for 10 grep -q 'a holder keeps the mount again' "${LOG[1]}"
-	must wait_for 10 holder_is_claimed 1
+	must wait_for grep -q 'a holder keeps the mount again' "${LOG[1]}"
+	must wait_for holder_is_claimed 1
 	node_kill9 1
 	node_contained
 	container_works 1
@@ -73,10 +73,10 @@ another_pid_namespace_is_reported() {
 	must test ! -e "${BOUND[1]}/gone"
 	must health_says 1 'another PID namespace'
 	node_kill9 1
-	must wait_for 10 flock --nonblock "${DATA[1]}/lock" true
+	must wait_for flock --nonblock "${DATA[1]}/lock" true
 	node_contained
 	container_works 1
-	must wait_for 10 holder_is_claimed 1
+	must wait_for holder_is_claimed 1
 }
 
 a_node_that_cannot_see_the_mount_says_so() {

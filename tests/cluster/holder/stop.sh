@@ -17,10 +17,10 @@ a_call_waits_for_the_next_daemon() {
 	kept_start 1 --timeout 600
 	must node_stop 1
 	tell container write 1
-	must wait_for 10 is_in_kernel container
+	must wait_for is_in_kernel container
 	puppet other 1
 	tell other open "${BOUND[1]}/other"
-	must wait_for 10 is_in_kernel other
+	must wait_for is_in_kernel other
 	puppet_kill other # long before the timeout
 	kept_start 1
 	answers container ok
@@ -64,7 +64,7 @@ the_holder_answers_during_a_long_start() {
 	must node_stop 1
 	must mv "${DATA[1]}" "${DATA[1]}.aside"
 	PEERS=$PEERS,n2=${ADDR[1]%:*}:7421 kept_launch 1
-	must wait_for 10 health_says 1 'calls in the mount fail'
+	must wait_for health_says 1 'calls in the mount fail'
 	fails_with 'timed out' ls "${BOUND[1]}"
 	fails_with 'does not serve its mount yet' "$RAFTFSCTL" --data "${DATA[1]}" upgrade
 	node_stop 1 || fail "exit code $? after a stop during the wait"

@@ -18,7 +18,7 @@ stop() {
 	local pid
 	pid=$(daemon) || fail "no daemon runs"
 	must kill "$pid"
-	must wait_for 10 has_exited "$pid"
+	must wait_for has_exited "$pid"
 }
 
 enter_mount_namespace tests/cluster/holder/user.sh # for a /dev/fuse that is open to all
@@ -55,4 +55,4 @@ must "${NOBODY[@]}" touch "${MNT[1]}/new"
 
 stop
 must "${NOBODY[@]}" fusermount3 -u "${MNT[1]}"
-must wait_for 10 holder_is_gone 1
+must wait_for holder_is_gone 1

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long half
 # inotify.sh - a change on one node raises the events of inotify(7) on the others,
 # once and in order, and raising them changes nothing. The cases are in
@@ -14,7 +13,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 guard_begin 3
 cluster_start --timeout 60 --session-timeout 60
 run_file() { # NAME
-	RAFTFSCTL=$RAFTFSCTL must within 280 python3 -B "tests/cluster/inotify/$1.py" \
+	RAFTFSCTL=$RAFTFSCTL must at_length python3 -B "tests/cluster/inotify/$1.py" \
 		"${MNT[1]}" "${MNT[2]}" "${PID[1]}"
 }
 run_file inotify

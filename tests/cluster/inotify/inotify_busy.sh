@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 200
 # alone
 # long
 # inotify_busy.sh - a new watch hears of a change on another node within a second, also
@@ -13,4 +12,4 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 guard_begin 3
 cluster_start --timeout 60
-must within 180 python3 -B tests/cluster/inotify/inotify_busy.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"
+must at_length python3 -B tests/cluster/inotify/inotify_busy.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long half
 # inotify_closes.sh - CLOSE_WRITE on another node means that the writer has closed the
 # file, and raising it keeps no program from starting. The cases are in
@@ -12,6 +11,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 guard_begin 3
 cluster_start --timeout 60 --session-timeout 60
-RAFTFSCTL=$RAFTFSCTL must within 280 python3 -B tests/cluster/inotify/inotify_closes.py \
+RAFTFSCTL=$RAFTFSCTL must at_length python3 -B tests/cluster/inotify/inotify_closes.py \
 	"${MNT[1]}" "${MNT[2]}" "${PID[1]}" "${PID[2]}"
 ! grep 'inotify has missed' "${LOG[@]}" || fail "events were left out"

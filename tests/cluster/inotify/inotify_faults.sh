@@ -10,10 +10,10 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 run_case() { # NAME: the leader is watched
 	local here there third
-	wait_for 20 cluster_is_one || fail "they are not one cluster"
+	wait_for cluster_is_one || fail "they are not one cluster"
 	here=$(the_leader) || exit 1
 	there=$((here % 3 + 1)) third=$(((here + 1) % 3 + 1))
-	ONLY=$1 must within 100 python3 -B tests/cluster/inotify/inotify_faults.py \
+	ONLY=$1 must at_length python3 -B tests/cluster/inotify/inotify_faults.py \
 		"${MNT[here]}" "${MNT[there]}" "${PID[here]}" "${PID[there]}" "${PID[third]}"
 }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 400
 # alone
 # long
 # inotify_load.sh - a change on another node reaches a watcher within a second on a machine with
@@ -14,4 +13,4 @@ cd "$(dirname "$0")/../../.." || exit 1
 guard_begin 3
 cluster_start --timeout 60 --session-timeout 60
 leads 2 || must ctl 2 transfer n2
-must within 380 python3 -B tests/cluster/inotify/inotify_load.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"
+must at_length python3 -B tests/cluster/inotify/inotify_load.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"

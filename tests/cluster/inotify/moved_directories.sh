@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 200
 # long half
 # moved_directories.sh - a working directory gets its new path when another node has moved it, also
 # if nobody looks the new name up. n1 has the default options, n2 makes the changes, and n3 raises
@@ -16,8 +15,8 @@ node_launch 1
 node_launch 2
 node_launch 3 --inotify off
 for n in 1 2 3; do
-	wait_for 20 node_is_up $n || fail "n$n did not start"
+	wait_for node_is_up $n || fail "n$n did not start"
 done
-wait_for 20 cluster_is_one || fail "they did not become one cluster"
-RAFTFSCTL=$RAFTFSCTL must within 180 python3 -B tests/cluster/inotify/moved_directories.py \
+wait_for cluster_is_one || fail "they did not become one cluster"
+RAFTFSCTL=$RAFTFSCTL must at_length python3 -B tests/cluster/inotify/moved_directories.py \
 	"${MNT[1]}" "${MNT[2]}" "${PID[1]}" "${MNT[3]}" "${PID[3]}"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 400
 # long half
 # hard_locks.sh - on a hard mount, calls wait for the quorum, locks that nobody has
 # wanted come back, and a process that has lost one changes nothing more. All cases
@@ -28,7 +27,7 @@ lose_session() {
 await_session_end() { must timeout 30 flock "${MNT[2]}/probe" true; }
 has_content() { [ "$(xargs <"${MNT[2]}/$1")" = "$2" ]; } # FILE WORDS
 has_waiting_calls() { grep -q "^raftfs_waiting_calls $1\$" <(ctl 1 metrics); }
-calls_wait() { wait_for 10 has_waiting_calls "$1" || fail "not $1 calls wait"; }
+calls_wait() { wait_for has_waiting_calls "$1" || fail "not $1 calls wait"; }
 
 unwanted_locks_come_back_and_calls_wait() {
 	local kind
@@ -143,10 +142,10 @@ a_truncation_right_after_the_close_is_not_fenced() {
 	must flock -n "${MNT[2]}/$file" true
 	node_heal 1
 	must mkdir "${MNT[1]}/$file.back"
-	must wait_for 20 ctl 1 transfer n1 >/dev/null # its look-ups are faster
+	must wait_for ctl 1 transfer n1 >/dev/null # its look-ups are faster
 	for i in {1..10}; do
 		gets "shell$i" 0 "exec 7>&- 8>&- 9>&-; exec 3>\$f.$i; echo \$?"
-		must wait_for 5 has_content "$file.$i" ''
+		must wait_for has_content "$file.$i" ''
 	done
 }
 
@@ -185,7 +184,7 @@ a_program_behind_a_write_back_can_be_killed() {
 	unlocker=$!
 	calls_wait 1
 	must kill -KILL "$unlocker"
-	must wait_for 5 has_exited "$unlocker"
+	must wait_for has_exited "$unlocker"
 	node_heal 1
 	does mapper fsync
 	must has_content "$file" two
@@ -207,7 +206,7 @@ a_killed_program_exits_and_loses_the_locks_of_its_maps() {
 	puppet_kill mapper writer locker
 	node_heal 1
 	gets sharer EIO write late
-	must wait_for 10 flock -n "${MNT[2]}/$file" true
+	must wait_for flock -n "${MNT[2]}/$file" true
 	must has_content "$file.other" ''
 }
 
@@ -253,7 +252,7 @@ a_replacing_write_survives_a_crash_in_an_outage() {
 	start
 	calls_wait 1
 	node_heal 1
-	must wait_for 20 has_content "$file" new
+	must wait_for has_content "$file" new
 	echo >"$CLUSTER_DIR/go"
 	must wait "$writer"
 	must has_content "$file" 'new more'
@@ -284,8 +283,8 @@ no_lock_comes_back_from_a_soft_mount() {
 run() { # CASE
 	[ "${ONLY:-$1}" = "$1" ] || return 0
 	note "$1"
-	must wait_for 20 cluster_is_one
-	must wait_for 20 ctl 2 transfer n2 >/dev/null
+	must wait_for cluster_is_one
+	must wait_for ctl 2 transfer n2 >/dev/null
 	file=$1
 	"$1"
 	puppets_end

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1800
 # long half
 # lock_contention.sh - eight contenders on three nodes compete for one flock. In
 # each tenth round the daemon of a random node is killed or suspended. The writes
@@ -56,7 +55,7 @@ all_wait_for() { # HOLDER
 	for c in "${CONTENDERS[@]}"; do
 		[ "$c" = "$1" ] || contend "$c"
 	done
-	must wait_for 20 waiters_are "$1" 7
+	must wait_for waiters_are "$1" 7
 }
 
 survivors_finish() { # VICTIM ROLE MILLISECONDS: the time of the death
@@ -105,13 +104,13 @@ faulty_round() {
 	fi
 	survivors_finish "$victim" "$role" "$died_ms"
 	"$revive" "$victim"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	victims_finish "$victim" "$errors"
 }
 
 judge() {
 	local runs=$CLUSTER_DIR/runs wrong
-	within 60 uniq -c "${MNT[1]}/file" >"$runs" || fail "the file cannot be read"
+	in_time uniq -c "${MNT[1]}/file" >"$runs" || fail "the file cannot be read"
 	wrong=$(awk 'seen[$2]++ { print $2; exit }' "$runs")
 	[ -z "$wrong" ] || fail "$wrong wrote after its successor"
 	wrong=$(awk '$1 == 3 { print $2 }' "$runs" | grep -m 1 -vxFf - "$CLUSTER_DIR/succeeded")
@@ -133,7 +132,7 @@ for ((round = 1; round <= ROUNDS; round++)); do
 		calm_round
 	fi
 done
-must wait_for 10 no_locks 1
+must wait_for no_locks 1
 puppets_end
 judge
 echo "$ROUNDS rounds with sessions of $SESSION_SECONDS s; the longest time from a death to" \

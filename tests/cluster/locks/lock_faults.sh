@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long half
 # lock_faults.sh - what becomes of holders and waiters when nodes are suspended,
 # stopped or without a quorum. A holder whose session has ended is fenced, and a
@@ -50,7 +49,7 @@ suspended_holder_is_fenced_until_it_closes() {
 		does "new-$kind" close
 		gets "old-$kind" 'old new other again' wait "$kind" ex, write again, read
 	done
-	must wait_for 5 grep -q 'has lost its lock' "${LOG[f]}"
+	must wait_for grep -q 'has lost its lock' "${LOG[f]}"
 	does unlocked write fine, try flock ex
 }
 
@@ -77,7 +76,7 @@ holder_without_a_quorum_stops_reading() {
 	does holder try flock ex, write mine
 	node_freeze "$l"
 	node_freeze "$g"
-	must wait_for 20 read_fails holder
+	must wait_for read_fails holder
 	node_thaw "$l"
 	node_thaw "$g"
 }
@@ -88,9 +87,9 @@ wait_survives_the_end_of_its_session() {
 	does holder try posix ex
 	blocks waiter wait posix ex, write mine
 	node_freeze "$f"
-	must wait_for 20 has_no_waiters "$l"
+	must wait_for has_no_waiters "$l"
 	node_thaw "$f"
-	must wait_for 20 waiters_are "$l" 1
+	must wait_for waiters_are "$l" 1
 	still_waits waiter
 	does holder try posix un
 	answers waiter ok
@@ -103,7 +102,7 @@ lock_and_wait_survive_a_new_leader() {
 	does holder try flock ex
 	blocks waiter wait flock ex
 	node_kill9 "$l"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	still_waits waiter
 	does holder write mine, close
 	answers waiter ok
@@ -120,7 +119,7 @@ without_a_quorum_waits_go_on_and_unlocks_succeed() {
 	blocks waiter wait flock ex
 	must node_stop "$g"
 	must node_stop "$l"
-	must wait_for 20 has_no_quorum "$f"
+	must wait_for has_no_quorum "$f"
 	tell holder try flock un
 	gets late EROFS try posix ex
 	answers holder ok
@@ -158,7 +157,7 @@ restored_backup_has_no_locks() {
 	stop_all
 	must rm -r "${DATA[1]}"
 	PEERS=n1=${ADDR[1]} node_start 1 --restore "$CLUSTER_DIR/backup"
-	must wait_for 20 within 5 touch "${MNT[1]}/writable"
+	must wait_for in_time touch "${MNT[1]}/writable"
 	must no_locks 1
 	puppet holder 1 "$file"
 	gets holder saved try flock ex, try posix ex, read
@@ -167,7 +166,7 @@ restored_backup_has_no_locks() {
 run() { # CASE
 	[ "${ONLY:-$1}" = "$1" ] || return 0
 	note "$1"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	l=$(the_leader) && f=$(follower "$l") || exit 1
 	g=$((6 - l - f)) file=$1
 	"$1"

@@ -10,7 +10,7 @@ list_is() { # TEXT: without the heading and the times
 	ctl 3 locks >"$CLUSTER_DIR/list" &&
 		[ "$(sed -E '1d; s/ +/ /g; s/ 2[-0-9]+T[:0-9]+Z / /' "$CLUSTER_DIR/list")" = "$1" ]
 }
-lists() { wait_for 10 list_is "$1" || fail "$(cat "$CLUSTER_DIR/list") instead of $1"; }
+lists() { wait_for list_is "$1" || fail "$(cat "$CLUSTER_DIR/list") instead of $1"; }
 lists_both() { # PATH
 	lists "holds n1 flock $holder flock exclusive 0-end $1
 waits n2 flock $waiter flock shared 0-end $1"
@@ -42,7 +42,7 @@ lists ''
 # The long path makes the answer larger than two chunks, and its many
 # directories make the search take more than one step.
 note "record locks, as JSON"
-within $((60 * SLOW)) python3 - "$B" "$RAFTFSCTL" --data "${DATA[1]}" locks --json <<'END' ||
+in_time python3 - "$B" "$RAFTFSCTL" --data "${DATA[1]}" locks --json <<'END' ||
 import fcntl, json, os, subprocess, sys
 
 os.chdir(sys.argv[1])

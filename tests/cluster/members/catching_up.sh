@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 cluster_begin 2
 PEERS=n1=${ADDR[1]}
 node_start 1
-must wait_for 20 ctl 1 set /first value
+must wait_for ctl 1 set /first value
 must head -c 64M /dev/urandom >"${MNT[1]}/heavy"
 
 note "a restored node has no log, so it sends a snapshot; this one takes a minute"
@@ -20,7 +20,7 @@ must ctl 1 snapshot save "$CLUSTER_DIR/backup"
 must node_stop 1
 rm -r "${DATA[1]}"
 node_start 1 --restore "$CLUSTER_DIR/backup" --snapshot-rate 1
-must wait_for 20 ctl 1 member add n2 "${ADDR[2]}" --learner
+must wait_for ctl 1 member add n2 "${ADDR[2]}" --learner
 cluster_state "mount ${MNT[2]}"
 cluster_state "processes ${DATA[2]}"
 must on_terminal "$RAFTFS" --id n2 --data "${DATA[2]}" --join "${ADDR[1]}" \

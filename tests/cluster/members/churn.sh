@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 600
 # long
 # churn.sh - random nodes are added, removed, replaced with an empty disk,
 # killed and stopped, and the leadership is transferred, without a pause.
@@ -58,7 +57,7 @@ kill_it() { # N
 	local rc=0
 	if [ -n "${PID[$1]:-}" ]; then
 		kill -KILL "${PID[$1]}" 2>/dev/null
-		wait_for 10 node_is_gone "$1" || fail "n$1 survived SIGKILL"
+		wait_for node_is_gone "$1" || fail "n$1 survived SIGKILL"
 		wait "${PID[$1]}" 2>/dev/null || rc=$?
 		PID[$1]=''
 		[ "$rc" = 137 ] || was_denied "$1" ||
@@ -108,9 +107,9 @@ try_stop() { # N
 	local rc=0
 	[ -n "${PID[$1]:-}" ] || return 0
 	note "stop n$1"
-	must wait_for 10 catches_sigterm "$1"
+	must wait_for catches_sigterm "$1"
 	kill -TERM "${PID[$1]}"
-	wait_for 10 node_is_gone "$1" || fail "n$1 does not end"
+	wait_for node_is_gone "$1" || fail "n$1 does not end"
 	wait "${PID[$1]}" || rc=$?
 	PID[$1]=''
 	[ "$rc" = 0 ] || was_denied "$1" ||
@@ -169,7 +168,7 @@ for n in 2 3; do
 	ctl 1 member add "n$n" "${ADDR[n]}" >/dev/null || fail "n$n is not added"
 	launch "$n"
 done
-wait_for 20 members_are 1 "n1=voter n2=voter n3=voter" ||
+wait_for members_are 1 "n1=voter n2=voter n3=voter" ||
 	fail "three: $(members_of 1)"
 
 load_start churn $((STEPS + 5)) 1
@@ -181,17 +180,17 @@ done
 members=$(members_of 1)
 for ((n = 2; n <= NODES; n++)); do
 	is_member "$n" && [ -z "${PID[n]:-}" ] || continue
-	wait_for 30 may_come_back "$n" || fail "n$n can not come back"
+	wait_for may_come_back "$n" || fail "n$n can not come back"
 	launch "$n"
 done
-wait_for 60 is_settled || fail "not settled: $(cat "$CLUSTER_DIR/members")"
+wait_for is_settled || fail "not settled: $(cat "$CLUSTER_DIR/members")"
 cat "$CLUSTER_DIR/members"
 mapfile -t present < <(sed 's/^n\([0-9]*\) .*/\1/' "$CLUSTER_DIR/members")
 for n in "${present[@]}"; do
-	wait_for 20 node_is_up "$n" || fail "n$n does not serve"
+	wait_for node_is_up "$n" || fail "n$n does not serve"
 done
 for ((n = 2; n <= NODES; n++)); do # the node that was removed last may still be ending
-	[[ " ${present[*]} " == *" $n "* ]] || wait_for 20 node_is_gone "$n" ||
+	[[ " ${present[*]} " == *" $n "* ]] || wait_for node_is_gone "$n" ||
 		fail "n$n is no member and goes on"
 done
 reap

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # learners.sh - 3 voters and 20 learners run on one machine. Each of them mounts
 # the tree, reads and writes, and no learner votes.
 set -u
@@ -12,7 +11,7 @@ LEARNERS=${LEARNERS:-20}
 everyone_has() { # FILE TEXT
 	local n
 	for ((n = 1; n <= NODES; n++)); do
-		[ "$(within 5 cat "${MNT[n]}/$1" 2>/dev/null)" = "$2" ] || return 1
+		[ "$(in_time cat "${MNT[n]}/$1" 2>/dev/null)" = "$2" ] || return 1
 	done
 }
 count_of() { # STANDING
@@ -32,41 +31,41 @@ for ((n = 4; n <= NODES; n++)); do
 	node_launch "$n"
 done
 for ((n = 4; n <= NODES; n++)); do
-	wait_for 30 node_is_up "$n" || fail "n$n did not start"
+	wait_for node_is_up "$n" || fail "n$n did not start"
 done
-wait_for 20 all_are_learners || fail "not all came: $(members_of 1)"
+wait_for all_are_learners || fail "not all came: $(members_of 1)"
 [ "$(count_of voter)" = 3 ] || fail "voters: $(members_of 1)"
 
 # All nodes read what any of them writes.
 for writer in 1 4 $((3 + LEARNERS)); do
-	within 10 sh -c "echo from $writer >'${MNT[writer]}/hello'" ||
+	in_time sh -c "echo from $writer >'${MNT[writer]}/hello'" ||
 		fail "n$writer can not write"
-	wait_for 10 everyone_has hello "from $writer" ||
+	wait_for everyone_has hello "from $writer" ||
 		fail "not all have what n$writer wrote"
 done
 pids=()
 for ((n = 4; n <= NODES; n++)); do # all append to one file at the same time
-	within 20 sh -c "echo $n >>'${MNT[n]}/lines'" &
+	in_time sh -c "echo $n >>'${MNT[n]}/lines'" &
 	pids+=($!)
 done
 for pid in "${pids[@]}"; do
 	wait "$pid" || fail "a learner could not append"
 done
-[ "$(within 5 sort -u "${MNT[1]}/lines" | wc -l)" = "$LEARNERS" ] ||
+[ "$(in_time sort -u "${MNT[1]}/lines" | wc -l)" = "$LEARNERS" ] ||
 	fail "lines were lost"
 
 # Learners do not count for a majority. Writes go on without one of the three
 # voters and stop without two of them, and no learner ever leads.
 l=$(the_leader) || exit 1
 node_kill9 "$l"
-k=$(wait_for 15 leader) || fail "no leader among two voters"
+k=$(wait_for leader) || fail "no leader among two voters"
 [ "$k" -le 3 ] || fail "a learner leads"
-within 10 sh -c "echo again >'${MNT[NODES]}/hello'" || fail "no write with two voters"
+in_time sh -c "echo again >'${MNT[NODES]}/hello'" || fail "no write with two voters"
 node_kill9 "$k" # the leader of the remaining two
-! within 10 sh -c "echo lost >'${MNT[NODES]}/hello'" 2>/dev/null ||
+! in_time sh -c "echo lost >'${MNT[NODES]}/hello'" 2>/dev/null ||
 	fail "a write without a quorum"
 node_start "$k"
 node_start "$l"
-can_write() { within 10 sh -c "echo done >'${MNT[NODES]}/hello'" 2>/dev/null; }
-wait_for 20 can_write || fail "no write after all came back"
-wait_for 15 everyone_has hello "done" || fail "not all have the last word"
+can_write() { in_time sh -c "echo done >'${MNT[NODES]}/hello'" 2>/dev/null; }
+wait_for can_write || fail "no write after all came back"
+wait_for everyone_has hello "done" || fail "not all have the last word"

@@ -13,11 +13,11 @@ marks_of() { # N: the marked members, as in "n1 n3"
 }
 marks_are() { [ "$(marks_of "$1")" = "$2" ]; } # N NAMES
 await_marks() {
-	wait_for 10 marks_are "$@" || fail "n$1 has the marks '$(marks_of "$1")', not '$2'"
+	wait_for marks_are "$@" || fail "n$1 has the marks '$(marks_of "$1")', not '$2'"
 }
 leader_is() { [[ $(leader) == ["$1"] ]]; } # DIGITS: one of these nodes
-await_leader() { wait_for 10 leader_is "$1" || fail "n$(leader) leads, not one of $1"; }
-await_members() { wait_for 10 members_are "$@" || fail "the members are $(members_of "$1")"; }
+await_leader() { wait_for leader_is "$1" || fail "n$(leader) leads, not one of $1"; }
+await_members() { wait_for members_are "$@" || fail "the members are $(members_of "$1")"; }
 ctl_replies() { # CODE TEXT N COMMAND...
 	local code=$1 text=$2 out
 	shift 2
@@ -30,7 +30,7 @@ founders_are_marked_by_the_option() {
 	node_launch 1 --config "$CLUSTER_DIR/conf"
 	node_launch 2
 	node_start 3
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	await_leader 23
 	ctl_replies 0 "n1 ${ADDR[1]} voter avoid-leading " 2 member list
 	ctl_replies 0 "member: n1 ${ADDR[1]} voter avoid-leading self" 1 status
@@ -49,7 +49,7 @@ the_option_wins_over_the_command() {
 	await_marks 2 n1
 	must node_stop 1
 	node_start 1
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	await_marks 1 n1
 	ctl_replies 0 'n1 is not marked' 1 member unmark n1
 	ctl_replies 0 'n1 leads' 2 transfer n1
@@ -63,7 +63,7 @@ a_marked_leader_hands_over_unless_all_are_marked() {
 	ctl_replies 0 'n3 is marked' 1 member mark n3
 	ctl_replies 0 'n3 is marked' 1 member mark n3
 	ctl_replies 0 'n2 leads' 1 transfer n2
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	! grep 'should not lead: transferring' "${LOG[2]}" "${LOG[3]}" ||
 		fail "a needless hand-over"
 	must ctl 1 member unmark n3
@@ -82,7 +82,7 @@ a_stop_prefers_an_unmarked_voter() {
 a_demotion_keeps_the_quorum() { # n3 has just been stopped, n2 leads
 	ctl_replies 1 'the cluster would lose its quorum' 1 member demote n1
 	node_start 3
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	ctl_replies 0 'n2 is a learner; only n1 and n3 can vote now' 2 member demote n2
 	await_leader 3
 	ctl_replies 0 'n1 is a learner; only n3 can vote now, so the cluster tolerates no failure' \
@@ -91,7 +91,7 @@ a_demotion_keeps_the_quorum() { # n3 has just been stopped, n2 leads
 	ctl_replies 1 'n3 is the only voter' 2 member demote n3
 	must node_stop 2
 	node_start 2
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	ctl_replies 0 'n1 is a voter' 2 member promote n1
 	await_members 2 "n1=voter n2=learner n3=voter"
 	await_marks 2 n1
@@ -113,7 +113,7 @@ a_removal_keeps_the_quorum_too() {
 
 a_replacement_gets_the_mark() { # n4 is down
 	rm -r "${DATA[4]}"
-	must wait_for 10 ctl 3 member replace n4 n4 "${ADDR[4]}"
+	must wait_for ctl 3 member replace n4 n4 "${ADDR[4]}"
 	node_start 4
 	await_members 4 "n1=voter n2=learner n3=voter n4=voter"
 	await_marks 4 "n1 n4"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # alone
 # long half
 # marks_time.sh - a marked voter that alone has the newest log wins the election.
@@ -19,7 +18,7 @@ logged_at() { # N TEXT
 }
 must_take_over() { # N FROM TEXT: soon after node FROM has logged TEXT
 	local ms
-	wait_for 10 leads "$1" || fail "n$1 does not take over"
+	wait_for leads "$1" || fail "n$1 does not take over"
 	ms=$(($(logged_at "$1" 'became leader') - $(logged_at "$2" "$3")))
 	note "n$1 leads $ms ms after '$3' on n$2"
 	((ms >= 0 && ms <= LIMIT_MS)) || fail "the limit is $LIMIT_MS ms"
@@ -42,7 +41,7 @@ the_tie_breaker_wins() {
 	node_start "$other"
 	must_take_over "$other" 3 'became leader'
 	node_start "$l"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 }
 
 the_leader_is_marked() {
@@ -57,8 +56,8 @@ cluster_begin 3
 node_launch 1
 node_launch 2
 node_start 3 --avoid-leading
-must wait_for 20 cluster_is_one
-must wait_for 10 eval '! leads 3'
+must wait_for cluster_is_one
+must wait_for eval '! leads 3'
 touch "$CLUSTER_DIR/busy"
 keep_busy &
 writer=$!

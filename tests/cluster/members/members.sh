@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # members.sh - a cluster grows from one node to three and five, and shrinks to
 # three and one, while clients write. No change fails, none takes longer than
 # --timeout, and none is lost. A node that was removed, was never added or
@@ -31,7 +30,7 @@ load_start one-to-three 7 1
 rest
 add_and_start 2
 add_and_start 3
-wait_for 20 members_are 1 "n1=voter n2=voter n3=voter" ||
+wait_for members_are 1 "n1=voter n2=voter n3=voter" ||
 	fail "three: $(members_of 1)"
 load_judge one-to-three 1 2 3
 
@@ -39,7 +38,7 @@ load_start three-to-five 7 1 2 3
 rest
 add_and_start 4
 add_and_start 5
-wait_for 20 members_are 3 "n1=voter n2=voter n3=voter n4=voter n5=voter" ||
+wait_for members_are 3 "n1=voter n2=voter n3=voter n4=voter n5=voter" ||
 	fail "five: $(members_of 3)"
 load_judge three-to-five 1 2 3 4 5
 
@@ -48,9 +47,9 @@ ctl 4 transfer n5 || fail "n5 does not lead"
 load_start five-to-three 7 1 2 3
 rest
 removed 5
-wait_for 10 cluster_is_one || fail "no leader after n5"
+wait_for cluster_is_one || fail "no leader after n5"
 removed 4
-wait_for 20 members_are 2 "n1=voter n2=voter n3=voter" ||
+wait_for members_are 2 "n1=voter n2=voter n3=voter" ||
 	fail "three again: $(members_of 2)"
 load_judge five-to-three 1 2 3
 
@@ -58,7 +57,7 @@ load_start three-to-one 6 1
 rest
 removed 3
 removed 2
-wait_for 20 members_are 1 "n1=voter" || fail "one: $(members_of 1)"
+wait_for members_are 1 "n1=voter" || fail "one: $(members_of 1)"
 load_judge three-to-one 1
 ! ctl 1 member remove n1 2>"$CLUSTER_DIR/said" || fail "the last one went"
 grep -qF "n1 is the only voter" "$CLUSTER_DIR/said" || fail "it does not say why"

@@ -19,16 +19,16 @@ move() { # N HOST
 encrypted_begin 3 2
 node_start 1 --secret "$SECRET"
 node_start 2 --secret "$SECRET"
-must wait_for 20 ctl 1 set /value 1
+must wait_for ctl 1 set /value 1
 invite 1 3
 node_start 3
-must wait_for 20 members_are 1 'n1=voter n2=voter n3=voter'
+must wait_for members_are 1 'n1=voter n2=voter n3=voter'
 
 note 'one machine'
 move 3 10.77.0.13
-must wait_for 20 ctl 1 member address n3 "${ADDR[3]}"
+must wait_for ctl 1 member address n3 "${ADDR[3]}"
 node_start 3
-must wait_for 10 health_says 3 'listen'
+must wait_for health_says 3 'listen'
 must node_stop 3
 node_start 3 --listen "${ADDR[3]}"
 replicates 3 1
@@ -38,6 +38,6 @@ for i in 1 2 3; do move "$i" "10.77.0.2$i"; done
 JOIN=()
 PEERS=n1=${ADDR[1]},n2=${ADDR[2]},n3=${ADDR[3]}
 for i in 1 2 3; do node_start "$i"; done
-for i in 1 2 3; do must wait_for 20 ctl 1 member address "n$i" "${ADDR[i]}"; done
-for i in 1 2 3; do must wait_for 20 health_says "$i" '^OK'; done
+for i in 1 2 3; do must wait_for ctl 1 member address "n$i" "${ADDR[i]}"; done
+for i in 1 2 3; do must wait_for health_says "$i" '^OK'; done
 replicates 3 2

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 90
 # renumbered.sh - all machines get new addresses, which the cluster was told
 # before. n1 and n2 find each other there, even if they start before their
 # machines have the addresses. n3 was off all the time and needs --listen once.
@@ -26,19 +25,19 @@ for i in 1 2 3; do lose_address "$i"; done
 note "a start before the machine has its address"
 node_launch 1
 node_launch 2
-wait_for 10 is_late 1 || fail "n1 does not say that it waits"
+wait_for is_late 1 || fail "n1 does not say that it waits"
 sleep 2 # it tries twice a second, and must log the failure only once
 [ "$(grep -c "cannot listen on" "${LOG[1]}")" -le 2 ] || fail "n1 says it again and again"
 for i in 1 2 3; do get_address "$i"; done
-wait_for 30 cluster_is_one || fail "n1 and n2 do not meet"
+wait_for cluster_is_one || fail "n1 and n2 do not meet"
 
 note "n3"
 JOIN[3]=$(new_address 1):7420
 node_start 3
-must wait_for 10 grep -q "if it has moved, start it with --listen HOST:PORT" "${LOG[3]}"
+must wait_for grep -q "if it has moved, start it with --listen HOST:PORT" "${LOG[3]}"
 node_stop 3 || fail "n3 ended badly"
 node_start 3 --listen "$(new_address 3):7420"
-wait_for 20 cluster_is_one || fail "n3 does not find them"
+wait_for cluster_is_one || fail "n3 does not find them"
 node_stop 3 || fail "n3 ended badly"
 node_start 3
-wait_for 20 cluster_is_one || fail "n3 has forgotten where it is"
+wait_for cluster_is_one || fail "n3 has forgotten where it is"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # replace.sh - a running node cannot be replaced under its own name, not even
 # the leader, and the refusal says what to do. A node that was killed can be
 # replaced at once. `member remove` first takes back the invitation and leaves
@@ -11,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 three="n1=voter n2=voter n3=voter"
 are() { # "n1=voter ...": nodes 1 and 2 list these members
-	wait_for 20 members_are 1 "$1" && wait_for 20 members_are 2 "$1" ||
+	wait_for members_are 1 "$1" && wait_for members_are 2 "$1" ||
 		fail "$(members_of 1), not $1"
 }
 replace() { ctl "$1" member replace "n$2" "n$2" "${ADDR[$2]}"; } # BY N
@@ -36,7 +35,7 @@ cluster_begin 3
 cluster_start
 must ctl 1 transfer n1 >/dev/null
 for n in 1 2 3; do
-	wait_for 10 is_connected "$n" || fail "n$n has no links"
+	wait_for is_connected "$n" || fail "n$n has no links"
 done
 
 note "who runs is not replaced: a follower, the leader, asked of either"
@@ -51,9 +50,9 @@ node_kill9 3
 must replace 2 3 >/dev/null
 are "$three n3=invited"
 node_start 3
-wait_for 10 is_connected 3 || fail "n3 has no links"
+wait_for is_connected 3 || fail "n3 has no links"
 refused 1 3
-wait_for 20 members_are 3 "$three n3=invited" || fail "n3: $(members_of 3)"
+wait_for members_are 3 "$three n3=invited" || fail "n3: $(members_of 3)"
 
 note "the invitation alone is taken back"
 [ "$(ctl 2 member remove n3)" = "the invitation of n3 is withdrawn; n3 itself stays a voter;\

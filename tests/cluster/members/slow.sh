@@ -26,11 +26,11 @@ write_much() { # N: writes one entry after the other
 go_on() {
 	local i began took longest=0 reads=0 lines=0
 	while kill -0 "$@" 2>/dev/null; do
-		within 60 sh -c "echo line >>'${MNT[1]}/lines'" || fail "no small write"
+		in_time sh -c "echo line >>'${MNT[1]}/lines'" || fail "no small write"
 		lines=$((lines + 1))
 		for ((i = 1; i <= NODES; i++)); do
 			began=$(milliseconds)
-			within 60 cat "${MNT[i]}/key" >/dev/null ||
+			in_time cat "${MNT[i]}/key" >/dev/null ||
 				fail "n$i does not read"
 			took=$(($(milliseconds) - began))
 			reads=$((reads + 1))

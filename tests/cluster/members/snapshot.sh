@@ -10,7 +10,6 @@
 # transfer, which continues where it was. A writer on another node is never
 # refused, and loses nothing.
 #
-# limit: 240
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -25,7 +24,7 @@ write_beyond_the_log() { # until the logs of both possible senders are cut
 	"$BUILD/tests/bench/overwrite" "${MNT[lead]}/hot" 50 16 "$BEYOND" 32768 \
 		>/dev/null || fail "overwriting"
 	for n in "$lead" "$other"; do
-		wait_for 20 log_was_cut "$n" || fail "the log of n$n was not cut"
+		wait_for log_was_cut "$n" || fail "the log of n$n was not cut"
 	done
 }
 log_was_cut() { # N: its log begins after the last entry of the absent node
@@ -90,12 +89,12 @@ writer=$!
 cluster_state "pid $writer writer"
 
 # --- Frozen -------------------------------------------------------------------
-wait_for 20 caught_up "$away" || fail "n$away is behind"
+wait_for caught_up "$away" || fail "n$away is behind"
 mkfifo "$CLUSTER_DIR/go"
 hold &
 holder=$!
 cluster_state "pid $holder holder"
-wait_for 10 test -e "$CLUSTER_DIR/held" || fail "nothing is held open"
+wait_for test -e "$CLUSTER_DIR/held" || fail "nothing is held open"
 inode=$(stat -c %i "${MNT[away]}/changed")
 mkfifo "$CLUSTER_DIR/listing"
 find "${MNT[away]}/many" -mindepth 1 -printf '%f\n' >"$CLUSTER_DIR/listing" &
@@ -114,8 +113,8 @@ began=$(milliseconds)
 node_thaw "$away"
 # shellcheck disable=SC2034
 FROZEN=''
-wait_for 60 installed "$away" 1 || fail "n$away did not install a snapshot"
-wait_for 30 caught_up "$away" || fail "n$away did not catch up"
+wait_for installed "$away" 1 || fail "n$away did not install a snapshot"
+wait_for caught_up "$away" || fail "n$away did not catch up"
 note "installed after $(($(milliseconds) - began)) ms"
 
 echo >"$CLUSTER_DIR/go"
@@ -152,14 +151,14 @@ killed_in_the_middle() {
 	sent=$(sum_of snapshot-bytes-sent)
 	kept=$(sum_of snapshot-bytes-kept)
 	node_start "$away"
-	wait_for 60 taken "$away" $((6 << 20)) || fail "n$away takes nothing"
+	wait_for taken "$away" $((6 << 20)) || fail "n$away takes nothing"
 	said=$(ctl "$lead" health --json)
 	! installed "$away" 1 || fail "too fast to be killed in the middle"
 	node_kill9 "$away"
 	note "killed in the middle"
 	node_start "$away"
-	wait_for 60 installed "$away" 1 || fail "n$away did not install it after all"
-	wait_for 30 caught_up "$away" || fail "n$away did not catch up after all"
+	wait_for installed "$away" 1 || fail "n$away did not install it after all"
+	wait_for caught_up "$away" || fail "n$away did not catch up after all"
 	sent=$(($(sum_of snapshot-bytes-sent) - sent))
 	kept=$(($(sum_of snapshot-bytes-kept) - kept))
 	note "sent $sent bytes in all, kept $kept"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # playground.sh - `make playground` builds a page that works from a local file in Chromium.
 # ONLY=name runs one case. With SCREENSHOTS=directory, the end of each story is saved there.
 set -u

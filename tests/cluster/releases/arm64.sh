@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 1200
 # arm64.sh - `make deb ARCH=arm64` builds a package for that architecture, and its node
 # works in an encrypted cluster with nodes of this machine. Snapshots and backups cross
 # both ways, all replicas are equal, and the node leads, mounts and breaks a tie.
@@ -73,12 +72,12 @@ fill() { # DIRECTORY
 cut_logs() { # N
 	must ctl "$1" set /erased value
 	must ctl "$1" rm /erased
-	must within $((60 * SLOW)) "$RAFTFSCTL" --data "${DATA[$1]}" forget --wait /erased
+	must in_time "$RAFTFSCTL" --data "${DATA[$1]}" forget --wait /erased
 }
 has_come_by_snapshot() { must test "$(status_of "$1" snapshots-installed)" -ge 1; }
 all_are_equal() {
 	local said
-	said=$(within $((60 * SLOW)) "$RAFTFSCTL" --data "${DATA[1]}" verify) || fail "$said"
+	said=$(in_time "$RAFTFSCTL" --data "${DATA[1]}" verify) || fail "$said"
 	grep -qx 'n3: equal' <<<"$said" || fail "$said"
 	must trees_are_equal
 }
@@ -107,7 +106,7 @@ emulate raftfsctl
 note 'n3 is the node for arm64. It joins by a snapshot'
 node_launch 1 --secret "$SECRET"
 node_launch 2 --secret "$SECRET"
-wait_for 20 cluster_is_one || fail "n1 and n2 did not found a cluster"
+wait_for cluster_is_one || fail "n1 and n2 did not found a cluster"
 fill "${MNT[1]}/amd64"
 cut_logs 1
 invite 1 3
@@ -124,7 +123,7 @@ must test "$(cat "${MNT[2]}/arm64/old")" = updated
 cut_logs 3
 arm64 invite 3 4 --learner
 node_start 4
-wait_for 20 cluster_is_one || fail "n4 does not catch up"
+wait_for cluster_is_one || fail "n4 does not catch up"
 has_come_by_snapshot 4
 must test "$(status_of 3 snapshots-sent)" -ge 1
 all_are_equal
@@ -144,9 +143,9 @@ must node_stop 2
 must eval "echo acknowledged >'${MNT[1]}/tie'"
 node_kill9 1
 node_start 2 --secret "$SECRET"
-wait_for 20 leads 2 || fail "n2 does not lead, but '$(leader_by 2)'"
+wait_for leads 2 || fail "n2 does not lead, but '$(leader_by 2)'"
 must test "$(cat "${MNT[2]}/tie")" = acknowledged
 node_start 1 --secret "$SECRET"
-wait_for 20 cluster_is_one || fail "n1 does not return"
+wait_for cluster_is_one || fail "n1 does not return"
 all_are_equal
 must node_stop 3

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 300
 # future_stamps.sh - a cluster of 0.4.0 has deleted files and replaced a directory while
 # its clocks were ten years ahead. After the upgrade to level 7, that garbage is freed.
 set -u
@@ -18,7 +17,7 @@ site_uses() { ctl 1 limits /site --json | grep -q "\"bytes_used\": $1\b"; } # BY
 guard_begin 3
 clocks_begin
 for n in 1 2 3; do clocked "$n" launch "$n" "$old/raftfs"; done
-must wait_for 30 cluster_is_one
+must wait_for cluster_is_one
 must mkdir "${MNT[1]}/site" "$CLUSTER_DIR/site"
 must ctl 1 limits /site --bytes 2M >/dev/null
 head -c 400K /dev/urandom | tee "$CLUSTER_DIR/site/page" >"${MNT[1]}/site/key"
@@ -35,7 +34,7 @@ sleep 15 # garbage is freed after 10 s
 
 for n in 1 2 3; do clocked "$n" restart "$n" "$BUILT"; done
 must ctl 1 level now
-must wait_for 20 all_are_at 7
-must wait_for 90 site_uses 409600
+must wait_for all_are_at 7
+must wait_for site_uses 409600
 must ctl 1 forget --wait /site/key
 must test "$(ctl 2 show /f@0s 2>/dev/null)" = after

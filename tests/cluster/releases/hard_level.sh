@@ -14,12 +14,12 @@ RELEASE=0.3.0
 
 hard_is() { [[ $(status_of 1 hard) =~ ^$1 ]]; } # PATTERN
 is_soft_because() { # TEXT
-	wait_for 10 hard_is "no .wanted, but .*$1" || fail "hard: $(status_of 1 hard)"
+	wait_for hard_is "no .wanted, but .*$1" || fail "hard: $(status_of 1 hard)"
 	must grep -q "not hard yet, because .*$1" <(ctl 1 health --json)
 	node_freeze 2
 	gets writer 'EROFS|ETIMEDOUT' write x
 	node_thaw 2
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 }
 has_level_6() { (($(status_of 1 level | cut -d " " -f 1) >= 6)); }
 
@@ -29,14 +29,14 @@ holder_begin
 echo 'keep-mount = yes' >"$CLUSTER_DIR/n1.conf"
 launch 1 "$old/raftfs" --config "$CLUSTER_DIR/n1.conf" --holder "${SOCKET[1]}"
 launch 2 "$old/raftfs" --no-supervise
-must wait_for 20 node_is_up 1
-must wait_for 20 cluster_is_one
+must wait_for node_is_up 1
+must wait_for cluster_is_one
 puppet writer 1 file
 
 note "the holder of the release"
 echo 'hard = yes' >>"$CLUSTER_DIR/n1.conf"
 upgrade 1
-must wait_for 10 hard_is "no.*holder is of raftfs 0.3.0"
+must wait_for hard_is "no.*holder is of raftfs 0.3.0"
 
 note "level 5"
 holder_start 1
@@ -44,8 +44,8 @@ is_soft_because 'level 6'
 
 note "level 6, and the holder of the release again"
 restart 2 "$BUILT" --no-supervise
-must wait_for 20 ctl 1 level now
-must wait_for 20 has_level_6
+must wait_for ctl 1 level now
+must wait_for has_level_6
 must hard_is yes
 holder_signal 1 TERM
 RAFTFS=$old/raftfs holder_start 1
@@ -53,10 +53,10 @@ is_soft_because 'restart raftfs-holder'
 
 note "the advice works"
 holder_signal 1 TERM
-must wait_for 10 hard_is yes
+must wait_for hard_is yes
 node_freeze 2
 tell writer write x
-must wait_for 10 health_says 1 "calls wait.*for $((HOLDER_TIMEOUT + 1)) s"
+must wait_for health_says 1 "calls wait.*for $((HOLDER_TIMEOUT + 1)) s"
 node_thaw 2
 answers writer ok
 puppets_end

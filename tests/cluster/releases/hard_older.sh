@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long
 # hard_older.sh - the promises of hard_released.sh also hold for release 0.4.0.
 set -u

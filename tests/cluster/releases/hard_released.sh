@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long
 # hard_released.sh - the current program takes over a hard mount of the last release in
 # the middle of an outage. Calls that wait take effect once, locks that nobody has wanted
@@ -23,9 +22,9 @@ CLUSTER_NET=netns
 guard_begin 3
 NODE_OPTIONS+=" --hard --session-timeout=3"
 for n in 1 2 3; do launch "$n" "$old/raftfs"; done
-for n in 1 2 3; do must wait_for 20 node_is_up "$n"; done
-must wait_for 20 cluster_is_one
-must wait_for 20 is_hard
+for n in 1 2 3; do must wait_for node_is_up "$n"; done
+must wait_for cluster_is_one
+must wait_for is_hard
 lead 2
 
 note "programs use the mount of the release"
@@ -44,7 +43,7 @@ does successor wait flock ex, write next
 tell keeper write during
 tell loser write late
 tell emptier open "${MNT[1]}/emptier" trunc, close
-wait_for 20 calls_wait 3 || fail "not three calls wait"
+wait_for calls_wait 3 || fail "not three calls wait"
 
 note "the current program takes over"
 program_install "$(path_of 1)"

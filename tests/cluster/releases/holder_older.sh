@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 480
 # long half
 # holder_older.sh - the promises of holder_released.sh also hold for release 0.4.0, from
 # which the level rises. The long half adds 0.3.0.

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long half
 # holder_released.sh - the processes of the last release that outlive an upgrade work
 # with the current daemon: the holder, the volume plugin, `raftfsctl run` and
@@ -22,8 +21,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 start_kept() { # PROGRAM: on n1
 	launch 1 "$1" --keep-mount --holder "${SOCKET[1]}"
-	must wait_for 20 node_is_up 1
-	must wait_for 20 cluster_is_one
+	must wait_for node_is_up 1
+	must wait_for cluster_is_one
 }
 
 # --- What runs on n1 -------------------------------------------------------------
@@ -39,23 +38,23 @@ run_goes_on() {
 	local rc=0
 	does job write x
 	OUTPUT+=x
-	must test "$(within 20 tr -d '\n' <"${MNT[2]}/jobs/output")" = "$OUTPUT"
-	within 20 "$RAFTFSCTL" run --wait 0 "${MNT[2]}/jobs/lock" -- true 2>/dev/null || rc=$?
+	must test "$(in_time tr -d '\n' <"${MNT[2]}/jobs/output")" = "$OUTPUT"
+	in_time "$RAFTFSCTL" run --wait 0 "${MNT[2]}/jobs/lock" -- true 2>/dev/null || rc=$?
 	[ "$rc" = 75 ] || fail "a second run exits with $rc"
 }
 run_has_ended() {
-	wait_for 20 puppet_is_gone job || fail "the run goes on"
+	wait_for puppet_is_gone job || fail "the run goes on"
 	unset 'PUPPET[job]'
 }
 run_end() { # it frees its lock without a delay
 	must kill -TERM "${PUPPET[job]}"
 	run_has_ended
-	must within 20 "$RAFTFSCTL" run --wait 0 "${MNT[2]}/jobs/lock" -- true
+	must in_time "$RAFTFSCTL" run --wait 0 "${MNT[2]}/jobs/lock" -- true
 }
 
 # Prints their inode numbers, which change if a file is removed and registered again.
 registered_files() {
-	within 20 stat -c %i "${MNT[2]}/service" "${MNT[2]}"/volumes/.plugin/uses/* 2>/dev/null
+	in_time stat -c %i "${MNT[2]}/service" "${MNT[2]}"/volumes/.plugin/uses/* 2>/dev/null
 }
 files_are_registered() { [ "$(registered_files | wc -l)" = 2 ]; }
 files_are_new() { files_are_registered && ! registered_files | grep -qxF "$FILES"; }
@@ -73,20 +72,20 @@ plugin_works() {
 take_locks() { # RAFTFSCTL
 	does container wait flock ex
 	run_begin "$1"
-	wait_for 30 files_are_new || fail "the files are not registered"
+	wait_for files_are_new || fail "the files are not registered"
 	FILES=$(registered_files) SESSION=$(status_of 1 session) HOLDER_PID=$(holder_of 1)
 }
 nothing_is_lost() { # AFTER-WHAT
 	note "$1"
 	container_works 1
-	within 20 flock --nonblock --conflict-exit-code 9 "${MNT[2]}/app/file" true
+	in_time flock --nonblock --conflict-exit-code 9 "${MNT[2]}/app/file" true
 	[ $? = 9 ] || fail "the lock of the container is lost"
 	run_goes_on
 	plugin_works
 	[ "$(registered_files)" = "$FILES" ] || fail "a registered file was removed"
 	must test "$(status_of 1 session)" = "$SESSION"
 	must holder_is 1 "$HOLDER_PID"
-	must wait_for 10 holder_answers
+	must wait_for holder_answers
 }
 holder_answers() { [ "$(status_of 1 keep-mount)" = yes ]; }
 has_new_holder() {
@@ -150,7 +149,7 @@ if [ -n "${LONG:-}" ]; then
 	nothing_is_lost "an upgrade of the leader, under a current run"
 
 	holder_signal 1 TERM
-	must wait_for 20 has_new_holder
+	must wait_for has_new_holder
 	HOLDER_PID=$(holder_of 1)
 	must cmp "/proc/$HOLDER_PID/exe" "$BUILT"
 	go_back
@@ -159,7 +158,7 @@ if [ -n "${LONG:-}" ]; then
 	nothing_is_lost "a stop and a start of the release under the current holder"
 
 	RAFTFS=$old/raftfs holder_start 1
-	must wait_for 20 has_new_holder
+	must wait_for has_new_holder
 	HOLDER_PID=${HOLDER[1]}
 	upgrade 1
 	nothing_is_lost "an upgrade under the holder of the release again"
@@ -176,7 +175,7 @@ must cmp "/proc/$HOLDER_PID/exe" "$old/raftfs"
 note "the current plugin knows the uses of its predecessor"
 must plugin_stop 1
 plugin_start 1
-must wait_for 20 files_are_registered
+must wait_for files_are_registered
 plugin_works
 works 1 Unmount Name=data ID=a
 works 2 Remove Name=data
@@ -184,7 +183,7 @@ works 2 Remove Name=data
 note "the commands of the release end as usual"
 run_end
 must kill -TERM "$register"
-must wait_for 20 has_exited "$register"
+must wait_for has_exited "$register"
 must test ! -e "${MNT[2]}/service"
 for i in 1 2; do must plugin_stop "$i"; done
 container_end 1

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long half
 # interface.sh [COMMIT] - what scripts could rely on in each release is still
 # there: the options and commands in --help and in the manuals, the exit codes,
@@ -19,7 +18,7 @@ export LC_ALL=C
 # --- An interface as a list of facts, one on each line ---------------------------
 
 label() { sed "s|^|$1: |"; }
-list_folder() { within $((5 * SLOW)) ls "$1"; }
+list_folder() { in_time ls "$1"; }
 
 help_facts() { # PROGRAM
 	local help
@@ -66,7 +65,7 @@ walk("", json.load(sys.stdin))'
 
 exit_code() { # PROGRAM ARGUMENT...: runs it on the data folder of n1
 	local words="${1##*/} ${*:2}"
-	within $((20 * SLOW)) "$1" --data "${DATA[1]}" "${@:2}" >/dev/null 2>&1 </dev/null
+	in_time "$1" --data "${DATA[1]}" "${@:2}" >/dev/null 2>&1 </dev/null
 	echo "exit code $?: $words"
 }
 
@@ -86,13 +85,13 @@ running_facts() {
 	done
 	ctl 1 status | text_facts | label status
 	ctl 1 status --json | json_facts | label 'status --json'
-	within $((5 * SLOW)) cat "${MNT[1]}/.raftfs/status" | text_facts | label .raftfs/status
-	within $((5 * SLOW)) cat "${MNT[1]}/.raftfs/status.json" | json_facts |
+	in_time cat "${MNT[1]}/.raftfs/status" | text_facts | label .raftfs/status
+	in_time cat "${MNT[1]}/.raftfs/status.json" | json_facts |
 		label .raftfs/status.json
 }
 
 metric_facts() { sed -E -e '/^# HELP/d' -e '/^#/!s/ [^ ]+$//' -e 's/="[^"]*"//g'; }
-in_mount() { within $((5 * SLOW)) env -C "${MNT[1]}" "$@"; } # COMMAND...
+in_mount() { in_time env -C "${MNT[1]}" "$@"; } # COMMAND...
 
 # What came with release 0.2.0.
 # shellcheck disable=SC2086 # each string is a list of arguments
@@ -233,7 +232,7 @@ cp man/*.[0-9] "$lossy/"
 sed -i '/at-start/d' "$lossy"/*.[0-9]
 grep -v 'Fl -snapshot-rate' man/raftfs.8 >"$lossy/raftfs.8"
 grep -v promote man/raftfsctl.8 >"$lossy/raftfsctl.8"
-list_folder() { within $((5 * SLOW)) ls --ignore=leader "$1"; }
+list_folder() { in_time ls --ignore=leader "$1"; }
 
 describe reduced "$lossy" "$lossy"
 for fact in 'raftfsctl --help: --socket' 'raftfsctl --help: transfer' \

@@ -15,8 +15,8 @@ done
 hide_secret() { sed -E 's/\r//; s/-[0-9a-f]{32}@/-SECRET@/'; }
 invites() { # RAFTFSCTL
 	local command="$1 --data ${DATA[1]} invite n2"
-	within 20 sh -c "$command" | hide_secret
-	within 20 script -qec "$command" /dev/null </dev/null | hide_secret
+	in_time sh -c "$command" | hide_secret
+	in_time script -qec "$command" /dev/null </dev/null | hide_secret
 }
 
 cluster_begin 1
@@ -26,7 +26,7 @@ Type this as root on n2, within an hour:
     raftfsctl join n2-SECRET@${ADDR[1]}"
 for daemon in "${builds[@]/%//raftfs}" "$RAFTFS"; do
 	RAFTFS=$daemon node_start 1 --secret "$CLUSTER_DIR/secret"
-	must wait_for 20 ctl 1 invite n2 >/dev/null
+	must wait_for ctl 1 invite n2 >/dev/null
 	for client in "${builds[@]/%//raftfsctl}" "$RAFTFSCTL"; do
 		said=$(invites "$client")
 		[ "$said" = "$expected" ] || fail "$client with $daemon says: $said"
@@ -36,6 +36,6 @@ done
 
 note "a name that is an address gets a warning and its invitation, also on a terminal"
 node_start 1 --secret "$CLUSTER_DIR/secret"
-must wait_for 20 ctl 1 member remove n2
-mentions 0 'warning: *raftfsctl join 127.0.0.5-' within 20 \
+must wait_for ctl 1 member remove n2
+mentions 0 'warning: *raftfsctl join 127.0.0.5-' in_time \
 	script -qec "exec $RAFTFSCTL --data ${DATA[1]} invite 127.0.0.5" /dev/null </dev/null

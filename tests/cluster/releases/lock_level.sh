@@ -26,19 +26,19 @@ cluster_begin 3
 node_launch 1
 node_launch 2
 RAFTFS=$old/raftfs node_start 3
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 puppet a 1 file
 puppet b 2 file
 locks_are_refused
 
 must node_stop 3
 node_start 3
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 locks_are_refused
 
 must ctl 1 level now
-must wait_for 20 has_level_of_locks 1
-must wait_for 20 has_level_of_locks 2
+must wait_for has_level_of_locks 1
+must wait_for has_level_of_locks 2
 for kind in flock posix ofd; do
 	does a try "$kind" ex
 	gets b EAGAIN try "$kind" ex

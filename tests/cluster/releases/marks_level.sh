@@ -24,7 +24,7 @@ cluster_begin 3
 node_launch 1 --avoid-leading
 node_launch 2
 RAFTFS=$old/raftfs node_start 3
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 must grep -q 'avoid-leading has no effect until' "${LOG[1]}"
 must ctl 1 transfer n3
 commands_are_refused 'n3 leads and runs an older raftfs'
@@ -33,7 +33,7 @@ commands_are_refused 'this needs level 5, and the cluster is at level 4'
 
 must node_stop 3
 node_start 3
-must wait_for 20 cluster_is_one
-must wait_for 10 ctl 1 level now
-must wait_for 10 has_mark 3
-must wait_for 10 another_leads
+must wait_for cluster_is_one
+must wait_for ctl 1 level now
+must wait_for has_mark 3
+must wait_for another_leads

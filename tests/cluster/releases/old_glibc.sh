@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 1500
 # old_glibc.sh - the programs of the archive run on a system that has no library but glibc 2.34
 # and OpenSSL 3.0, in one encrypted cluster with those of the package. Open files and locks
 # survive a crash, an upgrade and, with a holder, a stop.
@@ -111,7 +110,7 @@ must "$OLD/run" "$CLUSTER_DIR/runtime"
 note 'n1 and n2 found the cluster, and n3 joins'
 node_launch 1 --secret "$SECRET"
 old node_launch 2 --secret "$SECRET"
-wait_for 20 cluster_is_one || fail "n1 and n2 did not found a cluster"
+wait_for cluster_is_one || fail "n1 and n2 did not found a cluster"
 must cp -a docs "${MNT[2]}"
 old invite 2 3
 old kept_start 3
@@ -146,7 +145,7 @@ note 'The volume plugin'
 "$OLD/run" "$PREFIX/bin/raftfs-volumes" --socket "$CLUSTER_DIR/plugin" \
 	--state "$CLUSTER_DIR/volumes" "${MNT[2]}" &
 cluster_state "pid $! $CLUSTER_DIR"
-must wait_for 10 curl --silent --fail --unix-socket "$CLUSTER_DIR/plugin" --data '{"Name":"v"}' \
+must wait_for curl --silent --fail --unix-socket "$CLUSTER_DIR/plugin" --data '{"Name":"v"}' \
 	http://plugin/VolumeDriver.Create
 must test -d "${MNT[1]}/volumes/v"
 must kill $!
@@ -156,7 +155,7 @@ must old ctl 2 snapshot save "$CLUSTER_DIR/of-archive"
 must ctl 1 snapshot save "$CLUSTER_DIR/of-package"
 must "$RAFTFSCTL" snapshot verify "$CLUSTER_DIR/of-archive"
 must "$OLD/raftfsctl" snapshot verify "$CLUSTER_DIR/of-package"
-must within $((60 * SLOW)) "$OLD/raftfsctl" --data "${DATA[2]}" verify
+must in_time "$OLD/raftfsctl" --data "${DATA[2]}" verify
 must trees_are_equal
 container_end 3
 kept_umount 3

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 600
 # long half
 # one-log.sh - each release and this program apply the same log with the same
 # results: the same state and the same answers. The level rises from 1 to the

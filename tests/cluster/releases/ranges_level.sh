@@ -13,7 +13,7 @@ copies() { cp "$file" "$file.copy" && cmp "$file" "$file.copy"; }
 cluster_begin 1
 gunzip <tests/released/backup-2.gz >"$CLUSTER_DIR/backup" || fail "no backup"
 node_start 1 --restore "$CLUSTER_DIR/backup"
-wait_for 20 cluster_is_one || fail "no leader"
+wait_for cluster_is_one || fail "no leader"
 file=${MNT[1]}/ranges
 echo v >"$file" && must truncate -s 100000 "$file"
 
@@ -23,6 +23,6 @@ must test "$(first_hole "${MNT[1]}/.raftfs/status")" -gt 0
 must copies
 
 must ctl 1 level now
-wait_for 20 punch || fail "fallocate is still refused"
+wait_for punch || fail "fallocate is still refused"
 must test "$(first_hole "$file")" = 0
 must copies

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # released.sh - the current programs open the data directory and the backup that
 # the first release made (tests/released/make.sh), and the backups of later
 # formats, and find the same tree. The first release can then use the directory
@@ -50,7 +49,7 @@ gunzip <"$released/tree.gz" >"$CLUSTER_DIR/tree" || fail "no fixtures"
 for backup in backup backup-2; do
 	gunzip <"$released/$backup.gz" >"$CLUSTER_DIR/backup" || fail "no $backup"
 	opens "the $backup" --restore "$CLUSTER_DIR/backup"
-	wait_for 30 unlinked_is_gone ||
+	wait_for unlinked_is_gone ||
 		fail "$(inodes_in_use) inodes, $(inodes_listed) listed"
 	must node_stop 1
 	rm -r "${DATA[1]}"
@@ -62,7 +61,7 @@ node_start 1 --restore "$CLUSTER_DIR/backup"
 must test "$(getfattr --only-values -n user.colour "${MNT[1]}/hard")" = blue
 getfacl -n "${MNT[1]}/dir" | grep -qx default:user:1234:rw- || fail "no ACL"
 must test "$(stat -f -c %c "${MNT[1]}")" = 5000
-must within 20 flock -n "${MNT[1]}/hard" true
+must in_time flock -n "${MNT[1]}/hard" true
 must node_stop 1
 rm -r "${DATA[1]}"
 
@@ -89,7 +88,7 @@ rm -r "${DATA[1]}"
 mkdir "${DATA[1]}" && tar -C "${DATA[1]}" -xzf "$released/data.tar.gz" ||
 	fail "no data folder"
 opens "the data folder"
-wait_for 30 unlinked_is_gone || fail "$(inodes_in_use) inodes, $(inodes_listed) listed"
+wait_for unlinked_is_gone || fail "$(inodes_in_use) inodes, $(inodes_listed) listed"
 must change
 must node_stop 1
 
@@ -119,7 +118,7 @@ must node_stop 1
 rm -r "${DATA[1]}"
 RAFTFS=$new
 node_start 1
-must within 20 bash -c 'echo new >"$1/file"' _ "${MNT[1]}"
+must in_time bash -c 'echo new >"$1/file"' _ "${MNT[1]}"
 must ctl 1 snapshot save "$CLUSTER_DIR/backup"
 must node_stop 1
 files() { find "${DATA[1]}" -type f -print0 | sort -z | xargs -0 cksum; }

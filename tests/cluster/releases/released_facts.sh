@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 320
 # long half
 # released_facts.sh - the current programs open the encrypted data directories and
 # the backups that releases from 0.2.0 on wrote (tests/released/make.sh). They find
@@ -41,7 +40,7 @@ end() {
 
 hard_is_unlocked() { ctl 1 locks >"$CLUSTER_DIR/locks" && ! grep -q /hard "$CLUSTER_DIR/locks"; }
 locks_are_freed() {
-	must wait_for 30 hard_is_unlocked
+	must wait_for hard_is_unlocked
 	puppet taker 1 hard
 	does taker try flock ex, try posix ex
 	puppets_end
@@ -96,7 +95,7 @@ data_opens() {
 	must test "$(status_of 1 encrypted)" = yes
 	must members_are 1 "n1=voter n2=learner"
 	locks_are_held
-	must within 20 flock -n "${MNT[1]}/dir/small" true # from level 6 on, a lock is dormant
+	must in_time flock -n "${MNT[1]}/dir/small" true # from level 6 on, a lock is dormant
 	[ "$name" = 0.2.0 ] || scripts_go_on
 	must node_stop 1
 	start --session-timeout 2

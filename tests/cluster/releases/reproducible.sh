@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 3600
 # reproducible.sh - a release can be made, verified and reproduced with the commands of
 # docs/install.md. The second build has another user, directory, date, umask, locale and time
 # zone. The SBOM lists what the release contains, and verification notices forgeries.

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long
 # rolling.sh - five nodes are restarted one after the other while clients write
 # on the others. No change fails, none takes longer than --timeout, and none is

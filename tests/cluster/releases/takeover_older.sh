@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1200
 # long half
 # takeover_older.sh - the promises of takeover_released.sh also hold for the releases
 # between the first and the last. The short half has the last one from which the level rises.

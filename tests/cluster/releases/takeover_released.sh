@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 400
 # long half
 # takeover_released.sh - the current program takes over live mounts of the last
 # release, at `raftfsctl upgrade` or after a crash, and works under that release's
@@ -43,16 +42,16 @@ watches_start() { # N
 	watch_start watch-old "$old/raftfsctl" --data "${DATA[$1]}" watch "/$round/watched"
 	watch_start watch-new "$RAFTFSCTL" --data "${DATA[$1]}" watch "/$round/watched"
 	watch_start events cat "${MNT[$1]}/.raftfs/events"
-	wait_for 30 is_heard_now || fail "the watches do not begin"
+	wait_for is_heard_now || fail "the watches do not begin"
 }
 announce() { # NAME: another node makes this file
-	must within $((30 * SLOW)) touch "$there/watched/$1"
+	must in_time touch "$there/watched/$1"
 	announced+=("$1")
 }
 watches_end() {
 	local name watch pid count
 	for name in "${announced[@]}"; do
-		wait_for 20 have_heard "$name" || fail "$name is missed by: $(cd "$CLUSTER_DIR" &&
+		wait_for have_heard "$name" || fail "$name is missed by: $(cd "$CLUSTER_DIR" &&
 			grep -L "$name" "${WATCHES[@]}" && cat watch.errors)"
 		for watch in watch-old watch-new; do # inotify may repeat an event
 			count=$(grep -c " create /$round/watched/$name$" "$CLUSTER_DIR/$watch")
@@ -62,7 +61,7 @@ watches_end() {
 	done
 	must kill -KILL "${watchers[@]}"
 	for pid in "${watchers[@]}"; do
-		must wait_for 10 is_dead "$pid"
+		must wait_for is_dead "$pid"
 	done
 }
 
@@ -98,7 +97,7 @@ survives() { # WAY N
 	local n=$2 session round=round$((++rounds))
 	local here=${MNT[n]}/$round there=${MNT[n % 3 + 1]}/$round
 	note "$1: n$n, a $(status_of "$n" role)"
-	must within 20 mkdir -p "$here/watched"
+	must in_time mkdir -p "$here/watched"
 	session=$(status_of "$n" session)
 	watches_start "$n"
 	puppet mapper "$n" "$round/map"
@@ -112,11 +111,11 @@ survives() { # WAY N
 	watches_end
 	if [ -n "$has_maps" ]; then
 		does mapper store BE, fsync
-		must test "$(within 20 cat "$there/map")" = BEfore
+		must test "$(in_time cat "$there/map")" = BEfore
 	fi
 	[ "$(status_of "$n" session)" = "$session" ] || fail "n$n has left session $session"
 	puppets_end
-	must wait_for 10 no_locks "$n"
+	must wait_for no_locks "$n"
 }
 
 go_back() { # N
@@ -130,7 +129,7 @@ go_back() { # N
 	trees_are_equal || fail "the trees differ"
 }
 status_inodes() { # N
-	within 20 stat -c '%n %i %A' "${MNT[$1]}"/.raftfs/{status,status.json,health,leader} \
+	in_time stat -c '%n %i %A' "${MNT[$1]}"/.raftfs/{status,status.json,health,leader} \
 		"${MNT[$1]}"/.raftfs/{socket,metrics,events,history}
 }
 
@@ -139,14 +138,14 @@ NODE_OPTIONS+=" --session-timeout=60"
 rounds=0 has_maps=yes
 kernel_allows 6 6 "shared maps on a mount of $RELEASE" || has_maps=''
 for i in 1 2 3; do launch "$i" "$old/raftfs"; done
-for i in 1 2 3; do must wait_for 20 node_is_up "$i"; done
-must wait_for 20 cluster_is_one
+for i in 1 2 3; do must wait_for node_is_up "$i"; done
+must wait_for cluster_is_one
 lead 2
 
 inodes=$(status_inodes 1) || fail "n1 lacks a status file"
 survives upgrade 1
 must test "$(status_inodes 1)" = "$inodes"
-must test "$(within 20 readlink "${MNT[1]}/.raftfs/local")" = ../nodes/n1
+must test "$(in_time readlink "${MNT[1]}/.raftfs/local")" = ../nodes/n1
 survives kill 1
 must runs 1 "$BUILT"
 must guard_is_old 1

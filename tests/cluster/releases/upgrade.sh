@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 7500
 # long half
 # upgrade.sh - three nodes of each release are upgraded and rolled back one
 # by one, in random order, while clients write on all of them. Some are killed
@@ -72,7 +71,7 @@ back_and_forth() {
 		trees_are_equal "work/$round" || fail "$round: the trees differ"
 	done
 	switch_all
-	wait_for 20 cluster_is_one || fail "no cluster of new nodes"
+	wait_for cluster_is_one || fail "no cluster of new nodes"
 	trees_are_equal || fail "the trees differ"
 }
 
@@ -90,13 +89,13 @@ no_way_back() {
 		fail "a change of the limits is not refused at level 1"
 	ctl 1 level now || fail "the level is not raised"
 	for ((n = 1; n <= NODES; n++)); do
-		wait_for 20 level_is_raised "$n" || fail "n$n: level $(ctl "$n" level)"
+		wait_for level_is_raised "$n" || fail "n$n: level $(ctl "$n" level)"
 	done
 	must node_stop 1
 	RAFTFS=$old node_launch 1
 	node_ends 1 "${REFUSAL_OF[$release]}"
 	node_start 1
-	wait_for 20 cluster_is_one || fail "n1 did not come back"
+	wait_for cluster_is_one || fail "n1 did not come back"
 	trees_are_equal || fail "the trees differ"
 }
 way_back_stays_open() {
@@ -104,7 +103,7 @@ way_back_stays_open() {
 	must test "$(ctl 1 level)" = "${LEVEL_OF[$release]}"
 	must node_stop 1
 	RAFTFS=$old node_start 1
-	wait_for 20 cluster_is_one || fail "n1 did not go back"
+	wait_for cluster_is_one || fail "n1 did not go back"
 	trees_are_equal || fail "the trees differ"
 }
 

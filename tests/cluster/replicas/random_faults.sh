@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 5400
 # long
 # random_faults.sh - in a tree of $FILES files under load, $ROUNDS rounds of
 # verification without a fault raise no alarm, over restarts, repairs, snapshots
@@ -34,7 +33,7 @@ draw() { # BOUND: sets $DRAWN
 	DRAWN=$((0x${hash:0:12} % $1))
 }
 count() { TALLY[$1]=$((${TALLY[$1]:-0} + 1)); }
-patient_ctl() { within $((60 * SLOW)) "$RAFTFSCTL" --data "${DATA[$1]}" "${@:2}"; }
+patient_ctl() { in_time "$RAFTFSCTL" --data "${DATA[$1]}" "${@:2}"; }
 verify() { patient_ctl "$1" verify >"$CLUSTER_DIR/verdict" 2>&1; } # N
 
 # --- The tree and its load ----------------------------------------------------
@@ -64,9 +63,9 @@ is_whole() { [ "$(status_of "$1" repair)" = none ]; }                      # N
 await_cluster() {
 	local n
 	for n in 1 2 3; do
-		wait_for 60 is_whole "$n" || fail "n$n: repair: $(status_of "$n" repair)"
+		wait_for is_whole "$n" || fail "n$n: repair: $(status_of "$n" repair)"
 	done
-	wait_for 60 cluster_is_one || fail "the nodes are not one cluster"
+	wait_for cluster_is_one || fail "the nodes are not one cluster"
 }
 assert_no_other_repair() {
 	local n
@@ -96,7 +95,7 @@ compare_states() { # N N
 }
 assert_equal() { # N N
 	load pause 1 2 3
-	wait_for 60 compare_states "$1" "$2" || fail "the log does not come to rest"
+	wait_for compare_states "$1" "$2" || fail "the log does not come to rest"
 	load check 1 2 3
 }
 
@@ -139,11 +138,11 @@ restore() {
 	PEERS=n1=${ADDR[1]}
 	node_start 1 --restore "$CLUSTER_DIR/backup"
 	for n in 2 3; do
-		must wait_for 20 ctl 1 member add "n$n" "${ADDR[n]}" >/dev/null
+		must wait_for ctl 1 member add "n$n" "${ADDR[n]}" >/dev/null
 		JOIN[n]=${ADDR[1]}
 		node_start "$n"
 	done
-	must wait_for 60 members_are 1 "n1=voter n2=voter n3=voter"
+	must wait_for members_are 1 "n1=voter n2=voter n3=voter"
 	must rm -r "${MNT[1]}/load"
 	start_load
 }
@@ -193,7 +192,7 @@ plant_content() { # N SEED: sets $FAULT, and $NAMED to the path of the file
 	FAULT="content of $NAMED"
 }
 flip_byte() { # N SEED: sets $FAULT. A running node may remove the chosen file.
-	FAULT=$(wait_for 5 python3 "$HELPER" flip "${DATA[$1]}" "$2") || fail "no flip"
+	FAULT=$(wait_for python3 "$HELPER" flip "${DATA[$1]}" "$2") || fail "no flip"
 	FAULT="flip $FAULT"
 }
 has_begun_repair() { (($(repairs_of "$1") > REPAIRS[$1])); } # N
@@ -209,7 +208,7 @@ plant() { # N
 	draw 8000000
 	seed=$DRAWN PLACE=follower NAMED=''
 	if [ "$way" = flip_running ]; then
-		((!leads)) || must wait_for 20 lead "$1"
+		((!leads)) || must wait_for lead "$1"
 		[ "$(leader_by "$1")" != "$1" ] || PLACE=leader
 		load lenient "$1"
 		flip_byte "$1" "$seed"
@@ -217,7 +216,7 @@ plant() { # N
 		return
 	fi
 	restart "$1" "$way" "$1" "$seed"
-	((!leads)) || must wait_for 20 leads_or_repairs "$1"
+	((!leads)) || must wait_for leads_or_repairs "$1"
 	if [ "$(leader_by "$1")" = "$1" ] && ! has_begun_repair "$1"; then
 		PLACE=leader
 	fi
@@ -225,7 +224,7 @@ plant() { # N
 }
 
 await_equal() { # N: another node than the one with the fault
-	wait_for 120 verify "$1" || fail "verify: $(<"$CLUSTER_DIR/verdict")"
+	wait_for verify "$1" || fail "verify: $(<"$CLUSTER_DIR/verdict")"
 }
 # shellcheck disable=SC2086 # FAULT has words
 excuse() {

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long
 # repair_mount.sh - under a guard or systemd, a repair does not cost the mount,
 # and nothing of the wrong state outlives it. A node that is damaged again and
@@ -19,7 +18,7 @@ stop_and_spoil() { # N
 	: >"${LOG[$1]}"
 }
 exits_with() { # N CODE
-	wait_for 20 node_is_gone "$1" || fail "n$1 goes on"
+	wait_for node_is_gone "$1" || fail "n$1 goes on"
 	wait "${PID[$1]}"
 	[ $? = "$2" ] || fail "n$1 does not exit with $2"
 	PID[$1]=''
@@ -39,20 +38,20 @@ stop_and_spoil 3
 NOTIFY_SOCKET=$CLUSTER_DIR/notify RAFTFS_REPAIRS="8 $(boot_ms)" \
 	NODE_OPTIONS=${NODE_OPTIONS/--supervise/} node_start 3
 exec 7<"${MNT[3]}/kept"
-must within 20 touch "${MNT[1]}/first"
-wait_for 20 has_logged 3 'the mount serves the tree again' || fail "n3 has lost its mount"
-[ "$(within 20 cat <&7)" = text ] || fail "the open file is lost"
+must in_time touch "${MNT[1]}/first"
+wait_for has_logged 3 'the mount serves the tree again' || fail "n3 has lost its mount"
+[ "$(in_time cat <&7)" = text ] || fail "the open file is lost"
 exec 7<&-
 grep -qz '^RAFTFS_REPAIRS=9 ' "/proc/${PID[3]}/environ" || fail "the repair is not counted"
 
 note "after ten repairs in a row the node ends, and its next start repairs it"
 stop_and_spoil 3
 RAFTFS_REPAIRS="10 $(boot_ms)" node_launch 3
-must within 20 touch "${MNT[1]}/second"
+must in_time touch "${MNT[1]}/second"
 exits_with 3 3
 must has_logged 3 'repaired 10 times in a row'
 node_start 3
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 trees_are_equal || fail "the trees differ"
 
 note "a node without peers is not started again"
@@ -63,6 +62,6 @@ NODES=1 PEERS=n1=${ADDR[1]} DATA[1]=$CLUSTER_DIR/alone
 cluster_start
 stop_and_spoil 1
 node_start 1
-within 20 touch "${MNT[1]}/third" 2>/dev/null && fail "a damaged node makes a file"
+in_time touch "${MNT[1]}/third" 2>/dev/null && fail "a damaged node makes a file"
 exits_with 1 1
 ! grep -q 'start.* again' "${LOG[1]}" || fail "the node was started again"

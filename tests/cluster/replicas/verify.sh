@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # verify.sh - `raftfsctl verify` names the member and the file that differ. The
 # minority repairs itself, also unasked. Without a majority nothing is deleted or
 # spread, and the manual's steps decide.
@@ -36,7 +35,7 @@ health() { # N CODE: sets $said
 }
 has() { grep -qF -- "$1" <<<"$said" || fail "\"$1\" is missing in: $said"; }
 says_how_to_decide() { health "$1" 2 && [[ $said == *'raftfsctl member remove'* ]]; }
-policy_is() { [ "$(within 10 cat "${MNT[$1]}/$FILE" 2>&1)" = "allow=$2" ]; } # N WORD
+policy_is() { [ "$(in_time cat "${MNT[$1]}/$FILE" 2>&1)" = "allow=$2" ]; } # N WORD
 is_found_equal() { [[ $(status_of "$1" verified) == 'the only replica passes'* ]]; }
 was_repaired() { [ -d "${DATA[$1]}/damaged" ] && policy_is "$1" no_; }
 
@@ -62,7 +61,7 @@ has 'raftfs_verify_result{result="equal"} 1'
 
 note "a member that is down is not equal"
 stop_and_spoil 3
-must wait_for 10 leader_is_known
+must wait_for leader_is_known
 verify 1 1
 has 'n3: absent'
 
@@ -70,11 +69,11 @@ note "after its start, the wrong member is found unasked and repairs itself"
 node_start 3
 exec 7<"${MNT[3]}/$FILE"
 policy_is 3 yes || fail "n3 does not have the fault"
-wait_for 30 was_repaired 3 || fail "n3 is not repaired"
-[ "$(within 10 cat <&7)" = allow=no_ ] || fail "the open file is lost"
+wait_for was_repaired 3 || fail "n3 is not repaired"
+[ "$(in_time cat <&7)" = allow=no_ ] || fail "the open file is lost"
 exec 7<&-
 for n in 1 2 3; do
-	wait_for 10 health "$n" 0 || fail "n$n: $said"
+	wait_for health "$n" 0 || fail "n$n: $said"
 done
 said=$(ctl 2 metrics)
 has 'raftfs_verify_differences_total 1'
@@ -84,15 +83,15 @@ must rm -r "${DATA[3]}/damaged"
 note "a wrong leader is named, and hands over"
 stop_and_spoil 1
 node_start 1
-must wait_for 10 cluster_is_one
+must wait_for cluster_is_one
 must ctl 1 transfer n1
 verify 2 1
 has 'n1: different'
 has "differs: $SHOWN"
-wait_for 30 was_repaired 1 || fail "n1 is not repaired"
+wait_for was_repaired 1 || fail "n1 is not repaired"
 must grep -q 'handing over' "${LOG[1]}"
 failed=$(sed -n 's/.*verification failed at index \([0-9]*\).*/\1/p' "${LOG[2]}" | tail -n 1)
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 verify 1 0
 ! grep "are equal index=$failed " "${LOG[1]}" || fail "the repair has replayed its round"
 must rm -r "${DATA[1]}/damaged"
@@ -104,9 +103,9 @@ rot 2
 verify 3 1
 has 'the database of n1, n2 is damaged'
 for n in 1 2; do
-	wait_for 40 was_repaired "$n" || fail "n$n is not repaired"
+	wait_for was_repaired "$n" || fail "n$n is not repaired"
 done
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 verify 3 0
 must rm -r "${DATA[1]}/damaged" "${DATA[2]}/damaged"
 
@@ -114,12 +113,12 @@ note "no majority: nothing is deleted"
 stop_and_spoil 2
 must node_stop 3
 node_start 2
-must wait_for 20 within 10 touch "${MNT[2]}/quorum"
+must wait_for in_time touch "${MNT[2]}/quorum"
 verify 1 1
 has 'no majority decides between n1, n2'
 has "differs: $SHOWN"
 ! grep -a licy "${MNT[1]}"/.raftfs/{health,status,status.json} || fail "any user sees the path"
-wait_for 5 says_how_to_decide 2 || fail "n2: $said"
+wait_for says_how_to_decide 2 || fail "n2: $said"
 said=$(ctl 2 snapshot save "$CLUSTER_DIR/backup" 2>&1) || fail "no backup: $said"
 has 'the trees of the members differ'
 
@@ -141,10 +140,10 @@ has 'save the backup on another node'
 
 note "the user decides"
 node_start 1
-must wait_for 20 within 10 touch "${MNT[1]}/quorum"
+must wait_for in_time touch "${MNT[1]}/quorum"
 must ctl 1 member remove n3
 must ctl 1 member remove n2
-wait_for 20 is_found_equal 1 || fail "n1 alone is not equal"
-wait_for 10 health 1 0 || fail "n1: $said"
+wait_for is_found_equal 1 || fail "n1 alone is not equal"
+wait_for health 1 0 || fail "n1: $said"
 policy_is 1 no_ || fail "n1 has lost its tree"
 ! ls -d "${DATA[1]}/damaged" "${DATA[2]}/damaged" 2>/dev/null || fail "a tree was set aside"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 600
 # long half
 # fence.sh - once a run has lost its lock, no change of its processes is applied,
 # and nobody else is affected. ONLY=NAME runs one case.
@@ -25,9 +24,9 @@ node_launch 1
 node_launch 2
 RAFTFS=in_pid_namespace NODE_OPTIONS=${NODE_OPTIONS/--supervise/} node_launch 3
 for i in 1 2 3; do
-	wait_for 20 node_is_up "$i" || fail "n$i did not start"
+	wait_for node_is_up "$i" || fail "n$i did not start"
 done
-wait_for 20 cluster_is_one || fail "they did not become one cluster"
+wait_for cluster_is_one || fail "they did not become one cluster"
 run_cases tests/cluster/scripts/fence.py
 for first in ${LONG:+daemon command keeper runner}; do
 	run_cases tests/cluster/scripts/fence.py "$first"
@@ -38,7 +37,7 @@ if [ "${ONLY:-hidepid}" = hidepid ]; then
 	note "with hidepid, the runner says that there is no fence"
 	node_stop 2
 	RAFTFS=with_hidepid node_launch 2
-	wait_for 20 on_n2 grep -qs '^quorum: yes' "${MNT[2]}/.raftfs/status" ||
+	wait_for on_n2 grep -qs '^quorum: yes' "${MNT[2]}/.raftfs/status" ||
 		fail "n2 did not start"
 	said=$(on_n2 timeout $((20 * SLOW)) "$RAFTFSCTL" run "${MNT[2]}/lock" -- true 2>&1) ||
 		fail "the run failed: $said"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1200
 # long half
 # leader_kills.sh - registered files cost no commit while nothing changes, and neither
 # do running commands. Kills of the leader stop no command of another node, and remove
@@ -38,8 +37,8 @@ end() {
 	cluster_end
 }
 # A file that was removed and registered again has another inode.
-inodes_of() { within 20 ls -i "${MNT[$1]}/n$1" 2>/dev/null; } # N
-has_files() { [ "$(within 20 ls "${MNT[$1]}/n$1" 2>/dev/null | wc -l)" = "$2" ]; } # N COUNT
+inodes_of() { in_time ls -i "${MNT[$1]}/n$1" 2>/dev/null; } # N
+has_files() { [ "$(in_time ls "${MNT[$1]}/n$1" 2>/dev/null | wc -l)" = "$2" ]; } # N COUNT
 
 # Each run has a lock file of its own, so that it need not wait for a lock's delay.
 start_command() { # N
@@ -48,10 +47,10 @@ start_command() { # N
 	"$RAFTFSCTL" run "${MNT[$1]}/locks/$runs" -- sh -c ': >"$0"; exec "$1" infinity' \
 		"$started" "$PROGRAMS/sleep" &
 	RUNNER[$1]=$!
-	wait_for 20 test -e "$started" || fail "the command on n$1 does not start"
+	wait_for test -e "$started" || fail "the command on n$1 does not start"
 }
 settle() { # N: what the node has from now on must stay
-	wait_for 60 has_files "$1" $(((FILES + 3 - $1) / 3)) || fail "n$1 lacks files"
+	wait_for has_files "$1" $(((FILES + 3 - $1) / 3)) || fail "n$1 lacks files"
 	INODES[$1]=$(inodes_of "$1")
 	start_command "$1"
 }
@@ -81,7 +80,7 @@ end_all() {
 	done
 	end_registers
 	for n in 1 2 3; do
-		must wait_for 10 has_files "$n" 0
+		must wait_for has_files "$n" 0
 	done
 }
 
@@ -108,21 +107,21 @@ another_node_leads() { # than n3
 }
 kill_the_leader() {
 	local l n term
-	wait_for 20 another_node_leads || fail "neither n1 nor n2 leads"
+	wait_for another_node_leads || fail "neither n1 nor n2 leads"
 	kill=$((kill + 1)) n=$((l % 3 + 1)) term=$(status_of "$l" term)
 	note "kill $kill: n$l"
 	if [ $((kill % 2)) = 0 ]; then
 		daemon_kill9 "$l"
 		daemon_returns "$l"
-		wait_for 20 has_new_leader "$n" "$term" || fail "no new leader"
+		wait_for has_new_leader "$n" "$term" || fail "no new leader"
 	else
 		KILLED=$(daemon_of "$l")
 		node_kill9 "$l"
 		must kill -KILL "$KILLED"
-		wait_for 20 has_new_leader "$n" "$term" || fail "no new leader"
+		wait_for has_new_leader "$n" "$term" || fail "no new leader"
 		node_start "$l"
 	fi
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	end_command "$l"
 	settle "$l"
 	is_unharmed "$n"
@@ -145,7 +144,7 @@ for n in 1 2 3; do
 	node_launch "$n"
 done
 for n in 1 2 3; do
-	must wait_for 20 has_session "$n"
+	must wait_for has_session "$n"
 done
 trap end EXIT
 kill=0 runs=0

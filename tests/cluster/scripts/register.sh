@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long half
 # register.sh - `raftfsctl register` keeps its file for exactly as long as its command
 # runs, as raftfsctl-register(8) says. The cases that wait for timeouts are the long
@@ -13,16 +12,16 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 . tests/lib/sh/refused.sh
 
-register() { within $((30 * SLOW)) "$RAFTFSCTL" register "$@"; }
+register() { in_time "$RAFTFSCTL" register "$@"; }
 exits_with() { # CODE COMMAND...
 	"${@:2}" 2>"$said"
 	local code=$?
 	[ "$code" = "$1" ] || fail "${*:2}: exit code $code, not $1: $(cat "$said")"
 }
-has_value() { [ "$(within 5 cat "$1" 2>/dev/null)" = "$2" ]; } # FILE VALUE
-is_absent() { LC_ALL=C within 5 stat "$1" 2>&1 | grep -q 'No such file'; }
+has_value() { [ "$(in_time cat "$1" 2>/dev/null)" = "$2" ]; } # FILE VALUE
+is_absent() { LC_ALL=C in_time stat "$1" 2>&1 | grep -q 'No such file'; }
 has_said() { [ "$(grep -c "$2" "$said")" = "$1" ]; } # COUNT TEXT
-await_lines() { wait_for 10 has_said "$@" || fail "not $1 lines with '$2': $(cat "$said")"; }
+await_lines() { wait_for has_said "$@" || fail "not $1 lines with '$2': $(cat "$said")"; }
 
 serve() { # FILE [SHELL-COMMAND]: sets $register and $service to the process IDs
 	local started=$CLUSTER_DIR/started
@@ -30,17 +29,17 @@ serve() { # FILE [SHELL-COMMAND]: sets $register and $service to the process IDs
 	"$RAFTFSCTL" register "$1" mine -- sh -c "${2:-:}; echo \$\$ >$started; exec $SLEEP 600" \
 		2>"$said" &
 	register=$!
-	wait_for 10 test -s "$started" || fail "the command does not start: $(cat "$said")"
+	wait_for test -s "$started" || fail "the command does not start: $(cat "$said")"
 	service=$(cat "$started")
 }
 ends_with() { # CODE
-	wait_for 10 is_dead "$register" || fail "register goes on: $(cat "$said")"
+	wait_for is_dead "$register" || fail "register goes on: $(cat "$said")"
 	wait "$register"
 	local code=$?
 	[ "$code" = "$1" ] || fail "exit code $code, not $1: $(cat "$said")"
 }
 comes_back() { # FILE
-	wait_for 15 has_value "$1" mine || fail "$1 does not come back: $(cat "$said")"
+	wait_for has_value "$1" mine || fail "$1 does not come back: $(cat "$said")"
 	! is_dead "$service" || fail "the command was stopped"
 }
 stop_service() { kill "$register" && ends_with 143; }
@@ -58,7 +57,7 @@ file_exists_while_the_command_runs() {
 without_a_command_a_signal_ends_it() {
 	"$RAFTFSCTL" register "$here/f" mine 2>"$said" &
 	register=$!
-	must wait_for 10 has_value "$there/f" mine
+	must wait_for has_value "$there/f" mine
 	stop_service
 	must is_absent "$there/f"
 	await_lines 0 .
@@ -69,7 +68,7 @@ file_stays_until_a_signaled_command_has_exited() {
 		trap 'cat $there/f >$there/last; exit 3' TERM
 		$SLEEP 600 & : >$here/ready; wait" 2>"$said" &
 	register=$!
-	must wait_for 10 test -e "$here/ready"
+	must wait_for test -e "$here/ready"
 	kill "$register"
 	ends_with 3
 	must has_value "$there/last" mine
@@ -80,7 +79,7 @@ killed_register_leaves_no_service() {
 	serve "$here/f" "trap '' TERM"
 	kill -KILL "$register"
 	ends_with 137
-	must wait_for 10 is_absent "$there/f"
+	must wait_for is_absent "$there/f"
 	is_dead "$service" || fail "the service lives on unregistered"
 }
 
@@ -125,7 +124,7 @@ user_needs_only_the_right_to_create_the_file() {
 
 container_needs_only_the_directory() {
 	must mkdir "$CLUSTER_DIR/volume"
-	[ "$(within 20 unshare --mount --pid --fork --mount-proc sh -ec "
+	[ "$(in_time unshare --mount --pid --fork --mount-proc sh -ec "
 		mount --bind $here $CLUSTER_DIR/volume; umount -l ${MNT[1]}
 		exec $RAFTFSCTL register $CLUSTER_DIR/volume/f mine -- cat $there/f")" = mine ] ||
 		fail "the file is not registered"
@@ -171,7 +170,7 @@ file_comes_back_in_a_new_mount_and_never_below_it() {
 	serve d/f
 	must cd "$TOP"
 	must node_stop 1
-	must wait_for 10 is_absent "$there/d/f"
+	must wait_for is_absent "$there/d/f"
 	await_lines 1 'not mounted'
 	must mkdir -p "$here/d" # on the local disk
 	sleep 1.1               # another attempt
@@ -198,7 +197,7 @@ takeover_keeps_the_file() {
 file_comes_back_after_a_lost_session() {
 	serve "$here/f"
 	freeze "$(daemon_of 1)"
-	must wait_for 10 is_absent "$there/f"
+	must wait_for is_absent "$there/f"
 	must kill -CONT "$(daemon_of 1)"
 	comes_back "$there/f"
 	stop_service
@@ -214,11 +213,11 @@ frozen_daemon_does_not_keep_it_from_exiting() {
 	freeze "$(daemon_of 1)"
 	stop_service
 	must is_dead "$service"
-	wait_for 5 is_dead "$reader" || fail "stderr stays open"
+	wait_for is_dead "$reader" || fail "stderr stays open"
 	await_lines 1 'removal is not confirmed'
 	exits_with 69 register "$here/g" v -- touch "$there/ran"
 	must kill -CONT "$(daemon_of 1)"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	[ -z "$(ls "$there")" ] || fail "left behind: $(ls "$there")"
 }
 
@@ -228,8 +227,8 @@ without_a_quorum_nothing_starts() {
 	exits_with 69 register "$here/f" v -- touch "$CLUSTER_DIR/ran"
 	await_lines 1 .
 	must kill -CONT "$(daemon_of 2)" "$(daemon_of 3)"
-	must wait_for 20 cluster_is_one
-	must wait_for 10 is_absent "$there/f"
+	must wait_for cluster_is_one
+	must wait_for is_absent "$there/f"
 	must is_absent "$CLUSTER_DIR/ran"
 }
 
@@ -237,8 +236,8 @@ run() { # CASE
 	[ "${ONLY:-$1}" = "$1" ] || return 0
 	note "$1"
 	name=$1 here=${MNT[1]}/$1 there=${MNT[2]}/$1
-	[ "$(leader_by 3)" = 3 ] || must wait_for 20 ctl 3 transfer n3
-	must wait_for 20 within 10 mkdir -p "$here"
+	[ "$(leader_by 3)" = 3 ] || must wait_for ctl 3 transfer n3
+	must wait_for in_time mkdir -p "$here"
 	"$1"
 }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long half
 # registered_files.sh - a file that is registered through the ioctls goes with its
 # handle or its session, every node reports that, and nothing brings it back.
@@ -11,8 +10,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cases.sh
 
 has_only_the_plain_file() {
-	[ "$(within 10 ls "${MNT[1]}/kept")" = plain ] || fail "$1: $(ls "${MNT[1]}/kept")"
-	must wait_for 20 within 10 touch "${MNT[1]}/kept/plain"
+	[ "$(in_time ls "${MNT[1]}/kept")" = plain ] || fail "$1: $(ls "${MNT[1]}/kept")"
+	must wait_for in_time touch "${MNT[1]}/kept/plain"
 	said=$(ctl 1 verify 2>&1) || fail "$1: $said"
 }
 
@@ -26,14 +25,14 @@ note "a backup does not show a registered file"
 must mkdir "${MNT[1]}/kept"
 exec 3>"${MNT[1]}/kept/plain"
 echo unclosed >&3
-must within 20 "$RAFTFSCTL" register "${MNT[1]}/kept/entry" v -- \
+must in_time "$RAFTFSCTL" register "${MNT[1]}/kept/entry" v -- \
 	"$RAFTFSCTL" --data "${DATA[1]}" snapshot save "$CLUSTER_DIR/backup"
 exec 3>&-
-said=$(within 20 "$RAFTFSCTL" snapshot ls "$CLUSTER_DIR/backup" /kept) || fail "no listing"
+said=$(in_time "$RAFTFSCTL" snapshot ls "$CLUSTER_DIR/backup" /kept) || fail "no listing"
 [[ $said == *plain* && $said != *entry* ]] || fail "snapshot ls: $said"
-must within 20 "$RAFTFSCTL" snapshot extract "$CLUSTER_DIR/backup" / "$CLUSTER_DIR/out"
+must in_time "$RAFTFSCTL" snapshot extract "$CLUSTER_DIR/backup" / "$CLUSTER_DIR/out"
 [ "$(ls "$CLUSTER_DIR/out/kept")" = plain ] || fail "extracted: $(ls "$CLUSTER_DIR/out/kept")"
-! within 20 "$RAFTFSCTL" snapshot ls "$CLUSTER_DIR/backup" /kept/entry 2>/dev/null ||
+! in_time "$RAFTFSCTL" snapshot ls "$CLUSTER_DIR/backup" /kept/entry 2>/dev/null ||
 	fail "snapshot ls finds it by its path"
 
 if [ -n "${LONG:-}" ]; then
@@ -41,13 +40,13 @@ if [ -n "${LONG:-}" ]; then
 	"$RAFTFSCTL" register "${MNT[2]}/kept/entry" v 2>/dev/null &
 	holder=$!
 	cluster_state "pid $holder ${MNT[2]}"
-	must wait_for 10 test -e "${MNT[1]}/kept/entry"
+	must wait_for test -e "${MNT[1]}/kept/entry"
 	must node_stop 1
 	must kill "$holder"
 	wait "$holder"
 	must node_stop 2
 	must node_stop 3
-	must within 30 "$RAFTFSCTL" --data "${DATA[1]}" recover --yes >/dev/null
+	must in_time "$RAFTFSCTL" --data "${DATA[1]}" recover --yes >/dev/null
 	PEERS=n1=${ADDR[1]}
 	node_start 1
 	has_only_the_plain_file "after the recovery"
@@ -68,10 +67,10 @@ note "a killed node does not meet the file of its last session"
 "$RAFTFSCTL" register "${MNT[1]}/kept/entry" old 2>/dev/null &
 holder=$!
 cluster_state "pid $holder ${MNT[1]}"
-must wait_for 10 test -e "${MNT[1]}/kept/entry"
+must wait_for test -e "${MNT[1]}/kept/entry"
 node_kill9 1
 must kill "$holder"
 wait "$holder"
 node_start 1
-must within 20 "$RAFTFSCTL" register "${MNT[1]}/kept/entry" new -- true
+must in_time "$RAFTFSCTL" register "${MNT[1]}/kept/entry" new -- true
 has_only_the_plain_file "after a restart"

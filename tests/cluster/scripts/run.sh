@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # run.sh - `raftfsctl run` behaves towards its caller and its command as the command
 # alone would, and frees the lock when the last process is gone. The sessions are long,
 # so a lock that is left to its delay fails a case. PART=NAME runs one of the files

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 2400
 # long
 # alone
 # run_faults_long.sh - run_faults.sh keeps its promises for 500 rounds. It runs alone,

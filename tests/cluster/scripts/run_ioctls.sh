@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long half
 # run_ioctls.sh - the ioctls of a run keep their promises (raftfs-ioctl(2)): only the
 # end of the run or of its delay frees the lock, also over upgrades and crashes.

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 480
 # long half
 # run_outages.sh - `raftfsctl run` stops its command by the deadline, whichever process
 # is frozen, and waits through a loss of the quorum. ONLY=NAME runs one case.

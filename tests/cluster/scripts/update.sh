@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 240
 # update.sh - `raftfsctl update` loses no change, lets nobody starve, and changes
 # nothing unless its exit code says so.
 set -u
@@ -18,7 +17,7 @@ node_launch 1
 node_launch 2
 node_launch 3 --reads local
 for i in 1 2 3; do
-	wait_for 20 node_is_up "$i" || fail "n$i did not start"
+	wait_for node_is_up "$i" || fail "n$i did not start"
 done
-wait_for 20 cluster_is_one || fail "they did not become one cluster"
+wait_for cluster_is_one || fail "they did not become one cluster"
 run_cases tests/cluster/scripts/update.py

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 1200
 # service_failovers.sh - on hard mounts, the old instance of a database changes nothing after a
 # new one on another node has got the lock, although it lives on and its node returns.
 #
@@ -70,8 +69,8 @@ old_instances_start() {
 new_instances_take_over() {
 	local db
 	for db in $DATABASES; do
-		wait_for 30 opens "new.$db" || fail "$db does not fail over: $ANSWER"
-		wait_for 30 eval "gets new.$db 'ok|.*is locked' put 2; [ \"\$ANSWER\" = ok ]" ||
+		wait_for opens "new.$db" || fail "$db does not fail over: $ANSWER"
+		wait_for eval "gets new.$db 'ok|.*is locked' put 2; [ \"\$ANSWER\" = ok ]" ||
 			fail "$db stays locked"
 	done
 }
@@ -91,7 +90,7 @@ nothing_is_lost() {
 	for db in $DATABASES; do
 		does "new.$db" put 3
 		does "new.$db" close
-		found=$(within $((30 * SLOW)) "${SERVICE[@]}" list "${db%.*}" \
+		found=$(in_time "${SERVICE[@]}" list "${db%.*}" \
 			"${MNT[3]}/$ROUND/$db" "$CLUSTER_DIR" | xargs)
 		[ "$found" = '1 2 3' ] || fail "$db has '$found' instead of '1 2 3'"
 	done
@@ -112,7 +111,7 @@ failover() { # FAULT LEADER
 		has_no_answer "old.$kind.waiting"
 	done
 	"$1_end"
-	wait_for 30 cluster_is_one || fail "the nodes are not one cluster"
+	wait_for cluster_is_one || fail "the nodes are not one cluster"
 	old_instances_fail
 	diff <(echo "$before") <(files) || fail "an old instance has changed a file"
 	nothing_is_lost

@@ -33,7 +33,7 @@ services_start() {
 		SERVICE_PID[$kind]=$!
 	done
 	for kind in $KINDS; do
-		wait_for 20 serves_since "$kind" 0 || fail "$kind does not start"
+		wait_for serves_since "$kind" 0 || fail "$kind does not start"
 	done
 }
 
@@ -53,10 +53,10 @@ serves_since() { # KIND MILLISECONDS: sets $SERVED to the time of the first ackn
 services_return() {
 	local kind ended quorum
 	ended=$(milliseconds)
-	wait_for 10 has_quorum 1 || fail "n1 gets no quorum"
+	wait_for has_quorum 1 || fail "n1 gets no quorum"
 	quorum=$(milliseconds)
 	for kind in $KINDS; do
-		wait_for 30 serves_since "$kind" "$quorum" ||
+		wait_for serves_since "$kind" "$quorum" ||
 			fail "$kind does not serve again: $(ctl 1 health; ctl 1 locks)"
 		((SERVED - quorum <= LIMIT_MS)) ||
 			fail "$kind serves only $((SERVED - quorum)) ms after the quorum's return"
@@ -75,10 +75,10 @@ services_end() {
 	done
 	for kind in $KINDS; do
 		scratch=$CLUSTER_DIR/local/$kind
-		wait_for 20 is_dead "${SERVICE_PID[$kind]}" || fail "$kind does not end"
+		wait_for is_dead "${SERVICE_PID[$kind]}" || fail "$kind does not end"
 		! has_failed "$kind" || fail "$kind has failed"
 		for n in 2 1; do
-			within $((120 * SLOW)) "${SERVICE[@]}" list "$kind" "${MNT[n]}/$kind" \
+			at_length "${SERVICE[@]}" list "$kind" "${MNT[n]}/$kind" \
 				"$scratch" >"$scratch.found" || fail "n$n cannot read $kind"
 			cut -d ' ' -f 1 "$scratch.acknowledged" | diff - "$scratch.found" ||
 				fail "$kind on n$n differs from what was acknowledged"
@@ -112,7 +112,7 @@ outage() { # n1|leader|all SECONDS FAULT
 	for n in $nodes; do node_cut "$n"; done
 	began=$(milliseconds)
 	if [[ $nodes == [23] ]]; then # n1 and the third node are a quorum
-		wait_for 10 is_led_without "$nodes" || fail "no new leader"
+		wait_for is_led_without "$nodes" || fail "no new leader"
 		services_return
 	fi
 	sleep_until $((began + RANDOM % 1000 * $2))
@@ -127,7 +127,7 @@ play() { # FAULT ARGUMENT...
 	session=$(ctl_status_of 1 session)
 	"$@"
 	services_return
-	wait_for 30 cluster_is_one || fail "the nodes are not one cluster"
+	wait_for cluster_is_one || fail "the nodes are not one cluster"
 	[ "$(ctl_status_of 1 session)" = "$session" ] || SESSIONS_LOST=$((SESSIONS_LOST + 1))
 	[ "$1" = outage ] && name="outage of $2, with $4" || name=$1
 	COUNT[$name]=$((${COUNT[$name]:-0} + 1))

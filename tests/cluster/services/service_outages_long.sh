@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # alone
-# limit: 3000
 # service_outages_long.sh - service_outages.sh with all services and 100 outages.
 set -u
 LONG=1 exec "$(dirname "$0")/service_outages.sh"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # wal_calls.sh - the local locks of NAME-shm and the kept frames of NAME-wal keep
 # their rules, call by call. The cases are in wal_calls.py; ONLY=NAME runs one.
 set -u

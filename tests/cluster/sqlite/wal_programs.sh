@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long
 # wal_programs.sh - with real SQLite in WAL mode, a query makes no commit and a
 # transaction one. However SQLite is used, another node has each transaction as soon as

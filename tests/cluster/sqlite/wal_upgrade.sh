@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # long
 # wal_upgrade.sh - SQLite in WAL mode goes on writing through a live upgrade from release
 # 0.3.0 and the rise of the level. It sees no error and loses nothing, and afterwards the
@@ -26,7 +25,7 @@ both() { "$1" 1 && "$1" 2; } # FUNCTION
 go_back() { BUILT=$old/raftfs upgrade "$1"; } # N
 crash() { daemon_kill9 "$1" && daemon_returns "$1"; } # N
 has_current_holder() { cmp -s "/proc/$(holder_of "$1")/exe" "$BUILT"; } # N
-renew_holder() { holder_signal "$1" TERM && must wait_for 20 has_current_holder "$1"; } # N
+renew_holder() { holder_signal "$1" TERM && must wait_for has_current_holder "$1"; } # N
 has_many_commits() { gets "sqlite$1" '2 ([4-9]|[1-9][0-9])' commits; } # N
 has_few_commits() { gets "sqlite$1" '0 1' commits; } # N
 
@@ -38,7 +37,7 @@ RAFTFS=$old/raftfs holder_start 2
 launch 1 "$old/raftfs"
 launch 2 "$old/raftfs" --keep-mount --holder "${SOCKET[2]}"
 launch 3 "$old/raftfs"
-must wait_for 30 cluster_is_one
+must wait_for cluster_is_one
 upgrade 3
 lead 3
 for n in 1 2; do

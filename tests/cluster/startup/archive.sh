@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # archive.sh - the archive of `make dist` runs where it is unpacked, and names the sources of
 # its libraries. Its installer needs only basic tools, refuses a machine that is too old, and
 # can be undone without the archive. `make dist` refuses programs that need too much.

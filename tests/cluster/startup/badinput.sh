@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 240
 # badinput.sh - bad input gets one clear line on stderr and an exit code other
 # than 0, and changes nothing.
 set -u
@@ -188,7 +187,7 @@ directories() { # data directories of another node, of another cluster, or in us
 		fail "it leaves $(find "$where"/empty*)"
 	rmdir "$where/there" || fail "it leaves $(find "$where/there")"
 	node_start 3
-	must wait_for 10 cluster_is_one
+	must wait_for cluster_is_one
 }
 
 another_cluster() { # n3 is started with the data of another cluster with the same names
@@ -203,7 +202,7 @@ another_cluster() { # n3 is started with the data of another cluster with the sa
 		pids+=($!)
 		cluster_state "pid $! $where/mnt$i"
 	done
-	wait_for 15 grep -qs '^quorum: yes' "$where/mnt3/.raftfs/status" ||
+	wait_for grep -qs '^quorum: yes' "$where/mnt3/.raftfs/status" ||
 		fail "no other cluster: $(cat "$CLUSTER_DIR/foreign3.log")"
 	kill -TERM "${pids[@]}"
 	for i in 0 1 2; do
@@ -215,7 +214,7 @@ another_cluster() { # n3 is started with the data of another cluster with the sa
 		"$RAFTFS" -f --id n3 --data "$where/foreign3" \
 		--peers "$PEERS" "$where/mnt3"
 	node_start 3
-	must wait_for 10 cluster_is_one
+	must wait_for cluster_is_one
 }
 
 memory_kb() { sed -n 's/^VmRSS: *\([0-9]*\).*/\1/p' "/proc/${PID[1]}/status"; }
@@ -232,7 +231,7 @@ garbage() {
 		fail "bad frames counted: $(status_of 1 bad-frames)"
 	echo "garbage: $(status_of 1 bad-frames) bad frames," \
 		"$(grep -ci 'bad\|malformed\|garbage' "${LOG[1]}") lines in the log"
-	must wait_for 10 cluster_is_one
+	must wait_for cluster_is_one
 }
 
 # A member with peers repairs itself (repair.sh). It refuses to start if the
@@ -250,8 +249,8 @@ damage() { # WHAT FILE OFFSET PATTERN: n3 refuses, and the others go on
 		--peers "$PEERS" "${MNT[3]}"
 	grep -q 'must be replaced' "$CLUSTER_DIR/err" ||
 		fail "$1: $(cat "$CLUSTER_DIR/err")"
-	must within 10 bash -c 'echo on >"$1"' _ "${MNT[1]}/on"
-	[ "$(within 5 cat "${MNT[2]}/on")" = on ] || fail "the others stopped"
+	must in_time bash -c 'echo on >"$1"' _ "${MNT[1]}/on"
+	[ "$(in_time cat "${MNT[2]}/on")" = on ] || fail "the others stopped"
 	cp -p "$keep" "$2"
 	cp -p "$promise" "${DATA[3]}/promise"
 }
@@ -269,7 +268,7 @@ damages() {
 		"$(find "${DATA[3]}" -path '*state*' -name CURRENT | head -n 1)" 0 \
 		'state'
 	node_start 3
-	must wait_for 15 cluster_is_one
+	must wait_for cluster_is_one
 	trees_are_equal || fail "trees differ"
 }
 

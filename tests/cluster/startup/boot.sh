@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # boot.sh - what a boot script sees when raftfs goes to the background. Exit
 # code 0 means that the node has met its cluster, or it prints one line that it
 # has not yet. If the cluster refuses the node, the exit code is 1 with one
@@ -17,7 +16,7 @@ boot() { # N OPTION...
 	cluster_state "mount ${MNT[n]}"
 	began=$(milliseconds)
 	rc=0
-	out=$(within 30 "$RAFTFS" --id "n$n" --data "${DATA[n]}" "$@" \
+	out=$(in_time "$RAFTFS" --id "n$n" --data "${DATA[n]}" "$@" \
 		"${MNT[n]}" 2>&1 </dev/null) || rc=$?
 	took=$(($(milliseconds) - began))
 	PID[n]=$(pgrep --full -- "--data ${DATA[n]} ") || PID[n]=''
@@ -32,13 +31,13 @@ is_refused() { # N TEXT
 	[ "$(wc -l <<<"$out")" = 1 ] && [[ $out == "raftfs: "*"$2"* ]] ||
 		fail "n$1: it said: $out"
 	! node_is_mounted "$1" || fail "n$1 is mounted"
-	wait_for 5 node_is_gone "$1" || fail "n$1 goes on"
+	wait_for node_is_gone "$1" || fail "n$1 goes on"
 	PID[$1]=''
 }
 lost_quorum() { [[ $(status_of "$1" quorum) == no* ]]; }
 terminate() { # N: stops it, although it is no child of this shell
 	kill -TERM "${PID[$1]}" || fail "n$1 does not run"
-	wait_for 10 node_is_gone "$1" || fail "n$1 does not exit"
+	wait_for node_is_gone "$1" || fail "n$1 does not exit"
 	PID[$1]=''
 }
 
@@ -75,7 +74,7 @@ is_refused 5 "give another --data to join"
 
 note "removed, and nobody there to say so for sure"
 node_stop 2 || fail "n2 exited with an error"
-wait_for 10 lost_quorum 1 || fail "n1 leads on"
+wait_for lost_quorum 1 || fail "n1 leads on"
 boot 3 --peers "$PEERS"
 [ "$rc" = 0 ] && [[ $out == "raftfs: no quorum"* ]] ||
 	fail "n3: exit code $rc, it said: $out"
@@ -84,7 +83,7 @@ sleep 4 # n3 is refused during this time
 lines=$(($(grep -c 'link to n1' "${DATA[3]}/raftfs.log") - lines))
 [ "$lines" -le 2 ] || fail "n3 says it $lines times in 4 s"
 node_start 2
-wait_for 20 node_is_gone 3 || fail "n3 goes on"
+wait_for node_is_gone 3 || fail "n3 goes on"
 tail -n 1 "${DATA[3]}/raftfs.log" | grep -q "node n3 was removed" ||
 	fail "n3: its last line: $(tail -n 1 "${DATA[3]}/raftfs.log")"
 PID[3]=''
@@ -93,7 +92,7 @@ note "lost its data"
 ctl 1 set /before all || fail "no quorum"
 node_stop 2 || fail "n2 exited with an error"
 must mv "${DATA[2]}" "${DATA[2]}.kept"
-wait_for 10 lost_quorum 1 || fail "n1 leads on"
+wait_for lost_quorum 1 || fail "n1 leads on"
 boot 2 --peers "$PEERS"
 [ "$rc" = 0 ] || fail "n2: exit code $rc, it said: $out"
 [[ $out == "raftfs: "* ]] || fail "it does not say that it waits: $out"
@@ -101,12 +100,12 @@ terminate 2
 must mv "${DATA[2]}" "${DATA[2]}.lost"
 must mv "${DATA[2]}.kept" "${DATA[2]}"
 node_start 2
-wait_for 10 leader_is_known || fail "n1 and n2 elect no leader"
+wait_for leader_is_known || fail "n1 and n2 elect no leader"
 ctl 1 member add n3 "${ADDR[3]}" >/dev/null || fail "n3 is not added"
 must mv "${DATA[3]}" "${DATA[3]}.removed"
 boot 3 --join "${ADDR[1]}"
 serves 3
-wait_for 20 members_are 1 "n1=voter n2=voter n3=voter" || fail "$(members_of 1)"
+wait_for members_are 1 "n1=voter n2=voter n3=voter" || fail "$(members_of 1)"
 terminate 3
 must mv "${DATA[3]}" "${DATA[3]}.lost"
 boot 3 --join "${ADDR[1]}" --listen "${ADDR[3]}"
@@ -122,13 +121,13 @@ boot 1 --peers "$PEERS"
 [ "$rc" = 0 ] && [[ $out == "raftfs: no quorum"* ]] ||
 	fail "n1: exit code $rc, it said: $out"
 [ "$took" -lt $((8000 * SLOW)) ] || fail "it took $took ms"
-[ "$(within 5 cat "${MNT[1]}/key")" = kept ] || fail "it does not serve"
+[ "$(in_time cat "${MNT[1]}/key")" = kept ] || fail "it does not serve"
 terminate 1
 
 note "and in the foreground it serves at once, quorum or not"
 began=$(milliseconds)
 node_start 1 --timeout 60
-[ "$(within 5 cat "${MNT[1]}/key")" = kept ] || fail "it does not serve"
+[ "$(in_time cat "${MNT[1]}/key")" = kept ] || fail "it does not serve"
 took=$(($(milliseconds) - began))
 [ "$took" -lt $((10000 * SLOW)) ] || fail "it took $took ms"
 node_stop 1 || fail "n1 exited with an error"

@@ -8,12 +8,12 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 launch() { # starts n1 in the background; sets $out
-	out=$(within 30 "$RAFTFS" --id n1 --data "${DATA[1]}" "${MNT[1]}" 2>&1 </dev/null)
+	out=$(in_time "$RAFTFS" --id n1 --data "${DATA[1]}" "${MNT[1]}" 2>&1 </dev/null)
 }
 has_ended() { flock -n "${DATA[1]}/lock" true; }
 end() {
 	umount "${MNT[1]}"
-	must wait_for 20 has_ended
+	must wait_for has_ended
 }
 has_met_damage() { [ -e "${DATA[1]}/state-1/damaged" ]; }
 
@@ -31,12 +31,12 @@ echo rotten | must dd of="$table" bs=1 seek=500000 conv=notrunc status=none
 note "each run adds a table, until a compaction meets the damage"
 for _ in {1..12}; do
 	if launch; then
-		within 10 touch "${MNT[1]}/other" 2>/dev/null
+		in_time touch "${MNT[1]}/other" 2>/dev/null
 		end
 	else
 		[[ $out == *damaged*'restore a backup'* ]] || fail "it said: $out"
 		! grep -qF " ${MNT[1]} " /proc/mounts || fail "the mount is left"
-		must wait_for 20 has_ended
+		must wait_for has_ended
 	fi
 	has_met_damage && break
 done
@@ -47,11 +47,11 @@ note "from then on it serves what is intact"
 for _ in 1 2; do
 	launch || fail "it said: $out"
 	[[ $out == *'copy out what can be read'* ]] || fail "it said: $out"
-	must test "$(within 10 cat "${MNT[1]}/policy")" = intact
-	within 10 cat "${MNT[1]}/large" >/dev/null 2>&1 && fail "the damaged file reads"
+	must test "$(in_time cat "${MNT[1]}/policy")" = intact
+	in_time cat "${MNT[1]}/large" >/dev/null 2>&1 && fail "the damaged file reads"
 	said=$(ctl 1 snapshot save "$CLUSTER_DIR/backup" 2>&1) && fail "the rot is saved"
 	[[ $said == *'nothing was saved: copy out'* ]] || fail "it said: $said"
-	must within 10 touch "${MNT[1]}/other"
+	must in_time touch "${MNT[1]}/other"
 	end
 done
 

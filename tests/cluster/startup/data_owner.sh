@@ -13,7 +13,7 @@ is_closed() { # the directory and all in it
 	mentions 0 OK ctl 1 health
 }
 is_refused() { # TEXT OPTION...
-	mentions 1 "$1" within $((20 * SLOW)) "$RAFTFS" -f --no-mount --data "${DATA[1]}" "${@:2}"
+	mentions 1 "$1" in_time "$RAFTFS" -f --no-mount --data "${DATA[1]}" "${@:2}"
 	must test -z "$(find "${DATA[1]}" ! -uid 65534)"
 }
 

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # datadir_moved.sh - a data directory is moved away while its daemon runs, and
 # another daemon makes a new one at the same path. Until it exits, the old
 # daemon writes only to its own directory, and each daemon keeps the changes
@@ -13,10 +12,10 @@ serve() { # N DIRECTORY: starts daemon N without a mount, and waits until it tak
 	"$RAFTFS" -f --id n1 --data "$2" --no-mount >>"${LOG[$1]}" 2>&1 </dev/null &
 	PID[$1]=$!
 	cluster_state "pid $! --data"
-	wait_for 10 can_write "$2" || fail "n$1 does not serve"
+	wait_for can_write "$2" || fail "n$1 does not serve"
 }
 can_write() { "$RAFTFSCTL" --data "$1" set /probe x 2>/dev/null; }
-ctl() { within 10 "$RAFTFSCTL" --data "$data" "$@"; }
+ctl() { in_time "$RAFTFSCTL" --data "$data" "$@"; }
 fill() { # WORD: writes enough for a flush, so that the database has files
 	local i
 	for ((i = 0; i < 8; i++)); do

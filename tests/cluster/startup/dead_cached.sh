@@ -17,4 +17,4 @@ must touch "${MNT[1]}/other" # the next stat gets a whole new timeout
 [ -d "${MNT[1]}" ] || fail "the root is missing"
 node_kill9 1
 node_start 1
-[ "$(within 5 cat "${MNT[1]}/key")" = value ] || fail "the file is lost"
+[ "$(in_time cat "${MNT[1]}/key")" = value ] || fail "the file is lost"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # demo.sh - a newcomer's first commands work: the demo, the commands that it
 # prints when KEEP=1 leaves the cluster up, and an installation.
 set -u
@@ -12,7 +11,7 @@ export TMPDIR=$CLUSTER_DIR
 line_with() { grep -m 1 -- "$1" "$CLUSTER_DIR/out" | sed 's/^ *//'; }
 
 note "the demo, and what it leaves: nothing"
-KEEP=0 BUILD=$BUILD within 120 packaging/demo.sh >"$CLUSTER_DIR/out" 2>&1 </dev/null ||
+KEEP=0 BUILD=$BUILD at_length packaging/demo.sh >"$CLUSTER_DIR/out" 2>&1 </dev/null ||
 	fail "$(tail -n 30 "$CLUSTER_DIR/out")"
 [ "$(tail -n 1 "$CLUSTER_DIR/out")" = 'Everything read back as it was written.' ] ||
 	fail "$(tail -n 30 "$CLUSTER_DIR/out")"
@@ -21,7 +20,7 @@ KEEP=0 BUILD=$BUILD within 120 packaging/demo.sh >"$CLUSTER_DIR/out" 2>&1 </dev/
 grep -qF "$CLUSTER_DIR" /proc/self/mountinfo && fail "it leaves a mount"
 
 note "the cluster that it leaves up"
-KEEP=1 BUILD=$BUILD within 120 packaging/demo.sh >"$CLUSTER_DIR/out" 2>&1 </dev/null ||
+KEEP=1 BUILD=$BUILD at_length packaging/demo.sh >"$CLUSTER_DIR/out" 2>&1 </dev/null ||
 	fail "$(tail -n 30 "$CLUSTER_DIR/out")"
 demo=$(find "$CLUSTER_DIR" -maxdepth 1 -name 'raftfs-demo*')
 for node in n1 n2 n3; do
@@ -32,12 +31,12 @@ for pattern in '/raftfsctl --data ' '\.raftfs/status$' '^    kill -KILL ' \
 	command=$(line_with "$pattern")
 	[ -n "$command" ] || fail "it does not say: $pattern"
 	echo "$command"
-	within 20 bash -c "$command" >"$CLUSTER_DIR/said" 2>&1 </dev/null ||
+	in_time bash -c "$command" >"$CLUSTER_DIR/said" 2>&1 </dev/null ||
 		fail "$(cat "$CLUSTER_DIR/said")"
 done
 grep -q '^quorum: yes' "$CLUSTER_DIR/said" || fail "$(cat "$CLUSTER_DIR/said")"
-[ "$(within 5 cat "$demo/n1/mnt/news")" = 'all here' ] || fail "it forgot"
-must within 60 "$(line_with '/stop$')"
+[ "$(in_time cat "$demo/n1/mnt/news")" = 'all here' ] || fail "it forgot"
+must in_time "$(line_with '/stop$')"
 [ ! -e "$demo" ] || fail "it leaves $(find "$demo")"
 grep -qF "$demo" /proc/self/mountinfo && fail "it leaves a mount"
 

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 # has a lease on a file of it (fcntl(2)).
 hold_database() {
 	coproc HOLDER {
-		within $((60 * SLOW)) python3 -u -c 'import fcntl, os, signal, sys
+		in_time python3 -u -c 'import fcntl, os, signal, sys
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
 fcntl.fcntl(os.open(sys.argv[1], os.O_RDONLY), fcntl.F_SETLEASE, fcntl.F_WRLCK)
 print("held")
@@ -26,7 +26,7 @@ end_waiting_daemon() { # TEXT: its log must have that
 	must read -r -u "${HOLDER[0]}"
 	must kill -TERM "$(daemon_of 1)"
 	echo >&"${HOLDER[1]}"
-	wait_for 20 node_is_gone 1 || fail "it does not exit"
+	wait_for node_is_gone 1 || fail "it does not exit"
 	wait "${PID[1]}" || fail "exit code $?"
 	PID[1]=''
 	grep -q "$1" "${LOG[1]}" || fail "its log lacks '$1'"
@@ -40,7 +40,7 @@ write() { # PREFIX
 }
 next_start_has() { # VALUE
 	node_start 1
-	must test "$(within 20 cat "${MNT[1]}/key")" = "$1"
+	must test "$(in_time cat "${MNT[1]}/key")" = "$1"
 }
 
 guard_begin 1

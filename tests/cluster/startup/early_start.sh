@@ -15,8 +15,8 @@ start_alone() { # N [OPTION...]
 		"${@:2}" "${MNT[$1]}" >>"${LOG[$1]}" 2>&1 </dev/null &
 	PID[$1]=$!
 	cluster_state "pid $! ${MNT[$1]}"
-	must wait_for 15 node_is_up "$1"
-	must wait_for 15 ctl "$1" set /started yes
+	must wait_for node_is_up "$1"
+	must wait_for ctl "$1" set /started yes
 }
 names_the_cause() { # N [OPTION...]
 	is_refused "$1" "${DATA[$1]} holds a cluster of one" "${@:2}"
@@ -74,4 +74,4 @@ must test "$(status_of 1 encrypted)" = yes
 must ctl 1 member address n1 "${ADDR[1]}"
 invite 1 2
 node_start 2
-must wait_for 20 has_value 2 kept
+must wait_for has_value 2 kept

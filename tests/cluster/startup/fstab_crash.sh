@@ -15,7 +15,7 @@ if [ -z "${HAS_NAMESPACE:-}" ]; then
 fi
 drop_inherited_mounts
 
-mount_all() { must within 60 mount --all --fstab "$CLUSTER_DIR/fstab"; }
+mount_all() { must in_time mount --all --fstab "$CLUSTER_DIR/fstab"; }
 mounts() { findmnt --noheadings --output ID --mountpoint "${MNT[1]}"; }
 
 guard_begin 1
@@ -27,13 +27,13 @@ cluster_state "processes data=${DATA[1]}"
 mount_all
 daemon=$(pgrep --full -- "data=${DATA[1]}") || fail "it does not run"
 PID[1]=$(awk '$1 == "PPid:" { print $2 }' "/proc/$daemon/status")
-must within 30 bash -c 'echo value >"$1/key"' _ "${MNT[1]}"
+must in_time bash -c 'echo value >"$1/key"' _ "${MNT[1]}"
 before=$(mounts)
 
 daemon_kill9 1
-[ "$(within 30 cat "${MNT[1]}/key")" = value ] || fail "the mount is dead"
+[ "$(in_time cat "${MNT[1]}/key")" = value ] || fail "the mount is dead"
 mount_all
 [ "$(mounts)" = "$before" ] || fail "it was mount $before, and now there is: $(mounts)"
 
-must within 10 umount "${MNT[1]}"
-wait_for 10 is_dead "${PID[1]}" || fail "the guard goes on"
+must in_time umount "${MNT[1]}"
+wait_for is_dead "${PID[1]}" || fail "the guard goes on"

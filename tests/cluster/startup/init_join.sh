@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # long half
 # init_join.sh - init, invite and join make an encrypted cluster, can be repeated, and
 # replace a node. A mistake gets one line, and leaves nothing that blocks the repetition.
@@ -35,14 +34,14 @@ machine_boot() { # NAME...
 			touch up
 			exec sleep infinity' _ "$name" "$MACHINES/$name" </dev/null &
 		INIT[$name]=$!
-		wait_for 10 test -e "$MACHINES/$name/up" || fail "no machine $name"
+		wait_for test -e "$MACHINES/$name/up" || fail "no machine $name"
 		must ip link add "to-$name" up master switch type veth peer host0 netns $!
 		must on "$name" "ip link set lo up && ip link set host0 up &&
 			ip address add 10.0.0.${name#n}/24 dev host0"
 	done
 }
 on() { # NAME COMMAND
-	within $((60 * SLOW)) nsenter --target "${INIT[$1]}" --net --mount --uts \
+	in_time nsenter --target "${INIT[$1]}" --net --mount --uts \
 		env PATH="/usr/local/bin:/usr/sbin:/usr/bin" bash -c "cd /; $2" </dev/null 2>&1
 }
 install_config() { # NAME

@@ -10,9 +10,9 @@ cd "$(dirname "$0")/../../.." || exit 1
 address() { must ip -n "$(net_name 2)" address "$1" "$2" dev eth0; } # add|del ADDRESS
 listens_on() { [ "$(status_of 2 listen)" = "$1" ]; }
 takes_part() {
-	must wait_for 20 listens_on "${ADDR[2]}"
-	must wait_for 20 cluster_is_one
-	must wait_for 20 health_says 2 '^OK'
+	must wait_for listens_on "${ADDR[2]}"
+	must wait_for cluster_is_one
+	must wait_for health_says 2 '^OK'
 }
 stop_and_lose_address() {
 	must node_stop 2
@@ -22,9 +22,9 @@ stop_and_lose_address() {
 member_waits() { # [OPTION...]
 	stop_and_lose_address
 	node_start 2 "$@"
-	must test "$(within 20 cat "${MNT[2]}/key")" = old
+	must test "$(in_time cat "${MNT[2]}/key")" = old
 	must health_says 2 "this node waits for its address ${ADDR[2]}"
-	must wait_for 10 grep -q 'no link to n1: this node waits for its own' "${LOG[2]}"
+	must wait_for grep -q 'no link to n1: this node waits for its own' "${LOG[2]}"
 	address add 10.77.0.2/24
 	takes_part
 }
@@ -33,7 +33,7 @@ member_waits() { # [OPTION...]
 member_leaves_its_old_address() {
 	stop_and_lose_address
 	PEERS=n1=${ADDR[1]},n2=172.17.0.1:7420 node_start 2
-	must wait_for 10 health_says 2 "listens on 172.17.0.1:7420, but the cluster calls it"
+	must wait_for health_says 2 "listens on 172.17.0.1:7420, but the cluster calls it"
 	address add 10.77.0.2/24
 	takes_part
 }
@@ -46,7 +46,7 @@ link_local_address_is_no_network() {
 	PEERS=n2=${ADDR[2]} node_start 2
 	must health_says 2 'waits for its address'
 	address add 10.77.0.2/24
-	must wait_for 10 listens_on "${ADDR[2]}"
+	must wait_for listens_on "${ADDR[2]}"
 }
 
 CLUSTER_NET=netns

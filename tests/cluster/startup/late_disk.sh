@@ -38,21 +38,21 @@ launch() { # [OPTION...]
 	cluster_state "pid $! $CONF"
 }
 disk_comes() { must mount --bind "$DISK" "$PLACE"; }
-disk_goes() { must wait_for 10 umount --quiet "$PLACE"; }
-has_old_tree() { [ "$(within 5 cat "$1/key" 2>/dev/null)" = old ]; } # DIRECTORY
+disk_goes() { must wait_for umount --quiet "$PLACE"; }
+has_old_tree() { [ "$(in_time cat "$1/key" 2>/dev/null)" = old ]; } # DIRECTORY
 is_unmounted() { ! node_is_mounted 1; }
 waits() { # WHO_EXPECTS_IT
-	must wait_for 10 has_reported
+	must wait_for has_reported
 	must node_is_mounted 1
 	must health_says 1 "^CRITICAL: .* is not mounted at $PLACE/*, where $1.* expects it"
-	! within 10 touch "$TREE/new" 2>/dev/null || fail 'the mount takes a write'
+	! in_time touch "$TREE/new" 2>/dev/null || fail 'the mount takes a write'
 }
 serves_after_the_disk() {
 	disk_comes
-	must wait_for 20 has_old_tree "$TREE"
-	must wait_for 10 health_says 1 '^OK'
+	must wait_for has_old_tree "$TREE"
+	must wait_for health_says 1 '^OK'
 }
-stop() { must node_stop 1 && must wait_for 10 is_unmounted && disk_goes; }
+stop() { must node_stop 1 && must wait_for is_unmounted && disk_goes; }
 nothing_is_on_the_root_disk() { must test -z "$(find "$PLACE" "$TREE" -mindepth 1)"; }
 
 # The name of the node is not that of the host, so only its disk can tell it.
@@ -60,8 +60,8 @@ found() {
 	configure "$PLACE/below/data" "peers = n1=${ADDR[1]}"
 	disk_comes
 	launch --id n1
-	must wait_for 20 node_is_up 1
-	must wait_for 20 ctl 1 set /key old
+	must wait_for node_is_up 1
+	must wait_for ctl 1 set /key old
 	stop
 }
 
@@ -82,21 +82,21 @@ a_waiting_node_can_be_stopped() {
 	launch
 	waits /etc/fstab
 	must node_stop 1
-	must wait_for 10 is_unmounted
+	must wait_for is_unmounted
 	launch
 	waits /etc/fstab
-	must wait_for 10 umount --quiet --no-canonicalize "$TREE"
-	must wait_for 10 node_is_gone 1
+	must wait_for umount --quiet --no-canonicalize "$TREE"
+	must wait_for node_is_gone 1
 	nothing_is_on_the_root_disk
 }
 
 a_start_in_the_background_returns() {
 	local said
-	said=$(within 30 "$RAFTFS" --config "$CONF" 2>&1) || fail "$said"
+	said=$(in_time "$RAFTFS" --config "$CONF" 2>&1) || fail "$said"
 	[[ $said == *'is not mounted'*'starts only when its data disk'* ]] || fail "$said"
 	waits /etc/fstab
 	serves_after_the_disk
-	must wait_for 10 umount --quiet "$TREE"
+	must wait_for umount --quiet "$TREE"
 	disk_goes
 }
 
@@ -106,12 +106,12 @@ the_mount_point_may_be_on_that_disk() {
 	cluster_state "processes $CLUSTER_DIR/holder"
 	! "$RAFTFS" --hold --check-config "$CONF" || fail 'the holder would mount'
 	launch
-	must wait_for 10 has_reported
+	must wait_for has_reported
 	nothing_is_on_the_root_disk
 	disk_comes
-	must wait_for 20 has_old_tree "$tree"
-	must wait_for 10 umount --quiet "$tree"
-	must wait_for 10 node_is_gone 1
+	must wait_for has_old_tree "$tree"
+	must wait_for umount --quiet "$tree"
+	must wait_for node_is_gone 1
 	disk_goes
 	configure "${DATA[1]}"
 }
@@ -119,8 +119,8 @@ the_mount_point_may_be_on_that_disk() {
 a_successor_waits_for_a_disk_that_has_gone() {
 	disk_comes
 	launch --supervise
-	must wait_for 20 has_old_tree "$TREE"
-	must wait_for 20 health_says 1 '^OK'
+	must wait_for has_old_tree "$TREE"
+	must wait_for health_says 1 '^OK'
 	must umount --lazy "$PLACE"
 	must kill -KILL "$(daemon_of 1)"
 	waits /etc/fstab
@@ -131,7 +131,7 @@ a_successor_waits_for_a_disk_that_has_gone() {
 
 a_restoration_is_refused() {
 	local said
-	said=$(within 30 "$RAFTFS" --config "$CONF" --restore /dev/null 2>&1)
+	said=$(in_time "$RAFTFS" --config "$CONF" --restore /dev/null 2>&1)
 	[[ $? = 2 && $said == *'mount it first' ]] || fail "$said"
 }
 
@@ -148,14 +148,14 @@ the_record_names_the_disk() {
 	stop
 	nothing_is_on_the_root_disk
 }
-launch_with_disk() { disk_comes && launch && must wait_for 20 has_old_tree "$TREE" && stop; }
+launch_with_disk() { disk_comes && launch && must wait_for has_old_tree "$TREE" && stop; }
 
 a_copy_on_the_root_disk_needs_the_record_removed() {
 	must cp -a "$DISK/below" "$PLACE/"
 	launch
 	waits "$RECORDS/"
 	must rm "$RECORDS"/*
-	must wait_for 20 has_old_tree "$TREE"
+	must wait_for has_old_tree "$TREE"
 	must node_stop 1
 }
 

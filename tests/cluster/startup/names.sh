@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # names.sh - host names and addresses that do not resolve yet, that change, or
 # that belong to another node. A node keeps trying until its peers' names
 # resolve. It remains the same node when its machine is renamed. It refuses to
@@ -36,14 +35,14 @@ late() { # at boot, the names do not resolve yet
 	local net=${ADDR[1]%.*} i
 	hosts
 	launch 1 n1 --id n1 --peers "$names"
-	wait_for 10 has_logged 1 "trying again" || fail "it does not say that it waits"
-	wait_for 10 shows_a_role 1 || fail "n1 does not answer"
+	wait_for has_logged 1 "trying again" || fail "it does not say that it waits"
+	wait_for shows_a_role 1 || fail "n1 does not answer"
 	[[ $(line_of 1 listen) == "none "*na.test:7420* ]] || fail "listen: $(line_of 1 listen)"
 	hosts "$net.1 na.test" "$net.2 nb.test" "$net.3 nc.test"
 	launch 2 n2 --id n2 --peers "$names"
 	launch 3 n3 --id n3 --peers "$names"
 	for i in 1 2 3; do
-		wait_for 15 shows_a_quorum "$i" || fail "n$i: $(line_of "$i" quorum)"
+		wait_for shows_a_quorum "$i" || fail "n$i: $(line_of "$i" quorum)"
 	done
 	[ "$(line_of 1 listen)" = na.test:7420 ] || fail "listen: $(line_of 1 listen)"
 }
@@ -54,7 +53,7 @@ moved() { # a restarted container has another address
 	hosts "$net.1 na.test" "$net.9 nb.test" "$net.3 nc.test"
 	launch 2 n2 --id n2 --peers "$names"
 	must node_stop 3
-	wait_for 15 shows_a_quorum 1 || fail "n1 does not find n2: $(line_of 1 quorum)"
+	wait_for shows_a_quorum 1 || fail "n1 does not find n2: $(line_of 1 quorum)"
 	must ctl 1 set /found yes
 	must node_stop 1
 	must node_stop 2
@@ -63,7 +62,7 @@ moved() { # a restarted container has another address
 mistaken() { # one host in --peers does not exist, but the cluster has the right address
 	launch 1 n1 --id n1 --peers "${names/nb.test/nowhere.test}"
 	launch 2 n2 --id n2 --peers "${names/na.test/nowhere.test}"
-	wait_for 15 shows_a_quorum 1 || fail "n1 tries one address: $(line_of 1 quorum)"
+	wait_for shows_a_quorum 1 || fail "n1 tries one address: $(line_of 1 quorum)"
 	must node_stop 1
 	must node_stop 2
 }
@@ -72,14 +71,14 @@ hidden() { # a system that resolves the host's own name to a loopback address
 	hosts "127.0.1.1 na.test" "192.0.2.2 nb.test"
 	DATA[1]=$CLUSTER_DIR/hidden
 	NET=--net launch 1 n1 --id n1 --peers n1=na.test:7420,n2=nb.test:7420
-	wait_for 10 has_logged 1 "na.test:7420 is a loopback address on this machine" ||
+	wait_for has_logged 1 "na.test:7420 is a loopback address on this machine" ||
 		fail "n1 does not say that nobody can call it"
-	wait_for 10 health_says 1 '^CRITICAL: .*: in /etc/hosts of this machine' ||
+	wait_for health_says 1 '^CRITICAL: .*: in /etc/hosts of this machine' ||
 		fail "n1 advises: $(ctl 1 health)"
 	hosts "127.0.1.1 na.test"
 	must node_stop 1
 	NET=--net launch 1 n1 --id n1 --peers n1=na.test:7420,n2=nb.test:7420
-	wait_for 10 health_says 1 'n2 .* has a host name that does not resolve' ||
+	wait_for health_says 1 'n2 .* has a host name that does not resolve' ||
 		fail "n1 advises: $(ctl 1 health)"
 	must node_stop 1
 }
@@ -87,18 +86,18 @@ hidden() { # a system that resolves the host's own name to a loopback address
 renamed() { # the machine gets a new name, and the node has no --id
 	local peers=old-name=${ADDR[4]},other=${ADDR[5]}
 	launch 4 old-name
-	wait_for 15 shows_a_quorum 4 || fail "n4 does not start"
+	wait_for shows_a_quorum 4 || fail "n4 does not start"
 	must node_stop 4
 	launch 4 new-name
-	wait_for 15 shows_a_quorum 4 || fail "n4 does not start: $(tail -n 1 "${LOG[4]}")"
+	wait_for shows_a_quorum 4 || fail "n4 does not start: $(tail -n 1 "${LOG[4]}")"
 	[ "$(line_of 4 name)" = old-name ] || fail "it is $(line_of 4 name) now"
 	must node_stop 4
 
 	launch 5 old-name --peers "$peers" # its cluster is not founded yet
-	wait_for 15 shows_a_role 5 || fail "n5 does not answer"
+	wait_for shows_a_role 5 || fail "n5 does not answer"
 	must node_stop 5
 	launch 5 new-name --peers "$peers"
-	wait_for 15 shows_a_role 5 || fail "n5 does not start: $(tail -n 1 "${LOG[5]}")"
+	wait_for shows_a_role 5 || fail "n5 does not start: $(tail -n 1 "${LOG[5]}")"
 	must node_stop 5
 
 	launch 4 new-name --id new-name
@@ -108,7 +107,7 @@ renamed() { # the machine gets a new name, and the node has no --id
 refused_in() { # NETWORK TEXT OPTION...: fails with one line, and creates nothing
 	local net=$1 text=$2 rc=0 said
 	shift 2
-	said=$(within 10 nsenter "--net=/run/netns/$net" "$RAFTFS" -f --no-mount \
+	said=$(in_time nsenter "--net=/run/netns/$net" "$RAFTFS" -f --no-mount \
 		--insecure --data "$CLUSTER_DIR/copied" "$@" 2>&1) || rc=$?
 	[ "$rc" = 1 ] && [ "$(wc -l <<<"$said")" = 1 ] && [[ $said == *"$text"* ]] ||
 		fail "exit code $rc, it said: $said"
@@ -136,9 +135,9 @@ copied() { # the command line was copied from another node
 		>>"${LOG[5]}" 2>&1 </dev/null &
 	PID[5]=$!
 	cluster_state "pid $! ${MNT[5]}"
-	wait_for 10 has_logged 5 "trying again" || fail "it does not say that it waits"
+	wait_for has_logged 5 "trying again" || fail "it does not say that it waits"
 	must ip -n "$net" address add 10.77.1.3/32 dev lo
-	wait_for 10 has_logged 5 "listening on 10.77.1.3:7420" || fail "it does not listen"
+	wait_for has_logged 5 "listening on 10.77.1.3:7420" || fail "it does not listen"
 	must node_stop 5
 }
 

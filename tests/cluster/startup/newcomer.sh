@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 # Waits for the mount, and at once makes one of the calls below.
 first_sight() { # N CALL
-	within $((20 * SLOW)) python3 - "${MNT[$1]}" "$2" <<'EOF'
+	in_time python3 - "${MNT[$1]}" "$2" <<'EOF'
 import os, select, sys
 
 mount, how = sys.argv[1:]
@@ -33,13 +33,13 @@ joins_and_sees() { # N CALL TEXT
 	ctl 1 member add "n$1" "${ADDR[$1]}" >/dev/null || fail "n$1 is not added"
 	first_sight "$1" "$2" >"$seen" 2>"$seen.errors" &
 	reader=$!
-	wait_for 10 test -s "$seen.errors" || fail "the reader does not start"
+	wait_for test -s "$seen.errors" || fail "the reader does not start"
 	JOIN[$1]=${ADDR[1]}
 	node_start "$1"
 	wait "$reader" || fail "$2 on n$1: $(cat "$seen.errors")"
 	[ "$(cat "$seen")" = "$3" ] || fail "$2 on n$1 gives '$(cat "$seen")'"
 	voters+=" n$1=voter"
-	wait_for 20 members_are 1 "$voters" || fail "$(members_of 1)"
+	wait_for members_are 1 "$voters" || fail "$(members_of 1)"
 }
 
 cluster_begin 6

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 advises() { # PATTERN COMMAND...
 	local said
-	said=$(within 30 "${@:2}" 2>&1 </dev/null)
+	said=$(in_time "${@:2}" 2>&1 </dev/null)
 	# shellcheck disable=SC2053 # it is a pattern
 	[[ $said == $1 ]] || fail "${*:2} said: $said"
 }

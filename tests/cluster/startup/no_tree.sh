@@ -11,7 +11,7 @@ MODES=(fresh strict local)
 JOINERS=(2 3 4) FOUNDERS=(5 6 7)
 
 knows_nothing() { # N
-	within $((40 * SLOW)) python3 - "${MNT[$1]}" <<'EOF'
+	in_time python3 - "${MNT[$1]}" <<'EOF'
 import errno, os, sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -39,7 +39,7 @@ EOF
 copy_is_kept() { # N: by a mirror that deletes what the mount lacks
 	local copy=$CLUSTER_DIR/copy$1
 	mkdir -p "$copy" && echo value >"$copy/key" &&
-		! within $((40 * SLOW)) rsync -r --delete "${MNT[$1]}/" "$copy" &>/dev/null &&
+		! in_time rsync -r --delete "${MNT[$1]}/" "$copy" &>/dev/null &&
 		[ -e "$copy/key" ]
 }
 is_honest() { # N
@@ -52,9 +52,9 @@ is_honest() { # N
 	knows_nothing "$1" || fail "n$1 answers reads without a tree"
 	copy_is_kept "$1" || fail "rsync takes the mount of n$1 for the tree"
 	[ "$(status_of "$1" name)" = "n$1" ] || fail "n$1 has no status"
-	within $((10 * SLOW)) ls "${MNT[$1]}/.raftfs" | grep -qx status ||
+	in_time ls "${MNT[$1]}/.raftfs" | grep -qx status ||
 		fail "n$1 does not list its status files"
-	within $((10 * SLOW)) df "${MNT[$1]}" >/dev/null || fail "df fails on n$1"
+	in_time df "${MNT[$1]}" >/dev/null || fail "df fails on n$1"
 }
 start_and_check() { # N...: node N reads in the mode N modulo 3
 	local n checks=() check rc=0
@@ -67,7 +67,7 @@ start_and_check() { # N...: node N reads in the mode N modulo 3
 		fi
 	done
 	for n; do
-		wait_for 20 node_is_up "$n" || fail "n$n did not start"
+		wait_for node_is_up "$n" || fail "n$n did not start"
 		is_honest "$n" &
 		checks+=($!)
 	done
@@ -77,8 +77,8 @@ start_and_check() { # N...: node N reads in the mode N modulo 3
 	[ "$rc" = 0 ] || exit 1
 }
 shows_the_tree() { # N
-	[ "$(within 10 cat "${MNT[$1]}/key" 2>/dev/null)" = value ] &&
-		[ "$(within 10 ls "${MNT[$1]}")" = key ]
+	[ "$(in_time cat "${MNT[$1]}/key" 2>/dev/null)" = value ] &&
+		[ "$(in_time ls "${MNT[$1]}")" = key ]
 }
 
 command -v rsync >/dev/null || skip "needs rsync"
@@ -103,5 +103,5 @@ start_and_check 2
 note "the tree appears once the cluster answers"
 node_start 1
 for n in "${JOINERS[@]}"; do
-	wait_for 20 shows_the_tree "$n" || fail "n$n does not show the tree"
+	wait_for shows_the_tree "$n" || fail "n$n does not show the tree"
 done

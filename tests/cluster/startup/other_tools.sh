@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 300
 # long half
 # other_tools.sh - the installer, raftfs-backup and the scripts in the units need no GNU tools.
 # They work with those of BusyBox, and in the long half also with uutils, which is unpacked
@@ -86,7 +85,7 @@ path_units_are_restarted_only_after_a_new_mount() {
 c.inotify_add_watch(c.inotify_init(), sys.argv[1].encode(), 2); signal.pause()' "${MNT[1]}/app" &
 	WATCHER=$!
 	cluster_state "pid $WATCHER inotify_init"
-	must wait_for 10 grep -rqs sdev: "/proc/$WATCHER/fdinfo"
+	must wait_for grep -rqs sdev: "/proc/$WATCHER/fdinfo"
 	restarts 'direct.path linked.path'
 	run_unit raftfs.service ExecStartPre
 	restarts ''

@@ -23,7 +23,7 @@ drop_inherited_mounts
 
 agent_gives() { # CODE ACTION [VARIABLE=VALUE...]
 	local rc
-	within $((60 * SLOW)) env "${VALUES[@]}" OCF_RESOURCE_INSTANCE=raftfs "${@:3}" \
+	in_time env "${VALUES[@]}" OCF_RESOURCE_INSTANCE=raftfs "${@:3}" \
 		"$AGENT" "$2" >"$CLUSTER_DIR/said" 2>&1
 	rc=$?
 	[ "$rc" = "$1" ] || fail "${*:2}: $rc, not $1: $(cat "$CLUSTER_DIR/said")"
@@ -65,10 +65,10 @@ must test "$(cat /mnt/raftfs/key)" = value
 
 note 'Stop, while a program uses the tree'
 (cd /mnt/raftfs && exec sleep 1000) &
-must wait_for 10 grep -qx sleep "/proc/$!/comm"
+must wait_for grep -qx sleep "/proc/$!/comm"
 agent_gives $SUCCESS stop
 agent_gives $NOT_RUNNING monitor
-must wait_for 10 has_stopped
+must wait_for has_stopped
 agent_gives $SUCCESS stop
 
 note 'Start without a quorum'
@@ -79,4 +79,4 @@ must test "$(cat /mnt/raftfs/key)" = value
 agent_gives $SUCCESS monitor
 agent_gives $FAILED monitor OCF_CHECK_LEVEL=20
 agent_gives $SUCCESS stop
-must wait_for 10 has_stopped
+must wait_for has_stopped

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # readme.sh - the commands in README.md and docs/operations.md work as they are
 # written there, and so do the recipes of docs/recipes.md that need no systemd.
 #
@@ -82,7 +81,7 @@ machine_boot() { # NAME...
 				while :; do sleep 1000; done' \
 			_ "$name" "$root" "$INSTALLED" </dev/null >/dev/null 2>&1 &
 		outside=$!
-		wait_for 10 test -e "$root/up" || fail "no machine $name"
+		wait_for test -e "$root/up" || fail "no machine $name"
 		INIT[$name]=$(pgrep -P "$outside")
 		LINK[$name]=link$((++LINKS))
 		must ip link add "${LINK[$name]}" up master switch \
@@ -97,7 +96,7 @@ machine_crash() {
 	for name; do
 		must on "$name" 'ip link delete host0'
 		kill -KILL "${INIT[$name]}"
-		wait_for 10 test ! -e "/proc/${INIT[$name]}" || fail "$name is still there"
+		wait_for test ! -e "/proc/${INIT[$name]}" || fail "$name is still there"
 	done
 }
 machine_cut() { must ip link set "${LINK[$1]}" nomaster; }
@@ -105,7 +104,7 @@ machine_heal() { must ip link set "${LINK[$1]}" master switch; }
 machine_scrap() { rm -r "${MACHINES:?}/$1"; }
 
 on() { # NAME COMMAND: runs it there as root
-	within $((30 * SLOW)) nsenter --target "${INIT[$1]}" --net --mount --uts --pid \
+	in_time nsenter --target "${INIT[$1]}" --net --mount --uts --pid \
 		env PATH=/usr/local/bin:/usr/sbin:/usr/bin bash -c "cd /; $2" </dev/null 2>&1
 }
 

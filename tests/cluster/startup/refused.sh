@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # refused.sh - a node that cannot start because of its options or because of
 # this machine prints one line and leaves nothing behind: it creates no data
 # directory, and changes no existing one.
@@ -67,8 +66,8 @@ full() { # the output goes to a full disk
 			bash -c "exec $command >/dev/full"
 	done
 	node_launch 1
-	wait_for 15 node_is_up 1 || fail "n1 did not start"
-	must within 5 touch "${MNT[1]}/file"
+	wait_for node_is_up 1 || fail "n1 did not start"
+	must in_time touch "${MNT[1]}/file"
 	for command in status "member list" "ls /"; do
 		refused "raftfsctl $command to a full disk" \
 			'No space left on device .writing stdout' \
@@ -80,12 +79,12 @@ full() { # the output goes to a full disk
 gone() { # the daemon exits while raftfsctl waits for an answer
 	local asker rc=0
 	node_launch 1
-	wait_for 15 node_is_up 1 || fail "n1 did not start"
+	wait_for node_is_up 1 || fail "n1 did not start"
 	node_freeze 1
-	within 20 "$RAFTFSCTL" --data "${DATA[1]}" member remove n3 \
+	in_time "$RAFTFSCTL" --data "${DATA[1]}" member remove n3 \
 		2>"$CLUSTER_DIR/err" &
 	asker=$!
-	wait_for 5 is_asked || fail "nobody asks"
+	wait_for is_asked || fail "nobody asks"
 	node_kill9 1
 	wait "$asker" || rc=$?
 	umount -l "${MNT[1]}"
@@ -110,9 +109,9 @@ directories() { # directories that are no data directories, or that others may w
 	refused "a file" 'Not a directory' "${raftfs[@]}" --data "$where/thesis/text"
 	mkdir -m 755 "${DATA[1]}"
 	node_launch 1
-	wait_for 15 node_is_up 1 || fail "n1 did not start"
+	wait_for node_is_up 1 || fail "n1 did not start"
 	[ "$(stat -c %a "${DATA[1]}")" = 700 ] || fail "others may read the data"
-	must within 10 "$RAFTFSCTL" --data "${DATA[1]}" snapshot save "$where/backup"
+	must in_time "$RAFTFSCTL" --data "${DATA[1]}" snapshot save "$where/backup"
 	must node_stop 1
 }
 
@@ -175,7 +174,7 @@ unfounded() { # a node whose cluster was never founded cannot be recovered
 		>"${LOG[1]}" 2>&1 </dev/null &
 	PID[1]=$!
 	cluster_state "pid $! $where/lone"
-	wait_for 10 test -S "$where/lone/control" || fail "it does not start"
+	wait_for test -S "$where/lone/control" || fail "it does not start"
 	must node_stop 1
 	refused "recovering what was never founded" \
 		'has never been a member of a cluster' \

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 120
 # remount.sh - a node that was unmounted or told to exit can be mounted again at
 # once. It does not matter what lies below its mount point, or which other
 # process still has its tree open. And a daemon keeps no file, lock or pipe of
@@ -11,13 +10,13 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 boot() { # starts n1 in the background, until it serves; sets $out to its output
 	cluster_state "mount ${MNT[1]}"
-	out=$(within 40 "$RAFTFS" --id n1 --data "${DATA[1]}" "${MNT[1]}" 2>&1 \
+	out=$(in_time "$RAFTFS" --id n1 --data "${DATA[1]}" "${MNT[1]}" 2>&1 \
 		</dev/null) || fail "exit code $?, it said: $out"
 	PID[1]=$(pgrep --full --newest -- "--data ${DATA[1]} ") ||
 		fail "it does not run"
 	cluster_state "pid ${PID[1]} ${MNT[1]}"
 }
-holds() { [ "$(within 5 cat "${MNT[1]}/key")" = "$1" ] || fail "key is not $1"; }
+holds() { [ "$(in_time cat "${MNT[1]}/key")" = "$1" ] || fail "key is not $1"; }
 has_mount() { # PID: the process has the mount in its mount namespace
 	grep -qF " ${MNT[1]} " "/proc/$1/mountinfo"
 }
@@ -32,7 +31,7 @@ again() { # unmounting and mounting in one command line
 		boot
 		[ -z "$out" ] || fail "it said: $out"
 		holds "$((i - 1))"
-		must within 5 bash -c 'echo "$1" >"$2/key"' _ "$i" "${MNT[1]}"
+		must in_time bash -c 'echo "$1" >"$2/key"' _ "$i" "${MNT[1]}"
 	done
 	must kill -TERM "${PID[1]}"
 	boot
@@ -58,10 +57,10 @@ copied() { # a container has a copy of the mount; here it is a mount namespace
 	unshare --mount --propagation private sleep 60 &
 	container=$!
 	cluster_state "pid $container"
-	wait_for 5 has_mount "$container" || fail "no copy"
+	wait_for has_mount "$container" || fail "no copy"
 	must umount "${MNT[1]}"
 	must mount -t tmpfs raftfs-test "${MNT[1]}"
-	wait_for 10 node_is_gone 1 || fail "the daemon goes on for the copy"
+	wait_for node_is_gone 1 || fail "the daemon goes on for the copy"
 	[ "$(stat -f -c %T "${MNT[1]}")" = tmpfs ] ||
 		fail "it unmounted what was not its own"
 	must umount "${MNT[1]}"
@@ -75,14 +74,15 @@ copied() { # a container has a copy of the mount; here it is a mount namespace
 bound() { # a directory of the tree is mounted at a second place
 	local place=$CLUSTER_DIR/bound
 	must mkdir "$place" "${MNT[1]}/directory"
-	must within 5 bash -c 'echo inside >"$1/directory/file"' _ "${MNT[1]}"
+	must in_time bash -c 'echo inside >"$1/directory/file"' _ "${MNT[1]}"
 	cluster_state "mount $place"
 	must mount --bind "${MNT[1]}/directory" "$place"
 	must umount "${MNT[1]}"
-	! wait_for 1 node_is_gone 1 || fail "the daemon exits before its last mount"
-	[ "$(within 5 cat "$place/file")" = inside ] || fail "it was cut off"
+	sleep 1 # time for a wrong exit
+	! node_is_gone 1 || fail "the daemon exits before its last mount"
+	[ "$(in_time cat "$place/file")" = inside ] || fail "it was cut off"
 	must umount "$place"
-	wait_for 10 node_is_gone 1 || fail "the daemon goes on without a mount"
+	wait_for node_is_gone 1 || fail "the daemon goes on without a mount"
 	boot
 	holds 3
 }
@@ -97,12 +97,12 @@ used() { # `umount -l` while a program has a file of the tree open
 
 serving() { # a daemon that nobody has told to exit keeps running
 	local said rc=0
-	said=$(within 20 "$RAFTFS" --id n1 --data "${DATA[1]}" --no-mount 2>&1) ||
+	said=$(in_time "$RAFTFS" --id n1 --data "${DATA[1]}" --no-mount 2>&1) ||
 		rc=$?
 	[ "$rc" = 1 ] && [[ $said == *"is in use by a running node (pid ${PID[1]})"* ]] ||
 		fail "exit code $rc, it said: $said"
 	rc=0
-	said=$(within 20 "$RAFTFS" --data "${DATA[1]}" "${MNT[1]}" 2>&1) || rc=$?
+	said=$(in_time "$RAFTFS" --data "${DATA[1]}" "${MNT[1]}" 2>&1) || rc=$?
 	[ "$rc" = 1 ] && [[ $said == *"already mounted at ${MNT[1]}" ]] ||
 		fail "exit code $rc, it said: $said"
 	holds 3
@@ -117,14 +117,14 @@ left() { # the starting shell has a lock and a pipe
 	boot
 	exec 7>&- 8>&-
 	must flock --nonblock "$CLUSTER_DIR/job.lock" true
-	wait_for 5 grep -qs ended "$CLUSTER_DIR/pipe" || fail "it holds a pipe"
+	wait_for grep -qs ended "$CLUSTER_DIR/pipe" || fail "it holds a pipe"
 }
 
 handed_over() { # one file comes from a service manager, one from the command line
-	must within 10 "$RAFTFSCTL" --data "${DATA[1]}" snapshot save \
+	must in_time "$RAFTFSCTL" --data "${DATA[1]}" snapshot save \
 		"$CLUSTER_DIR/backup"
 	must umount "${MNT[1]}"
-	wait_for 10 node_is_gone 1 || fail "it goes on"
+	wait_for node_is_gone 1 || fail "it goes on"
 	touch "$CLUSTER_DIR/given" "$CLUSTER_DIR/other"
 	# shellcheck disable=SC2016 # the inner shell expands it
 	bash -c 'exec 3<"$1/given" 4<"$1/other"; shift
@@ -134,7 +134,7 @@ handed_over() { # one file comes from a service manager, one from the command li
 		>>"${LOG[1]}" 2>&1 </dev/null &
 	PID[1]=$!
 	cluster_state "pid ${PID[1]} ${MNT[1]}"
-	wait_for 15 node_is_up 1 || fail "it does not start"
+	wait_for node_is_up 1 || fail "it does not start"
 	holds 3
 	has_open "$CLUSTER_DIR/given" || fail "it closed what it was handed over"
 	! has_open "$CLUSTER_DIR/other" || fail "it holds what is not its own"
@@ -143,7 +143,7 @@ handed_over() { # one file comes from a service manager, one from the command li
 
 cluster_begin 1
 boot
-must within 5 bash -c 'echo 0 >"$1/key"' _ "${MNT[1]}"
+must in_time bash -c 'echo 0 >"$1/key"' _ "${MNT[1]}"
 for part in ${PARTS:-again covered copied bound used serving left handed_over}; do
 	note "$part"
 	"$part"

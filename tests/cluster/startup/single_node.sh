@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 60
 # single_node.sh - a first node without --peers is a cluster of one. If it is
 # started with --peers later, it says that the others are missing, and names
 # the commands that add them. With these, all nodes become one cluster that
@@ -11,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 boot() { # OPTION...: starts n1 in the background; sets $out to its output
 	cluster_state "mount ${MNT[1]}"
-	out=$(within 20 "$RAFTFS" --data "${DATA[1]}" "$@" "${MNT[1]}" 2>&1 </dev/null) ||
+	out=$(in_time "$RAFTFS" --data "${DATA[1]}" "$@" "${MNT[1]}" 2>&1 </dev/null) ||
 		fail "exit code $?, it said: $out"
 	PID[1]=$(pgrep --full --newest -- "--data ${DATA[1]} ") ||
 		fail "it does not run"
@@ -20,7 +19,7 @@ boot() { # OPTION...: starts n1 in the background; sets $out to its output
 
 cluster_begin 3
 boot --id n1
-must within 5 bash -c 'echo first >"$1/key"' _ "${MNT[1]}"
+must in_time bash -c 'echo first >"$1/key"' _ "${MNT[1]}"
 must umount "${MNT[1]}"
 
 boot --id n1 --peers "$PEERS"
@@ -36,6 +35,6 @@ while read -r _ words; do
 done < <(grep -o 'raftfsctl [^;]*' <<<"$out")
 node_start 2
 node_start 3
-wait_for 20 members_are 1 "n1=voter n2=voter n3=voter" || fail "$(members_of 1)"
-[ "$(within 5 cat "${MNT[3]}/key")" = first ] || fail "n3 has not what n1 had"
+wait_for members_are 1 "n1=voter n2=voter n3=voter" || fail "$(members_of 1)"
+[ "$(in_time cat "${MNT[3]}/key")" = first ] || fail "n3 has not what n1 had"
 [ "$(status_of 1 advice)" = "" ] || fail "advice: $(status_of 1 advice)"

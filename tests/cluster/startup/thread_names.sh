@@ -19,4 +19,4 @@ all_are_named() {
 cluster_begin 1
 cluster_start
 must grep -qx raftfs "/proc/${PID[1]}/comm"
-wait_for 10 all_are_named || fail "the threads are: $(uniq -c <<<"$names" | xargs)"
+wait_for all_are_named || fail "the threads are: $(uniq -c <<<"$names" | xargs)"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 90
 # wildcard_address.sh - a first node that listens on all addresses, or on none, has no
 # address that others could use. It names the command that gives it one,
 # and then others can join.
@@ -14,7 +13,7 @@ boot() { # N OPTION...
 	local n=$1
 	shift
 	cluster_state "mount ${MNT[n]}"
-	out=$(within 20 nsenter "--net=/run/netns/$(net_name "$n")" "$RAFTFS" \
+	out=$(in_time nsenter "--net=/run/netns/$(net_name "$n")" "$RAFTFS" \
 		--id "n$n" --data "${DATA[n]}" "$@" "${MNT[n]}" 2>&1 </dev/null) ||
 		fail "exit code $?, it said: $out"
 	PID[n]=$(pgrep --full --newest -- "--data ${DATA[n]} ") ||
@@ -43,7 +42,7 @@ said=$(ctl 1 member add n2 "${ADDR[2]}") || fail "n2 is not added"
 [[ $said == *" --join ${ADDR[1]} "* ]] || fail "it said: $said"
 JOIN[2]=${ADDR[1]}
 node_start 2
-wait_for 20 members_are 1 "n1=voter n2=voter" || fail "$(members_of 1)"
+wait_for members_are 1 "n1=voter n2=voter" || fail "$(members_of 1)"
 
 note "n3 listens nowhere at first"
 boot 3

@@ -16,7 +16,7 @@ has_leader() { "${AS[@]}" timeout -s KILL 5 cat "${MNT[1]}/.raftfs/leader" 2>&1 
 start() { # [OPTION...]
 	marked "${AS[@]}" "$RAFTFS" -f --id n1 --data "${DATA[1]}" --peers "$PEERS" \
 		--timeout 60 "$@" "${MNT[1]}" >>"${LOG[1]}" 2>&1 &
-	must wait_for 20 has_leader
+	must wait_for has_leader
 	PID[1]=$(processes raftfs)
 }
 
@@ -54,19 +54,19 @@ block_write_back() { # N
 	freeze "${pages[1]}"
 	does mapper load
 	echo more >>"${MNT[2]}/$file"
-	must wait_for 10 has_order "${pages[@]}"
+	must wait_for has_order "${pages[@]}"
 	node_freeze "$1"
-	must wait_for 10 all_threads_are_frozen "${PID[$1]}"
+	must wait_for all_threads_are_frozen "${PID[$1]}"
 	does mapper store
 	must kill -CONT "${pages[@]}"
-	must wait_for 10 one_waits "${pages[@]}"
+	must wait_for one_waits "${pages[@]}"
 	OLD=$(processes 'raftfs.*')
 }
 all_threads_are_frozen() { ! grep -qs '^State:.[^T]' "/proc/$1"/task/*/status; } # PID
 old_ones_exit() {
 	local pid
 	for pid in $OLD; do
-		wait_for 10 is_dead "$pid" || fail "$(<"/proc/$pid/comm") is left"
+		wait_for is_dead "$pid" || fail "$(<"/proc/$pid/comm") is left"
 	done
 	puppet_kill mapper
 }
@@ -75,8 +75,8 @@ abort_last_mount() { # EXIT-CODE: so that a failed test leaves no process
 	return "$1"
 }
 stop() {
-	must within 20 umount --no-canonicalize "${MNT[1]}"
-	must wait_for 20 count_is 0 'raftfs.*'
+	must in_time umount --no-canonicalize "${MNT[1]}"
+	must wait_for count_is 0 'raftfs.*'
 }
 
 sentry_ends_the_mount() { # of a daemon without a guard

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # guard.sh - an upgrade that cannot work changes nothing and says why in one
 # line. If no daemon can come back after a crash, calls fail and do not hang.
 # umount and SIGTERM stop the guard and its daemon. PARTS=NAME runs one part.
@@ -25,7 +24,7 @@ none_runs() { ! pgrep --full -- "$1" >/dev/null; } # PATH
 start() { # [OPTION...]: n1, and a process that holds a lock there
 	program_install "$RAFTFS"
 	node_start 1 "$@"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	puppet holder 1 file
 	does holder wait flock ex
 }
@@ -33,7 +32,7 @@ ends_by() { # umount|SIGTERM
 	does holder write more
 	puppet_kill holder
 	case $1 in
-	umount) must within 10 umount "${MNT[1]}" ;;
+	umount) must in_time umount "${MNT[1]}" ;;
 	SIGTERM) must kill -TERM "${PID[1]}" ;;
 	esac
 	all_end || fail "exit code $? after $1"
@@ -41,7 +40,7 @@ ends_by() { # umount|SIGTERM
 }
 all_end() { # returns the exit code of the guard
 	local pid=${PID[1]}
-	wait_for 10 none_runs "$PROGRAMS/" && wait_for 10 node_is_gone 1 ||
+	wait_for none_runs "$PROGRAMS/" && wait_for node_is_gone 1 ||
 		fail "these go on: $(pgrep --list-full --full -- "$PROGRAMS/")"
 	PID[1]=''
 	wait "$pid"
@@ -57,7 +56,7 @@ identity() {
 is_refused() { # TEXT [PROGRAM]: the line must contain the text
 	local before said rc=0
 	before=$(identity)
-	said=$(within $((30 * SLOW)) "$RAFTFSCTL" --data "${DATA[1]}" upgrade "${@:2}" 2>&1) ||
+	said=$(in_time "$RAFTFSCTL" --data "${DATA[1]}" upgrade "${@:2}" 2>&1) ||
 		rc=$?
 	echo "$said"
 	[ "$rc" = 1 ] || fail "upgrade ${*:2}: exit code $rc"
@@ -76,7 +75,7 @@ bad_programs_are_refused() {
 	for name in missing not-executable failing foreign hanging; do
 		is_refused "$PROGRAMS/$name" "$PROGRAMS/$name"
 	done
-	must wait_for 10 none_runs "$PROGRAMS/hanging"
+	must wait_for none_runs "$PROGRAMS/hanging"
 	must rm "$RAFTFS"
 	is_refused "$RAFTFS"
 	daemon_upgrade 1 "$PROGRAMS/elsewhere/raftfs"
@@ -114,9 +113,9 @@ daemon_ends_if_its_guard_dies_during_its_start() {
 		while [ -e /proc/$PPID/exe ]; do :; done
 		exec "$0.good" "$@"'
 	daemon_kill9 1
-	must wait_for 10 node_is_gone 1
+	must wait_for node_is_gone 1
 	# all_end could miss it, because a process has no command line during execve(2).
-	wait_for 10 is_dead "$(<"$RAFTFS.pid")" || fail "the daemon goes on"
+	wait_for is_dead "$(<"$RAFTFS.pid")" || fail "the daemon goes on"
 	! all_end || fail "the guard exited with code 0"
 	! node_is_mounted 1 || fail "the mount is left"
 }
@@ -141,7 +140,7 @@ calls_fail_without_a_daemon() {
 }
 mounts_anew() {
 	daemon_returns 1
-	must wait_for 20 within 5 test -e "${MNT[1]}/file"
+	must wait_for in_time test -e "${MNT[1]}/file"
 	puppet holder 1 file
 	does holder try flock ex
 	ends_by SIGTERM
@@ -170,7 +169,7 @@ signal_ends_an_inherited_wait() {
 	daemon_returns 1
 	puppet_kill waiter
 	does holder try flock un
-	must wait_for 10 no_locks 1
+	must wait_for no_locks 1
 	ends_by SIGTERM
 }
 
@@ -192,8 +191,8 @@ relative_paths_stay() {
 	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
 	does holder write more
 	puppet_kill holder
-	must within 10 umount "${MNT[1]}"
-	must wait_for 10 none_runs "$PROGRAMS/"
+	must in_time umount "${MNT[1]}"
+	must wait_for none_runs "$PROGRAMS/"
 }
 
 upgrade_to_liar() { # COMMAND: what the program does after it has passed the check
@@ -228,12 +227,12 @@ old_program_returns_without_a_mount() {
 	"$RAFTFS" -f --supervise --no-mount --timeout $((1 + SLOW)) --id n1 \
 		--data "${DATA[1]}" >>"${LOG[1]}" 2>&1 &
 	PID[1]=$!
-	must wait_for 20 has_status
+	must wait_for has_status
 	upgrade_to_liar 'exit 1'
 	# This one first tells the guard that it has given the mount up (guard.h).
 	upgrade_to_liar '{ set -- $RAFTFS_SUCCESSOR; printf G >&$2; exit 1; }'
 	upgrade_to_liar 'exec -a "$0" sleep 600'
-	must wait_for 20 has_status
+	must wait_for has_status
 	slow_start_is_left_alone
 	must kill -TERM "${PID[1]}"
 	all_end || fail "exit code $? after SIGTERM"
@@ -246,8 +245,8 @@ start_after_a_kill_succeeds() {
 	must "${line[@]}" </dev/null
 	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
 	must "${line[@]}" </dev/null
-	must within 10 umount "${MNT[1]}"
-	must wait_for 10 none_runs "$PROGRAMS/"
+	must in_time umount "${MNT[1]}"
+	must wait_for none_runs "$PROGRAMS/"
 }
 
 is_unmounted() { ! node_is_mounted 1; }
@@ -255,7 +254,7 @@ auto_unmount_has_no_guard() {
 	program_install "$RAFTFS"
 	must "$RAFTFS" --id n1 --data "${DATA[1]}" -o auto_unmount "${MNT[1]}" </dev/null
 	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
-	must wait_for 10 is_unmounted
+	must wait_for is_unmounted
 }
 
 # A daemon may close /dev/fuse a while after its other descriptors. Here the
@@ -270,9 +269,9 @@ auto_unmount_waits_for_the_device() { # also after an upgrade
 	puppet_kill holder
 	node_freeze 1
 	daemon_kill9 1
-	must wait_for 10 is_probed
+	must wait_for is_probed
 	must kill -KILL "${PID[1]}"
-	must wait_for 10 is_unmounted
+	must wait_for is_unmounted
 	! all_end || fail "the guard exited with code 0"
 }
 

@@ -16,8 +16,8 @@ start() { # [OPTION...]: in the background, where a daemon outlives its guard
 		--supervise "$@" "${MNT[1]}"
 }
 stop() {
-	must within 20 umount "${MNT[1]}"
-	must wait_for 20 count_is 0 'raftfs.*'
+	must in_time umount "${MNT[1]}"
+	must wait_for count_is 0 'raftfs.*'
 }
 has_other() { processes "$1" | grep -qvxF "$2"; } # NAME PIDS
 is_replaced() { # NAME [COMMAND...]: the command needs the process
@@ -25,7 +25,7 @@ is_replaced() { # NAME [COMMAND...]: the command needs the process
 	old=$(processes "$1")
 	kill_all "$1"
 	"${@:2}"
-	must wait_for 20 has_other "$1" "$old"
+	must wait_for has_other "$1" "$old"
 }
 
 pages_are_replaced() {
@@ -34,7 +34,7 @@ pages_are_replaced() {
 	does mapper write ......
 	is_replaced raftfs-pages does mapper store word, truncate
 	puppet_kill mapper
-	must wait_for 10 is_healthy
+	must wait_for is_healthy
 	stop
 }
 
@@ -42,10 +42,10 @@ health_names_the_others() {
 	local name
 	start -o auto_unmount
 	for name in sentry unmount guard; do
-		must wait_for 10 is_healthy
-		must wait_for 10 count_is 1 "raftfs-$name"
+		must wait_for is_healthy
+		must wait_for count_is 1 "raftfs-$name"
 		kill_all "raftfs-$name"
-		must wait_for 10 health_says 1 "$name \(does not run\|has ended\)"
+		must wait_for health_says 1 "$name \(does not run\|has ended\)"
 		must touch "${MNT[1]}/file"
 		[ "$name" = guard ] || must ctl 1 upgrade
 	done
@@ -54,17 +54,17 @@ health_names_the_others() {
 
 frozen_sentry_holds_up_no_stop() {
 	start
-	must wait_for 10 count_is 1 raftfs-sentry
+	must wait_for count_is 1 raftfs-sentry
 	freeze "$(processes raftfs-sentry)"
-	must within 20 umount "${MNT[1]}"
-	must wait_for 20 count_is 1 'raftfs.*'
+	must in_time umount "${MNT[1]}"
+	must wait_for count_is 1 'raftfs.*'
 	kill_all raftfs-sentry
 }
 
 holder_is_replaced() {
 	start --keep-mount --holder "${SOCKET[1]}"
 	is_replaced raftfs-holder
-	must wait_for 20 is_healthy
+	must wait_for is_healthy
 	stop
 }
 
@@ -73,11 +73,11 @@ probe_is_replaced() {
 	node_start 1
 	marked holder_start 1
 	node_freeze 1
-	must wait_for 10 count_is 2 raftfs-probe
+	must wait_for count_is 2 raftfs-probe
 	is_replaced raftfs-probe
 	node_thaw 1
 	must node_stop 1
-	must wait_for 10 node_is_mounted 1
+	must wait_for node_is_mounted 1
 	stop
 }
 

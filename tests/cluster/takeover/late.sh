@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 400
 # late.sh - with --keep-mount, what programs have open, mounted, mapped or watched
 # works again after their node was away for any time, while other nodes have changed,
 # deleted and locked it. What was lost gives errors, and never wrong data.
@@ -21,9 +20,9 @@ is_back() {
 	! node_is_gone 1 || fail "n1 ended at its start"
 	[ "$(status_of 1 quorum)" = yes ]
 }
-start_and_wait() { start "$@" && must wait_for 20 is_back; }
+start_and_wait() { start "$@" && must wait_for is_back; }
 calls_fail() { [[ $(stat "${MNT[1]}" 2>&1) == *'timed out' ]]; }
-has() { [ "$(within 5 cat "$1" 2>&1)" = "$2" ]; } # FILE CONTENT
+has() { [ "$(in_time cat "$1" 2>&1)" = "$2" ]; } # FILE CONTENT
 
 # --- Ways to be away: each lets the cases do their second part ------------------
 
@@ -34,13 +33,13 @@ restart() {
 }
 long_stop() {
 	must node_stop 1
-	must wait_for 10 calls_fail
+	must wait_for calls_fail
 	does client during
 	start_and_wait 60
 }
 long_kill() {
 	node_kill9 1
-	must wait_for 10 calls_fail
+	must wait_for calls_fail
 	does client during
 	start_and_wait 60
 }
@@ -54,9 +53,9 @@ are_freed() { # FILE: it lists inode numbers
 }
 longer_kill() {
 	node_kill9 1
-	must wait_for 10 calls_fail
+	must wait_for calls_fail
 	does client during
-	must wait_for 30 are_freed "${MNT[2]}/$NAME/deleted"
+	must wait_for are_freed "${MNT[2]}/$NAME/deleted"
 	start_and_wait 60
 }
 # The state has nothing of the cases, while the kernel has seen all of it.
@@ -64,14 +63,14 @@ older_image() {
 	must node_stop 1
 	must rm -r "${DATA[1]}"
 	must mv "$CLUSTER_DIR/image" "${DATA[1]}"
-	must wait_for 10 calls_fail
+	must wait_for calls_fail
 	does client during
 	start_and_wait 60
 }
 new_disk() {
 	must node_stop 1
 	must rm -r "${DATA[1]}"
-	must wait_for 10 calls_fail
+	must wait_for calls_fail
 	does client during
 	must ctl 2 member replace n1 n1 "${ADDR[1]}"
 	# shellcheck disable=SC2034 # for node_launch
@@ -81,23 +80,23 @@ new_disk() {
 repair() {
 	must node_stop 1
 	must rm -r "${DATA[1]}"/state*
-	must wait_for 10 calls_fail
+	must wait_for calls_fail
 	does client during
 	start_and_wait 60
-	must wait_for 20 grep -q 'the mount serves the tree again' "${LOG[1]}"
+	must wait_for grep -q 'the mount serves the tree again' "${LOG[1]}"
 }
 # The node returns alone, and serves what it has.
 no_quorum() {
 	must node_stop 1
-	must wait_for 10 calls_fail
+	must wait_for calls_fail
 	does client during
 	node_freeze 2
 	node_freeze 3
 	start 60
-	must wait_for 20 has "$BOUND/f" old
+	must wait_for has "$BOUND/f" old
 	node_thaw 2
 	node_thaw 3
-	must wait_for 20 is_back
+	must wait_for is_back
 }
 
 # --- Mounts, run and register ---------------------------------------------------
@@ -119,8 +118,8 @@ begin_programs() { # HERE
 		2>>"$CLUSTER_DIR/run.log" &
 	RUN=$!
 	cluster_state "pid $RUN $CLUSTER_DIR"
-	must wait_for 10 has "$1/registered" up
-	must wait_for 10 has "$1/runs" yes
+	must wait_for has "$1/registered" up
+	must wait_for has "$1/runs" yes
 }
 
 is_over() { ! kill -0 "$1" 2>/dev/null; } # PID
@@ -130,12 +129,12 @@ end_programs() { # HERE THERE TRAITS
 	must has "$BOUND/f" new
 	must has "$1/inner/f" local
 	must umount "$BOUND" "$1/inner"
-	must wait_for 10 has "$2/registered" up
+	must wait_for has "$2/registered" up
 	if [[ $3 == *session* ]]; then
 		code=143
 		must kill "$RUN"
 	fi
-	must wait_for 10 is_over "$RUN"
+	must wait_for is_over "$RUN"
 	wait "$RUN"
 	[ $? = "$code" ] || fail "run did not exit with $code: $(cat "$CLUSTER_DIR/run.log")"
 	must kill "$REGISTER"
@@ -172,8 +171,8 @@ start_all() { # SESSION-TIMEOUT
 	start 60
 	node_launch 2 --timeout 60 --session-timeout "$SESSION"
 	node_launch 3 --timeout 60 --session-timeout "$SESSION"
-	must wait_for 20 is_back
-	must wait_for 20 cluster_is_one
+	must wait_for is_back
+	must wait_for cluster_is_one
 }
 
 cluster_begin 3

@@ -15,7 +15,7 @@ start_all() {
 		node_launch "$n"
 	done
 	node_launch 1 --keep-mount --holder "$CLUSTER_DIR/holder"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 }
 stop_all() {
 	local n

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# limit: 300
 # stops_once.sh - while many processes use a mount with --keep-mount at full speed,
 # its node is stopped and started again and again. No call fails except under a lost
 # lock, and each change happens exactly once. The load is takeover_once.py.
@@ -16,7 +15,7 @@ start() { node_start 1 --keep-mount --holder "$CLUSTER_DIR/holder"; }
 follower_stop() { must node_stop 1; }
 leader_stop() {
 	leads 1 || must ctl 1 transfer n1
-	must wait_for 10 leads 1
+	must wait_for leads 1
 	must node_stop 1
 }
 # The next daemon exits as soon as it has got the old requests.
@@ -33,7 +32,7 @@ NODE_OPTIONS+=" --timeout 60 --session-timeout 60"
 node_launch 2
 node_launch 3
 start
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 LOSES_LOCKS=yes puppet_python load 1 tests/cluster/takeover/takeover_once.py \
 	"${MNT[1]}/load" "${MNT[2]}/load" "${LOG[1]}"
 does load advance
@@ -48,5 +47,5 @@ for _ in $(seq 0 "${MORE:-0}"); do
 done
 does load finish
 puppet_kill load
-must wait_for 10 no_locks 1
+must wait_for no_locks 1
 trees_are_equal || fail "the trees differ"

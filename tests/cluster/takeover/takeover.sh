@@ -27,8 +27,8 @@ by_upgrade() { # N
 round() { # WAY ROLE
 	local n session
 	note "$1 of the $2"
-	n=$(wait_for 10 "$2") || fail "no $2"
-	must within 20 mkdir "${MNT[n]}/$1-$2"
+	n=$(wait_for "$2") || fail "no $2"
+	must in_time mkdir "${MNT[n]}/$1-$2"
 	session=$(status_of "$n" session)
 	puppet_python client "$n" tests/cluster/takeover/takeover.py "${MNT[n]}/$1-$2" \
 		"${MNT[n % 3 + 1]}/$1-$2" "$RAFTFSCTL" --data "${DATA[n]}" locks
@@ -36,7 +36,7 @@ round() { # WAY ROLE
 	does client after
 	[ "$(status_of "$n" session)" = "$session" ] || fail "n$n has left session $session"
 	puppet_kill client
-	must wait_for 10 no_locks "$n"
+	must wait_for no_locks "$n"
 }
 
 guard_begin 3

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 180
 # takeover_once.sh - while many processes use a mount at full speed, its daemon
 # is killed or upgraded again and again. No call fails, and each change happens
 # exactly once. The load is takeover_once.py. MORE=N adds N rounds.
@@ -19,14 +18,14 @@ kill_once() { # N
 }
 kill_again_at_start() { # N
 	daemon_kill9 "$1"
-	must wait_for 15 daemon_is_new "$1"
+	must wait_for daemon_is_new "$1"
 	kill_once "$1"
 }
 kill_again_in_takeover() { # N: the next daemon has its state, and gets the old requests
 	local before
 	before=$(starts "$1")
 	daemon_kill9 "$1"
-	must wait_for 15 has_more_starts "$1" "$before"
+	must wait_for has_more_starts "$1" "$before"
 	kill_once "$1"
 }
 
@@ -44,7 +43,7 @@ under_load() { # NAME DISTURBANCE...
 	done
 	does load finish
 	puppet_kill load
-	must wait_for 10 no_locks "$n"
+	must wait_for no_locks "$n"
 }
 
 round=0

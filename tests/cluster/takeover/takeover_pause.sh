@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 900
 # long
 # alone
 # takeover_pause.sh - a script on each node holds locks, and writes and reads
@@ -52,7 +51,7 @@ replace_old() { # N
 	must node_stop "$1"
 	! node_is_mounted "$1" || fail "the old program has left its mount"
 	node_start "$1"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	script_start "$1"
 }
 crash() { # N
@@ -63,14 +62,14 @@ disturb() { # HOW N
 	local role n
 	role=$(status_of "$2" role)
 	"$1" "$2"
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	script_does advance 1 2 3
 	note "$1 of the $role n$2; pauses in ms:$pauses"
 	for n in 1 2 3; do locks_hold "$n"; done
 }
 
 # Prints the lines that are more often in the first file than in the second.
-surplus() { comm -23 <(within 20 sort "$1") <(within 20 sort "$2") | grep .; }
+surplus() { comm -23 <(in_time sort "$1") <(in_time sort "$2") | grep .; }
 
 old=$(tests/lib/sh/released.sh "$UNMOUNTING") || { rc=$?; echo "$old"; exit "$rc"; }
 note "SEED=${SEED:=$RANDOM}"

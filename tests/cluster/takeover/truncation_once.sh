@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
 
-as_stranger() { within 60 setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
+as_stranger() { in_time setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
 is_emptied() { [ "$(stat -c '%a %s' "$1")" = '666 0' ]; }
 
 RAFTFS=$RAFTFS_BUILD/tests/tools/raftfs-stopping
@@ -21,8 +21,8 @@ for mode in 2666 4666; do
 	touch "$STOP_ONCE"
 	as_stranger cp /dev/null "${MNT[f]}/$mode" &
 	opener=$!
-	must wait_for 10 test ! -e "$STOP_ONCE"
-	must wait_for 10 is_emptied "${MNT[l]}/$mode"
+	must wait_for test ! -e "$STOP_ONCE"
+	must wait_for is_emptied "${MNT[l]}/$mode"
 	must cp <(echo later) "${MNT[l]}/$mode"
 
 	daemon_kill9 "$f"

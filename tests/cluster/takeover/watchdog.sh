@@ -21,7 +21,7 @@ while b"READY=1" not in deaf.recv(4096):
 open(sys.argv[1] + ".ready", "w")
 signal.pause()' "$NOTIFY_SOCKET" &
 cluster_state "pid $! $NOTIFY_SOCKET"
-must wait_for 10 test -S "$NOTIFY_SOCKET"
+must wait_for test -S "$NOTIFY_SOCKET"
 SYSTEMD=$!
 
 fill_socket() {
@@ -35,8 +35,8 @@ except BlockingIOError:
 }
 start() {
 	marked node_start 1
-	must wait_for 20 cluster_is_one
-	must wait_for 10 count_is 1 raftfs-sentry
+	must wait_for cluster_is_one
+	must wait_for count_is 1 raftfs-sentry
 }
 survives() {
 	sleep $LIMIT_S # in which nothing must happen
@@ -44,7 +44,7 @@ survives() {
 }
 
 WATCHDOG_USEC=1000000 start
-must wait_for 20 test -e "$NOTIFY_SOCKET.ready"
+must wait_for test -e "$NOTIFY_SOCKET.ready"
 note 'process 1 hangs'
 must fill_socket
 survives
@@ -57,15 +57,15 @@ survives
 must kill -CONT "$sentry"
 sleep 2 # in which the sentry must not count the pause
 node_thaw 1
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 
 note 'the daemon is frozen'
 node_freeze 1
-wait_for $LIMIT_S node_is_gone 1 || fail "the daemon is not killed"
+wait_for node_is_gone 1 || fail "the daemon is not killed"
 must kill "$SYSTEMD"
 
 note 'there is no watchdog'
-must wait_for 20 count_is 0 raftfs-sentry
+must wait_for count_is 0 raftfs-sentry
 start
 node_freeze 1
 survives

@@ -33,7 +33,7 @@ works 1 Remove Name=data
 must plugin_stop 1
 must mkdir "$own/trash/left"
 works 2 Remove Name=other
-must wait_for 20 test ! -e "$own/trash/left"
+must wait_for test ! -e "$own/trash/left"
 must plugin_stop 2
 must grep -x kept "$own"/removed/data@*/volume/file
 unset 'MNT[2]' 'LOG[2]'

@@ -4,7 +4,6 @@
 # Without the tree nothing is mounted, and Docker is still told which volumes exist. A Mount
 # waits for its node, and needs no quorum.
 # long half
-# limit: 240
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -15,17 +14,17 @@ plugin_says() { # TEXT N CALL [MEMBER=VALUE...]
 	[[ $SAID == *"$1"* ]] || fail "${*:2}: '$SAID' lacks '$1'"
 }
 uses_are() { # COUNT
-	[ "$(within 10 ls "${MNT[2]}/volumes/.plugin/uses" | wc -l)" = "$1" ]
+	[ "$(in_time ls "${MNT[2]}/volumes/.plugin/uses" | wc -l)" = "$1" ]
 }
-uses_become() { wait_for 10 uses_are "$1" || fail "there are never $1 uses"; }
+uses_become() { wait_for uses_are "$1" || fail "there are never $1 uses"; }
 trash_is_empty() { [ -z "$(ls -A "${MNT[2]}/volumes/.plugin/trash")" ]; }
 threads() { sed -n 's/^Threads:\t//p' "/proc/${PLUGIN[1]}/status"; }
 has_threads() { [ "$(threads)" -le "$1" ]; } # at most COUNT
 n2_leads() { # so that the failures of n1 cause no election
 	[ "$(leader_by 2)" = 2 ] || must ctl 2 transfer n2
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 }
-logged() { wait_for 10 grep -q "$1" "${LOG[1]}" || fail "n1 does not log '$1'"; }
+logged() { wait_for grep -q "$1" "${LOG[1]}" || fail "n1 does not log '$1'"; }
 n1_serves_without_the_tree() { # TEXT of its errors [VOLUME that it cannot mount]
 	local call pid pids=()
 	works 1 Get Name=unused &
@@ -64,7 +63,7 @@ plugin_start 2
 works 2 Create Name=shared
 works 2 Create Name=spare
 works 2 Create Name=unused
-wait_for 5 test -e "$CLUSTER_DIR/p1/names/unused" || fail "n1 does not learn of a volume"
+wait_for test -e "$CLUSTER_DIR/p1/names/unused" || fail "n1 does not learn of a volume"
 for id in a b b; do
 	works 1 Mount Name=shared ID=$id
 done
@@ -78,7 +77,7 @@ for signal in TERM KILL; do
 	must mkdir -p "${MNT[2]}"/volumes/.plugin/trash/{.new,old@0/volume/sub,shared@0}
 	plugin_start 1
 	uses_become 2
-	wait_for 10 trash_is_empty || fail "what a crash has left stays in the trash"
+	wait_for trash_is_empty || fail "what a crash has left stays in the trash"
 done
 works 1 Unmount Name=shared ID=b
 must uses_are 2
@@ -137,11 +136,11 @@ uses_become 1
 
 if [ -n "${LONG:-}" ]; then
 	note "the calls that were given up may take effect, except for Mount"
-	wait_for 30 has_threads "$idle_threads" || fail "calls of n1 never end"
+	wait_for has_threads "$idle_threads" || fail "calls of n1 never end"
 	[ ! -e "$CLUSTER_DIR/p1/uses/unused@c" ] || fail "a late Mount counts"
 	works 2 Remove Name=other
 	works 1 Create Name=spare
-	wait_for 10 test ! -e "$CLUSTER_DIR/p1/names/other" || fail "n1 remembers a volume"
+	wait_for test ! -e "$CLUSTER_DIR/p1/names/other" || fail "n1 remembers a volume"
 
 	note "there is no quorum"
 	node_freeze 2
@@ -149,7 +148,7 @@ if [ -n "${LONG:-}" ]; then
 	n1_serves_without_the_tree "no quorum" other
 	node_thaw 2
 	node_thaw 3
-	must wait_for 20 cluster_is_one
+	must wait_for cluster_is_one
 	uses_become 1
 fi
 

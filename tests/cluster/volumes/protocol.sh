@@ -3,7 +3,6 @@
 # The volume plugins of several nodes agree on which volumes exist and are in use, and
 # refuse bad requests. The cases are in protocol.py.
 # long half
-# limit: 240
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -17,9 +16,9 @@ node_launch 1
 node_launch 2 --reads local
 node_launch 3
 for n in 1 2 3; do
-	wait_for 20 node_is_up "$n" || fail "n$n did not start"
+	wait_for node_is_up "$n" || fail "n$n did not start"
 done
-must wait_for 20 cluster_is_one
+must wait_for cluster_is_one
 plugin_start 1
 plugin_start 2
 run_cases tests/cluster/volumes/protocol.py

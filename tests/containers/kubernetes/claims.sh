@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 600
 # long
 # claims.sh - claims are served or told why not, and nothing that is deleted costs data that
 # the reclaim policy keeps. The API server is real and enforces the chart's rights. There is no

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# limit: 1500
 # long
 # cluster.sh - the Helm chart works as docs/kubernetes.md says, on four real kubelets: three
 # voters and a learner. Application pods read, write and get inotify events while the pods of
@@ -64,7 +63,7 @@ settles() { # WORKLOAD
 	must quietly kubectl -n raftfs rollout status --timeout $((200 * SLOW))s "$1"
 }
 in_application() { # MACHINE LINE
-	within $((60 * SLOW)) kubectl exec "$(pod application "$1")" -- sh -c "$2" 2>&1
+	in_time kubectl exec "$(pod application "$1")" -- sh -c "$2" 2>&1
 }
 # Types lines from the guide's section, counted from 1.
 type_part() { type_lines "$(commands_of "$1" | sed -n "$2p")"; } # HEADING RANGE

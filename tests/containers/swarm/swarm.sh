@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# limit: 900
 # swarm.sh - a service on two engines writes to one volume, while the three nodes are
 # stopped, started, killed and upgraded. No container is restarted, nothing acknowledged is
 # lost or doubled, nothing lands on a local disk, and calls work again within 2 s of a
@@ -186,7 +185,7 @@ all_write_after() { # MILLISECONDS
 	LAST=0
 	for name in "${ENGINES[@]}"; do
 		for kind in lines rows; do
-			time=$(wait_for 60 first_ack_after "$(acks "$name" $kind)" "$1") ||
+			time=$(wait_for first_ack_after "$(acks "$name" $kind)" "$1") ||
 				fail "the service on $name writes no $kind"
 			LAST=$((time > LAST ? time : LAST))
 		done
@@ -247,7 +246,7 @@ nothing_is_lost() {
 	local name
 	for name in "${ENGINES[@]}"; do
 		touch "$(acks "$name" end)"
-		must wait_for 60 test -e "$(acks "$name" ended)"
+		must wait_for test -e "$(acks "$name" ended)"
 		must test "$(<"$(acks "$name" starts)")" = started
 	done
 	[ "$(containers)" = "$CONTAINERS" ] || fail "the containers have changed: $(containers)"

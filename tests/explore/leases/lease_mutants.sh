@@ -4,7 +4,6 @@
 # data. Each counterexample is printed. ONLY=RULE selects one line of MUTANTS. Without
 # LONG, only one rule is tried.
 # long half
-# limit: 1800
 set -u
 cd "$(dirname "$0")" || exit 1
 [ -n "${LONG:-}" ] || ONLY=${ONLY:-EC4_new_lease}

@@ -3,7 +3,6 @@
 # leases.sh - within small bounds, the model of read leases and early commit returns no
 # stale data, whatever the clocks, a new leader and restarts do.
 # long half
-# limit: 1800
 set -u
 cd "$(dirname "$0")" || exit 1
 

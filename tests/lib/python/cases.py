@@ -20,11 +20,11 @@ from concurrent.futures import ProcessPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from deadline import DEADLINE, SLOW
 from takeover_client import Wrong, wait_for
 
 CLUSTER = Path(os.environ["CLUSTER_DIR"])
 BUILD = Path(os.environ["BUILD"])
-SLOW = int(os.environ["SLOW"])
 LONG = bool(os.environ.get("LONG"))
 PAGE = mmap.PAGESIZE
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -56,7 +56,7 @@ def error_of(call, *arguments):
 
 def run_directly(command):
     try:
-        return subprocess.run(command, capture_output=True, text=True, timeout=20 * SLOW,
+        return subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE,
                               stdin=subprocess.DEVNULL, check=False)
     except subprocess.TimeoutExpired:
         raise Wrong(f"{' '.join(command)} hangs") from None

@@ -12,7 +12,9 @@ import time
 import traceback
 from contextlib import contextmanager
 
-PATIENCE_SECONDS = 12 * int(os.environ.get("SLOW", 1))  # less than the script has
+from deadline import DEADLINE
+
+PATIENCE_SECONDS = DEADLINE
 LOCK_KINDS = ("flock", "posix", "ofd")
 
 

@@ -6,9 +6,9 @@
 #   unequal_cluster_start       three nodes whose daemons see different things
 
 run_cases() { # FILE [GROUP]
-	SLOW=$SLOW RAFTFS=$RAFTFS RAFTFSCTL=$RAFTFSCTL BUILD=$BUILD \
+	RAFTFS=$RAFTFS RAFTFSCTL=$RAFTFSCTL BUILD=$BUILD \
 		CLUSTER_DIR=$CLUSTER_DIR CLUSTER_STATE=$CLUSTER_STATE NODE_PIDS=${PID[*]} \
-		within $((200 * SLOW)) python3 -B "$@" || fail "$*"
+		at_length python3 -B "$@" || fail "$*"
 }
 
 without_ptrace() { exec setpriv --bounding-set -sys_ptrace "$PROGRAMS/raftfs" "$@"; }
@@ -23,7 +23,7 @@ unequal_cluster_start() { # [OPTION...]
 	RAFTFS=without_ptrace node_launch 2 "$@"
 	RAFTFS=in_pid_namespace NODE_OPTIONS=${NODE_OPTIONS/--supervise/} node_launch 3 "$@"
 	for i in 1 2 3; do
-		wait_for 20 node_is_up "$i" || fail "n$i did not start"
+		wait_for node_is_up "$i" || fail "n$i did not start"
 	done
-	wait_for 20 cluster_is_one || fail "they did not become one cluster"
+	wait_for cluster_is_one || fail "they did not become one cluster"
 }

@@ -17,13 +17,14 @@
 #
 # Each process and mount is listed in $CLUSTER_STATE (see reap.sh) before
 # or as soon as it exists, and is removed at exit in any case, mounts
-# first. Every wait has a deadline, and every command that reads a mount
-# runs under timeout(1).
+# first. Every wait, and every command that reads a mount, has a deadline
+# (deadline.sh). If one passes, the test fails.
 #
 # $NODE_OPTIONS are the options of every daemon. A node with an address in
 # ${JOIN[N]} joins there. The others found a cluster with --peers "$PEERS".
 
 TOP=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd) || exit 1
+. "$TOP/tests/lib/sh/deadline.sh"
 export PYTHONPATH=$TOP/tests/lib/python PYTHONDONTWRITEBYTECODE=1
 BUILD=${BUILD:-build}
 case $BUILD in /*) ;; *) BUILD=$TOP/$BUILD ;; esac
@@ -31,7 +32,6 @@ RAFTFS_BUILD=${RAFTFS_BUILD:-$BUILD} # the build directory of the daemons
 case $RAFTFS_BUILD in /*) ;; *) RAFTFS_BUILD=$TOP/$RAFTFS_BUILD ;; esac
 RAFTFS=${RAFTFS:-$RAFTFS_BUILD/raftfs}
 RAFTFSCTL=${RAFTFSCTL:-$RAFTFS_BUILD/raftfsctl}
-SLOW=${SLOW:-1} # factor for all deadlines, for sanitizers and busy machines
 NODE_OPTIONS=${NODE_OPTIONS:-}
 NET_OPTIONS=--insecure # further options of nodes in network namespaces
 COMPLAINTS='(ERROR|WARNING): [A-Za-z]*Sanitizer|runtime error:|raftfs: bug:'
@@ -64,26 +64,7 @@ kernel_allows() { # MAJOR MINOR PROMISE
 	return 1
 }
 
-# wait_for SECONDS COMMAND...: repeats the command until it succeeds. Returns
-# false at the deadline.
-wait_for() {
-	local end
-	end=$(($(date +%s%3N) + $1 * SLOW * 1000))
-	shift
-	until "$@"; do
-		[ "$(date +%s%3N)" -lt "$end" ] || return 1
-		sleep 0.03 # between two looks
-	done
-}
 must() { "$@" || fail "$*"; }
-# within SECONDS COMMAND...: ends the command after that time, also if it
-# hangs in a frozen mount.
-within() {
-	local seconds=$1
-	shift
-	timeout --kill-after=2 "$seconds" "$@"
-}
-in_time() { within $((20 * SLOW)) "$@"; }
 as_user() { in_time setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
 as_nobody() { in_time setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
 
@@ -113,6 +94,7 @@ cluster_begin() { # COUNT
 	CLUSTER_DIR=$(mktemp -d "${CLUSTER_BASE:-${TMPDIR:-/tmp}}/raftfs-test.XXXXXX") ||
 		exit 1
 	CLUSTER_STATE=${CLUSTER_STATE:-$CLUSTER_DIR.state}
+	HANGS=$CLUSTER_DIR/hangs
 	trap cluster_end EXIT
 	trap 'exit 1' INT TERM HUP
 	cluster_state "dir $CLUSTER_DIR"
@@ -140,7 +122,7 @@ cluster_begin() { # COUNT
 }
 
 cluster_end() {
-	local rc=$? i
+	local rc=$? i grace_end=$((SECONDS + 3 * SLOW))
 	trap - EXIT
 	trap '' INT TERM HUP
 	set +e
@@ -152,8 +134,11 @@ cluster_end() {
 		[ -z "${PID[i]:-}" ] || kill -TERM "${PID[i]}" 2>/dev/null
 	done
 	for ((i = 1; i <= NODES; i++)); do
-		wait_for 3 node_is_gone "$i" || kill -KILL "${PID[i]}" 2>/dev/null
+		# A daemon goes on while its mount is in use.
+		until node_is_gone "$i" || ((SECONDS > grace_end)); do sleep 0.03; done
+		node_is_gone "$i" || kill -KILL "${PID[i]}" 2>/dev/null
 	done
+	! grep -s '' "$HANGS" || rc=1
 	# A report of a sanitizer or a failed CHECK fails the test, even if the
 	# node was killed afterwards.
 	if grep -m 1 -hE "$COMPLAINTS" "${LOG[@]}" 2>/dev/null; then
@@ -214,7 +199,7 @@ has_metric() { ctl "$1" metrics | grep -qxF "raftfs_$2"; } # N LINE
 
 # The value of the line "key: value" in the status file; empty if there is none.
 status_of() { # N KEY
-	within 2 cat "${MNT[$1]}/.raftfs/status" 2>/dev/null |
+	in_time cat "${MNT[$1]}/.raftfs/status" 2>/dev/null |
 		sed -n "s/^$2: *//p" | head -n 1
 }
 
@@ -235,7 +220,7 @@ node_launch() { # N [OPTION...]
 }
 node_start() { # N [OPTION...]: returns when its mount answers
 	node_launch "$@"
-	wait_for 15 node_is_up "$1" || fail "n$1 did not start"
+	wait_for node_is_up "$1" || fail "n$1 did not start"
 }
 node_is_up() {
 	! node_is_gone "$1" || fail "n$1 ended at its start"
@@ -243,7 +228,7 @@ node_is_up() {
 }
 node_stop() { # N: ends it as an administrator would; returns its exit code
 	kill -TERM "${PID[$1]}" || fail "n$1 does not run"
-	wait_for 10 node_is_gone "$1" || fail "n$1 does not end"
+	wait_for node_is_gone "$1" || fail "n$1 does not end"
 	wait "${PID[$1]}"
 	local rc=$?
 	PID[$1]=''
@@ -251,7 +236,7 @@ node_stop() { # N: ends it as an administrator would; returns its exit code
 }
 node_kill9() {
 	kill -KILL "${PID[$1]}" || fail "n$1 does not run"
-	wait_for 10 node_is_gone "$1" || fail "n$1 survived SIGKILL"
+	wait_for node_is_gone "$1" || fail "n$1 survived SIGKILL"
 	wait "${PID[$1]}" 2>/dev/null
 	PID[$1]=''
 }
@@ -259,7 +244,7 @@ is_frozen() { grep -q '^State:.T' "/proc/$1/status"; } # PID
 # The other threads run on until one has taken the signal, so wait for that.
 freeze() { # PID
 	must kill -STOP "$1"
-	wait_for 10 is_frozen "$1" || fail "process $1 does not stop"
+	wait_for is_frozen "$1" || fail "process $1 does not stop"
 }
 node_freeze() { freeze "${PID[$1]}"; }
 node_thaw() { must kill -CONT "${PID[$1]}"; }
@@ -268,7 +253,7 @@ node_thaw() { must kill -CONT "${PID[$1]}"; }
 ctl() { # N COMMAND...
 	local n=$1
 	shift
-	within 20 "$RAFTFSCTL" --data "${DATA[n]}" "$@"
+	in_time "$RAFTFSCTL" --data "${DATA[n]}" "$@"
 }
 # The members as node N lists them, in one line: "n1=voter n2=learner".
 members_of() { # N
@@ -282,7 +267,7 @@ members_are() { # N "n1=voter ..."
 # must exit with an error and log TEXT.
 node_ends() { # N TEXT
 	local rc=0
-	wait_for 10 node_is_gone "$1" || fail "n$1 goes on"
+	wait_for node_is_gone "$1" || fail "n$1 goes on"
 	wait "${PID[$1]}" || rc=$?
 	PID[$1]=''
 	[ "$rc" != 0 ] || fail "n$1 ended with exit code 0"
@@ -297,14 +282,14 @@ cluster_start() { # [OPTION...]
 		node_launch "$i" "$@"
 	done
 	for ((i = 1; i <= NODES; i++)); do
-		wait_for 20 node_is_up "$i" || fail "n$i did not start"
+		wait_for node_is_up "$i" || fail "n$i did not start"
 	done
-	wait_for 20 cluster_is_one || fail "they did not become one cluster"
+	wait_for cluster_is_one || fail "they did not become one cluster"
 }
 
 # The number of the leader according to node N; empty if it knows none.
 leader_by() {
-	within 2 cat "${MNT[$1]}/.raftfs/leader" 2>/dev/null | sed -n 's/^n//p'
+	in_time cat "${MNT[$1]}/.raftfs/leader" 2>/dev/null | sed -n 's/^n//p'
 }
 # The number of the leader, if the leader and another running node agree on it.
 # False if they do not at this moment.
@@ -319,7 +304,7 @@ leader() {
 	[ "$NODES" = 1 ] && l=$(leader_by 1) && [ -n "$l" ] && echo "$l"
 }
 # Waits for a leader and prints its number: l=$(the_leader) || exit 1
-the_leader() { wait_for 10 leader || fail "no leader"; }
+the_leader() { wait_for leader || fail "no leader"; }
 leads() { [ "$(leader_by "$1")" = "$1" ]; } # N: according to itself
 is_agreed_leader() { [ "$(leader)" = "$1" ]; } # N
 leader_is_known() { leader >/dev/null; }
@@ -338,12 +323,12 @@ cluster_is_one() {
 	for ((i = 1; i <= NODES; i++)); do
 		[ -z "${PID[i]:-}" ] || [ "$(leader_by "$i")" = "$l" ] || return 1
 	done
-	within 5 touch "${MNT[l]}/.is-one" 2>/dev/null &&
-		within 5 rm -f "${MNT[l]}/.is-one" || return 1
+	in_time touch "${MNT[l]}/.is-one" 2>/dev/null &&
+		in_time rm -f "${MNT[l]}/.is-one" || return 1
 	commit=$(status_of "$l" commit)
 	[ -n "$commit" ] || return 1
 	for ((i = 1; i <= NODES; i++)); do
-		[ -z "${PID[i]:-}" ] || wait_for 2 node_has_applied "$i" "$commit" || return 1
+		[ -z "${PID[i]:-}" ] || wait_for node_has_applied "$i" "$commit" || return 1
 	done
 }
 # The number of a running node other than LEADER, or other than the present
@@ -376,7 +361,7 @@ trees_are_equal() { # [DIRECTORY below the mount]
 	local i first='' several=''
 	for ((i = 1; i <= NODES; i++)); do
 		[ -n "${PID[i]:-}" ] || continue
-		within $((120 * SLOW)) bash -c "$(declare -f tree_of); tree_of \"\$1\"" \
+		at_length bash -c "$(declare -f tree_of); tree_of \"\$1\"" \
 			_ "${MNT[i]}/${1:-}" >"$CLUSTER_DIR/tree.$i" \
 			2>"$CLUSTER_DIR/tree.errors" ||
 			{ cat "$CLUSTER_DIR/tree.errors"; fail "n$i: its tree can not be read"; }
@@ -394,4 +379,3 @@ trees_are_equal() { # [DIRECTORY below the mount]
 	done
 	[ -n "$several" ] || fail "there is no second tree to compare"
 }
-milliseconds() { echo $((${EPOCHREALTIME/[.,]/} / 1000)); }

@@ -23,11 +23,11 @@ invitation_for() { # N COMMAND...
 }
 invite() { invitation_for "$2" ctl "$1" invite "n$2" "${@:3}"; } # BY N [WORD...]
 await_members() { # N "n1=voter ..."
-	wait_for 20 members_are "$1" "$2" || fail "n$1 lists $(members_of "$1"), not $2"
+	wait_for members_are "$1" "$2" || fail "n$1 lists $(members_of "$1"), not $2"
 }
 status_has() { [[ $(status_of "$1" "$2") == *"$3"* ]]; } # N KEY TEXT
 await_status() { # N KEY TEXT
-	wait_for 20 status_has "$@" || fail "n$1 shows $2: $(status_of "$1" "$2"), not $3"
+	wait_for status_has "$@" || fail "n$1 shows $2: $(status_of "$1" "$2"), not $3"
 }
 is_refused() { # N TEXT [OPTION...]: the node is started, and ends with that text
 	cat "${LOG[$1]}" >>"$CLUSTER_DIR/earlier.log" 2>/dev/null
@@ -39,7 +39,7 @@ is_refused() { # N TEXT [OPTION...]: the node is started, and ends with that tex
 has_value() { [ "$(ctl "$1" get /value 2>/dev/null)" = "$2" ]; } # N VALUE
 replicates() { # FROM TO
 	local value=$EPOCHREALTIME
-	wait_for 20 ctl "$1" set /value "$value" || fail "n$1 cannot write"
-	wait_for 20 has_value "$2" "$value" || fail "n$2 does not get what n$1 writes"
+	wait_for ctl "$1" set /value "$value" || fail "n$1 cannot write"
+	wait_for has_value "$2" "$value" || fail "n$2 does not get what n$1 writes"
 }
 in_net() { nsenter "--net=/run/netns/$(net_name "$1")" "${@:2}"; } # N COMMAND...

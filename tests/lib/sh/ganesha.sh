@@ -36,11 +36,11 @@ CONF
 		_ "${MNT[1]}" "$directory" &
 	GANESHA=$!
 	cluster_state "pid $GANESHA $directory"
-	wait_for 30 grep -qs 'NFS SERVER INITIALIZED' "$directory/log" ||
+	wait_for grep -qs 'NFS SERVER INITIALIZED' "$directory/log" ||
 		fail "Ganesha does not start: $(tail "$directory/log")"
 }
 
 ganesha_stop() {
 	must kill -TERM "$GANESHA"
-	wait_for 30 is_dead "$GANESHA" || fail "Ganesha does not end"
+	wait_for is_dead "$GANESHA" || fail "Ganesha does not end"
 }

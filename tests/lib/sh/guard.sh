@@ -40,7 +40,7 @@ is_dead() { ! grep -qs '^State:.[^Z]' "/proc/$1/status"; } # PID: a zombie is, t
 daemon_kill9() { # N: sets $KILLED to its process ID
 	KILLED=$(daemon_of "$1") || fail "the guard of n$1 has no daemon"
 	must kill -KILL "$KILLED"
-	wait_for 10 is_dead "$KILLED" || fail "the daemon of n$1 survived SIGKILL"
+	wait_for is_dead "$KILLED" || fail "the daemon of n$1 survived SIGKILL"
 }
 daemon_is_new() { # N: the next daemon exists, but it may not serve yet
 	local pid
@@ -48,8 +48,8 @@ daemon_is_new() { # N: the next daemon exists, but it may not serve yet
 	pid=$(daemon_of "$1") && [ "$pid" != "$KILLED" ]
 }
 daemon_returns() { # N
-	wait_for 15 daemon_is_new "$1" || fail "the guard of n$1 starts no daemon"
-	wait_for 15 node_is_up "$1" || fail "the next daemon of n$1 does not serve"
+	wait_for daemon_is_new "$1" || fail "the guard of n$1 starts no daemon"
+	wait_for node_is_up "$1" || fail "the next daemon of n$1 does not serve"
 }
 
 daemon_upgrade() { # N [PROGRAM]

@@ -47,7 +47,7 @@ holder_begin() {
 kept_launch() { node_launch "$1" --keep-mount --holder "${SOCKET[$1]}" "${@:2}"; }
 kept_start() { # N [OPTION...]
 	kept_launch "$@"
-	wait_for 15 node_is_up "$1" || fail "n$1 did not start"
+	wait_for node_is_up "$1" || fail "n$1 did not start"
 }
 
 holder_of() { cat "${SOCKET[$1]}.pid" 2>/dev/null; } # N: its process ID
@@ -59,21 +59,21 @@ holder_start() { # N [OPTION...]: sets ${HOLDER[N]}
 		"${MNT[$1]}" >>"${LOG[$1]}" 2>&1 </dev/null &
 	HOLDER[$1]=$!
 	cluster_state "pid $! ${MNT[$1]}"
-	wait_for 15 holder_is "$1" "${HOLDER[$1]}" && wait_for 15 node_is_mounted "$1" ||
+	wait_for holder_is "$1" "${HOLDER[$1]}" && wait_for node_is_mounted "$1" ||
 		fail "the holder of n$1 did not start"
 }
 holder_signal() { # N SIGNAL
 	local pid
 	pid=$(holder_of "$1") || fail "n$1 has no holder"
 	must kill "-$2" "$pid"
-	wait_for 10 has_exited "$pid" || fail "the holder of n$1 survives SIG$2"
+	wait_for has_exited "$pid" || fail "the holder of n$1 survives SIG$2"
 }
 
 holder_is_claimed() { ctl "$1" health >/dev/null; } # N: there is no warning
 
 fails_with() { # TEXT COMMAND...: and in time
 	local said rc=0
-	said=$(LC_ALL=C within $((10 * SLOW)) "${@:2}" 2>&1) || rc=$?
+	said=$(LC_ALL=C in_time "${@:2}" 2>&1) || rc=$?
 	[ "$rc" != 0 ] && [[ $said == *"$1"* ]] || fail "${*:2}: exit code $rc, without '$1': $said"
 }
 
@@ -89,25 +89,25 @@ container_works() { # N
 	WRITTEN+=" $((${WRITTEN##* } + 1))"
 	does container write "${WRITTEN##* }"
 	gets container "$WRITTEN" read
-	[ "$(within 10 xargs -a "${BOUND[$1]}/file")" = "$WRITTEN" ] ||
+	[ "$(in_time xargs -a "${BOUND[$1]}/file")" = "$WRITTEN" ] ||
 		fail "the bind mount of n$1 does not show '$WRITTEN'"
 }
 container_end() { # N
 	puppet_kill container
-	must within $((10 * SLOW)) umount --no-canonicalize "${BOUND[$1]}"
+	must in_time umount --no-canonicalize "${BOUND[$1]}"
 }
 
 # umount must end the node, with exit code 0, and its holder.
 kept_umount() { # N
 	local holder
 	holder=$(holder_of "$1")
-	must within $((10 * SLOW)) umount "${MNT[$1]}"
+	must in_time umount "${MNT[$1]}"
 	if [ -n "${PID[$1]}" ]; then
-		wait_for 10 node_is_gone "$1" || fail "n$1 outlives its mount"
+		wait_for node_is_gone "$1" || fail "n$1 outlives its mount"
 		wait "${PID[$1]}" || fail "n$1 exits with $? after umount"
 		PID[$1]=''
 	fi
-	wait_for 10 has_exited "$holder" || fail "the holder of n$1 outlives its mount"
+	wait_for has_exited "$holder" || fail "the holder of n$1 outlives its mount"
 	must holder_is_gone "$1"
 	! node_is_mounted "$1" || fail "a mount is left at ${MNT[$1]}"
 }

@@ -23,13 +23,10 @@
 DIRECTORIES='/mnt /opt /root /srv /usr/local /var/lib /var/log'
 declare -A HOST_INIT HOST_SANDBOX
 
-# The limit is that of the script's line "# limit:".
 hosts_begin() { # ARGUMENT...: those of the script
-	local limit
 	if [ ! -e /run/sandbox.groups ]; then
 		[ -c /dev/fuse ] || skip "needs /dev/fuse"
-		limit=$(sed -n 's/^# limit: //p' "$0")
-		SANDBOX_LIMIT=$((${limit:-120} * SLOW)) exec tests/lib/sh/sandbox.sh "$0" "$@"
+		SANDBOX_LIMIT=$TEST_DEADLINE exec tests/lib/sh/sandbox.sh "$0" "$@"
 	fi
 	MACHINES=$SANDBOX/machines # where typing.sh finds the files of a host
 	trap hosts_end EXIT
@@ -100,10 +97,10 @@ host_boot() { # NAME...
 		HOST_SANDBOX[$name]=$!
 	done
 	for name; do
-		wait_for 20 host_is_up "$name" || fail "$name did not boot"
+		wait_for host_is_up "$name" || fail "$name did not boot"
 		mkdir -p "$MACHINES/$name"
 		ln -sfn "/proc/${HOST_INIT[$name]}/root" "$MACHINES/$name/root"
-		must wait_for 20 host_has_no_link "$name"
+		must wait_for host_has_no_link "$name"
 		must ip link add "to-$name" up master switch type veth peer name eth0 \
 			address "02:00:00:00:00:${name#n}" netns "${HOST_INIT[$name]}"
 		must on "$name" "ip address add 10.0.0.${name#n}/24 dev eth0 && ip link set eth0 up"
@@ -142,6 +139,6 @@ host_spawn() { # NAME LOG COMMAND...
 host_start_docker() { # NAME [OPTION...]
 	command -v dockerd >/dev/null || skip "needs dockerd"
 	host_spawn "$1" docker env DOCKER_SERVICE_PREFER_OFFLINE_IMAGE=1 dockerd "${@:2}"
-	wait_for 60 succeeds "$1" '[ -S /run/docker.sock ] && docker info' ||
+	wait_for succeeds "$1" '[ -S /run/docker.sock ] && docker info' ||
 		fail "the engine of $1 did not start"
 }

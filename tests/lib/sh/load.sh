@@ -28,8 +28,8 @@ load_start() { # NAME SECONDS NODE...
 	rm -rf "$kept"
 	mkdir -p "$kept"
 	LOAD_PIDS=()
-	within 10 mkdir -p "${MNT[$1]}/work" || fail "no directory to work in"
-	within 30 "$history" setup "${MNT[$1]}/work/$name" "$WRITERS" ||
+	in_time mkdir -p "${MNT[$1]}/work" || fail "no directory to work in"
+	in_time "$history" setup "${MNT[$1]}/work/$name" "$WRITERS" ||
 		fail "$name could not be set up"
 	for n in "$@"; do
 		timeout $((seconds + 70)) "$history" watch \
@@ -62,11 +62,11 @@ load_judge() { # NAME NODE...
 		wait "$pid" || fail "$name: a writer did not end"
 	done
 	cat "$kept"/stale.* >"$kept/stale"
-	wait_for 15 load_applied "$@" || fail "$name: they do not catch up"
+	wait_for load_applied "$@" || fail "$name: they do not catch up"
 	for n in "$@"; do
 		trees+=("${MNT[n]}/work/$name")
 	done
 	printf '%s: ' "$name"
-	within $((60 * SLOW)) "$judge" "--calm=$CALM_MS" "$kept" "$MINIMUM" \
+	in_time "$judge" "--calm=$CALM_MS" "$kept" "$MINIMUM" \
 		"${trees[@]}" || fail "$name: the judge (history in $kept)"
 }

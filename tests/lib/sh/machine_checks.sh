@@ -13,4 +13,4 @@ gives() { # NAME COMMAND PATTERN: its output must match
 	# shellcheck disable=SC2053 # it is a pattern
 	[[ $SAID == $3 ]] || fail "$1: $2: '$SAID', not '$3'"
 }
-eventually() { wait_for 60 succeeds "$@" || fail "$1: never: $2: $(on "$@")"; }
+eventually() { wait_for succeeds "$@" || fail "$1: never: $2: $(on "$@")"; }

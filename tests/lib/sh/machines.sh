@@ -81,7 +81,7 @@ run_inside() {
 	trap 'kill -KILL $!' INT TERM HUP
 	wait $!
 	rc=$?
-	wait_for 10 remove_groups
+	wait_for remove_groups
 	exit "$rc"
 }
 remove_groups() {
@@ -127,7 +127,7 @@ make_disk() { # NAME
 }
 
 on() { # NAME COMMAND
-	within $((60 * SLOW)) nsenter --target "${INIT[$1]}" --all env -i HOME=/root \
+	in_time nsenter --target "${INIT[$1]}" --all env -i HOME=/root \
 		PATH=/usr/local/bin:/usr/sbin:/usr/bin bash -c "cd; $2" </dev/null 2>&1
 }
 
@@ -136,7 +136,7 @@ find_init() { INIT[$1]=$(pgrep --parent "${SPAWNER[$1]}" --exact systemd); }
 power_on() { # NAME
 	local group
 	[ -d "$MACHINES/$1" ] || make_disk "$1"
-	must wait_for 20 has_no_link "$1"
+	must wait_for has_no_link "$1"
 	mkdir -p "/sys/fs/cgroup$GROUP"
 	group=$(mktemp -d "/sys/fs/cgroup$GROUP/$1.XXXXXX") || exit 1
 	(
@@ -154,7 +154,7 @@ machine_begin_boot() { # NAME...: returns when their systemd answers
 		power_on "$name"
 	done
 	for name; do
-		wait_for 20 find_init "$name" || fail "$(cat "$MACHINES/$name/console")"
+		wait_for find_init "$name" || fail "$(cat "$MACHINES/$name/console")"
 		eventually "$name" 'systemctl show --property Version'
 	done
 }
@@ -175,7 +175,7 @@ power_off() { # SIGNAL NAME...
 		kill -s "$1" "${INIT[$name]}"
 	done
 	for name in "${@:2}"; do
-		wait_for 60 is_off "$name" || fail "$name: $(tail "$MACHINES/$name/console")"
+		wait_for is_off "$name" || fail "$name: $(tail "$MACHINES/$name/console")"
 		unset "INIT[$name]"
 	done
 }

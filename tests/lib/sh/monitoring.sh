@@ -7,12 +7,12 @@ metric() { # N SERIES: its value; the name is without "raftfs_"
 }
 metric_is() { test "$(metric "$1" "$2")" "$3" "$4"; } # N SERIES OPERATOR VALUE
 await_metric() {
-	wait_for 20 metric_is "$@" || fail "n$1: $2 is $(metric "$1" "$2"), not $3 $4"
+	wait_for metric_is "$@" || fail "n$1: $2 is $(metric "$1" "$2"), not $3 $4"
 }
 
 # Runs the command and returns its exit code. shows() then searches its output.
 on_terminal() { # COMMAND...
-	TERM=xterm NO_COLOR='' SHELL=$BASH within $((60 * SLOW)) \
+	TERM=xterm NO_COLOR='' SHELL=$BASH in_time \
 		script -qec "${*@Q}" /dev/null </dev/null >"$CLUSTER_DIR/shown"
 }
 has_shown() { grep -qE -- "$1" "$CLUSTER_DIR/shown"; } # PATTERN
@@ -25,5 +25,5 @@ top_has() { # N PATTERN...: one frame of `raftfsctl top` has them all
 	for pattern in "${@:2}"; do has_shown "$pattern" || return; done
 }
 await_top() {
-	wait_for 20 top_has "$@" || fail "not all of ${*:2} in: $(cat -v "$CLUSTER_DIR/shown")"
+	wait_for top_has "$@" || fail "not all of ${*:2} in: $(cat -v "$CLUSTER_DIR/shown")"
 }

@@ -28,7 +28,7 @@ pebble_start() { # [SECONDS]
 	PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 PEBBLE_AUTHZREUSE=0 unshare --mount \
 		sh -c 'cd "$0" && mount --bind hosts /etc/hosts && exec pebble -config config' \
 		"$home" >"$home/log" 2>&1 &
-	must wait_for 20 grep -q 'ACME directory available' "$home/log"
+	must wait_for grep -q 'ACME directory available' "$home/log"
 	for name in n1 n2 n3; do
 		cat "$home/cert" >>"$MACHINES/$name/root/etc/ssl/certs/ca-certificates.crt"
 	done

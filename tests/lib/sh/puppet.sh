@@ -47,7 +47,7 @@ puppet_kill() { # NAME...
 		must kill -KILL "${PUPPET[$name]}"
 	done
 	for name in "$@"; do
-		puppet_is_gone "$name" || wait_for 10 puppet_is_gone "$name" ||
+		puppet_is_gone "$name" || wait_for puppet_is_gone "$name" ||
 			puppet_fail "$name" "it survives SIGKILL"
 		to=${PUPPET_IN[$name]} from=${PUPPET_OUT[$name]}
 		exec {to}>&- {from}<&-
@@ -61,7 +61,7 @@ tell() { # NAME CALL...
 	echo "${*:2}" >&"${PUPPET_IN[$1]}"
 }
 answers() { # NAME ANSWER
-	read -r -t $((15 * SLOW)) -u "${PUPPET_OUT[$1]}" ANSWER ||
+	read -r -t "$DEADLINE" -u "${PUPPET_OUT[$1]}" ANSWER ||
 		puppet_fail "$1" "expected '$2', got no answer"
 	[[ $ANSWER =~ ^($2)$ ]] || puppet_fail "$1" "expected '$2', got '$ANSWER'"
 }
@@ -82,7 +82,7 @@ is_listed_waiting() { # NAME
 	[[ $(ctl "${PUPPET_NODE[$1]}" locks) =~ waits\ +n[0-9]+\ +puppet\ +${PUPPET[$1]}\  ]]
 }
 still_waits() { # NAME
-	wait_for 15 is_listed_waiting "$1" || puppet_fail "$1" "it is not listed as waiting"
+	wait_for is_listed_waiting "$1" || puppet_fail "$1" "it is not listed as waiting"
 }
 blocks() { # NAME CALL...
 	tell "$@"

@@ -40,7 +40,7 @@ servers_of() { # NAME: prints the hosts in its configuration
 }
 is_balancing() { [ "$(servers_of "$1")" = "$2" ] && [ "$(answers_through "$1")" = "$2" ]; }
 balances() { # NAME SERVERS
-	wait_for 60 is_balancing "$@" ||
+	wait_for is_balancing "$@" ||
 		fail "$1 has '$(servers_of "$1")' and reaches '$(answers_through "$1")', not '$2'"
 }
 

@@ -35,7 +35,7 @@ services_begin() {
 	for n in 1 2 3; do
 		kept_launch "$n"
 	done
-	wait_for 30 cluster_is_one || fail "the nodes do not become one cluster"
+	wait_for cluster_is_one || fail "the nodes do not become one cluster"
 }
 
 # The mount would not answer while the node is stopped.
@@ -45,19 +45,19 @@ daemon_answers() { [ -n "$(ctl_status_of "$1" role)" ]; }               # N
 
 start_again() { # N: it needs no quorum
 	kept_launch "$1"
-	wait_for 15 daemon_answers "$1" || fail "n$1 did not start"
+	wait_for daemon_answers "$1" || fail "n$1 did not start"
 }
 restart() { must node_stop "$1" && start_again "$1"; } # N
 crash() {                                              # N
 	draw daemon guard
 	if [ "$DRAWN" = daemon ]; then
 		daemon_kill9 "$1"
-		wait_for 15 daemon_answers "$1" || fail "the guard of n$1 starts no daemon"
+		wait_for daemon_answers "$1" || fail "the guard of n$1 starts no daemon"
 	else
 		node_freeze "$1"
 		daemon_kill9 "$1"
 		node_kill9 "$1" 2>/dev/null
-		wait_for 15 flock --nonblock "${DATA[$1]}/lock" true || fail "n$1 keeps its data"
+		wait_for flock --nonblock "${DATA[$1]}/lock" true || fail "n$1 keeps its data"
 		start_again "$1"
 	fi
 }

@@ -14,7 +14,7 @@ solo_start() { # NAME=VALUE...: for the environment
 	PID[1]=$!
 	cluster_state "mount ${MNT[1]}"
 	cluster_state "pid ${PID[1]} raftfs-fake-kv"
-	wait_for 10 solo_is_up || fail "no mount: $(cat "${LOG[1]}")"
+	wait_for solo_is_up || fail "no mount: $(cat "${LOG[1]}")"
 	cd "${MNT[1]}" || exit 1
 }
 solo_stop() { # its exit code is 0 only if it has released all holds

@@ -24,8 +24,8 @@ launch() { # N PROGRAM [OPTION...]
 restart() { # N PROGRAM [OPTION...]
 	must node_stop "$1"
 	launch "$@"
-	must wait_for 20 node_is_up "$1"
-	must wait_for 20 cluster_is_one
+	must wait_for node_is_up "$1"
+	must wait_for cluster_is_one
 }
 runs() { cmp -s "/proc/$(daemon_of "$1")/exe" "$2"; } # N PROGRAM
 guard_is_old() { cmp -s "/proc/${PID[$1]}/exe" "$old/raftfs"; } # N
@@ -36,7 +36,7 @@ all_are_at() { # LEVEL
 		[[ $(status_of "$n" level) =~ ^$1( |$) ]] || return 1
 	done
 }
-lead() { must wait_for 20 ctl "$1" transfer "n$1"; } # N
+lead() { must wait_for ctl "$1" transfer "n$1"; } # N
 
 # Returns false if the release refuses in one line with this text. Nothing may
 # have changed then.
@@ -62,7 +62,7 @@ raise_level() { # N
 	newest=$(ctl 1 status --json | grep -oP '"level_known": \K\d+')
 	must all_are_at "$OLD_LEVEL"
 	must ctl 1 level now
-	must wait_for 20 all_are_at "$newest"
+	must wait_for all_are_at "$newest"
 	if [ "$newest" = "$OLD_LEVEL" ]; then
 		must goes_back "$1" "$refusal"
 		daemon_upgrade "$1" "$(path_of "$1")"

@@ -23,7 +23,7 @@ plugin_start() { # N [SECONDS]
 		--wait "${2:-0}" "${MNT[$1]}" >>"${LOG[$1]}" 2>&1 </dev/null &
 	PLUGIN[$1]=$!
 	cluster_state "pid ${PLUGIN[$1]} $CLUSTER_DIR/p$1"
-	wait_for 10 plugin_answers "$1" || fail "the plugin of n$1 did not start"
+	wait_for plugin_answers "$1" || fail "the plugin of n$1 did not start"
 }
 plugin_stop() { # N [SIGNAL]
 	must kill "-${2:-TERM}" "${PLUGIN[$1]}"

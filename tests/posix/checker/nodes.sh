@@ -30,8 +30,8 @@ begin() { # OPTION...
 		must mount --mkdir -t tmpfs -o "size=${DISK_MIB}m,mode=0700" disk "${DATA[n]}"
 		launch "$n"
 	done
-	wait_for 30 ctl 1 mkdir -p "/$LIMITED" 2>/dev/null || fail "the nodes do not start"
-	wait_for 30 free_directory 2>/dev/null || fail "the directory gets no limit"
+	wait_for ctl 1 mkdir -p "/$LIMITED" 2>/dev/null || fail "the nodes do not start"
+	wait_for free_directory 2>/dev/null || fail "the directory gets no limit"
 	transfer 1
 	echo "$CLUSTER_DIR"
 }
@@ -51,19 +51,19 @@ works() { # N
 settle() {
 	local n
 	for n in 1 2 3; do
-		wait_for 60 works "$n" || fail "n$n does not work again: $(ctl "$n" health 2>&1)"
+		wait_for works "$n" || fail "n$n does not work again: $(ctl "$n" health 2>&1)"
 	done
 }
 health() { ctl "$1" health 2>&1; }
 
 answers() { ctl "$1" status >/dev/null 2>&1; }
-comes_back() { wait_for 60 answers "$1" || fail "n$1 does not come back"; }
+comes_back() { wait_for answers "$1" || fail "n$1 does not come back"; }
 kill_daemon() { daemon_kill9 "$1" && comes_back "$1"; }
 kill_with_guard() {
 	node_freeze "$1"
 	daemon_kill9 "$1"
 	node_kill9 "$1" 2>/dev/null
-	wait_for 15 flock --nonblock "${DATA[$1]}/lock" true || fail "n$1 keeps its data"
+	wait_for flock --nonblock "${DATA[$1]}/lock" true || fail "n$1 keeps its data"
 }
 stop() { SLOW=$((6 * SLOW)) node_stop "$1" || fail "n$1 exits with an error"; }
 start() { launch "$1" && comes_back "$1"; }
@@ -74,8 +74,8 @@ transfer() { ctl "$1" transfer "n$1" >/dev/null 2>&1; }
 
 # The log keeps up to 64 MiB and one segment for a node that is away.
 outrun_log() { # N: a node that is not away
-	wait_for 10 has_quorum "$1" &&
-		within 20 dd if=/dev/zero bs=512K count=200 status=none of="${MNT[$1]}/ballast" &&
+	wait_for has_quorum "$1" &&
+		in_time dd if=/dev/zero bs=512K count=200 status=none of="${MNT[$1]}/ballast" &&
 		ctl "$1" rm /ballast
 }
 snapshots_installed() { ctl_status_of "$1" snapshots-installed; }
@@ -84,7 +84,7 @@ resize_disk() { must mount -o "remount,size=$2k" "${DATA[$1]}"; } # N KIB
 disk_is_low() { [[ $(ctl_status_of "$1" disk) = *full* ]]; }
 fill_disk() {
 	resize_disk "$1" $(($(df --output=used "${DATA[$1]}" | tail -n 1) + 16 * 1024))
-	wait_for 2 disk_is_low "$1"
+	wait_for disk_is_low "$1"
 }
 free_disk() { resize_disk "$1" $((DISK_MIB * 1024)); }
 limit_directory() { ctl "$1" limits --bytes "$2" "/$LIMITED" >/dev/null; } # N SIZE
@@ -92,7 +92,7 @@ fill_directory() { # It may fail in an outage, but not for its arguments.
 	limit_directory "$1" 4K || [ $? != 2 ] || fail "the lowest limit is refused"
 }
 free_directory() { limit_directory 1 1G; }
-empty_directory() { wait_for 60 free_directory || fail "the limit cannot be raised"; }
+empty_directory() { wait_for free_directory || fail "the limit cannot be raised"; }
 
 # These wait with the mount, so they run in the background.
 write_back() { sync --file-system "${MNT[$1]}" >/dev/null 2>&1 </dev/null & }
