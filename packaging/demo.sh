@@ -164,13 +164,9 @@ finish() {
 # --- The demo --------------------------------------------------------------------
 
 check_machine() {
+	local cause
+	cause=$("$TOP/packaging/can_mount.sh" --make-device) || fail "$cause"
 	[ -x "$BUILD/raftfs" ] || fail "no raftfs in $BUILD: run make first"
-	if [ ! -c /dev/fuse ] && [ "$(id -u)" = 0 ]; then
-		modprobe fuse 2>/dev/null
-		[ -c /dev/fuse ] || mknod -m 666 /dev/fuse c 10 229
-	fi
-	[ -c /dev/fuse ] || fail "no /dev/fuse: load the module fuse, or run as root"
-	[ -w /dev/fuse ] || fail "no right to open /dev/fuse: run as root"
 }
 
 found_cluster() {
