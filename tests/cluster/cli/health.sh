@@ -45,7 +45,6 @@ health_is 1 '"exit_code": 1' "${MNT[1]}" health --json ||
 hash date grep sleep timeout
 cd "${MNT[2]}" || exit 1
 node_freeze 2
-FROZEN=2
 health_is 2 '^CRITICAL: inner: its daemon does not answer' inner health ||
 	fail "from within: $(cat "$CLUSTER_DIR/health")"
 cd "$TOP" || exit 1
@@ -56,7 +55,6 @@ health_is 2 '^CRITICAL: .*/n2: its daemon does not answer within 3 s' \
 (cd "$CLUSTER_DIR" && health_is 2 '^CRITICAL: n2: its daemon does not answer' \
 	n2 health) || fail "by its name: $(cat "$CLUSTER_DIR/health")"
 node_thaw 2
-FROZEN=
 
 must_be 3 2 '^CRITICAL: no daemon answers at .*: start raftfs'
 health_is 2 '^CRITICAL: /no/where: not a raftfs mount' /no/where health ||

@@ -104,7 +104,6 @@ read -r first <&6
 had=$(status_of "$away" applied)
 node_freeze "$away"
 # shellcheck disable=SC2034 # of cluster.sh
-FROZEN=$away
 must rm "${MNT[lead]}/deleted"
 must sh -c "echo after >'${MNT[lead]}/changed'"
 write_beyond_the_log
@@ -112,7 +111,6 @@ must mkdir "${MNT[lead]}/later"
 began=$(milliseconds)
 node_thaw "$away"
 # shellcheck disable=SC2034
-FROZEN=''
 wait_for installed "$away" 1 || fail "n$away did not install a snapshot"
 wait_for caught_up "$away" || fail "n$away did not catch up"
 note "installed after $(($(milliseconds) - began)) ms"

@@ -197,11 +197,14 @@ has_logged() { grep -qF -- "$2" "${LOG[$1]}"; } # N TEXT
 has_no_quorum() { [[ $(status_of "$1" quorum) = no* ]]; } # N
 has_metric() { ctl "$1" metrics | grep -qxF "raftfs_$2"; } # N LINE
 
+daemon_of() { echo "${PID[$1]:-}"; } # N; guard.sh replaces it
+
+# Prints a file of .raftfs. A frozen daemon is not asked, because it would never answer.
+virtual_file_of() { # N NAME
+	! is_frozen "$(daemon_of "$1")" && in_time cat "${MNT[$1]}/.raftfs/$2"
+} 2>/dev/null
 # The value of the line "key: value" in the status file; empty if there is none.
-status_of() { # N KEY
-	in_time cat "${MNT[$1]}/.raftfs/status" 2>/dev/null |
-		sed -n "s/^$2: *//p" | head -n 1
-}
+status_of() { virtual_file_of "$1" status | sed -n "s/^$2: *//p" | head -n 1; } # N KEY
 
 # Starts the daemon and returns at once.
 node_launch() { # N [OPTION...]
@@ -288,17 +291,16 @@ cluster_start() { # [OPTION...]
 }
 
 # The number of the leader according to node N; empty if it knows none.
-leader_by() {
-	in_time cat "${MNT[$1]}/.raftfs/leader" 2>/dev/null | sed -n 's/^n//p'
-}
+leader_by() { virtual_file_of "$1" leader | sed -n 's/^n//p'; }
 # The number of the leader, if the leader and another running node agree on it.
-# False if they do not at this moment.
+# False if they do not at this moment. A stopped node is not asked, because a
+# holder of its mount would make the call wait.
 leader() {
 	local i l
 	for ((i = 1; i <= NODES; i++)); do
-		[ -n "${PID[i]:-}" ] && [ "${FROZEN:-}" != "$i" ] || continue
+		! node_is_gone "$i" || continue
 		l=$(leader_by "$i")
-		[ -n "$l" ] && [ "$l" != "$i" ] && [ "$l" != "${FROZEN:-}" ] &&
+		[ -n "$l" ] && [ "$l" != "$i" ] && ! node_is_gone "$l" &&
 			[ "$(leader_by "$l")" = "$l" ] && echo "$l" && return
 	done
 	[ "$NODES" = 1 ] && l=$(leader_by 1) && [ -n "$l" ] && echo "$l"
@@ -313,6 +315,7 @@ node_has_applied() { # N INDEX
 	applied=$(status_of "$1" applied)
 	[ "${applied:-0}" -ge "$2" ]
 }
+node_has_applied_or_is_gone() { node_is_gone "$1" || node_has_applied "$@"; } # N INDEX
 # All running nodes know the same leader, it takes writes, and all have applied
 # them. To know the leader is not enough: a node gets heartbeats before its own
 # connection to the leader is up, and cannot ask for missing entries until then.
@@ -328,7 +331,9 @@ cluster_is_one() {
 	commit=$(status_of "$l" commit)
 	[ -n "$commit" ] || return 1
 	for ((i = 1; i <= NODES; i++)); do
-		[ -z "${PID[i]:-}" ] || wait_for node_has_applied "$i" "$commit" || return 1
+		[ -n "${PID[i]:-}" ] || continue
+		wait_for node_has_applied_or_is_gone "$i" "$commit" || return 1
+		! node_is_gone "$i" || return 1
 	done
 }
 # The number of a running node other than LEADER, or other than the present
