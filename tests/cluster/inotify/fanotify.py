@@ -7,9 +7,10 @@ import signal
 import struct
 from contextlib import closing
 
+from deadline import DEADLINE
 from inotify_client import (AT_FDCWD, HERE, LIBC, PID, Watch, daemon, error_of, lagging, run,
                             run_cases)
-from takeover_client import PATIENCE_SECONDS, expect, wait_for
+from takeover_client import expect, wait_for
 
 CLASS_CONTENT, REPORT_FID = 0x4, 0x200
 MARK_ADD, MARK_INODE, MARK_MOUNT, MARK_FILESYSTEM = 0x1, 0, 0x10, 0x100
@@ -30,8 +31,7 @@ class Scanner:
                                   AT_FDCWD, bytes(path)) == 0
 
     def read(self, size):
-        expect("an event has come", select.select([self.fd], [], [], 3 * PATIENCE_SECONDS)[0],
-               [self.fd])
+        expect("an event has come", select.select([self.fd], [], [], DEADLINE)[0], [self.fd])
         return os.read(self.fd, size)
 
     def scan(self, answer=None):
@@ -118,7 +118,7 @@ def a_silent_scanner_does_not_prevent_a_stop(here, there):
         pid = daemon()
         os.kill(PID, signal.SIGTERM)
         wait_for("the daemon has exited", lambda: not os.path.exists(f"/proc/{pid}"),
-                 15 + PATIENCE_SECONDS)
+                 15 + DEADLINE)
 
 
 if Scanner().fd < 0:

@@ -18,7 +18,8 @@ import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from takeover_client import PATIENCE_SECONDS, expect, wait_for
+from deadline import DEADLINE
+from takeover_client import expect, wait_for
 
 HERE, THERE, PID = Path(sys.argv[1]), Path(sys.argv[2]), int(sys.argv[3])
 LIBC = ctypes.CDLL(None)
@@ -35,7 +36,7 @@ class Watch:
 
     def next(self):
         if not self.unread:
-            if not select.select([self.fd], [], [], 3 * PATIENCE_SECONDS)[0]:
+            if not select.select([self.fd], [], [], DEADLINE)[0]:
                 return "nothing"
             self.unread = os.read(self.fd, 65536)
         _, mask, _, size = struct.unpack_from("iIII", self.unread)

@@ -8,8 +8,9 @@ import tempfile
 import time
 from pathlib import Path
 
+from deadline import DEADLINE
 from inotify_client import HERE, THERE, Watch, daemon, injector, run, run_cases, stopped
-from takeover_client import PATIENCE_SECONDS, wait_for
+from takeover_client import wait_for
 
 UNWATCHED, STORED_INODES = Path(sys.argv[4]), sys.argv[5]
 FILES, DIRECTORIES = ["f", "a/b/f"], ["a", "a/b"]
@@ -37,7 +38,7 @@ def await_freed(inodes):
             stored = run(STORED_INODES, f"{scratch}/backup", f"{scratch}/unpacked")
         return inodes.isdisjoint(map(int, stored.split()))
 
-    wait_for("the inodes are freed", are_freed, 60 + PATIENCE_SECONDS)
+    wait_for("the inodes are freed", are_freed, 60 + DEADLINE)
 
 
 def watches_end_without_their_events(here, there):

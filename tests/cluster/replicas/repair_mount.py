@@ -11,7 +11,8 @@ from contextlib import ExitStack, contextmanager
 
 from cases import (BUILD, CLUSTER, LIBC, NODES, PAGE, Map, NotReached, checked, error_of, fork,
                    frozen, play_all, run, states_of)
-from takeover_client import PATIENCE_SECONDS, expect, opened, wait_for
+from deadline import DEADLINE
+from takeover_client import expect, opened, wait_for
 
 LEADER, OTHER, VICTIM = NODES
 SERVES = "the mount serves the tree again"
@@ -60,7 +61,7 @@ def descriptor(stack, fd):
 
 
 def read_until(fd, text):
-    while select.select([fd], [], [], PATIENCE_SECONDS)[0]:
+    while select.select([fd], [], [], DEADLINE)[0]:
         if text in os.read(fd, 65536):
             return True
     return False

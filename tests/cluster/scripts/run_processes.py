@@ -10,8 +10,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from cases import NODES, frozen, play_all
+from deadline import DEADLINE
 from runners import LAST_SIGNAL, LISTENER, RAFTFSCTL, SLEEP, STUBBORN, is_gone, with_job
-from takeover_client import PATIENCE_SECONDS, expect, wait_for
+from takeover_client import expect, wait_for
 
 DAEMON = "(trap '' TERM; setsid sleep 300 &); "
 POLITE = "(setsid sleep 300 &); sleep 300 & trap 'note TERM; exit' TERM; note up; wait"
@@ -121,7 +122,7 @@ def inherited_signal_settings_reach_the_command(job):
     waiter.expect_end(0)
     lines = subprocess.check_output(
         [RAFTFSCTL, "run", NODES[0] / job.path, "--", "grep", "-E", "Sig(Blk|Ign)",
-         "/proc/self/status"], preexec_fn=prepare, timeout=PATIENCE_SECONDS).splitlines()
+         "/proc/self/status"], preexec_fn=prepare, timeout=DEADLINE).splitlines()
     blocked, ignored = (int(line.split()[1], 16) for line in lines)
     expect("the blocked signals", blocked, mask(signal.SIGUSR1, signal.SIGCHLD, signal.SIGALRM))
     expect("the ignored signals", ignored & mask(signal.SIGHUP, signal.SIGTERM, signal.SIGCHLD),

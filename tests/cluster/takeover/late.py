@@ -28,8 +28,8 @@ from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 
-from takeover_client import (LOCK_KINDS, PATIENCE_SECONDS, create, expect, lock, opened,
-                             run_in_parts, wait_for)
+from deadline import DEADLINE
+from takeover_client import LOCK_KINDS, create, expect, lock, opened, run_in_parts, wait_for
 
 HERE, THERE, TRAITS = Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3].split(",")
 IS_STOPPED, IS_LATE, KEEPS_SESSION = (trait in TRAITS for trait in ("stop", "late", "session"))
@@ -221,7 +221,7 @@ TRANSACTIONS = {}  # in each writer
 
 
 def connect(path):
-    return sqlite3.connect(path, isolation_level=None, timeout=PATIENCE_SECONDS)
+    return sqlite3.connect(path, isolation_level=None, timeout=DEADLINE)
 
 
 def add_rows(database, writer):
@@ -325,7 +325,7 @@ def stores_never_undo_a_later_write(here, there):
 
 
 def next_events(fd):
-    expect("an event has come", bool(select.select([fd], [], [], PATIENCE_SECONDS)[0]), True)
+    expect("an event has come", bool(select.select([fd], [], [], DEADLINE)[0]), True)
     unread = os.read(fd, 65536)
     while unread:
         _, mask, _, size = struct.unpack_from("iIII", unread)
@@ -366,7 +366,7 @@ def event_reader_misses_nothing(_here, there):
         if IS_LATE:
             expect("the read that waited", call.result(), "ETIMEDOUT")
             call = in_background(find_mark)
-        found = call.result(PATIENCE_SECONDS)
+        found = call.result(DEADLINE)
         expect("the next read", found == "EPIPE" or b"create" in found, True)
         expect("events are lost", found == "EPIPE", "gap" in TRAITS)
 

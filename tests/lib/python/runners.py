@@ -9,7 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from cases import CLUSTER, NODES, run
-from takeover_client import PATIENCE_SECONDS, Wrong, expect, wait_for
+from deadline import DEADLINE
+from takeover_client import Wrong, expect, wait_for
 
 RAFTFSCTL = os.environ["RAFTFSCTL"]
 NOBODY = {"user": 65534, "group": 65534, "extra_groups": []}
@@ -130,7 +131,7 @@ class Runner(subprocess.Popen):
     def expect_end(self, code, text=None):
         """A negative code is a signal. With a text, one line on stderr has it."""
         try:
-            self.wait(PATIENCE_SECONDS)
+            self.wait(DEADLINE)
         except subprocess.TimeoutExpired:
             raise Wrong(f"the runner does not exit with {code}: {self.said()!r}") from None
         said = self.said()

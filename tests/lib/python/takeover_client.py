@@ -14,7 +14,6 @@ from contextlib import contextmanager
 
 from deadline import DEADLINE
 
-PATIENCE_SECONDS = DEADLINE
 LOCK_KINDS = ("flock", "posix", "ofd")
 
 
@@ -27,7 +26,7 @@ def expect(what, found, wanted):
         raise Wrong(f"{what}: {found!r:.300} instead of {wanted!r:.300}")
 
 
-def wait_for(what, holds, seconds=PATIENCE_SECONDS):
+def wait_for(what, holds, seconds=DEADLINE):
     end = time.monotonic() + seconds
     while not holds():
         if time.monotonic() > end:

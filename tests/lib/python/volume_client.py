@@ -6,11 +6,10 @@ usage: volume_client.py SOCKET CALL [MEMBER=VALUE...]
 Opts.KEY=VALUE is an option. It prints the answer, and exits with 1 if that is an error.
 """
 import json
-import os
 import socket
 import sys
 
-PATIENCE_SECONDS = 40 * int(os.environ.get("SLOW", "1"))
+from deadline import DEADLINE
 
 
 def connect(path):
@@ -20,7 +19,7 @@ def connect(path):
     except OSError:
         connection.close()
         raise
-    connection.settimeout(PATIENCE_SECONDS)
+    connection.settimeout(DEADLINE)
     return connection
 
 

@@ -13,7 +13,7 @@ RAFTFS_VOLUMES=$RAFTFS_BUILD/raftfs-volumes
 declare -a PLUGIN
 
 ask() { # N CALL [MEMBER=VALUE...]
-	SLOW=$SLOW python3 -S "$PYTHONPATH/volume_client.py" "$CLUSTER_DIR/p$1.sock" "${@:2}"
+	python3 -S "$PYTHONPATH/volume_client.py" "$CLUSTER_DIR/p$1.sock" "${@:2}"
 }
 works() { SAID=$(ask "$@") || fail "$*: $SAID"; } # N CALL [MEMBER=VALUE...]
 plugin_answers() { ask "$1" Activate >/dev/null 2>&1; } # N
