@@ -4,12 +4,15 @@
 # 24.04. On other systems it prints their names and leaves it to the build
 # to find what is missing. With --or-fail, it fails there instead.
 #
-# usage: packaging/deps.sh [--or-fail] SET...
-#        (build run deb dist arm64 playground check lint test long kubernetes)
+# usage: packaging/deps.sh [--or-fail] SET... [--optional SET...]
+#        (build run deb dist arm64 playground check lint test more long kubernetes)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
-# runs apt-get as root or through sudo. If neither is possible, it prints the
-# command to type and exits with code 1.
+# runs apt-get as root or through sudo. If that is impossible or fails, it prints the
+# command to type and exits with code 1, or with 0 if only optional packages are missing.
+#
+# Only the programs of the packages are needed, so their services are neither started nor
+# enabled. The Dockerfile copies this file alone.
 set -u
 
 fail_with_docker_advice() {
@@ -24,13 +27,13 @@ if [ "$(uname -s)" != Linux ]; then
 	fail_with_docker_advice
 fi
 
-must_install=''
-[ "${1:-}" != --or-fail ] || { must_install=yes && shift; }
+# --- The packages -----------------------------------------------------------------
 
 # The package with the runtime of clang's sanitizers.
 runtime=libclang-rt-dev
 ! grep -qs '^VERSION_CODENAME=bookworm$' /etc/os-release || runtime=libclang-rt-14-dev
 
+# On Debian 12, the sets build, run, check and test must add no unit file of systemd.
 declare -A sets=(
 	[build]='gcc libc6-dev make pkg-config protobuf-compiler nanopb libncurses-dev
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev liblz4-dev libssl-dev
@@ -43,10 +46,10 @@ declare -A sets=(
 	[playground]='make clang lld wasi-libc patch'
 	[check]='libcmocka-dev git patch spin'
 	[lint]='clang-tidy shellcheck flake8 mypy eslint node-typescript libcmocka-dev'
-	[test]="libcmocka-dev clang clang-format $runtime
-		git patch spin vim ed rsync sqlite3 xxd file acl attr man-db curl jq
-		python3 python3-lmdb iproute2 util-linux debootstrap iptables tmux btrfs-progs
-		xfsprogs haproxy e2fsprogs nodejs rust-coreutils"
+	[test]='clang-format python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
+		e2fsprogs'
+	[more]="clang $runtime vim ed rsync man-db python3-lmdb debootstrap iptables tmux
+		btrfs-progs xfsprogs haproxy nodejs rust-coreutils"
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
@@ -54,88 +57,159 @@ declare -A sets=(
 		resource-agents psmisc openssh-client openssh-server faketime locales gcovr nginx-light'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
+sets[test]+=" ${sets[check]}"
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
-command -v dockerd >/dev/null || sets[test]+=' docker.io'
+command -v dockerd >/dev/null || sets[more]+=' docker.io'
 command -v docker-compose >/dev/null || docker compose version >/dev/null 2>&1 ||
-	sets[test]+=' docker-compose'
-command -v busybox >/dev/null || sets[test]+=' busybox-static'
-sets[test]+=" ${sets[playground]}"
+	sets[more]+=' docker-compose'
+command -v busybox >/dev/null || sets[more]+=' busybox-static'
+sets[more]+=" ${sets[playground]}"
 # Ubuntu has Chromium only as a snap.
-grep -qs '^ID=ubuntu$' /etc/os-release || sets[test]+=' chromium'
+grep -qs '^ID=ubuntu$' /etc/os-release || sets[more]+=' chromium'
 
-wanted=()
-for set in "$@"; do
-	if [ -z "${sets[$set]:-}" ]; then
-		echo "deps.sh: no set named $set (${!sets[*]})" >&2
+packages_of() { # SET...: prints each package once
+	local set
+	for set; do
+		tr -s ' \t' '\n' <<<"${sets[$set]}"
+	done | sort -u
+}
+
+missing_of() { # SET...
+	local installed
+	installed=$(dpkg-query --show --showformat '${db:Status-Status} ${Package}\n' |
+		sed -n 's/^installed //p')
+	packages_of "$@" | grep -vxFe "$installed" | xargs
+}
+
+# --- Installing without services, as root -----------------------------------------
+
+ROOT=${DPKG_ROOT:-}
+POLICY=$ROOT/usr/sbin/policy-rc.d
+APT=(env DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get --quiet --yes
+	--no-install-recommends -o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0
+	-o Dpkg::Options::=--force-confold)
+
+# Packages ask this program before they start or stop a service: see invoke-rc.d(8). It refuses
+# only our own installation, so it does no harm if a power cut leaves it behind.
+set_policy() {
+	restore_policy
+	[[ ! -e $POLICY && ! -L $POLICY ]] || mv "$POLICY" "$POLICY.before-raftfs" || return
+	cat >"$POLICY" <<-'END' && chmod 755 "$POLICY"
+		#!/bin/sh
+		[ -z "$RAFTFS_NO_SERVICES" ] || exit 101
+		[ ! -x "$0.before-raftfs" ] || exec "$0.before-raftfs" "$@"
+	END
+}
+restore_policy() {
+	! grep -qs RAFTFS_NO_SERVICES "$POLICY" || rm "$POLICY"
+	[[ ! -e $POLICY.before-raftfs && ! -L $POLICY.before-raftfs ]] ||
+		mv "$POLICY.before-raftfs" "$POLICY"
+}
+
+enabling_links() {
+	find "$ROOT"/etc/systemd/{system,user} "$ROOT"/etc/rc?.d/S* -type l -xtype f 2>/dev/null
+}
+
+# A new link to an old file stays, because the administrator has made it meanwhile.
+disable_new_services() { # OLD-LINKS
+	local link
+	enabling_links | grep -vxFe "$1" | while read -r link; do
+		[ -n "$(find -L "$link" -cnewer "$POLICY")" ] || continue
+		case $link in
+		*/rc?.d/S*) mv "$link" "${link%/*}/K${link##*/S}" ;;
+		*) rm "$link" ;;
+		esac
+		echo "${link##*/}"
+	done | sed 's/^S[0-9][0-9]//' | sort -u | xargs -r echo 'deps.sh: left disabled:'
+	[ ! -d "$ROOT/run/systemd/system" ] || systemctl daemon-reload
+}
+
+# If dpkg were interrupted, the next run of apt would finish the installation and start the
+# services. So neither a signal from the terminal nor a closed output reaches it.
+install_without_services() { # PACKAGE...
+	local links rc=1 interrupted=''
+	"${APT[@]}" install --download-only "$@" || return 1
+	exec 9<"${POLICY%/*}" && flock 9 || return 1
+	echo 'deps.sh: unpacking; Ctrl-C takes effect when that is complete'
+	links=$(enabling_links)
+	trap 'interrupted=yes' INT TERM HUP QUIT
+	if set_policy; then
+		RAFTFS_NO_SERVICES=1 setsid "${APT[@]}" install "$@" </dev/null 2>&1 9<&- |
+			setsid tee -p /dev/null
+		rc=${PIPESTATUS[0]}
+	fi
+	trap '' INT TERM HUP QUIT
+	disable_new_services "$links"
+	restore_policy
+	[ -z "$interrupted" ] || return 130
+	return "$rc"
+}
+
+if [ "${1:-}" = --install ]; then
+	install_without_services "${@:2}"
+	exit
+fi
+
+# --- What is missing, and who may install it --------------------------------------
+
+can_become_root() {
+	[ "$(id -u)" != 0 ] || return 0
+	as_root=(sudo)
+	sudo -n true 2>/dev/null || { [ -t 0 ] && command -v sudo >/dev/null && sudo true; }
+}
+
+install_sets() { # SET...
+	local packages
+	read -r -a packages <<<"$(missing_of "$@")"
+	[ "${#packages[@]}" -gt 0 ] || return 0
+	# fuse3 replaces the package fuse, but apt does not always remove that by itself.
+	if [[ " ${packages[*]} " == *' fuse3 '* ]]; then
+		! dpkg-query --list fuse 2>/dev/null | grep -q ^ii || packages+=(fuse-)
+	fi
+	"${as_root[@]}" "$BASH" "$0" --install "${packages[@]}"
+}
+
+give_up() { # CAUSE
+	missing=$(missing_of "${all[@]}")
+	[ -n "$missing" ] || { echo "deps.sh: $1" && exit 1; }
+	echo "deps.sh: $1, so these are missing: $missing"
+	echo "To install them, run this as root: $0 ${all[*]}"
+	[ -z "$(missing_of "${required[@]}")" ] || exit 1
+	echo 'Going on without them. The tests that need them will be skipped.'
+	exit 0
+} >&2
+
+must_install='' is_optional='' required=() all=() as_root=()
+for word; do
+	if [ "$word" = --or-fail ]; then
+		must_install=yes
+	elif [ "$word" = --optional ]; then
+		is_optional=yes
+	elif [ -n "${sets[$word]:-}" ]; then
+		all+=("$word")
+		[ -n "$is_optional" ] || required+=("$word")
+	else
+		echo "deps.sh: no set named $word (${!sets[*]})" >&2
 		exit 2
 	fi
-	read -r -d '' -a words <<<"${sets[$set]}"
-	wanted+=("${words[@]}")
 done
 
 if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
 	echo "deps.sh: this system has no apt, so nothing was installed. You need its" \
 		"equivalents of these Debian packages:" >&2
-	echo "    ${wanted[*]}" >&2
+	echo "    $(packages_of "${all[@]}" | paste -sd ' ')" >&2
 	[ -z "$must_install" ] || fail_with_docker_advice
 	exit 0
 fi
 
-installed=" $(dpkg-query --show \
-	--showformat '${db:Status-Status} ${Package}\n' "${wanted[@]}" fuse \
-	2>/dev/null | sed -n 's/^installed //p' | tr '\n' ' ')"
-missing=()
-for package in "${wanted[@]}"; do
-	[[ $installed == *" $package "* ]] || missing+=("$package")
-done
-[ "${#missing[@]}" -gt 0 ] || exit 0
-
-# fuse3 replaces the package fuse, but apt does not always remove that by
-# itself.
-[[ $installed != *' fuse '* ]] || missing+=('fuse-')
-
-as_root=()
-if [ "$(id -u)" != 0 ]; then
-	as_root=(sudo)
-	if ! sudo -n true 2>/dev/null && ! { [ -t 0 ] && command -v sudo >/dev/null; }; then
-		echo "deps.sh: packages are missing; as root, run" >&2
-		echo "    apt-get update && apt-get install" \
-			"--no-install-recommends ${missing[*]}" >&2
-		exit 1
-	fi
-fi
-
-apt() {
-	"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get --quiet \
-		-o DPkg::Lock::Timeout=120 -o Dpkg::Use-Pty=0 "$@"
-}
-
-# The tests need only the programs of these packages. Their services would listen
-# on all addresses, so they are masked before they are installed.
-declare -A services=(
-	[etcd-server]='etcd.service'
-	[haproxy]='haproxy.service'
-	[nginx-light]='nginx.service'
-	[prometheus]='prometheus.service'
-	[prometheus-node-exporter]='prometheus-node-exporter.service'
-	[nfs-ganesha]='nfs-ganesha.service nfs-ganesha-lock.service'
-	[openssh-server]='ssh.service ssh.socket'
-	[rpcbind]='rpcbind.service rpcbind.socket'
-	[redis-server]='redis-server.service'
-	[resource-agents]='logd.service'
-)
-for package in "${missing[@]}"; do
-	read -r -a units <<<"${services[$package]:-}"
-	if [ "${#units[@]}" -gt 0 ] && command -v systemctl >/dev/null; then
-		echo "deps.sh: masking ${units[*]}; systemctl unmask undoes that"
-		"${as_root[@]}" systemctl mask "${units[@]}" || exit 1
-	fi
-done
-
-echo "deps.sh: installing ${missing[*]}"
-apt update || echo "deps.sh: no fresh package lists; trying the old ones" >&2
-if ! apt install --yes --no-install-recommends "${missing[@]}"; then
-	echo "deps.sh: apt-get could not install ${missing[*]}" >&2
-	exit 1
-fi
+missing=$(missing_of "${all[@]}")
+[ -n "$missing" ] || exit 0
+echo "deps.sh: to be installed: $missing"
+trap 'exit 130' INT TERM HUP QUIT
+can_become_root || give_up 'only root can install packages'
+"${as_root[@]}" "${APT[@]}" update ||
+	echo "deps.sh: no fresh package lists; trying the old ones" >&2
+install_sets "${all[@]}" && exit
+[ -z "$is_optional" ] || install_sets "${required[@]}"
+give_up 'apt-get has failed'

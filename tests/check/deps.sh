@@ -28,18 +28,7 @@ said=$(PATH=$scratch:$PATH "${MAKE:-make}" --no-print-directory check \
 	exit 1
 }
 [ ! -e "$scratch/called" ] || { echo "it does not end there: $said"; exit 1; }
-wanted=" $(sed -n 's/.*apt-get install --no-install-recommends //p' <<<"$said") "
-
-# As root, the services that would listen on the network are masked before their
-# packages are installed.
-stand_in id 'echo 0'
-stand_in systemctl "echo \"\$*\" >>$scratch/called"
-PATH=$scratch:$PATH packaging/deps.sh long >/dev/null || exit 1
-for unit in prometheus.service prometheus-node-exporter.service nfs-ganesha.service \
-	nfs-ganesha-lock.service rpcbind.service rpcbind.socket logd.service; do
-	sed '/^apt-get/,$d' "$scratch/called" | grep -qE "^mask.* $unit( |\$)" ||
-		{ echo "$unit is not masked before the installation"; exit 1; }
-done
+wanted=" $(sed -n 's/.*these are missing: //p' <<<"$said") "
 
 # This compiler finds all headers but one.
 stand_in compiler 'grep -x fuse_lowlevel.h'
