@@ -21,6 +21,11 @@ LIBS = -lfuse3 -lsystemd -lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -
 CLI_LIBS = -lprotobuf-nanopb -lxxhash -ljansson -lncurses -ltinfo -linih
 VOLUMES_LIBS = -lmicrohttpd -lsystemd -lxxhash -ljansson -linih
 
+ifneq ($(filter-out clean deps fmt help uninstall,$(or $(MAKECMDGOALS),all)),)
+OBSTACLE := $(if $(wildcard packaging),$(shell packaging/can_build.sh $(BUILD)))
+$(if $(OBSTACLE),$(error $(OBSTACLE)))
+endif
+
 # Each component is one archive, made of all sources in its directories. The order of
 # the components is that of their layers, highest first (ARCHITECTURE.md, "Components").
 COMPONENTS = daemon server mount status cli volumes control tree kv node raft proto base
@@ -140,12 +145,14 @@ $(BUILD)/proto/%.pb.o: $(BUILD)/proto/%.pb.c
 # --- Install and try -------------------------------------------------------------
 deps: ## install the packages for building and running (Debian, Ubuntu)
 	@packaging/deps.sh --or-fail build run deb
+DEMO = BUILD=$(BUILD) packaging/demo.sh
 # On Linux without apt, the build itself finds out whether anything is missing.
 demo: ## three nodes on this machine write, read and lose the leader; KEEP=1 leaves them up
+	@[ $$(uname -s) != Linux ] || $(DEMO) --examine
 	@if $(HAS_APT) || [ $$(uname -s) != Linux ]; then packaging/deps.sh build run; fi
 	@$(HAS_APT) || $(MAKE) --silent $(BUILD)/deps || packaging/deps.sh --or-fail build run
 	@$(MAKE) --no-print-directory --jobs=$$(nproc) all
-	@BUILD=$(BUILD) packaging/demo.sh
+	@$(DEMO)
 install: all ## install into DESTDIR and PREFIX (/usr/local)
 uninstall: ## remove what was installed, but not the data or a changed configuration
 install uninstall:
@@ -178,8 +185,10 @@ help: ## print this list
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 fmt: ## format the sources in place
 	clang-format -i $$(git ls-files '*.c' '*.h')
-clean: ## remove everything built
-	rm -rf build build-* docs/playground/cores.js
+clean: ## remove everything built, and the cache of the tests
+	@errors=$$(rm -rf --one-file-system build build-* $(BUILD:/=)-cache \
+		docs/playground/cores.js 2>&1) || { echo "$$errors" | head -n 1; [ $$(id -u) = 0 ] || \
+		echo "To remove the files of other users, too, type: sudo make clean"; exit 1; } >&2
 .PHONY: all deps demo install uninstall deb dist-platform dist portable sbom release help fmt clean
 
 -include tests/tests.mk

@@ -7,6 +7,7 @@
 # The demo prints each shell command with its output and compares the output
 # with what is expected. It exits with 1 at the first difference. With
 # KEEP=1 the cluster stays up, and the demo prints how to use and stop it.
+# With --examine it only checks that this machine can mount.
 #
 # Everything is in one temporary directory: n1, n2 and n3, each with a mount (mnt)
 # and a data directory (data). Everything that waits has a time limit.
@@ -165,8 +166,9 @@ finish() {
 
 check_machine() {
 	local cause
-	cause=$("$TOP/packaging/can_mount.sh" --make-device) || fail "$cause"
-	[ -x "$BUILD/raftfs" ] || fail "no raftfs in $BUILD: run make first"
+	cause=$("$TOP/packaging/can_mount.sh" --make-device) && return
+	echo "The demo cannot mount here, because $cause" >&2
+	exit 1
 }
 
 found_cluster() {
@@ -275,6 +277,8 @@ trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP
 check_machine
+[ "${1:-}" != --examine ] || exit 0
+[ -x "$BUILD/raftfs" ] || fail "no raftfs in $BUILD: run make first"
 DIR=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-demo.XXXXXX") || exit 1
 found_cluster
 write_and_read

@@ -43,7 +43,7 @@ ln -s /usr/bin/* "$scratch/no-apt"
 rm "$scratch"/no-apt/{apt,dpkg}*
 without_apt() { # ARGUMENT...: of make
 	said=$(PATH=$scratch/no-apt "${MAKE:-make}" --no-print-directory BUILD="$scratch/build" \
-		"$@" 2>&1 </dev/null)
+		DEMO=true "$@" 2>&1 </dev/null)
 }
 fails_with() { # PATTERN ARGUMENT...
 	! without_apt "${@:2}" && [[ $said == *$1* && $said != *"make deps"* ]] ||
