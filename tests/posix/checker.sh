@@ -6,7 +6,6 @@
 #
 #   COUNT=10      so many seeds (3), from SEED on (20)
 #   MINUTES=30    seeds for so long (the long half: 30), from SEED on (a fresh one)
-#   LEDGER=FILE   appends a line for tests/posix/checker/LEDGER to this file
 #   SHRINK=150    the seconds for shrinking the new findings of a seed; 0 does not shrink
 #   STORY='...'   plays what a finding has printed, COUNT times; it shrinks only with SHRINK
 #

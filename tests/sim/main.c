@@ -4,7 +4,7 @@
  *
  *   sim --seed N [--tell] [--html FILE [--window FROM-TO]]
  *   sim --from N --count N [--workers N] [--seconds N] [--kept FILE]
- *       [--each SECONDS] [--floors] [--ledger FILE --commit TEXT]
+ *       [--each SECONDS] [--floors]
  *
  * --each limits the processor time of one seed.
  * The exit code is 0 only if no seed failed. With --floors, the counters must
@@ -28,8 +28,6 @@ struct arguments {
 	struct html_report_window window;
 	struct seeds_options runner;
 	bool floors;
-	const char *ledger;
-	const char *commit;
 };
 
 static void usage(void)
@@ -37,8 +35,7 @@ static void usage(void)
 	fputs("usage: sim --seed N [--tell] [--html FILE [--window MS-MS]]\n"
 	      "       sim --from N --count N [--workers N] [--seconds N]\n"
 	      "           [--each SECONDS]\n"
-	      "           [--kept FILE] [--floors] [--ledger FILE --commit "
-	      "TEXT]\n",
+	      "           [--kept FILE] [--floors]\n",
 	      stderr);
 	exit(2);
 }
@@ -93,22 +90,6 @@ static size_t load_kept(const char *path, uint64_t *seeds)
 	return count;
 }
 
-/* Append the range of seeds and its result to the ledger. */
-static void add_to_ledger(const struct arguments *a,
-			  const struct seeds_totals *t)
-{
-	FILE *out = fopen(a->ledger, "a");
-
-	if (out == NULL) {
-		perror(a->ledger);
-		exit(2);
-	}
-	fprintf(out, "%lu-%lu %s %.0f %lu\n", (unsigned long)a->runner.first,
-		(unsigned long)(t->next - 1), a->commit, t->seconds,
-		(unsigned long)t->failed);
-	fclose(out);
-}
-
 static int play_many(const struct arguments *a)
 {
 	static struct seeds_totals totals;
@@ -118,9 +99,6 @@ static int play_many(const struct arguments *a)
 	seeds_print(&totals);
 	if (a->floors) {
 		enough = seeds_floors(&totals);
-	}
-	if (a->ledger != NULL && totals.next > a->runner.first) {
-		add_to_ledger(a, &totals);
 	}
 	return totals.failed > 0 || !enough;
 }
@@ -161,9 +139,7 @@ enum {
 	SECONDS,
 	EACH,
 	KEPT,
-	FLOORS,
-	LEDGER,
-	COMMIT
+	FLOORS
 };
 
 static const struct option names[] = {
@@ -178,9 +154,7 @@ static const struct option names[] = {
 	[EACH] = {"each", required_argument, NULL, EACH},
 	[KEPT] = {"kept", required_argument, NULL, KEPT},
 	[FLOORS] = {"floors", no_argument, NULL, FLOORS},
-	[LEDGER] = {"ledger", required_argument, NULL, LEDGER},
-	[COMMIT] = {"commit", required_argument, NULL, COMMIT},
-	[COMMIT + 1] = {NULL, 0, NULL, 0},
+	[FLOORS + 1] = {NULL, 0, NULL, 0},
 };
 
 static void take(struct arguments *a, int name, const char *value)
@@ -223,12 +197,6 @@ static void take(struct arguments *a, int name, const char *value)
 	case FLOORS:
 		a->floors = true;
 		break;
-	case LEDGER:
-		a->ledger = value;
-		break;
-	case COMMIT:
-		a->commit = value;
-		break;
 	default:
 		usage();
 	}
@@ -239,8 +207,7 @@ int main(int argc, char **argv)
 	struct arguments a = {.runner = {.workers = 2,
 					 .seed_seconds = SEED_SECONDS,
 					 .again = AGAIN},
-			      .window.to_ns = UINT64_MAX,
-			      .commit = "-"};
+			      .window.to_ns = UINT64_MAX};
 	int name;
 
 	while ((name = getopt_long(argc, argv, "", names, NULL)) != -1) {

@@ -43,7 +43,7 @@ else
 	@$(SIM) --kept $(KEPT) --from $(or $(FROM),1) --count $(or $(COUNT),3000) \
 		--workers $(or $(WORKERS),$(shell nproc)) $(if $(COUNT),,--floors)
 endif
-sim-long: $(SIM) ## 10,000 fresh seeds of all ranges, recorded in tests/sim/LEDGER; COUNT=
+sim-long: $(SIM) ## 10,000 fresh seeds of all ranges; COUNT=
 	@BUILD=$(BUILD) tests/sim/long.sh
 sim-mutants: ## each known bug, put back, is caught; ROWS="1 15"
 	tests/sim/mutants.sh $(ROWS)

@@ -4,7 +4,6 @@ import itertools
 import math
 import os
 import random
-import subprocess
 import sys
 import time
 from collections import Counter
@@ -21,7 +20,6 @@ from verdict import judge
 
 SHRINK_SECONDS = float(os.environ.get("SHRINK") or 150)
 MINUTES = float(os.environ.get("MINUTES") or 0)
-LEDGER = os.environ.get("LEDGER")
 STORY_COPIES = 4
 
 
@@ -98,13 +96,6 @@ class Session:
             print(f"FAILED {len(names)} times: {kind} ({', '.join([*dict.fromkeys(names)][:5])})")
         return not self.found
 
-    def record(self, ledger: str, last_seed: int, commit: str) -> None:
-        failed = {name for names in self.found.values() for name in names}
-        with open(ledger, "a", encoding="utf-8") as file:
-            print(f"{last_seed - self.counts['runs'] + 1}-{last_seed}", commit,
-                  round(self.seconds()), len(failed), self.counts["events in order"],
-                  self.counts["undecided searches"], file=file)
-
     def has_exercised(self) -> bool:
         counts = self.counts
         is_enough = (counts["events in order"] >= 100 * counts["runs"] > 0
@@ -122,11 +113,6 @@ def seeds(end: float) -> Iterator[int]:
     return iter(range(first, first + int(os.environ.get("COUNT") or 3)))
 
 
-def describe_commit() -> str:
-    return subprocess.check_output(
-        ["git", "describe", "--always", "--exclude=*", "--dirty=+changes"], text=True).strip()
-
-
 def main() -> bool:
     if story := os.environ.get("STORY"):
         session, plan = Session(bool(os.environ.get("SHRINK"))), from_story(story)
@@ -135,15 +121,12 @@ def main() -> bool:
             session.tell_findings()
         return session.sum_up()
     session = Session(SHRINK_SECONDS > 0)
-    commit = describe_commit() if LEDGER else ""
     for seed in seeds(session.end):
         print(f"seed {seed}")
         session.run(f"SEED={seed}", draw_plan(seed, not os.environ.get("NO_MAPS")))
         # Half of the time only searches, so that frequent findings leave time for the rare ones.
         if session.seconds() >= 60 * MINUTES / 2:
             session.tell_findings()
-    if LEDGER:
-        session.record(LEDGER, seed, commit)
     return session.sum_up() and session.has_exercised()
 
 
