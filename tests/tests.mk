@@ -47,8 +47,6 @@ QUICK_UNITS = $(filter-out $(SLOW_UNITS),$(UNITS))
 $(QUICK_UNITS:=.o): private ALL_CFLAGS += -O0
 unit-list:
 	@echo $(SLOW_UNITS) $(QUICK_UNITS)
-slow-unit-list:
-	@echo $(SLOW_UNITS)
 quick-unit-list:
 	@echo $(QUICK_UNITS)
 
@@ -59,35 +57,47 @@ include $(filter-out tests/coverage/%,$(wildcard tests/*/*.mk docs/playground/*.
 
 # --- Running: tests/run.sh does the work -------------------------------------------
 RUN = BUILD=$(BUILD) tests/run.sh
-check: ## unit tests, scenarios and checks of the sources: about two minutes, without root
+# Before anything is installed or built, say which tests this machine must skip.
+test test-more long asan tsan cluster posix docker systemd containers kubernetes swarm \
+	coverage: examine
+examine:
+	@tests/runner/examine.sh || true
+# Without the packages of the further sets, tests are skipped.
+INSTALL_FOR = packaging/deps.sh build check --optional run test
+check: ## unit tests, scenarios and checks of the sources; needs no root
 	@packaging/deps.sh build check
 	@$(RUN) check
-test: ## the main tests: check, sim, sanitizers, cluster, posix, docker
-	@packaging/deps.sh build run deb dist test
-	@LONG= $(RUN) check sim ahead docker containers posix cluster asan tsan timed
+test: ## the main tests: those of check, the simulator, and real daemons for each feature
+	@$(INSTALL_FOR)
+	@LONG= $(RUN) --main posix cluster check sim
+test-more: ## the rest for a change: sanitizers, earlier releases, Docker, the browser, promised times
+	@$(INSTALL_FOR) deb dist more
+	@LONG= $(RUN) --more ahead docker containers posix cluster asan tsan timed
 LONG_GROUPS = check lint timed sim posix cluster tsan asan fuzz docker containers systemd mutants
-long: ## the long tests, for hours; only some with TESTS="posix cluster/faults systemd/boots"
-	@packaging/deps.sh build run deb dist lint test long kubernetes
-	@LONG=1 $(RUN) $(or $(TESTS),$(LONG_GROUPS))
+long: ## the long tests, for hours; it resumes; only some with TESTS="posix cluster/faults"
+	@$(INSTALL_FOR) deb dist more lint long kubernetes
+	@LONG=1 $(RUN) --resume $(or $(TESTS),$(LONG_GROUPS))
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer
-cluster: all programs ## real daemons that are killed, stopped, cut off or lose power
-	@$(RUN) timed $@
-posix: all programs ## everyday tools and POSIX semantics on the mount
+cluster: ## real daemons that are killed, stopped, cut off or lose power
+posix: ## everyday tools and POSIX semantics on the mount
 docker: ## the image, the compose file, three containers
-systemd: all ## the package and its service, on machines that boot
-	@packaging/deps.sh build run deb dist test long
-	@LONG=1 $(RUN) $@
+asan tsan:
+	@$(INSTALL_FOR)
+	@$(RUN) $@
+cluster posix docker:
+	@$(INSTALL_FOR) deb dist more
+	@$(RUN) $@ $(if $(filter docker,$@),,timed/$@)
+systemd: ## the package and its service, on machines that boot
 containers: ## volumes for containers: the example, a swarm and Kubernetes, in a sandbox
 kubernetes: ## of these, only the Helm chart on real kubelets
-containers kubernetes:
-	@packaging/deps.sh build run test long kubernetes
-	@LONG=1 $(RUN) $@
 swarm: ## of these, only the volume plugin and the swarm
-	@packaging/deps.sh build run test long
+containers kubernetes:
+	@$(INSTALL_FOR) more long kubernetes
 	@LONG=1 $(RUN) $@
-asan tsan posix docker:
-	@$(RUN) $@
+systemd swarm:
+	@$(INSTALL_FOR) deb dist more long
+	@LONG=1 $(RUN) $@
 released: ## build earlier releases, for tests with old and new nodes
 	@BUILD=$(BUILD) tests/lib/sh/released.sh || [ $$? = 77 ]
 powercut: all programs ## acknowledged writes survive a power cut of all nodes
@@ -107,4 +117,4 @@ pure: ## check that the Raft core calls nothing outside but check_failed() and m
 	tests/check/purity.sh $(CC) $(SOURCES_raft)
 .PHONY: again programs units unit-list quick-unit-list check test long asan tsan cluster posix \
 	docker systemd containers kubernetes swarm released powercut bounded fuzz headers lint \
-	lint-flags pure slow-unit-list
+	lint-flags pure test-more examine

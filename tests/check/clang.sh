@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # clang.sh - `make CC=clang` builds the programs and the tests without a warning.
-# Clang's warnings do not depend on optimization, so that is off. In `make test`,
-# tests/fuzz/run.sh compiles the product with clang.
+# Clang's warnings do not depend on optimization, so that is off.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 

@@ -4,6 +4,7 @@
 # first release are skipped, and they name the command that would help.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/sh/deadline.sh
 
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf "$scratch"' EXIT
@@ -12,7 +13,7 @@ skips() { # DIRECTORY: called there, tests/lib/sh/released.sh builds nothing
 	local said
 	mkdir -p "$scratch/$1/tests/lib/sh"
 	cp tests/lib/sh/released.sh "$scratch/$1/tests/lib/sh/"
-	said=$(BUILD=build timeout 20 "$scratch/$1/tests/lib/sh/released.sh" 2>&1)
+	said=$(BUILD=build in_time "$scratch/$1/tests/lib/sh/released.sh" 2>&1)
 	[ $? = 77 ] && [[ $said == 'needs the commit '*'git fetch --unshallow'* ]] && return
 	echo "$1: $said"
 	rc=1

@@ -4,21 +4,24 @@
 # followed. It counts passed, failed and skipped tests, and fails if one of them
 # did. It runs nothing beside a test with the line "# alone", runs long tests
 # only with LONG, runs only the part that is asked for, and ends all tests when
-# it is ended itself.
+# it is ended itself. --main and --more share the tests, --resume repeats only what
+# has not passed, and the last line tells if no mount was tested.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/sh/deadline.sh
 
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf "$scratch"' EXIT
-mkdir -p "$scratch/tests/cluster/subject" "$scratch/tests/lib/sh"
-cp tests/run.sh "$scratch/tests"
-cp --parents tests/lib/{deadline.h,sh/deadline.sh,sh/reap.sh} "$scratch"
+mkdir -p "$scratch/tests/cluster/subject" "$scratch/packaging"
+cp --parents tests/run.sh tests/runner/* tests/lib/{deadline.h,sh/deadline.sh,sh/reap.sh} \
+	"$scratch"
 echo 'all programs released: ;' >"$scratch/Makefile" # the build step passes, too
 
-script() { # NAME TEXT: makes a test of the group cluster
-	printf '#!/usr/bin/env bash\n%s\n' "$2" >"$scratch/tests/cluster/subject/$1.sh"
-	chmod +x "$scratch/tests/cluster/subject/$1.sh"
+program() { # PATH TEXT
+	printf '#!/usr/bin/env bash\n%s\n' "$2" >"$scratch/$1"
+	chmod +x "$scratch/$1"
 }
+script() { program "tests/cluster/subject/$1.sh" "$2"; } # NAME TEXT: a test of the group cluster
 fails() { # NAME REASON: makes a test that prints REASON and 100 more lines, and fails
 	script "$1" "echo begin; echo '$2'; seq -f '$1 line %g' 100; exit 1"
 }
@@ -34,6 +37,7 @@ expect() { # LINE
 	rc=1
 }
 
+program packaging/can_mount.sh true
 script passes 'echo fine'
 script measures '# alone
 : >measuring; sleep 0.5; rm measuring'
@@ -65,6 +69,53 @@ expect '3 passed, 0 failed'
 ! runs 1 cluster/passes || { echo "a run of no test passed"; rc=1; }
 expect 'FAIL cluster/passes: no test of this part has run'
 
+ran() { # NAME...: exactly these tests of the group cluster were started, and passed
+	local names
+	names=$(sed -n 's|^ok cluster/\([a-z_]*\) ([0-9].*|\1|p' "$scratch/out" | grep -vx build |
+		sort | xargs)
+	[ "$names" = "$*" ] || { echo "line ${BASH_LINENO[0]}: '$names' ran, not '$*'"; rc=1; }
+}
+echo 'A feature: cluster/subject/passes cluster/subject/beside_it' >"$scratch/tests/MAIN"
+runs '' --main cluster
+ran passes
+runs '' --more cluster
+ran beside halves
+
+script late '# long
+[ -e mended ] || exit "$(<code)"
+[ ! -e edits ] || echo "# ${ONLY:-}" >>Makefile'
+echo 1 >"$scratch/code"
+runs 1 --resume cluster
+ran halves long
+echo 77 >"$scratch/code"
+runs 1 --resume cluster
+expect 'ok cluster/long (in an earlier run)'
+expect '3 passed, 0 failed, 1 skipped'
+touch "$scratch/mended"
+runs 1 --resume cluster
+ran late
+ONLY=one runs 1 --resume cluster
+ran halves late long
+echo '# a change' >>"$scratch/Makefile"
+runs 1 --resume cluster/long
+ran long
+touch "$scratch/edits"
+runs 1 --resume cluster/late
+expect 'Makefile has changed, so the rest of this run is not recorded.'
+rm "$scratch/tests/cluster/subject/late.sh"
+
+script passes '# no mount'
+program packaging/can_mount.sh 'echo "no device"; exit 1'
+runs '' cluster
+ran passes
+expect '2 passed, 0 failed, 3 skipped. NO MOUNT IS TESTED: no device'
+program packaging/can_mount.sh '[ $# = 0 ] || { echo "no root"; exit 1; }'
+program packaging/demo.sh true
+runs '' cluster
+ran demo_without_root passes
+expect '3 passed, 0 failed, 3 skipped. NO MOUNT IS TESTED, except by the demo: no root'
+program packaging/can_mount.sh true
+
 fails shell 'FAILED: the trees differ'
 fails judge 'violation: a write was lost'
 fails cmocka '[  ERROR   ] --- 1 != 2'
@@ -84,21 +135,14 @@ expect '5 passed, 6 failed, 1 skipped'
 
 rm "$scratch"/tests/cluster/subject/*
 script endless 'trap "echo cleared up; exit 1" TERM
-echo begun; sleep 60 & wait'
+echo begun; sleep infinity & wait'
 log=$scratch/build/test-logs/cluster-endless.log
-await_line() { # TEXT: waits until the endless test prints it
-	for ((i = 0; i < 300; i++)); do
-		! grep -qsxF "$1" "$log" || return 0
-		sleep 0.1 # between two looks
-	done
-	echo "the endless test did not say: $1"
-	rc=1
-}
 BUILD=build JOBS=2 LONG='' "$scratch/tests/run.sh" cluster >"$scratch/out" 2>&1 &
-await_line begun
+wait_for grep -qsx begun "$log" || rc=1
+wait_for grep -q '^running: cluster/endless' "$scratch/out" || rc=1
 kill "$!"
 wait
-await_line 'cleared up'
+grep -qx 'cleared up' "$log" || { echo 'the endless test has not cleared up'; rc=1; }
 
 [ "$rc" = 0 ] || sed 's/^/| /' "$scratch/out"
 exit "$rc"

@@ -22,6 +22,6 @@ counted-list:
 endif
 
 coverage: ## count the lines that unit tests, simulator and daemons execute
-	@packaging/deps.sh build run deb dist test long
+	@$(INSTALL_FOR) deb dist more long
 	@LONG= $(RUN) coverage
 .PHONY: counted counted-list coverage

@@ -4,13 +4,14 @@
 # GOLDEN=write rewrites their expectations; review the difference like code.
 # usage: run.sh SCENARIO-PROGRAM [FILE...]
 set -u
+. "$(dirname "$0")/../lib/sh/deadline.sh"
 program=$1
 shift
 [ $# -gt 0 ] || set -- "$(dirname "$0")"/*.txt
 passed=0
 failed=0
 for script in "$@"; do
-	if timeout 60 "$program" "$script"; then
+	if in_time "$program" "$script"; then
 		passed=$((passed + 1))
 	else
 		echo "FAILED $script"

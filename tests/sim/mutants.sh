@@ -9,6 +9,7 @@
 # each, and exits with 1 if a bug was not caught. KEEP=1 keeps the copies.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
+LONG='' . tests/lib/sh/deadline.sh # some mutants hang
 MAKE=${MAKE:-make}
 JOBS=${JOBS:-$(nproc)}
 
@@ -137,7 +138,7 @@ judge() { # BUG KIND ARGUMENTS...
 	shift 2
 	patch=$PWD/tests/sim/mutants/$(printf %02d "${bug%[a-z]}")${bug#"${bug%[a-z]}"}.patch
 	what="$bug: $kind $*"
-	limit=600
+	limit=$WORK_DEADLINE
 	# shellcheck disable=SC2046 # arguments are words
 	[ -n "${passes["$kind $*"]:-}" ] || catch_in clean "$kind" $("short_$kind" "$@")
 	case $? in
@@ -160,7 +161,7 @@ judge() { # BUG KIND ARGUMENTS...
 		echo "$what: NO SUCH MUTANT"
 		return 1
 	fi
-	case $kind in scenario | unit) limit=60 ;; esac
+	case $kind in scenario | unit) limit=$DEADLINE ;; esac
 	if catch_in mutant "$kind" "$@"; then
 		echo "$what: NOT CAUGHT; $evidence"
 		return 1

@@ -8,8 +8,8 @@
 #   old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
 #
 # The argument is a release or a commit. Without one, the script builds the releases
-# that `make test` needs: the first, the last, and the last of a lower level. It prints the
-# directory of the first. If LONG is set, it builds all releases.
+# that `make test-more` needs: the first, the last, and the last of a lower level. It prints
+# the directory of the first. If LONG is set, it builds all releases.
 #
 # Exit code 77 means that the history is missing, as in an archive or
 # a shallow clone. Any other code means that the release does not
