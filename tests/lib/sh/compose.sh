@@ -14,8 +14,7 @@ DOCUMENTS=(docs/docker.md docker/README.md)
 COMPOSE_2=$CACHE/compose
 
 compose_install() {
-	[ -x "$COMPOSE_2/bin/docker-compose" ] || timeout 600 micromamba create --yes --quiet \
-		--prefix "$COMPOSE_2" --override-channels --channel conda-forge docker-compose=2
+	[ -x "$COMPOSE_2/bin/docker-compose" ] || conda_create "$COMPOSE_2" docker-compose=2
 }
 
 compose_find() {

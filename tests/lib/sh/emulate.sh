@@ -14,12 +14,13 @@
 # the emulation nor a busy host makes a deadline pass in it.
 #
 # The first call downloads the kernel and BusyBox with apt and unpacks them into
-# $RAFTFS_TEST_CACHE. Neither is installed.
+# $CACHE (mirror.sh). Neither is installed.
 set -u -o pipefail
 . "$(dirname "$0")/cluster.sh"
+. "$TOP/tests/lib/sh/mirror.sh"
 PATH=$PATH:/usr/sbin
 
-GUEST=${RAFTFS_TEST_CACHE:-/var/cache/raftfs-test}/linux-6.1
+GUEST=$CACHE/linux-6.1
 SECONDS_MAX=7200 # on the host; it only ends a guest that hangs
 
 download() { # into the current directory

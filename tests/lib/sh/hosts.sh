@@ -19,6 +19,7 @@
 # the containers' logs are printed.
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/machine_checks.sh
+. tests/lib/sh/mirror.sh
 
 DIRECTORIES='/mnt /opt /root /srv /usr/local /var/lib /var/log'
 declare -A HOST_INIT HOST_SANDBOX
@@ -54,23 +55,25 @@ hosts_show_logs() {
 	done
 }
 
-# Runs in the new host. The sources stay visible even if they lie in one of $DIRECTORIES.
-host_set_up() { # NAME DISK TOP BUILD DIRECTORY...
+# Runs in the new host. The sources and the cache stay visible even if they lie in $DIRECTORIES.
+host_set_up() { # NAME DISK TOP BUILD CACHE DIRECTORY...
 	local directory
 	set -e
 	hostname "$1"
-	mkdir -p /run/.host/{upper,work,top}
+	mkdir -p /run/.host/{upper,work,top,cache}
 	mount --bind "$3" /run/.host/top
+	[ ! -d "$5" ] || mount --rbind "$5" /run/.host/cache
 	[ ! -d "$2/etc" ] || cp -a "$2/etc/." /run/.host/upper
 	mount -t overlay -o lowerdir=/etc,upperdir=/run/.host/upper,workdir=/run/.host/work etc /etc
 	mkdir -p "$2/usr/local/bin"
 	find "$4" -maxdepth 1 -name '*raftfs*' -type f -executable \
 		-exec cp --no-clobber -t "$2/usr/local/bin" {} +
-	for directory in "${@:5}"; do
+	for directory in "${@:6}"; do
 		mkdir -p "$2$directory"
 		mount --bind "$2$directory" "$directory"
 	done
 	[ -e "$3/Makefile" ] || { mkdir -p "$3" && mount --bind /run/.host/top "$3"; }
+	! mountpoint -q /run/.host/cache || { mkdir -p "$5" && mount --move /run/.host/cache "$5"; }
 	[ -d "$2/etc" ] || rm -rf /etc/{docker,containerd,cni,raftfs} # settings of this machine
 	mount --make-rshared /
 	touch /run/.host/up
@@ -92,7 +95,7 @@ host_boot() { # NAME...
 		# shellcheck disable=SC2086 # it is a list
 		SANDBOX_LIMIT=0 SANDBOX_WRITABLE=$writable tests/lib/sh/sandbox.sh \
 			bash -c "$(declare -f host_set_up); host_set_up \"\$@\"" host "$name" \
-			"$SANDBOX/$name" "$TOP" "$RAFTFS_BUILD" $DIRECTORIES \
+			"$SANDBOX/$name" "$TOP" "$RAFTFS_BUILD" "$CACHE" $DIRECTORIES \
 			>>"$SANDBOX/$name.boot.log" 2>&1 </dev/null &
 		HOST_SANDBOX[$name]=$!
 	done

@@ -10,8 +10,9 @@
 # The network of the pods leads only to the API server, which enforces the rights of service
 # accounts. There is no kube-proxy and no DNS, so that server itself has its service's address.
 # Programs that are not in $PATH come from conda-forge, if micromamba is installed.
+. tests/lib/sh/mirror.sh
 
-CONDA_PREFIX_OF_TESTS=${RAFTFS_TEST_CACHE:-/var/cache/raftfs-test}/kubernetes
+CONDA_PREFIX_OF_TESTS=$CACHE/kubernetes
 CONDA_PACKAGES=(kubernetes-{server,node,client}'=1.34' 'kubernetes-helm=4')
 PATH+=:$CONDA_PREFIX_OF_TESTS/bin
 API_SERVICE=10.2.0.1
@@ -21,12 +22,10 @@ has_programs() { type -P "$@" >/dev/null; }
 kubernetes_needs() { # PROGRAM...
 	! has_programs "$@" || return 0
 	has_programs micromamba || skip "needs $*, or micromamba to install them"
-	mkdir -p "${CONDA_PREFIX_OF_TESTS%/*}" || skip "needs root, to install $*"
+	mkdir -p "$CACHE" && [ -w "$CACHE" ] || skip "needs to write to $CACHE, to install $*"
 	(
 		flock 9
-		has_programs "$@" || timeout 900 micromamba create --yes --quiet \
-			--prefix "$CONDA_PREFIX_OF_TESTS" --override-channels \
-			--channel conda-forge "${CONDA_PACKAGES[@]}"
+		has_programs "$@" || conda_create "$CONDA_PREFIX_OF_TESTS" "${CONDA_PACKAGES[@]}"
 	) 9>"$CONDA_PREFIX_OF_TESTS.lock"
 	has_programs "$@" || fail "micromamba has not installed $*"
 }
