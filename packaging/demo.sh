@@ -20,6 +20,7 @@ KEEP=${KEEP:-}
 [ "$KEEP" != 0 ] || KEEP=''
 export PATH="$BUILD:$PATH"
 NODES='n1 n2 n3'
+DEADLINE=${DEADLINE:-60} # seconds after which a step counts as hung
 DIR=''
 declare -A PID PORT
 
@@ -34,11 +35,10 @@ fail() {
 	exit 1
 }
 
-# wait_for SECONDS COMMAND...: repeats the command until it succeeds. Returns
+# wait_for COMMAND...: repeats the command until it succeeds. Returns
 # false at the deadline.
 wait_for() {
-	local end=$((SECONDS + $1))
-	shift
+	local end=$((SECONDS + DEADLINE))
 	until "$@"; do
 		[ "$SECONDS" -lt "$end" ] || return 1
 		sleep 0.05 # the polling interval
@@ -50,7 +50,7 @@ wait_for() {
 show() {
 	local output rc
 	printf '  $ %s\n' "$2"
-	output=$(cd "$DIR" && timeout --kill-after=5 20 bash -c "$2" 2>&1)
+	output=$(cd "$DIR" && timeout --kill-after=5 "$DEADLINE" bash -c "$2" 2>&1)
 	rc=$?
 	[ -z "$output" ] || printf '%s\n' "$output" | sed 's/^/  /'
 	[ "$rc" = 0 ] || fail "'$2' exited with $rc"
@@ -70,18 +70,15 @@ pid_of() { # NODE: the process that serves its mount; empty if there is none
 }
 is_alive() { [ -n "$(pid_of "$1")" ]; }
 status_of() { # NODE KEY
-	timeout 10 "$BUILD/raftfsctl" --data "$DIR/$1/data" status 2>/dev/null |
+	timeout "$DEADLINE" "$BUILD/raftfsctl" --data "$DIR/$1/data" status 2>/dev/null |
 		sed -n "s/^$2: //p"
 }
-leader_of() { timeout 10 cat "$DIR/$1/mnt/.raftfs/leader" 2>/dev/null; }
+leader_of() { timeout "$DEADLINE" cat "$DIR/$1/mnt/.raftfs/leader" 2>/dev/null; }
 has_quorum() { [ "$(status_of "$1" quorum)" = yes ]; }
 has_new_leader() { # NODE OLD
 	local leader
 	leader=$(leader_of "$1")
 	[ -n "$leader" ] && [ "$leader" != "$2" ]
-}
-reads() { # NODE FILE TEXT
-	[ "$(timeout 10 cat "$DIR/$1/mnt/$2" 2>/dev/null)" = "$3" ]
 }
 
 is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
@@ -109,10 +106,10 @@ command_of() { # NODE: the command that starts it from any directory
 is_up() { is_mounted "$1" && has_quorum "$1"; }
 
 wait_up() { # NODE
-	local end=$((SECONDS + 30))
+	local end=$((SECONDS + DEADLINE))
 	until is_up "$1"; do
 		is_alive "$1" || fail "$1 has exited"
-		[ "$SECONDS" -lt "$end" ] || fail "$1 is not up after 30 s"
+		[ "$SECONDS" -lt "$end" ] || fail "$1 is not up after $DEADLINE s"
 		sleep 0.05
 	done
 }
@@ -231,7 +228,7 @@ lose_leader() {
 		"$(($(date +%s%3N) - start_ms))"
 	show "written without $LEADER" "cat $B/mnt/news"
 	show 'hello from n1' "cat $B/mnt/etc/motd"
-	wait_for 20 has_new_leader "$A" "$LEADER" || fail 'no new leader'
+	wait_for has_new_leader "$A" "$LEADER" || fail 'no new leader'
 	show "$(leader_of "$A")" "cat $A/mnt/.raftfs/leader"
 }
 
@@ -242,8 +239,6 @@ bring_back() {
 		fail "$LEADER: $(cat "$DIR/$LEADER/said")"
 	sed 's/^/  /' "$DIR/$LEADER/said"
 	wait_up "$LEADER"
-	wait_for 20 reads "$LEADER" news "written without $LEADER" ||
-		fail "$LEADER did not catch up"
 	show "written without $LEADER" "cat $LEADER/mnt/news"
 	show '' "echo 'all here' >$LEADER/mnt/news"
 	for node in $NODES; do

@@ -72,8 +72,8 @@ the_table_of_a_stopped_node_is_true() {
 	eventually n1 "$(in_web 'grep established /tmp/events')"
 	gives n2 "$(in_web 'flock --nonblock /data/locked true || echo busy')" busy
 	type_on n1 'systemctl stop raftfs'
-	wait_for eval "on n1 'timeout 5 stat /mnt/raftfs/probe'; [ \$? = 1 ]" &>/dev/null ||
-		fail "calls still wait after two minutes"
+	sleep 120 # the length of the fault: as long as calls wait on a hard mount
+	gives n1 "timeout $((15 * SLOW)) stat /mnt/raftfs/probe &>/dev/null; echo \$?" 1
 	shell_gives 'echo early >&3' '*Connection timed out'
 	shell_gives 'cat /data/unknown' '*@(Cannot allocate memory|Connection timed out)'
 	gives n1 "docker run --rm $BIND true; echo \$?" $'*\n12[567]'

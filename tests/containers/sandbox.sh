@@ -29,7 +29,7 @@ nothing_is_left_of() { # SANDBOX
 	! pgrep --full "^$1" || fail "a process is left"
 	! find /sys/fs/cgroup -name "${1##*/}" 2>/dev/null | grep . || fail "a group is left"
 }
-LINGER='echo $SANDBOX; cp /bin/sleep $SANDBOX; setsid --fork $SANDBOX/sleep 1000'
+LINGER='echo $SANDBOX; cp /bin/sleep $SANDBOX; setsid --fork $SANDBOX/sleep infinity'
 
 it_confines() { # KIND
 	gives "$1" 'ip -o link show up | cut -d " " -f 2; find /run -type s' lo:
@@ -45,13 +45,13 @@ it_confines() { # KIND
 }
 
 it_ends_at_its_limit() {
-	SAID=$(SANDBOX_LIMIT=$SLOW on native "$LINGER; sleep 1000")
+	SAID=$(SANDBOX_LIMIT=$SLOW on native "$LINGER; sleep infinity")
 	[ $? = 124 ] || fail "the limit: $SAID"
 	nothing_is_left_of "${SAID%%$'\n'*}"
 }
 
 it_ends_with_a_signal() {
-	KEEP='' tests/lib/sh/sandbox.sh bash -c "$LINGER; sleep 1000" >"$CLUSTER_DIR/said" &
+	KEEP='' tests/lib/sh/sandbox.sh bash -c "$LINGER; sleep infinity" >"$CLUSTER_DIR/said" &
 	must wait_for test -s "$CLUSTER_DIR/said"
 	kill $!
 	wait $!

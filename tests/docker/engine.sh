@@ -20,7 +20,7 @@ ENGINE_ROOT=$CACHE/engine
 make_base() { # ROOT
 	local site
 	site=$(debian_sites | sed -n 's/ bookworm$//p' | head -n 1)
-	must timeout 400 unshare --mount debootstrap --variant=minbase bookworm "$1" \
+	must at_length unshare --mount debootstrap --variant=minbase bookworm "$1" \
 		${site:+"$site"}
 	[ -z "$site" ] || debian_sites | sed 's/^/deb /; s/$/ main/' >"$1/etc/apt/sources.list"
 	rm -rf "$1"/var/cache/apt/archives/*.deb "$1"/var/lib/apt/lists/*
@@ -76,7 +76,7 @@ engine_prepare() {
 	done
 	must mkdir -p "$ENGINE_ROOT"
 	exec 9>"$CACHE/lock"
-	flock --timeout 120 9 || skip "another test uses $CACHE"
+	must flock 9
 	(engine_fetch) >"$CACHE/fetch.log" 2>&1 || fail "$(tail "$CACHE/fetch.log")"
 }
 

@@ -19,7 +19,7 @@ type_command() { # COMMAND
 		HOST_DIRECTORY+=/${command#cd }
 		return
 	fi
-	ON_LIMIT=900 type_on n1 "${command/docker compose/$COMPOSE}"
+	ON_LIMIT=$WORK_DEADLINE type_on n1 "${command/docker compose/$COMPOSE}"
 	[[ $command != *' history '* ]] || version=$(awk 'NR == 2 { print $1 }' <<<"$SAID")
 }
 

@@ -6,7 +6,8 @@
 # returns. All containers are stopped and started. No acknowledged change is
 # lost. In the long half, one container is cut off from the network, and one
 # that lost its volume is replaced, and docker/raftfs-example builds and runs
-# the real image.
+# the real image. That half runs alone, because it asserts how soon a node without
+# a quorum answers reads and refuses changes (docs/guarantees.md).
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/docker/engine.sh
@@ -21,8 +22,7 @@ NETWORK=${PROJECT}_raftfs
 
 compose() {
 	# shellcheck disable=SC2086 # it may be two words
-	timeout $((120 * SLOW)) $COMPOSE --project-name "$PROJECT" \
-		--file docker/compose.yaml "$@"
+	at_length $COMPOSE --project-name "$PROJECT" --file docker/compose.yaml "$@"
 }
 
 finish() {
@@ -46,7 +46,7 @@ check() { # NAME COMMAND...
 
 container() { echo "${CONTAINER[$1]}"; }
 in_node() { # NODE SHELL-TEXT: runs it with bash, because dash does not print the errno
-	timeout $((${LIMIT:-30} * SLOW)) docker exec "$(container "$1")" bash -c "$2"
+	in_time docker exec "$(container "$1")" bash -c "$2"
 }
 # Runs a command and prints its output, then a line "EXIT-CODE MILLISECONDS".
 # The time is taken in the container, without that of docker.
@@ -70,11 +70,11 @@ gives() { # NODE SHELL-TEXT EXPECTED
 		false
 	}
 }
-reads() { [ "$(in_node "$1" "cat /mnt/raftfs/$2" 2>/dev/null)" = "$3" ]; }
+reads() { gives "$1" "cat /mnt/raftfs/$2" "$3"; } # NODE FILE TEXT
 all_read() { # FILE TEXT: all nodes have it at once
 	local node
 	for node in $NODES; do
-		gives "$node" "cat /mnt/raftfs/$1" "$2" || return 1
+		reads "$node" "$1" "$2" || return 1
 	done
 }
 is_healthy() {
@@ -137,7 +137,7 @@ trees_are_equal() {
 build_image() {
 	# The legacy builder is always available, and finds images that exist
 	# only here.
-	DOCKER_BUILDKIT=0 timeout $((600 * SLOW)) docker build --network host \
+	DOCKER_BUILDKIT=0 at_length docker build --network host \
 		--tag raftfs --file docker/Dockerfile . >"$WORK/build.log" 2>&1 || {
 		tail -n 30 "$WORK/build.log"
 		return 1
@@ -188,7 +188,7 @@ writes_are_replicated() {
 # $WORK/load.NODE.errors.
 writer_begin() { # NODE
 	: >"$WORK/load.$1"
-	timeout 90 docker exec "$(container "$1")" bash -c '
+	at_length docker exec "$(container "$1")" bash -c '
 		until [ -e /tmp/over ]; do
 			if echo "$((i))" >>"/mnt/raftfs/load/$1"; then
 				echo "$((i++)) $((${EPOCHREALTIME/./} / 1000))"
@@ -235,7 +235,7 @@ survivors_go_on() {
 	done
 	wrote_well "$A" || rc=1
 	wrote_well "$B" || rc=1
-	returns_within 10000 "$A" 'echo survived >/mnt/raftfs/news' &&
+	gives "$A" 'echo survived >/mnt/raftfs/news' '' &&
 		gives "$B" 'cat /mnt/raftfs/news' survived &&
 		wait_for knows_leader "$B" "$LOST" && return "$rc"
 }
@@ -243,7 +243,7 @@ survivors_go_on() {
 killed_one_returns() {
 	docker start "$(container "$LOST")" >/dev/null &&
 		wait_for is_healthy "$LOST" &&
-		wait_for reads "$LOST" news survived &&
+		reads "$LOST" news survived &&
 		gives "$LOST" 'echo back >/mnt/raftfs/news' '' && all_read news back
 }
 load_is_everywhere() { # each node has each line once, and in order
@@ -272,13 +272,13 @@ cut_one_answers_reads() {
 
 rest_goes_on() {
 	read -r A B <<<"$(others "$LOST")"
-	returns_within 10000 "$A" 'echo kept >/mnt/raftfs/kept' &&
+	gives "$A" 'echo kept >/mnt/raftfs/kept' '' &&
 		gives "$B" 'cat /mnt/raftfs/kept' kept
 }
 
 cut_one_returns() {
 	docker network connect --alias "$LOST" "$NETWORK" "$(container "$LOST")" &&
-		wait_for container_has_quorum "$LOST" && wait_for reads "$LOST" kept kept &&
+		wait_for container_has_quorum "$LOST" && reads "$LOST" kept kept &&
 		gives "$LOST" 'echo after >/mnt/raftfs/cut' '' && all_read cut after
 }
 
@@ -289,14 +289,14 @@ mount_outlives_daemon() {
 }
 
 stops_cleanly() {
-	docker stop --time 15 "$(container n3)" >/dev/null &&
+	docker stop --time "$DEADLINE" "$(container n3)" >/dev/null &&
 		[ "$(docker inspect --format '{{.State.ExitCode}}' "$(container n3)")" = 0 ] &&
 		docker start "$(container n3)" >/dev/null && wait_for is_healthy n3
 }
 
 # Writes more than the logs keep, so that a new member needs a snapshot.
 fill_the_log() {
-	LIMIT=150 in_node n1 'for i in $(seq 120); do
+	DEADLINE=$WORK_DEADLINE in_node n1 'for i in $(seq 120); do
 		head -c 1048576 /dev/urandom >/mnt/raftfs/filler || exit 1
 	done' && wait_for log_is_cut n1
 }
@@ -323,7 +323,7 @@ is_told_to_be_replaced() {
 is_replaced() {
 	in_node n3 'raftfsctl member replace n2 n2:7000' >/dev/null &&
 		wait_for is_healthy n2 && wait_for is_voter n2 &&
-		wait_for reads n2 cut after
+		reads n2 cut after
 }
 is_voter() {
 	in_node n1 'raftfsctl member list' 2>/dev/null | grep -q "^$1 .* voter"
@@ -332,10 +332,10 @@ came_by_snapshot() { [ "$(status_number "$1" snapshots-installed)" -ge 1 ]; }
 
 # The new member counts for the quorum: it and one other are enough.
 newcomer_counts() {
-	docker stop --time 15 "$(container n3)" >/dev/null &&
-		returns_within 10000 n2 'echo two >/mnt/raftfs/two' &&
+	docker stop --time "$DEADLINE" "$(container n3)" >/dev/null &&
+		gives n2 'echo two >/mnt/raftfs/two' '' &&
 		docker start "$(container n3)" >/dev/null &&
-		wait_for is_healthy n3 && wait_for reads n3 two two
+		wait_for is_healthy n3 && reads n3 two two
 }
 
 # The new containers get a secret file, as users of the releases up to 0.4.0 have one.
@@ -353,7 +353,7 @@ example_builds_and_runs() (
 	export CLONE=$TOP HOST_DIRECTORY=$TOP COMPOSE="DOCKER_BUILDKIT=0 $COMPOSE"
 	docker rmi --force --no-prune raftfs-node raftfs-holder >/dev/null 2>&1
 	for section in 'Only Docker' "Replace a node's container"; do
-		ON_LIMIT=200 compose_type_lines "$(commands_of "$section" |
+		ON_LIMIT=$WORK_DEADLINE compose_type_lines "$(commands_of "$section" |
 			sed 's/docker build/DOCKER_BUILDKIT=0 &/')"
 		must test "$SAID" = v
 	done

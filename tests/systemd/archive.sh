@@ -58,7 +58,7 @@ for name in n2 n3; do
 done
 is_whole
 note "that took $((SECONDS - start)) s"
-must test $((SECONDS - start)) -le 60
+must test $((SECONDS - start)) -le $((60 * SLOW))
 type_on n3 'echo kept >/mnt/raftfs/key'
 gives n1 "grep -o '/.*\.so.*' /proc/$DAEMON/maps | grep -v ^/usr/local/lib/raftfs/ |
 	grep -vE '/(ld-linux|lib(c|m|pthread|ssl|crypto)\.so|libnss_)'" ''

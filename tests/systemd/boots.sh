@@ -19,7 +19,7 @@ export SEED=${SEED:-$RANDOM}
 machines_begin
 
 CONF=/etc/raftfs/raftfs.conf
-SERVE_MS=15000
+SERVE_MS=$((15000 * SLOW))
 LOGIN_MS=$((30000 + 3000 * SLOW)) # the second part is for systemd's own start
 declare -A DISK=([n1]=/var/lib/raftfs [n2]=/data [n3]=/pool/raftfs)
 declare -A DATA_OF=([n1]=/var/lib/raftfs [n2]=/data/raftfs/node [n3]=/pool/raftfs)

@@ -34,9 +34,9 @@ agree() { # OLD NAME...: on one of pebble's certificates, but not on OLD
 		[ "$(serial_on "$name")" = "$SERIAL" ] || return
 	done
 }
+await_renewal() { DEADLINE=$((3 * LIFETIME + DEADLINE)) wait_for "$@"; } # COMMAND...
 serve_other_than() { # OLD NAME...
-	wait_for agree "$@" ||
-		fail "${*:2} do not agree on a new one; issued: $(issued)"
+	await_renewal agree "$@" || fail "${*:2} do not agree on a new one; issued: $(issued)"
 	note "${*:2} serve $SERIAL"
 }
 serve_the_same() { serve_other_than '' "$@"; } # NAME...
@@ -70,7 +70,7 @@ another_node_answers_the_challenge() {
 	local before
 	type_on n3 'sed -i /renew_interval/d /etc/caddy/Caddyfile && systemctl restart caddy'
 	before=$(renewals_of n2)
-	must wait_for has_renewed_more_than n2 "$before"
+	must await_renewal has_renewed_more_than n2 "$before"
 }
 
 guide_found

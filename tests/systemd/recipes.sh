@@ -23,7 +23,10 @@ other_than() { [ "$1" = n1 ] && echo n2 || echo n1; } # NAME
 # --- A cron job -------------------------------------------------------------------
 
 runs_exceed() { [ "$(records runs | wc -l)" -gt "$1" ]; } # COUNT
-next_run() { wait_for runs_exceed "$(records runs | wc -l)" || fail "the job does not run"; }
+next_run() {
+	DEADLINE=$((60 + DEADLINE)) wait_for runs_exceed "$(records runs | wc -l)" ||
+		fail "the job does not run"
+}
 have_started_it() { # MINUTE: the crons of all machines have
 	local name
 	for name in n1 n2 n3; do
@@ -110,7 +113,7 @@ recipe_standby() {
 copies() { eventually "$1" "grep -x $2 /etc/motd"; } # NAME TEXT
 motd_spreads() { # TEXT
 	local name
-	eventually n1 "echo $1 >/mnt/raftfs/motd"
+	type_on n1 "echo $1 >/mnt/raftfs/motd"
 	for name in n1 n2 n3; do
 		copies "$name" "$1"
 	done
@@ -123,12 +126,12 @@ recipe_path() {
 		motd_spreads "$text"
 	done
 	machine_halt n2
-	eventually n1 'echo missed >/mnt/raftfs/motd'
+	type_on n1 'echo missed >/mnt/raftfs/motd'
 	machine_boot n2
 	copies n2 missed
 	motd_spreads after-a-boot
 	type_on n3 'systemctl stop raftfs'
-	eventually n1 'echo missed-again >/mnt/raftfs/motd'
+	type_on n1 'echo missed-again >/mnt/raftfs/motd'
 	gives n3 'systemctl is-active raftfs; systemctl --failed --no-legend' inactive
 	type_on n3 'systemctl start raftfs'
 	copies n3 missed-again

@@ -207,7 +207,7 @@ a_service_that_requires_it_cannot_block_the_restart() {
 an_empty_node_keeps_trying_its_address() {
 	run "printf '%s\n' 'data = /srv/late' 'insecure = on' 'listen = 10.0.0.9:7000' >>$CONF"
 	run '! systemctl restart raftfs'
-	SLOW=$((2 * SLOW)) eventually n1 \
+	DEADLINE=$((2 * DEADLINE)) eventually n1 \
 		'test "$(systemctl show --value --property NRestarts raftfs)" -gt 16'
 	machine_add_address n1 10.0.0.9
 	eventually n1 'systemctl is-active raftfs && mountpoint /mnt/raftfs'

@@ -22,7 +22,7 @@ upgrade() { chart "$CHART" -f "$TMPDIR/values" "$@" || fail "helm: $SAID"; } # O
 k() { kubectl -n web "$@"; }
 field() { k get "$1" -o "jsonpath={$2}" 2>/dev/null; } # OBJECT JSONPATH
 field_is() { [ "$(field "$1" "$2")" = "$3" ]; }
-becomes() { soon 60 field_is "$@" || fail "$1: $2 is '$(field "$1" "$2")', not '$3'"; }
+becomes() { soon field_is "$@" || fail "$1: $2 is '$(field "$1" "$2")', not '$3'"; }
 is_gone() { [ -z "$(k get "$1" --ignore-not-found -o name)" ]; }
 volume_of() { echo "pv/$(field "pvc/$1" .spec.volumeName)"; }
 path_of() { field "$(volume_of "$1")" .spec.local.path; }
@@ -33,7 +33,7 @@ has_limit() { # CLAIM BYTES
 	gives n1 "raftfsctl limits ${path#"$TREE"} --json | jq .bytes" "$2"
 }
 is_told() { k get events --field-selector "involvedObject.name=$1" | grep -qF "$2"; }
-hears() { soon 60 is_told "$@" || fail "$1 is not told '$2': $(k get events)"; } # CLAIM TEXT
+hears() { soon is_told "$@" || fail "$1 is not told '$2': $(k get events)"; } # CLAIM TEXT
 
 claim() { # NAME SIZE [MODE [FURTHER-SPEC]]: of the class $CLASS
 	must k create -f - <<-END
@@ -160,7 +160,7 @@ a_claim_grows() {
 a_deleted_namespace_blocks_nothing_and_its_claims_bind_again() {
 	local path
 	path=$(path_of data)
-	must kubectl delete namespace web --timeout $((60 * SLOW))s
+	must kubectl delete namespace web --timeout "${DEADLINE}s"
 	upgrade
 	[[ $SAID == *'The namespace web was deleted'* ]] || fail "helm: $SAID"
 	must kubectl create namespace web
@@ -201,7 +201,7 @@ dies_after() { # PROGRAM PATTERN COMMAND...: which gives them work
 	chmod +x "$SANDBOX/faults/$1"
 	start_admins
 	must "${@:3}"
-	soon 60 test -e "$SANDBOX/died" || fail "no script has run $1 $2"
+	soon test -e "$SANDBOX/died" || fail "no script has run $1 $2"
 	stop_admins
 	rm "$SANDBOX/faults/$1" "$SANDBOX/died"
 	start_admins
@@ -223,7 +223,7 @@ a_script_may_die_at_any_step() {
 	volume=$(volume_of step3)
 	must k patch "$volume" -p '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}'
 	dies_after rm '*_step3_*' k delete pvc step3
-	soon 60 is_gone "$volume" || fail "the volume is left"
+	soon is_gone "$volume" || fail "the volume is left"
 }
 
 # A copy of a volume and a path that leads elsewhere must not delete the files of others.
@@ -243,11 +243,11 @@ only_the_policy_delete_erases_files() {
 	must k delete pvc step1
 	claim late 1Mi
 	hears late 'will try again'
-	soon 60 eval "kubectl get events | grep -q 'NotServed.*${volume#pv/}'" || fail "no event"
+	soon eval "kubectl get events | grep -q 'NotServed.*${volume#pv/}'" || fail "no event"
 	gives n1 "ls -A $TREE" ''
 	start_node
 	binds late
-	soon 60 is_gone "$volume" || fail "the volume is left"
+	soon is_gone "$volume" || fail "the volume is left"
 	gives n1 "test -e $path || cat $(path_of data)/file" precious
 	must quietly kubectl get pv/copy pv/odd
 }
@@ -266,7 +266,7 @@ the_policy_of_the_class_can_be_changed() {
 	binds scratch
 	volume=$(volume_of scratch)
 	must k delete pvc scratch
-	soon 60 is_gone "$volume" || fail "the volume is left"
+	soon is_gone "$volume" || fail "the volume is left"
 	gives n1 "ls $TREE/claims | grep -c _scratch_" 0
 }
 
@@ -281,11 +281,11 @@ claims_and_volumes_outlive_the_release_but_not_their_entry() {
 	upgrade
 	[ "$(objects)" = "$before" ] || fail "the installation has replaced: $(k get pv,pvc)"
 	must helm uninstall raftfs -n raftfs
-	must k delete pvc shared step2 --timeout $((60 * SLOW))s
+	must k delete pvc shared step2 --timeout "${DEADLINE}s"
 	upgrade
 	binds shared
 	upgrade --set-json 'volumes.shared.namespaces=[]'
-	soon 60 is_gone pvc/shared && soon 60 is_gone "$volume" || fail "the claim is left"
+	soon is_gone pvc/shared && soon is_gone "$volume" || fail "the claim is left"
 }
 
 kubernetes_needs helm kubectl kubelet kube-{apiserver,controller-manager,scheduler}

@@ -17,7 +17,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/typing.sh
 
 DOCUMENTS=(docs/kubernetes.md)
-ON_LIMIT=310 # helm waits for five minutes
+ON_LIMIT=$POD_DEADLINE # helm waits for five minutes
 TREE=/run/raftfs-kubernetes/tree
 MEMBERS='n1 n2 n3'
 ROUND=0
@@ -28,7 +28,7 @@ PROGRAMS=(bash chmod chown curl flock grep jq ln ls mkdir mount mv prometheus-no
 	rmdir sleep timeout touch)
 SHARE='Share a directory between namespaces'
 
-k() { kubectl --request-timeout=$((60 * SLOW))s -n raftfs "$@"; }
+k() { kubectl --request-timeout="${DEADLINE}s" -n raftfs "$@"; }
 
 explain() {
 	local rc=$? pod
@@ -60,7 +60,7 @@ budget_is() { # NUMBER: of the pods that may be evicted
 	[ "$(k get pdb raftfs -o 'jsonpath={.status.disruptionsAllowed}')" = "$1" ]
 }
 settles() { # WORKLOAD
-	must quietly kubectl -n raftfs rollout status --timeout $((200 * SLOW))s "$1"
+	must quietly kubectl -n raftfs rollout status --timeout "${POD_DEADLINE}s" "$1"
 }
 in_application() { # MACHINE LINE
 	in_time kubectl exec "$(pod application "$1")" -- sh -c "$2" 2>&1
@@ -142,7 +142,7 @@ applications_go_on() { # WHEN
 applications_begin() {
 	local name
 	for name in $MEMBERS; do
-		soon 150 application_watches "$name" || fail "no application runs on $name"
+		soon application_watches "$name" || fail "no application runs on $name"
 	done
 	APPLICATIONS=$(identity application)
 	applications_go_on 'at first'
@@ -171,7 +171,7 @@ spec:
 END
 }
 tenant_has_started() { # MACHINE TIMES
-	soon 150 succeeds n1 "[ \$(cat $TREE/claims/*/starts.$1 | wc -l) = $2 ]" ||
+	soon succeeds n1 "[ \$(cat $TREE/claims/*/starts.$1 | wc -l) = $2 ]" ||
 		fail "the tenant of $1 has not started $2 times"
 }
 in_hello() { echo "kubectl exec deployment/hello -- sh -c '$1'"; } # LINE: for `gives`
@@ -195,7 +195,7 @@ a_wrong_image_can_be_corrected() {
 	type_on n1 "helm install raftfs packaging/helm/raftfs -n raftfs --create-namespace \
 		-f raftfs.yaml --set image.tag=wrong,image.pullPolicy=Never"
 	start_applications
-	soon 60 eval 'kubectl get events | grep -q "hostPath type check failed"' ||
+	soon eval 'kubectl get events | grep -q "hostPath type check failed"' ||
 		fail "no application waits for the tree"
 	gives n1 "test -e $TREE || echo absent" absent
 }
@@ -218,7 +218,7 @@ an_ordinary_user_gets_a_volume_of_the_class_and_meets_its_limit() {
 	type_section 'Give a pod a volume'
 	eventually n3 "[ \$(grep -c ^hello- $TREE/claims/default_hello_*/greetings/hello) = 2 ]"
 	gives n1 "$(in_hello 'stat -c %u:%g /data/hello')" 1000:2000
-	soon 60 eval 'kubectl get pvc hello | grep -q " 20Mi "' || fail "the claim has not grown"
+	soon eval 'kubectl get pvc hello | grep -q " 20Mi "' || fail "the claim has not grown"
 	gives n1 "$(in_hello 'df -k /data')" '* 20480 *'
 	gives n1 "$(in_hello 'dd if=/dev/zero of=/data/large bs=1M count=21')" '*No space left*'
 	type_on n2 "echo others can write >$TREE/volumes/shared/hello.2"
@@ -228,7 +228,7 @@ an_ordinary_user_gets_a_volume_of_the_class_and_meets_its_limit() {
 a_pod_waits_on_a_machine_without_the_tree() {
 	start_tenants
 	tenant_has_started n3 1
-	soon 60 eval 'kubectl describe pod "$(pod tenant n4)" | grep -q "does not exist"' ||
+	soon eval 'kubectl describe pod "$(pod tenant n4)" | grep -q "does not exist"' ||
 		fail "the tenant of n4 does not wait for the tree"
 	gives n4 "test -e $TREE || echo absent" absent
 	no_tenant_is_local n4
@@ -253,7 +253,7 @@ spec:
   affinity:
 $(sed -n '/^    podAffinity:$/,/^$/p' docs/kubernetes.md)
 END
-	soon 30 eval 'kubectl describe pod reader | grep -q "match pod affinity"' ||
+	soon eval 'kubectl describe pod reader | grep -q "match pod affinity"' ||
 		fail "the affinity has not kept the pod from n4"
 }
 
@@ -263,7 +263,7 @@ a_learner_joins_and_no_voter_restarts() {
 	type_section 'Add a learner'
 	gives n4 "cat $TREE/.raftfs/status" '*member: n4 10.0.0.4:7000 learner*'
 	[ "$(identity voter)" = "$voters" ] || fail "a voter was restarted"
-	soon 150 eval 'kubectl logs reader 2>&1 | grep -q ^hello-' || fail "the reader has not run"
+	soon eval 'kubectl logs reader 2>&1 | grep -q ^hello-' || fail "the reader has not run"
 	must kubectl delete pod reader
 	tenant_has_started n4 1
 	MEMBERS+=' n4'
@@ -280,7 +280,7 @@ a_learner_can_be_removed_and_added_again() {
 	type_section 'Add a learner'
 	must kubectl delete pod "$(pod application n4)" "$(pod tenant n4)" # a drain ignores them
 	tenant_has_started n4 2
-	soon 150 application_watches n4 || fail "no application runs on n4"
+	soon application_watches n4 || fail "no application runs on n4"
 	[ "$(identity voter)" = "$voters" ] || fail "a voter was restarted"
 	APPLICATIONS=$(identity application)
 	applications_go_on 'after a learner was removed and added again'
@@ -296,7 +296,7 @@ prometheus_scrapes_every_node() {
 		static_configs: [{targets: [$targets]}]}]" | tr -d '\t\n' >"$TMPDIR/prometheus.yml"
 	prometheus --config.file="$TMPDIR/prometheus.yml" --storage.tsdb.path="$TMPDIR/tsdb" \
 		--web.listen-address=127.0.0.1:9090 >"$SANDBOX/prometheus.log" 2>&1 &
-	soon 60 eval "promtool query instant http://127.0.0.1:9090 'sum(raftfs_has_leader)' 2>&1 |
+	soon eval "promtool query instant http://127.0.0.1:9090 'sum(raftfs_has_leader)' 2>&1 |
 		grep -q '=> 4 '" || fail "Prometheus does not have the metrics of four nodes"
 	kill $!
 }
@@ -327,7 +327,7 @@ the_pod_of_a_node_can_be_deleted() {
 	must k delete pod "$(pod learner n4)" --wait=false
 	type_section 'Before Kubernetes 1.31'
 	readiness_is voter n2 True || fail "the guide has not waited for n2"
-	soon 90 readiness_is learner n4 True || fail "n4 did not return"
+	soon readiness_is learner n4 True || fail "n4 did not return"
 	applications_go_on "after the pods of nodes were deleted"
 }
 
@@ -336,18 +336,18 @@ the_pod_of_a_holder_can_be_replaced() {
 	type_on n1 "helm upgrade raftfs packaging/helm/raftfs -n raftfs -f raftfs.yaml \
 		--set holders.revision=2"
 	must k delete pods -l app.kubernetes.io/component=holder
-	soon 90 readiness_is holder '' 'True True True True' || fail "the holders did not return"
+	soon readiness_is holder '' 'True True True True' || fail "the holders did not return"
 	[ "$(pods holder n2 '.spec.containers[0].image')" = "raftfs:$NEXT" ] || fail "an old image"
 	type_on n1 "echo 'holders: {revision: 2}' >>raftfs.yaml"
 	applications_go_on "after the pods of the holders were deleted"
 	must k delete pod "$(pod voter n2)"
-	soon 90 readiness_is voter n2 True || fail "n2 did not return"
+	soon readiness_is voter n2 True || fail "n2 did not return"
 	applications_go_on "after a new holder has kept the mount"
 }
 
 both_pods_of_a_machine_can_be_deleted_at_once() {
 	must k delete pod "$(pod voter n3)" "$(pod holder n3)"
-	soon 90 readiness_is voter n3 True || fail "n3 did not return"
+	soon readiness_is voter n3 True || fail "n3 did not return"
 	applications_go_on "after the pods of a node and its holder were deleted at once"
 }
 
@@ -370,12 +370,12 @@ a_voter_without_a_quorum_runs_on_and_protects_the_others() {
 	local others old
 	others="$(identity voter n2) $(identity voter n3)" old=$(identity voter n1)
 	type_on n1 'for i in 2 3 4; do ip route add blackhole 10.0.0.$i; done'
-	soon 60 readiness_is voter n1 False || fail "n1 is ready without a quorum"
-	soon 30 budget_is 0 || fail "the budget allows an eviction"
+	soon readiness_is voter n1 False || fail "n1 is ready without a quorum"
+	soon budget_is 0 || fail "the budget allows an eviction"
 	eviction_is_refused admin n2
 	eviction_is_refused voter n3
 	must k rollout restart daemonset/raftfs-voter
-	soon 90 has_started_anew n1 "$old" || fail "the new pod of n1 has not started"
+	soon has_started_anew n1 "$old" || fail "the new pod of n1 has not started"
 	# shellcheck disable=SC2046 # it is a list
 	must quietly k exec "$(pod voter n1)" -- \
 		$(pods voter n1 '.spec.containers[0].livenessProbe.exec.command[*]')
@@ -387,7 +387,7 @@ a_voter_without_a_quorum_runs_on_and_protects_the_others() {
 }
 
 only_one_voter_can_be_drained_and_rebooted() {
-	soon 60 budget_is 1 || fail "the budget allows no eviction"
+	soon budget_is 1 || fail "the budget allows no eviction"
 	type_part 'Drain and reboot a machine' 1
 	gives n1 'kubectl drain n2 --ignore-daemonsets --delete-emptydir-data --timeout 4s \
 		--pod-selector app.kubernetes.io/name=raftfs' '*disruption budget*'
@@ -395,12 +395,12 @@ only_one_voter_can_be_drained_and_rebooted() {
 	applications_go_on "on a drained machine"
 	host_crash n3
 	kubernetes_add n3
-	soon 200 application_watches n3 || fail "the application of n3 did not return"
+	soon application_watches n3 || fail "the application of n3 did not return"
 	tenant_has_started n3 2
 	nothing_is_local n3
 	budget_is 0 || fail "the budget allows an eviction while n3 is cordoned"
 	type_part 'Drain and reboot a machine' 2
-	soon 90 budget_is 1 || fail "the budget allows no eviction after n3 has returned"
+	soon budget_is 1 || fail "the budget allows no eviction after n3 has returned"
 	applications_work "after a reboot"
 }
 
@@ -411,14 +411,14 @@ a_voter_that_has_lost_its_data_joins_again() {
 	others=$(for name in n1 n3 n4; do identity application "$name"; done)
 	type_on n2 'rm -r /var/lib/raftfs-kubernetes/*'
 	must k delete pod "$(pod voter n2)"
-	soon 90 eval 'advice=$(k logs "$(pod voter n2)" 2>&1 | grep "member replace")' ||
+	soon eval 'advice=$(k logs "$(pod voter n2)" 2>&1 | grep "member replace")' ||
 		fail "n2 does not ask to be replaced"
 	note "$advice"
-	soon 30 quietly k exec "$(pod voter n1)" -- raftfsctl member replace n2 n2 10.0.0.2:7000 ||
+	soon quietly k exec "$(pod voter n1)" -- raftfsctl member replace n2 n2 10.0.0.2:7000 ||
 		fail "n2 cannot be replaced"
-	soon 150 readiness_is voter n2 True || fail "n2 did not join again"
-	soon 90 budget_is 1 || fail "the budget allows no eviction after n2 has returned"
-	soon 90 application_is_new n2 "$before" || fail "the application of n2 was not restarted"
+	soon readiness_is voter n2 True || fail "n2 did not join again"
+	soon budget_is 1 || fail "the budget allows no eviction after n2 has returned"
+	soon application_is_new n2 "$before" || fail "the application of n2 was not restarted"
 	applications_work "after a node has lost its data"
 	[ "$(for name in n1 n3 n4; do identity application "$name"; done)" = "$others" ] ||
 		fail "an application on another machine was restarted"
@@ -442,18 +442,18 @@ uninstalling_keeps_the_tree_and_exposes_no_local_disk() {
 	greeting=$(on n1 "head -n 1 $TREE/claims/*/greetings/hello")
 	type_section 'Back up and uninstall'
 	gives n1 'raftfsctl snapshot ls tree.backup /volumes' '*shared*'
-	soon 90 eval '[ -z "$(k get pods -o name)" ]' || fail "pods are left"
+	soon eval '[ -z "$(k get pods -o name)" ]' || fail "pods are left"
 	! in_application n1 'echo lost >/data/lost' || fail "a write succeeded without raftfs"
 	for name in $MEMBERS; do
 		gives "$name" "mkdir -p $TREE/volumes/shared || echo refused" '*refused'
 		nothing_is_local "$name"
 	done
 	must kubectl delete daemonset application tenant --cascade=foreground \
-		--timeout $((120 * SLOW))s
+		--timeout "${POD_DEADLINE}s"
 	gives n1 "kubectl get pvc -o 'jsonpath={..phase}{..deletionTimestamp}'" 'Bound Bound'
 	install_with_the_present_values
 	gives n4 "cat $TREE/volumes/shared/events/$ROUND.n1" "$ROUND"
-	must kubectl delete pods -l app=hello --grace-period 1 --timeout $((120 * SLOW))s
+	must kubectl delete pods -l app=hello --grace-period 1 --timeout "${POD_DEADLINE}s"
 	type_on n1 'kubectl rollout status deployment/hello'
 	gives n1 "$(in_hello 'head -n 1 /data/hello; df -k /data')" "$greeting* 20480 *"
 }
@@ -461,19 +461,19 @@ uninstalling_keeps_the_tree_and_exposes_no_local_disk() {
 the_policy_delete_erases_the_files_of_a_claim() {
 	must kubectl patch pv "$(kubectl get pvc hello -o 'jsonpath={.spec.volumeName}')" \
 		-p '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}'
-	must kubectl delete deployment/hello pvc/hello --timeout $((120 * SLOW))s
-	soon 60 eval '! kubectl get pv | grep -q hello' || fail "the volume is left"
+	must kubectl delete deployment/hello pvc/hello --timeout "${POD_DEADLINE}s"
+	soon eval '! kubectl get pv | grep -q hello' || fail "the volume is left"
 	gives n1 "ls -A $TREE/claims" ''
 }
 
 an_erased_cluster_is_founded_from_an_existing_secret() {
 	local name secret
 	type_on n1 'helm uninstall raftfs -n raftfs && kubectl -n raftfs delete secret raftfs'
-	soon 90 eval '[ -z "$(k get pods -o name)" ]' || fail "pods are left"
+	soon eval '[ -z "$(k get pods -o name)" ]' || fail "pods are left"
 	for name in $MEMBERS; do
 		type_on "$name" 'rm -r /var/lib/raftfs-kubernetes'
 	done
-	must kubectl delete namespace raftfs --timeout $((120 * SLOW))s
+	must kubectl delete namespace raftfs --timeout "${POD_DEADLINE}s"
 	type_section 'Use your own Secret'
 	install_with_the_present_values
 	gives n2 "cat $TREE/.raftfs/status" '*quorum: yes*members: 3*encrypted: yes*'

@@ -21,7 +21,7 @@ set -u -o pipefail
 PATH=$PATH:/usr/sbin
 
 GUEST=$CACHE/linux-6.1
-SECONDS_MAX=7200 # on the host; it only ends a guest that hangs
+SECONDS_MAX=$((40 * DEADLINE)) # on the host; it only ends a guest that hangs
 
 download() { # into the current directory
 	local image

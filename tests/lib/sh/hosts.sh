@@ -27,9 +27,10 @@ declare -A HOST_INIT HOST_SANDBOX
 hosts_begin() { # ARGUMENT...: those of the script
 	if [ ! -e /run/sandbox.groups ]; then
 		[ -c /dev/fuse ] || skip "needs /dev/fuse"
-		SANDBOX_LIMIT=$TEST_DEADLINE exec tests/lib/sh/sandbox.sh "$0" "$@"
+		exec tests/lib/sh/sandbox.sh "$0" "$@"
 	fi
 	MACHINES=$SANDBOX/machines # where typing.sh finds the files of a host
+	HANGS=$SANDBOX/hangs
 	trap hosts_end EXIT
 	trap 'exit 1' INT TERM HUP
 	# Hardware addresses are fixed, or the hosts would remember wrong ones after a crash.
@@ -40,6 +41,7 @@ hosts_begin() { # ARGUMENT...: those of the script
 hosts_end() {
 	local rc=$?
 	! grep -s -m 1 -E "$COMPLAINTS" "$SANDBOX"/*.log || rc=1
+	! grep -s . "$HANGS" || rc=1
 	[ "$rc" = 0 ] || [ "$rc" = 77 ] || hosts_show_logs | cut -c 1-300
 	exit "$rc"
 }
@@ -47,7 +49,7 @@ hosts_show_logs() {
 	local name
 	tail -v -n 15 "$SANDBOX"/*.log
 	for name in "${!HOST_INIT[@]}"; do
-		[ ! -e "$SANDBOX/$name.docker.log" ] || ON_LIMIT=10 on "$name" '
+		[ ! -e "$SANDBOX/$name.docker.log" ] || on "$name" '
 			for container in $(docker ps --all --format "{{.Names}}"); do
 				echo "==> $container on $HOSTNAME <=="
 				docker logs --tail 15 $container
@@ -129,11 +131,13 @@ host_run() ( # NAME COMMAND...
 	exec nsenter --target "${HOST_INIT[$1]}" --mount --net --pid --uts --ipc --cgroup \
 		env -i --chdir="${HOST_DIRECTORY:-/root}" HOME=/root SANDBOX="$SANDBOX" \
 		PATH="/usr/local/bin:${HOST_PATH:+$HOST_PATH:}/usr/sbin:/usr/bin" \
-		TMPDIR="$TMPDIR" "${@:2}"
+		TMPDIR="$TMPDIR" DEADLINE="$DEADLINE" SLOW="$SLOW" "${@:2}"
 )
 on() { # NAME LINE
-	host_run "$1" timeout --kill-after=2 $((${ON_LIMIT:-60} * SLOW)) bash -c "$2" \
-		</dev/null 2>&1
+	local limit=${ON_LIMIT:-$DEADLINE} began=$SECONDS rc=0
+	host_run "$1" timeout --kill-after=2 "$limit" bash -c "$2" </dev/null 2>&1 || rc=$?
+	((rc == 0 || SECONDS < began + limit)) || report_hang "$limit" "$@"
+	return "$rc"
 }
 host_spawn() { # NAME LOG COMMAND...
 	host_run "$1" setsid --fork "${@:3}" >>"$SANDBOX/$1.$2.log" 2>&1 </dev/null

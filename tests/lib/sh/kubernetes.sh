@@ -16,6 +16,7 @@ CONDA_PREFIX_OF_TESTS=$CACHE/kubernetes
 CONDA_PACKAGES=(kubernetes-{server,node,client}'=1.34' 'kubernetes-helm=4')
 PATH+=:$CONDA_PREFIX_OF_TESTS/bin
 API_SERVICE=10.2.0.1
+POD_DEADLINE=$((300 + DEADLINE)) # a kubelet backs off for up to five minutes
 
 has_programs() { type -P "$@" >/dev/null; }
 
@@ -32,10 +33,10 @@ kubernetes_needs() { # PROGRAM...
 
 quietly() { "$@" >/dev/null 2>&1; }
 # Each call of kubectl takes much processor time, so the looks are rarer than in wait_for.
-soon() { # SECONDS COMMAND...
-	local end=$((SECONDS + $1 * SLOW))
-	until "${@:2}"; do
-		[ "$SECONDS" -lt "$end" ] || return 1
+soon() { # COMMAND...
+	local end=$((SECONDS + POD_DEADLINE))
+	until "$@"; do
+		[ "$SECONDS" -lt "$end" ] || { report_hang "$POD_DEADLINE" "$@"; return 1; }
 		sleep 1 # between two looks
 	done
 }
@@ -77,12 +78,12 @@ kubernetes_begin() {
 		  certificate-authority: "$dir/apiserver.crt"}}]
 	END
 	image_of_tools "$SANDBOX/pause.tar" pause:1
-	soon 90 quietly kubectl get --raw /readyz || fail "the API server did not start"
+	soon quietly kubectl get --raw /readyz || fail "the API server did not start"
 	options=(--kubeconfig="$KUBECONFIG" --leader-elect=false --secure-port=0)
 	kube-controller-manager "${options[@]}" --root-ca-file="$dir/apiserver.crt" \
 		>"$SANDBOX/controller-manager.log" 2>&1 &
 	kube-scheduler "${options[@]}" >"$SANDBOX/scheduler.log" 2>&1 &
-	soon 60 quietly kubectl get serviceaccount default || fail "the controllers did not start"
+	soon quietly kubectl get serviceaccount default || fail "the controllers did not start"
 }
 
 kubernetes_configure() { # NAME
@@ -143,12 +144,12 @@ kubernetes_add() { # NAME...
 	done
 	for name; do
 		for image in "$SANDBOX"/*.tar; do
-			must host_run "$name" ctr --connect-timeout 60s --namespace k8s.io \
-				images import "$image" >/dev/null
+			must host_run "$name" ctr --connect-timeout "${DEADLINE}s" \
+				--namespace k8s.io images import "$image" >/dev/null
 		done
 		host_spawn "$name" kubelet kubelet --config /root/kubelet.yaml \
 			--kubeconfig /root/.kube/config --node-ip "10.0.0.${name#n}"
 	done
-	soon 90 quietly kubectl wait --for condition=Ready --timeout 0 "${@/#/node/}" ||
+	soon quietly kubectl wait --for condition=Ready --timeout 0 "${@/#/node/}" ||
 		fail "not all kubelets are ready: $(kubectl get nodes)"
 }

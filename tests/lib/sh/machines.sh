@@ -95,6 +95,7 @@ remove_groups() {
 machines_begin() {
 	local options
 	[ -n "${MACHINES:-}" ] || run_inside
+	HANGS=$MACHINES/hangs # the script outside reads it
 	drop_inherited_mounts
 	must mount -t tmpfs tmpfs /run
 	must mount -t sysfs sysfs /sys
@@ -119,6 +120,8 @@ make_disk() { # NAME
 	must mount -t overlay overlay \
 		-o "lowerdir=$BASE,upperdir=$home/upper,workdir=$home/work" "$home/root"
 	echo "$1" >"$home/root/etc/hostname"
+	# A unit that hangs in its stop must not be killed before the test notices.
+	echo DefaultTimeoutStopSec=infinity >>"$home/root/etc/systemd/system.conf"
 	printf '%s\n' '[Match]' Name=host0 '[Network]' "Address=10.0.0.${1#n}/24" \
 		LinkLocalAddressing=no >"$home/root/etc/systemd/network/10-test.network"
 	cp "$BUILD"/raftfs_*.deb "$home/root/root/"

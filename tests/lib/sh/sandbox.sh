@@ -13,12 +13,13 @@
 #     The kernel may still load modules that an engine needs.
 #   - Its control groups, of version 1 or 2, begin below those of the caller.
 #     /run/sandbox.groups lists the files through which another process joins them.
-#   - When it exits, or after SANDBOX_LIMIT seconds (600; 0 is no limit), its processes,
-#     mounts and control groups are removed, and without KEEP=1 also $SANDBOX.
+#   - When it exits, or after SANDBOX_LIMIT seconds ($TEST_DEADLINE; 0 is no limit), its
+#     processes, mounts and control groups are removed, and without KEEP=1 also $SANDBOX.
 #
 # The exit code is the command's; 124: the time was over; 125: a step of this script
 # failed, and the command did not run if that was before it; 77: the caller is not root.
 set -u -o pipefail
+. "$(dirname "$0")/deadline.sh"
 
 CGROUPS=/sys/fs/cgroup
 LEAF=main # in version 2, a group that passes controllers on cannot have processes
@@ -64,7 +65,7 @@ make_groups() {
 
 # A group can be removed only when its last process has exited.
 remove_groups() {
-	local group end=$((SECONDS + 60))
+	local group end=$((SECONDS + DEADLINE))
 	for group in "${MADE[@]}"; do
 		until find "$group" -depth -type d -delete 2>/dev/null; do
 			[ "$SECONDS" -lt "$end" ] || refuse "processes are left in $group"
@@ -182,7 +183,7 @@ mount_separate_groups() { # LINES: those of own_groups()
 }
 
 confine() { # COMMAND...
-	local groups='' limit=${SANDBOX_LIMIT:-600} rc
+	local groups='' limit=${SANDBOX_LIMIT:-$TEST_DEADLINE} rc
 	is_unified || groups=$(own_groups)
 	drop_foreign_mounts
 	protect_files
