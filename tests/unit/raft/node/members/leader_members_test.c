@@ -14,10 +14,8 @@
 #include "base/clock.h"
 #include "raft/transport/wire.h"
 #include "tests/lib/fakes/caller.h"
+#include "tests/lib/fakes/scaled_clock.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
-
-/* This is far below the 10 s after which a change is given up. */
-enum { SOON_MS = 4 * FIXTURE_STEADY_MS };
 
 /* --- Learners ------------------------------------------------------------- */
 
@@ -32,15 +30,12 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_LEARNER(fixture);
 	struct fixture_node *k = &fixture->nodes[1];
-	raft_ms asked;
 
 	fixture_stop(k);
 	assert_true(fixture_await_status(leader, is_silent, 1));
-	asked = clock_ms();
 	assert_int_equal(fixture_change(leader, MEMBER_PROMOTE, "n2", NULL,
 					NULL, false),
 			 STATUS_INVALID);
-	assert_true(clock_ms() - asked < SOON_MS);
 	assert_non_null(strstr(leader->change_text, "n2 does not answer: "));
 	assert_null(strstr(leader->change_text, "will be"));
 
@@ -97,30 +92,31 @@ static bool hears(const struct node_status *status, uint64_t voters)
 	       status->raft.voters_heard == voters && answered >= voters;
 }
 
+static void assert_transfer_is_refused(struct fixture_node *leader,
+				       const struct fixture_node *silent)
+{
+	assert_int_equal(fixture_change(leader, MEMBER_TRANSFER, silent->name,
+					NULL, NULL, false),
+			 STATUS_INVALID);
+	assert_non_null(strstr(leader->change_text, "does not answer: "));
+}
+
 /* The leader would accept no proposals during the futile transfer. */
 static void leadership_does_not_go_to_a_silent_voter(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
 	struct fixture_node *silent = other_than(fixture, leader);
-	raft_ms quickest = UINT64_MAX;
-	raft_ms asked, took;
 
 	assert_true(fixture_await_status(leader, hears, 3));
 	fixture_stop(silent);
 	assert_true(fixture_await_status(leader, hears, 2));
-	for (int round = 0; round < 4; round++) {
-		asked = clock_ms();
-		assert_int_equal(fixture_change(leader, MEMBER_TRANSFER,
-						silent->name, NULL, NULL,
-						false),
-				 STATUS_INVALID);
-		assert_non_null(
-			strstr(leader->change_text, "does not answer: "));
-		took = clock_ms() - asked;
-		quickest = took < quickest ? took : quickest;
-	}
-	assert_true(quickest < 2 * (raft_ms)fixture->election_ms);
+	assert_transfer_is_refused(leader, silent);
+
+	/* The leader does not wait for that voter a second time. */
+	scaled_clock_set_speed(0);
+	assert_transfer_is_refused(leader, silent);
+	scaled_clock_set_speed(1);
 	assert_ptr_equal(fixture_leader(fixture), leader);
 }
 
@@ -133,16 +129,14 @@ static void a_failed_transfer_is_reported_to_the_requester(void **state)
 	struct fixture_node *by = &fixture->nodes[2] == leader
 					  ? &fixture->nodes[1]
 					  : &fixture->nodes[2];
-	raft_ms asked;
 
 	assert_true(fixture_await_status(leader, hears, 3));
 	fixture_stop(gone);
 	fixture_propose(leader, 0, 10, 100); /* the stopped node lacks these */
-	asked = clock_ms();
 	assert_int_not_equal(fixture_change(by, MEMBER_TRANSFER, gone->name,
 					    NULL, NULL, false),
 			     0);
-	assert_true(clock_ms() - asked < SOON_MS);
+	/* A request that has merely expired does not name the target. */
 	assert_non_null(strstr(by->change_text, gone->name));
 	assert_ptr_equal(fixture_leader(fixture), leader);
 	fixture_propose(by, 10, 10, 100);

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
+#include "raft/node/node_internal.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 static void leadership_goes_where_it_is_wanted(void **state)
@@ -37,21 +37,21 @@ static bool has_another(const struct node_status *status, uint64_t not_this)
 	return status->raft.leader != 0 && status->raft.leader != not_this;
 }
 
-/* The others have a new leader in less than an election timeout. */
+/* The others get a new leader without waiting for an election timeout. */
 static void a_leader_hands_over_before_it_ends(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
 	struct fixture_node *other = other_than(fixture, leader);
 	struct node_status before, after;
-	raft_ms ended;
 
 	node_status(other->node, &before);
 	fixture_stop(leader);
-	ended = clock_ms();
 
 	assert_true(fixture_await_status(other, has_another, leader->id));
-	assert_true(clock_ms() - ended < fixture->election_ms);
+	assert_int_equal(
+		fixture_leader(fixture)->node->election_events.candidate_reason,
+		RAFT_BECAUSE_TRANSFER);
 	node_status(other->node, &after);
 	assert_int_equal(after.raft.term, before.raft.term + 1);
 }

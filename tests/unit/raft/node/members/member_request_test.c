@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
+#include "tests/lib/fakes/scaled_clock.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* --- Growing and shrinking ------------------------------------------------ */
@@ -311,24 +311,23 @@ static void without_a_leader_a_change_is_given_up(void **state)
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
 	struct fixture_node *other = other_than(fixture, leader);
-	raft_ms asked;
 
 	fixture_stop(leader);
-	asked = clock_ms();
-	assert_int_equal(fixture_change(other, MEMBER_REMOVE, leader->name,
-					NULL, NULL, false),
-			 STATUS_TIMED_OUT);
+	fixture_change_begin(other, MEMBER_REMOVE, leader->name, NULL, NULL,
+			     false);
+	assert_true(fixture_await_waiting(other, "no quorum: 1 of 2"));
+	scaled_clock_set_speed(0);
+	scaled_clock_advance(LIMIT_TIMEOUT_MS);
+	assert_int_equal(fixture_change_end(other), STATUS_TIMED_OUT);
 	assert_non_null(strstr(other->change_text, "no quorum: 1 of 2"));
-	assert_true(clock_ms() - asked < LIMIT_TIMEOUT_MS + 3000);
 
 	/* Now the node knows that there is no quorum. Requests fail early until
 	 * it has a leader again. */
-	asked = clock_ms();
 	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, NULL, NULL,
 					NULL, false),
 			 STATUS_TIMED_OUT);
 	assert_non_null(strstr(other->change_text, "no quorum: 1 of 2"));
-	assert_true(clock_ms() - asked < LIMIT_TIMEOUT_MS / 2);
+	scaled_clock_set_speed(1);
 	fixture_start(leader);
 	assert_non_null(fixture_leader(fixture));
 	assert_int_equal(fixture_change(other, MEMBER_ADD, "n9", NULL,
@@ -342,16 +341,16 @@ static void an_invited_one_is_promoted_beforehand(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
-	raft_ms asked = clock_ms();
 
 	fixture_add(first, &fixture->nodes[1], true);
+	scaled_clock_set_speed(0);
 	assert_int_equal(fixture_change(first, MEMBER_PROMOTE, "n2", NULL, NULL,
 					false),
 			 0);
 	assert_string_equal(
 		first->change_text,
 		"n2 will be a voter as soon as it has joined and caught up");
-	assert_true(clock_ms() - asked < LIMIT_TIMEOUT_MS);
+	scaled_clock_set_speed(1);
 	fixture_join(&fixture->nodes[1], first);
 	assert_true(fixture_await_members(first, "n1:voter n2:voter"));
 }
