@@ -12,12 +12,7 @@
 #include "base/mem.h"
 #include "raft/transport/bulk_queue.h"
 #include "raft/transport/wire.h"
-
-enum {
-	CALLER_TIMEOUT_MS = 5000,
-	/* The node may have stopped dialling for a while. */
-	CALLED_TIMEOUT_MS = 20000,
-};
+#include "tests/lib/deadline.h"
 
 static struct sockaddr_in address_of(const struct fixture_node *k)
 {
@@ -72,7 +67,7 @@ static bool comes_in(int fd, int ms)
 
 static bool comes(int fd)
 {
-	return comes_in(fd, CALLER_TIMEOUT_MS);
+	return comes_in(fd, deadline_ms());
 }
 
 bool caller_is_closed(int fd)
@@ -184,20 +179,35 @@ void caller_hello_snapshot(const struct fixture_node *from,
 	hello_for(from, to, &hello, out);
 }
 
-int caller_called(const struct fixture_node *k)
+int caller_listen(const struct fixture_node *k)
 {
 	struct sockaddr_in at = address_of(k);
 	int listener = socket(AF_INET, SOCK_STREAM, 0);
-	int on = 1, fd;
+	int on = 1;
 
 	CHECK(listener >= 0);
 	CHECK(setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) ==
 	      0);
 	CHECK(bind(listener, (struct sockaddr *)&at, sizeof at) == 0);
-	CHECK(listen(listener, 1) == 0);
-	CHECK(comes_in(listener, CALLED_TIMEOUT_MS));
+	CHECK(listen(listener, SOMAXCONN) == 0);
+	return listener;
+}
+
+int caller_accept(int listener)
+{
+	int fd;
+
+	CHECK(comes(listener));
 	fd = accept(listener, NULL, NULL);
 	CHECK(fd >= 0);
+	return fd;
+}
+
+int caller_called(const struct fixture_node *k)
+{
+	int listener = caller_listen(k);
+	int fd = caller_accept(listener);
+
 	close(listener);
 	return fd;
 }
@@ -240,7 +250,7 @@ static void echo_mark(struct caller_ear *ear, const struct frame *frame)
 
 bool caller_hears(struct caller_ear *ear, uint8_t kind, struct bytes *body)
 {
-	int64_t until = now_ms() + CALLER_TIMEOUT_MS;
+	int64_t until = now_ms() + deadline_ms();
 	struct frame frame = {0};
 	size_t used;
 	int rc;

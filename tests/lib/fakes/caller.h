@@ -12,7 +12,7 @@ void caller_say(int fd, struct bytes bytes);
 /* Send body as frame *number. Then increment *number and empty body. */
 void caller_say_frame(int fd, uint64_t *number, uint8_t kind,
 		      struct buffer *body);
-/* Return whether the other side ends the connection within five seconds. This
+/* Return whether the other side ends the connection before the deadline. This
  * closes fd. */
 bool caller_is_closed(int fd);
 /* Connect to `to` and send the HELLO of `from`. The caller's next frame is
@@ -43,6 +43,9 @@ void caller_hello_snapshot(const struct fixture_node *from,
 /* Listen at the address of the stopped member k until a node connects. Return
  * the connection, which the caller closes. */
 int caller_called(const struct fixture_node *k);
+/* The same in two steps, so that no connection is refused between two calls. */
+int caller_listen(const struct fixture_node *k);
+int caller_accept(int listener);
 /* The receiving side of a connection. Set fd and zero the rest. The user
  * deinitialises `in`. */
 struct caller_ear {
@@ -54,7 +57,7 @@ struct caller_ear {
 };
 
 /* Read until a complete frame of this kind has arrived. Its body is lent until
- * the next call. Return false if none arrives in five seconds. */
+ * the next call. Return false if none arrives before the deadline. */
 bool caller_hears(struct caller_ear *ear, uint8_t kind, struct bytes *body);
 /* Act as k: wait until the node `by` connects, and answer its HELLO. */
 struct caller_ear caller_called_by(const struct fixture_node *k,

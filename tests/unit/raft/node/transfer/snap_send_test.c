@@ -15,22 +15,30 @@
 #include <cmocka.h>
 #include <xxhash.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "raft/node/transfer/snap.h"
+#include "tests/lib/deadline.h"
 #include "tests/lib/fakes/caller.h"
+#include "tests/lib/fakes/scaled_clock.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 enum {
 	MIB = 1 << 20,
 	BALLAST = 8, /* MiB: files 000000.sst ... */
 	LONG = FIXTURE_BEYOND_SHORT_LOG,
-	OFFER_SECONDS = 30,
+	/* The stand-in serves one leader, so no delay may cause an election. The
+	 * clock runs fast while the nodes elect that leader and while they stop. */
+	ELECTION_MS = 30000,
+	FAST_FORWARD = 30,
+	SKIP_STEP_MS = 2000,
 	STALL_MS = 2000, /* a few sweeps */
 };
 
 /* The test plays a member that is down. */
 struct stand_in {
 	struct fixture_node *leader, *away;
+	int listener;
 	int in;			/* its link to the leader */
 	uint64_t in_number;	/* of its next frame */
 	struct caller_ear link; /* the leader's link to it */
@@ -71,18 +79,18 @@ static int setup(void **state)
 	for (size_t i = 0; i < fixture->count; i++) {
 		fixture->nodes[i].ballast = BALLAST;
 	}
-	/* The test writes so much that a shared disk can stall a node. */
-	fixture->election_ms = FIXTURE_STEADY_MS;
+	fixture->election_ms = ELECTION_MS;
 	fixture->log_bytes = FIXTURE_SHORT_LOG_BYTES;
 	fixture_start_all(fixture);
 	memset(s, 0, sizeof *s);
+	scaled_clock_set_speed(FAST_FORWARD);
+	(void)fixture_leader(fixture);
+	scaled_clock_set_speed(1);
 	s->leader = fixture_leader(fixture);
 	s->away = s->leader == &fixture->nodes[2] ? &fixture->nodes[1]
 						  : &fixture->nodes[2];
 	fixture_stop(s->away);
 	fixture_propose(s->leader, 0, LONG, MIB);
-	assert_true(fixture_await(s->leader, LONG));
-	s->leader = fixture_leader(fixture); /* it may have changed meanwhile */
 	assert_true(fixture_await(s->leader, LONG));
 	/* On a slow disk some proposals are sent twice. */
 	assert_true(fixture_await_status(s->leader, has_applied_all, 0));
@@ -109,6 +117,8 @@ static int teardown(void **state)
 	close_accepted_call(&s->link);
 	close_accepted_call(&s->snap);
 	close(s->in);
+	close(s->listener);
+	scaled_clock_set_speed(FAST_FORWARD);
 	return fixture_teardown(state);
 }
 
@@ -124,9 +134,9 @@ static struct caller_ear answer(struct stand_in *s, enum wire_purpose purpose)
 	double began = seconds();
 
 	do {
-		assert_true(seconds() - began < OFFER_SECONDS);
+		assert_true(seconds() - began < deadline_seconds());
 		close_accepted_call(&ear);
-		ear.fd = caller_called(s->away);
+		ear.fd = caller_accept(s->listener);
 		assert_true(caller_hears(&ear, WIRE_HELLO, &body));
 		assert_int_equal(wire_decode(body, WIRE_HELLO, &greeting), 0);
 	} while (strcmp(greeting.hello.name, s->leader->name) != 0 ||
@@ -175,10 +185,11 @@ static struct stand_in *GIVEN_STAND_IN(void)
 {
 	struct stand_in *s = &stand_in;
 
-	s->in = caller_links(s->away, s->leader);
-	s->in_number = 1;
+	s->listener = caller_listen(s->away);
 	s->link = answer(s, WIRE_FOR_LINK);
 	s->link.echo_number = 1;
+	s->in = caller_links(s->away, s->leader);
+	s->in_number = 1;
 	assert_int_equal(pthread_create(&s->thread, NULL, stand_there, s), 0);
 	return s;
 }
@@ -191,9 +202,30 @@ static bool hears(struct stand_in *s, enum snap_kind kind)
 	       snap_decode(body, (uint8_t)kind, &message) == 0;
 }
 
+static bool hears_stand_in(const struct node_status *status, uint64_t since_ms)
+{
+	const struct fixture_node *away = stand_in.away;
+
+	return status->members[away - away->fixture->nodes].heard >= since_ms;
+}
+
+/* After a failure the core waits for an election timeout. That time passes in
+ * steps, so that the leader keeps its quorum. */
+static void skip_pause_of_core(struct stand_in *s)
+{
+	for (int ms = 0; ms < ELECTION_MS; ms += SKIP_STEP_MS) {
+		scaled_clock_advance(SKIP_STEP_MS);
+		assert_true(fixture_await_status(s->leader, hears_stand_in,
+						 clock_ms()));
+	}
+}
+
 /* Wait until the leader connects and offers a snapshot. */
 static void GIVEN_OFFER(struct stand_in *s)
 {
+	if (status_of(s->leader).snapshots.failed > 0) {
+		skip_pause_of_core(s);
+	}
 	s->snap = answer(s, WIRE_FOR_SNAPSHOT);
 	s->snap_number = 1;
 	assert_true(hears(s, SNAP_OFFER));
@@ -269,6 +301,7 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 	assert_true(
 		fixture_await_status(s->leader, has_a_change_in_progress, 0));
 	say_verdict(s, STATUS_NO_SPACE, 0);
+	assert_true(fixture_await_status(s->leader, has_failed, 1));
 	close_accepted_call(&s->snap);
 
 	GIVEN_OFFER(s);
@@ -406,8 +439,8 @@ static void a_refused_offer_is_repeated_later(void **state)
 	(void)state;
 
 	GIVEN_OFFER(s);
-	say_verdict(s, STATUS_NO_SPACE, 0);
 	began = seconds();
+	say_verdict(s, STATUS_NO_SPACE, 0);
 	assert_true(fixture_await_status(s->leader, has_failed, 1));
 	close_accepted_call(&s->snap);
 
@@ -495,10 +528,11 @@ static void a_copy_that_cannot_be_made_is_tried_again(void **state)
 	(void)state;
 	atomic_store(&stand_in.leader->next_copy_fails, true);
 
-	GIVEN_OFFER(GIVEN_STAND_IN());
+	assert_true(
+		fixture_await_status(GIVEN_STAND_IN()->leader, has_failed, 1));
+	GIVEN_OFFER(&stand_in);
 
 	assert_false(atomic_load(&stand_in.leader->next_copy_fails));
-	assert_true(fixture_await_status(stand_in.leader, has_failed, 1));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
