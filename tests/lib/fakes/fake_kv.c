@@ -18,10 +18,11 @@
 #include "kv/status/status.h"
 #include "kv/status/trace.h"
 #include "raft/configuration/level.h"
+#include "tests/lib/deadline.h"
 #include "tests/lib/fakes/fake_kv_faults.h"
 #include "tests/lib/fakes/memstore.h"
 
-enum { POLL_MS = 1, WAIT_HELD_MS = 10000 };
+enum { POLL_MS = 1 };
 
 /* A proposal, or a barrier that another thread answers. */
 struct waiting {
@@ -276,7 +277,7 @@ void fake_kv_hold_proposals(struct kv *kv, bool hold)
 
 bool fake_kv_wait_held(struct kv *kv, size_t count)
 {
-	struct timespec until = wait_until(WAIT_HELD_MS);
+	struct timespec until = wait_until((unsigned)deadline_ms());
 	bool held;
 
 	pthread_mutex_lock(&kv->lock);

@@ -28,8 +28,8 @@ void fake_kv_refuse_proposals(struct kv *kv, int status);
 /* Hold proposals back, or no longer. They are neither applied nor answered
  * meanwhile, unless they are interrupted. */
 void fake_kv_hold_proposals(struct kv *kv, bool hold);
-/* Wait until exactly `count` proposals are held back. Return false after
- * 10 s. */
+/* Wait until exactly `count` proposals are held back. Return false at the
+ * deadline. */
 bool fake_kv_wait_held(struct kv *kv, size_t count);
 size_t fake_kv_held_count(struct kv *kv);
 /* Answer the newest or the oldest of them on this thread. It is applied if status

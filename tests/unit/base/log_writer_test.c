@@ -19,10 +19,10 @@
 
 #include "base/check.h"
 #include "base/log_writer.h"
+#include "tests/lib/deadline.h"
 
 enum {
 	BURST = 20000, /* lines; more than the queue and any socket hold */
-	HANGS_S = 30,
 	SKIPPED = 77,
 };
 
@@ -40,7 +40,7 @@ static void run(int (*what)(void))
 	pid_t child = fork();
 
 	if (child == 0) {
-		(void)alarm(HANGS_S);
+		(void)alarm((unsigned)deadline_seconds());
 		log_setup("n1", LOG_LEVEL_INFO);
 		_exit(what());
 	}

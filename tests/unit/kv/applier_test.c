@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "kv/apply/command.h"
+#include "tests/lib/deadline.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 static void commit_soon(struct kv_fixture *fixture, const char *text,
@@ -90,7 +91,7 @@ static void a_queue_that_is_refilled_keeps_its_order(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t last;
-	int looks = 10000;
+	int looks = deadline_ms();
 
 	GIVEN_FOLLOWER(fixture);
 	last = kv_applied(fixture->kv) + LIMIT_APPLY_ENTRIES + 3;

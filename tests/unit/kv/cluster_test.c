@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "kv/kv.h"
 #include "kv/status/status.h"
+#include "tests/lib/deadline.h"
 #include "tests/lib/fakes/test_machine.h"
 #include "tests/unit/raft/node/node_fixture.h"
 
@@ -73,7 +74,7 @@ static void start(struct member *m)
 		.listen = m->address,
 		.peers = m->cluster->peers,
 		.peer_count = NODES,
-		.timeout_ms = LIMIT_TIMEOUT_MS,
+		.timeout_ms = (unsigned)deadline_ms(),
 		.session_ms = LIMIT_SESSION_MS,
 		.machine = &m->cluster->machine,
 		.failed = on_failed,
@@ -171,7 +172,8 @@ static struct operation *propose(struct member *m)
 	pthread_mutex_unlock(&c->lock);
 	if (o != NULL) {
 		(void)kv_propose(m->kv, bytes_of_text(o->text),
-				 clock_ms() + LIMIT_TIMEOUT_MS, on_done, o);
+				 clock_ms() + (unsigned)deadline_ms(), on_done,
+				 o);
 	}
 	return o;
 }

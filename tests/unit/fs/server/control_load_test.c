@@ -13,6 +13,7 @@
 
 #include "fs/control/watch_protocol.h"
 #include "fs/status/holdings.h"
+#include "tests/lib/deadline.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 static const struct bytes nothing;
@@ -23,7 +24,7 @@ static void restart(struct server_fixture *w, struct control_config config)
 
 	config.kv = w->kv;
 	config.socket = w->socket;
-	config.timeout_ms = 5000;
+	config.timeout_ms = (unsigned)deadline_ms();
 	control_stop(w->control);
 	assert_int_equal(control_start(&config, &w->control, &problem), 0);
 	buffer_deinit(&problem);

@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "fs/tree/tree.h"
+#include "tests/lib/deadline.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 /* --- What peers do -------------------------------------------------------- */
@@ -157,7 +158,7 @@ static void a_change_is_dropped_if_its_fence_cannot_be_known(void **state)
 	struct server_fixture *w = *state;
 	struct control_config config = {.kv = w->kv,
 					.socket = w->socket,
-					.timeout_ms = 5000,
+					.timeout_ms = (unsigned)deadline_ms(),
 					.find_fence = find_no_fence};
 	struct message_request r = {.command = "set", .path = "/late"};
 	struct buffer request = {0};

@@ -12,26 +12,19 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "tests/lib/deadline.h"
 
 struct applied {
 	struct fs_result result;
 	sem_t done;
 };
 
-/* This deadline only ends a test that hangs. Like those of the scripts, it is SLOW
- * times longer on a busy machine (tests/run.sh). */
-static unsigned silence_s(void)
-{
-	const char *slow = getenv("SLOW");
-
-	return 10 * (slow != NULL ? (unsigned)strtoul(slow, NULL, 10) : 1);
-}
-
 int server_fixture_setup(void **state)
 {
 	struct server_fixture *w = mem_zalloc(sizeof *w);
 	struct kv_config config = {
 		.name = "n1", .data = w->directory, .machine = &w->machine};
+	struct control_config control = {.timeout_ms = (unsigned)deadline_ms()};
 	struct buffer problem = {0};
 
 	strcpy(w->directory, "/tmp/control-XXXXXX");
@@ -39,12 +32,9 @@ int server_fixture_setup(void **state)
 	fs_machine(0, 0, &w->machine);
 	assert_int_equal(kv_open(&config, &w->kv, &problem), 0);
 	w->socket = mem_printf("%s/control", w->directory);
-	assert_int_equal(
-		control_start(&(struct control_config){.kv = w->kv,
-						       .socket = w->socket,
-						       .timeout_ms = 5000},
-			      &w->control, &problem),
-		0);
+	control.kv = w->kv;
+	control.socket = w->socket;
+	assert_int_equal(control_start(&control, &w->control, &problem), 0);
 	buffer_deinit(&problem);
 	*state = w;
 	return 0;
@@ -100,8 +90,7 @@ int server_fixture_apply(const struct server_fixture *w, const struct fs_op *op)
 
 void server_fixture_await_holding(enum holding kind, uint64_t count)
 {
-	for (unsigned ms = 0;
-	     ms < silence_s() * 1000 && holding_use(kind).total != count;
+	for (int ms = 0; ms < deadline_ms() && holding_use(kind).total != count;
 	     ms++) {
 		usleep(1000);
 	}
@@ -112,7 +101,9 @@ struct client *server_fixture_connect(const struct server_fixture *w)
 {
 	struct client *client = NULL;
 
-	assert_int_equal(client_open(w->socket, silence_s(), &client), 0);
+	assert_int_equal(client_open(w->socket, (unsigned)deadline_seconds(),
+				     &client),
+			 0);
 	return client;
 }
 

@@ -23,6 +23,7 @@
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/inode.h"
 #include "kv/apply/session.h"
+#include "tests/lib/deadline.h"
 #include "tests/lib/fakes/memstore.h"
 #include "tests/tools/mutation.h"
 #include "tests/tools/replay_ops.h"
@@ -35,7 +36,6 @@ enum {
 	OPERATIONS = 40, /* after each fault */
 	SESSIONS = 3,
 	INOS = 150, /* those below it are examined */
-	HANG_S = 60,
 	LEVEL = FS_LEVEL_HARD_MOUNTS,
 };
 #define SECOND_NS 1000000000ULL
@@ -345,7 +345,7 @@ static void any_single_fault_is_survived(void **state)
 			buffer_reset(&fault);
 			mutation_describe(&m, &fault);
 			buffer_printf(&fault, "\n");
-			(void)alarm(HANG_S);
+			(void)alarm((unsigned)deadline_seconds());
 			survive(&m);
 			mutation_deinit(&m);
 		}

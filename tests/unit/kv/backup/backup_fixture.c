@@ -15,6 +15,7 @@
 #include "kv/backup/backup.h"
 #include "kv/kv_internal.h"
 #include "kv/status/status.h"
+#include "tests/lib/deadline.h"
 #include "tests/lib/fakes/test_machine.h"
 
 int setup(void **state)
@@ -60,7 +61,7 @@ struct kv_config core_cluster_config(struct core_cluster *w, const char *name,
 	return (struct kv_config){
 		.name = name,
 		.data = at(w, data),
-		.timeout_ms = LIMIT_TIMEOUT_MS,
+		.timeout_ms = (unsigned)deadline_ms(),
 		.session_ms = LIMIT_SESSION_MS,
 		.machine = &w->machine,
 	};
@@ -125,7 +126,7 @@ void propose(struct core_cluster *w, const char *operation)
 	unsigned before = w->answered;
 
 	(void)kv_propose(w->kv, bytes_of_text(operation),
-			 clock_ms() + 10ULL * LIMIT_TIMEOUT_MS, on_done, w);
+			 clock_ms() + (unsigned)deadline_ms(), on_done, w);
 	await(w, before + 1);
 	assert_int_equal(w->status, 0);
 }

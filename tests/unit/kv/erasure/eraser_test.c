@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "tests/lib/deadline.h"
 #include "tests/unit/kv/kv_fixture.h"
 #include "tests/unit/kv/other_node_fixture.h"
 
@@ -103,7 +104,8 @@ static enum kv_erasure_phase phase(struct kv_fixture *fixture, uint64_t index)
 static void await_phase(struct kv_fixture *fixture, uint64_t index,
 			enum kv_erasure_phase wanted)
 {
-	for (int i = 0; i < 2000 && phase(fixture, index) != wanted; i++) {
+	for (int i = 0;
+	     i < deadline_ms() / 5 && phase(fixture, index) != wanted; i++) {
 		(void)poll(NULL, 0, 5);
 	}
 	assert_int_equal(phase(fixture, index), wanted);

@@ -16,6 +16,7 @@
 
 #include "base/mem.h"
 #include "base/os/heap_trim.h"
+#include "tests/lib/deadline.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* Remove the thousand blocks of a file, as a purge does. */
@@ -42,7 +43,7 @@ static void a_large_deletion_is_flushed_soon(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
-	int looks = 1000;
+	int looks = deadline_ms() / 10;
 
 	fixture->machine.apply = remove_many;
 	GIVEN_FOLLOWER(fixture);
@@ -73,7 +74,7 @@ static void free_memory_is_returned_after_a_flush(void **state)
 	struct kv_fixture *fixture = *state;
 	char *blocks[BLOCKS];
 	uintptr_t middle;
-	int looks = 1000;
+	int looks = deadline_ms() / 10;
 
 	fixture->trims_heap = true;
 	GIVEN_FOLLOWER(fixture);
@@ -103,7 +104,7 @@ static void free_memory_is_returned_after_a_flush(void **state)
 static void await_maintenance(struct kv_fixture *fixture)
 {
 	unsigned queries = memstore_failure_queries(fixture->newest) + 3;
-	int looks = 3000;
+	int looks = deadline_ms() / 10;
 
 	while (memstore_failure_queries(fixture->newest) < queries &&
 	       --looks > 0) {
@@ -115,7 +116,7 @@ static void await_maintenance(struct kv_fixture *fixture)
 
 static bool is_told(struct kv_fixture *fixture, unsigned refusals)
 {
-	int looks = 1000;
+	int looks = deadline_ms() / 10;
 
 	while (fakenode_refusals(fixture->node) < refusals && --looks > 0) {
 		(void)poll(NULL, 0, 10);
@@ -150,7 +151,7 @@ static void a_flush_refused_by_a_disk_with_space_is_told(void **state)
 
 static bool is_reopened(struct kv_fixture *fixture, unsigned count)
 {
-	int looks = 1000;
+	int looks = deadline_ms() / 10;
 
 	while (memstore_reopened(fixture->newest) < count && --looks > 0) {
 		(void)poll(NULL, 0, 10);

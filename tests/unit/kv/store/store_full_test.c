@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "kv/store/store.h"
+#include "tests/lib/deadline.h"
 
 enum { MIB = 1 << 20, KEYS = 10000, KEY_BYTES = 4096, STEP = 400 };
 
@@ -123,8 +124,8 @@ static void a_reopened_store_reclaims_deleted_space(void **state)
 	struct store *s = d->store;
 	uint64_t before;
 	unsigned count = 0;
-	int tries = 200;
-	int looks = 30;
+	int tries = deadline_ms() / 100;
+	int looks = deadline_seconds();
 
 	if (s == NULL) {
 		skip(); /* needs root */

@@ -12,9 +12,10 @@
 
 #include "base/directory.h"
 #include "kv/store/store.h"
+#include "tests/lib/deadline.h"
 #include "tests/tools/quota.h"
 
-enum { KEYS = 1000, TRIES = 600, PAUSE_MS = 100 };
+enum { KEYS = 1000, PAUSE_MS = 100 };
 
 struct disk {
 	char directory[64];
@@ -89,7 +90,7 @@ static void recover_from(struct disk *d, void (*use_up)(bool used_up))
 
 	use_up(false);
 	while (d->store->ops->flush(d->store) != 0) {
-		assert_true(++tries < TRIES);
+		assert_true(++tries < deadline_ms() / PAUSE_MS);
 		(void)poll(NULL, 0, PAUSE_MS);
 	}
 }

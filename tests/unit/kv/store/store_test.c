@@ -14,6 +14,7 @@
 #include <rocksdb/c.h>
 
 #include "kv/store/store_internal.h"
+#include "tests/lib/deadline.h"
 #include "tests/lib/fakes/memstore.h"
 #include "tests/unit/kv/store/store_fixture.h"
 
@@ -397,7 +398,7 @@ static void many_keys_removed_give_their_space_back_unasked(void **state)
 {
 	struct pair *p = *state;
 	struct store *s = p->rocks;
-	int looks = 1000;
+	int looks = deadline_ms() / 10;
 
 	put_one(s, "kept", "1");
 	change_many(s, 4000, false);
@@ -417,7 +418,7 @@ static void a_later_change_frees_what_a_view_has_held(void **state)
 	struct pair *p = *state;
 	struct store *s = p->rocks;
 	struct kv_view *view;
-	int looks = 1000;
+	int looks = deadline_ms() / 10;
 
 	put_one(s, "kept", "1");
 	change_many(s, 4000, false);

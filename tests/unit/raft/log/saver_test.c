@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "tests/lib/deadline.h"
 #include "tests/unit/raft/log/saver_fixture.h"
 
 enum { MANY = 1500 };
@@ -225,7 +226,8 @@ static void save_on_a_failing_disk(int err)
 	faultdisk_fail(f->fixture.disk, 2, STATUS_IO);
 	saver_fixture_start(f);
 	saver_fixture_queue(f, 1, 0, 1, 10);
-	(void)alarm(20); /* a saver that goes on fails the test */
+	/* A saver that goes on fails the test. */
+	(void)alarm((unsigned)deadline_seconds());
 	for (;;) {
 		(void)pause();
 	}

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "tests/lib/deadline.h"
 
 /* --- The client ----------------------------------------------------------- */
 
@@ -422,7 +423,7 @@ static struct timespec deadline(void)
 	struct timespec t;
 
 	clock_gettime(CLOCK_REALTIME, &t);
-	t.tv_sec += FIXTURE_TIMEOUT_MS / 1000;
+	t.tv_sec += deadline_seconds();
 	return t;
 }
 
@@ -622,7 +623,7 @@ static void pause_ms(long ms)
 
 bool fixture_await_until(bool (*is_so)(void *context), void *context)
 {
-	for (int i = 0; i < FIXTURE_TIMEOUT_MS / 5; i++) {
+	for (int i = 0; i < deadline_ms() / 5; i++) {
 		if (is_so(context)) {
 			return true;
 		}
@@ -719,7 +720,7 @@ static struct fixture_node *agreed_leader(struct fixture *fixture)
 
 struct fixture_node *fixture_leader(struct fixture *fixture)
 {
-	for (int i = 0; i < FIXTURE_TIMEOUT_MS / 10; i++) {
+	for (int i = 0; i < deadline_ms() / 10; i++) {
 		struct fixture_node *leader;
 
 		for (size_t j = 0; j < fixture->count; j++) {

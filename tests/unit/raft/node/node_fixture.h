@@ -12,9 +12,6 @@
 
 #include "raft/node/node.h"
 
-/* The timeout of waits. It is so long that only an event that never happens
- * fails a test. */
-enum { FIXTURE_TIMEOUT_MS = 120000 };
 /* A small log is compacted early, so a test need not write much. Two messages
  * fit into a segment. FIXTURE_BEYOND_SHORT_LOG entries of 1 MiB exceed that
  * log. */

@@ -25,8 +25,9 @@
 #include "fs/daemon/holder/holder.h"
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/protocol.h"
+#include "tests/lib/deadline.h"
 
-enum { WAIT_MS = 20000, CLOSED = 0 };
+enum { CLOSED = 0 };
 
 static int device, kernel;
 static _Atomic unsigned made_count, removed_count;
@@ -199,7 +200,7 @@ static char next_letter(int fd)
 	struct pollfd wait = {.fd = fd, .events = POLLIN};
 	struct holder_message m;
 
-	assert_int_equal(poll(&wait, 1, WAIT_MS), 1);
+	assert_int_equal(poll(&wait, 1, deadline_ms()), 1);
 	if (holder_receive(fd, &m) != 0) {
 		return CLOSED;
 	}
@@ -242,7 +243,7 @@ static void assert_holder_answers(void)
 	struct fuse_out_header reply;
 
 	do {
-		assert_int_equal(poll(&wait, 1, WAIT_MS), 1);
+		assert_int_equal(poll(&wait, 1, deadline_ms()), 1);
 		assert_int_equal(read(kernel, &reply, sizeof reply),
 				 sizeof reply);
 	} while (reply.unique != last_unique);

@@ -16,6 +16,7 @@
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/mount_internal.h"
+#include "tests/lib/deadline.h"
 
 /* Records the notifications to the kernel, in any order. A test can block
  * them. */
@@ -312,7 +313,7 @@ static void pages_expire_in_their_time(void **state)
 /* The threads sleep until the first time that was given. */
 static void an_expiry_can_be_brought_forward(void **state)
 {
-	enum { LATE_MS = 1000000000, LIMIT_SECONDS = 60 };
+	enum { LATE_MS = 1000000000 };
 	struct mount *m = *state;
 
 	invalidate_queue_add_delayed(&m->invalidations, 7, LATE_MS);
@@ -320,7 +321,7 @@ static void an_expiry_can_be_brought_forward(void **state)
 	invalidate_queue_add(&m->invalidations, 9);
 	await_calls(2);
 	invalidate_queue_add_delayed(&m->invalidations, 7, 0);
-	alarm(LIMIT_SECONDS); /* ends the test if it hangs */
+	alarm((unsigned)deadline_seconds()); /* ends the test if it hangs */
 	await_calls(3);
 	alarm(0);
 	assert_true(was_invalidated(7));

@@ -18,6 +18,7 @@
 
 #include "base/clock.h"
 #include "fs/mount/cache/read_ahead.h"
+#include "tests/lib/deadline.h"
 
 static const size_t MIB = READ_AHEAD_PIECE_BYTES;
 
@@ -350,7 +351,7 @@ static void memory_is_returned_without_a_further_call(void **state)
 	r = reader_of(2);
 	read_ahead_advise(ahead, &r.run, &r.attr, 2 * MIB, MIB,
 			  clock_ms() - READ_AHEAD_KEEP_MS);
-	for (int i = 0; i < 3000 && is_mapped(last_loaded); i++) {
+	for (int i = 0; i < deadline_ms() / 10 && is_mapped(last_loaded); i++) {
 		(void)poll(NULL, 0, 10);
 	}
 	assert_false(is_mapped(last_loaded));

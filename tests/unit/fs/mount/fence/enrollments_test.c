@@ -20,6 +20,7 @@
 #include "fs/mount/fence/ancestry.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/status/holdings.h"
+#include "tests/lib/deadline.h"
 
 #define OK(call) assert_int_equal(call, 0)
 
@@ -60,7 +61,7 @@ static NORETURN void be_link(int report, size_t length)
 		self = getpid();
 		CHECK(write(report, &self, sizeof self) == sizeof self);
 	} while (--length > 0 && fork() == 0);
-	alarm(100);
+	alarm((unsigned)deadline_seconds());
 	(void)wait(NULL);
 	for (;;) {
 		pause();

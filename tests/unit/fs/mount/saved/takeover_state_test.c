@@ -17,6 +17,7 @@
 #include <cmocka.h>
 
 #include "fs/mount/saved/takeover_state.h"
+#include "tests/lib/deadline.h"
 
 static struct takeover_state *takeover_state;
 
@@ -162,7 +163,7 @@ static NORETURN void rewrite_until_killed(void)
 	uint32_t slot = takeover_state_head(takeover_state)
 				->used[TAKEOVER_STATE_REQUESTS];
 
-	alarm(10);
+	alarm((unsigned)deadline_seconds());
 	for (uint8_t value = 0;; value++) {
 		takeover_state_put(
 			takeover_state, TAKEOVER_STATE_REQUESTS, &slot,

@@ -16,6 +16,7 @@
 #include "base/check.h"
 #include "base/thread.h"
 #include "fs/cli/scripts/supervise/descendants.h"
+#include "tests/lib/deadline.h"
 
 enum { HOPS_MAX = 10000, DEATHS = 100 };
 
@@ -39,7 +40,7 @@ static int setup_scan(void **state)
 
 static NORETURN void stay(void)
 {
-	alarm(60);
+	alarm((unsigned)deadline_seconds());
 	CHECK(write(ready[1], "", 1) == 1);
 	for (;;) {
 		pause();
