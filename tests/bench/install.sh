@@ -61,7 +61,7 @@ writes during
 goal=$(status_of "$lead" commit)
 began=$(milliseconds)
 node_start "$away"
-wait_for installed || fail "n$away did not install the state"
+DEADLINE=$WORK_DEADLINE wait_for installed || fail "n$away did not install the state"
 took=$(($(milliseconds) - began))
 wait_for caught_up || fail "n$away did not catch up"
 caught=$(($(milliseconds) - began))

@@ -32,7 +32,7 @@ set_delays() { # TAG MICROSECONDS_TO_N1 TO_N2 TO_N3
 	local figure value
 	echo "${*:2}" >&"${PROXY[1]}"
 	for _ in p50 p99 rate; do
-		read -r -t $((60 * SLOW)) -u "${PROXY[0]}" figure value _ ||
+		read -r -t "$DEADLINE" -u "${PROXY[0]}" figure value _ ||
 			fail "the proxy does not answer"
 		[[ $figure != *.p50 ]] || echo "floor round-trip-$1.p50 $value"
 	done

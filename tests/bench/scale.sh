@@ -12,8 +12,8 @@ CLUSTER_BASE=$(cd "$CLUSTER_BASE" && pwd) || exit 1
 . tests/bench/machine.sh
 
 measure() { # N SERIES SIZE: on the mount of node N
-	must at_length python3 -B tests/bench/scale_load.py "$2" "$3" \
-		"${MNT[$1]}" "${PID[$1]}" >>"$out/scale-$2"
+	must run_with_deadline $((2 * WORK_DEADLINE)) python3 -B tests/bench/scale_load.py \
+		"$2" "$3" "${MNT[$1]}" "${PID[$1]}" >>"$out/scale-$2"
 }
 
 series_alone() { # SERIES SIZE

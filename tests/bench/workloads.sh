@@ -10,7 +10,7 @@
 # runs once before, and all turns have its directory.
 
 # With --foreground, Ctrl-C reaches the command.
-bounded() { must timeout --foreground --kill-after=2 $((600 * SLOW)) "$@"; }
+bounded() { must timeout --foreground --kill-after=2 "$WORK_DEADLINE" "$@"; }
 program() { bounded "$BUILD/tests/bench/$1" "${@:2}"; }
 tagged() { sed "s/\./-$1./"; } # TAG: makes read.p50 into read-TAG.p50
 times_each() { awk -v factor="$1" '{ print factor * $1 }' <<<"$SECONDS_EACH"; } # FACTOR
@@ -96,8 +96,12 @@ nodes_rest() {
 }
 # Compactions must not run into the next measurement.
 settle() {
-	[ -z "$NODE" ] || wait_for nodes_rest ||
+	local end=$((SECONDS + 10))
+	until [ -z "$NODE" ] || nodes_rest; do
+		((SECONDS >= end)) || continue
 		echo "# note The nodes were still busy long after a row." >>"$FIGURES"
+		return
+	done
 }
 
 # --- Rows ---------------------------------------------------------------------
