@@ -7,6 +7,7 @@
 # All components are built, so that clang's warnings show here, too.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
+. tests/lib/sh/deadline.sh
 BUILD=${BUILD:-build}-fuzz
 SECONDS_EACH=${SECONDS_EACH:-600}
 SAN='-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all'
@@ -73,7 +74,7 @@ for name in "${targets[@]}"; do
 		[ ! -f "$seed" ] || cp "$seed" "$corpus/"
 	done
 	if "$BUILD/$name" -max_total_time="$SECONDS_EACH" -max_len=8192 \
-		-timeout=20 -rss_limit_mb=3000 -malloc_limit_mb=8 -print_final_stats=1 \
+		-timeout="$DEADLINE" -rss_limit_mb=3000 -malloc_limit_mb=8 -print_final_stats=1 \
 		-artifact_prefix="$BUILD/found/$name-" "$corpus" \
 		>"$BUILD/$name.log" 2>&1; then
 		echo "ok $name: $(sed -n 's/^stat::number_of_executed_units: *//p' \

@@ -8,6 +8,7 @@ cd "$(dirname "$0")/../.." || exit 1
 for tool in flake8 mypy; do
 	command -v "$tool" >/dev/null || { echo "$tool is not installed"; exit 77; }
 done
+export MYPYPATH=tests/lib/python
 status=0
 flake8 --isolated --max-line-length=100 tests packaging || status=1
 for directory in tests/bench tests/posix/{checker,comparison} tests/cluster/playground packaging; do

@@ -65,7 +65,7 @@ mount --mkdir -o loop,nosuid "$CLUSTER_DIR/disk/image" "$CLUSTER_DIR/local" ||
 export CLUSTER_DIR
 must python3 tests/posix/comparison/judge_test.py "$CLUSTER_DIR/local"
 cluster_start
-must wait_for mkdir -p "${MNT[1]}/lease"
+must in_time mkdir "${MNT[1]}/lease"
 
 must mkfifo "$CLUSTER_DIR"/{requests,replies}
 cluster_state "processes $CLUSTER_DIR/local"

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.." || exit 1
 
 play() { # GROUP [OPTION...]
 	note "$*"
-	SOLO_OPTIONS=(--timeout 60 "${@:2}")
+	SOLO_OPTIONS=(--timeout 3600 "${@:2}")
 	solo_start FAKE_KV_FAULTS="$CLUSTER_DIR/faults"
 	run_cases "$TOP/tests/posix/failed_calls.py" "$1"
 	solo_stop
@@ -24,14 +24,16 @@ READS=local play order
 READS=local play order --hard
 
 note "a stop ends a call that waits, long before its deadline"
-SOLO_OPTIONS=(--timeout 600)
+SOLO_OPTIONS=(--timeout 3600)
 is_waiting() { ctl 1 metrics | grep -q 'resource_used{resource="waiting_bytes"} [1-9]'; }
 solo_start
 : >"$CLUSTER_DIR/cut"
 mkdir d 2>/dev/null &
 caller=$!
 must wait_for is_waiting
-solo_stop
+cd "$TOP" || exit 1
+must node_stop 1
+! node_is_mounted 1 && [ ! -e "${DATA[1]}/control" ] || fail "the mount or the socket is left"
 ! wait "$caller" || fail "the call has succeeded without a quorum"
 
 note "a daemon that may not mount says so"

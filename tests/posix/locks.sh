@@ -251,7 +251,7 @@ many_waiters_hold_up_nothing() {
 	local i crowd=()
 	does a try flock ex
 	for ((i = 0; i < 70; i++)); do # more than the daemon has threads
-		flock -w $((60 * SLOW)) 9 9<"${MNT[there]}/$file" &
+		flock -w "$DEADLINE" 9 9<"${MNT[there]}/$file" &
 		crowd+=($!)
 	done
 	must wait_for waiters_are "$there" 70

@@ -14,7 +14,7 @@ cd "$(dirname "$0")/../.." || exit 1
 command -v ganesha.nfsd >/dev/null || skip "needs nfs-ganesha and nfs-ganesha-vfs"
 command -v nfs-ls >/dev/null || skip "needs libnfs-utils"
 guard_begin 3
-cluster_start --timeout 30
+cluster_start --timeout "$DEADLINE"
 ganesha_start
 GANESHA=$GANESHA run_cases tests/posix/nfs.py
 ganesha_stop

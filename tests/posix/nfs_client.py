@@ -9,7 +9,8 @@ import os
 from contextlib import contextmanager
 from ctypes import byref, c_int, c_uint64, c_void_p
 
-from cases import LIBC, SLOW, checked
+from cases import LIBC, checked
+from deadline import DEADLINE
 
 WRITE_BYTES_MAX = 2048  # libnfs 4.0 cannot make much longer writes with NFSv4
 
@@ -39,7 +40,7 @@ class Client:
     def __init__(self):
         enter_network_of(os.environ["GANESHA"])
         self.context = c_void_p(LIBNFS.nfs_init_context())
-        LIBNFS.nfs_set_timeout(self.context, 20_000 * SLOW)
+        LIBNFS.nfs_set_timeout(self.context, 1000 * DEADLINE)
         self.call("set_version", c_int(4))
         self.call("mount", b"127.0.0.1", b"/tree")
 

@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 SCRIPTS=(
-	posix/semantics posix/sqlite posix/single_node posix/atomic posix/locks posix/checker
+	posix/{semantics,sqlite,single_node,mount_time,atomic,locks,checker}
 	cluster/coherence/{read_methods,databases,overwrites} cluster/inotify/inotify
 	cluster/takeover/{takeover,late,dead_mount} cluster/scripts/run
 	cluster/locks/hard_locks cluster/faults/hard_readers
@@ -22,8 +22,8 @@ SCRIPTS=(
 
 passes() { # SCRIPT: prints all of its output if it fails, or else what it skips
 	local output=$TMPDIR/output rc=0
-	SINGLE=1 STORIES=3 at_length "tests/$1.sh" >"$output" 2>&1 ||
-		rc=$?
+	SINGLE=1 STORIES=3 run_with_deadline $((WORK_DEADLINE + 60 * ${MINUTES:-0})) \
+		"tests/$1.sh" >"$output" 2>&1 || rc=$?
 	if [ "$rc" = 0 ]; then
 		echo "ok $1"
 		[ -z "${MINUTES:-}" ] || cat "$output"
@@ -43,7 +43,7 @@ if [ "${1:-}" != in-guest ]; then
 	# The system's own programs start faster than wrappers in the user's PATH.
 	PATH=/usr/sbin:/usr/bin:/sbin:/bin exec tests/lib/sh/emulate.sh env SLOW=3 \
 		BUILD="$BUILD" RAFTFS_BUILD="$RAFTFS_BUILD" ONLY="${SCRIPTS[*]}" \
-		MINUTES="${MINUTES:-}" tests/posix/old_kernel.sh in-guest
+		DEADLINE="$DEADLINE" MINUTES="${MINUTES:-}" tests/posix/old_kernel.sh in-guest
 fi
 
 unset ONLY

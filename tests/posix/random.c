@@ -24,12 +24,12 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "tests/lib/deadline.h"
 #include "tests/posix/random.h"
 
 enum {
 	PLAYERS = 8,
 	SHRINK_SECONDS_MAX = 90,
-	STEP_SECONDS_MAX = 60, /* then a signal ends the call with EINTR */
 	PAUSE_SECONDS = LIMIT_ORPHAN_MS / 1000 + 4,
 };
 
@@ -118,7 +118,7 @@ static bool differs(struct run *r)
 		if (r->steps[i].call == CALL_PAUSE) {
 			pause_run();
 		}
-		alarm(STEP_SECONDS_MAX);
+		alarm((unsigned)deadline_seconds()); /* ends it with EINTR */
 		r->seen[i] = calls_apply(&r->steps[i]);
 		alarm(0);
 		r->expected = model_apply(&r->steps[i], &r->seen[i]);

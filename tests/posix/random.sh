@@ -18,7 +18,8 @@ compare() { # SEED COUNT OMIT
 	kernel_allows 6 6 "random steps with shared maps" || omit+=' no-maps'
 	echo "$2 seeds from $1, leaving out: ${omit:-nothing}"
 	# shellcheck disable=SC2086 # omissions are words
-	at_length "$random" "${MNT[l]}" "${MNT[f]}" "$1" "$2" $omit ||
+	run_with_deadline $((WORK_DEADLINE + $2 * DEADLINE)) \
+		"$random" "${MNT[l]}" "${MNT[f]}" "$1" "$2" $omit ||
 		fail "repeat the seed with: SEED=N COUNT=1 OMIT='$omit' tests/posix/random.sh"
 }
 

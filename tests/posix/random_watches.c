@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FIRST_EVENT_MS_MAX = 60000 };
+#include "tests/lib/deadline.h"
 
 static int queues[MOUNTS];
 
@@ -51,7 +51,7 @@ void watches_start(const int roots[MOUNTS])
 		if (futimens(roots[(i + 1) % MOUNTS], NULL) != 0) {
 			err(2, "futimens");
 		}
-		if (poll(&event, 1, FIRST_EVENT_MS_MAX) != 1) {
+		if (poll(&event, 1, deadline_ms()) != 1) {
 			errx(2, "a watch on mount %d hears no remote change",
 			     i);
 		}

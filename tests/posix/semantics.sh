@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../.." || exit 1
 keeps_promises() { # N
 	local rc=0
 	must mkdir "${MNT[$1]}/posix$1"
-	timeout $((120 * SLOW)) "$BUILD/tests/posix/semantics" \
+	at_length "$BUILD/tests/posix/semantics" \
 		"${MNT[$1]}/posix$1" raftfs >"$CLUSTER_DIR/out" 2>&1 || rc=$?
 	grep -v '^ok' "$CLUSTER_DIR/out"
 	[ "$rc" = 0 ] || fail "on n$1"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* semantics_data.c - reading, writing, sizes, open files that lost their name.
  */
-#include <poll.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 
@@ -63,13 +62,10 @@ static void opening_with_truncation_empties(void)
 	TRUE(stat_of("f").st_size == 0);
 	EXPECT(0, close(fd));
 
-	/* Without a write or a sync, the file is empty soon after the close. */
+	/* Without a write or a sync, the close empties the file. */
 	GIVEN_FILE("f", "old content");
 	fd = open("f", O_WRONLY | O_TRUNC);
 	EXPECT(0, close(fd));
-	for (int i = 0; i < 200 && stat_of("f").st_size != 0; i++) {
-		poll(NULL, 0, 10);
-	}
 	TRUE(stat_of("f").st_size == 0);
 
 	GIVEN_FILE("f", "old content");

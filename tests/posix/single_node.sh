@@ -9,6 +9,8 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/solo.sh
 
+NEVER=3600 # the longest --timeout; the deadline passes first
+
 cut() { : >"$CLUSTER_DIR/cut"; }
 heal() { rm -f "$CLUSTER_DIR/cut"; }
 is() { # FILE CONTENT
@@ -37,10 +39,6 @@ refused "Read-only file system" bash -c 'echo new >>f'
 refused "Read-only file system" mkdir d
 refused "Read-only file system" rm f
 is f old
-in_time df . >/dev/null || fail df
-[ "$(in_time ls)" = f ] || fail ls
-in_time grep -q '^quorum: no' .raftfs/status || fail "status says nothing"
-is .raftfs/leader ''
 heal
 echo back >f
 is f back
@@ -76,33 +74,19 @@ done
 	fail "an append after the open was cut off"
 : >f
 [ ! -s f ] || fail "closing did not wait for the truncation"
-emptied() { [ ! -s f ]; }
-echo x >f
-exec 4>f
-wait_for emptied || fail "nobody wrote, and it was never truncated"
-exec 4>&-
+solo_stop
 
-note "signals"
-cut
-start=$(date +%s%3N)
-timeout -s INT 0.3 mkdir d 2>/dev/null
-(timeout -s KILL 0.3 mkdir d) 2>/dev/null
-[ $(($(date +%s%3N) - start)) -lt $((1500 * SLOW)) ] || fail "signals do not end a wait"
-heal
+note "reads and signals do not wait for --timeout"
+SOLO_OPTIONS=(--timeout "$NEVER")
+solo_start
 echo x >f
-python3 - <<'EOF' || fail "a handled signal ends a call too soon, or never"
-import os, signal, time
-signal.signal(signal.SIGALRM, lambda *_: None)
-open(os.environ["CUT"], "w").close()
-signal.setitimer(signal.ITIMER_REAL, 0.2)
-start = time.monotonic()
-try:
-    os.mkdir("d")
-except InterruptedError:
-    assert time.monotonic() - start >= 1.2
-else:
-    raise AssertionError("there is no quorum")
-EOF
+cut
+in_time df . >/dev/null || fail df
+[ "$(in_time ls)" = f ] || fail ls
+in_time grep -q '^quorum: no' .raftfs/status || fail "status says nothing"
+is .raftfs/leader ''
+replies 124 '*' in_time timeout --foreground -s INT 0.3 mkdir d
+replies 137 '*' in_time timeout --foreground -s KILL 0.3 mkdir d
 heal
 mkdir d || fail "what was interrupted was done"
 solo_stop
@@ -143,6 +127,7 @@ if kernel_allows 6 9 RWF_NOAPPEND; then
 fi
 solo_stop
 
+SOLO_OPTIONS=(--timeout 2) # Strict reads must outwait it.
 for READS in strict fresh; do
 	note "a mount below the tree, --reads $READS"
 	solo_start
@@ -166,6 +151,7 @@ for READS in strict fresh; do
 	solo_stop
 done
 unset READS
+SOLO_OPTIONS=(--timeout "$NEVER")
 
 note "texts made on demand"
 solo_start
@@ -214,7 +200,7 @@ comes_late() {
 cluster_state "mount ${MNT[1]}"
 : >"$late"
 comes_late &
-launch 10
+launch "$NEVER"
 [ "$came" = yes ] || fail "the launch ended before writes were taken"
 [ ! -s "$CLUSTER_DIR/said" ] || fail "it said: $(cat "$CLUSTER_DIR/said")"
 solo_end

@@ -19,8 +19,7 @@ UNFINISHED="PRAGMA cache_size=2; BEGIN IMMEDIATE; UPDATE total SET n = -1;
 writers=() connection_pid=() connection_fd=()
 
 sql() { # N [STATEMENTS]: without statements it reads stdin
-	in_time sqlite3 -bail -cmd ".timeout $((50000 * SLOW))" \
-		"${MNT[$1]}/$DB" "${@:2}"
+	in_time sqlite3 -bail -cmd ".timeout $((1000 * DEADLINE))" "${MNT[$1]}/$DB" "${@:2}"
 }
 transactions() { # WRITER
 	local i
@@ -142,7 +141,7 @@ a_suspended_node_cannot_damage_the_wal() {
 command -v sqlite3 >/dev/null || skip "needs sqlite3"
 cluster_begin 3
 OUTPUT=$CLUSTER_DIR/connection
-NODE_OPTIONS="--session-timeout 5 --timeout 20"
+NODE_OPTIONS="--session-timeout $((2 * SLOW)) --timeout $DEADLINE"
 cluster_start
 DB=journal.db
 four_writers_on_two_nodes

@@ -66,8 +66,7 @@ both() { # WHAT COMMAND
 	(cd "$local" && bash -c "$2") >"$CLUSTER_DIR/out.local" 2>&1 ||
 		fail "$1: wrong by itself: $(tail -n 3 "$CLUSTER_DIR/out.local")"
 	start=$(milliseconds)
-	(cd "$there" && timeout $((300 * SLOW)) bash -c "$2") \
-		>"$CLUSTER_DIR/out.there" 2>&1 ||
+	(cd "$there" && at_length bash -c "$2") >"$CLUSTER_DIR/out.there" 2>&1 ||
 		fail "$1: $(tail -n 5 "$CLUSTER_DIR/out.there")"
 	cmp -s "$CLUSTER_DIR/out.local" "$CLUSTER_DIR/out.there" || {
 		diff "$CLUSTER_DIR/out.local" "$CLUSTER_DIR/out.there" |

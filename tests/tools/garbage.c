@@ -4,7 +4,7 @@
  *   garbage ADDRESS PORT
  *
  * Each case opens a connection, sends its bytes and expects the daemon to
- * close it within CLOSE_MS. Exit code 1 when one is left open. */
+ * close it before the deadline. Exit code 1 when one is left open. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
@@ -17,8 +17,9 @@
 #include "base/bytes.h"
 #include "base/frame.h"
 #include "base/limits.h"
+#include "tests/lib/deadline.h"
 
-enum { CLOSE_MS = 10000, RANDOM_ROUNDS = 200 };
+enum { RANDOM_ROUNDS = 200 };
 
 static struct sockaddr_in address;
 
@@ -51,7 +52,7 @@ static int closes(const char *what, const void *data, size_t size, bool end)
 		shutdown(p.fd, SHUT_WR);
 	}
 	for (;;) {
-		if (poll(&p, 1, CLOSE_MS) == 0) {
+		if (poll(&p, 1, deadline_ms()) == 0) {
 			printf("%s: the connection stays open\n", what);
 			close(p.fd);
 			return 1;

@@ -3,8 +3,8 @@
  *
  *   history setup DIRECTORY WRITERS            make the files of a round
  *   history write DIRECTORY WRITER WRITERS NODE SEED SECONDS LEAST KEPT
- *       for SECONDS, and on until LEAST changes are acknowledged, for 20 s
- *       more at most; KEPT/w<WRITER> appears when it is complete
+ *       for SECONDS, and on until LEAST changes are acknowledged, for half
+ *       the deadline at most; KEPT/w<WRITER> appears when it is complete
  *   history watch STATUS NODE WRITERS KEPT
  *       print when NODE was cut off, as lines "NODE FROM UNTIL", until all
  *       the writers have ended
@@ -29,13 +29,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/lib/deadline.h"
 #include "tests/tools/token.h"
 
 enum { REGISTERS = 3, LOGS = 2, PLACES = 4, TAIL_BYTES_MAX = 4 << 20 };
 enum { PATH_BYTES_MAX = 4096 };
-
-/* On a busy machine, few changes complete within the time of a round. */
-static const int64_t late_ns_max = 20000000000;
 
 struct writer {
 	const char *directory;
@@ -354,9 +352,12 @@ static void run_one(struct writer *w, struct event *e)
 	event_print(w->out, e);
 }
 
+/* On a busy machine, few changes complete within the time of a round. The writer
+ * gives up before its caller takes it for hung. */
 static bool goes_on(const struct writer *w)
 {
 	int64_t late_ns = now_ns() - w->end_ns;
+	int64_t late_ns_max = (int64_t)deadline_ms() * 1000000 / 2;
 
 	return late_ns < 0 || (w->changes < w->least && late_ns < late_ns_max);
 }

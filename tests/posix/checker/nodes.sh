@@ -65,17 +65,26 @@ kill_with_guard() {
 	node_kill9 "$1" 2>/dev/null
 	wait_for flock --nonblock "${DATA[$1]}/lock" true || fail "n$1 keeps its data"
 }
-stop() { SLOW=$((6 * SLOW)) node_stop "$1" || fail "n$1 exits with an error"; }
+stop() { node_stop "$1" || fail "n$1 exits with an error"; }
 start() { launch "$1" && comes_back "$1"; }
 upgrade() { ctl "$1" upgrade && comes_back "$1"; } # It may be refused in an outage.
 freeze_daemon() { freeze "$(daemon_of "$1")"; }
 thaw_daemon() { must kill -CONT "$(daemon_of "$1")"; }
 transfer() { ctl "$1" transfer "n$1" >/dev/null 2>&1; }
 
+# Another fault may keep a fault from taking effect, so this wait may end without a failure.
+try_for() { # SECONDS COMMAND...
+	local end=$(($(milliseconds) + 1000 * $1 * SLOW))
+	until "${@:2}"; do
+		(($(milliseconds) < end)) || return 1
+		sleep 0.03 # between two looks
+	done
+}
+
 # The log keeps up to 64 MiB and one segment for a node that is away.
 outrun_log() { # N: a node that is not away
-	wait_for has_quorum "$1" &&
-		in_time dd if=/dev/zero bs=512K count=200 status=none of="${MNT[$1]}/ballast" &&
+	try_for 10 has_quorum "$1" && timeout --kill-after=2 $((20 * SLOW)) \
+		dd if=/dev/zero bs=512K count=200 status=none of="${MNT[$1]}/ballast" &&
 		ctl "$1" rm /ballast
 }
 snapshots_installed() { ctl_status_of "$1" snapshots-installed; }
@@ -84,7 +93,7 @@ resize_disk() { must mount -o "remount,size=$2k" "${DATA[$1]}"; } # N KIB
 disk_is_low() { [[ $(ctl_status_of "$1" disk) = *full* ]]; }
 fill_disk() {
 	resize_disk "$1" $(($(df --output=used "${DATA[$1]}" | tail -n 1) + 16 * 1024))
-	wait_for disk_is_low "$1"
+	try_for 2 disk_is_low "$1"
 }
 free_disk() { resize_disk "$1" $((DISK_MIB * 1024)); }
 limit_directory() { ctl "$1" limits --bytes "$2" "/$LIMITED" >/dev/null; } # N SIZE

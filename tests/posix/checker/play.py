@@ -17,13 +17,13 @@ from dataclasses import dataclass, field, replace
 from typing import Callable, Optional
 
 import process
+from deadline import DEADLINE
 from history import NEVER, Call, Finding, History, Process
-from nodes import SLOW, Broken, Nodes
+from nodes import Broken, Nodes
 from plan import FILES, NODES, Plan, Program, Step
 
 USERS = (1234, 65534)
 PATIENCE_SECONDS = 0.1  # for a call that has a reason to wait
-HANG_SECONDS = 60 * SLOW
 SERIALS = itertools.count(1)
 SIGNALS = {"Bus error": "SIGBUS", "Segmentation fault": "SIGSEGV", "Aborted": "SIGABRT"}
 
@@ -229,7 +229,7 @@ class Player:
         for puppet in self.alive():
             puppet.send("exit")
         self.actors.clear()
-        deadline = time.monotonic() + HANG_SECONDS
+        deadline = time.monotonic() + DEADLINE
         while not await self.until(lambda: not self.alive(), 3 * PATIENCE_SECONDS):
             born = [puppet for puppet in self.alive() if puppet.writer]
             if born and all(puppet.may_wait_for_a_lock() for puppet in born):
@@ -251,7 +251,7 @@ class Player:
     async def perform(self, actor: str, *calls: str) -> None:
         for call in calls:
             puppet = self.issue(actor, *call.split())
-        if not await self.until(lambda: not puppet.queue, HANG_SECONDS):
+        if not await self.until(lambda: not puppet.queue, DEADLINE):
             raise asyncio.TimeoutError
 
     def names(self) -> list[str]:
@@ -263,7 +263,7 @@ class Player:
 
     async def read_database(self, node: int, name: str) -> None:
         """The node that had the database before may not have let go of it yet."""
-        deadline = time.monotonic() + HANG_SECONDS
+        deadline = time.monotonic() + DEADLINE
         while time.monotonic() < deadline:
             count = len(self.calls)
             await self.perform(f"z{node}", f"connect {name} full", f"query {name}",

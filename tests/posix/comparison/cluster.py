@@ -11,6 +11,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
+from deadline import DEADLINE
 from story import NODES, SLOW, Fault
 
 DIRECTORY = Path(os.environ["CLUSTER_DIR"])
@@ -41,7 +42,7 @@ def shell(function: str, node: int) -> None:
 
 def with_quorum(action: Callable[[], T]) -> T:
     """Repeat an action of the test itself, never a step, until an outage is over."""
-    deadline = time.monotonic() + 120 * SLOW
+    deadline = time.monotonic() + DEADLINE
     while True:
         try:
             return action()

@@ -16,9 +16,10 @@ from typing import NamedTuple
 import cluster
 import mounted
 from cluster import MOUNTS, Trouble
+from deadline import WORK_DEADLINE
 from draw import Author, draw_fault
 from judge import Judge, Verdict
-from story import HEALED, MARKS, READY, SLOW, STRUCK, Event, Fault, Story, parse
+from story import HEALED, MARKS, READY, STRUCK, Event, Fault, Story, parse
 
 
 def setting(name: str, default: int) -> int:
@@ -27,7 +28,6 @@ def setting(name: str, default: int) -> int:
 
 MINUTES = setting("MINUTES", 0)
 STORIES = setting("STORIES", 24 if MINUTES else 8)
-ROUND_SECONDS_MAX = 300 * SLOW
 FORK = multiprocessing.get_context("fork")
 ARRIVALS = FORK.Semaphore(0)
 REACHED = {mark: FORK.Event() for mark in MARKS}
@@ -89,14 +89,14 @@ class Runner:
         for mark in MARKS:
             REACHED[mark].clear()
         playing = [self.pool.apply_async(play, (next(self.names), story)) for story in stories]
-        if not all(ARRIVALS.acquire(timeout=ROUND_SECONDS_MAX) for _ in stories):
+        if not all(ARRIVALS.acquire(timeout=WORK_DEADLINE) for _ in stories):
             raise RuntimeError("a story hangs before its fault")
         if "cut" in fault.kind:
             cluster.ask_for_lease(fault.node)
         REACHED[READY].set()
         troubles = cluster.inflict(fault, REACHED[STRUCK].set)
         REACHED[HEALED].set()
-        records = [each.get(ROUND_SECONDS_MAX) for each in playing]
+        records = [each.get(WORK_DEADLINE) for each in playing]
         troubles += self.observer.collect()
         verdicts = self.pool.starmap(judge, [(record, troubles) for record in records])
         return [Trial(fault, story, record.events, verdict)

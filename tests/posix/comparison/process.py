@@ -12,14 +12,14 @@ from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 
 from calls import CALLS, LIBC, checked, open_file
+from deadline import DEADLINE
 from programs import PRELUDE
-from story import SLOW, Result, Step
+from story import Result, Step
 from tree import CONTAINER, USER, show_bytes
 
 CLONE_NEWUSER = 0x10000000
 PR_SET_DUMPABLE = 4
 CLOSED = 999  # stands for a descriptor whose open has failed, or was removed by shrinking
-HANG_SECONDS = 120 * SLOW
 
 
 def run_program(command: str) -> Result:
@@ -93,8 +93,8 @@ class Process:
 
     def run(self, step: Step, with_signals: bool = False) -> Result:
         self.child.send(step.line)
-        deadline, interval = time.monotonic() + HANG_SECONDS, 0.001
-        while not self.child.poll(interval if with_signals else HANG_SECONDS):
+        deadline, interval = time.monotonic() + DEADLINE, 0.001
+        while not self.child.poll(interval if with_signals else DEADLINE):
             if time.monotonic() > deadline:
                 os.killpg(self.pid, signal.SIGKILL)
                 raise RuntimeError(f"this step hangs: {step.line}")
