@@ -69,7 +69,7 @@ overwrite_and_read() { # WRITER HOW
 	echo "1001 $filler 1001" >"${MNT[$1]}/$file"
 	: >"$CLUSTER_DIR/slow"
 	for ((i = 1; i <= NODES; i++)); do
-		in_time bash -c "$(declare -f reader); reader \"\$1\"" \
+		at_length bash -c "$(declare -f reader); reader \"\$1\"" \
 			_ "${MNT[i]}/$file" >"$CLUSTER_DIR/reader.$i" &
 		pids+=($!)
 	done

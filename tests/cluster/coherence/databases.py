@@ -13,7 +13,8 @@ from contextlib import ExitStack, contextmanager
 
 import lmdb
 
-from cases import CLUSTER, NODES, SLOW, Map, attempt, error_of, frozen, play_all, run
+from cases import CLUSTER, NODES, Map, attempt, error_of, frozen, play_all, run
+from deadline import DEADLINE, SLOW
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
@@ -29,7 +30,7 @@ def program():
 
 
 def does(process, function, *arguments):
-    return process.submit(function, *arguments).result(60 * SLOW)
+    return process.submit(function, *arguments).result(DEADLINE)
 
 
 def close():
@@ -58,7 +59,7 @@ def lock_lost(path, node=CONTAINED):
     """The block runs while the node is suspended, and after its session has ended."""
     session = node.status("session")
     with frozen(node.daemon()):
-        wait_for("the lock is lost", lambda: is_unlocked(SECOND / path), 20 * SLOW)
+        wait_for("the lock is lost", lambda: is_unlocked(SECOND / path))
         yield
     wait_for("the node has a new session",
              lambda: node.status("session") not in (session, "0", "none"))
@@ -161,7 +162,7 @@ def suspended_node_cannot_damage_lmdb(directory):
             does(successor, lmdb_add, b"successor", 1)
         content = (SECOND / directory / "data.mdb").read_bytes()
         # A failed read of its maps ends the program with SIGBUS.
-        if loser.submit(lmdb_commit).exception(60 * SLOW) is None:
+        if loser.submit(lmdb_commit).exception(DEADLINE) is None:
             raise Wrong("the node that has lost its lock still commits")
         if (SECOND / directory / "data.mdb").read_bytes() != content:
             raise Wrong("the node that has lost its lock has changed the database")
@@ -227,7 +228,7 @@ def berkeley_load(home, writer, name):
     """Return the exit code."""
     rows = "".join(f"{writer} {i}\n{'x' * 200}\n" for i in range(ROWS))
     return subprocess.run(["db5.3_load", "-h", home, "-T", "-t", "btree", name], input=rows,
-                          text=True, check=False, timeout=20 * SLOW).returncode
+                          text=True, check=False, timeout=DEADLINE).returncode
 
 
 def berkeley_add(home, writer, name="rows.db"):
@@ -320,7 +321,7 @@ def sql(statements, path=None):
     global database
     try:
         if path is not None:
-            database = sqlite3.connect(path, isolation_level=None, timeout=30 * SLOW)
+            database = sqlite3.connect(path, isolation_level=None, timeout=DEADLINE)
         return [database.execute(one).fetchall() for one in statements.split(";")][-1]
     except sqlite3.Error as error:
         return str(error)

@@ -14,7 +14,7 @@ PATH=/usr/bin:$PATH # the Python for which Debian installs modules
 python3 -c 'import lmdb' 2>/dev/null || skip "needs python3-lmdb"
 command -v db5.3_load >/dev/null || skip "needs db5.3-util"
 guard_begin 3
-TIMEOUTS=(--timeout 30 --session-timeout 5)
+TIMEOUTS=(--timeout "$DEADLINE" --session-timeout $((2 * SLOW)))
 unequal_cluster_start "${TIMEOUTS[@]}"
 run_cases tests/cluster/coherence/databases.py
 must node_stop 1

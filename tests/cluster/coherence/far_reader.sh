@@ -14,7 +14,7 @@ NODE_PORT=7421
 set_round_trip_of_n3() { # MS
 	echo "0 0 $(($1 * 1000))" >&"${PROXY[1]}"
 	for _ in 1 2 3; do
-		read -r -t $((60 * SLOW)) -u "${PROXY[0]}" _ || fail "the proxy does not answer"
+		read -r -t "$DEADLINE" -u "${PROXY[0]}" _ || fail "the proxy does not answer"
 	done
 }
 n1_leads() { [ "$(status_of 1 role)" = leader ] || { ctl 1 transfer n1 && false; }; }

@@ -18,8 +18,8 @@ from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
 
-from cases import (BUILD, CLUSTER, LIBC, LONG, NODES, PAGE, SLOW, Map, checked, error_of,
-                   play_all, run)
+from cases import BUILD, CLUSTER, LIBC, LONG, NODES, PAGE, Map, checked, error_of, play_all, run
+from deadline import SLOW
 from file_handles import handle_at, opened_by_handle
 from takeover_client import Wrong, expect
 

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cases.sh
 
 guard_begin 4
-NODE_OPTIONS+=" --timeout 60 --session-timeout 60"
+NODE_OPTIONS+=" --timeout $DEADLINE --session-timeout 1h"
 for i in 1 2 3; do
 	node_launch "$i"
 done

@@ -18,9 +18,10 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from deadline import SLOW
+
 CLUSTER = Path(sys.argv[1])
 PIDS = {f"n{n}": int(pid) for n, pid in enumerate(sys.argv[4:], 1)}
-SLOW = int(os.environ["SLOW"])
 USER = 1234
 TRUNCATE_SECONDS = 0.1  # LIMIT_TRUNCATE_MS
 ACL = "system.posix_acl_access"

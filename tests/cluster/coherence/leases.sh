@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 cases() { # GROUP N: N is the node that reads first
-	SLOW=$SLOW RAFTFSCTL=$RAFTFSCTL at_length \
+	RAFTFSCTL=$RAFTFSCTL at_length \
 		python3 tests/cluster/coherence/leases.py "$CLUSTER_DIR" "$1" "$2" "${PID[@]}" ||
 		fail "$1"
 }
@@ -18,7 +18,7 @@ command -v setfacl >/dev/null || skip "setfacl is not installed"
 	CLUSTER_BASE=${CLUSTER_BASE:-/dev/shm}
 cluster_begin 3
 chmod 711 "$CLUSTER_DIR" # a user without rights must reach the mount
-NODE_OPTIONS+=" --timeout 30"
+NODE_OPTIONS+=" --timeout $DEADLINE"
 cluster_start --reads fresh
 cases changes 1
 l=$(the_leader) && f=$(follower "$l") || exit 1

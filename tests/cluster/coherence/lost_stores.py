@@ -15,8 +15,9 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
-from cases import (LONG, NODES, PAGE, SLOW, Map, Node, NotReached, attempt, error_of, frozen,
-                   play_all, run, write_at)
+from cases import (LONG, NODES, PAGE, Map, Node, NotReached, attempt, error_of, frozen, play_all,
+                   run, write_at)
+from deadline import DEADLINE
 from takeover_client import Wrong, expect, opened, wait_for
 
 HERE, THERE, THIRD = NODES
@@ -31,7 +32,7 @@ class Program(ProcessPoolExecutor):
 
     def does(self, function: Callable[..., Any], *arguments: Any) -> Any:
         try:
-            return self.submit(function, *arguments).result(60 * SLOW)
+            return self.submit(function, *arguments).result(DEADLINE)
         except BrokenProcessPool:
             return "killed"
 
@@ -208,7 +209,7 @@ def map_of_an_exited_parent(directory: Path, has_the_lock: bool) -> None:
     if has_the_lock:
         does(lock, HERE / directory / "lock")
     else:
-        job = int(run("sh", "-c", 'exec 9>"$0"; flock 9; sleep 60 >&- 2>&- & echo $!',
+        job = int(run("sh", "-c", 'exec 9>"$0"; flock 9; sleep "$DEADLINE" >&- 2>&- & echo $!',
                       HERE / directory / "lock"))
     lose_lock(directory)
     if has_the_lock:

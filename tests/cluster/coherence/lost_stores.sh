@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 kernel_allows 6 6 "shared maps of ordinary files" || exit 0
 CLUSTER_NET=netns
 guard_begin 3
-NODE_OPTIONS+=" --timeout 3 --session-timeout 3"
+NODE_OPTIONS+=" --timeout $((2 * SLOW)) --session-timeout $((2 * SLOW))"
 node_launch 1 --hard
 node_launch 2 --hard
 node_launch 3

@@ -19,11 +19,11 @@ must mkdir -p "$CLUSTER_DIR"/many/{1..7} "$CLUSTER_DIR/site/keys"
 must touch "$CLUSTER_DIR"/many/{1..7}/{1..600} "$CLUSTER_DIR/site/keys/key"
 puppet_python p "$f" tests/cluster/coherence/open_files.py "${MNT[f]}"
 note "open 4200 files in /named, and as many in /deleted"
-must in_time xargs -P 2 -n 1 "$RAFTFSCTL" --data "${DATA[l]}" \
+must at_length xargs -P 2 -n 1 "$RAFTFSCTL" --data "${DATA[l]}" \
 	apply "$CLUSTER_DIR/many" <<<'/named /deleted'
 does p open named
 does p open deleted
-must in_time xargs -P 7 -n 1 rm -r < <(printf '%s\n' "${MNT[l]}"/deleted/*)
+must at_length xargs -P 7 -n 1 rm -r < <(printf '%s\n' "${MNT[l]}"/deleted/*)
 
 note "replace a directory, and change the leader"
 must ctl "$l" apply "$CLUSTER_DIR/site" /site

@@ -15,7 +15,7 @@ wanted() { [ "${PART:-$1}" = "$1" ]; }
 
 guard_begin 3
 chmod 711 "$CLUSTER_DIR" # other users must reach the mounts
-unequal_cluster_start --timeout 60 --session-timeout 60
+unequal_cluster_start --timeout "$DEADLINE" --session-timeout 1h
 # The first part searches the journal hundreds of times, and the second one fills it.
 ! wanted echo || run_cases tests/cluster/coherence/overwrites_echo.py
 ! wanted async || run_cases tests/cluster/coherence/overwrites_async.py

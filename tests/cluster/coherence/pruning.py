@@ -5,7 +5,8 @@ import os
 import select
 from pathlib import Path
 
-from cases import CLUSTER, LIBC, NODES, SLOW, checked, play_all
+from cases import CLUSTER, LIBC, NODES, checked, play_all
+from deadline import DEADLINE
 from takeover_client import expect, opened, wait_for
 
 HERE, THERE, _ = NODES
@@ -49,7 +50,7 @@ def only_unused_inodes_are_evicted(directory: Path) -> None:
     expect("the working directory", Path.cwd(), here / "cwd")
     for name in "unused", "watched":
         (there / name).write_text("new")
-    expect("an event", select.select([watch], [], [], 20 * SLOW)[0], [watch])
+    expect("an event", select.select([watch], [], [], DEADLINE)[0], [watch])
     expect("the evicted file", (here / "unused").read_text(), "new")
 
 

@@ -11,5 +11,5 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 kernel_allows 6 18 "the pruning of inodes" || exit 0
 guard_begin 3
-must cluster_start --timeout 30
+must cluster_start --timeout "$DEADLINE"
 run_cases tests/cluster/coherence/pruning.py

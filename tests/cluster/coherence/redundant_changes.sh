@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cases.sh
 
 guard_begin 3
-NODE_OPTIONS+=" --timeout 3 --session-timeout 3"
+NODE_OPTIONS+=" --timeout $((2 * SLOW)) --session-timeout $((2 * SLOW))"
 node_launch 1 --reads local --hard
 node_launch 2
 node_launch 3

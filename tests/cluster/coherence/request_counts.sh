@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cases.sh
 
 guard_begin 1
-NODE_OPTIONS+=" --timeout 60"
+NODE_OPTIONS+=" --timeout $DEADLINE"
 # shellcheck disable=SC2119 # no options
 cluster_start
 run_cases tests/cluster/coherence/request_counts.py

@@ -40,7 +40,7 @@ command -v setfacl >/dev/null || skip "setfacl is not installed"
 [ "$(df --output=avail /dev/shm | tail -n 1)" -lt 1000000 ] ||
 	CLUSTER_BASE=${CLUSTER_BASE:-/dev/shm}
 cluster_begin 3
-NODE_OPTIONS+=" --timeout 30"
+NODE_OPTIONS+=" --timeout $DEADLINE"
 cluster_start
 l=$(the_leader) && f=$(follower "$l") || exit 1
 other=$((6 - l - f)) relay=$CLUSTER_DIR/relay
@@ -156,7 +156,7 @@ must test -d "${MNT[other]}/made/sub"
 
 note "readers on other nodes"
 must wait_for cluster_is_one
-must in_time python3 tests/cluster/history/apply_readers.py "$RAFTFSCTL" \
+must at_length python3 tests/cluster/history/apply_readers.py "$RAFTFSCTL" \
 	"${DATA[f]}" "$CLUSTER_DIR" "${MNT[l]}" "${MNT[other]}"
 
 if [ -n "${LONG:-}" ]; then

@@ -16,14 +16,15 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from deadline import DEADLINE
+
 CTL = sys.argv[1:]
-PATIENCE_SECONDS = 40 * int(os.environ["SLOW"])
 CTRL_C, CTRL_D, CTRL_U, CTRL_Z, BACKSPACE = "\x03", "\x04", "\x15", "\x1a", "\x7f"
 QUESTION = "Continue? [y/N] "
 
 
 def ctl(*words: str) -> str:
-    return subprocess.check_output([*CTL, *words], text=True, timeout=PATIENCE_SECONDS)
+    return subprocess.check_output([*CTL, *words], text=True, timeout=DEADLINE)
 
 
 class Session:
@@ -49,7 +50,7 @@ class Session:
 
     def shows(self, text: str) -> None:
         while text not in self.shown:
-            assert select.select([self.master], [], [], PATIENCE_SECONDS)[0], f"no {text!r}"
+            assert select.select([self.master], [], [], DEADLINE)[0], f"no {text!r}"
             self.shown += os.read(self.master.fileno(), 4096).decode()
 
     def outlasts_the_countdown(self) -> None:
@@ -57,7 +58,7 @@ class Session:
         assert self.process.poll() is None, "it has not waited"
 
     def exits(self, code: int) -> None:
-        assert self.process.wait(PATIENCE_SECONDS) == code, f"exit code {self.process.poll()}"
+        assert self.process.wait(DEADLINE) == code, f"exit code {self.process.poll()}"
         assert ctl("ls", self.path) == ("" if code == 0 else "large\n"), "wrong content"
         assert self.master.closed or termios.tcgetattr(self.master) == self.mode, "wrong mode"
 
@@ -110,7 +111,7 @@ CASES: list[tuple[str, Case]] = [
     ("exec APPLY", goes_ahead_after_the_countdown),
     ("exec RESTORE </dev/null", goes_ahead_after_the_countdown),
     ("script -qec 'exec APPLY' /dev/null </dev/null", goes_ahead_after_the_countdown),
-    ("exec plain/sudo --foreground 100 APPLY", goes_ahead_after_the_countdown),
+    ("exec plain/sudo --foreground $DEADLINE APPLY", goes_ahead_after_the_countdown),
     ("exec pty/sudo -qec 'exec APPLY' /dev/null", goes_ahead_after_the_countdown),
     ("echo y | script -qec 'exec APPLY' /dev/null", goes_ahead_at_once),
     ("echo n | script -qec 'exec APPLY' /dev/null", refuses),

@@ -11,5 +11,5 @@ cluster_start
 # Copies of timeout(1) and script(1) play sudo without and with a terminal of its own.
 must install -D "$(type -P timeout)" "$CLUSTER_DIR/plain/sudo"
 must install -D "$(type -P script)" "$CLUSTER_DIR/pty/sudo"
-must at_length env -C "$CLUSTER_DIR" SHELL="$BASH" SLOW="$SLOW" \
+must at_length env -C "$CLUSTER_DIR" SHELL="$BASH" \
 	python3 -B "$PWD/tests/cluster/history/apply_countdown.py" "$RAFTFSCTL" --data "${DATA[1]}"

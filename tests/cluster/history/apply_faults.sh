@@ -15,7 +15,7 @@ describe() { # DIRECTORY
 
 command -v setfacl >/dev/null || skip "setfacl is not installed"
 cluster_begin 3
-NODE_OPTIONS+=" --timeout 30"
+NODE_OPTIONS+=" --timeout $DEADLINE"
 cluster_start
 source=$CLUSTER_DIR/source relay=$CLUSTER_DIR/relay
 

@@ -38,7 +38,7 @@ a_script_is_not_asked_with_or_without_sudo() {
 	local line apply="$CTL apply small /app"
 	must install -D "$(type -P timeout)" plain/sudo
 	must install -D "$(type -P script)" pty/sudo
-	for line in "$apply" "plain/sudo --foreground 60 $apply" \
+	for line in "$apply" "plain/sudo --foreground $DEADLINE $apply" \
 		"pty/sudo -qec 'exec $apply' /dev/null </dev/null"; do
 		mentions 1 'Continue?' as_job '' "$line"
 		replies 0 '!(*Continue*)' answer '' "$line; exit \$?"

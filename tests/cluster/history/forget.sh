@@ -12,7 +12,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 export LC_ALL=C
 
-slow_ctl() { in_time "$RAFTFSCTL" --data "${DATA[$1]}" "${@:2}"; }
 new_secret() { # NAME: prints it
 	head -c 48 /dev/urandom | base64 | tee "$CLUSTER_DIR/$1.whole" |
 		fold -w 16 >"$CLUSTER_DIR/$1"
@@ -58,9 +57,9 @@ for n in 1 2 3; do
 	given_on_disk "$n" "${secrets[@]}" open
 done
 node_stop "$away" || fail "n$away ended badly"
-sleep 600 3<"$M/open" >/dev/null 2>&1 &
+sleep "$TEST_DEADLINE" 3<"$M/open" >/dev/null 2>&1 &
 holder=$!
-cluster_state "pid $holder sleep 600"
+cluster_state "pid $holder sleep $TEST_DEADLINE"
 must wait_for test "/proc/$holder/fd/3" -ef "$M/open"
 echo harmless >"$M/keys/overwritten"
 must rm "$M"/keys/{deleted,large,brief} "$M/open"
@@ -72,10 +71,10 @@ JOIN[4]=${ADDR[l]}
 node_launch 4
 NODES=4
 mentions 1 'Forgot 1 old version*1 deleted file is still open' \
-	slow_ctl "$l" forget --wait /open &
+	ctl "$l" forget --wait /open &
 waiter=$!
 mentions 0 'warning: the backup may have*still open' \
-	slow_ctl "$f" snapshot save "$CLUSTER_DIR/later" &
+	ctl "$f" snapshot save "$CLUSTER_DIR/later" &
 saver=$!
 must wait_for shows_tree 4
 for name in "${secrets[@]}"; do
@@ -107,7 +106,7 @@ new_secret last >"$M/last"
 must has last "${DATA[l]}/log"
 echo harmless >"$M/last"
 mentions 0 'n1: erased?n2: erased?n3: erased?n4: erased' \
-	slow_ctl "$f" forget --wait /last
+	ctl "$f" forget --wait /last
 must_lack last "${DATA[@]}"
 for n in 1 2 3 4; do
 	must has kept "${DATA[n]}"
@@ -122,7 +121,7 @@ node_kill9 4
 echo harmless >"$M/silent"
 must mkdir "${DATA[l]}/damaged"
 mentions 3 "not yet erased on n$l, n4*n$l: erased, but*damaged*n4: not erased: it does not answer" \
-	slow_ctl "$f" forget --wait /silent
+	ctl "$f" forget --wait /silent
 must_lack silent "${DATA[1]}" "${DATA[2]}" "${DATA[3]}"
 must rmdir "${DATA[l]}/damaged"
 node_start 4
@@ -132,9 +131,9 @@ note "a file that was closed just now does not count as open"
 new_secret closed >"$M/closed"
 exec 5<"$M/closed"
 must rm "$M/closed"
-mentions 1 'still open' slow_ctl "$f" forget --wait /closed
+mentions 1 'still open' ctl "$f" forget --wait /closed
 exec 5<&-
-mentions 0 'n4: erased' slow_ctl "$f" forget --wait /closed
+mentions 0 'n4: erased' ctl "$f" forget --wait /closed
 must_lack closed "${DATA[@]}"
 
 note "a snapshot that was cut off, and its copy, are removed"
@@ -144,13 +143,13 @@ must mkdir -p "${DATA[4]}/incoming"
 must cp "$CLUSTER_DIR/staged.whole" "${DATA[4]}/incoming/000001.sst"
 node_start 4
 node_stop "$away" || fail "n$away ended badly"
-mentions 3 "n$away: not erased" slow_ctl "$f" forget --wait /kept
+mentions 3 "n$away: not erased" ctl "$f" forget --wait /kept
 must_lack staged "${DATA[4]}"/incoming
 node_start "$away"
 must wait_for has staged "${DATA[away]}"
 must has staged "${DATA[l]}"/snapshot-*
 echo harmless >"$M/staged"
-mentions 0 'n4: erased' slow_ctl "$f" forget --wait /staged
+mentions 0 'n4: erased' ctl "$f" forget --wait /staged
 must_lack staged "${DATA[@]}"
 
 note "the duty survives a crash of all nodes"
@@ -165,7 +164,7 @@ done
 note "without a leader, a backup is made with a warning"
 node_start "$f"
 mentions 0 'warning: the backup may have*no leader' \
-	slow_ctl "$f" snapshot save "$CLUSTER_DIR/later"
+	ctl "$f" snapshot save "$CLUSTER_DIR/later"
 for n in "$l" "$away" 4; do
 	node_start "$n"
 done

@@ -8,7 +8,7 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/history.sh
-NODE_OPTIONS='--session-timeout 5'
+NODE_OPTIONS="--session-timeout $((2 * SLOW))"
 level_6=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$level_6"; exit "$rc"; }
 
 restart_40_days_later() { # N
@@ -39,7 +39,7 @@ note "only the leader's clock is ahead"
 restart_40_days_later 2
 ctl 1 transfer n2
 must wait_for is_agreed_leader 2
-sleep 8 # nothing must happen, for longer than a session
+sleep $((2 * SLOW + 3)) # nothing must happen, for longer than a session
 must test "$(ctl 1 show "/f@$old")" = old
 
 note "most clocks are"

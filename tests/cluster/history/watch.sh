@@ -65,7 +65,7 @@ expect "$(answer log /none)" '*the tree has no such path now'
 expect "$(answer log /.raftfs/local)" '*now; .raftfs exists only in a mount*'
 must ln -s "$M" "$CLUSTER_DIR/to-mount"
 expect "$(answer log "$CLUSTER_DIR/to-mount/b")" '*without the mount point'
-expect "$(as_nobody timeout 20 cat "$M/.raftfs/events" 2>&1)" '*Permission denied'
+expect "$(as_nobody cat "$M/.raftfs/events" 2>&1)" '*Permission denied'
 for words in 'log a' 'log /a/..' 'log --count 0' 'log --exec x' 'watch /a /b' \
 	'watch --since' 'watch --since -1' 'watch --since 1.' 'watch --at-start'; do
 	# shellcheck disable=SC2086 # its words
@@ -83,7 +83,7 @@ note "a change during the command runs it again, afterwards"
 mkfifo "$D/go"
 exec 7<>"$D/go"
 echo 1 >"$M/b/f"
-start_watch exec /b --at-start --exec "cat $M/b/f; timeout 60 head -n 1 $D/go; false"
+start_watch exec /b --at-start --exec "cat $M/b/f; timeout $DEADLINE head -n 1 $D/go; false"
 shows exec '^1$'
 for i in 2 3 4; do echo "$i" >"$M/b/f"; done
 printf 'first\nsecond\n' | while read -r line; do
@@ -96,7 +96,7 @@ shows exec.err 'exit code 1'
 
 note "SIGTERM ends the command first, with the children of its shell"
 start_watch term /b --at-start --exec "sh -c 'trap \"sleep 0.1; echo ended; exit\" TERM
-	sleep 60 & echo begun; wait'; echo continued" </dev/null
+	sleep $DEADLINE & echo begun; wait'; echo continued" </dev/null
 watcher=$!
 shows term begun
 must kill "$watcher"

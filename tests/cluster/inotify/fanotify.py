@@ -117,8 +117,7 @@ def a_silent_scanner_does_not_prevent_a_stop(here, there):
         scanner.read(EVENT.size)
         pid = daemon()
         os.kill(PID, signal.SIGTERM)
-        wait_for("the daemon has exited", lambda: not os.path.exists(f"/proc/{pid}"),
-                 15 + DEADLINE)
+        wait_for("the daemon has exited", lambda: not os.path.exists(f"/proc/{pid}"))
 
 
 if Scanner().fd < 0:

@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 
 guard_begin 3
-cluster_start --timeout 60 --session-timeout 60
+cluster_start --timeout "$DEADLINE" --session-timeout 1h
 run_file() { # NAME
 	RAFTFSCTL=$RAFTFSCTL must at_length python3 -B "tests/cluster/inotify/$1.py" \
 		"${MNT[1]}" "${MNT[2]}" "${PID[1]}"

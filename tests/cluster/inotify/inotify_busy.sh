@@ -11,5 +11,5 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 
 guard_begin 3
-cluster_start --timeout 60
+cluster_start --timeout "$DEADLINE"
 must at_length python3 -B tests/cluster/inotify/inotify_busy.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"

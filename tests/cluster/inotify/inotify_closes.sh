@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 
 guard_begin 3
-cluster_start --timeout 60 --session-timeout 60
+cluster_start --timeout "$DEADLINE" --session-timeout 1h
 RAFTFSCTL=$RAFTFSCTL must at_length python3 -B tests/cluster/inotify/inotify_closes.py \
 	"${MNT[1]}" "${MNT[2]}" "${PID[1]}" "${PID[2]}"
 ! grep 'inotify has missed' "${LOG[@]}" || fail "events were left out"

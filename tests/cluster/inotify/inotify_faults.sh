@@ -18,12 +18,12 @@ run_case() { # NAME: the leader is watched
 }
 
 cluster_begin 3
-cluster_start --timeout 2 --session-timeout 4
+cluster_start --timeout $((2 * SLOW)) --session-timeout $((4 * SLOW))
 run_case a_failed_call_raises_its_event_when_it_takes_effect
 run_case the_end_of_a_session_closes_its_files
 [ -n "${LONG:-}" ] || exit 0
 for n in 1 2 3; do
 	node_is_gone $n || must node_stop $n
 done
-cluster_start --timeout 2 --reads strict
+cluster_start --timeout $((2 * SLOW)) --session-timeout 1h --reads strict
 run_case an_event_waits_for_the_end_of_an_outage

@@ -8,7 +8,6 @@ import tempfile
 import time
 from pathlib import Path
 
-from deadline import DEADLINE
 from inotify_client import HERE, THERE, Watch, daemon, injector, run, run_cases, stopped
 from takeover_client import wait_for
 
@@ -38,7 +37,7 @@ def await_freed(inodes):
             stored = run(STORED_INODES, f"{scratch}/backup", f"{scratch}/unpacked")
         return inodes.isdisjoint(map(int, stored.split()))
 
-    wait_for("the inodes are freed", are_freed, 60 + DEADLINE)
+    wait_for("the inodes are freed", are_freed)
 
 
 def watches_end_without_their_events(here, there):

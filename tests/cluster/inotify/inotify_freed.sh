@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 
 guard_begin 3
-NODE_OPTIONS+=" --timeout 4 --session-timeout 8"
+NODE_OPTIONS+=" --timeout $DEADLINE --session-timeout $((4 * SLOW))"
 node_launch 1
 node_launch 2
 node_launch 3 --inotify off

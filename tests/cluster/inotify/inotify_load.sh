@@ -11,6 +11,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 
 guard_begin 3
-cluster_start --timeout 60 --session-timeout 60
+cluster_start --timeout "$DEADLINE" --session-timeout 1h
 leads 2 || must ctl 2 transfer n2
 must at_length python3 -B tests/cluster/inotify/inotify_load.py "${MNT[1]}" "${MNT[2]}" "${PID[1]}"

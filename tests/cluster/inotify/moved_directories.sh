@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 
 guard_begin 3
-NODE_OPTIONS+=" --timeout 60 --session-timeout 60"
+NODE_OPTIONS+=" --timeout $DEADLINE --session-timeout 1h"
 node_launch 1
 node_launch 2
 node_launch 3 --inotify off

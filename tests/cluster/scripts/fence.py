@@ -13,8 +13,8 @@ from contextlib import ExitStack, suppress
 from multiprocessing.connection import Listener
 from pathlib import Path
 
-from cases import (CLUSTER, LONG, NODES, SLOW, NotReached, attempt, frozen, play_all, run,
-                   states_of)
+from cases import CLUSTER, LONG, NODES, NotReached, attempt, frozen, play_all, run, states_of
+from deadline import DEADLINE
 from takeover_client import Wrong, expect, wait_for
 from tracing import traced
 
@@ -41,7 +41,7 @@ class Process:
         self.connection.send(call)
 
     def outcome(self):
-        if not self.connection.poll(30 * SLOW):
+        if not self.connection.poll(DEADLINE):
             raise Wrong(f"{self.call} hangs")
         return self.connection.recv()
 
@@ -222,7 +222,7 @@ def a_paused_runner_lets_no_change_through(d, *order):
                 resume(part, parts[part])
     finally:
         send(signal.SIGCONT, *itertools.chain(*parts.values()))
-    expect("the exit code", started.wait(30 * SLOW), 76)
+    expect("the exit code", started.wait(DEADLINE), 76)
     if "lock" not in (N2 / d / "log").read_text():
         raise Wrong("the runner's message has not reached its stderr")
     before[str(N2 / d / "log")] = snapshot(d)[str(N2 / d / "log")]

@@ -15,11 +15,11 @@ with_hidepid() {
 		exec setpriv --bounding-set -sys_ptrace "$@"' - "$PROGRAMS/raftfs" "$@"
 }
 
-on_n2() { nsenter --mount --target "${PID[2]}" "$@"; }
+on_n2() { in_time nsenter --mount --target "${PID[2]}" "$@"; }
 
 guard_begin 3
 chmod 755 "$CLUSTER_DIR" # other users must reach the mounts
-NODE_OPTIONS+=" --session-timeout $((SLOW > 1 ? 4 : 2))"
+NODE_OPTIONS+=" --session-timeout $((2 * SLOW))"
 node_launch 1
 node_launch 2
 RAFTFS=in_pid_namespace NODE_OPTIONS=${NODE_OPTIONS/--supervise/} node_launch 3
@@ -39,7 +39,7 @@ if [ "${ONLY:-hidepid}" = hidepid ]; then
 	RAFTFS=with_hidepid node_launch 2
 	wait_for on_n2 grep -qs '^quorum: yes' "${MNT[2]}/.raftfs/status" ||
 		fail "n2 did not start"
-	said=$(on_n2 timeout $((20 * SLOW)) "$RAFTFSCTL" run "${MNT[2]}/lock" -- true 2>&1) ||
+	said=$(on_n2 "$RAFTFSCTL" run "${MNT[2]}/lock" -- true 2>&1) ||
 		fail "the run failed: $said"
 	[[ $said == *"cannot recognize"* ]] || fail "the runner said: $said"
 fi

@@ -247,7 +247,9 @@ must chmod 755 "$CLUSTER_DIR"
 program_install "$PROGRAMS/raftfsctl" "$RAFTFSCTL"
 program_install "$PROGRAMS/sleep" "$(command -v sleep)"
 RAFTFSCTL=$PROGRAMS/raftfsctl SLEEP=$PROGRAMS/sleep said=$CLUSTER_DIR/said
-NODE_OPTIONS+=" --session-timeout $((1 + SLOW))"
+SESSION=1h # so the end of a session cannot be what removes a file
+[ -z "${LONG:-}${ONLY:-}" ] || SESSION=$((2 * SLOW))
+NODE_OPTIONS+=" --session-timeout $SESSION"
 cluster_start
 run file_exists_while_the_command_runs
 run without_a_command_a_signal_ends_it

@@ -10,8 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from cases import (LIBC, LONG, NODES, SLOW, NotReached, checked, error_of, fork, frozen,
-                   play_all)
+from cases import LIBC, LONG, NODES, NotReached, checked, error_of, fork, frozen, play_all
 from ioctls import CREATE_REGISTER, create, draft, permit, register_end, register_wait
 from takeover_client import expect, wait_for
 
@@ -86,7 +85,7 @@ class Deletions:
         return self.names
 
     def expect(self, names):
-        wait_for("inotify reports all", lambda: len(self.read()) >= len(names), 30 * SLOW)
+        wait_for("inotify reports all", lambda: len(self.read()) >= len(names))
         os.close(self.fd)
         expect("the deleted names", sorted(self.names), sorted(names))
 
@@ -233,14 +232,14 @@ def a_session_takes_all_its_files_in_one_entry(d, count):
         futures = held.enter_context(waiting(*handles))
         expect("the metric", used("registered_files"), count + 1)
         if LONG:
-            wait_for("nothing is committed", is_quiet, 30 * SLOW)
+            wait_for("nothing is committed", is_quiet)
             ticks = ticks_of(daemon)
             expect("still nothing is committed", is_quiet(), True)
             print(f"{count} waits: {ticks_of(daemon) - ticks} ticks in 1.5 s", flush=True)
         reader = held.enter_context(opened(N2 / d / names[0]))
         with frozen(daemon):
             wait_for("the leader ends the session", lambda: os.fstat(reader).st_nlink == 0
-                     or len(os.listdir(N3 / d)) == 1, 30 * SLOW)
+                     or len(os.listdir(N3 / d)) == 1)
             expect("the cached link count", os.fstat(reader).st_nlink, 0)
             expect("the listing", os.listdir(N2 / d), ["other"])
         await_end(futures)

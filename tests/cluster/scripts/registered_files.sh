@@ -16,7 +16,7 @@ has_only_the_plain_file() {
 }
 
 guard_begin 3
-NODE_OPTIONS+=" --session-timeout $((1 + SLOW))"
+NODE_OPTIONS+=" --session-timeout $((2 * SLOW))"
 cluster_start
 run_cases tests/cluster/scripts/registered_files.py
 [ -z "${ONLY:-}" ] || exit 0
@@ -59,7 +59,7 @@ note "a restored cluster does not have it"
 must node_stop 1
 rm -rf "${DATA[1]}"
 PEERS=n1=${ADDR[1]}
-NODE_OPTIONS="--session-timeout 60"
+NODE_OPTIONS="--session-timeout 1h"
 node_start 1 --restore "$CLUSTER_DIR/backup"
 has_only_the_plain_file "after --restore"
 

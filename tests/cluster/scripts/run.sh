@@ -16,7 +16,7 @@ guard_begin 3
 chmod 711 "$CLUSTER_DIR" # other users must reach the mounts and the program
 program_install "$PROGRAMS/raftfsctl" "$RAFTFSCTL"
 RAFTFSCTL=$PROGRAMS/raftfsctl
-unequal_cluster_start --timeout 60 --session-timeout 600
+unequal_cluster_start --timeout "$DEADLINE" --session-timeout 600
 for part in options processes terminal; do
 	! wanted $part || run_cases "tests/cluster/scripts/run_$part.py"
 done

@@ -21,8 +21,9 @@ from collections import Counter
 from contextlib import ExitStack, contextmanager
 
 import run_faults_job
-from run_faults_cluster import (PROGRAMS, SESSION_SECONDS, SLOW, TOP, Loop, Node, Story,
-                                children_of, is_keeper, send, states_of, stop_family, wait_for)
+from deadline import SLOW
+from run_faults_cluster import (PROGRAMS, SESSION_SECONDS, TOP, Loop, Node, Story, children_of,
+                                is_keeper, send, states_of, stop_family, wait_for)
 from takeover_client import Wrong, expect
 from tracing import traced
 

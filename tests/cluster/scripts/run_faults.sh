@@ -26,5 +26,5 @@ for mount in "${MNT[@]}"; do
 	cluster_state "mount $mount"
 done
 echo "seed $SEED"
-SLOW=$SLOW CLUSTER_DIR=$CLUSTER_DIR NET_PREFIX=$(net_name '') \
+CLUSTER_DIR=$CLUSTER_DIR NET_PREFIX=$(net_name '') \
 	python3 tests/cluster/scripts/run_faults.py || fail "seed $SEED"

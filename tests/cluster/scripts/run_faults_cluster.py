@@ -10,19 +10,18 @@ from collections import namedtuple
 from contextlib import suppress
 from pathlib import Path
 
+from deadline import DEADLINE
 from takeover_client import Wrong
 
 TOP = Path(os.environ["CLUSTER_DIR"])
 PROGRAMS = TOP / "programs"
 RAFTFSCTL = PROGRAMS / "raftfsctl"
-SLOW = int(os.environ["SLOW"])
 SESSION_SECONDS = 2
-PATIENCE_SECONDS = 20 * SLOW
 
 
 def wait_for(what, holds):
     """Return the first true result."""
-    end = time.monotonic() + PATIENCE_SECONDS
+    end = time.monotonic() + DEADLINE
     while not (result := holds()):
         if time.monotonic() > end:
             raise Wrong(f"waited in vain until {what}")
@@ -194,7 +193,7 @@ class Node:
 
     def ctl(self, *words):
         return subprocess.run([RAFTFSCTL, "--data", self.data, *words], capture_output=True,
-                              text=True, timeout=PATIENCE_SECONDS, check=False)
+                              text=True, timeout=DEADLINE, check=False)
 
     def status(self, key):
         """None: there is no mount."""

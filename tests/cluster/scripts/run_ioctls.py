@@ -8,8 +8,8 @@ import subprocess
 import time
 from contextlib import contextmanager
 
-from cases import (CLUSTER, LONG, NODES, SLOW, Wrong, error_of, frozen, play_all, run,
-                   wait_for)
+from cases import CLUSTER, LONG, NODES, Wrong, error_of, frozen, play_all, run, wait_for
+from deadline import SLOW
 
 N1, N2, N3 = NODES
 RUN = struct.Struct("QQII256s")

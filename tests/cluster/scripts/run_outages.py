@@ -4,7 +4,8 @@ import os
 import signal
 import time
 
-from cases import LONG, NODES, SLOW, frozen, play_all
+from cases import LONG, NODES, frozen, play_all
+from deadline import SLOW
 from runners import SLEEP, STUBBORN, Runner, is_gone, with_job
 from takeover_client import expect, wait_for
 from tracing import traced

@@ -11,8 +11,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from threading import Event
 
-from cases import (CLUSTER, LONG, NODES, SLOW, NotReached, attempt, frozen, play_all, run,
-                   states_of)
+from cases import CLUSTER, LONG, NODES, NotReached, attempt, frozen, play_all, run, states_of
+from deadline import DEADLINE, WORK_DEADLINE
 from takeover_client import expect, wait_for
 
 N1, N2, N3 = NODES
@@ -37,7 +37,7 @@ def start(path, script):
 
 def finish(process):
     """Return the exit code, stdout and stderr."""
-    texts = process.communicate(timeout=30 * SLOW)
+    texts = process.communicate(timeout=DEADLINE)
     return (process.returncode, *texts)
 
 
@@ -161,7 +161,8 @@ def closed_descriptors_do_no_harm(d):
 
 def a_signal_ends_all_of_the_filter(d):
     pid_file = local(d, "pid")
-    process = start(N1 / d / "f", f"echo new; sh -c 'echo $$ >{pid_file}; exec sleep 60'; true")
+    process = start(N1 / d / "f",
+                    f"echo new; sh -c 'echo $$ >{pid_file}; exec sleep {WORK_DEADLINE}'; true")
     wait_for("the filter runs", lambda: pid_file.exists() and pid_file.read_text())
     process.terminate()
     expect("the result", finish(process)[0], -signal.SIGTERM)
@@ -243,7 +244,7 @@ def loops(path, nodes):
 def await_progress(codes, count):
     goals = [own.count(0) + count for own in codes]
     wait_for("every loop makes progress",
-             lambda: all(own.count(0) >= goal for own, goal in zip(codes, goals)), 60 * SLOW)
+             lambda: all(own.count(0) >= goal for own, goal in zip(codes, goals)), WORK_DEADLINE)
 
 
 def twelve_loops_lose_nothing(d):

@@ -29,7 +29,7 @@ opens() { gets "$1" 'ok|error: .*(lock|LOCK).*' open && [ "$ANSWER" = ok ]; } # 
 # SQLite in WAL mode may die of SIGBUS instead of answering.
 is_refused() { # NAME
 	local rc=0
-	read -r -t $((15 * SLOW)) -u "${PUPPET_OUT[$1]}" ANSWER || rc=$?
+	read -r -t "$DEADLINE" -u "${PUPPET_OUT[$1]}" ANSWER || rc=$?
 	[[ $rc = 0 && $ANSWER == error:* && $ANSWER != *malformed* ]] && return
 	[[ $rc = 1 && $1 == old.wal.* ]] || puppet_fail "$1" "expected an error, got '$ANSWER'"
 	unset "PUPPET[$1]"

@@ -9,5 +9,5 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cases.sh
 
 guard_begin 3
-cluster_start --timeout 30 --session-timeout 60
+cluster_start --timeout "$DEADLINE" --session-timeout 1h
 run_cases tests/cluster/sqlite/wal_calls.py

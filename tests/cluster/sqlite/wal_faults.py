@@ -24,7 +24,8 @@ import traceback
 from contextlib import ExitStack, suppress
 
 import run_faults_cluster
-from run_faults_cluster import SLOW, TOP, send, states_of, wait_for
+from deadline import SLOW
+from run_faults_cluster import TOP, send, states_of, wait_for
 from takeover_client import Wrong, expect
 from wal_model import (ALL_ROWS, KINDS, PAGE_SIZES, SPILLS, SYNCHRONOUS, Failed, Load, Program,
                        Writer, about_one_entry, error_of, is_locked, one_row, rows_of, rows_of_copy)

@@ -36,7 +36,7 @@ done
 PYTHONPATH+=:$TOP/tests/cluster/sqlite:$TOP/tests/cluster/scripts
 players=()
 for ((n = 1; n <= NODES; n += 3)); do
-	SLOW=$SLOW CLUSTER_DIR=$CLUSTER_DIR NET_PREFIX=$(net_name '') \
+	CLUSTER_DIR=$CLUSTER_DIR NET_PREFIX=$(net_name '') \
 		python3 "$PROGRAMS/wal_faults.py" "$n" "$SEED" "$COUNT" &
 	players+=($!)
 done

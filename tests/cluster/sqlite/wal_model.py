@@ -22,9 +22,9 @@ import zlib
 from contextlib import closing, suppress
 from pathlib import Path
 
+from deadline import DEADLINE
 from takeover_client import Wrong, expect
 
-PATIENCE_SECONDS = 40 * int(os.environ["SLOW"])
 PAGE_SIZES = [512 << shift for shift in range(8)]
 SYNCHRONOUS = ["OFF", "NORMAL", "FULL", "EXTRA"]
 CHECKPOINTS = ["PASSIVE", "FULL", "RESTART", "TRUNCATE"]
@@ -51,7 +51,7 @@ def noise(seed, size):
 
 def connect(path, parameters=""):
     connection = sqlite3.connect(f"file:{path}?{parameters}", uri=True, isolation_level=None,
-                                 timeout=PATIENCE_SECONDS / 2)
+                                 timeout=DEADLINE / 2)
     connection.create_function("noise", 2, noise)
     connection.create_function("checksum", 1, zlib.crc32)
     return connection
@@ -171,7 +171,7 @@ class Program:
     def has_answered(self):
         """Wait for as long as the program writes: a statement may need thousands of commits."""
         before = None
-        while not self.pipe.poll(PATIENCE_SECONDS):
+        while not self.pipe.poll(DEADLINE):
             written = Path(f"/proc/{self.pid}/io").read_text().partition("wchar:")[2].split()[0]
             if written == before:
                 return False

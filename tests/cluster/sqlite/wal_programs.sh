@@ -14,5 +14,5 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 guard_begin 3
 must chmod 755 "$CLUSTER_DIR"
-unequal_cluster_start --timeout 30 --session-timeout 60
+unequal_cluster_start --timeout "$DEADLINE" --session-timeout 1h
 run_cases tests/cluster/sqlite/wal_programs.py

@@ -30,9 +30,9 @@ has_many_commits() { gets "sqlite$1" '2 ([4-9]|[1-9][0-9])' commits; } # N
 has_few_commits() { gets "sqlite$1" '0 1' commits; } # N
 
 guard_begin 3
-HOLDER_TIMEOUT=$((20 * SLOW)) # no call fails only because the machine is busy
+HOLDER_TIMEOUT=$DEADLINE # no call fails only because the machine is busy
 holder_begin
-NODE_OPTIONS+=" --session-timeout=60"
+NODE_OPTIONS+=" --session-timeout=1h"
 RAFTFS=$old/raftfs holder_start 2
 launch 1 "$old/raftfs"
 launch 2 "$old/raftfs" --keep-mount --holder "${SOCKET[2]}"
@@ -41,7 +41,7 @@ must wait_for cluster_is_one
 upgrade 3
 lead 3
 for n in 1 2; do
-	SLOW=$SLOW CLUSTER_DIR=$CLUSTER_DIR puppet_python "sqlite$n" "$n" \
+	CLUSTER_DIR=$CLUSTER_DIR puppet_python "sqlite$n" "$n" \
 		tests/cluster/sqlite/wal_upgrade.py "${MNT[n]}" "${MNT[3]}"
 done
 

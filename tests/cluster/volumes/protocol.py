@@ -15,8 +15,9 @@ from contextlib import contextmanager
 from datetime import datetime
 from unittest.mock import ANY
 
-from cases import (BUILD, CLUSTER, LONG, NODES, SLOW, NotReached, Wrong, attempt, error_of, fork,
-                   frozen, join, play_all, run, wait_for)
+from cases import (BUILD, CLUSTER, LONG, NODES, NotReached, Wrong, attempt, error_of, fork, frozen,
+                   join, play_all, run, wait_for)
+from deadline import DEADLINE, SLOW
 from volume_client import answer_of, connect, encode, header, receive, send
 
 ONE, TWO = CLUSTER / "p1.sock", CLUSTER / "p2.sock"
@@ -57,7 +58,7 @@ def uses_of(name):
 
 
 def trash_is_emptied():
-    wait_for("the trash is empty", lambda: not os.listdir(TRASH), 30 * SLOW)
+    wait_for("the trash is empty", lambda: not os.listdir(TRASH))
 
 
 def entries_of(name):
@@ -74,7 +75,7 @@ def let_a_day_pass(entry):
     """Only on n1 (fs/volumes/ages.h)."""
     (CLUSTER / "p1/ages" / entry.name).write_bytes(b"." * 145)
     sweep(ONE)
-    wait_for("the volume has left its entry", lambda: not entry.exists(), 30 * SLOW)
+    wait_for("the volume has left its entry", lambda: not entry.exists())
     trash_is_emptied()
 
 
@@ -133,7 +134,7 @@ def a_volume_keeps_its_time_of_creation(directory):
     works(ONE, "Create", Name=name)
     first = created(name)
     expect(before - 1 <= first <= time.time(), True)
-    wait_for("the next second", lambda: time.time() > first + 1.1, 5)
+    wait_for("the next second", lambda: time.time() > first + 1.1)
     (VOLUMES / name / "file").touch()
     expect(created(name), first)
     (VOLUMES / f"{name}-by-hand").mkdir()
@@ -157,7 +158,7 @@ def of_two_different_creations_one_wins_whole(directory):
         calls = {plugin: send(plugin, encode("Create", Name=name, Opts={
             "uid": str(uid), "gid": str(gid), "mode": f"{mode:o}", "size": str(size)}))
             for plugin, (uid, gid, mode, size) in rights.items()}
-        end = time.monotonic() + 10 * SLOW
+        end = time.monotonic() + DEADLINE
         while not (VOLUMES / name).exists() and time.monotonic() < end:
             pass
         first_seen = *rights_of(VOLUMES / name), os.statvfs(VOLUMES / name).f_blocks * 4096
@@ -243,7 +244,7 @@ def a_use_ends_with_its_volume(directory):
             (VOLUMES / f"{name}-new").rename(VOLUMES / name)
         else:
             (VOLUMES / name).rmdir()
-        wait_for("the use has ended", lambda: not uses_of(name), 30 * SLOW)
+        wait_for("the use has ended", lambda: not uses_of(name))
         works(ONE, "Remove", Name=name)
 
 
@@ -417,7 +418,7 @@ def a_crowded_tree_loses_only_its_oldest_removed_volume(directory):
         try:
             sweep(ONE)
             sweep(TWO)
-            wait_for("the oldest is gone", lambda: not entries_of(names[0]), 30 * SLOW)
+            wait_for("the oldest is gone", lambda: not entries_of(names[0]))
             trash_is_emptied()
         finally:
             NODES[2].ctl("limits", option, default)
@@ -440,7 +441,7 @@ def the_removal_of_a_volume_that_fills_the_tree_makes_room(directory):
     NODES[2].ctl("limits", "--bytes", "2M")
     try:
         works(ONE, "Remove", Name=name)
-        wait_for("it is deleted", lambda: not entries_of(name), 30 * SLOW)
+        wait_for("it is deleted", lambda: not entries_of(name))
         trash_is_emptied()
         (NODES[2] / directory / "new").write_text("fits")
     finally:

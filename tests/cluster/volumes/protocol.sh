@@ -10,7 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/volumes.sh
 
 cluster_begin 3
-NODE_OPTIONS+=" --session-timeout 60" # the end of a session would remove the files of uses
+NODE_OPTIONS+=" --session-timeout 1h" # the end of a session would remove the files of uses
 chmod 755 "$CLUSTER_DIR"
 node_launch 1
 node_launch 2 --reads local
