@@ -8,7 +8,7 @@ import subprocess
 import time
 from contextlib import contextmanager
 
-from cases import CLUSTER, LONG, NODES, Wrong, error_of, frozen, play_all, run, wait_for
+from cases import CLUSTER, LONG, NODES, NotReached, Wrong, error_of, frozen, play_all, run, wait_for
 from deadline import SLOW
 
 N1, N2, N3 = NODES
@@ -93,7 +93,11 @@ def a_closed_lock_waits_out_its_delay(directory):
         fence = begin(file, 1500 * SLOW)
         deadline = time.monotonic() + 1.5 * SLOW
         call(file, CONFIRM)
-    wait_for("the lock is lost", lambda: listed(directory) == [("lost", "job 1", fence)])
+    wait_for("the lock is closed", lambda: listed(directory) != [("holds", "job 1", fence)])
+    found = listed(directory)
+    if not found and time.monotonic() > deadline:
+        raise NotReached("the delay was over before the lock was listed")
+    expect("the list", found, [("lost", "job 1", fence)])
     run("flock", N2 / directory / "job", "true")
     expect("flock(1) came after the deadline", time.monotonic() > deadline, True)
 

@@ -149,10 +149,13 @@ class Node:
         return int(run("pgrep", "--oldest", "--parent", self.parent, "--exact", "raftfs"))
 
     def lead(self):
-        if self.status("role") != "leader":
-            self.ctl("transfer", self.name)
-        wait_for(f"all nodes follow {self}",
-                 lambda: all(node.status("leader") == self.name for node in NODES))
+        """An election may undo a transfer, which is then repeated."""
+        def is_followed() -> bool:
+            if self.status("role") != "leader":
+                attempt(os.environ["RAFTFSCTL"], "--data", self.data, "transfer", self.name)
+            return all(node.status("leader") == self.name for node in NODES)
+
+        wait_for(f"all nodes follow {self}", is_followed)
 
     def upgrade(self):
         run("install", os.environ["RAFTFS"], os.environ["RAFTFS"] + ".new")
@@ -229,8 +232,9 @@ def play(case, *arguments):
     if os.environ.get("ONLY", "") not in ("", case.__name__):
         return True
     title = " ".join([case.__name__, *map(str, arguments)])
-    began = time.monotonic()
-    for _ in range(10 * SLOW):
+    began, attempts = time.monotonic(), 0
+    while attempts < 10 * SLOW or time.monotonic() < began + DEADLINE:
+        attempts += 1
         directory = next(DIRECTORIES)
         (NODES[0] / directory).mkdir()
         try:
