@@ -13,6 +13,7 @@ from contextlib import ExitStack, contextmanager
 
 from cases import (LONG, NODES, PAGE, Map, NotReached, append, error_of, fork, frozen,
                    join, play_all, run, write_at)
+from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
 HERE, THERE, THIRD = NODES
@@ -165,7 +166,8 @@ def map_outlives_its_descriptor(directory):
         memory.store(PAGE, b"b")
         write_at(THERE / path, PAGE + 1, b"B")
         memory.store(PAGE + 2, b"c")
-    wait_for("munmap has written the last store", lambda: b"c" in (THIRD / path).read_bytes())
+    if not kernel_allows(6, 16, "munmap waits for its write-back"):
+        wait_for("munmap has written the last store", lambda: b"c" in (THIRD / path).read_bytes())
     expect_content(path, dots(2 * PAGE, {0: b"aA", PAGE: b"bBc"}))
 
 

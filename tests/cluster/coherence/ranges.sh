@@ -60,14 +60,18 @@ EOF
 coherent "${MNT[l]}/one" "${MNT[f]}/one" "${MNT[6 - l - f]}/one"
 coherent "${MNT[f]}/two" "${MNT[l]}/two" "${MNT[6 - l - f]}/two"
 
-# A slow cp may lose the race with the truncation timer. So one of several attempts
-# must change the target in a single entry. The report of its close is another entry.
+# False if cp was so slow that it may have lost the race with the truncation timer of 100 ms.
+# The report of its close is another entry.
 replaces_at_once() { # SOURCE
-	local before
+	local before began taken count
 	seq 9 >"${MNT[f]}/target" && before=$(status_of "$f" applied) || fail "no target"
+	began=$(milliseconds)
 	must cp "$1" "${MNT[f]}/target"
+	taken=$(($(milliseconds) - began))
 	must cmp "$1" "${MNT[l]}/target"
-	[ "$(ctl "$f" log /target | awk -v before="$before" '$1 > before' | wc -l)" = 1 ]
+	count=$(ctl "$f" log /target | awk -v before="$before" '$1 > before' | wc -l)
+	((count == 1 || taken >= 90)) || fail "cp of $1 has made $count entries in $taken ms"
+	((count == 1))
 }
 echo v >"${MNT[l]}/short"
 seq 100000 >"${MNT[l]}/long"

@@ -66,7 +66,7 @@ def leader_does_not_rely_on_its_lease(directory: Path) -> None:
 def it_fails_after_a_lost_lock(directory: Path) -> None:
     """HERE is a hard mount, which refuses every change of such a process."""
     path = new_file(directory)
-    wait_for("the file appears", (THERE / path).exists)
+    expect("the file exists there", (THERE / path).exists(), True)
     with opened(HERE / path) as here, opened(THERE / path) as there:
         fcntl.flock(here, fcntl.LOCK_EX)
         with frozen(HERE.daemon()):

@@ -87,7 +87,7 @@ note "a mount can hide the history, also from those who have it open"
 old=$(end_version) || exit 1
 must node_stop 1
 : >"$CLUSTER_DIR/conf"
-start_with() { node_start 1 "$@" && must wait_for ctl 1 get /app/conf >/dev/null; }
+start_with() { node_start 1 "$@" && must wait_for leads 1 && must ctl 1 get /app/conf >/dev/null; }
 start_with --config "$CLUSTER_DIR/conf"
 exec 7<"$M/.raftfs/history/$old/app" 8<"$M/.raftfs/history/$old/app/conf"
 mentions 0 good in_time cat /dev/fd/7/conf

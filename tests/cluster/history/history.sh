@@ -41,7 +41,8 @@ for n in 1 2 3; do
 done
 PEERS=n1=${ADDR[1]}
 node_start 1 --restore "$CLUSTER_DIR/backup"
-must wait_for ctl 1 set /restored yes
+must wait_for leads 1
+must ctl 1 set /restored yes
 all_come_back 1
 must ctl 1 member add n2 "${ADDR[2]}"
 JOIN[2]=${ADDR[1]}

@@ -80,7 +80,10 @@ end_all() {
 	done
 	end_registers
 	for n in 1 2 3; do
-		must wait_for has_files "$n" 0
+		if grep -q 'removal is not confirmed' "$CLUSTER_DIR/register.log"; then
+			must wait_for has_files "$n" 0
+		fi
+		has_files "$n" 0 || fail "n$n has files after their holders have exited"
 	done
 }
 

@@ -237,7 +237,7 @@ run() { # CASE
 	note "$1"
 	name=$1 here=${MNT[1]}/$1 there=${MNT[2]}/$1
 	[ "$(leader_by 3)" = 3 ] || must wait_for ctl 3 transfer n3
-	must wait_for in_time mkdir -p "$here"
+	must in_time mkdir "$here"
 	"$1"
 }
 

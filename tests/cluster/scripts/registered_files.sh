@@ -11,7 +11,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 has_only_the_plain_file() {
 	[ "$(in_time ls "${MNT[1]}/kept")" = plain ] || fail "$1: $(ls "${MNT[1]}/kept")"
-	must wait_for in_time touch "${MNT[1]}/kept/plain"
+	must wait_for leads 1
+	must in_time touch "${MNT[1]}/kept/plain"
 	said=$(ctl 1 verify 2>&1) || fail "$1: $said"
 }
 

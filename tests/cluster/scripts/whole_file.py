@@ -252,7 +252,7 @@ def every_node_sees_a_write_and_a_close(d):
     (N1 / d / "f").write_text("old")
     watches = [(checked(LIBC.inotify_init()), []) for _ in NODES]
     for node, (fd, _) in zip(NODES, watches):
-        wait_for("the file arrives", (node / d / "f").exists)
+        expect(f"the file exists on {node}", (node / d / "f").exists(), True)
         checked(LIBC.inotify_add_watch(fd, bytes(node / d),
                                        IN_MODIFY | IN_CLOSE_WRITE | IN_CREATE))
     with opened(N1 / d / "f", os.O_WRONLY) as writer:

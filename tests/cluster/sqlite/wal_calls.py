@@ -237,7 +237,7 @@ def a_look_at_kept_frames_needs_no_quorum(directory):
         expect("the size", os.fstat(writer.fd).st_size, HEADER)
     writer.frame(commits=True)
     wait_for("the other node has a quorum", lambda: THERE.status("quorum") == "yes")
-    wait_for("it has the frames", lambda: (THERE / writer.path).read_bytes() == writer.content)
+    writer.expect_kept(0)
 
 
 def a_user_keeps_frames_of_64_transactions(directory):
