@@ -37,8 +37,8 @@ wait_for is_freed || fail "the replaced content is not freed"
 does p check deleted
 
 note "close the deleted files"
-# An entry purges at most 64 inodes, and nothing else is proposed so often.
-purged=$(($(status_of "$third" commit) + 4200 / 64))
+none_is_left() { has_metric "$third" 'resource_used{resource="deleted_inodes"} 0'; }
+! none_is_left || fail "they are not counted"
 does p close deleted
-wait_for node_has_applied "$third" "$purged" || fail "they are not freed"
+wait_for none_is_left || fail "they are not freed"
 puppets_end

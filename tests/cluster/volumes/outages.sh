@@ -9,6 +9,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/volumes.sh
 
+LONGEST_WAIT=90 # that --wait accepts
+
 plugin_says() { # TEXT N CALL [MEMBER=VALUE...]
 	SAID=$(ask "${@:2}")
 	[[ $SAID == *"$1"* ]] || fail "${*:2}: '$SAID' lacks '$1'"
@@ -96,7 +98,7 @@ uses_become 1
 
 note "the node is stopped and started under the plugin, while a Mount waits"
 must plugin_stop 1
-plugin_start 1 90
+plugin_start 1 "$LONGEST_WAIT"
 must node_stop 1
 uses_become 0
 works 1 Mount Name=spare ID=w &
@@ -110,11 +112,13 @@ uses_become 1
 
 note "a Mount waits no longer than its plugin runs, and no longer than --wait"
 must node_stop 1
+began=$SECONDS
 plugin_says "not mounted" 1 Mount Name=unused ID=w &
 waiting=$!
 logged "waits for the node volume=unused"
 must plugin_stop 1
 wait "$waiting" || exit 1
+((SECONDS - began < LONGEST_WAIT)) || fail "the stop has not ended the wait"
 plugin_start 1 1
 plugin_says "not mounted" 1 Mount Name=unused ID=w
 must plugin_stop 1

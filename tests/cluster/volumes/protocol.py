@@ -11,13 +11,15 @@ import socket
 import stat
 import termios
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
+from pathlib import Path
 from unittest.mock import ANY
 
 from cases import (BUILD, CLUSTER, LONG, NODES, NotReached, Wrong, attempt, error_of, fork, frozen,
                    join, play_all, run, wait_for)
-from deadline import DEADLINE, SLOW
+from deadline import DEADLINE
 from volume_client import answer_of, connect, encode, header, receive, send
 
 ONE, TWO = CLUSTER / "p1.sock", CLUSTER / "p2.sock"
@@ -25,6 +27,7 @@ VOLUMES = NODES[2] / "volumes"
 USES, TRASH, REMOVED = (VOLUMES / ".plugin" / name for name in ("uses", "trash", "removed"))
 ROUNDS = 300 if LONG else 25
 NOBODY = 65534
+LOOK_SECONDS = 15  # LOOK_MS of fs/volumes/watcher.c
 
 
 def expect(got, wanted):
@@ -264,13 +267,30 @@ def a_mount_whose_caller_has_gone_leaves_no_use(directory):
     works(TWO, "Remove", Name=name)
 
 
+def turns_that_need_events() -> Iterator[int]:
+    """If each of them waited for the plugin's periodic look, they would outlast the deadline."""
+    end = time.monotonic() + DEADLINE
+    yield from range(DEADLINE // LOOK_SECONDS + 3)
+    if time.monotonic() > end:
+        raise Wrong("the plugin notices changes only at its periodic look")
+
+
+def a_plugin_learns_the_names_of_other_nodes(directory: Path) -> None:
+    known = CLUSTER / "p1/names" / directory.name
+    for _ in turns_that_need_events():
+        works(TWO, "Create", Name=directory.name)
+        wait_for("the name is known", known.exists)
+        works(TWO, "Remove", Name=directory.name)
+        wait_for("the name is forgotten", lambda: not known.exists())
+
+
 def a_removed_file_of_a_use_comes_back(directory):
     name = directory.name
     works(ONE, "Create", Name=name)
     works(ONE, "Mount", Name=name, ID="a")
-    for _ in range(3):  # it is not just the periodic look
+    for _ in turns_that_need_events():
         (USES / uses_of(name)[0]).unlink()
-        wait_for("the use is registered again", lambda: uses_of(name), 4 * SLOW)
+        wait_for("the use is registered again", lambda: uses_of(name))
     works(ONE, "Unmount", Name=name, ID="a")
     wait_for("the use has ended", lambda: not uses_of(name))
 
@@ -666,6 +686,7 @@ play_all([
     a_use_that_cancels_nothing_keeps_its_volume,
     a_use_ends_with_its_volume,
     a_mount_whose_caller_has_gone_leaves_no_use,
+    a_plugin_learns_the_names_of_other_nodes,
     a_removed_file_of_a_use_comes_back,
     a_full_tree_is_explained,
     many_uses_begin_at_once,
