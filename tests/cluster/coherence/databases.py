@@ -7,20 +7,18 @@ import resource
 import sqlite3
 import subprocess
 import sys
-import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 
 import lmdb
 
 from cases import CLUSTER, NODES, Map, attempt, error_of, frozen, play_all, run
-from deadline import DEADLINE, SLOW
+from deadline import DEADLINE
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
 FIRST, SECOND, CONTAINED = NODES
 ROWS = 40  # of each writer
-REFUSAL_SECONDS = 3 * SLOW  # "after up to a second"
 database = unfinished = None  # what a program has open
 
 
@@ -35,14 +33,6 @@ def does(process, function, *arguments):
 
 def close():
     database.close()
-
-
-@contextmanager
-def promptly(what):
-    began = time.monotonic()
-    yield
-    if time.monotonic() - began > REFUSAL_SECONDS:
-        raise Wrong(f"{what} took {time.monotonic() - began:.1f} s")
 
 
 def is_unlocked(path):
@@ -104,9 +94,8 @@ def lmdb_works_on_one_node_at_a_time(directory, layout):
         for writer in writers:
             expect("an open on the first node", does(writer, lmdb_open, FIRST / path), None)
         work = [writer.submit(lmdb_add, b"%d" % i) for i, writer in enumerate(writers)]
-        with promptly("the refusal"):
-            if does(stranger, lmdb_open, SECOND / path) is None:
-                raise Wrong("a second node has opened the database")
+        if does(stranger, lmdb_open, SECOND / path) is None:
+            raise Wrong("a second node has opened the database")
         readers_are_let_in(directory, lock_file)
         for job in work:
             job.result()

@@ -12,6 +12,7 @@ import os
 import shutil
 import stat
 import subprocess
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -19,11 +20,11 @@ from functools import cache
 from pathlib import Path
 
 from cases import BUILD, CLUSTER, LIBC, LONG, NODES, PAGE, Map, checked, error_of, play_all, run
-from deadline import SLOW
+from deadline import DEADLINE, SLOW
 from file_handles import handle_at, opened_by_handle
 from takeover_client import Wrong, expect
 
-STEADY, KILLED, UPGRADED, _ = NODES
+STEADY, KILLED, UPGRADED = NODES[:3]
 GRACE_SECONDS = 10  # LIMIT_ORPHAN_MS
 SOON_SECONDS = 8 * SLOW
 
@@ -39,7 +40,7 @@ def stored_inodes():
     return set(map(int, run(BUILD / "tests/tools/stored_inodes", backup, unpacked).split()))
 
 
-def wait_until_freed(names, seconds):
+def wait_until_freed(names, seconds=DEADLINE):
     """names: what each inode number stands for."""
     end = time.monotonic() + seconds
     while left := stored_inodes() & names.keys():
@@ -241,7 +242,7 @@ def outlast_the_leader(directory, used):
             pass
         witness = {make(STEADY / directory / "witness", "file"): "witness"}
         (STEADY / directory / "witness").unlink()
-        wait_until_freed(witness, GRACE_SECONDS + SOON_SECONDS)
+        wait_until_freed(witness)
         expect_stored(used)
 
 
@@ -268,7 +269,7 @@ def inodes_live_while_they_are_used(directory):
         # These are deleted last. When they are freed, the time of the others is over, too.
         cached, handles = delete_cached(directory)
         time.sleep(GRACE_SECONDS)
-        wait_until_freed(cached, SOON_SECONDS)
+        wait_until_freed(cached)
         expect_stale(handles)
         expect_stored(used)
         if LONG:
@@ -281,15 +282,27 @@ def inodes_live_while_they_are_used(directory):
         return inode.deleter is not inode.node and (inode.node in (KILLED, UPGRADED)
                                                     or inode.hold is by_handle)
 
-    wait_until_freed({one.number: one for one in used if not may_stay_cached(one)}, SOON_SECONDS)
+    wait_until_freed({one.number: one for one in used if not may_stay_cached(one)})
     for node in NODES:
         node.evict()
-    wait_until_freed({one.number: one for one in used}, SOON_SECONDS)
+    wait_until_freed({one.number: one for one in used})
 
     # df leaves out deleted inodes, so what was written to them must not stay counted.
     shutil.rmtree(STEADY / directory)
     (STEADY / directory).mkdir()
     expect("the free space", free_space(), space)
+
+
+def inodes_are_freed_soon_after_their_last_use(directory: Path) -> None:
+    with ExitStack() as stack:
+        used = [Used(stack, directory, STEADY, use, where, "removed", "before")
+                for use in USES if use[0] is not by_handle for where in ("here", "there")]
+        for inode in used:
+            inode.delete()
+        cached, _ = delete_cached(directory)
+        time.sleep(GRACE_SECONDS)
+        wait_until_freed(cached, SOON_SECONDS)
+    wait_until_freed({one.number: one for one in used}, SOON_SECONDS)
 
 
 def many_cached_inodes_are_freed(directory):
@@ -308,4 +321,6 @@ def many_cached_inodes_are_freed(directory):
     wait_until_freed(names, SOON_SECONDS)
 
 
-play_all([inodes_live_while_they_are_used] + ([many_cached_inodes_are_freed] if LONG else []))
+if sys.argv[1:] == ["timed"]:
+    play_all([inodes_are_freed_soon_after_their_last_use] + [many_cached_inodes_are_freed] * LONG)
+play_all([inodes_live_while_they_are_used])

@@ -11,6 +11,7 @@ import json
 import os
 import re
 import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -213,8 +214,8 @@ def all_cases():
             yield refused_piece_ends_a_long_append, node, way, mode
     if "io_submit" in ways and kernel_allows(6, 6, "many asynchronous writes beside a map"):
         yield many_writes_leave_room_for_a_page_fault, SEES_CALLERS
-    for node in NODES * LONG:
-        yield short_append_waits_for_no_piece, node
 
 
+if sys.argv[1:] == ["timed"]:
+    play_all((short_append_waits_for_no_piece, node) for node in NODES)
 play_all(all_cases())

@@ -9,14 +9,19 @@ import fcntl
 import os
 import resource
 import signal
+import sys
+import time
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
 from cases import LONG, NODES, PAGE, Map, error_of, fork, join, play_all
+from deadline import SLOW
 from takeover_client import Wrong, expect, opened, wait_for
 
 FIRST, SECOND, _ = NODES
 FAR = 1 << 20  # from here on, even the memory of SQLite and LMDB is replicated
 SIZE = FAR + PAGE
+REFUSAL_SECONDS = 3 * SLOW  # "after a delay of up to a second"
 
 
 @contextmanager
@@ -69,6 +74,15 @@ def shared_memory_is_on_one_node_at_a_time(directory, name):
     with use(second) as memory:
         expect("the memory on the next node", memory.load(0, 4),
                b"abc\0" if use is like_berkeley_db else bytes(4))
+
+
+def second_node_is_refused_soon(directory: Path, name: str) -> None:
+    with like_lmdb(FIRST / directory / name), ExitStack() as stack:
+        began = time.monotonic()
+        if error_of(stack.enter_context, like_lmdb(SECOND / directory / name)) is None:
+            raise Wrong("a second node uses the file as shared memory")
+        if (taken := time.monotonic() - began) > REFUSAL_SECONDS:
+            raise Wrong(f"the refusal took {taken:.1f} s")
 
 
 def plain_shared_lock_is_not_refused(directory, name):
@@ -154,6 +168,8 @@ def other_file_of_such_a_name_is_replicated(directory, name):
 
 
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+if sys.argv[1:] == ["timed"]:
+    play_all((second_node_is_refused_soon, name) for name in ["lock.mdb", "store-lock"])
 play_all([
     *((shared_memory_is_on_one_node_at_a_time, name)
       for name in ["lock.mdb", "__db.001"] + ["store.mdb-lock", "__db.002"] * LONG),

@@ -4,7 +4,7 @@
 # long
 # inotify_busy.sh - a new watch hears of a change on another node within a second, also
 # on a machine with 100,000 open descriptors. A backlog of events does not slow down
-# other programs. The cases are in inotify_busy.py.
+# other programs. raftfs-inotify(7) promises the second. The cases are in inotify_busy.py.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

@@ -3,8 +3,9 @@
 # alone
 # long
 # inotify_load.sh - a change on another node reaches a watcher within a second on a machine with
-# 2,000 processes, and within five seconds at a load of 20. It prints the delays. The watcher, its
-# node and the 20 busy processes share one CPU. The cases are in inotify_load.py.
+# 2,000 processes, and within five seconds at a load of 20, as raftfs-inotify(7) promises. It prints
+# the delays. The watcher, its node and the 20 busy processes share one CPU. The cases are in
+# inotify_load.py.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

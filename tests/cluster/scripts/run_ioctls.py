@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cases of run_ioctls.sh."""
+"""The cases of run_ioctls.sh and run_time.sh."""
 import fcntl
 import json
 import os
 import struct
 import subprocess
+import sys
 import time
 from contextlib import contextmanager
 
@@ -197,8 +198,9 @@ def a_restored_cluster_ends_the_delay_and_raises_the_fence(directory):
 
 CASES = [the_end_of_a_run_frees_the_lock_at_once, bad_arguments_change_nothing,
          a_closed_lock_waits_out_its_delay, a_run_outlives_its_daemon]
-LONG_CASES = [*((a_run_outlives_an_outage, outage, leader)
-                for outage in (cut_off, stopped) for leader in (N1, N2)),
-              a_lock_that_is_lost_with_the_session_can_be_freed,
+LONG_CASES = [a_lock_that_is_lost_with_the_session_can_be_freed,
               a_restored_cluster_ends_the_delay_and_raises_the_fence]
+if sys.argv[1:] == ["timed"]:
+    play_all((a_run_outlives_an_outage, outage, leader)
+             for outage in (cut_off, stopped) for leader in (N1, N2))
 play_all(CASES + LONG_CASES if LONG else CASES)

@@ -3,7 +3,7 @@
 # long half
 # run_ioctls.sh - the ioctls of a run keep their promises (raftfs-ioctl(2)): only the
 # end of the run or of its delay frees the lock, also over upgrades and crashes.
-# The long half adds outages of nearly half the session's time, and a restored backup.
+# The long half adds a lost session and a restored backup.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

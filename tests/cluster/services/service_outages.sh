@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # service_outages.sh - real services on a hard mount see no error through outages, restarts,
 # crashes and upgrades. Nothing is lost or doubled, and each service acknowledges a change
-# within 3 s after its node has a quorum again.
+# when its node has a quorum again. service_outages_long.sh limits that time with $LIMIT_MS.
 #
 # Git and SQLite in both modes run on n1, through one outage that ends the session and one
 # restart. With LONG, Redis and LevelDB run too, through $OUTAGES random outages of 1 to 40 s,
@@ -16,7 +16,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 OUTAGES=${OUTAGES:-100}
 KINDS="git journal wal ${LONG:+redis leveldb}"
-LIMIT_MS=$((3000 * SLOW))
+LIMIT_MS=${LIMIT_MS:-$((1000 * DEADLINE))}
 SESSIONS_LOST=0
 declare -A SERVICE_PID=() COUNT=() AFTER_QUORUM_MS=() AFTER_FAULT_MS=()
 
