@@ -5,9 +5,12 @@
  *   ways FILE [OTHER]
  *
  * FILE is opened once and read after each change. The changes are made through
- * the same path, or through OTHER, the same file on another node. In that case,
- * what the kernel serves from its cache may lag (raftfs(7), READS), so the
- * read is repeated until it is right. */
+ * the same path, or through OTHER, the same file on another node. Each read is
+ * made once, after the change has returned.
+ *
+ * Some ways use the kernel's pages or its cached size without asking the daemon, so
+ * they see another node's change late. An fstat(2) precedes them, after which they must
+ * be right (raftfs(7), MEMORY MAPS). A last part waits until they catch up without it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -16,13 +19,15 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "tests/lib/deadline.h"
 #include "tests/lib/kernel.h"
 #include "tests/posix/async.h"
 
-enum { ROUNDS = 50, BUFFER_BYTES = 8192, LATE_SECONDS = 5 };
+enum { ROUNDS = 50, KINDS = 5, BUFFER_BYTES = 8192 };
 
 static int pipe_ends[2];
 static int copy; /* a file beside it */
@@ -118,17 +123,17 @@ static ssize_t by_map(int fd, char *buf, size_t size)
 static const struct way {
 	const char *name;
 	ssize_t (*read)(int fd, char *buf, size_t size);
-	bool asks; /* each read goes to the daemon */
+	bool uses_cache;
 } ways[] = {
-	{"read", by_read, true},
-	{"O_DIRECT", by_direct, true},
-	{"sendfile", by_sendfile, false},
-	{"splice", by_splice, false},
-	{"copy_file_range", by_copy, false},
+	{"read", by_read, false},
+	{"O_DIRECT", by_direct, false},
+	{"sendfile", by_sendfile, true},
+	{"splice", by_splice, true},
+	{"copy_file_range", by_copy, true},
 	{"io_submit", by_io_submit, false},
 	{"io_uring", by_io_uring, false},
-	{"O_DIRECT io_submit", by_direct_submit, false},
-	{"O_DIRECT io_uring", by_direct_ring, false},
+	{"O_DIRECT io_submit", by_direct_submit, true},
+	{"O_DIRECT io_uring", by_direct_ring, true},
 	{"mmap", by_map, false},
 };
 
@@ -137,8 +142,8 @@ static const struct way {
 static size_t change(const char *path, unsigned round, char *content,
 		     size_t size)
 {
-	static const int how[] = {O_TRUNC, O_APPEND, 0, O_APPEND, O_TRUNC};
-	int flags = how[round % 5];
+	static const int how[KINDS] = {O_TRUNC, O_APPEND, 0, O_APPEND, O_TRUNC};
+	int flags = how[round % KINDS];
 	size_t count = flags == 0 ? size : 1 + round * 37 % 700;
 	char *at = content + (flags == O_APPEND ? size : 0);
 	int fd = open(path, O_WRONLY | flags);
@@ -173,21 +178,50 @@ static const char *judge(const struct way *way, int fd, const char *content,
 }
 
 static void check(const struct way *way, int fd, const char *content,
-		  size_t size, bool may_be_late)
+		  size_t size)
 {
-	time_t end = time(NULL) + LATE_SECONDS;
-	const char *wrong;
+	const char *wrong = judge(way, fd, content, size);
 
-	while ((wrong = judge(way, fd, content, size)) != NULL) {
-		if (!may_be_late || way->asks || time(NULL) > end) {
-			printf("%s: %s\n", way->name, wrong);
-			exit(1);
+	if (wrong != NULL) {
+		printf("%s: %s\n", way->name, wrong);
+		exit(1);
+	}
+}
+
+static void refresh_cache(int fd)
+{
+	struct stat status;
+
+	if (fstat(fd, &status) != 0) {
+		perror("fstat");
+		exit(1);
+	}
+}
+
+static void check_cache_catches_up(const struct way *way, int fd,
+				   const char *other)
+{
+	char content[BUFFER_BYTES];
+	size_t size = 0;
+
+	for (unsigned round = 0; round < KINDS; round++) {
+		time_t end = time(NULL) + deadline_seconds();
+		const char *wrong;
+
+		size = change(other, round, content, size);
+		while ((wrong = judge(way, fd, content, size)) != NULL) {
+			if (time(NULL) > end) {
+				printf("%s stays behind: %s\n", way->name,
+				       wrong);
+				exit(1);
+			}
 		}
 	}
 }
 
 int main(int argc, char **argv)
 {
+	const bool is_remote = argc > 2;
 	const size_t count = sizeof ways / sizeof ways[0];
 	char content[BUFFER_BYTES];
 	size_t size = 0;
@@ -211,8 +245,17 @@ int main(int argc, char **argv)
 	for (unsigned round = 0; round < ROUNDS; round++) {
 		size = change(argv[argc - 1], round, content, size);
 		for (size_t i = 0; i < count; i++) {
-			check(&ways[(i + round) % count], fd, content, size,
-			      argc > 2);
+			const struct way *way = &ways[(i + round) % count];
+
+			if (is_remote && way->uses_cache) {
+				refresh_cache(fd);
+			}
+			check(way, fd, content, size);
+		}
+	}
+	for (size_t i = 0; i < count; i++) {
+		if (is_remote && ways[i].uses_cache) {
+			check_cache_catches_up(&ways[i], fd, argv[2]);
 		}
 	}
 	return 0;
