@@ -75,7 +75,7 @@ def goes_ahead_after_the_countdown(s: Session) -> None:
 def goes_ahead_at_once(s: Session) -> None:
     s.shows("ed " + s.path)  # Replaced or Restored
     s.exits(0)
-    assert "in 14 s" not in s.shown, "it has waited"
+    assert "in  1 s" not in s.shown, "it has waited"
 
 
 def waits_after(key: str) -> Case:
