@@ -17,7 +17,7 @@ import sys
 import time
 import traceback
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from deadline import DEADLINE, SLOW
@@ -146,7 +146,12 @@ class Node:
         return dict(line.split(": ", 1) for line in lines)[key]
 
     def daemon(self):
-        return int(run("pgrep", "--oldest", "--parent", self.parent, "--exact", "raftfs"))
+        """On a busy machine, pgrep would take longer than an election."""
+        for child in Path(f"/proc/{self.parent}/task/{self.parent}/children").read_text().split():
+            with suppress(FileNotFoundError, ProcessLookupError):
+                if Path(f"/proc/{child}/comm").read_text() == "raftfs\n":
+                    return int(child)
+        raise Wrong(f"{self} has no daemon")
 
     def lead(self):
         """An election may undo a transfer, which is then repeated."""
