@@ -61,6 +61,12 @@ queue_mounting() { # the same for a test that needs root and FUSE
 		count_skip "$2" 'needs to mount as root'
 	fi
 }
+# A test of a promised time. A long one allows no more than the promise, unless SLOW is given.
+queue_alone() { # NAME SCRIPT
+	local factor=$SLOW
+	[ -z "$LONG" ] || factor=${GIVEN_SLOW:-1}
+	queue_mounting "$WHOLE" "$1" env SLOW="$factor" "$2"
+}
 
 has_line() { grep -qsE "^# $2\$" "$1"; } # SCRIPT PATTERN
 has_daemons() { [[ $1 != tests/@(check|explore|lint)/* ]]; } # SCRIPT
@@ -85,8 +91,10 @@ queue_scripts() { # GROUP DIRECTORY: all scripts below it that need no argument
 	for script in "$2"/*.sh "$2"/*/*.sh; do
 		name=$1/${script##*/} name=${name%.sh}
 		is_asked "$name" "$script" && [ -x "$script" ] && is_due "$script" &&
-			! has_line "$script" '(usage: .*|alone)' || continue
-		if has_daemons "$script" && ! has_line "$script" 'no mount'; then
+			! has_line "$script" 'usage: .*' || continue
+		if has_line "$script" alone; then # The group timed has those of cluster and posix.
+			[[ $2 == tests/@(cluster|posix) ]] || queue_alone "$name" "$script"
+		elif has_daemons "$script" && ! has_line "$script" 'no mount'; then
 			queue_mounting "$SCRIPT" "$name" "$script"
 		else
 			queue "$SCRIPT" "$name" "$script"

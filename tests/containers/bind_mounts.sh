@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
+# alone
 # bind_mounts.sh - what docs/docker.md says about bind mounts, a node that is down, SQLite
 # and hidden files is true for real containers, and its commands work as they are written.
 #

@@ -201,15 +201,12 @@ group_coverage() {
 	await $! && cat "$LOGS/coverage-report.log"
 }
 
-# Tests of promised times. The long ones allow no more than the promise, unless SLOW is given.
 group_timed() {
-	local script factor=$SLOW
-	[ -z "$LONG" ] || factor=${GIVEN_SLOW:-1}
+	local script
 	build timed/build "${DAEMONS[@]}" || return
 	for script in tests/cluster/*/*.sh tests/posix/*.sh; do
 		has_line "$script" alone && is_due "$script" || continue
-		queue_mounting "$WHOLE" "timed/$(basename "$script" .sh)" \
-			env SLOW="$factor" "$script"
+		queue_alone "timed/$(basename "$script" .sh)" "$script"
 	done
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
+# alone
 # boots.sh - three machines boot again and again, and their addresses, names and data disks
 # come up to two minutes late. Each time all serve the old tree within 15 s of the last
 # arrival. No boot is held up, no unit fails, and nothing lands on a root disk.

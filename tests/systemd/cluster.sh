@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
+# alone
 # cluster.sh - the package and the commands in README.md, "Run a cluster" are all
 # that machines need for an encrypted cluster, and docs/operations.md works for it
 # as it is written. The cluster gains a node, loses one, has one replaced, comes

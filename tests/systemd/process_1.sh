@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
+# alone
 # process_1.sh - systemd and the node never wait for each other for long. A frozen daemon is
 # replaced while process 1 waits in the mount, path units follow each new mount, and a node
 # that lacks its quorum or its disk neither holds up the boot nor makes a unit give up.

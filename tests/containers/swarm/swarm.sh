@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
+# alone
 # swarm.sh - a service on two engines writes to one volume, while the three nodes are
 # stopped, started, killed and upgraded. No container is restarted, nothing acknowledged is
 # lost or doubled, nothing lands on a local disk, and calls work again within 2 s of a
