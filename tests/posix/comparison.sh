@@ -13,6 +13,8 @@
 #   STORY=FILE    plays the story that a difference has printed, under COUNT faults (1)
 set -u
 cd "$(dirname "$0")/../.." || exit 1
+# SLOW widens the times that the judge allows, so only a short run takes it from its caller.
+[[ -n ${SLOW:-} && -z ${LONG:-} ]] || SLOW=1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
 . tests/lib/sh/holder.sh

@@ -157,7 +157,7 @@ visudo_admits_one_editor() {
 }
 
 for program in git certbot logrotate php rrdtool visudo python3; do
-	command -v "$program" >/dev/null || skip "needs $program: packaging/deps.sh test long"
+	command -v "$program" >/dev/null || skip "needs $program: packaging/deps.sh more long"
 done
 cluster_begin 3
 cluster_start

@@ -87,7 +87,7 @@ catch_story() { # NAME [strict]: the finding that the story names, or with stric
 	local out code file=tests/posix/checker/stories/$1.txt
 	out=$(STORY=$(grep -v '^#' "$file" | paste -s -d ';') COUNT=1 \
 		RAFTFS=$PWD/build/raftfs RAFTFSCTL=$PWD/build/raftfsctl \
-		env -u SHRINK timeout "$limit" tests/posix/checker.sh 2>&1)
+		env -u SHRINK -u SLOW timeout "$limit" tests/posix/checker.sh 2>&1)
 	code=$?
 	evidence=$(grep -m 1 -E "^FAILED [0-9]+ times: ($(sed -n 's/^# finding: //p' "$file")) " \
 		<<<"$out")
@@ -134,7 +134,7 @@ catch_in() { # TREE KIND ARGUMENTS...
 }
 
 judge() { # BUG KIND ARGUMENTS...
-	local bug=$1 kind=$2 patch what start=$SECONDS
+	local bug=$1 kind=$2 patch what start=$SECONDS deadline=$DEADLINE
 	shift 2
 	patch=$PWD/tests/sim/mutants/$(printf %02d "${bug%[a-z]}")${bug#"${bug%[a-z]}"}.patch
 	what="$bug: $kind $*"
@@ -161,8 +161,9 @@ judge() { # BUG KIND ARGUMENTS...
 		echo "$what: NO SUCH MUTANT"
 		return 1
 	fi
-	case $kind in scenario | unit) limit=$DEADLINE ;; esac
-	if catch_in mutant "$kind" "$@"; then
+	# With its bug, a test may well wait in vain.
+	case $kind in scenario | unit) limit=$DEADLINE deadline=$((DEADLINE / 6 + 1)) ;; esac
+	if DEADLINE=$deadline catch_in mutant "$kind" "$@"; then
 		echo "$what: NOT CAUGHT; $evidence"
 		return 1
 	fi
