@@ -1,19 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# health.sh - `raftfsctl health` reports within seconds what is wrong, and its
-# exit code says how serious that is. This also works without a quorum, for a
-# daemon that hangs, and when no daemon runs.
+# health.sh - `raftfsctl health` reports what is wrong, and its exit code says
+# how serious that is. This also works without a quorum, and when no daemon runs.
+# health_time.sh has the daemon that hangs.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-# health_is CODE PATTERN ARGUMENT...: answers within 8 s, since monitors wait
-# 10 s.
-health_is() {
+health_is() { # CODE PATTERN ARGUMENT...
 	local code=$1 pattern=$2 got
 	shift 2
-	timeout --kill-after=1 $((8 * SLOW)) "$RAFTFSCTL" "$@" \
-		>"$CLUSTER_DIR/health" 2>"$CLUSTER_DIR/err" </dev/null
+	in_time "$RAFTFSCTL" "$@" >"$CLUSTER_DIR/health" 2>"$CLUSTER_DIR/err" </dev/null
 	got=$?
 	[ "$got" = "$code" ] && grep -qE -- "$pattern" "$CLUSTER_DIR/health"
 }
@@ -41,19 +38,8 @@ must_be 1 1 '^WARNING: n3 \(voter, .*\) does not answer \(last heard [0-9]+ s ag
 health_is 1 '"exit_code": 1' "${MNT[1]}" health --json ||
 	fail "as JSON: $(cat "$CLUSTER_DIR/health")"
 
-# When bash searches for a program, it looks at its working directory.
-hash date grep sleep timeout
-cd "${MNT[2]}" || exit 1
 node_freeze 2
-health_is 2 '^CRITICAL: inner: its daemon does not answer' inner health ||
-	fail "from within: $(cat "$CLUSTER_DIR/health")"
-cd "$TOP" || exit 1
 must_be 1 2 '^CRITICAL: writes fail: no quorum'
-must_be 2 2 '^CRITICAL: the daemon at .* does not answer within 3 s: ask again'
-health_is 2 '^CRITICAL: .*/n2: its daemon does not answer within 3 s' \
-	"${MNT[2]}" health || fail "by its mount: $(cat "$CLUSTER_DIR/health")"
-(cd "$CLUSTER_DIR" && health_is 2 '^CRITICAL: n2: its daemon does not answer' \
-	n2 health) || fail "by its name: $(cat "$CLUSTER_DIR/health")"
 node_thaw 2
 
 must_be 3 2 '^CRITICAL: no daemon answers at .*: start raftfs'
