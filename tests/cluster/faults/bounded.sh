@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # bounded.sh - however often a few files are overwritten, log and state stay
-# small on every node, and a restart stays fast.
+# small on every node, and a restart has little to replay.
 #
 # The disk usage of each data directory is measured once a second, and must always
 # be below BOUND_MIB. At the end each node is killed and started again while
-# clients write, and then all nodes are stopped and started. Each time the mount
-# must answer within RESTART_MS.
+# clients write, and then all nodes are stopped and started. No start may replay
+# more than four times the entries after which a flush is due (kv/state/flusher.h).
 #
 # The long half makes COUNT=2000000 overwrites of 100 bytes. Otherwise
 # there are fewer and larger ones, so that a log that is never cut would
@@ -22,7 +22,8 @@ BYTES=${BYTES:-32768}
 FILES=${FILES:-100}
 THREADS=${THREADS:-32}
 BOUND_MIB=${BOUND_MIB:-500}
-RESTART_MS=${RESTART_MS:-5000}
+FLUSH_ENTRIES=$(((64 << 20) / BYTES))
+((FLUSH_ENTRIES <= 100000)) || FLUSH_ENTRIES=100000
 . tests/lib/sh/cluster.sh
 
 sample() { # until $CLUSTER_DIR/over exists, writes lines with the KiB of each node
@@ -41,16 +42,18 @@ largest() { # N: in MiB
 	awk -v n="$1" '$n > most { most = $n } END { printf "%.1f", most / 1024 }' \
 		"$CLUSTER_DIR/samples"
 }
-restart() { # N WHAT: starts it, and checks how long that takes
-	local began took
+restart() { # N WHAT: starts it, and checks how much it replays
+	local began took from to
 	began=$(milliseconds)
 	node_start "$1"
 	took=$(($(milliseconds) - began))
-	echo "n$1: up after $2 within $took ms"
-	[ "$took" -lt $((RESTART_MS * SLOW)) ] || fail "n$1: $took ms after $2"
+	read -r from to < <(sed -n 's/.*state recovered from=\(.*\) to=/\1 /p' "${LOG[$1]}" | tac)
+	echo "n$1: up after $2 within $took ms, $((to - from)) entries replayed"
+	((to > 0 && to - from <= 4 * FLUSH_ENTRIES)) || fail "n$1 replays $from to $to after $2"
 }
 
 cluster_begin 3
+NODE_OPTIONS+=" --timeout $DEADLINE"
 cluster_start
 must mkdir "${MNT[1]}/hot"
 sample &

@@ -36,11 +36,14 @@ has_waited() { (($(metric waiting_seconds) > HOLDER_TIMEOUT)); }
 
 # These run side by side, each in a directory of its own, because the kernel locks that.
 CHECKS=()
-exits_with() { # CODE SECONDS ARGUMENT...
+# Only a daemon that cannot recognize its callers may leave the limit to their supervisor.
+exits_with() { # CODE ARGUMENT...
 	(
-		said=$(in_time "$RAFTFSCTL" "${@:3}" 2>&1)
+		said=$(in_time "$RAFTFSCTL" "${@:2}" 2>&1)
 		rc=$?
-		[ "$rc" = "$1" ] || fail "raftfsctl ${*:3}: exit code $rc, not $1: $said"
+		[ "$rc" = "$1" ] || fail "raftfsctl ${*:2}: exit code $rc, not $1: $said"
+		[[ -n ${IS_HIDDEN:-} || $said != *'the daemon '@(does|has)' not answer'* ]] ||
+			fail "raftfsctl ${*:2}: $said"
 	) &
 	CHECKS+=($!)
 }
@@ -86,25 +89,25 @@ prepare_programs() {
 	plugin_start 1
 	must ask 1 Create Name=old >/dev/null
 }
-check_programs() { # SECONDS PLUGIN-TEXT
-	exits_with 1 3 --data "${DATA[1]}" set /key value
-	exits_with 69 "$1" run --wait 0 "${MNT[1]}/run/new" -- true
-	exits_with 69 "$1" run --wait 0 "${MNT[1]}/run/old" -- true
-	exits_with 69 "$1" register "${MNT[1]}/register/new/name" value -- true
-	exits_with 69 "$1" update "${MNT[1]}/update/old" -- echo new
-	plugin_refuses "$2" Remove Name=old
+check_programs() { # PLUGIN-TEXT
+	exits_with 1 --data "${DATA[1]}" set /key value
+	exits_with 69 run --wait 0 "${MNT[1]}/run/new" -- true
+	exits_with 69 run --wait 0 "${MNT[1]}/run/old" -- true
+	exits_with 69 register "${MNT[1]}/register/new/name" value -- true
+	exits_with 69 update "${MNT[1]}/update/old" -- echo new
+	plugin_refuses "$1" Remove Name=old
 	await_checks
 }
-programs_keep_their_limits() { # the limits of the supervisor would take longer
+programs_keep_their_limits() {
 	prepare_programs
 	puppet_start job 1 "$RAFTFSCTL" register "${MNT[1]}/job/name" value -- \
 		"$BUILD/tests/tools/puppet" "$CLUSTER_DIR"
 	does job open "${MNT[1]}/job/output"
 	outage_begin
 	tell job write once
-	check_programs 5 'there is no quorum'
-	exits_with 1 3 secret "${MNT[1]}/run/secret"
-	[ -n "${IS_STRICT:-}" ] || exits_with 0 3 --data "${DATA[1]}" get /update/old
+	check_programs 'there is no quorum'
+	exits_with 1 secret "${MNT[1]}/run/secret"
+	[ -n "${IS_STRICT:-}" ] || exits_with 0 --data "${DATA[1]}" get /update/old
 	await_checks
 	has_no_answer job # the command of raftfsctl is an ordinary program
 	outage_end
@@ -174,7 +177,7 @@ hidden_programs_keep_their_limits() {
 		RAFTFS=$PROGRAMS/hidden start --reads "$reads"
 		prepare_programs
 		outage_begin
-		check_programs 12 'does not answer in time'
+		IS_HIDDEN=1 check_programs 'does not answer in time'
 		# With strict reads, the look-ups of the plugin's watcher wait on.
 		[ "$reads" = strict ] || must wait_for nothing_waits
 		outage_end
