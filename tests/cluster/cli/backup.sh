@@ -10,7 +10,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 forget_mount() { umount -l "${MNT[$1]}" 2>/dev/null; }
 writable() { in_time touch "${MNT[$1]}/.w" 2>/dev/null; }
-says_foreign() { grep -q "another cluster" "${LOG[$1]}"; }
 write_on() { # DIRECTORY: until the file $CLUSTER_DIR/over exists
 	local i=0
 	while [ ! -e "$CLUSTER_DIR/over" ]; do
@@ -96,7 +95,8 @@ recover_says 1 "NOT NEEDED" $'no\n' --again
 all=$PEERS
 PEERS=n$f=${ADDR[f]}
 node_start "$f"
-wait_for writable "$f" || fail "the recovered node takes no write"
+await_serving "$f"
+writable "$f" || fail "the recovered node takes no write"
 [ "$(status_of "$f" members)" = 1 ] || fail "it is not alone"
 tree_of "${MNT[f]}/tree" >"$CLUSTER_DIR/after"
 cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "the tree is another"
@@ -104,7 +104,7 @@ cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "the tree is another"
 note "an old node refuses it, and is refused"
 PEERS=$all
 node_launch "$l"
-wait_for says_foreign "$l" || wait_for says_foreign "$f" ||
+wait_for grep -q "another cluster" "${LOG[l]}" "${LOG[f]}" ||
 	fail "the old node does not say that they are of two clusters"
 says_recovered() { ctl "$l" health | grep -q "was probably recovered elsewhere"; }
 wait_for says_recovered || fail "n$l advises: $(ctl "$l" health)"
@@ -131,7 +131,8 @@ grep -q "is damaged at offset" "${LOG[1]}" || fail "it does not say why"
 
 note "the backup becomes a new cluster"
 node_start 1 --restore "$CLUSTER_DIR/backup"
-wait_for writable 1 || fail "the restored node takes no write"
+await_serving 1
+writable 1 || fail "the restored node takes no write"
 tree_of "${MNT[1]}/tree" >"$CLUSTER_DIR/after"
 cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "the tree is another"
 must node_stop 1
@@ -147,7 +148,8 @@ must ctl 1 member add n2 "${ADDR[2]}"
 JOIN[2]=${ADDR[1]}
 node_start 2
 wait_for members_are 1 "n1=voter n2=voter" || fail "$(members_of 1)"
-wait_for writable 2 || fail "n2 takes no write"
+await_serving 2
+writable 2 || fail "n2 takes no write"
 tree_of "${MNT[2]}/tree" >"$CLUSTER_DIR/after"
 cmp "$CLUSTER_DIR/before" "$CLUSTER_DIR/after" || fail "n2: the tree is another"
 must node_stop 2

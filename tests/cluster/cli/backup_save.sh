@@ -12,7 +12,7 @@ is_saving() { [ -d "${DATA[1]}/saving" ]; }
 saves_again() { save --stdout >/dev/null 2>&1; }
 has_cleaned_up() {
 	wait_for eval '! is_saving' || fail "the checkpoint stays"
-	must wait_for saves_again
+	must saves_again
 }
 
 stdout_gets_only_the_backup() {

@@ -24,7 +24,7 @@ count() { # N: adds 10 to the counter, as raftfsctl-files(8) shows it
 }
 
 cluster_begin 3
-node_launch 1 --timeout 60
+node_launch 1 --timeout $((2 * DEADLINE))
 node_launch 2
 node_launch 3 --reads local
 for n in 1 2 3; do wait_for node_is_up "$n" || fail "n$n did not start"; done

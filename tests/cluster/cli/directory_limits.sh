@@ -179,7 +179,8 @@ limits_outlast_restarts_and_backups() {
 	mentions 0 'bytes: 4 MiB' ctl 1 limits /saved/b
 	mentions 0 '4194304 0 1536000 1' ioctl "$A/saved/b"
 	node_start 2
-	must wait_for ctl 2 set /outside again
+	await_serving 2
+	must ctl 2 set /outside again
 	mentions 1 'No space left' in_time dd if=/dev/zero of="$B/saved/b/more" bs=1M count=3
 }
 

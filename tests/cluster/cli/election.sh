@@ -56,7 +56,7 @@ begin_all() { # N
 }
 
 cluster_begin 6
-NODE_OPTIONS+=" --timeout 50 --session-timeout 120"
+NODE_OPTIONS+=" --timeout $((2 * DEADLINE)) --session-timeout $((2 * DEADLINE))"
 for n in "${!MODES[@]}"; do
 	node_launch "$n" --reads "${MODES[n]}"
 done

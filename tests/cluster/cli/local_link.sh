@@ -79,7 +79,7 @@ print(os.readlink("", dir_fd=link))' "$A/.raftfs/local"
 cluster_begin 2
 must chmod 755 "$CLUSTER_DIR"
 A=${MNT[1]} B=${MNT[2]}
-NODE_OPTIONS+=" --timeout 1"
+NODE_OPTIONS+=" --timeout $((2 * SLOW))"
 
 note "before the cluster is founded"
 node_start 1

@@ -60,7 +60,7 @@ an_interrupted_backup_leaves_no_file() {
 		wait "$saver" && fail "it succeeds after SIG$signal"
 		must wait_for eval '! is_saving'
 	done
-	SLOW=$((3 * SLOW)) must in_time "${CTL[@]}" snapshot save next
+	must in_time "${CTL[@]}" snapshot save next
 	must test "$(head -c 7 backup)" = earlier -a ! -e backup.partial
 	must grep -q 'interrupted; nothing was saved' INT
 }

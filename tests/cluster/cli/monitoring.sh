@@ -11,7 +11,7 @@ command -v tmux >/dev/null || skip "needs tmux"
 window() { SHELL=$BASH tmux -f /dev/null -S "$CLUSTER_DIR/tmux" "$@"; }
 window_has() { window capture-pane -p >"$CLUSTER_DIR/shown" && has_shown "$1"; }
 await_window() { wait_for window_has "$1" || shows "$1"; }
-write_files() { for i in {1..10}; do must wait_for ctl 1 set "/$i" value; done; }
+write_files() { for i in {1..10}; do must ctl 1 set "/$i" value; done; }
 
 cluster_begin 3
 cluster_state "processes $CLUSTER_DIR/"

@@ -15,7 +15,8 @@ ctl_with_mnt() { # ARGUMENT...: runs raftfsctl where /mnt is a mount of n1
 cluster_begin 2
 for n in 1 2; do # two clusters
 	PEERS=n$n=${ADDR[n]} node_start "$n"
-	must wait_for ctl "$n" set /f "of n$n"
+	await_serving "$n"
+	must ctl "$n" set /f "of n$n"
 done
 M=${MNT[1]}
 first=${M#/}

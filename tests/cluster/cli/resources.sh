@@ -7,8 +7,8 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
-WATCHES=100 LIMIT=100
-[ -z "${LONG:-}" ] || WATCHES=1000 LIMIT=380
+WATCHES=100
+[ -z "${LONG:-}" ] || WATCHES=1000
 
 guard_begin 1
 chmod 755 "$CLUSTER_DIR"

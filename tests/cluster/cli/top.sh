@@ -22,7 +22,7 @@ note "a transfer, seen from the third node"
 wait_for hands_over || fail "no transfer in: $(cat "$CLUSTER_DIR/shown")"
 
 note "logs, members and files, seen from a follower"
-must wait_for ctl 1 set $'/odd\e[2J\n\x05\xc2\x9b\xff' value
+must ctl 1 set $'/odd\e[2J\n\x05\xc2\x9b\xff' value
 must wait_for ctl 1 member add n4 "${ADDR[1]%:*}:1" --learner
 await_top 3 '^n'{1,2,3}' +(leader|follower) +up +[0-9]+  \[#+ +\] +[0-9]+ +0$' \
 	'n1 (created|wrote) /odd\\033\[2J\\012\\005\\302\\233\\377 \(index [0-9]+\)$' \
@@ -42,7 +42,8 @@ a=$((old % 3 + 1)) b=$(((old + 1) % 3 + 1))
 node_kill9 "$old"
 why="n[$a$b] elected in term [0-9]+: leader n$old went silent \(election timeout\)$"
 await_top "$a" "$why" "lost contact with n$old: " "^n$old +voter +no link " 'n4 was removed$'
-must wait_for ctl "$a" set /missed value
+await_serving "$a"
+must ctl "$a" set /missed value
 
 note "it comes back, and learns why it was replaced"
 node_start "$old" --reads strict

@@ -61,14 +61,16 @@ ctl 1 trace 2>&1 | grep 'in no cluster yet' || fail "a trace before the founding
 
 node_launch 2
 RAFTFS=$old/raftfs node_start 3
-must wait_for all_write
+await_serving 1 2 3
+must all_write
 must wait_for shows 1 '^n3.*: runs a release that cannot trace'
 grep 'does not decode' "${LOG[3]}" && fail "the old node was sent a message"
 must test "$(status_of 1 read-lease-ms)" = 0
 
 must node_stop 3
 node_start 3
-must wait_for all_write
+await_serving 1 2 3
+must all_write
 must wait_for ctl 1 level now
 for n in 1 2 3; do
 	must wait_for has_lease "$n"

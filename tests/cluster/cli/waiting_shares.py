@@ -15,6 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from aio import Writes
+from takeover_client import wait_for
 
 KIND, MOUNT, DAEMON, OTHER = sys.argv[1], sys.argv[2], sys.argv[3], int(sys.argv[4])
 CTL = sys.argv[5:]
@@ -36,11 +37,6 @@ def waiting_count():
     return int(ctl("metrics").split(prefix)[1].split()[0]) // COST
 
 
-def wait_until(condition):
-    while not condition():
-        time.sleep(0.05)
-
-
 class User:
     """A process that makes one call for each of the files, all at once."""
 
@@ -49,7 +45,7 @@ class User:
         self.process = multiprocessing.Process(target=self.run, args=(uid, files), daemon=True)
         expected = waiting_count() + len(files)
         self.process.start()
-        wait_until(lambda: waiting_count() + self.refused.value >= expected)
+        wait_for("all calls have arrived", lambda: waiting_count() + self.refused.value >= expected)
 
     def run(self, uid, files):
         os.setuid(uid)
@@ -82,7 +78,7 @@ def new_file(name):
 def outage():
     os.kill(OTHER, signal.SIGSTOP)
     try:
-        wait_until(lambda: "quorum: no" in ctl("status"))
+        wait_for("the quorum is lost", lambda: "quorum: no" in ctl("status"))
         yield
     finally:
         os.kill(OTHER, signal.SIGCONT)
@@ -100,7 +96,7 @@ def only_the_greedy_user_is_refused():
         assert greedy.refused.value == 10, greedy.refused.value
         assert f"uid {GREEDY} holds" in ctl("health"), ctl("health")
         greedy.process.kill()
-        wait_until(lambda: waiting_count() == 2)
+        wait_for("only the others wait", lambda: waiting_count() == 2)
     for user in others:
         user.process.join()
         assert user.done.value == 1
@@ -119,9 +115,9 @@ def waiting_writes_do_not_occupy_the_daemon():
     with outage():
         for _ in range(count):
             writes.submit(fd)
-        wait_until(lambda: waiting_count() == count)
+        wait_for("all writes wait", lambda: waiting_count() == count)
         began, before = time.monotonic(), read_calls_of_daemon()
-        wait_until(lambda: read_calls_of_daemon() > before + 5 * count)
+        wait_for("the daemon reads /proc", lambda: read_calls_of_daemon() > before + 5 * count)
         rate = 5 * count / (time.monotonic() - began)
         assert rate < 20000, f"the daemon makes {rate:.0f} reads a second"
     assert [writes.result() for _ in range(count)] == [1] * count
@@ -131,4 +127,4 @@ if KIND == "tiny_writes":
     waiting_writes_do_not_occupy_the_daemon()
 else:
     only_the_greedy_user_is_refused()
-wait_until(lambda: waiting_count() == 0)
+wait_for("no call waits", lambda: waiting_count() == 0)

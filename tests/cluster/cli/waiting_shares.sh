@@ -17,7 +17,7 @@ outage() { # HERE THERE KIND
 
 cluster_begin 2
 must chmod 755 "$CLUSTER_DIR"
-NODE_OPTIONS="--timeout 60 --session-timeout 60 --reads strict"
+NODE_OPTIONS="--timeout $((2 * DEADLINE)) --session-timeout $((2 * DEADLINE)) --reads strict"
 node_launch 1 --hard
 node_launch 2
 outage 1 2 hard_writes

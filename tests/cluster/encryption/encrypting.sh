@@ -31,7 +31,7 @@ writer() {
 
 old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 encrypted_begin 3 3
-NODE_OPTIONS=--timeout=$((10 * SLOW))
+NODE_OPTIONS=--timeout=$DEADLINE
 RAFTFS=$old/raftfs cluster_start --insecure
 must test "$(on_network)" = visible
 

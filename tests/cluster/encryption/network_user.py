@@ -21,7 +21,8 @@ import subprocess
 import sys
 import time
 
-PATIENCE_S = 60
+from deadline import DEADLINE
+
 ETH_P_ALL = 3
 # The ClientHello, the node's answer, the caller's certificate and HELLO, and
 # the node's HELLO and configuration.
@@ -34,7 +35,7 @@ def split(address):
 
 
 def call(address):
-    return socket.create_connection(split(address), PATIENCE_S)
+    return socket.create_connection(split(address), DEADLINE)
 
 
 def watch(text, *command):
@@ -53,7 +54,7 @@ def relay(caller, node, last_flight, share):
     """Pass on only a share of the last flight. Return whether it was reached."""
     flight, sender = 0, None
     while True:
-        source = select.select([caller, node], [], [], PATIENCE_S)[0][0]
+        source = select.select([caller, node], [], [], DEADLINE)[0][0]
         target = node if source is caller else caller
         data = source.recv(1 << 16)
         if not data:
@@ -68,7 +69,7 @@ def relay(caller, node, last_flight, share):
 
 def cut(here, address):
     listener = socket.create_server(split(here))
-    listener.settimeout(PATIENCE_S)
+    listener.settimeout(DEADLINE)
     print("ready", flush=True)
 
     def relay_next(last_flight, share):

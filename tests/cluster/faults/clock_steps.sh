@@ -55,7 +55,8 @@ note "a time selects the present, with and without a change since the step back"
 must shows 0s ahead
 must ctl 1 set /f after
 must test "$(stat -c %Y "${MNT[2]}/f")" -le "$EPOCHSECONDS"
-must wait_for shows 0s after
+sleep 1 # the date of a version is rounded up to a whole second
+must shows 0s after
 ctl 2 show /f@0s 2>&1 | grep -q "clock has been set back" || fail "show does not warn"
 
 note "what was replaced meanwhile is freed, and nothing has expired"

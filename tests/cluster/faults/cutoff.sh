@@ -46,7 +46,7 @@ cut_off() { # N WHAT
 }
 
 cluster_begin 3
-NODE_OPTIONS="--timeout 2"
+NODE_OPTIONS="--timeout $((2 * SLOW))"
 cluster_start
 l=$(the_leader) || exit 1
 cut_off "$l" "the leader"

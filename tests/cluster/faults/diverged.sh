@@ -33,9 +33,8 @@ write() { in_time bash -c 'echo "$1" >"$2/$1"' _ "$2" "${MNT[$1]}"; } # NODE NAM
 start_two() { # NODE NODE NAME: they store the file NAME
 	node_launch "$1"
 	node_launch "$2"
-	must wait_for node_is_up "$1"
-	must wait_for node_is_up "$2"
-	wait_for write "$1" "$3" || fail "n$1 and n$2 take no writes"
+	await_serving "$1" "$2"
+	write "$1" "$3" || fail "n$1 and n$2 take no writes"
 }
 
 cluster_begin 3
@@ -50,7 +49,7 @@ must mv "$CLUSTER_DIR/image" "${DATA[3]}"
 start_two 2 3 after
 # As the leader, n3 learns of its loss from n1 (restored_machine.h, RS7).
 must ctl 2 transfer n3 >/dev/null
-wait_for write 3 after || fail "n3 takes no writes"
+write 3 after || fail "n3 takes no writes"
 
 note "n1 returns"
 node_launch 1
@@ -60,7 +59,8 @@ serves_nothing
 for n in 2 3; do
 	wait_for ctl_prints "$n" '^WARNING.*n1 has diverged' health ||
 		fail "n$n: $(ctl "$n" health)"
-	wait_for write "$n" "from-n$n" || fail "n$n takes no writes"
+	await_serving "$n"
+	write "$n" "from-n$n" || fail "n$n takes no writes"
 done
 
 note "it is replaced and starts again, and still keeps its files"

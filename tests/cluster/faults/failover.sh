@@ -4,7 +4,7 @@
 # long
 # failover.sh - after the leader is killed or stopped, writes on the other nodes
 # succeed soon. For RUNS (10) failures of each kind, the median time until the
-# first write returns is at most LIMIT_MS (2000).
+# first write returns is at most LIMIT_MS (2000). docs/operations.md promises about 1 s.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -23,8 +23,7 @@ first_write() { # N START TEXT
 
 one_run() { # WAY RUN: prints a line "N MS" for each remaining node
 	local way=$1 l i start pids=()
-	l=$(leader)
-	[ -n "$l" ] || fail "$way $2: no leader"
+	l=$(the_leader) || exit 1
 	start=$(milliseconds)
 	case $way in
 	kill) kill -KILL "${PID[l]}" ;;

@@ -63,7 +63,7 @@ put() { # N: writes the next number; false if it is refused
 
 one_run() { # ROUND
 	local n other i end acknowledged='' since thawed before old
-	n=$(leader)
+	n=$(the_leader)
 	[ $(($1 % 2)) = 1 ] || n=$(follower)
 	[ -n "$n" ] || fail "round $1: no leader"
 	other=$((n % NODES + 1))
@@ -111,7 +111,7 @@ one_run() { # ROUND
 readers_ended() { [ -z "$(jobs -rp | grep -vxF "$(printf '%s\n' "${PID[@]}")")" ]; }
 
 cluster_begin 3
-cluster_start
+cluster_start --timeout "$DEADLINE"
 cut_off=0
 for ((round = 1; round <= ROUNDS; round++)); do
 	one_run "$round"

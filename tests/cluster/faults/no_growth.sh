@@ -23,7 +23,6 @@ YEAR=$((365 * 86400))
 STEPS=($((10 * YEAR)) -86400 3600 $((-5 * YEAR)) 0)
 
 launch() { clocked "$1" node_launch "$1"; } # N
-patiently() { in_time "$@"; }
 
 make_source() {
 	must mkdir -p "$SOURCE/small"
@@ -34,16 +33,16 @@ make_source() {
 # Each round uses new names, and leaves the tree as large as it was.
 change_the_tree() { # WRITER READER
 	local here=${MNT[$1]}/round$round there=${MNT[$2]}/round$round held
-	must patiently cp -r "$SOURCE" "$here"
-	must patiently diff -r "$SOURCE" "$there"
-	must patiently flock "$there/lock" cp "$SOURCE/large.aa" "$there/large.ab"
-	must patiently mv "$here/large.ac" "${MNT[$1]}/latest"
+	must in_time cp -r "$SOURCE" "$here"
+	must in_time diff -r "$SOURCE" "$there"
+	must in_time flock "$there/lock" cp "$SOURCE/large.aa" "$there/large.ab"
+	must in_time mv "$here/large.ac" "${MNT[$1]}/latest"
 	# The daemon keeps descriptors for recent callers. Many callers fill that cache early.
-	must patiently "$RAFTFSCTL" run "$here/job" -- \
+	must in_time "$RAFTFSCTL" run "$here/job" -- \
 		find "$here/small" -type f -exec touch {} ';'
 	exec {held}<"$there/large.ad"
-	must patiently rm -r "$here"
-	must patiently cmp "$SOURCE/large.ad" - <&"$held"
+	must in_time rm -r "$here"
+	must in_time cmp "$SOURCE/large.ad" - <&"$held"
 	exec {held}<&-
 }
 
@@ -95,7 +94,7 @@ compare() {
 }
 
 cluster_begin 3
-SOURCE=$CLUSTER_DIR/source NODE_OPTIONS+=" --timeout 60"
+SOURCE=$CLUSTER_DIR/source NODE_OPTIONS+=" --timeout $DEADLINE"
 clocks_begin
 make_source
 for n in 1 2 3; do
@@ -111,8 +110,7 @@ for ((round = 0; SECONDS < MINUTES * 60; round++)); do
 	set_wall_clock "$node" "${STEPS[round % ${#STEPS[@]}]}"
 	change_the_tree "$node" $((node % 3 + 1))
 	set_wall_clock "$node" 0
-	must patiently "$RAFTFSCTL" --data "${DATA[node]}" snapshot save "$CLUSTER_DIR/backup" \
-		>/dev/null
+	must ctl "$node" snapshot save "$CLUSTER_DIR/backup" >/dev/null
 	must rm "$CLUSTER_DIR/backup"
 	measure
 	((round % 2 == 1)) || restart $((round % 8 < 4 ? 2 : 3))

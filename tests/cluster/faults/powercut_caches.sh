@@ -158,7 +158,8 @@ for type in $TYPES; do
 	command -v "mkfs.$type" >/dev/null || skip "needs mkfs.$type"
 	grep -qw "$type" /proc/filesystems || modprobe -q "$type" || skip "needs to mount $type"
 done
-NODE_OPTIONS+=' --timeout 60' # a writer ends at its first error
+# A writer ends at its first error. But if nodes find damage, cluster_is_one must return in time.
+NODE_OPTIONS+=" --timeout $((DEADLINE / 2))"
 devices=$CLUSTER_DIR/devices
 for directory in "$devices" "$CLUSTER_DIR"/disk.{1,2,3}; do
 	mkdir "$directory"

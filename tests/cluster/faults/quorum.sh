@@ -5,6 +5,9 @@
 # errno within the timeout, reads answer at once, and the status names the
 # reason. When the quorum is back, everything works without a restart. With
 # --reads=strict reads fail, too, but df and stat of the mount still work.
+#
+# The promised times are --timeout in raftfs(8), 1 s for a read in raftfs(7), and
+# 5 s for a change of members in raftfsctl-member(8).
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -20,7 +23,7 @@ takes_at_most() { # MS WHAT COMMAND...
 	local limit=$(($1 * SLOW)) what=$2 rc took=$CLUSTER_DIR/took
 	shift 2
 	rm -f "$took"
-	timeout --kill-after=2 30 bash -c '
+	in_time bash -c '
 		took=$1 begun=${EPOCHREALTIME/[.,]/}
 		shift
 		"$@"

@@ -37,7 +37,8 @@ has() { # NODE NAME
 }
 is_back() { # NODE NAME: it has the files NAME, has logged what happened, and serves
 	wait_for cluster_is_one || fail "no cluster after n$1 went back"
-	wait_for has "$1" "$2" || fail "n$1 lacks $2"
+	await_serving "$1"
+	has "$1" "$2" || fail "n$1 lacks $2"
 	grep -q 'the disk of this node has gone back in time' "${LOG[$1]}" ||
 		fail "n$1 does not say that its disk went back"
 	: >"${LOG[$1]}"

@@ -22,7 +22,8 @@ others_serve() { # TEXT: n2 and n3 store it
 	for n in 2 3; do
 		! node_is_gone "$n" || fail "n$n has ended"
 	done
-	wait_for write "$1" || fail "n2 takes no writes"
+	await_serving 2 3
+	write "$1" || fail "n2 takes no writes"
 	[ "$(in_time cat "${MNT[3]}"/later*)" = "$(seq 8)" ] || fail "n3 lacks files"
 	[ "$(in_time cat "${MNT[3]}/key")" = "$1" ] || fail "n3 has an old key"
 }

@@ -31,14 +31,14 @@ start_round() { # ROUND: starts writers and watchers in the background
 	in_time "$history" setup "${MNT[1]}/work/$1" "$WRITERS" ||
 		fail "round $1 could not be set up"
 	for ((i = 1; i <= NODES; i++)); do
-		timeout $((ROUND_SECONDS + 40)) "$history" watch \
+		timeout $((ROUND_SECONDS + 2 * DEADLINE)) "$history" watch \
 			"${MNT[i]}/.raftfs/status" "$i" "$WRITERS" "$kept" \
 			>"$kept/stale.$i" &
 		RUNNING+=($!)
 	done
 	for ((w = 1; w <= WRITERS; w++)); do
 		i=$((RANDOM % NODES + 1))
-		timeout $((ROUND_SECONDS + 30)) "$history" write \
+		timeout $((ROUND_SECONDS + DEADLINE)) "$history" write \
 			"${MNT[i]}/work/$1" "$w" "$WRITERS" "$i" "$SEED$1" \
 			"$ROUND_SECONDS" "$least" "$kept" &
 		RUNNING+=($!)

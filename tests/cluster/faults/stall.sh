@@ -4,6 +4,7 @@
 # stall.sh - while the leader's disk stalls, its reads and heartbeats go on, and
 # the followers commit without it. If the stall lasts, another node takes over.
 # The disk is a filesystem in a process (tests/tools/lossy_fs.c) that is stopped.
+# No heartbeat may be later than the election timeout of 0.6 s (docs/operations.md).
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -51,7 +52,8 @@ must write "$f" 2
 wait_for has_lost_office || fail "the leader keeps its office"
 must write "$f" 3
 must kill -CONT "${DISK[l]}"
-wait_for trees_are_equal || fail "the trees differ"
+must wait_for cluster_is_one
+trees_are_equal || fail "the trees differ"
 for i in 1 2 3; do
 	must node_stop "$i"
 	must umount "${DATA[i]}"

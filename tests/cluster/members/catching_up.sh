@@ -12,7 +12,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 cluster_begin 2
 PEERS=n1=${ADDR[1]}
 node_start 1
-must wait_for ctl 1 set /first value
+await_serving 1
+must ctl 1 set /first value
 must head -c 64M /dev/urandom >"${MNT[1]}/heavy"
 
 note "a restored node has no log, so it sends a snapshot; this one takes a minute"

@@ -11,7 +11,7 @@
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
-CALM_MS=${CALM_MS:-20000} # a change may have to wait for two elections
+CALM_MS=${CALM_MS:-$((20000 * SLOW))} # a change may have to wait for two elections
 . tests/lib/sh/load.sh
 
 STEPS=${STEPS:-100}

@@ -20,6 +20,7 @@ count_of() { # STANDING
 all_are_learners() { [ "$(count_of learner)" = "$LEARNERS" ]; }
 
 cluster_begin $((3 + LEARNERS))
+NODE_OPTIONS+=" --timeout $DEADLINE --session-timeout $DEADLINE"
 NODES=3
 PEERS=n1=${ADDR[1]},n2=${ADDR[2]},n3=${ADDR[3]}
 cluster_start
@@ -37,11 +38,11 @@ wait_for all_are_learners || fail "not all came: $(members_of 1)"
 [ "$(count_of voter)" = 3 ] || fail "voters: $(members_of 1)"
 
 # All nodes read what any of them writes.
+await_serving "${!PID[@]}"
 for writer in 1 4 $((3 + LEARNERS)); do
 	in_time sh -c "echo from $writer >'${MNT[writer]}/hello'" ||
 		fail "n$writer can not write"
-	wait_for everyone_has hello "from $writer" ||
-		fail "not all have what n$writer wrote"
+	everyone_has hello "from $writer" || fail "not all have what n$writer wrote"
 done
 pids=()
 for ((n = 4; n <= NODES; n++)); do # all append to one file at the same time
@@ -62,10 +63,10 @@ k=$(wait_for leader) || fail "no leader among two voters"
 [ "$k" -le 3 ] || fail "a learner leads"
 in_time sh -c "echo again >'${MNT[NODES]}/hello'" || fail "no write with two voters"
 node_kill9 "$k" # the leader of the remaining two
-! in_time sh -c "echo lost >'${MNT[NODES]}/hello'" 2>/dev/null ||
-	fail "a write without a quorum"
+blocks_for 5 sh -c "echo lost >'${MNT[NODES]}/lost'" || fail "a write without a quorum"
 node_start "$k"
 node_start "$l"
-can_write() { in_time sh -c "echo done >'${MNT[NODES]}/hello'" 2>/dev/null; }
-wait_for can_write || fail "no write after all came back"
-wait_for everyone_has hello "done" || fail "not all have the last word"
+must wait_for cluster_is_one
+await_serving "${!PID[@]}"
+in_time sh -c "echo done >'${MNT[NODES]}/hello'" || fail "no write after all came back"
+everyone_has hello "done" || fail "not all have the last word"

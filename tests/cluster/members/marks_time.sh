@@ -5,6 +5,7 @@
 # marks_time.sh - a marked voter that alone has the newest log wins the election.
 # Under steady reads and writes, another voter leads at most 2 s later, which
 # includes its catching up. So it does after a leader has been marked.
+# raftfsctl-member(8) promises that time.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

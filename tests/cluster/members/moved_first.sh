@@ -19,7 +19,8 @@ move() { # N HOST
 encrypted_begin 3 2
 node_start 1 --secret "$SECRET"
 node_start 2 --secret "$SECRET"
-must wait_for ctl 1 set /value 1
+await_serving 1
+must ctl 1 set /value 1
 invite 1 3
 node_start 3
 must wait_for members_are 1 'n1=voter n2=voter n3=voter'

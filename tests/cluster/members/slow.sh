@@ -3,7 +3,8 @@
 # alone
 # slow.sh - much data is written while each node can send only RATE kbit/s.
 # The leader stays, every node can read, and small writes are committed
-# between the large ones.
+# between the large ones. So no heartbeat may be later than the election timeout
+# of 0.6 s (docs/operations.md).
 #
 # usage: slow.sh [NODES [RATE [MIB]]]
 set -u
@@ -44,7 +45,7 @@ go_on() {
 }
 
 cluster_begin "$nodes"
-NODE_OPTIONS="--timeout 60"
+NODE_OPTIONS="--timeout $DEADLINE"
 cluster_start
 echo before >"${MNT[1]}/key"
 for ((i = 1; i <= NODES; i++)); do slow_down "$i"; done

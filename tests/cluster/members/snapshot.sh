@@ -14,7 +14,7 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 # shellcheck disable=SC2034 # of cluster.sh
-NODE_OPTIONS='--session-timeout 100 --snapshot-rate 6'
+NODE_OPTIONS="--timeout $DEADLINE --session-timeout $((2 * DEADLINE)) --snapshot-rate 6"
 NAMES=3000  # files in the directory that is listed
 HEAVY=24    # MiB of data that do not compress
 BEYOND=3600 # overwrites of 32 KiB: more than a log keeps for an absent node
@@ -103,14 +103,12 @@ exec 6<"$CLUSTER_DIR/listing"
 read -r first <&6
 had=$(status_of "$away" applied)
 node_freeze "$away"
-# shellcheck disable=SC2034 # of cluster.sh
 must rm "${MNT[lead]}/deleted"
 must sh -c "echo after >'${MNT[lead]}/changed'"
 write_beyond_the_log
 must mkdir "${MNT[lead]}/later"
 began=$(milliseconds)
 node_thaw "$away"
-# shellcheck disable=SC2034
 wait_for installed "$away" 1 || fail "n$away did not install a snapshot"
 wait_for caught_up "$away" || fail "n$away did not catch up"
 note "installed after $(($(milliseconds) - began)) ms"

@@ -33,14 +33,13 @@ draw() { # BOUND: sets $DRAWN
 	DRAWN=$((0x${hash:0:12} % $1))
 }
 count() { TALLY[$1]=$((${TALLY[$1]:-0} + 1)); }
-patient_ctl() { in_time "$RAFTFSCTL" --data "${DATA[$1]}" "${@:2}"; }
-verify() { patient_ctl "$1" verify >"$CLUSTER_DIR/verdict" 2>&1; } # N
+verify() { ctl "$1" verify >"$CLUSTER_DIR/verdict" 2>&1; } # N
 
 # --- The tree and its load ----------------------------------------------------
 
 make_tree() {
 	must python3 "$HELPER" tree "$CLUSTER_DIR/source" "$FILES"
-	must patient_ctl 1 apply "$CLUSTER_DIR/source/tree" /tree
+	must ctl 1 apply "$CLUSTER_DIR/source/tree" /tree
 	rm -r "$CLUSTER_DIR/source"
 	must ln "${MNT[1]}/tree/d1/f1" "${MNT[1]}/hard-link"
 	must ln -s tree/d2/f2 "${MNT[1]}/symbolic-link"
@@ -78,7 +77,7 @@ assert_no_other_repair() {
 hash_state() { # N: writes "INDEX HASH" to a file
 	local copy=$CLUSTER_DIR/copy$1
 	rm -rf "$copy" "$copy.backup" "$copy.hash"
-	patient_ctl "$1" snapshot save "$copy.backup" >/dev/null &&
+	ctl "$1" snapshot save "$copy.backup" >/dev/null &&
 		"$STATE_FAULT" "$copy" unpack "$copy.backup" &&
 		"$STATE_FAULT" "$copy" hash >"$copy.hash"
 }
@@ -119,7 +118,7 @@ repair() { restart "$1" lose_state "$1"; }
 lead() { [ "$(leader_by "$1")" = "$1" ] || ctl "$1" transfer "n$1" >/dev/null 2>&1; }
 back_up() {
 	rm -f "$CLUSTER_DIR/backup"
-	must patient_ctl "$1" snapshot save "$CLUSTER_DIR/backup" >/dev/null
+	must ctl "$1" snapshot save "$CLUSTER_DIR/backup" >/dev/null
 }
 nothing() { :; }
 

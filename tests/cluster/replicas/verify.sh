@@ -26,7 +26,7 @@ rot() { # N
 		conv=notrunc status=none
 }
 verify() { # N CODE [OPTION]: sets $said
-	said=$(timeout $((40 * SLOW)) "$RAFTFSCTL" --data "${DATA[$1]}" verify "${@:3}" 2>&1)
+	said=$(ctl "$1" verify "${@:3}" 2>&1)
 	[ $? = "$2" ] || fail "verify on n$1 does not exit with $2: $said"
 }
 health() { # N CODE: sets $said
@@ -113,7 +113,8 @@ note "no majority: nothing is deleted"
 stop_and_spoil 2
 must node_stop 3
 node_start 2
-must wait_for in_time touch "${MNT[2]}/quorum"
+await_serving 2
+must in_time touch "${MNT[2]}/quorum"
 verify 1 1
 has 'no majority decides between n1, n2'
 has "differs: $SHOWN"
@@ -140,7 +141,8 @@ has 'save the backup on another node'
 
 note "the user decides"
 node_start 1
-must wait_for in_time touch "${MNT[1]}/quorum"
+await_serving 1
+must in_time touch "${MNT[1]}/quorum"
 must ctl 1 member remove n3
 must ctl 1 member remove n2
 wait_for is_found_equal 1 || fail "n1 alone is not equal"

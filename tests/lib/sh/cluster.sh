@@ -229,6 +229,16 @@ node_is_up() {
 	! node_is_gone "$1" || fail "n$1 ended at its start"
 	node_is_mounted "$1" && node_answers "$1"
 }
+# It has a quorum and a session, so its calls must succeed at the first attempt.
+node_is_serving() { # N
+	[[ $(virtual_file_of "$1" status) = *$'\nquorum: yes'*$'\nsession: '[1-9]* ]]
+}
+await_serving() { # N...
+	local n
+	for n in "$@"; do
+		wait_for node_is_serving "$n" || fail "n$n does not serve: $(ctl "$n" health 2>&1)"
+	done
+}
 node_stop() { # N: ends it as an administrator would; returns its exit code
 	kill -TERM "${PID[$1]}" || fail "n$1 does not run"
 	wait_for node_is_gone "$1" || fail "n$1 does not end"
@@ -315,12 +325,12 @@ node_has_applied() { # N INDEX
 	applied=$(status_of "$1" applied)
 	[ "${applied:-0}" -ge "$2" ]
 }
-node_has_applied_or_is_gone() { node_is_gone "$1" || node_has_applied "$@"; } # N INDEX
 # All running nodes know the same leader, it takes writes, and all have applied
 # them. To know the leader is not enough: a node gets heartbeats before its own
 # connection to the leader is up, and cannot ask for missing entries until then.
+# A node that does not catch up soon makes it false, so that the caller can look again.
 cluster_is_one() {
-	local i l commit
+	local i l commit look_end
 	l=$(leader)
 	[ -n "$l" ] || return 1
 	for ((i = 1; i <= NODES; i++)); do
@@ -330,10 +340,12 @@ cluster_is_one() {
 		in_time rm -f "${MNT[l]}/.is-one" || return 1
 	commit=$(status_of "$l" commit)
 	[ -n "$commit" ] || return 1
+	look_end=$((SECONDS + 2 * SLOW))
 	for ((i = 1; i <= NODES; i++)); do
-		[ -n "${PID[i]:-}" ] || continue
-		wait_for node_has_applied_or_is_gone "$i" "$commit" || return 1
-		! node_is_gone "$i" || return 1
+		until [ -z "${PID[i]:-}" ] || node_has_applied "$i" "$commit"; do
+			((SECONDS <= look_end)) || return 1
+			sleep 0.03 # between two looks
+		done
 	done
 }
 # The number of a running node other than LEADER, or other than the present

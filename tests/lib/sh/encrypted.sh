@@ -39,7 +39,8 @@ is_refused() { # N TEXT [OPTION...]: the node is started, and ends with that tex
 has_value() { [ "$(ctl "$1" get /value 2>/dev/null)" = "$2" ]; } # N VALUE
 replicates() { # FROM TO
 	local value=$EPOCHREALTIME
-	wait_for ctl "$1" set /value "$value" || fail "n$1 cannot write"
-	wait_for has_value "$2" "$value" || fail "n$2 does not get what n$1 writes"
+	await_serving "$1" "$2"
+	ctl "$1" set /value "$value" || fail "n$1 cannot write"
+	has_value "$2" "$value" || fail "n$2 does not get what n$1 writes"
 }
 in_net() { nsenter "--net=/run/netns/$(net_name "$1")" "${@:2}"; } # N COMMAND...

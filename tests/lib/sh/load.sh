@@ -9,7 +9,7 @@
 #   load_judge NAME NODE...           waits for the writers, then compares their history
 #                                     with the trees of these nodes
 #
-# Variables: WRITERS (8), MINIMUM acknowledged changes (200), CALM_MS (5000),
+# Variables: WRITERS (8), MINIMUM acknowledged changes (200), CALM_MS (5000 times SLOW),
 # which is also --timeout, and HISTORY, the directory where histories are kept.
 
 WRITERS=${WRITERS:-8}
@@ -32,14 +32,14 @@ load_start() { # NAME SECONDS NODE...
 	in_time "$history" setup "${MNT[$1]}/work/$name" "$WRITERS" ||
 		fail "$name could not be set up"
 	for n in "$@"; do
-		timeout $((seconds + 70)) "$history" watch \
+		timeout $((seconds + 2 * DEADLINE)) "$history" watch \
 			"${MNT[n]}/.raftfs/status" "$n" "$WRITERS" "$kept" \
 			>"$kept/stale.$n" &
 		LOAD_PIDS+=($!)
 	done
 	for ((w = 1; w <= WRITERS; w++)); do
 		n=${*:(w % $#) + 1:1}
-		timeout $((seconds + 60)) "$history" write \
+		timeout $((seconds + DEADLINE)) "$history" write \
 			"${MNT[n]}/work/$name" "$w" "$WRITERS" "$n" "$w$$" \
 			"$seconds" "$least" "$kept" &
 		LOAD_PIDS+=($!)

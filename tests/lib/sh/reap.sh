@@ -8,6 +8,7 @@
 # are all whose command line contains TEXT, which must name the test's own directory.
 set -u
 [ -s "${1:-}" ] || exit 0
+. "$(dirname "$0")/deadline.sh"
 
 connections=/sys/fs/fuse/connections
 listed() { sed -n "s/^$1 //p" "$state" | tac; }
@@ -18,7 +19,7 @@ listed mount | while read -r path; do
 	minor=$(awk -v p="$path" '$5 == p { split($3, d, ":"); print d[1] == 0 ? d[2] : "none" }' \
 		/proc/self/mountinfo | tail -n 1)
 	[ -n "$minor" ] || continue
-	timeout 10 umount -l "$path"
+	in_time umount --lazy --no-canonicalize "$path"
 	abort=$connections/$minor/abort
 	[ ! -w "$abort" ] || echo 1 >"$abort"
 	echo "reaped: the mount $path"
