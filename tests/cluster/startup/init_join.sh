@@ -311,6 +311,7 @@ if [ $# = 1 ]; then # one part, in its namespaces
 fi
 
 cluster_begin 0
+export HANGS
 declare -A runner
 parts="cluster init_mistakes odd_paths join_mistakes interruption service"
 parts+=" ${LONG:+large_state expiry}"

@@ -220,6 +220,7 @@ fi
 
 command -v haproxy >/dev/null || skip "needs haproxy"
 cluster_begin 0
+export HANGS
 export INSTALLED=$CLUSTER_DIR/installed
 must env DESTDIR="$INSTALLED" bash -c "$(head -n 1 <<<"$TRIAL")" >"$CLUSTER_DIR/said"
 add_stand_ins

@@ -18,16 +18,19 @@ are_the_cluster() { # NAME...
 		eventually "$name" 'raftfsctl health && raftfsctl status | grep -x "encrypted: yes"'
 		eventually "$name" "[ \"\$(raftfsctl member list | grep -w voter |
 			cut -d ' ' -f 1 | sort | xargs)\" = '$*' ]"
-		write_on "$name"
+		eventually "$name" 'test -e /mnt/raftfs/.raftfs'
+		append_on "$name"
 	done
 	for name; do
 		gives "$name" 'cat /mnt/raftfs/numbers' "$(seq "$WRITTEN")"
 	done
 }
-write_on() { # NAME
-	eventually "$1" 'touch /mnt/raftfs/probe && test -e /mnt/raftfs/.raftfs'
-	gives "$1" "echo $((++WRITTEN)) >>/mnt/raftfs/numbers" ''
-}
+append_on() { gives "$1" "echo $((++WRITTEN)) >>/mnt/raftfs/numbers" ''; } # NAME
+is_up_to_date() { gives "$1" 'tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"; } # NAME
+
+# Just after a fault, the status can still show the old quorum, so a write probes for the new one.
+await_quorum() { eventually "$1" 'test -e /mnt/raftfs/.raftfs && touch /mnt/raftfs/probe'; } # NAME
+write_on() { await_quorum "$1" && append_on "$1"; } # NAME: after a fault or a start
 
 new_machine() { # NAME: it is installed as the founders were
 	machine_boot "$1"
@@ -86,7 +89,8 @@ guide_diverge() {
 	services stop n2 n1 n3
 	type_on n2 'cp -a /var/lib/raftfs /var/lib/image'
 	services start n2 n3
-	eventually n3 'echo only-here >/mnt/raftfs/lost'
+	await_quorum n3
+	type_on n3 'echo only-here >/mnt/raftfs/lost'
 	services stop n2 n3
 	type_on n2 'rm -r /var/lib/raftfs && mv /var/lib/image /var/lib/raftfs'
 	services start n1 n2
@@ -124,7 +128,8 @@ guide_tie_breaker() {
 guide_sites() {
 	new_machine n4
 	type_section 'Add a far site'
-	eventually n4 "grep -x $WRITTEN /mnt/raftfs/numbers"
+	await_quorum n4
+	is_up_to_date n4
 	is_listed n4 learner
 	tolerates 1 n1 n4
 	type_section 'Move a vote to another site'
@@ -133,12 +138,13 @@ guide_sites() {
 
 	machine_cut n4
 	tolerates 0 n1 n2 n3
-	gives n4 'tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"
+	is_up_to_date n4
 	type_section 'Lose a site'
 	tolerates 1 n1 n2 n3
-	write_on n3
+	append_on n3
 	machine_heal n4
-	eventually n4 "grep -x $WRITTEN /mnt/raftfs/numbers"
+	await_quorum n4
+	is_up_to_date n4
 	is_listed n4 learner
 	type_section 'Remove a node'
 	are_the_cluster n1 n2 n3
@@ -149,7 +155,8 @@ guide_two_servers() {
 	services stop n2
 	write_on n1
 	services start n2
-	eventually n2 "grep -x $WRITTEN /mnt/raftfs/numbers"
+	await_quorum n2
+	is_up_to_date n2
 	tolerates 0 n1 n2
 	machine_crash n1
 	gives n2 'touch /mnt/raftfs/probe 2>/dev/null || tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"

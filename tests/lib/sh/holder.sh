@@ -14,7 +14,7 @@
 # exits when its mount is removed, as at the end of every test.
 
 declare -a SOCKET BOUND HOLDER
-HOLDER_TIMEOUT=$((2 * SLOW))
+HOLDER_TIMEOUT=$((2 * SLOW)) # a test that does not outwait it sets a long one
 
 # Runs the script again in a private mount namespace; call it before cluster_begin.
 # Copies of the mounts of other tests are removed, because they would keep those alive.

@@ -17,12 +17,12 @@ at_once() { # NAMES FUNCTION ARGUMENT...: calls FUNCTION NAME ARGUMENT... for al
 	done
 }
 install_on_all() { # PACKAGE...
-	SLOW=$((5 * SLOW)) at_once 'n1 n2 n3' type_on "apt install --no-install-recommends $*"
+	DEADLINE=$WORK_DEADLINE at_once 'n1 n2 n3' type_on \
+		"apt install --no-install-recommends $*"
 }
 give_program() { # PATH LINE: a script on all machines, in the place of the user's program
 	on_all "printf '%s\n' '#!/bin/sh' ${2@Q} >$1 && chmod +x $1"
 }
-await_quorum() { eventually "$1" 'touch /mnt/raftfs/probe'; } # NAME
 await_no_quorum() { eventually "$1" 'raftfsctl status | grep "^quorum: no"'; } # NAME
 give_host_names() { on_all "printf '10.0.0.%s n%s\n' 1 1 2 2 3 3 >>/etc/hosts"; }
 
@@ -99,7 +99,8 @@ recipe_setting() {
 	gives n2 "$show" 'workers = 16'
 	gives n1 "$show" 'workers = 4'
 	machine_heal n2
-	eventually n2 "$show | grep -x 'workers = 8'"
+	await_quorum n2
+	gives n2 "$show" 'workers = 8'
 }
 
 recipe_quota() {

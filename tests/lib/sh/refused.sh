@@ -10,8 +10,7 @@ refused() {
 	local what=$1 pattern=$2 rc
 	shift 2
 	tree_of "$where" >"$CLUSTER_DIR/before"
-	LC_ALL=C timeout --kill-after=5 $((15 * SLOW)) "$@" \
-		>"$CLUSTER_DIR/out" 2>"$CLUSTER_DIR/err" </dev/null
+	LC_ALL=C in_time "$@" >"$CLUSTER_DIR/out" 2>"$CLUSTER_DIR/err" </dev/null
 	rc=$?
 	[ "$rc" != 0 ] || fail "$what: exit code 0"
 	[ "$rc" -lt 124 ] || fail "$what: not refused (exit code $rc):" \

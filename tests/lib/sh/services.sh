@@ -11,7 +11,7 @@
 # mounts are soft, and the tests must fail.
 
 SEED=${SEED:-$(date +%s)}
-SESSION_SECONDS=${SESSION_SECONDS:-4}
+SESSION_SECONDS=${SESSION_SECONDS:-$((2 + 2 * SLOW))}
 PYTHON=/usr/bin/python3 # the one that has Debian's modules
 [ -x "$PYTHON" ] || PYTHON=python3
 # shellcheck disable=SC2034 # for the tests
