@@ -12,10 +12,12 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/processes.sh
 
 AS=() # the command that makes n1 another user's
-has_leader() { "${AS[@]}" timeout -s KILL 5 cat "${MNT[1]}/.raftfs/leader" 2>&1 | grep -q ^n; }
+has_leader() { in_time "${AS[@]}" cat "${MNT[1]}/.raftfs/leader" 2>&1 | grep -q ^n; }
+# The timeout is longer than the deadline, so it cannot be what ends a mount.
+# A busy machine gets events without a watch, and their calls would drop the mapped page.
 start() { # [OPTION...]
 	marked "${AS[@]}" "$RAFTFS" -f --id n1 --data "${DATA[1]}" --peers "$PEERS" \
-		--timeout 60 "$@" "${MNT[1]}" >>"${LOG[1]}" 2>&1 &
+		--timeout 1h --inotify off "$@" "${MNT[1]}" >>"${LOG[1]}" 2>&1 &
 	must wait_for has_leader
 	PID[1]=$(processes raftfs)
 }
@@ -139,6 +141,6 @@ holder_begin
 must install "$RAFTFS" "$CLUSTER_DIR"
 RAFTFS=$CLUSTER_DIR/raftfs files=0
 cluster_state "processes $RAFTFS"
-node_launch 2 --timeout 60
+node_launch 2 --timeout 1h
 run_parts sentry_ends_the_mount with_a_guard with_a_holder kernel_fails_what_was_read \
 	frozen_guard_keeps_the_mount as_a_user
