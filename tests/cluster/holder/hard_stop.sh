@@ -3,8 +3,7 @@
 # long half
 # hard_stop.sh - the programs on a hard mount see no error and keep their locks over a
 # stop or a takeover that lasts longer than --timeout. Meanwhile they can be killed, and
-# raftfsctl keeps its time limits. The long half stops for 10 s, and finds the limit of
-# two minutes. PARTS=NAME runs one part.
+# raftfsctl keeps its time limits. The long half stops for 10 s. PARTS=NAME runs one part.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -21,6 +20,13 @@ is_locked() { ! in_time flock --nonblock "${MNT[1]}/$1" true; } # FILE
 start() {
 	kept_start 1
 	must wait_for cluster_is_one
+}
+# The victim would also exit after two minutes, when the holder fails all calls. So a later call
+# must still wait.
+victim_can_be_killed() {
+	puppet_kill victim
+	puppet witness 1
+	begins witness open "${MNT[1]}/witness"
 }
 
 a_stop_costs_no_error_and_no_lock() {
@@ -70,8 +76,9 @@ a_killed_program_leaves_no_lock() {
 	puppet service 1 service
 	does service try posix ex
 	must node_stop 1
-	puppet_kill victim
+	victim_can_be_killed
 	start
+	answers witness ok
 	does service write 3
 	does service use 1, open "${MNT[1]}/shared", wait posix ex
 	must kill -KILL "$child"
@@ -89,9 +96,10 @@ a_killed_waiter_costs_nobody_a_lock() {
 	blocks victim wait posix ex
 	freeze "${PID[1]}"
 	daemon_kill9 1
-	puppet_kill victim
+	victim_can_be_killed
 	must kill -CONT "${PID[1]}"
 	daemon_returns 1
+	answers witness ok
 	does service write 4
 	must wait_for waiters_are 1 0
 	does service close
@@ -108,25 +116,11 @@ a_killed_program_gives_up_its_stores() {
 	does victim write old, store new
 	freeze "${PID[1]}"
 	daemon_kill9 1
-	puppet_kill victim
+	victim_can_be_killed
 	must kill -CONT "${PID[1]}"
 	daemon_returns 1
+	answers witness ok
 	must grep -qx old "${MNT[1]}/mapped"
-}
-
-calls_fail_after_two_minutes() {
-	local began waited
-	puppet service 1 service
-	must node_stop 1
-	began=$(milliseconds)
-	begins service write 4
-	wait_for has_answer service || fail "the call waits on"
-	waited=$(($(milliseconds) - began))
-	answers service ETIMEDOUT
-	((waited > 115000 && waited < 125000)) || fail "the call has waited for $waited ms"
-	gets service ETIMEDOUT write 5
-	start
-	does service write 6
 	puppets_end
 }
 
@@ -159,6 +153,5 @@ holder_begin
 NODE_OPTIONS+=" -o hard"
 start
 run_parts a_stop_costs_no_error_and_no_lock a_killed_program_leaves_no_lock \
-	a_killed_waiter_costs_nobody_a_lock \
-	a_killed_program_gives_up_its_stores ${LONG:+calls_fail_after_two_minutes} \
+	a_killed_waiter_costs_nobody_a_lock a_killed_program_gives_up_its_stores \
 	a_slow_takeover_keeps_the_mount

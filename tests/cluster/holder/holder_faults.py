@@ -18,11 +18,12 @@ from collections import Counter
 from contextlib import closing
 from pathlib import Path
 
+from deadline import SLOW
 from takeover_client import Wrong, answer, expect, wait_for
 
 LIBC = ctypes.CDLL(None)
 CLONE_NEWNS, IN_CREATE = 0x20000, 0x100
-PAUSE_SECONDS = 0.1 * int(os.environ.get("SLOW", 1))
+PAUSE_SECONDS = 0.1 * SLOW
 # What a call may get while its node is away. After a lost session, EIO is possible, too.
 OUTAGE_ERRORS = (errno.ETIMEDOUT, errno.ENOMEM, errno.EROFS, errno.EIO)
 

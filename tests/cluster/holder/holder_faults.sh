@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
+# alone
 # holder_faults.sh - with --keep-mount, containers on three nodes outlive $ROUNDS
 # random faults of daemons, guards and holders. No acknowledged line or row is lost or
-# doubled, no call waits much beyond --timeout, no mount is detached, watches miss
-# nothing, nothing lands on a local disk, and a holder does not grow.
+# doubled, no mount is detached, watches miss nothing, nothing lands on a local disk, and
+# a holder does not grow. No call waits much longer than twice --timeout (WITHOUT A DAEMON
+# in raftfs(7)).
 #
 # SEED=N repeats the draws. The calls on which they fall depend on timing.
 # ONLY="FAULT..." draws from these faults.

@@ -10,6 +10,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/holder.sh
 
 cluster_begin 3
+HOLDER_TIMEOUT=$DEADLINE
 holder_begin
 node_launch 2
 node_launch 3
@@ -21,7 +22,7 @@ container_begin 1
 must node_stop 1
 must "$BUILD/tests/tools/state_fault" "${DATA[1]}"/state-* put 66 09
 kept_launch 1
-must wait_for touch "${MNT[2]}/new"
+must in_time touch "${MNT[2]}/new"
 must wait_for grep -q 'the daemon starts again' "${LOG[1]}"
 must wait_for grep -q 'the mount serves the tree again' "${LOG[1]}"
 container_works 1

@@ -65,6 +65,7 @@ is_replaced_by() { # OPTION...
 enter_mount_namespace tests/cluster/holder/holder_restored.sh
 cluster_begin 1
 share_parent
+HOLDER_TIMEOUT=$DEADLINE
 holder_begin
 kept_start 1
 is_replaced_by --restore "$CLUSTER_DIR/backup"

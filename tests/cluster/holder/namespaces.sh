@@ -61,7 +61,7 @@ another_pid_namespace_is_reported() {
 	must node_stop 1
 	node_contained '--pid --fork --kill-child --mount-proc'
 	must nsenter "--pid=/proc/${PID[1]}/ns/pid_for_children" bash -c \
-		"echo $((PUPPET[container] - 1)) >/proc/sys/kernel/ns_last_pid; sleep 600 & disown"
+		"echo $((PUPPET[container] - 1)) >/proc/sys/kernel/ns_last_pid; sleep 1d & disown"
 	does container use 1, open "${BOUND[1]}/named", write x, close, use 0
 	must ctl 1 log >"$CLUSTER_DIR/journal"
 	must grep -q named "$CLUSTER_DIR/journal"
@@ -95,6 +95,7 @@ cluster_state "mount $HOST"
 must mount -t tmpfs --make-shared host "$HOST"
 MNT[1]=$HOST/mount
 must mkdir "${MNT[1]}"
+HOLDER_TIMEOUT=$DEADLINE
 holder_begin
 holder_contained
 node_contained

@@ -3,7 +3,8 @@
 # long half
 # stop.sh - with --keep-mount, bind mounts and open files outlive a stop, a crash,
 # a failed start and a long takeover. Meanwhile calls wait for --timeout and then
-# fail at once. Without the option a stop unmounts. PARTS=NAME runs one part.
+# fail. Without the option a stop unmounts. PARTS=NAME runs one part.
+# tests/cluster/takeover/absence_time.sh measures how long they wait.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -14,7 +15,7 @@ is_in_kernel() { [[ $(<"/proc/${PUPPET[$1]}/wchan") == *request_wait* ]]; } # NA
 
 a_call_waits_for_the_next_daemon() {
 	must node_stop 1
-	kept_start 1 --timeout 600
+	kept_start 1 --timeout 1h
 	must node_stop 1
 	tell container write 1
 	must wait_for is_in_kernel container
@@ -29,20 +30,17 @@ a_call_waits_for_the_next_daemon() {
 }
 
 calls_fail_and_detach_nothing() {
-	local began
 	must mkdir "${MNT[1]}/app/inner"
 	cluster_state "mount ${MNT[1]}/app/inner"
 	must mount -t tmpfs inner "${MNT[1]}/app/inner"
 	puppet closer 1 app/closed
 	must node_stop 1
 	gets container ETIMEDOUT write lost
-	began=$(milliseconds)
 	for _ in 1 2 3; do
 		fails_with 'timed out' touch "${BOUND[1]}/new"
 		fails_with 'timed out' stat --file-system "${MNT[1]}"
 		fails_with 'timed out' ls "${MNT[1]}/app/inner"
 	done
-	(($(milliseconds) - began < 3 * HOLDER_TIMEOUT * 1000)) || fail "later calls wait, too"
 	puppet_kill closer
 	kept_start 1
 	container_works 1

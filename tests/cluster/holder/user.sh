@@ -23,6 +23,7 @@ stop() {
 
 enter_mount_namespace tests/cluster/holder/user.sh # for a /dev/fuse that is open to all
 cluster_begin 1
+HOLDER_TIMEOUT=$DEADLINE
 holder_begin
 export HOME=$CLUSTER_DIR/home XDG_RUNTIME_DIR=$CLUSTER_DIR/run
 cluster_state "processes $HOME/"

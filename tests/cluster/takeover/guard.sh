@@ -14,10 +14,10 @@ script_install() { # PATH COMMAND
 	program_install "$1" "$CLUSTER_DIR/script"
 }
 # It keeps its path in its command line, so that it can be found.
-hanging_install() { script_install "$1" 'exec -a "$0" sleep 600'; } # PATH
+hanging_install() { script_install "$1" 'exec -a "$0" sleep 1d'; } # PATH
 hanging_once_install() { # PATH
 	program_install "$1.good"
-	script_install "$1" 'mv "$0.good" "$0"; exec -a "$0" sleep 600'
+	script_install "$1" 'mv "$0.good" "$0"; exec -a "$0" sleep 1d'
 }
 none_runs() { ! pgrep --full -- "$1" >/dev/null; } # PATH
 
@@ -120,16 +120,12 @@ daemon_ends_if_its_guard_dies_during_its_start() {
 	! node_is_mounted 1 || fail "the mount is left"
 }
 
+# absence_time.sh measures how long they wait.
 calls_fail_after() { # COMMAND: it spoils the program
-	local began took_ms
 	start --timeout $((1 + SLOW))
 	must "$1" "$RAFTFS"
 	daemon_kill9 1
-	began=$(milliseconds)
 	gets holder 'ENOTCONN|ECONNABORTED' write lost
-	took_ms=$(($(milliseconds) - began))
-	echo "$1: $ANSWER after $took_ms ms"
-	[ "$took_ms" -lt $((1000 + 3000 * SLOW)) ] || fail "--timeout is $((1 + SLOW)) s"
 	puppet_kill holder
 }
 calls_fail_without_a_daemon() {
@@ -140,7 +136,8 @@ calls_fail_without_a_daemon() {
 }
 mounts_anew() {
 	daemon_returns 1
-	must wait_for in_time test -e "${MNT[1]}/file"
+	must wait_for cluster_is_one
+	must in_time test -e "${MNT[1]}/file"
 	puppet holder 1 file
 	does holder try flock ex
 	ends_by SIGTERM
@@ -180,7 +177,7 @@ relative_paths_stay() {
 	echo "id = n1" >"$CLUSTER_DIR/conf"
 	must ln -s n1/ "$CLUSTER_DIR/link"
 	must env -C "${MNT[1]}" ../programs/raftfs --config ../conf --data ../d1 \
-		"$RAFTFS" ../link </dev/null
+		--timeout 1h "$RAFTFS" ../link </dev/null
 	puppet holder 1 file
 	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
 	does holder write more
@@ -200,10 +197,11 @@ upgrade_to_liar() { # COMMAND: what the program does after it has passed the che
 	ctl 1 upgrade "$PROGRAMS/liar" 2>&1 | grep "restarted instead" || fail "no complaint"
 }
 old_program_returns() {
-	start --timeout $((1 + SLOW))
+	start
 	upgrade_to_liar 'exit 1'
-	does holder write more
-	upgrade_to_liar 'exec -a "$0" sleep 600'
+	ends_by SIGTERM
+	start --timeout $((1 + SLOW))
+	upgrade_to_liar 'exec -a "$0" sleep 1d'
 	puppet_kill holder
 	KILLED=none mounts_anew
 }
@@ -231,7 +229,7 @@ old_program_returns_without_a_mount() {
 	upgrade_to_liar 'exit 1'
 	# This one first tells the guard that it has given the mount up (guard.h).
 	upgrade_to_liar '{ set -- $RAFTFS_SUCCESSOR; printf G >&$2; exit 1; }'
-	upgrade_to_liar 'exec -a "$0" sleep 600'
+	upgrade_to_liar 'exec -a "$0" sleep 1d'
 	must wait_for has_status
 	slow_start_is_left_alone
 	must kill -TERM "${PID[1]}"
@@ -240,7 +238,7 @@ old_program_returns_without_a_mount() {
 
 # Scripts for release 0.1.0 start a killed daemon themselves.
 start_after_a_kill_succeeds() {
-	local line=("$RAFTFS" --id n1 --data "${DATA[1]}" --timeout 30 "${MNT[1]}")
+	local line=("$RAFTFS" --id n1 --data "${DATA[1]}" --timeout 1h "${MNT[1]}")
 	program_install "$RAFTFS"
 	must "${line[@]}" </dev/null
 	must kill -KILL "$(pgrep --oldest --full -- "$RAFTFS")"
@@ -275,6 +273,7 @@ auto_unmount_waits_for_the_device() { # also after an upgrade
 	! all_end || fail "the guard exited with code 0"
 }
 
+NODE_OPTIONS+=" --timeout 1h" # the parts that outwait it give their own
 guard_begin 1
 for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_end \
 	daemon_ends_if_its_guard_dies_during_its_start \

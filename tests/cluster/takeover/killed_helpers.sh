@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 is_healthy() { ctl 1 health >/dev/null; }
 start() { # [OPTION...]: in the background, where a daemon outlives its guard
-	must marked "$RAFTFS" --id n1 --data "${DATA[1]}" --peers "$PEERS" --timeout 30 \
+	must marked "$RAFTFS" --id n1 --data "${DATA[1]}" --peers "$PEERS" --timeout 1h \
 		--supervise "$@" "${MNT[1]}"
 }
 stop() {

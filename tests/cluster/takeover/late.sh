@@ -11,6 +11,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/puppet.sh
 
 SHORT=$((SLOW + 1)) # a --timeout that a round can outwait
+NEVER=1h            # one that does not pass before the deadline
 
 start() { # TIMEOUT [OPTION...]: n1 is the node that goes away
 	node_launch 1 --keep-mount --holder "$CLUSTER_DIR/holder" --timeout "$1" \
@@ -29,19 +30,19 @@ has() { [ "$(in_time cat "$1" 2>&1)" = "$2" ]; } # FILE CONTENT
 restart() {
 	must node_stop 1
 	does client during
-	start_and_wait 60
+	start_and_wait "$NEVER"
 }
 long_stop() {
 	must node_stop 1
 	must wait_for calls_fail
 	does client during
-	start_and_wait 60
+	start_and_wait "$NEVER"
 }
 long_kill() {
 	node_kill9 1
 	must wait_for calls_fail
 	does client during
-	start_and_wait 60
+	start_and_wait "$NEVER"
 }
 are_freed() { # FILE: it lists inode numbers
 	local stored
@@ -56,7 +57,7 @@ longer_kill() {
 	must wait_for calls_fail
 	does client during
 	must wait_for are_freed "${MNT[2]}/$NAME/deleted"
-	start_and_wait 60
+	start_and_wait "$NEVER"
 }
 # The state has nothing of the cases, while the kernel has seen all of it.
 older_image() {
@@ -65,7 +66,7 @@ older_image() {
 	must mv "$CLUSTER_DIR/image" "${DATA[1]}"
 	must wait_for calls_fail
 	does client during
-	start_and_wait 60
+	start_and_wait "$NEVER"
 }
 new_disk() {
 	must node_stop 1
@@ -75,14 +76,14 @@ new_disk() {
 	must ctl 2 member replace n1 n1 "${ADDR[1]}"
 	# shellcheck disable=SC2034 # for node_launch
 	JOIN[1]=${ADDR[2]}
-	start_and_wait 60
+	start_and_wait "$NEVER"
 }
 repair() {
 	must node_stop 1
 	must rm -r "${DATA[1]}"/state*
 	must wait_for calls_fail
 	does client during
-	start_and_wait 60
+	start_and_wait "$NEVER"
 	must wait_for grep -q 'the mount serves the tree again' "${LOG[1]}"
 }
 # The node returns alone, and serves what it has.
@@ -92,7 +93,7 @@ no_quorum() {
 	does client during
 	node_freeze 2
 	node_freeze 3
-	start 60
+	start "$NEVER"
 	must wait_for has "$BOUND/f" old
 	node_thaw 2
 	node_thaw 3
@@ -114,7 +115,7 @@ begin_programs() { # HERE
 	REGISTER=$!
 	cluster_state "pid $REGISTER $CLUSTER_DIR"
 	# shellcheck disable=SC2016 # for the inner shell
-	"$RAFTFSCTL" run --grace 0.2 "$1/job" -- sh -c 'echo yes >"$0"; exec sleep 600' "$1/runs" \
+	"$RAFTFSCTL" run --grace 0.2 "$1/job" -- sh -c 'echo yes >"$0"; exec sleep 1d' "$1/runs" \
 		2>>"$CLUSTER_DIR/run.log" &
 	RUN=$!
 	cluster_state "pid $RUN $CLUSTER_DIR"
@@ -145,7 +146,7 @@ end_programs() { # HERE THERE TRAITS
 # --- Rounds ---------------------------------------------------------------------
 
 round() { # WAY TRAITS: late.py explains the traits
-	local timeout=60 mount
+	local timeout=$NEVER mount
 	NAME=$1.$2
 	[ "${PART:-$1}" = "$1" ] || return 0
 	note "$1 ($2)"
@@ -168,30 +169,35 @@ round() { # WAY TRAITS: late.py explains the traits
 
 start_all() { # SESSION-TIMEOUT
 	SESSION=$1
-	start 60
-	node_launch 2 --timeout 60 --session-timeout "$SESSION"
-	node_launch 3 --timeout 60 --session-timeout "$SESSION"
+	start "$NEVER"
+	node_launch 2 --timeout "$NEVER" --session-timeout "$SESSION"
+	node_launch 3 --timeout "$NEVER" --session-timeout "$SESSION"
 	must wait_for is_back
 	must wait_for cluster_is_one
+}
+restart_all() { # SESSION-TIMEOUT
+	local n
+	for n in 1 2 3; do
+		must node_stop "$n"
+	done
+	start_all "$1"
 }
 
 cluster_begin 3
 cluster_state "processes --holder $CLUSTER_DIR/holder"
-start_all 60
+start_all $((20 * SLOW)) # `run` confirms its lock 20 times in this time
 round restart stop
 round long_stop stop,late
 round long_kill late,session
 if [ -n "${LONG:-}" ]; then
-	round long_kill late,close
 	round no_quorum stop,late
 	round older_image stop,late
 	round older_image stop,late,gap
 	round repair stop,late
 	round new_disk stop,late
-	for n in 1 2 3; do
-		must node_stop "$n"
-	done
-	start_all $((3 * SLOW))
+	restart_all $((2 * DEADLINE)) # the node must end its session, and not let it expire
+	round long_kill late,close
+	restart_all $((3 * SLOW))
 	round longer_kill late,expiry
 fi
 trees_are_equal || fail "the trees differ"

@@ -12,10 +12,11 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 start() { node_start 1 --keep-mount --holder "$CLUSTER_DIR/holder"; }
 
+takes_the_lead() { leads 1 || { ctl 1 transfer n1 && leads 1; }; }
+
 follower_stop() { must node_stop 1; }
 leader_stop() {
-	leads 1 || must ctl 1 transfer n1
-	must wait_for leads 1
+	must wait_for takes_the_lead
 	must node_stop 1
 }
 # The next daemon exits as soon as it has got the old requests.
@@ -28,7 +29,7 @@ crash() { node_kill9 1; }
 
 cluster_begin 3
 cluster_state "processes --holder $CLUSTER_DIR/holder"
-NODE_OPTIONS+=" --timeout 60 --session-timeout 60"
+NODE_OPTIONS+=" --timeout 1h --session-timeout 1h" # neither may end a wait of the test
 node_launch 2
 node_launch 3
 start

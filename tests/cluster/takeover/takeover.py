@@ -137,6 +137,14 @@ def free_kinds(directory):
     return [kind for kind in LOCK_KINDS if is_free(directory / kind, kind)]
 
 
+def close_frees(fd: int, remote: Path, kind: str) -> None:
+    os.close(fd)
+    if kind == "posix":
+        expect("close has freed the posix lock", is_free(remote, kind), True)
+    else:  # the kernel reports the last close asynchronously
+        wait_for(f"close frees the {kind} lock", lambda: is_free(remote, kind))
+
+
 def locks_hold_until_close(here, there):
     held = {kind: create(here / kind) for kind in LOCK_KINDS}
     for kind, fd in held.items():
@@ -147,8 +155,7 @@ def locks_hold_until_close(here, there):
     expect("lost after the takeover", free_kinds(there), [])
     for kind, fd in held.items():
         os.write(fd, b"not fenced")
-        os.close(fd)
-        wait_for(f"close frees the {kind} lock", lambda: is_free(there / kind, kind))
+        close_frees(fd, there / kind, kind)
 
 
 def is_awaited(path):
@@ -179,8 +186,7 @@ class Waiter:
         wait_for(f"the {self.kind} waiter returns", self.call.done)
         self.call.result()
         expect(f"its {self.kind} lock is free", is_free(self.remote, self.kind), False)
-        os.close(self.fd)
-        wait_for(f"close frees its {self.kind} lock", lambda: is_free(self.remote, self.kind))
+        close_frees(self.fd, self.remote, self.kind)
 
 
 def waiters_go_on_waiting(here, there):
@@ -263,8 +269,8 @@ def deferred_truncations_happen(here, there):
     os.write(written, b"new")
     expect("content", (there / "written").read_bytes(), b"new")
     os.close(closed)
-    for name in "closed", "idle":
-        wait_for(f"the {name} file is empty", lambda: (there / name).read_bytes() == b"")
+    expect("content after the close", (there / "closed").read_bytes(), b"")
+    wait_for("the idle file is empty", lambda: (there / "idle").read_bytes() == b"")
     os.close(written)
     os.close(idle)
 

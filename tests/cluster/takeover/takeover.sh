@@ -40,7 +40,7 @@ round() { # WAY ROLE
 }
 
 guard_begin 3
-cluster_start --timeout 60 --session-timeout 60
+cluster_start --timeout 1h --session-timeout 1h # neither may end a wait of the test
 for role in follower leader; do
 	round kill "$role"
 	round upgrade "$role"

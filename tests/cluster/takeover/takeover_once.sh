@@ -48,7 +48,7 @@ under_load() { # NAME DISTURBANCE...
 
 round=0
 guard_begin 3
-cluster_start --timeout 60 --session-timeout 60
+cluster_start --timeout 1h --session-timeout 1h # neither may end a wait of the test
 under_load killed kill_once kill_once kill_again_at_start \
 	kill_once kill_again_in_takeover kill_once
 for _ in $(seq "${MORE:-0}"); do

@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
+# alone
 # watchdog.sh - if systemd does not act, raftfs-sentry kills a frozen daemon. It spares one
 # that runs, one that was paused together with it, and one that has no watchdog. The socket
 # of systemd is not read after the start, as when process 1 hangs.
+#
+# raftfs.service(8) promises the kill 8 s after the watchdog has expired.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -61,7 +64,10 @@ must wait_for cluster_is_one
 
 note 'the daemon is frozen'
 node_freeze 1
+began=$(milliseconds)
 wait_for node_is_gone 1 || fail "the daemon is not killed"
+took_ms=$(($(milliseconds) - began))
+((took_ms <= 1000 * LIMIT_S)) || fail "the daemon is killed only after $took_ms ms"
 must kill "$SYSTEMD"
 
 note 'there is no watchdog'
