@@ -24,7 +24,7 @@ lose_session() {
 	node_cut 1
 	await_session_end
 }
-await_session_end() { must timeout 30 flock "${MNT[2]}/probe" true; }
+await_session_end() { must in_time flock "${MNT[2]}/probe" true; }
 has_content() { [ "$(xargs <"${MNT[2]}/$1")" = "$2" ]; } # FILE WORDS
 has_waiting_calls() { grep -q "^raftfs_waiting_calls $1\$" <(ctl 1 metrics); }
 calls_wait() { wait_for has_waiting_calls "$1" || fail "not $1 calls wait"; }

@@ -3,13 +3,13 @@
 # long half
 # lock_contention.sh - eight contenders on three nodes compete for one flock. In
 # each tenth round the daemon of a random node is killed or suspended. The writes
-# of two holders never mix, and everybody gets the lock in every round. After a
-# death the next grant takes the session's time and an election at most.
+# of two holders never mix, and everybody gets the lock in every round.
 #
 # A holder appends a word of its own several times through the locked descriptor.
 # So the file itself shows whose writes took effect, and in which order.
 #
-# Variables: ROUNDS (50; the long half: 1,000), SESSION_SECONDS and SEED.
+# Variables: ROUNDS (50; the long half: 1,000), SESSION_SECONDS and SEED. grant_time.sh
+# also sets FAULT_EVERY (10 rounds), and GRANT_MS_MAX, a limit from a death to the next grant.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -20,7 +20,7 @@ ROUNDS=${ROUNDS:-50}
 SEED=${SEED:-$$}
 RANDOM=$((SEED % 32768))
 SESSION_SECONDS=${SESSION_SECONDS:-$((1 + SLOW))} # without SLOW, the shortest allowed
-GRANT_MS_MAX=$((1000 * SESSION_SECONDS + 3000 * SLOW))
+FAULT_EVERY=${FAULT_EVERY:-10}
 CONTENDERS=(1 2 3 4 5 6 7 8) # the first three run on the node of their number
 TIME='[0-9]+'
 declare -a WORD
@@ -66,7 +66,8 @@ survivors_finish() { # VICTIM ROLE MILLISECONDS: the time of the death
 		[ -n "$took_ms" ] && ((took_ms <= ANSWER - $3)) || took_ms=$((ANSWER - $3))
 	done
 	note "round $round: the next grant came after $took_ms ms"
-	((took_ms <= GRANT_MS_MAX)) || fail "that is more than $GRANT_MS_MAX ms"
+	[ -z "${GRANT_MS_MAX:-}" ] || ((took_ms <= GRANT_MS_MAX)) ||
+		fail "that is more than $GRANT_MS_MAX ms"
 	((took_ms <= ${longest_ms[$2]})) || longest_ms[$2]=$took_ms
 }
 
@@ -87,11 +88,11 @@ victims_finish() { # VICTIM ERRORS
 
 # In two of three such rounds the holder is hit, in the middle of its writes. In
 # the third, the lock is passed on to waiters that are dead.
-faulty_round() {
+faulty_round() { # NUMBER of the fault
 	local victim=$((RANDOM % 3 + 1)) holder role=follower died_ms
 	local hit=node_kill9 revive=node_start errors='ENOTCONN|ECONNABORTED'
-	((round % 20 != 0)) || hit=node_freeze revive=node_thaw errors='EIO|ETIMEDOUT|EROFS'
-	holder=$((round % 30 != 0 ? victim : victim % 3 + 1))
+	(($1 % 2 != 0)) || hit=node_freeze revive=node_thaw errors='EIO|ETIMEDOUT|EROFS'
+	holder=$(($1 % 3 != 0 ? victim : victim % 3 + 1))
 	all_wait_for "$holder"
 	[ "$holder" != "$victim" ] || tell "$holder" repeat write "round$round-holder"
 	[ "$(leader_by "$victim")" != "$victim" ] || role=leader
@@ -120,14 +121,14 @@ judge() {
 
 cluster_begin 3
 echo "seed $SEED"
-NODE_OPTIONS="--session-timeout $SESSION_SECONDS --timeout $((10 * SLOW))"
+NODE_OPTIONS="--session-timeout $SESSION_SECONDS --timeout $DEADLINE"
 cluster_start
 for c in "${CONTENDERS[@]}"; do
 	puppet "$c" $(((c - 1) % 3 + 1))
 done
 for ((round = 1; round <= ROUNDS; round++)); do
-	if ((round % 10 == 0)); then
-		faulty_round
+	if ((round % FAULT_EVERY == 0)); then
+		faulty_round $((round / FAULT_EVERY))
 	else
 		calm_round
 	fi

@@ -157,7 +157,8 @@ restored_backup_has_no_locks() {
 	stop_all
 	must rm -r "${DATA[1]}"
 	PEERS=n1=${ADDR[1]} node_start 1 --restore "$CLUSTER_DIR/backup"
-	must wait_for in_time touch "${MNT[1]}/writable"
+	await_serving 1
+	must in_time touch "${MNT[1]}/writable"
 	must no_locks 1
 	puppet holder 1 "$file"
 	gets holder saved try flock ex, try posix ex, read
@@ -184,7 +185,7 @@ run holder_without_a_quorum_stops_reading
 
 # From here on, no lock may disappear because a session times out.
 stop_all
-NODE_OPTIONS='--session-timeout 600'
+NODE_OPTIONS='--session-timeout 1h'
 cluster_start
 run lock_and_wait_survive_a_new_leader
 run without_a_quorum_waits_go_on_and_unlocks_succeed

@@ -10,7 +10,8 @@ list_is() { # TEXT: without the heading and the times
 	ctl 3 locks >"$CLUSTER_DIR/list" &&
 		[ "$(sed -E '1d; s/ +/ /g; s/ 2[-0-9]+T[:0-9]+Z / /' "$CLUSTER_DIR/list")" = "$1" ]
 }
-lists() { wait_for list_is "$1" || fail "$(cat "$CLUSTER_DIR/list") instead of $1"; }
+lists() { list_is "$1" || fail "$(cat "$CLUSTER_DIR/list") instead of $1"; }
+has_waiter() { ctl 3 locks | grep -q '^waits'; }
 lists_both() { # PATH
 	lists "holds n1 flock $holder flock exclusive 0-end $1
 waits n2 flock $waiter flock shared 0-end $1"
@@ -28,8 +29,9 @@ ino=$(stat -c %i "$A/a/b/job")
 flock 7 &
 holder=$!
 must wait "$holder"
-flock --shared --timeout 100 "$B/a/b/job" true 7>&- &
+flock --shared --timeout "$WORK_DEADLINE" "$B/a/b/job" true 7>&- &
 waiter=$!
+must wait_for has_waiter
 lists_both /a/b/job
 must mv "$B/a" "$B/"$'odd\n name'
 lists_both '/odd\n name/b/job'
@@ -37,7 +39,7 @@ must rm "$B"/odd*/b/job
 lists_both "(deleted, inode $ino)"
 exec 7>&-
 must wait "$waiter"
-lists ''
+must wait_for list_is '' # the kernel reports the last close asynchronously
 
 # The long path makes the answer larger than two chunks, and its many
 # directories make the search take more than one step.
