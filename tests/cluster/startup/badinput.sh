@@ -12,8 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 gives_up() { # WHAT PATTERN COMMAND...
 	local what=$1 pattern=$2 rc
 	shift 2
-	timeout --kill-after=5 $((20 * SLOW)) "$@" >"$CLUSTER_DIR/err" 2>&1 \
-		</dev/null
+	in_time "$@" >"$CLUSTER_DIR/err" 2>&1 </dev/null
 	rc=$?
 	[ "$rc" != 0 ] && [ "$rc" -lt 124 ] ||
 		fail "$what: exit code $rc: $(tail -n 3 "$CLUSTER_DIR/err")"
@@ -222,8 +221,7 @@ memory_kb() { sed -n 's/^VmRSS: *\([0-9]*\).*/\1/p' "/proc/${PID[1]}/status"; }
 garbage() {
 	local before
 	before=$(memory_kb)
-	must timeout $((100 * SLOW)) "$BUILD/tests/tools/garbage" \
-		"${ADDR[1]%:*}" "${ADDR[1]#*:}"
+	must at_length "$BUILD/tests/tools/garbage" "${ADDR[1]%:*}" "${ADDR[1]#*:}"
 	node_is_gone 1 && fail "garbage ended the daemon"
 	[ "$(($(memory_kb) - before))" -lt 65536 ] ||
 		fail "garbage made it grow from $before to $(memory_kb) kB"

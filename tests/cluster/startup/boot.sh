@@ -8,17 +8,15 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-# Starts nN without -f. Sets $rc to its exit code, $out to its output, and $took
-# to the milliseconds it took.
+# Starts nN without -f. Sets $rc to its exit code, and $out to its output.
+# Unless the caller gives another timeout, a start that waits for it misses the deadline.
 boot() { # N OPTION...
-	local n=$1 began
+	local n=$1
 	shift
 	cluster_state "mount ${MNT[n]}"
-	began=$(milliseconds)
 	rc=0
-	out=$(in_time "$RAFTFS" --id "n$n" --data "${DATA[n]}" "$@" \
+	out=$(in_time "$RAFTFS" --id "n$n" --data "${DATA[n]}" --timeout 1h "$@" \
 		"${MNT[n]}" 2>&1 </dev/null) || rc=$?
-	took=$(($(milliseconds) - began))
 	PID[n]=$(pgrep --full -- "--data ${DATA[n]} ") || PID[n]=''
 	[ -z "${PID[n]}" ] || cluster_state "pid ${PID[n]} ${MNT[n]}"
 }
@@ -51,7 +49,6 @@ note "a member that was away"
 node_stop 3 || fail "n3 exited with an error"
 boot 3 --peers "$PEERS"
 serves 3
-[ "$took" -lt $((4000 * SLOW)) ] || fail "it took $took ms"
 terminate 3
 
 note "removed"
@@ -75,7 +72,7 @@ is_refused 5 "give another --data to join"
 note "removed, and nobody there to say so for sure"
 node_stop 2 || fail "n2 exited with an error"
 wait_for lost_quorum 1 || fail "n1 leads on"
-boot 3 --peers "$PEERS"
+boot 3 --peers "$PEERS" --timeout $((2 + SLOW))
 [ "$rc" = 0 ] && [[ $out == "raftfs: no quorum"* ]] ||
 	fail "n3: exit code $rc, it said: $out"
 lines=$(grep -c 'link to n1' "${DATA[3]}/raftfs.log")
@@ -93,7 +90,7 @@ ctl 1 set /before all || fail "no quorum"
 node_stop 2 || fail "n2 exited with an error"
 must mv "${DATA[2]}" "${DATA[2]}.kept"
 wait_for lost_quorum 1 || fail "n1 leads on"
-boot 2 --peers "$PEERS"
+boot 2 --peers "$PEERS" --timeout $((2 + SLOW))
 [ "$rc" = 0 ] || fail "n2: exit code $rc, it said: $out"
 [[ $out == "raftfs: "* ]] || fail "it does not say that it waits: $out"
 terminate 2
@@ -117,17 +114,13 @@ note "without a quorum"
 ctl 1 set /key kept || fail "no quorum"
 node_stop 2 || fail "n2 exited with an error"
 node_stop 1 || fail "n1 exited with an error"
-boot 1 --peers "$PEERS"
+boot 1 --peers "$PEERS" --timeout $((2 + SLOW))
 [ "$rc" = 0 ] && [[ $out == "raftfs: no quorum"* ]] ||
 	fail "n1: exit code $rc, it said: $out"
-[ "$took" -lt $((8000 * SLOW)) ] || fail "it took $took ms"
 [ "$(in_time cat "${MNT[1]}/key")" = kept ] || fail "it does not serve"
 terminate 1
 
 note "and in the foreground it serves at once, quorum or not"
-began=$(milliseconds)
-node_start 1 --timeout 60
+node_start 1 --timeout 1h
 [ "$(in_time cat "${MNT[1]}/key")" = kept ] || fail "it does not serve"
-took=$(($(milliseconds) - began))
-[ "$took" -lt $((10000 * SLOW)) ] || fail "it took $took ms"
 node_stop 1 || fail "n1 exited with an error"

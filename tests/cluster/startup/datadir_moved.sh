@@ -12,9 +12,10 @@ serve() { # N DIRECTORY: starts daemon N without a mount, and waits until it tak
 	"$RAFTFS" -f --id n1 --data "$2" --no-mount >>"${LOG[$1]}" 2>&1 </dev/null &
 	PID[$1]=$!
 	cluster_state "pid $! --data"
-	wait_for can_write "$2" || fail "n$1 does not serve"
+	wait_for has_quorum "$2" || fail "n$1 does not serve"
+	must in_time "$RAFTFSCTL" --data "$2" set /probe x
 }
-can_write() { "$RAFTFSCTL" --data "$1" set /probe x 2>/dev/null; }
+has_quorum() { in_time "$RAFTFSCTL" --data "$1" status 2>/dev/null | grep -qx 'quorum: yes'; }
 ctl() { in_time "$RAFTFSCTL" --data "$data" "$@"; }
 fill() { # WORD: writes enough for a flush, so that the database has files
 	local i

@@ -16,7 +16,8 @@ start_alone() { # N [OPTION...]
 	PID[$1]=$!
 	cluster_state "pid $! ${MNT[$1]}"
 	must wait_for node_is_up "$1"
-	must wait_for ctl "$1" set /started yes
+	await_status "$1" quorum yes
+	must ctl "$1" set /started yes
 }
 names_the_cause() { # N [OPTION...]
 	is_refused "$1" "${DATA[$1]} holds a cluster of one" "${@:2}"
@@ -74,4 +75,5 @@ must test "$(status_of 1 encrypted)" = yes
 must ctl 1 member address n1 "${ADDR[1]}"
 invite 1 2
 node_start 2
-must wait_for has_value 2 kept
+await_members 2 'n1=voter n2=voter'
+must has_value 2 kept

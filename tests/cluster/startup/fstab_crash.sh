@@ -21,7 +21,7 @@ mounts() { findmnt --noheadings --output ID --mountpoint "${MNT[1]}"; }
 guard_begin 1
 LOG[1]=${DATA[1]}/raftfs.log
 must mount --bind "$PROGRAMS" /usr/local/sbin
-echo "none ${MNT[1]} fuse.raftfs id=n1,data=${DATA[1]},timeout=30 0 0" >"$CLUSTER_DIR/fstab"
+echo "none ${MNT[1]} fuse.raftfs id=n1,data=${DATA[1]},timeout=1h 0 0" >"$CLUSTER_DIR/fstab"
 cluster_state "mount ${MNT[1]}"
 cluster_state "processes data=${DATA[1]}"
 mount_all

@@ -26,7 +26,8 @@ must mount -t tmpfs tmpfs /var/lib
 fstab() { echo "$DISK ${PLACE// /\\040}/ none $1 0 0" >"$CLUSTER_DIR/fstab"; } # OPTIONS
 configure() { # DATA [LINE...]
 	DATA[1]=$1
-	printf '%s\n' "mountpoint = $TREE" "data = $1" 'timeout = 0.5' "${@:2}" >"$CONF"
+	printf '%s\n' "mountpoint = $TREE" "data = $1" "timeout = $((500 * SLOW))ms" \
+		"${@:2}" >"$CONF"
 }
 reports() { grep -c 'starts only when its data disk' "${LOG[1]}"; }
 has_reported() { [ "$(reports)" -gt "$REPORTS" ]; }
@@ -59,9 +60,9 @@ nothing_is_on_the_root_disk() { must test -z "$(find "$PLACE" "$TREE" -mindepth 
 found() {
 	configure "$PLACE/below/data" "peers = n1=${ADDR[1]}"
 	disk_comes
-	launch --id n1
+	launch --id n1 --timeout "$DEADLINE"
 	must wait_for node_is_up 1
-	must wait_for ctl 1 set /key old
+	must ctl 1 set /key old
 	stop
 }
 

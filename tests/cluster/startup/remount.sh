@@ -54,10 +54,11 @@ covered() { # a file was written below the mount point while nothing was mounted
 copied() { # a container has a copy of the mount; here it is a mount namespace
 	local first container
 	first=${PID[1]}
-	unshare --mount --propagation private sleep 60 &
+	unshare --mount --propagation private sleep "$TEST_DEADLINE" &
 	container=$!
 	cluster_state "pid $container"
-	wait_for has_mount "$container" || fail "no copy"
+	must wait_for grep -qx sleep "/proc/$container/comm"
+	has_mount "$container" || fail "no copy"
 	must umount "${MNT[1]}"
 	must mount -t tmpfs raftfs-test "${MNT[1]}"
 	wait_for node_is_gone 1 || fail "the daemon goes on for the copy"
@@ -101,6 +102,7 @@ serving() { # a daemon that nobody has told to exit keeps running
 		rc=$?
 	[ "$rc" = 1 ] && [[ $said == *"is in use by a running node (pid ${PID[1]})"* ]] ||
 		fail "exit code $rc, it said: $said"
+	[[ $said != *'waiting for the previous daemon'* ]] || fail "it has waited for an exit"
 	rc=0
 	said=$(in_time "$RAFTFS" --data "${DATA[1]}" "${MNT[1]}" 2>&1) || rc=$?
 	[ "$rc" = 1 ] && [[ $said == *"already mounted at ${MNT[1]}" ]] ||
