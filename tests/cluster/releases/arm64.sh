@@ -19,7 +19,6 @@ CLUSTER_NET=netns
 command -v qemu-aarch64 >/dev/null || skip "needs qemu-user"
 SYSROOT=$BUILD-arm64/sysroot/root
 LIBRARIES=$SYSROOT/usr/lib/aarch64-linux-gnu:$SYSROOT/lib/aarch64-linux-gnu
-SLOW=$((2 * SLOW))
 
 needs_of() { readelf --dynamic "$1" | sed -n 's/.*NEEDED.*\[\(lib.*\)\]/\1/p'; } # PROGRAM
 package_of() { # LIBRARY

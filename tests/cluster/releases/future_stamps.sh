@@ -35,6 +35,6 @@ sleep 15 # garbage is freed after 10 s
 for n in 1 2 3; do clocked "$n" restart "$n" "$BUILT"; done
 must ctl 1 level now
 must wait_for all_are_at 7
-must wait_for site_uses 409600
+DEADLINE=$WORK_DEADLINE must wait_for site_uses 409600
 must ctl 1 forget --wait /site/key
 must test "$(ctl 2 show /f@0s 2>/dev/null)" = after

@@ -21,6 +21,10 @@ is_soft_because() { # TEXT
 	node_thaw 2
 	must wait_for cluster_is_one
 }
+a_call_outwaits_the_timeout() {
+	local pattern='calls wait.*the oldest for ([0-9]+) s'
+	[[ $(ctl 1 health) =~ $pattern ]] && ((BASH_REMATCH[1] > HOLDER_TIMEOUT))
+}
 has_level_6() { (($(status_of 1 level | cut -d " " -f 1) >= 6)); }
 
 guard_begin 2
@@ -56,7 +60,7 @@ holder_signal 1 TERM
 must wait_for hard_is yes
 node_freeze 2
 tell writer write x
-must wait_for health_says 1 "calls wait.*for $((HOLDER_TIMEOUT + 1)) s"
+must wait_for a_call_outwaits_the_timeout
 node_thaw 2
 answers writer ok
 puppets_end

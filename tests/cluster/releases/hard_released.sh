@@ -20,7 +20,7 @@ is_hard() { [ "$(status_of 1 hard)" = yes ]; }
 kernel_allows 6 6 "shared maps of ordinary files" || exit 0
 CLUSTER_NET=netns
 guard_begin 3
-NODE_OPTIONS+=" --hard --session-timeout=3"
+NODE_OPTIONS+=" --hard --session-timeout=$((3 * SLOW))"
 for n in 1 2 3; do launch "$n" "$old/raftfs"; done
 for n in 1 2 3; do must wait_for node_is_up "$n"; done
 must wait_for cluster_is_one

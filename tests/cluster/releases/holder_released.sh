@@ -108,9 +108,9 @@ go_back() { BUILT=$old/raftfs upgrade 1 && must runs 1 "$old/raftfs"; }
 # --- Everything begins with the release ------------------------------------------
 
 guard_begin 3
-HOLDER_TIMEOUT=$((20 * SLOW)) # no call fails only because the machine is busy
+HOLDER_TIMEOUT=$DEADLINE # no call fails only because the machine is busy
 holder_begin
-NODE_OPTIONS+=" --session-timeout=60"
+NODE_OPTIONS+=" --session-timeout=$((20 * SLOW))" # `run` confirms its lock 20 times in it
 RAFTFS=$old/raftfs holder_start 1
 launch 2 "$old/raftfs"
 launch 3 "$old/raftfs"

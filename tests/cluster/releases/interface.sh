@@ -179,8 +179,8 @@ describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 		manual_facts "$3/$program.8" | label "$program.8"
 	done >"$facts"
 	manual_facts <(cat "$3"/*.[0-9]) | label manuals >>"$facts"
-	cluster_start --listen "${ADDR[1]}" --reads strict --timeout 20 --session-timeout 20 \
-		--snapshot-rate 8 -o noatime
+	cluster_start --listen "${ADDR[1]}" --reads strict --timeout "$DEADLINE" \
+		--session-timeout "$DEADLINE" --snapshot-rate 8 -o noatime
 	# The health has further keys once the replica has been verified.
 	[ ! -x "$2/raftfs-volumes" ] ||
 		ctl 1 verify --json | json_facts | label 'verify --json' >>"$facts"

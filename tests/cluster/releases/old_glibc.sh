@@ -30,7 +30,7 @@ fetch_libraries() {
 	mkdir -p "$CACHE"
 	(
 		flock 9
-		is_fetched || timeout 900 micromamba create --yes --quiet --prefix "$CONDA" \
+		is_fetched || at_length micromamba create --yes --quiet --prefix "$CONDA" \
 			--override-channels --channel conda-forge sysroot_linux-64=2.34 openssl=3.0
 	) 9>"$CONDA.lock"
 	is_fetched || fail "micromamba has not installed glibc 2.34"
@@ -85,6 +85,7 @@ PREFIX=$CLUSTER_DIR/prefix
 cluster_state "processes $PREFIX/"
 must "$UNPACKED/install" --prefix "$PREFIX"
 make_old_system
+HOLDER_TIMEOUT=$DEADLINE
 holder_begin
 NODE_OPTIONS+=' --supervise'
 

@@ -23,6 +23,6 @@ must test "$(first_hole "${MNT[1]}/.raftfs/status")" -gt 0
 must copies
 
 must ctl 1 level now
-wait_for punch || fail "fallocate is still refused"
+punch || fail "fallocate is still refused"
 must test "$(first_hole "$file")" = 0
 must copies

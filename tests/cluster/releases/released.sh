@@ -42,7 +42,7 @@ opens() { # WHAT [OPTION...]: the node starts, and the tree is the same
 }
 
 cluster_begin 1
-NODE_OPTIONS=--session-timeout=2
+NODE_OPTIONS=--session-timeout=$((1 + SLOW))
 changes=0
 gunzip <"$released/tree.gz" >"$CLUSTER_DIR/tree" || fail "no fixtures"
 

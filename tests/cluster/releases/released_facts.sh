@@ -90,7 +90,7 @@ backup_opens() {
 data_opens() {
 	unpack facts
 	mkdir "${DATA[1]}" && must tar -C "${DATA[1]}" -xzf "tests/released/data-$name.tar.gz"
-	node_start_on "2025-01-01 12:00" 1 --session-timeout 600 # sessions are still kept
+	node_start_on "2025-01-01 12:00" 1 --session-timeout 1h # sessions are still kept
 	facts_hold "the data directory"
 	must test "$(status_of 1 encrypted)" = yes
 	must members_are 1 "n1=voter n2=learner"
@@ -98,7 +98,7 @@ data_opens() {
 	must in_time flock -n "${MNT[1]}/dir/small" true # from level 6 on, a lock is dormant
 	[ "$name" = 0.2.0 ] || scripts_go_on
 	must node_stop 1
-	start --session-timeout 2
+	start --session-timeout $((1 + SLOW))
 	locks_are_freed
 	must ctl 1 member remove n2 # or it would hold the level
 	[ "$name" = 0.2.0 ] || scripts_have_left_their_records

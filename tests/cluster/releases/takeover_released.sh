@@ -10,7 +10,7 @@
 # RELEASE names another release, from 0.2.0 on.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
-CALM_MS=60000 # no call fails only because the machine is busy
+CALM_MS=3600000 # neither this timeout nor that of sessions may end a wait of the test
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
 . tests/lib/sh/load.sh
@@ -103,7 +103,9 @@ survives() { # WAY N
 	puppet mapper "$n" "$round/map"
 	does mapper write ......
 	[ -z "$has_maps" ] || does mapper store before
-	PYTHONPATH=$old/source/tests/lib/python puppet_python client "$n" "$old_cases" \
+	# The deadline of the release's cases is 12 s times SLOW.
+	SLOW=$((DEADLINE / 12 + 1)) PYTHONPATH=$old/source/tests/lib/python \
+		puppet_python client "$n" "$old_cases" \
 		"$here" "$there" "$RAFTFSCTL" --data "${DATA[n]}" locks
 	"by_$1" "$n"
 	does client after
@@ -134,7 +136,7 @@ status_inodes() { # N
 }
 
 guard_begin 3
-NODE_OPTIONS+=" --session-timeout=60"
+NODE_OPTIONS+=" --session-timeout=3600"
 rounds=0 has_maps=yes
 kernel_allows 6 6 "shared maps on a mount of $RELEASE" || has_maps=''
 for i in 1 2 3; do launch "$i" "$old/raftfs"; done

@@ -17,7 +17,7 @@ for n in 2 3; do
 	node_start "$n"
 done
 must wait_for ctl 2 transfer n2
-must wait_for ctl 2 set /file value
+must ctl 2 set /file value
 
 await_top 1 '^This daemon reports no elections' '^n1 +follower +up +[0-9]+  \[#+ ' \
 	'^n3 +follower +up +-  \[ unknown ' 'n2 (created|wrote) /file '

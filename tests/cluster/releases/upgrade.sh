@@ -12,9 +12,8 @@
 # each (1; the long half: 20) and SEED.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
-# A long timeout, so that no call fails only because the machine is busy.
-CALM_MS=30000
 . tests/lib/sh/cluster.sh
+CALM_MS=$((1000 * DEADLINE)) # no call fails only because the machine is busy
 . tests/lib/sh/load.sh
 
 [ -z "${LONG:-}" ] || COUNT=${COUNT:-20}
