@@ -22,7 +22,7 @@ set_link() { # add|del: the routes that drop what n2 and n3 send each other
 CLUSTER_NET=netns
 cluster_begin 3
 cluster_start
-must ctl 1 transfer n1
+make_leader 1
 all_tolerate 1
 set_link add
 all_tolerate 0

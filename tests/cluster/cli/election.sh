@@ -66,7 +66,7 @@ for n in "${USED[@]}"; do
 	prepare "$n"
 done
 OLD=$(end_version) || exit 1
-[ "$(leader_by 1)" = 1 ] || must ctl 1 transfer n1
+[ "$(leader_by 1)" = 1 ] || make_leader 1
 must wait_for cluster_is_one
 
 note "the leader is lost, and the election lacks one vote"

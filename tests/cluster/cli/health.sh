@@ -32,7 +32,7 @@ done
 [ "$(in_time cat "${MNT[1]}/.raftfs/health")" = \
 	"$("$RAFTFSCTL" --data "${DATA[1]}" health)" ] || fail "not so in .raftfs"
 
-must ctl 1 transfer n1 # the loss of a leader is critical until the election
+make_leader 1 # the loss of a leader is critical until the election
 node_kill9 3
 must_be 1 1 '^WARNING: n3 \(voter, .*\) does not answer \(last heard [0-9]+ s ago\): start'
 health_is 1 '"exit_code": 1' "${MNT[1]}" health --json ||

@@ -17,7 +17,7 @@ cluster_begin 3
 cluster_state "processes $CLUSTER_DIR/"
 chmod 755 "$CLUSTER_DIR"
 cluster_start --reads strict
-must wait_for ctl 1 transfer n1
+make_leader 1
 
 note "counters"
 changes=$(metric 1 commit_seconds_count) syncs=$(metric 1 log_sync_seconds_count)

@@ -33,7 +33,7 @@ wait_for cluster_is_one || fail "they did not become one cluster"
 must ctl 1 member add n4 "${ADDR[4]}" --learner
 JOIN[4]=${ADDR[1]}
 node_start 4
-must ctl 1 transfer n1
+make_leader 1
 
 note 'Three voters and a learner'
 notes '; tolerates 1 failure' 2 3 4
@@ -55,7 +55,7 @@ must umount "$CLUSTER_DIR/below"
 notes '; tolerates 1 failure' 1
 
 note 'A voter without free space'
-must ctl 1 transfer n1
+make_leader 1
 cat /dev/zero >"${DATA[3]}/filler" 2>/dev/null
 notes '; tolerates 0 failures \(not ready: n3\)' 1 2 4
 must has_metric 2 'tolerated_failures 0'

@@ -27,7 +27,7 @@ encrypted_begin 3 3
 clocks_begin
 for n in 1 2 3; do clocked "$n" node_launch "$n" --secret "$SECRET"; done
 must wait_for cluster_is_one
-must wait_for ctl 1 transfer n1
+make_leader 1
 
 note "an idle cluster writes nothing over a step"
 must ctl 1 set /f before

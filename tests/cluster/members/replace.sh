@@ -33,7 +33,7 @@ is_connected() { # N: both others are connected to it
 
 cluster_begin 3
 cluster_start
-must ctl 1 transfer n1 >/dev/null
+make_leader 1
 for n in 1 2 3; do
 	wait_for is_connected "$n" || fail "n$n has no links"
 done

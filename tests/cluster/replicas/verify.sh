@@ -84,7 +84,7 @@ note "a wrong leader is named, and hands over"
 stop_and_spoil 1
 node_start 1
 must wait_for cluster_is_one
-must ctl 1 transfer n1
+make_leader 1
 verify 2 1
 has 'n1: different'
 has "differs: $SHOWN"
@@ -97,7 +97,7 @@ verify 1 0
 must rm -r "${DATA[1]}/damaged"
 
 note "two of three have rot, the leader among them, and are repaired in turn"
-must ctl 1 transfer n1
+make_leader 1
 rot 1
 rot 2
 verify 3 1

@@ -319,6 +319,8 @@ leader() {
 the_leader() { wait_for leader || fail "no leader"; }
 leads() { [ "$(leader_by "$1")" = "$1" ]; } # N: according to itself
 is_agreed_leader() { [ "$(leader)" = "$1" ]; } # N
+# On a busy machine, a transfer can time out or lose against an election.
+make_leader() { wait_for ctl "$1" transfer "n$1" || fail "n$1 does not lead"; } # N
 leader_is_known() { leader >/dev/null; }
 node_has_applied() { # N INDEX
 	local applied
