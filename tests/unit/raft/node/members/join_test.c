@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "raft/transport/local_address.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 static void a_removed_node_that_is_added_again_comes_back(void **state)
@@ -84,6 +85,9 @@ static void a_node_that_cannot_bind_its_address_does_not_join(void **state)
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
 	struct fixture_node *k = &fixture->nodes[1];
 
+	if (!local_address_has_network()) {
+		skip(); /* The node would wait for its address, as at a boot. */
+	}
 	assert_int_equal(fixture_change(first, MEMBER_ADD, "n2", NULL,
 					"[100::1]:7", false),
 			 0);
