@@ -7,12 +7,9 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-# Chromium's sandbox works neither for root nor without user namespaces, which most containers
-# forbid. The browser opens only files of this repository.
 FLAGS = """--headless --remote-debugging-pipe --disable-gpu --disable-quic --no-first-run
     --disable-background-networking --disable-component-update --disable-sync --no-proxy-server
-    --disable-extensions --disable-dev-shm-usage --hide-scrollbars --log-level=2
-    --no-sandbox""".split()
+    --disable-extensions --disable-dev-shm-usage --hide-scrollbars --log-level=2""".split()
 
 
 class Browser:
@@ -20,6 +17,8 @@ class Browser:
 
     def __init__(self, profile: str) -> None:
         flags = [*FLAGS, f"--user-data-dir={profile}", "--host-resolver-rules=MAP * ~NOTFOUND"]
+        if os.geteuid() == 0:
+            flags.append("--no-sandbox")
         self.process = subprocess.Popen(
             ["sh", "-c", 'exec chromium "$@" 3<&0 4>&1 >&2', "sh", *flags, "about:blank"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0,

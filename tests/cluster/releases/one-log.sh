@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
+# no mount
 # one-log.sh - each release and this program apply the same log with the same
 # results: the same state and the same answers. The level rises from 1 to the
 # newest that the release knows. Either program writes such a log in turn.
