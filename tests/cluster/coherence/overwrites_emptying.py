@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Iterator
 
 from cases import NODES, Node, NotReached, append, attempt, error_of, play_all, run, write_at
+from kernel import kernel_allows
 from takeover_client import Wrong, expect, lock, opened, wait_for
 
 PLAIN, OTHER, CONTAINED = NODES
@@ -98,6 +99,8 @@ def python_replaces_in_one_commit(directory: Path) -> None:
 
 
 def fstat_does_not_empty_the_file_for_sendfile(directory: Path) -> None:
+    if not kernel_allows(6, 5, "sendfile reads from the page cache"):
+        return
     path = old_file(directory)
     with open(PLAIN / path, "rb") as reader, open(os.devnull, "wb") as sink, \
             truncating(PLAIN, path) as fd:
