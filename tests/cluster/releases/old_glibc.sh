@@ -30,8 +30,7 @@ fetch_libraries() {
 	mkdir -p "$CACHE"
 	(
 		flock 9
-		is_fetched || at_length micromamba create --yes --quiet --prefix "$CONDA" \
-			--override-channels --channel conda-forge sysroot_linux-64=2.34 openssl=3.0
+		is_fetched || conda_create "$CONDA" sysroot_linux-64=2.34 openssl=3.0
 	) 9>"$CONDA.lock"
 	is_fetched || fail "micromamba has not installed glibc 2.34"
 }
