@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# alone
 # frozen.sh - a node that was frozen with SIGSTOP serves no old data when it
 # goes on, even if the others have a new leader by then. A read that begins
 # after the last write was acknowledged must find that write, unless the node
 # logs that it is cut off. That is allowed once in ROUNDS (8), because a leader
-# is there to be asked. Leader and follower are frozen in turn.
+# is there to answer within the second for which a read waits (raftfs(7)). Leader and
+# follower are frozen in turn.
 #
 # The messages of the new leader wait in the node's sockets, so it could
 # answer with old data only for a very short time. The test makes that

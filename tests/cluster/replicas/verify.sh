@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# alone
 # verify.sh - `raftfsctl verify` names the member and the file that differ. The
 # minority repairs itself, also unasked. Without a majority nothing is deleted or
 # spread, and the manual's steps decide.
+#
+# Some steps must come before the round that begins 5 s after the start of a node.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
