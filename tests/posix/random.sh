@@ -29,9 +29,9 @@ l=$(the_leader) && f=$(follower "$l") || exit 1
 if [ -z "${LONG:-}" ]; then
 	compare "${SEED:-1}" "${COUNT:-1}" "${OMIT-no-pause}"
 else
-	compare "${SEED:-$$}" "${COUNT:-200}" "${OMIT:-}"
+	compare "${SEED:-$((SRANDOM % 1000000))}" "${COUNT:-200}" "${OMIT:-}"
 	# The calls that raise events look names up, and so could hide stale ones.
-	compare "${SEED:-$$}" 30 "${OMIT:-} no-watches no-pause"
+	compare "${SEED:-$((SRANDOM % 1000000))}" 30 "${OMIT:-} no-watches no-pause"
 fi
 trees_are_equal || fail "the trees differ"
 

@@ -17,7 +17,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 ROUNDS=${ROUNDS:-3}
 ROUND_SECONDS=${ROUND_SECONDS:-5}
 MINIMUM=${MINIMUM:-500}
-SEED=${SEED:-$$}
+SEED=${SEED:-$((SRANDOM % 1000000))}
 WRITERS=8
 history=$BUILD/tests/tools/writer
 judge=$BUILD/tests/tools/judge

@@ -17,7 +17,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/puppet.sh
 . tests/lib/sh/holder.sh
 
-ROUNDS=${ROUNDS:-100} SEED=${SEED:-$(date +%s)}
+ROUNDS=${ROUNDS:-100} SEED=${SEED:-$((SRANDOM % 1000000))}
 TIMEOUT_MS=$((HOLDER_TIMEOUT * 1000)) SESSION_MS=$((HOLDER_TIMEOUT * 2000))
 GROWTH_KIB=2048 NAME_FILES_MAX=128
 declare -A COUNT=() LONGEST_MS=()

@@ -17,7 +17,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 [ -z "${LONG:-}" ] || ROUNDS=${ROUNDS:-1000}
 ROUNDS=${ROUNDS:-50}
-SEED=${SEED:-$$}
+SEED=${SEED:-$((SRANDOM % 1000000))}
 RANDOM=$((SEED % 32768))
 SESSION_SECONDS=${SESSION_SECONDS:-$((1 + SLOW))} # without SLOW, the shortest allowed
 FAULT_EVERY=${FAULT_EVERY:-10}

@@ -15,7 +15,7 @@ CALM_MS=${CALM_MS:-$((20000 * SLOW))} # a change may have to wait for two electi
 . tests/lib/sh/load.sh
 
 STEPS=${STEPS:-100}
-SEED=${SEED:-$$}
+SEED=${SEED:-$((SRANDOM % 1000000))}
 RANDOM=$((SEED % 32768))
 
 running() { # prints the number of a random running node

@@ -18,7 +18,7 @@ CALM_MS=$((1000 * DEADLINE)) # no call fails only because the machine is busy
 
 [ -z "${LONG:-}" ] || COUNT=${COUNT:-20}
 COUNT=${COUNT:-1}
-SEED=${SEED:-$$}
+SEED=${SEED:-$((SRANDOM % 1000000))}
 RANDOM=$((SEED % 32768))
 new=$RAFTFS
 declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5 [0.4.0]=6 [0.5.0]=7) REFUSAL_OF=(

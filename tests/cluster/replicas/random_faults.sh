@@ -20,7 +20,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/puppet.sh
 
 FILES=${FILES:-10000} ROUNDS=${ROUNDS:-100} FAULTS=${FAULTS:-100}
-SEED=${SEED:-$(date +%s)}
+SEED=${SEED:-$((SRANDOM % 1000000))}
 HELPER=tests/cluster/replicas/random_faults.py
 STATE_FAULT=$BUILD/tests/tools/state_fault
 declare -a REPAIRS=(0 0 0 0) # that each node is expected to have begun

@@ -15,7 +15,7 @@ export CLUSTER_NET=netns
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
 
-export ROUNDS=${ROUNDS:-20} CLUSTERS=${CLUSTERS:-2} SEED=${SEED:-$$}
+export ROUNDS=${ROUNDS:-20} CLUSTERS=${CLUSTERS:-2} SEED=${SEED:-$((SRANDOM % 1000000))}
 
 guard_begin $((3 * CLUSTERS))
 # What runs from this directory is killed at the end, however the test ends.

@@ -10,7 +10,7 @@
 # SEED=N repeats the draws. The calls on which the faults fall depend on timing. With HARD= the
 # mounts are soft, and the tests must fail.
 
-SEED=${SEED:-$(date +%s)}
+SEED=${SEED:-$((SRANDOM % 1000000))}
 SESSION_SECONDS=${SESSION_SECONDS:-$((2 + 2 * SLOW))}
 PYTHON=/usr/bin/python3 # the one that has Debian's modules
 [ -x "$PYTHON" ] || PYTHON=python3
