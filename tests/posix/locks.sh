@@ -60,6 +60,16 @@ refused_upgrade_keeps_the_shared_lock() {
 	gets b 'sh 0 0' test "$1" ex
 }
 
+# Otherwise two readers that keep trying would refuse each other for ever.
+refused_flock_upgrade_frees_the_shared_lock() {
+	does a try flock sh, try ofd sh
+	does b try flock sh
+	gets a EAGAIN try flock ex
+	does b try flock ex
+	gets a EAGAIN try flock ex
+	gets b EAGAIN try ofd ex
+}
+
 two_flock_upgrades_do_not_block_each_other() {
 	does a try flock sh
 	does b try flock sh
@@ -371,6 +381,7 @@ run_all() { # HERE THERE
 	run writer_waits_for_the_last_reader flock posix ofd
 	run upgrade_waits_and_downgrade_admits_readers flock posix ofd
 	run refused_upgrade_keeps_the_shared_lock posix ofd
+	run refused_flock_upgrade_frees_the_shared_lock flock
 	run two_flock_upgrades_do_not_block_each_other flock
 	run only_posix_and_ofd_locks_see_each_other all
 	run lock_follows_the_file_and_not_its_name flock posix

@@ -30,6 +30,8 @@ struct place {
 	 * strongest that another node may have been granted. */
 	enum fs_lock_type taken, wanted;
 	unsigned ends; /* of sessions of the node, when it was requested */
+	/* An upgrade of a flock may have freed it. It is not held, but can be lost. */
+	bool is_in_doubt;
 };
 
 struct file {
@@ -184,6 +186,16 @@ static void note_call(const struct process *p, const struct locker_call *call,
 	sim_leave(was);
 }
 
+static void begin_flock(struct process *p, struct place *at)
+{
+	if (at->asked == FS_UNLOCKED) {
+		at->is_in_doubt = false;
+	} else if (at->asked == FS_EXCLUSIVE && at->held == FS_SHARED) {
+		at->is_in_doubt = p->change.has_freed = true;
+		at->held = FS_UNLOCKED;
+	}
+}
+
 void takeover_history_calling(const struct locker_call *call)
 {
 	struct process *p = process_of(call->lock.owner >> 32);
@@ -208,6 +220,9 @@ void takeover_history_calling(const struct locker_call *call)
 			}
 		}
 	}
+	if (place_is_in(&call->lock, FLOCK_PLACE)) {
+		begin_flock(p, &f->places[FLOCK_PLACE]);
+	}
 }
 
 void takeover_history_called(const struct locker_call *call)
@@ -218,7 +233,7 @@ void takeover_history_called(const struct locker_call *call)
 	for (unsigned i = 0; i < PLACES; i++) {
 		struct place *at = &f->places[i];
 
-		if (at->needed > at->held) {
+		if (at->needed > at->held && !at->is_in_doubt) {
 			at->needed = at->held;
 			p->change.has_freed = true;
 		}
@@ -270,6 +285,7 @@ static void granted(struct process *p, const struct locker_call *call)
 			at->wanted = FS_UNLOCKED;
 		}
 		at->held = at->needed = call->lock.type;
+		at->is_in_doubt = false;
 		if (p->change.number != 0) {
 			at->during = MAX(at->during, at->held);
 		}
@@ -321,7 +337,8 @@ void takeover_history_answered(const struct locker_call *call)
 		struct place *at = &f->places[i];
 
 		/* A request that is refused has downgraded nothing. */
-		if (call->error == EAGAIN && place_is_in(&call->lock, i)) {
+		if (call->error == EAGAIN && place_is_in(&call->lock, i) &&
+		    !at->is_in_doubt) {
 			at->held = at->needed = at->before;
 		}
 		at->asked = FS_UNLOCKED;

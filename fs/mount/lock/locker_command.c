@@ -37,6 +37,9 @@ static void fail_downgrade(struct lock_file *f, const struct lock_command *c)
 
 static void answer(struct lock_file *f, struct lock_command *c, int error)
 {
+	if (c->kind == COMMAND_UNLOCK && c->refusals > 0 && error == 0) {
+		error = EAGAIN; /* see is_refused_upgrade() */
+	}
 	if (c->call != NULL && c->frees_loss && !f->locker->is_stopped) {
 		if (error != 0) {
 			fail_downgrade(f, c);
@@ -398,6 +401,17 @@ static bool may_be_released(const struct lock_file *f,
 	       now_ms < c->refused_ms + REMOTE_RELEASE_MS;
 }
 
+/* As flock(2) says, a conversion removes the old lock even if the new one is refused. The
+ * tree does that only for a request that waits. But while another call of the same open
+ * file is in progress, an unlock could take away what that call gets. */
+static bool is_refused_upgrade(const struct lock_command *c,
+			       const struct fs_lock *blocker)
+{
+	return c->holder->is_flock && blocker->type == FS_SHARED &&
+	       c->holder->fence != 0 && c->holder->fence == c->lock.session &&
+	       c->holder->commands == 1;
+}
+
 static void linger(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 {
 	const struct locker_config *config = &f->locker->config;
@@ -428,6 +442,11 @@ static void linger(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 		c->call->lock = blocker;
 		finish(f, c, error);
 	} else if (blocker.type == FS_UNLOCKED && c->refusals < REFUSALS_MAX) {
+		move(c, &f->queue);
+	} else if (is_refused_upgrade(c, &blocker)) {
+		c->kind = COMMAND_UNLOCK;
+		c->lock.type = FS_UNLOCKED;
+		c->freed_ms = now_ms;
 		move(c, &f->queue);
 	} else {
 		c->call->is_refused_remotely =

@@ -80,6 +80,50 @@ static void a_downgrade_that_may_still_land_does_not_get_eintr(void **state)
 	assert_int_equal(a.answer, ETIMEDOUT);
 }
 
+static void GIVEN_A_REFUSED_FLOCK_UPGRADE(void)
+{
+	node.lock_flags = FS_LOCK_FLOCK;
+	set(&a, FS_SHARED, false);
+	commit();
+	set(&b, FS_SHARED, false);
+	commit();
+	set(&a, FS_EXCLUSIVE, false);
+}
+
+static void a_refused_flock_upgrade_unlocks_even_in_an_outage(void **state)
+{
+	(void)state;
+	GIVEN_A_REFUSED_FLOCK_UPGRADE();
+	commit();
+	assert_int_equal(a.answer, UNANSWERED);
+	answer_proposal(STATUS_TIMED_OUT);
+	assert_int_equal(a.answer, EAGAIN);
+	pass(20);
+	commit();
+	set(&b, FS_EXCLUSIVE, false);
+	commit();
+	assert_int_equal(b.answer, 0);
+}
+
+static void a_refused_flock_upgrade_spares_a_later_grant(void **state)
+{
+	struct call thread;
+
+	(void)state;
+	GIVEN_A_REFUSED_FLOCK_UPGRADE();
+	set(&b, FS_UNLOCKED, false);
+	thread = a;
+	locker_set(node.locker, &thread.call);
+	for (int i = 0; i < 3; i++) {
+		commit();
+	}
+	assert_int_equal(a.answer, EAGAIN);
+	assert_int_equal(thread.answer, 0);
+	set(&b, FS_SHARED, false);
+	commit();
+	assert_int_equal(b.answer, EAGAIN);
+}
+
 static void a_wait_outlives_its_session_and_a_lost_quorum(void **state)
 {
 	(void)state;
@@ -391,6 +435,8 @@ int main(void)
 		TEST(a_grant_that_races_a_signal_is_given_back),
 		TEST(a_signal_ends_a_wait_without_a_quorum),
 		TEST(a_downgrade_that_may_still_land_does_not_get_eintr),
+		TEST(a_refused_flock_upgrade_unlocks_even_in_an_outage),
+		TEST(a_refused_flock_upgrade_spares_a_later_grant),
 		TEST(a_wait_outlives_its_session_and_a_lost_quorum),
 		TEST(a_lost_lock_fences_its_handle_until_the_release),
 		TEST(a_lost_database_lock_ends_with_an_unlock_of_all),
