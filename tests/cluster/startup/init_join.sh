@@ -204,12 +204,12 @@ part_join_mistakes() {
 	is_refused n2 "raftfsctl join $INVITATION id=n5" '*is for n2*'
 	is_refused n2 "raftfsctl join --learner $INVITATION" '*it comes first*'
 	is_refused n2 "raftfsctl init $INVITATION" '*raftfsctl join*'
-	type_on n2 'ip rule add ipproto tcp dport 7000 prohibit'
+	type_on n2 'ip rule add ipproto 6 dport 7000 prohibit'
 	is_refused n2 "raftfsctl join $INVITATION" '*firewall closes TCP port 7000*'
-	type_on n2 'ip rule del ipproto tcp dport 7000 prohibit'
+	type_on n2 'ip rule del ipproto 6 dport 7000 prohibit'
 
 	note 'The member cannot call back'
-	type_on n1 'ip rule add to 10.0.0.2 ipproto tcp dport 7000 prohibit'
+	type_on n1 'ip rule add to 10.0.0.2 ipproto 6 dport 7000 prohibit'
 	gives n2 "raftfsctl join $INVITATION; echo \$?" \
 		$'*cannot call this machine*firewall closes TCP port 7000*mv -T*\n1'
 	is_refused n2 "raftfsctl join x$INVITATION" '*/var/lib/raftfs has the data*mv -T*'
@@ -235,7 +235,7 @@ part_interruption() {
 	must kill -CONT "$daemon"
 
 	note 'The node has joined, but cannot be called'
-	type_on n1 'ip rule add to 10.0.0.2 ipproto tcp dport 7001 prohibit'
+	type_on n1 'ip rule add to 10.0.0.2 ipproto 6 dport 7001 prohibit'
 	gives n2 "raftfsctl join $INVITATION timeout=1 &
 		until raftfsctl member list 2>&1 | grep -q ^far; do sleep 0.03; done
 		kill \$!; wait \$!

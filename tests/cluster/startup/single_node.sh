@@ -21,6 +21,7 @@ cluster_begin 3
 boot --id n1
 must in_time bash -c 'echo first >"$1/key"' _ "${MNT[1]}"
 must umount "${MNT[1]}"
+must in_time flock "${DATA[1]}/lock" true
 
 boot --id n1 --peers "$PEERS"
 [[ $out == "raftfs: n2, n3 of --peers are not in this cluster"* ]] ||
