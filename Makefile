@@ -186,7 +186,7 @@ help: ## print this list
 fmt: ## format the sources in place
 	clang-format -i $$(git ls-files '*.c' '*.h')
 clean: ## remove everything built, and the cache of the tests
-	@errors=$$(rm -rf --one-file-system build build-* $(BUILD:/=)-cache \
+	@errors=$$(rm -rf --one-file-system build build-* \
 		docs/playground/cores.js 2>&1) || { echo "$$errors" | head -n 1; [ $$(id -u) = 0 ] || \
 		echo "To remove the files of other users, too, type: sudo make clean"; exit 1; } >&2
 .PHONY: all deps demo install uninstall deb dist-platform dist portable sbom release help fmt clean

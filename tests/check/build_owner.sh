@@ -37,5 +37,7 @@ mkdir -p build-asan/base
 is_stopped_by build-asan
 mentions 2 'sudo make clean' as_nobody make clean
 must make clean
+mkdir my && make clean BUILD='my build' &>/dev/null
+must test -d my
 ! compgen -G 'build*' || fail 'make clean leaves these'
 user_builds build

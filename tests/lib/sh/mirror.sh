@@ -3,9 +3,8 @@
 # sourced - where tests get packages, and where they keep what they made of them.
 
 # `make clean` removes it. It is not inside $BUILD, because make reads all *.d files there.
-CACHE=${BUILD:-build}
 CACHE=$(cd "${BASH_SOURCE[0]%/*}/../../.." &&
-	realpath --canonicalize-missing "${RAFTFS_TEST_CACHE:-${CACHE%/}-cache}")
+	realpath --canonicalize-missing "${RAFTFS_TEST_CACHE:-build-cache}")
 
 # micromamba reads the user's settings, but writes only to the cache.
 conda_create() { # PREFIX PACKAGE...
