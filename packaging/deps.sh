@@ -94,7 +94,8 @@ APT=(env DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get --quiet --
 # only our own installation, so it does no harm if a power cut leaves it behind.
 set_policy() {
 	restore_policy
-	[[ ! -e $POLICY && ! -L $POLICY ]] || mv "$POLICY" "$POLICY.before-raftfs" || return
+	[[ ! -e $POLICY && ! -L $POLICY ]] ||
+		mv --backup=numbered "$POLICY" "$POLICY.before-raftfs" || return
 	cat >"$POLICY" <<-'END' && chmod 755 "$POLICY"
 		#!/bin/sh
 		[ -z "$RAFTFS_NO_SERVICES" ] || exit 101
@@ -103,6 +104,7 @@ set_policy() {
 }
 restore_policy() {
 	! grep -qs RAFTFS_NO_SERVICES "$POLICY" || rm "$POLICY"
+	[[ ! -e $POLICY && ! -L $POLICY ]] || return 0 # It is newer than any saved one.
 	[[ ! -e $POLICY.before-raftfs && ! -L $POLICY.before-raftfs ]] ||
 		mv "$POLICY.before-raftfs" "$POLICY"
 }

@@ -68,6 +68,12 @@ says '*others: 104'
 leaves K01new S01old old.service own.service policy-rc.d
 grep -qx 'exit 104' "$POLICY" || fail 'the policy is lost'
 
+echo 'That policy is newer than one that was set aside before a power cut.'
+new_system
+echo old >"$POLICY.before-raftfs" && echo new >"$POLICY"
+exits_with 0 run
+grep -qx new "$POLICY" || fail 'the new policy is lost'
+
 echo 'A failure, and signals.'
 new_system
 MEANWHILE='exit 100' exits_with 1 run
