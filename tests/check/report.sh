@@ -137,12 +137,20 @@ rm "$scratch"/tests/cluster/subject/*
 script endless 'trap "echo cleared up; exit 1" TERM
 echo begun; sleep infinity & wait'
 log=$scratch/build/test-logs/cluster-endless.log
-BUILD=build JOBS=2 LONG='' "$scratch/tests/run.sh" cluster >"$scratch/out" 2>&1 &
-wait_for grep -qsx begun "$log" || rc=1
-wait_for grep -q '^running: cluster/endless' "$scratch/out" || rc=1
-kill "$!"
-wait
-grep -qx 'cleared up' "$log" || { echo 'the endless test has not cleared up'; rc=1; }
+for signal in TERM INT HUP; do
+	rm -f "$log"
+	setsid env --default-signal BUILD=build JOBS=2 LONG='' "$scratch/tests/run.sh" cluster \
+		>"$scratch/out" 2>&1 &
+	wait_for grep -qsx begun "$log" || rc=1
+	if [ "$signal" = TERM ]; then
+		wait_for grep -q '^running: cluster/endless' "$scratch/out" || rc=1
+		kill "$!"
+	else
+		kill -"$signal" -- "-$!" # as a terminal does
+	fi
+	wait
+	grep -qx 'cleared up' "$log" || { echo "SIG$signal has not ended the test"; rc=1; }
+done
 
 [ "$rc" = 0 ] || sed 's/^/| /' "$scratch/out"
 exit "$rc"

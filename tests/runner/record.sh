@@ -16,10 +16,12 @@ find_sources() { # EXPRESSION...
 }
 
 settings() {
-	local name reads='\$\{[A-Z_]+:?[-=+]|(environ(\.get)?|getenv)[[(]"[A-Z_]+'
+	local name
+	local reads='\$\{[A-Z][A-Z0-9_]*:?[-=+]|(environ(\.get)?|getenv)[[(]"[A-Z][A-Z0-9_]*'
 	local harmless='.*DEADLINE|CLUSTER_STATE|HOME|JOBS|MAKE.*|NO_SKIPS|PATH|SUDO_.*|TERM|USER'
-	for name in CC CFLAGS $(grep -rIhoE "$reads" tests | tr -cd 'A-Z_\n' | LC_ALL=C sort -u |
-		grep -vxE "$harmless"); do
+	uname -r # Tests leave out what the kernel lacks.
+	for name in CC CFLAGS $(grep -rIhoE "$reads" tests | tr -cd 'A-Z0-9_\n' |
+		LC_ALL=C sort -u | grep -vxE "$harmless"); do
 		printenv "$name" && echo "$name"
 	done
 }

@@ -21,15 +21,18 @@ log_of() { echo "$LOGS/${1//\//-}.log"; } # NAME
 
 play() { # NAME COMMAND...: runs one test; returns its exit code
 	local log rc pid
+	trap : INT HUP # The runner gets them too, and sends TERM.
 	log=$(log_of "$1")
 	CLUSTER_STATE=$(mktemp "${TMPDIR:-/tmp}/raftfs-state.XXXXXX") || exit 1
 	export CLUSTER_STATE
 	timeout --kill-after=30 "$TEST_DEADLINE" "${@:2}" >"$log" 2>&1 </dev/null &
 	pid=$!
-	trap 'kill "$pid" 2>/dev/null' TERM
+	trap 'kill "$pid" 2>/dev/null' TERM INT HUP
 	wait "$pid"
 	rc=$?
-	wait "$pid" # a signal ends the first wait, but not the test
+	while kill -0 "$pid" 2>/dev/null; do # A signal ends a wait, but not the test.
+		wait "$pid"
+	done
 	times >"$log.times"
 	[ "$rc" != 124 ] || echo "time limit of $TEST_DEADLINE s reached" >>"$log"
 	tests/lib/sh/reap.sh "$CLUSTER_STATE" >>"$log" 2>&1
@@ -59,6 +62,9 @@ collect() { # waits for the next test that ends, and reports it
 		[ "$pid" = "$timer" ] || break
 		timer=''
 		show_progress
+		for pid in "${!name_of[@]}"; do # `wait -n` can miss a process that was killed.
+			kill -0 "$pid" 2>/dev/null || { wait "$pid"; rc=$?; break 2; }
+		done
 	done
 	used=$((used - slots_of[$pid])) last_line_at=$SECONDS
 	report "$rc" "${name_of[$pid]}" $((SECONDS - start_of[$pid]))
