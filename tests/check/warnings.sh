@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.." || exit 1
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf "$scratch"' EXIT
 cp -r --parents Makefile man packaging fs/control/ioctl.h tests/{run.sh,tests.mk,lib/links.sh} \
-	"$scratch" || exit 1
+	tests/runner tests/lib/{deadline.h,sh/deadline.sh,sh/reap.sh} "$scratch" || exit 1
 cd "$scratch" || exit 1
 mkdir -p base kv proto raft/node fs/{daemon,server,mount,status,cli,volumes,tree} tests/lint
 for source in daemon/raftfs cli/raftfsctl volumes/raftfs_volumes; do
