@@ -6,7 +6,7 @@
 #        (check lint sim timed asan tsan cluster posix docker containers systemd fuzz
 #        mutants coverage; swarm and kubernetes are parts of containers; ahead only builds)
 #
-#   --main     of the scripts with daemons, runs only those that tests/MAIN lists
+#   --main     runs only some seeds, and of the scripts with daemons those in tests/MAIN
 #   --more     runs only the others
 #   --resume   does not repeat what has passed with the same sources (runner/record.sh)
 #

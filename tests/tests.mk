@@ -72,7 +72,7 @@ test: ## the main tests: those of check, the simulator, and real daemons for eac
 	@LONG= $(RUN) --main posix cluster check sim
 test-more: ## the rest for a change: sanitizers, earlier releases, Docker, the browser, promised times
 	@$(INSTALL_FOR) deb dist more
-	@LONG= $(RUN) --more ahead docker containers posix cluster asan tsan timed
+	@LONG= $(RUN) --more sim ahead docker containers posix cluster asan tsan timed
 LONG_GROUPS = check lint timed sim posix cluster tsan asan fuzz docker containers systemd mutants
 long: ## the long tests, for hours; it resumes; only some with TESTS="posix cluster/faults"
 	@$(INSTALL_FOR) deb dist more lint long kubernetes

@@ -139,39 +139,43 @@ group_tsan() {
 	unset TSAN_OPTIONS
 }
 
-# Whole clusters in one process, each decided by a seed: the seeds in
-# tests/sim/SEEDS, and some of each range (tests/sim/sim.h). With LONG, 6,000 must reach
-# given minimums, and then 30,000 fresh ones follow. These come in parts, so that an
+# Whole clusters in one process, each decided by a seed. tests/sim/sim.h has the ranges.
+declare -A FIRST_SEED=([combined]=1000001 [quotas]=2000001 [takeovers]=3000001
+	[clocks]=4000001 [rollbacks]=5000001)
+queue_range() { # RANGE COUNT
+	queue "$CORE" "sim/$1" "$MAKE" --no-print-directory \
+		KEPT=/dev/null FROM="${FIRST_SEED[$1]}" COUNT="$2" WORKERS=1 sim
+}
+
+# 6,000 seeds must reach given minimums. The 30,000 fresh ones come in parts, so that an
 # interrupted run loses little.
-group_sim() {
-	local combined=1000000 quotas=2000000 takeovers=3000000 clocks=4000000 rollbacks=5000000
+queue_many_seeds() {
 	local i
+	queue "$WHOLE" sim/floors "$MAKE" --no-print-directory sim
+	queue "$WHOLE" sim/combined-floors "$MAKE" --no-print-directory \
+		KEPT=/dev/null FROM="${FIRST_SEED[quotas]}" sim
+	queue_range combined 285
+	for i in {1..20}; do
+		queue "$CORE" "sim/fresh-$i" env COUNT=1500 WORKERS=1 tests/sim/long.sh
+	done
+}
+
+group_sim() {
 	build sim/build build-sim || return
-	if [ -n "$LONG" ]; then
-		queue "$WHOLE" sim/floors "$MAKE" --no-print-directory sim
-		queue "$WHOLE" sim/combined-floors "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((quotas + 1)) sim
-		queue "$WHOLE" sim/combined "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + 1)) COUNT=285 sim
-		for i in {1..20}; do
-			queue "$CORE" "sim/fresh-$i" env COUNT=1500 WORKERS=1 tests/sim/long.sh
-		done
-	else
-		queue "$CORE" sim/seeds "$MAKE" --no-print-directory \
-			FROM=780 COUNT=80 WORKERS=1 sim
-		queue "$CORE" sim/combined "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((combined + 1)) COUNT=30 WORKERS=1 sim
-		queue "$CORE" sim/quotas "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((quotas + 1)) COUNT=30 WORKERS=1 sim
-		queue "$CORE" sim/takeovers "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((takeovers + 1)) COUNT=50 WORKERS=1 sim
-		queue "$CORE" sim/clocks "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((clocks + 1)) COUNT=50 WORKERS=1 sim
-		queue "$CORE" sim/rollbacks "$MAKE" --no-print-directory \
-			KEPT=/dev/null FROM=$((rollbacks + 1)) COUNT=30 WORKERS=1 sim
+	[ -z "$LONG" ] || { queue_many_seeds; return; }
+	if [ "$SUITE" != main ]; then # These begin with the seeds of tests/sim/SEEDS.
+		queue "$CORE" sim/seeds "$MAKE" --no-print-directory FROM=780 COUNT=80 WORKERS=1 sim
 		queue "$UNIT" sim/starved tests/sim/starved.sh
 	fi
+	if [ "$SUITE" != more ]; then
+		queue_range clocks 50
+		queue_range takeovers 50
+		queue_range combined 30
+		queue_range quotas 30
+		queue_range rollbacks 30
+	fi
 }
+
 # Each bug of docs/known-bugs.md is put back, and its tests must fail.
 group_mutants() {
 	local bugs
