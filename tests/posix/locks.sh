@@ -355,6 +355,19 @@ stores_to_a_shared_map_come_before_the_unlock() {
 	answers b new
 }
 
+stores_come_before_an_upgrade_that_frees_the_lock() { # try or wait
+	does b try flock sh
+	does a try flock sh, write old, store new
+	if [ "$1" = try ]; then
+		gets a EAGAIN try flock ex
+	else
+		blocks a wait flock ex
+	fi
+	gets b new try flock ex, read
+	does b try flock un
+	[ "$1" = try ] || answers a ok
+}
+
 # --- The runs -----------------------------------------------------------------
 
 count=0
@@ -411,6 +424,7 @@ run_all() { # HERE THERE
 	run truncation_at_open_comes_before_the_unlock flock posix ofd
 	if kernel_allows 6 6 stores_to_a_shared_map_come_before_the_unlock; then
 		run stores_to_a_shared_map_come_before_the_unlock flock posix
+		run stores_come_before_an_upgrade_that_frees_the_lock try wait
 	fi
 }
 

@@ -407,9 +407,9 @@ static bool may_be_released(const struct lock_file *f,
 static bool is_refused_upgrade(const struct lock_command *c,
 			       const struct fs_lock *blocker)
 {
-	return c->holder->is_flock && blocker->type == FS_SHARED &&
-	       c->holder->fence != 0 && c->holder->fence == c->lock.session &&
-	       c->holder->commands == 1;
+	return c->holder->is_flock && c->lock.type == FS_EXCLUSIVE &&
+	       blocker->type != FS_UNLOCKED && c->holder->fence != 0 &&
+	       c->holder->fence == c->lock.session && c->holder->commands == 1;
 }
 
 static void linger(struct lock_file *f, struct lock_command *c, uint64_t now_ms)

@@ -169,13 +169,16 @@ static void set_now(struct request *r, int error)
 }
 
 /* May the request let another node in, which must see what was stored in memory
- * maps here? Dropping the pages makes the kernel write them back. */
+ * maps here? Dropping the pages makes the kernel write them back. The upgrade
+ * of a flock counts too, because it frees the old lock unless it is granted. */
 static bool must_write_back(struct request *r)
 {
 	struct mount *m = r->mount;
+	bool may_free = r->call.lock.type != FS_EXCLUSIVE ||
+			((r->call.lock.flags & FS_LOCK_FLOCK) &&
+			 locker_fence(m->locker, r->ino, r->handle->id) != 0);
 
-	return r->call.lock.type != FS_EXCLUSIVE &&
-	       handle_has_pages(&m->handles, r->handle) &&
+	return may_free && handle_has_pages(&m->handles, r->handle) &&
 	       kernel_inodes_kind(&m->inodes, r->ino) != DATABASE_SQLITE_MEMORY;
 }
 
