@@ -162,7 +162,9 @@ class Judge:
                 close = [Step(f"{step.process} close {step.arguments[0]}")] * (step.verb == "open")
                 yield "late change", order[:at] + [step, *close] + order[at:]
             if step.verb == "open" and "CREAT" in step.line:  # 1: like touch, it found the old name
-                yield from (("old read", varied) for varied in self.old_reads(order, event))
+                for each in self.events[self.events.index(event):agreed]:  # So may later reads.
+                    if each.step.node == step.node:
+                        yield from (("old read", varied) for varied in self.old_reads(order, each))
             if self.is_late_first_write(event):
                 truncation = Step(f"{step.process} truncate {step.arguments[0]} 0")
                 yield "one step", order[:at] + [truncation] + order[at:]

@@ -16,10 +16,14 @@ from story import FAILURES, Event, Result, Step
 CUT = [Trouble("outage", 1, 0), Trouble("cut", 1, 0)]
 OLD_READ = "2r rename a b EXCHANGE; 1r stat a/f => 1r stat b/f"
 OLD_OPEN = "2r rename a b EXCHANGE; 1r open d1 a/f RDWR => 1r open d1 b/f RDWR; 1r read d1 9"
+OLD_TOUCH = ("2r unlink a/f; 1r open d1 a/f RDWR|CREAT => 1r open d1 b/f RDWR; "
+             "1r access a/f => 1r access b/f")
 OPEN = "1r open d1 a/f RDWR|APPEND"
 CASES: list[tuple[bool, list[Trouble], str]] = [
     (True, CUT, OLD_READ),
     (False, [], OLD_READ),
+    (True, CUT, OLD_TOUCH),
+    (False, [], OLD_TOUCH),
     (False, CUT, "2r rename a b EXCHANGE; 1r mkdir c; 1r stat a/f => 1r stat b/f"),
     (False, CUT, "2r rename a b EXCHANGE; 1r stat a/f => 1r stat b/g"),
     (False, CUT, "2r rename a b EXCHANGE; 1r chmod a/f 0 => 1r chmod b/f 0"),
