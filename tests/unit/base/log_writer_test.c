@@ -88,8 +88,7 @@ static int make_system_log(void)
 	struct sockaddr_un at = {.sun_family = AF_UNIX, .sun_path = "/dev/log"};
 	int fd = socket(AF_UNIX, SOCK_DGRAM, 0);
 
-	if (unshare(CLONE_NEWNS) != 0 &&
-	    unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0) {
+	if (unshare(CLONE_NEWNS) != 0) {
 		return -1;
 	}
 	if (mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||

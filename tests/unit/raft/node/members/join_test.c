@@ -89,10 +89,11 @@ static void a_node_that_cannot_bind_its_address_does_not_join(void **state)
 		skip(); /* The node would wait for its address, as at a boot. */
 	}
 	assert_int_equal(fixture_change(first, MEMBER_ADD, "n2", NULL,
-					"[100::1]:7", false),
+					"[100::1]:7420", false),
 			 0);
 	fixture_join(k, first);
-	assert_true(fixture_await_failed(k, "not have the address [100::1]:7"));
+	assert_true(
+		fixture_await_failed(k, "not have the address [100::1]:7420"));
 	fixture_stop(k);
 	assert_int_equal(fixture_change(first, MEMBER_ADDRESS, "n2", NULL,
 					k->address, false),
