@@ -37,7 +37,7 @@ make_device() {
 check_device() {
 	local error
 	[ -c /dev/fuse ] || lacks 'there is no /dev/fuse' \
-		"load the module with 'modprobe fuse', or pass the device into this container"
+		"run 'modprobe fuse', or give this container the device and CAP_SYS_ADMIN"
 	error=$(LC_ALL=C && { : <>/dev/fuse; } 2>&1) && return
 	error="/dev/fuse cannot be opened (${error##*: })"
 	[[ $error != *'No such device'* ]] ||
@@ -51,7 +51,8 @@ check_device() {
 # The bounding set also limits fusermount3, which is setuid root.
 check_capability() {
 	(((0x$(process_status CapBnd) >> CAP_SYS_ADMIN) & 1)) ||
-		lacks 'the capability CAP_SYS_ADMIN is missing' 'grant it to this container or service'
+		lacks 'the capability CAP_SYS_ADMIN is missing' \
+			'give this container or service that capability and /dev/fuse'
 }
 
 # A user cannot try to mount, because fusermount3 may not be installed yet.

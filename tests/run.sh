@@ -58,7 +58,7 @@ queue_mounting() { # the same for a test that needs root and FUSE
 		queue "$@"
 	elif is_asked "$2" "${*: -1}"; then
 		queued=$((queued + 1)) warning=$MACHINE_LACKS
-		count_skip "$2" 'needs to mount as root'
+		count_skip "$2" 'needs root, /dev/fuse and CAP_SYS_ADMIN'
 	fi
 }
 # A test of a promised time. A long one allows no more than the promise, unless SLOW is given.

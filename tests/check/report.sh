@@ -113,7 +113,7 @@ program packaging/can_mount.sh '[ $# = 0 ] || { echo "no root"; exit 1; }'
 program packaging/demo.sh true
 runs '' cluster
 ran demo_without_root passes
-expect '3 passed, 0 failed, 3 skipped. NO MOUNT IS TESTED, except by the demo: no root'
+expect '3 passed, 0 failed, 3 skipped. MOST TESTS OF THE MOUNT ARE SKIPPED: no root'
 program packaging/can_mount.sh true
 
 fails shell 'FAILED: the trees differ'

@@ -12,6 +12,6 @@ if ! reason=$(packaging/can_mount.sh); then
 	exit 1
 fi
 if ! reason=$(packaging/can_mount.sh --root); then
-	echo "NO MOUNT IS TESTED, except by the demo: $reason"
+	echo "MOST TESTS OF THE MOUNT ARE SKIPPED: $reason"
 	exit 2
 fi

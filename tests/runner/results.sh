@@ -32,7 +32,8 @@ report() { # EXIT_CODE NAME SECONDS
 	0)
 		count_pass "$2" "$3 s, busy for ${busy:-0} s"
 		record_add "$2"
-		grep -a '^skipped: ' "$log" | sort -u | sed 's/^/  /' # needs a newer kernel
+		# These parts need a newer kernel, or more privileges.
+		sed -nE 's/^(skipped:|\[  SKIPPED \]) ([^0-9])/  skipped: \2/p' "$log" | sort -u
 		;;
 	77) count_skip "$2" "$(tail -n 1 "$log")" ;;
 	*)

@@ -20,14 +20,14 @@ declare -A name_of=() slots_of=() start_of=()
 log_of() { echo "$LOGS/${1//\//-}.log"; } # NAME
 
 play() { # NAME COMMAND...: runs one test; returns its exit code
-	local log rc pid
-	trap : INT HUP # The runner gets them too, and sends TERM.
+	local log rc pid='' is_ended=''
+	trap 'is_ended=yes; kill "$pid" 2>/dev/null' TERM INT HUP
 	log=$(log_of "$1")
 	CLUSTER_STATE=$(mktemp "${TMPDIR:-/tmp}/raftfs-state.XXXXXX") || exit 1
 	export CLUSTER_STATE
 	timeout --kill-after=30 "$TEST_DEADLINE" "${@:2}" >"$log" 2>&1 </dev/null &
 	pid=$!
-	trap 'kill "$pid" 2>/dev/null' TERM INT HUP
+	[ -z "$is_ended" ] || kill "$pid"
 	wait "$pid"
 	rc=$?
 	while kill -0 "$pid" 2>/dev/null; do # A signal ends a wait, but not the test.
@@ -99,7 +99,8 @@ start() { # SLOTS NAME COMMAND...: starts it when enough slots are free
 # Ends all running tests, and waits until they have cleared up.
 interrupted() {
 	trap '' INT TERM HUP
-	[ "${#name_of[@]}" = 0 ] || kill -TERM "${!name_of[@]}" 2>/dev/null
+	# shellcheck disable=SC2046 # process IDs, also of a test that has just been started
+	kill -TERM $(jobs -p) 2>/dev/null
 	wait
 	echo "interrupted"
 	exit 130
