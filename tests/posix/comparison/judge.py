@@ -148,10 +148,19 @@ class Judge:
                 and event.begin - each.end < MOMENT_SECONDS)
             for held in self.lockers(event)[:-1] for each in self.before(event))
 
+    def may_meet_cached_owner(self, event: Event) -> bool:
+        """The kernel refuses a call through a descriptor "by the owner that it has cached"."""
+        return (event.step.verb in ("chmod", "chown", "utime") and event.result.error == "EPERM"
+                and any(re.search("chown|chgrp", each.step.line) and not each.result.error
+                        and each.step.node != event.step.node and each.end > opened.end
+                        for opened in self.opens_of(event) for each in self.before(event)))
+
     def variations(self, order: Order, agreed: int) -> Iterator[tuple[str, Order]]:
         for event in self.events[agreed:agreed + 1]:
             if self.may_meet_released_lock(event):
                 yield "late release", [step for step in order if step is not event.step]
+            if self.may_meet_cached_owner(event):
+                yield "cached owner", [step for step in order if step is not event.step]
             for each in (event, *self.opens_of(event)):
                 yield from (("old read", varied) for varied in self.old_reads(order, each))
         for event in self.events[:agreed]:

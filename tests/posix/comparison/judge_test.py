@@ -24,6 +24,8 @@ CASES: list[tuple[bool, list[Trouble], str]] = [
     (False, [], OLD_READ),
     (True, CUT, OLD_TOUCH),
     (False, [], OLD_TOUCH),
+    (True, [], f"{OPEN}; 2r chown a/f 0 0; 1r chmod d1 0 => 1u chmod a/g 0"),
+    (False, [], f"2r chown a/f 0 0; {OPEN}; 1r chmod d1 0 => 1u chmod a/g 0"),
     (False, CUT, "2r rename a b EXCHANGE; 1r mkdir c; 1r stat a/f => 1r stat b/f"),
     (False, CUT, "2r rename a b EXCHANGE; 1r stat a/f => 1r stat b/g"),
     (False, CUT, "2r rename a b EXCHANGE; 1r chmod a/f 0 => 1r chmod b/f 0"),
