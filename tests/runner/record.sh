@@ -19,6 +19,7 @@ settings() {
 	local name
 	local reads='\$\{[A-Z][A-Z0-9_]*:?[-=+]|(environ(\.get)?|getenv)[[(]"[A-Z][A-Z0-9_]*'
 	local harmless='.*DEADLINE|CLUSTER_STATE|HOME|JOBS|MAKE.*|NO_SKIPS|PATH|SUDO_.*|TERM|USER'
+	harmless+='|RAFTFS_TEST_CACHE'
 	uname -r # Tests leave out what the kernel lacks.
 	for name in CC CFLAGS $(grep -rIhoE "$reads" tests | tr -cd 'A-Z0-9_\n' |
 		LC_ALL=C sort -u | grep -vxE "$harmless"); do
