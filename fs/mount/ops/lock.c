@@ -168,17 +168,21 @@ static void set_now(struct request *r, int error)
 	locker_set(r->mount->locker, &r->call);
 }
 
+/* The upgrade of a flock frees the old lock unless it is granted. */
+static bool may_free_lock(const struct request *r)
+{
+	return r->call.lock.type != FS_EXCLUSIVE ||
+	       ((r->call.lock.flags & FS_LOCK_FLOCK) &&
+		locker_fence(r->mount->locker, r->ino, r->handle->id) != 0);
+}
+
 /* May the request let another node in, which must see what was stored in memory
- * maps here? Dropping the pages makes the kernel write them back. The upgrade
- * of a flock counts too, because it frees the old lock unless it is granted. */
+ * maps here? Dropping the pages makes the kernel write them back. */
 static bool must_write_back(struct request *r)
 {
 	struct mount *m = r->mount;
-	bool may_free = r->call.lock.type != FS_EXCLUSIVE ||
-			((r->call.lock.flags & FS_LOCK_FLOCK) &&
-			 locker_fence(m->locker, r->ino, r->handle->id) != 0);
 
-	return may_free && handle_has_pages(&m->handles, r->handle) &&
+	return handle_has_pages(&m->handles, r->handle) && may_free_lock(r) &&
 	       kernel_inodes_kind(&m->inodes, r->ino) != DATABASE_SQLITE_MEMORY;
 }
 
