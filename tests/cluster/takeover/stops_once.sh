@@ -12,11 +12,10 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 start() { node_start 1 --keep-mount --holder "$CLUSTER_DIR/holder"; }
 
-takes_the_lead() { leads 1 || { ctl 1 transfer n1 && leads 1; }; }
-
 follower_stop() { must node_stop 1; }
 leader_stop() {
-	must wait_for takes_the_lead
+	leads 1 || make_leader 1
+	must wait_for leads 1
 	must node_stop 1
 }
 # The next daemon exits as soon as it has got the old requests.
