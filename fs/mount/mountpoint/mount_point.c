@@ -206,16 +206,17 @@ int mount_point_prepare(const char *mountpoint, uint32_t timeout_ms,
 		log_info("cleared the dead mount of an earlier run at %s",
 			 mountpoint);
 	}
+	/* This comes first, because stat(2) fails if that daemon exits meanwhile. */
+	if (is_own_mount(mountpoint)) {
+		buffer_printf(problem, "raftfs is already mounted at %s",
+			      mountpoint);
+		return STATUS_BUSY;
+	}
 	if (stat(mountpoint, &st) != 0) {
 		return refuse_stat(mountpoint, errno, problem);
 	}
 	if (!S_ISDIR(st.st_mode)) {
 		return refuse_stat(mountpoint, ENOTDIR, problem);
-	}
-	if (is_own_mount(mountpoint)) {
-		buffer_printf(problem, "raftfs is already mounted at %s",
-			      mountpoint);
-		return STATUS_BUSY;
 	}
 	return refuse_user(mountpoint, problem);
 }

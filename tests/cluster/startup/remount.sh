@@ -38,6 +38,14 @@ again() { # unmounting and mounting in one command line
 	holds 3
 }
 
+exiting() { # a daemon that still answers one request can be gone at the next
+	local said
+	must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/aborted_stat.so" tests/tools/aborted_stat.c
+	said=$(ABORTED=${MNT[1]} LD_PRELOAD=$CLUSTER_DIR/aborted_stat.so \
+		in_time "$RAFTFS" --data "${DATA[1]}" "${MNT[1]}" 2>&1)
+	[[ $said == *"already mounted at ${MNT[1]}" ]] || fail "it said: $said"
+}
+
 covered() { # a file was written below the mount point while nothing was mounted
 	must umount "${MNT[1]}"
 	must touch "${MNT[1]}/probe"
@@ -146,7 +154,7 @@ handed_over() { # one file comes from a service manager, one from the command li
 cluster_begin 1
 boot
 must in_time bash -c 'echo 0 >"$1/key"' _ "${MNT[1]}"
-for part in ${PARTS:-again covered copied bound used serving left handed_over}; do
+for part in ${PARTS:-again exiting covered copied bound used serving left handed_over}; do
 	note "$part"
 	"$part"
 done
