@@ -135,7 +135,8 @@ expect '5 passed, 6 failed, 1 skipped'
 
 rm "$scratch"/tests/cluster/subject/*
 script endless 'trap "echo cleared up; exit 1" TERM
-echo begun; sleep infinity & wait'
+. tests/lib/sh/deadline.sh
+at_length sh -c "echo \$\$ >child; echo begun; exec sleep infinity" & wait'
 log=$scratch/build/test-logs/cluster-endless.log
 for signal in TERM INT HUP; do
 	rm -f "$log"
@@ -150,6 +151,7 @@ for signal in TERM INT HUP; do
 	fi
 	wait
 	grep -qx 'cleared up' "$log" || { echo "SIG$signal has not ended the test"; rc=1; }
+	wait_for test ! -e "/proc/$(<"$scratch/child")" || { kill "$(<"$scratch/child")"; rc=1; }
 done
 
 [ "$rc" = 0 ] || sed 's/^/| /' "$scratch/out"

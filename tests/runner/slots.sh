@@ -19,9 +19,19 @@ declare -A name_of=() slots_of=() start_of=()
 
 log_of() { echo "$LOGS/${1//\//-}.log"; } # NAME
 
+# Each timeout(1) puts its command into a process group of its own, so each needs a signal.
+timeouts_from() { # PID: prints those among its descendants, parents first
+	local child children=()
+	read -r -a children <"/proc/$1/task/$1/children"
+	for child in "${children[@]}"; do
+		[ "$(cat "/proc/$child/comm")" != timeout ] || echo "$child"
+		timeouts_from "$child"
+	done
+} 2>/dev/null
+
 play() { # NAME COMMAND...: runs one test; returns its exit code
 	local log rc pid='' is_ended=''
-	trap 'is_ended=yes; kill "$pid" 2>/dev/null' TERM INT HUP
+	trap 'is_ended=yes; kill "$pid" $(timeouts_from "$pid") 2>/dev/null' TERM INT HUP
 	log=$(log_of "$1")
 	CLUSTER_STATE=$(mktemp "${TMPDIR:-/tmp}/raftfs-state.XXXXXX") || exit 1
 	export CLUSTER_STATE
