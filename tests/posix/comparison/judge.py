@@ -148,18 +148,27 @@ class Judge:
                 and event.begin - each.end < MOMENT_SECONDS)
             for held in self.lockers(event)[:-1] for each in self.before(event))
 
-    def may_meet_cached_owner(self, event: Event) -> bool:
+    def may_meet_cached_owner(self, event: Event, order: Order) -> bool:
         """The kernel refuses a call through a descriptor "by the owner that it has cached"."""
-        return (event.step.verb in ("chmod", "chown", "utime") and event.result.error == "EPERM"
-                and any(re.search("chown|chgrp", each.step.line) and not each.result.error
-                        and each.step.node != event.step.node and each.end > opened.end
-                        for opened in self.opens_of(event) for each in self.before(event)))
+        if event.step.verb not in ("chmod", "chown", "utime") or event.result.error != "EPERM":
+            return False
+        outcomes, _ = local.play(order)
+        is_stale = False
+        for opened in self.opens_of(event):
+            inode = outcomes[opened.step].after.inode(opened.step.arguments[1])
+            for each in (each for each in self.before(event) if each.step in outcomes):
+                _, before, after = outcomes[each.step]
+                if each.step.node != event.step.node:
+                    is_stale |= before.owners.get(inode) != after.owners.get(inode)
+                elif each.step.verb in ("open", "stat") and not self.during("outage", each):
+                    is_stale &= each.step.descriptors != event.step.descriptors
+        return is_stale
 
     def variations(self, order: Order, agreed: int) -> Iterator[tuple[str, Order]]:
         for event in self.events[agreed:agreed + 1]:
             if self.may_meet_released_lock(event):
                 yield "late release", [step for step in order if step is not event.step]
-            if self.may_meet_cached_owner(event):
+            if self.may_meet_cached_owner(event, order):
                 yield "cached owner", [step for step in order if step is not event.step]
             for each in (event, *self.opens_of(event)):
                 yield from (("old read", varied) for varied in self.old_reads(order, each))

@@ -25,6 +25,8 @@ CASES: list[tuple[bool, list[Trouble], str]] = [
     (True, CUT, OLD_TOUCH),
     (False, [], OLD_TOUCH),
     (True, [], f"{OPEN}; 2r chown a/f 0 0; 1r chmod d1 0 => 1u chmod a/g 0"),
+    (False, [], f"{OPEN}; 2r chown b/f 0 0; 1r chmod d1 0 => 1u chmod a/g 0"),
+    (False, [], f"{OPEN}; 2r chown a/f 0 0; 1r stat d1; 1r chmod d1 0 => 1u chmod a/g 0"),
     (False, [], f"2r chown a/f 0 0; {OPEN}; 1r chmod d1 0 => 1u chmod a/g 0"),
     (False, CUT, "2r rename a b EXCHANGE; 1r mkdir c; 1r stat a/f => 1r stat b/f"),
     (False, CUT, "2r rename a b EXCHANGE; 1r stat a/f => 1r stat b/g"),

@@ -17,6 +17,7 @@ class State(NamedTuple):
     tree: tree.Tree
     routes: dict[str, list[tuple[int, ...]]]  # by path: inode and permissions of each name on it
     inodes: dict[str, int]  # by name in the tree
+    owners: dict[int, tuple[int, int]]  # by inode, also if that is deleted
 
     def inode(self, path: str) -> int:
         return self.routes[path][-1][0] if self.routes[path] else 0
@@ -56,8 +57,9 @@ def observe(top: Path, pins: dict[int, int]) -> State:
         return names
 
     files = tree.read(top)
-    return State(files, {path: route(path) for path in FILES + DIRECTORIES},
-                 {name: os.lstat(f"{top}/{name}").st_ino for name in files})
+    routes = {path: route(path) for path in FILES + DIRECTORIES}
+    return State(files, routes, {name: os.lstat(f"{top}/{name}").st_ino for name in files},
+                 {each.st_ino: (each.st_uid, each.st_gid) for each in map(os.fstat, pins.values())})
 
 
 def play(steps: list[Step]) -> tuple[dict[Step, Outcome], tree.Tree]:
