@@ -2,17 +2,14 @@
 #include "fs/mount/ioctl/run.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <string.h>
-#include <sys/param.h>
 
-#include "base/mem.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/mount/request/caller_fence.h"
+#include "fs/mount/request/caller_rights.h"
 #include "fs/tree/lock/run.h"
-#include "fs/tree/records/acl.h"
 
 static_assert((int)RAFTFS_COMMAND_BYTES == LIMIT_RUN_COMMAND_BYTES + 1 &&
 		      (int)RAFTFS_DELAY_MS_MAX == (int)LIMIT_RUN_DELAY_MS,
@@ -33,41 +30,12 @@ static void reply(struct request *r, int error)
 	}
 }
 
-/* If /proc hides the caller, its supplementary groups do not count. */
-static bool admits_caller(fuse_req_t req, const struct acl_rights *rights)
-{
-	gid_t *gids = mem_alloc((1 + NGROUPS_MAX) * sizeof *gids);
-	int count = fuse_req_getgroups(req, NGROUPS_MAX, gids + 1);
-	struct acl_user user = {fuse_req_ctx(req)->uid, gids,
-				1 + (size_t)MIN(MAX(count, 0), NGROUPS_MAX)};
-	bool is_admitted;
-
-	gids[0] = fuse_req_ctx(req)->gid;
-	is_admitted = acl_admits(rights, &user);
-	mem_free(gids);
-	return is_admitted;
-}
-
 /* The kernel has not judged this, because a lock file is usually opened for reading.
  * Opened for writing, it would wake watchers, and could not be executed. */
 static bool may_write(const struct request *r)
 {
-	struct kv_view *view = kv_view_open(r->mount->kv);
-	struct fs_attr attr = {0};
-	struct buffer acl = {0};
-	int rc = fs_getattr(&view->reader, r->ino, &attr);
-	struct acl_rights rights = {attr.mode, attr.uid, attr.gid,
-				    .permissions = S_IWOTH};
-	bool is_admitted;
-
-	if (rc == 0 && fs_getxattr(&view->reader, r->ino,
-				   bytes_of_text(FS_ACL_ACCESS), &acl) == 0) {
-		rights.acl = buffer_bytes(&acl);
-	}
-	kv_view_close(r->mount->kv, view);
-	is_admitted = r->handle->is_writable || admits_caller(r->req, &rights);
-	buffer_deinit(&acl);
-	return is_admitted;
+	return r->handle->is_writable ||
+	       caller_rights_may_write(r->req, r->ino);
 }
 
 static struct fs_op operation_of(const struct request *r, enum fs_op_kind kind,

@@ -10,6 +10,7 @@
 
 #include "fs/mount/common/read_mode.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/request/owner_check.h"
 #include "fs/mount/request/privileges.h"
 #include "fs/mount/request/redundant_change.h"
 #include "fs/mount/truncate/truncate_order.h"
@@ -212,13 +213,22 @@ void ops_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 
 /* --- Changing ------------------------------------------------------------- */
 
-static void change_passed(struct request *r, int error)
+static void change_allowed(struct request *r, int error)
 {
 	if (error != 0) {
 		request_reply_error(r, error);
 		return;
 	}
 	redundant_change_skip_or_propose(r, request_reply_error);
+}
+
+static void change_passed(struct request *r, int error)
+{
+	if (error != 0) {
+		request_reply_error(r, error);
+		return;
+	}
+	owner_check(r, change_allowed);
 }
 
 /* The change goes through truncate_order.h. Otherwise a deferred truncation

@@ -191,6 +191,12 @@ void path_check_change(struct request *r, request_next passed)
 	check(r, false);
 }
 
+void path_check_catch_up(struct request *r, request_next passed)
+{
+	r->path = (struct request_path){.passed = passed};
+	check(r, true);
+}
+
 void path_check_handle(struct request *r, bool catches_up, request_next passed)
 {
 	struct old_paths *paths = r->mount->paths;

@@ -25,6 +25,8 @@ void path_check_opened(const struct request *r);
 /* These call passed(r, error), at once or later. op.data is copied, unless r->text is in use.
  * r changes r->ino, or the names in r->op. */
 void path_check_change(struct request *r, request_next passed);
+/* The same, but in any case wait until this node has applied all that is committed now. */
+void path_check_catch_up(struct request *r, request_next passed);
 /* r changes or locks the file of r->handle. catches_up: in any case, wait until this node
  * has applied all that is committed now. */
 void path_check_handle(struct request *r, bool catches_up, request_next passed);

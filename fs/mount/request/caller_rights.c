@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/caller_rights.h"
+
+#include <limits.h>
+#include <linux/capability.h>
+#include <sys/param.h>
+
+#include "base/mem.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/tree/records/acl.h"
+
+/* mem_free() the result. */
+static gid_t *groups_of(fuse_req_t req, size_t *count)
+{
+	gid_t *gids = mem_alloc((1 + NGROUPS_MAX) * sizeof *gids);
+	int further_count = fuse_req_getgroups(req, NGROUPS_MAX, gids + 1);
+
+	gids[0] = fuse_req_ctx(req)->gid;
+	*count = 1 + (size_t)MIN(MAX(further_count, 0), NGROUPS_MAX);
+	return gids;
+}
+
+bool caller_rights_has_group(fuse_req_t req, gid_t gid)
+{
+	bool is_found = false;
+	size_t count;
+	gid_t *gids;
+
+	if (fuse_req_ctx(req)->gid == gid) {
+		return true;
+	}
+	gids = groups_of(req, &count);
+	for (size_t i = 0; i < count && !is_found; i++) {
+		is_found = gids[i] == gid;
+	}
+	mem_free(gids);
+	return is_found;
+}
+
+bool caller_rights_may_keep_setgid(fuse_req_t req, const struct fs_attr *attr)
+{
+	return caller_rights_has_group(req, attr->gid) ||
+	       caller_is_capable(fuse_req_ctx(req)->pid, CAP_FSETID, attr->uid,
+				 attr->gid);
+}
+
+static bool admits_caller(fuse_req_t req, const struct acl_rights *rights)
+{
+	size_t count;
+	gid_t *gids = groups_of(req, &count);
+	struct acl_user user = {fuse_req_ctx(req)->uid, gids, count};
+	bool is_admitted = acl_admits(rights, &user);
+
+	mem_free(gids);
+	return is_admitted;
+}
+
+bool caller_rights_may_write(fuse_req_t req, uint64_t ino)
+{
+	struct kv_view *view = kv_view_open(mount_of(req)->kv);
+	struct fs_attr attr = {0};
+	struct buffer acl = {0};
+	int rc = fs_getattr(&view->reader, ino, &attr);
+	struct acl_rights rights = {attr.mode, attr.uid, attr.gid,
+				    .permissions = S_IWOTH};
+	bool is_admitted;
+
+	if (rc == 0 && fs_getxattr(&view->reader, ino,
+				   bytes_of_text(FS_ACL_ACCESS), &acl) == 0) {
+		rights.acl = buffer_bytes(&acl);
+	}
+	kv_view_close(mount_of(req)->kv, view);
+	is_admitted = admits_caller(req, &rights);
+	buffer_deinit(&acl);
+	return is_admitted;
+}

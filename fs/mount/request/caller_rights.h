@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* caller_rights.h - what the caller of a request may do with a file, where the kernel has
+ * not judged that. A caller that /proc hides has no supplementary groups and no capabilities. */
+#ifndef FS_MOUNT_REQUEST_CALLER_RIGHTS_H
+#define FS_MOUNT_REQUEST_CALLER_RIGHTS_H
+
+#include "fs/mount/request/mount_internal.h"
+
+bool caller_rights_has_group(fuse_req_t req, gid_t gid);
+/* Is it in the group of the file, or has it CAP_FSETID over that? */
+bool caller_rights_may_keep_setgid(fuse_req_t req, const struct fs_attr *attr);
+/* By the mode and the ACL in the applied state. Root and the owner always may. */
+bool caller_rights_may_write(fuse_req_t req, uint64_t ino);
+
+#endif

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules are those of may_setattr() and setattr_prepare() in Linux. */
+#include "fs/mount/request/owner_check.h"
+
+#include <linux/capability.h>
+
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/request/caller_rights.h"
+#include "fs/mount/request/path_check.h"
+#include "fs/tree/ops/redundant.h"
+
+enum { TOUCH = FS_SET_ATIME_NOW | FS_SET_MTIME_NOW };
+
+static bool is_owner(const struct request *r, const struct fs_attr *attr)
+{
+	return fuse_req_ctx(r->req)->uid == attr->uid;
+}
+
+static bool is_capable(const struct request *r, int capability,
+		       const struct fs_attr *attr)
+{
+	return caller_is_capable(fuse_req_ctx(r->req)->pid, capability,
+				 attr->uid, attr->gid);
+}
+
+static bool may_chown(const struct request *r, const struct fs_attr *attr)
+{
+	bool changes_uid = (r->op.valid & FS_SET_UID) && r->op.uid != attr->uid;
+	bool changes_gid = (r->op.valid & FS_SET_GID) && r->op.gid != attr->gid;
+
+	return (is_owner(r, attr) && !changes_uid &&
+		(!changes_gid || caller_rights_has_group(r->req, r->op.gid))) ||
+	       is_capable(r, CAP_CHOWN, attr);
+}
+
+/* The kernel does that in the name of any writer. */
+static bool only_drops_privileges(const struct request *r,
+				  const struct fs_attr *attr)
+{
+	uint32_t changed = (r->op.mode ^ attr->mode) & ALLPERMS;
+	uint32_t dropped = ~r->op.mode & (S_ISUID | S_ISGID);
+
+	return r->op.valid == FS_SET_MODE && (changed & ~dropped) == 0 &&
+	       !caller_changes_mode(fuse_req_ctx(r->req)->pid);
+}
+
+/* Return 0 or a positive errno. */
+static int refusal(const struct request *r, const struct fs_attr *attr)
+{
+	if (r->op.valid & (FS_SET_UID | FS_SET_GID)) {
+		return may_chown(r, attr) ? 0 : EPERM;
+	}
+	if (is_owner(r, attr) ||
+	    caller_acts_as_owner(fuse_req_ctx(r->req)->pid, attr->uid)) {
+		return 0;
+	}
+	if (r->op.valid == TOUCH) {
+		bool may_write = caller_rights_may_write(r->req, r->ino) ||
+				 is_capable(r, CAP_DAC_OVERRIDE, attr);
+
+		return may_write ? 0 : EACCES;
+	}
+	return only_drops_privileges(r, attr) ? 0 : EPERM;
+}
+
+static bool sets_foreign_setgid(const struct request *r,
+				const struct fs_attr *attr)
+{
+	return r->op.valid == FS_SET_MODE && (r->op.mode & S_ISGID) != 0 &&
+	       !caller_rights_may_keep_setgid(r->req, attr);
+}
+
+/* If the file cannot be read, the commit reports why. */
+static void conclude(struct request *r, int error)
+{
+	pid_t caller = fuse_req_ctx(r->req)->pid;
+	struct fs_attr attr;
+
+	if (error == 0 &&
+	    fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0) {
+		error = refusal(r, &attr);
+		if (error != 0 && caller_is_hidden(caller)) {
+			error = 0;
+		}
+		if (sets_foreign_setgid(r, &attr) &&
+		    !caller_is_hidden(caller)) {
+			r->op.mode &= ~(uint32_t)S_ISGID;
+		}
+	}
+	r->owner_checked(r, error);
+}
+
+/* A barrier gives up earlier than a change, which waits for an election. */
+static void barrier_passed(struct request *r, int error)
+{
+	if (error != EINTR && (error != 0 || r->fell_back)) {
+		path_check_catch_up(r, conclude);
+	} else {
+		conclude(r, error);
+	}
+}
+
+static bool depends_on_owner(const struct fs_op *op)
+{
+	return op->kind == FS_OP_SETATTR
+		       ? op->valid != 0 && (op->valid & FS_SET_SIZE) == 0
+		       : fs_op_sets_only_rights(op);
+}
+
+/* What an earlier daemon has proposed, it has also checked. */
+void owner_check(struct request *r, request_next passed)
+{
+	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
+
+	if (caller->uid == 0 || caller->pid == 0 || !depends_on_owner(&r->op) ||
+	    pending_outcome(r->pending.record, 0) != KV_NOT_APPLIED) {
+		passed(r, 0);
+		return;
+	}
+	r->owner_checked = passed;
+	request_barrier(r, KV_READS_FRESH, barrier_passed);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* owner_check.h - only the present owner of a file changes its rights and times.
+ *
+ * The kernel decides that by the owner that it has cached. It refreshes that while it resolves
+ * a name, but not for fchmod(2) and its like, nor for /dev/fd/N. So after a chown on another
+ * node, it would let the former owner make the file readable again.
+ *
+ * The check follows a barrier, whatever --reads says. It refuses only what is certainly
+ * forbidden: root, and a caller that cannot be examined, are left to the kernel.
+ *
+ * Only the thread that continues a request may pass it to this function. */
+#ifndef FS_MOUNT_REQUEST_OWNER_CHECK_H
+#define FS_MOUNT_REQUEST_OWNER_CHECK_H
+
+#include "fs/mount/request/request.h"
+
+/* Call passed(r, error), at once or later. r->op sets attributes, and owns its data. It loses
+ * a setgid bit that the caller may not set. Without a quorum, r waits as in path_check.h. */
+void owner_check(struct request *r, request_next passed);
+
+#endif
