@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -174,6 +175,10 @@ int reexec_exec(const struct reexec *r)
 	char **environment = reexec_environment_new(r);
 	int error;
 
+	/* During execve(2), pthread_create(3) fails with EAGAIN in all threads that
+	 * share the caller's working directory, and that would end the process. A
+	 * lock would not cover the threads that RocksDB and libuv start. */
+	(void)unshare(CLONE_FS);
 	set_flags(r, 0);
 	(void)execve(r->program, r->argv, environment);
 	error = errno;
