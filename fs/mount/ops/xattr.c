@@ -219,6 +219,9 @@ static void change_allowed(struct request *r, int error)
 		request_reply_error(r, error);
 		return;
 	}
+	if (r->op.flags & FS_KILLPRIV) {
+		r->op.caller_gid = privileges_caller_gid(r->req, r->ino);
+	}
 	redundant_change_skip_or_propose(r, request_reply_error);
 }
 
@@ -282,7 +285,6 @@ void ops_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
 	}
 	if (strcmp(name, FS_ACL_ACCESS) == 0 && fuse_req_ctx(req)->uid != 0) {
 		op.flags |= FS_KILLPRIV;
-		op.caller_gid = privileges_caller_gid(req, ino);
 	}
 	change(req, &op, name);
 }

@@ -33,19 +33,27 @@ static bool may_chown(const struct request *r, const struct fs_attr *attr)
 	       is_capable(r, CAP_CHOWN, attr);
 }
 
-/* The kernel does that in the name of any writer. */
+static uint32_t mode_without_privileges(const struct request *r,
+					const struct fs_attr *attr)
+{
+	return attr->mode & (r->op.mode | ~(uint32_t)(S_ISUID | S_ISGID));
+}
+
+/* The kernel does that in the name of any writer. It sends the whole mode, which another node
+ * may just have changed. */
 static bool only_drops_privileges(const struct request *r,
 				  const struct fs_attr *attr)
 {
-	uint32_t changed = (r->op.mode ^ attr->mode) & ALLPERMS;
-	uint32_t dropped = ~r->op.mode & (S_ISUID | S_ISGID);
+	pid_t caller = fuse_req_ctx(r->req)->pid;
 
-	return r->op.valid == FS_SET_MODE && (changed & ~dropped) == 0 &&
-	       !caller_changes_mode(fuse_req_ctx(r->req)->pid);
+	return r->op.valid == FS_SET_MODE && !S_ISDIR(attr->mode) &&
+	       !caller_changes_mode(caller) &&
+	       (r->op.mode == mode_without_privileges(r, attr) ||
+		caller_target(caller) == TARGET_DESCRIPTOR);
 }
 
 /* Return 0 or a positive errno. */
-static int refusal(const struct request *r, const struct fs_attr *attr)
+static int judge(struct request *r, const struct fs_attr *attr)
 {
 	if (r->op.valid & (FS_SET_UID | FS_SET_GID)) {
 		return may_chown(r, attr) ? 0 : EPERM;
@@ -60,7 +68,11 @@ static int refusal(const struct request *r, const struct fs_attr *attr)
 
 		return may_write ? 0 : EACCES;
 	}
-	return only_drops_privileges(r, attr) ? 0 : EPERM;
+	if (!only_drops_privileges(r, attr)) {
+		return EPERM;
+	}
+	r->op.mode = mode_without_privileges(r, attr);
+	return 0;
 }
 
 static bool sets_foreign_setgid(const struct request *r,
@@ -78,7 +90,7 @@ static void conclude(struct request *r, int error)
 
 	if (error == 0 &&
 	    fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0) {
-		error = refusal(r, &attr);
+		error = judge(r, &attr);
 		if (error != 0 && caller_is_hidden(caller)) {
 			error = 0;
 		}
@@ -118,5 +130,7 @@ void owner_check(struct request *r, request_next passed)
 		return;
 	}
 	r->owner_checked = passed;
+	r->interrupt.is_patient =
+		true; /* Few programs repeat these calls after EINTR. */
 	request_barrier(r, KV_READS_FRESH, barrier_passed);
 }

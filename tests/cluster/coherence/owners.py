@@ -5,14 +5,16 @@ These are the cases of owners.sh.
 """
 import itertools
 import os
+import signal
 import stat
 import struct
+import time
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Callable, Iterator
 
-from cases import CLUSTER, NODES, error_of, play_all
-from takeover_client import expect, opened
+from cases import CLUSTER, LIBC, LONG, NODES, checked, error_of, fork, frozen, join, play_all
+from takeover_client import expect, opened, wait_for
 
 USER, OTHER, TEAM, FOREIGN = range(1234, 1238)
 ACL = "system.posix_acl_access"
@@ -54,8 +56,9 @@ def compare(directory: Path, old: tuple[int, int], new: tuple[int, int], way: st
             os.chown(there, *new)
             if way == "fstat":
                 os.fstat(fd)
+            target = {"path": str(here), "/dev/fd": f"/dev/fd/{fd}"}.get(way, fd)
             with as_user():
-                error = error_of(CALLS[call], str(here) if way == "path" else fd)
+                error = error_of(CALLS[call], target)
         finally:
             os.close(fd)
         status = there.stat()
@@ -90,12 +93,44 @@ def any_writer_clears_setuid(directory: Path) -> None:
             expect("the mode", oct(os.fstat(fd).st_mode), "0o100777")
 
 
+def a_writer_is_not_refused_beside_a_chmod(directory: Path) -> None:
+    def change_modes() -> None:
+        for mode in 100 * (0o4666, 0o4766, 0o4776):
+            os.chmod(NODES[1] / directory / "f", mode)
+
+    with opened(NODES[0] / directory / "f", os.O_RDWR | os.O_CREAT) as fd:
+        child = fork(change_modes)
+        with as_user():
+            errors = {error_of(os.posix_fallocate, fd, 0, size) for size in range(1, 200)}
+        join("chmod", child)
+    expect("the errors", errors, {None})
+
+
+def a_handled_signal_does_not_end_the_wait(directory: Path) -> None:
+    def change_mode(fd: int) -> None:
+        signal.signal(signal.SIGALRM, lambda *_: None)
+        signal.setitimer(signal.ITIMER_REAL, 0.1)
+        with as_user():
+            checked(LIBC.fchmod(fd, 0o600))  # os.fchmod() would repeat it
+
+    with opened(NODES[0] / directory / "f", os.O_RDONLY | os.O_CREAT) as fd:
+        os.chown(fd, USER, USER)
+        with frozen(NODES[1].daemon(), NODES[2].daemon()):
+            wait_for("the outage begins", lambda: NODES[0].status("quorum") != "yes")
+            child = fork(change_mode, fd)
+            time.sleep(2)  # twice as long as a signalled read waits
+        join("fchmod", child)
+
+
 play_all([
     (the_former_owner_is_refused, "descriptor"),
     (the_former_owner_is_refused, "path"),
+    (the_former_owner_is_refused, "/dev/fd"),
     (the_former_group_gives_no_rights, USER),
     (the_former_group_gives_no_rights, FOREIGN),
     (the_new_owner_is_admitted, "fstat"),
     (the_new_owner_is_admitted, "path"),
     any_writer_clears_setuid,
+    *[a_writer_is_not_refused_beside_a_chmod] * LONG,
+    a_handled_signal_does_not_end_the_wait,
 ])

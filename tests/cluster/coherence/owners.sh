@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
+# long half
 # owners.sh - a chown takes the rights of the former owner away on every node, also for files
 # that are open there. The cases are in owners.py; ONLY=NAME runs one of them.
 set -u
