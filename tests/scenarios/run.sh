@@ -1,4 +1,4 @@
-#!/bin/sh
+#!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Play every scenario, each in a process of its own, and say how many held.
 # GOLDEN=write rewrites their expectations; review the difference like code.
