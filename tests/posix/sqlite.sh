@@ -60,7 +60,9 @@ connect() { # N
 tell() { # N STATEMENTS: returns when they have run
 	rm -f "$CLUSTER_DIR/done"
 	printf '%s\n.shell touch %s\n' "$2" "$CLUSTER_DIR/done" >&"${connection_fd[$1]}"
-	wait_for test -e "$CLUSTER_DIR/done" || fail "n$1 does not answer $2"
+	# UNFINISHED makes over a thousand writes.
+	DEADLINE=$WORK_DEADLINE wait_for test -e "$CLUSTER_DIR/done" ||
+		fail "n$1 does not answer $2"
 }
 disconnect() { # N [LAST_STATEMENTS]: returns the exit code of sqlite3
 	local fd=${connection_fd[$1]}
