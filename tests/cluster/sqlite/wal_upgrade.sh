@@ -32,7 +32,7 @@ has_few_commits() { gets "sqlite$1" '0 1' commits; } # N
 guard_begin 3
 HOLDER_TIMEOUT=$DEADLINE # no call fails only because the machine is busy
 holder_begin
-NODE_OPTIONS+=" --session-timeout=1h"
+NODE_OPTIONS+=" --session-timeout=3600" # The release knows no units.
 RAFTFS=$old/raftfs holder_start 2
 launch 1 "$old/raftfs"
 launch 2 "$old/raftfs" --keep-mount --holder "${SOCKET[2]}"
