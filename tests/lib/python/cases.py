@@ -7,6 +7,7 @@ NotReached, and is repeated. A case that was wrong is never repeated.
 """
 import ctypes
 import errno
+import glob
 import itertools
 import mmap
 import multiprocessing
@@ -102,11 +103,9 @@ def join(what, pid):
 def states_of(pid):
     """Return the states of the threads of a process, as letters."""
     states = set()
-    for task in Path(f"/proc/{pid}/task").glob("*/stat"):
-        try:
-            states.add(task.read_text().rpartition(") ")[2][0])
-        except (FileNotFoundError, ProcessLookupError):
-            pass
+    for task in glob.glob(f"/proc/{pid}/task/*/stat"):  # Path.glob() fails if the process exits.
+        with suppress(FileNotFoundError, ProcessLookupError):
+            states.add(Path(task).read_text().rpartition(") ")[2][0])
     return states
 
 
