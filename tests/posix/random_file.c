@@ -176,13 +176,17 @@ static struct outcome blocker(struct file *f, const struct step *s,
 static long lock(struct file *f, const struct step *s,
 		 const struct outcome *seen)
 {
-	if (blocker(f, s, seen).mode != TYPE_NONE) {
+	bool is_refused = blocker(f, s, seen).mode != TYPE_NONE;
+
+	/* flock(2) gives its old lock up first. */
+	if (is_refused && s->kind != KIND_FLOCK) {
 		return -EAGAIN;
 	}
 	for (long byte = s->offset; byte < end_of(s); byte++) {
-		locks_of(f, s->kind, s->slot)[byte] = s->type;
+		locks_of(f, s->kind, s->slot)[byte] =
+			is_refused ? TYPE_NONE : s->type;
 	}
-	return 0;
+	return is_refused ? -EAGAIN : 0;
 }
 
 /* --- Shared maps ---------------------------------------------------------- */
