@@ -59,7 +59,7 @@ goes_back() { # N TEXT
 
 raise_level() { # N
 	local newest refusal="does not know the cluster's level"
-	newest=$(ctl 1 status --json | grep -oP '"level_known": \K\d+')
+	newest=$(grep -oP 'LEVEL_NEWEST = \K\d+' raft/configuration/level.h)
 	must all_are_at "$OLD_LEVEL"
 	must ctl 1 level now
 	must wait_for all_are_at "$newest"
