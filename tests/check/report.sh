@@ -136,7 +136,8 @@ expect '5 passed, 6 failed, 1 skipped'
 rm "$scratch"/tests/cluster/subject/*
 script endless 'trap "echo cleared up; exit 1" TERM
 . tests/lib/sh/deadline.sh
-at_length sh -c "echo \$\$ >child; echo begun; exec sleep infinity" & wait'
+at_length sh -c "echo \$\$ >child; echo begun; exec sleep infinity" &
+sleep infinity & wait'
 log=$scratch/build/test-logs/cluster-endless.log
 for signal in TERM INT HUP; do
 	rm -f "$log"
