@@ -14,15 +14,17 @@ groups:
           description: Run raftfsctl health there.
       - alert: RaftfsQuorumAtRisk
         expr: |
-          raftfs_voters_available == floor(raftfs_voters / 2) + 1
-          and raftfs_voters_available < raftfs_voters
+          (raftfs_voters_available == floor(raftfs_voters / 2) + 1
+            and raftfs_voters_available < raftfs_voters)
+          or (raftfs_tolerated_failures == 0 and raftfs_has_leader == 1 and raftfs_voters > 2
+            and ignoring (member, cause) raftfs_member_stalled == 1)
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: >-
             raftfs on {{ $labels.instance }}
             loses its quorum if one more voter fails.
-          description: Bring the missing voters back, and stop no other.
+          description: Bring the missing or stalled voters back, and stop no other.
       - alert: RaftfsDiverged
         expr: raftfs_member_diverged == 1
         for: 1m
@@ -67,6 +69,15 @@ groups:
             raftfs on {{ $labels.instance }}
             gets no answer from {{ $labels.member }}.
           description: Start that member, or replace it with raftfsctl member replace.
+      - alert: RaftfsMemberStalled
+        expr: raftfs_member_stalled == 1
+        for: 10s
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            raftfs on {{ $labels.instance }} reports that {{ $labels.member }}
+            answers but makes no progress (cause: {{ $labels.cause }}).
+          description: Run raftfsctl health there, which says what helps.
       - alert: RaftfsLeaderUnstable
         expr: increase(raftfs_leader_changes_total[15m]) >= 4
         for: 5m

@@ -11,6 +11,7 @@
 const struct health_check health_checks[] = {
 	{"quorum", "a leader with a majority answers", false},
 	{"member", "all members answer", true},
+	{"progress", "no member is known to be stalled", true},
 	{"session", "this node has a session for its writes", true},
 	{"lag", "no lag of 5 s or more is known", true},
 	{"disk", "the data disk has free space", false},

@@ -16,6 +16,7 @@
 #include "fs/status/link_report.h"
 #include "fs/status/loss_report.h"
 #include "fs/status/mount_health.h"
+#include "fs/status/progress_report.h"
 #include "fs/status/status.h"
 #include "fs/status/tree_report.h"
 #include "fs/status/unfinished_report.h"
@@ -127,8 +128,8 @@ static void check_lag(const struct kv_status *s, struct health *h)
 {
 	if (s->quorum && s->behind_ms >= HEALTH_SLOW_MS) {
 		health_add(h, HEALTH_WARNING, "lag",
-			   "wait; if it lasts, look at the load and the disk "
-			   "of this node",
+			   "wait; if it lasts, look at the network, the load "
+			   "and the disk of this node",
 			   "this node lags %" PRIu64 " s behind its leader",
 			   s->behind_ms / 1000);
 	}
@@ -260,6 +261,7 @@ void health_check_status(const struct kv_status *status, struct health *h)
 		check_disk(status, h);
 		return;
 	}
+	progress_report_stalled(status, h); /* it may explain what follows */
 	check_quorum(status, h);
 	check_disk(status, h);
 	check_repair(status, h);
@@ -275,6 +277,7 @@ void health_check_status(const struct kv_status *status, struct health *h)
 		check_member(status, &status->node.members[i], h);
 	}
 	note_tolerance(status, h);
+	progress_report_slow(status, h);
 	note_read_lease(status, h);
 	summarize(status, h);
 }

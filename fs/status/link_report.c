@@ -6,6 +6,7 @@
 
 #include "base/address.h"
 #include "fs/status/health_check.h"
+#include "fs/status/progress_report.h"
 
 /* Why a member is down. A later cause tells more, and decides the advice for the
  * quorum. */
@@ -16,10 +17,31 @@ enum cause {
 	CAUSE_NO_GREETING,  /* what answers there is not accepted, or refuses */
 	CAUSE_CLOSED_THERE, /* it calls, but cannot be called */
 	CAUSE_CLOSED_HERE,  /* it can be called, but does not call */
+	CAUSE_MTU,	    /* connections break at their first large packet */
 	CAUSE_OTHER_PEERS,
 	CAUSE_OTHER_SECRET,
 	CAUSE_FOREIGN,
 };
+
+static bool has_wrong_mtu(const struct kv_status *s)
+{
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		if (kv_status_is_self(s, &s->node.members[i])) {
+			return s->node.members[i].progress == NODE_STALLED_MTU;
+		}
+	}
+	return false;
+}
+
+/* Such a link comes and goes. A wrong MTU does not explain a long silence. */
+static bool loses_large_packets(const struct kv_status *s,
+				const struct node_member *m)
+{
+	enum { RECONNECT_MS = 10000 };
+
+	return (m->progress == NODE_STALLED_MTU || has_wrong_mtu(s)) &&
+	       kv_status_ms_since(s, m->heard) < RECONNECT_MS;
+}
 
 static enum cause cause_of(const struct kv_status *s,
 			   const struct node_member *m)
@@ -34,6 +56,9 @@ static enum cause cause_of(const struct kv_status *s,
 	}
 	if (is_founding && m->dial == NODE_DIAL_OTHER_PEERS) {
 		return CAUSE_OTHER_PEERS;
+	}
+	if (loses_large_packets(s, m)) {
+		return CAUSE_MTU;
 	}
 	if (m->dial == NODE_DIAL_UNRESOLVED) {
 		return CAUSE_UNRESOLVED;
@@ -203,6 +228,9 @@ static void advise(const struct kv_status *s, const struct node_member *m,
 	case CAUSE_CLOSED_HERE:
 		advise_closed_here(s, out);
 		break;
+	case CAUSE_MTU:
+		buffer_printf(out, PROGRESS_REPORT_MTU_REMEDY);
+		break;
 	case CAUSE_OTHER_PEERS:
 		buffer_printf(out, "give all founders the same --peers, and "
 				   "restart those that had others");
@@ -252,6 +280,7 @@ static void describe(const struct kv_status *s, const struct node_member *m,
 			"runs and is heard, but this node cannot connect to it",
 		[CAUSE_CLOSED_HERE] =
 			"runs and answers, but its calls do not arrive here",
+		[CAUSE_MTU] = "runs, but the link to it loses large packets",
 		[CAUSE_OTHER_PEERS] = "runs, but was given other peers",
 		[CAUSE_OTHER_SECRET] =
 			"runs, but shares no secret with this node",
@@ -368,6 +397,8 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 			      "lets that TCP port in, and that it was told: "
 			      "raftfsctl %s %s%s",
 			      add, s->name, address);
+	} else if (m == NULL && has_wrong_mtu(s)) {
+		buffer_printf(out, PROGRESS_REPORT_MTU_REMEDY);
 	} else if (m == NULL) {
 		buffer_printf(out, "wait, because all voters answer; if it "
 				   "lasts, run raftfsctl health on the others");

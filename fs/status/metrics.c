@@ -9,6 +9,7 @@
 #include "fs/status/hard_report.h"
 #include "fs/status/health_check.h"
 #include "fs/status/holdings_report.h"
+#include "fs/status/progress_report.h"
 #include "fs/status/tree_report.h"
 #include "fs/status/unfinished_report.h"
 #include "fs/status/verify_report.h"
@@ -192,6 +193,32 @@ static void add_diverged(struct writer *w, const struct kv_status *s)
 	}
 }
 
+static void add_stalls_of(struct writer *w, const struct kv_status *s,
+			  const struct node_member *m)
+{
+	for (enum node_progress p = 0; p < NODE_PROGRESS_COUNT; p++) {
+		if (progress_report_cause(p) != NULL) {
+			buffer_printf(
+				w->out,
+				"raftfs_%s{member=\"%s\",cause=\"%s\"} %d\n",
+				w->name, m->name, progress_report_cause(p),
+				progress_report_of(s, m) == p);
+		}
+	}
+}
+
+static void add_stalls(struct writer *w, const struct kv_status *s)
+{
+	family(w, "member_stalled", "gauge",
+	       "1 if the member answers but makes no progress, for this "
+	       "cause.");
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		if (s->node.members[i].standing != WIRE_INVITED) {
+			add_stalls_of(w, s, &s->node.members[i]);
+		}
+	}
+}
+
 static void add_marks(struct writer *w, const struct kv_status *s)
 {
 	family(w, "member_avoid_leading", "gauge",
@@ -304,6 +331,7 @@ void metrics_text(const struct kv_status *status, const struct health *health,
 	add_unfinished(&w, status);
 	add_members(&w, status);
 	add_diverged(&w, status);
+	add_stalls(&w, status);
 	add_marks(&w, status);
 	if (leads(status)) {
 		add_member_lags(&w, status);

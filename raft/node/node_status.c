@@ -233,6 +233,7 @@ static void fill_self(const struct node *n, struct node_member *to)
 	to->has_diverged = n->raft.has_diverged;
 	to->can_trace = true;
 	to->has_overview = true;
+	to->progress = n->links.progress;
 }
 
 static void fill_peer(const struct node *n, const struct peer *p,
@@ -258,6 +259,7 @@ static void fill_peer(const struct node *n, const struct peer *p,
 	to->is_denied = p->is_denied;
 	to->can_trace = p->levels.newest >= LEVEL_TRACES;
 	to->has_overview = p->levels.newest >= LEVEL_OVERVIEW;
+	to->progress = ping_sees_black_hole(p) ? NODE_STALLED_MTU : p->progress;
 	if (n->core != NULL &&
 	    raft_peer(n->core, p->member.id, &progress) == 0) {
 		to->match = progress.match;

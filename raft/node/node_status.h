@@ -18,6 +18,21 @@ enum node_dial {
 	NODE_DIAL_GREETED,
 };
 
+/* Whether a member keeps up with its leader (raft/node/peers/own_progress.h). Pings
+ * carry these numbers, so new ones are only ever appended. */
+enum node_progress {
+	NODE_KEEPS_UP, /* or nothing is known */
+	/* It is behind, but advances. */
+	NODE_SLOW_LINE,
+	NODE_SLOW_DISK,
+	NODE_SLOW_SNAPSHOT,
+	/* It does not advance. */
+	NODE_STALLED_MTU,     /* large packets do not reach it */
+	NODE_STALLED_DISK,    /* it does not save or apply what it has */
+	NODE_STALLED_UNKNOWN, /* it hears its leader, but gets no data */
+	NODE_PROGRESS_COUNT,
+};
+
 struct node_member {
 	raft_id id;
 	char name[LIMIT_NODE_NAME_BYTES + 1];
@@ -48,6 +63,7 @@ struct node_member {
 	bool is_denied;	   /* it runs, but one side does not trust the other */
 	bool can_trace;	   /* it reports that it knows LEVEL_TRACES */
 	bool has_overview; /* the same for LEVEL_OVERVIEW */
+	enum node_progress progress;
 };
 
 /* Counted since the start. */

@@ -233,6 +233,7 @@ static void on_core(struct node *n, struct conn *c, struct peer *p)
 		conn_close(c, STATUS_MALFORMED, "a message of someone else");
 		return;
 	}
+	ping_hear_leader(p, msg);
 	driver_receive(n, c, p);
 }
 
@@ -265,9 +266,7 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 		}
 		return;
 	case WIRE_PING:
-		if (n->scratch.message.body.data[0] == WIRE_PING_WHOLE) {
-			p->repairing = false;
-		}
+		ping_receive(p, n->scratch.message.body.data[0]);
 		return;
 	case WIRE_DENIED:
 		start_on_denied(n, c, NULL);

@@ -13,6 +13,8 @@
 #include "raft/node/datadir/restored_machine.h"
 #include "raft/node/node.h"
 #include "raft/node/node_status.h"
+#include "raft/node/peers/black_hole.h"
+#include "raft/node/peers/own_progress.h"
 #include "raft/node/peers/unauthenticated.h"
 #include "raft/transport/connection.h"
 #include "raft/transport/wire.h"
@@ -104,6 +106,11 @@ struct peer {
 	bool has_diverged;  /* as it last reported */
 	bool asks_for_mark; /* as it last reported */
 	bool offers_tls;    /* as it has just answered without TLS */
+	/* Of the dialed connections, and of those that send it a snapshot. */
+	struct black_hole path, snapshot_path;
+	/* From its last ping, unless it has been silent for long. */
+	enum node_progress progress;
+	bool reports_black_hole;
 	struct greeted greeted;
 	struct levels levels; /* that its release knows; 0: not reported yet */
 	char release[LEVEL_RELEASE_BYTES + 1];
@@ -126,6 +133,12 @@ struct links {
 	raft_ms denied_logged_at; /* when a refused caller was last logged */
 	uint64_t bad_frames;	  /* counted by refuse_bad_frame() */
 	raft_ms bad_frames_logged_at;
+	/* Of the last leader: its term, its highest commit index and its last append. */
+	raft_term leader_term;
+	raft_index leader_commit;
+	raft_ms leader_heard;
+	struct own_progress own_progress;
+	enum node_progress progress; /* of this node, as its pings report it */
 };
 
 /* peers.c */
@@ -160,7 +173,7 @@ struct peer *peers_add_nonmember(struct node *n,
 				 const struct wire_hello *hello);
 void peers_settle(struct node *n); /* tell the core which links are up */
 void peers_flush(struct node *n);
-void peers_ping(struct node *n);
+void peers_ping(struct node *n);  /* once a sweep */
 void peers_sweep(struct node *n); /* remove nonmembers that have left */
 void peers_stop(struct node *n);
 struct peer *peers_by_id(struct node *n, raft_id id);  /* NULL: unknown */
@@ -200,6 +213,19 @@ void outbound_dial_soon(struct peer *p);
 void outbound_sweep(struct peer *p);
 void outbound_send_founding(
 	struct peer *p); /* if the peer still needs the record */
+
+/* ping.c */
+/* Once a sweep, judge this node's progress and the paths to its peers. */
+void ping_observe(struct node *n);
+void ping_send(struct peer *p); /* which must be PEER_UP */
+void ping_receive(struct peer *p, uint8_t ping);
+/* Learn from a message of the peer how far this node should be. */
+void ping_hear_leader(const struct peer *p, const struct raft_msg *msg);
+/* Once a sweep, look whether c, which sends to the peer, is stuck. */
+void ping_watch(const struct peer *p, const struct conn *c,
+		struct black_hole *path);
+/* Are this node's large packets to the peer lost? */
+bool ping_sees_black_hole(const struct peer *p);
 
 /* hello.c */
 

@@ -313,6 +313,10 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 		founding_heard(&n->founding, hello);
 		start_try_founding(n);
 	}
+	/* Tell it now, before this connection gets stuck as well. */
+	if (p->state == PEER_UP && ping_sees_black_hole(p)) {
+		ping_send(p);
+	}
 }
 
 /* Another incarnation of the member has answered (docs/known-bugs.md, 31). If

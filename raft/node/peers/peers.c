@@ -495,16 +495,10 @@ void peers_flush(struct node *n)
 
 void peers_ping(struct node *n)
 {
-	uint8_t ping = n->raft.repairing ? WIRE_PING_PLAIN : WIRE_PING_WHOLE;
-	size_t start;
-
+	ping_observe(n);
 	for (size_t i = 0; i < n->links.peer_count; i++) {
-		struct peer *p = n->links.peers[i];
-
-		if (p->state == PEER_UP) {
-			buffer_append(conn_frame(p->out, &start), &ping,
-				      sizeof ping);
-			conn_send(p->out, start, WIRE_PING);
+		if (n->links.peers[i]->state == PEER_UP) {
+			ping_send(n->links.peers[i]);
 		}
 	}
 }

@@ -22,6 +22,12 @@ tests:
       - {series: 'raftfs_voters{instance="risk"}', values: '5x30'}
       - {series: 'raftfs_voters_available{instance="risk"}', values: '3x30'}
       - {series: 'raftfs_member_connected{instance="down",member="n2"}', values: '0x30'}
+      - {series: 'raftfs_tolerated_failures{instance="well"}', values: '0x30'}
+      - {series: 'raftfs_member_stalled{instance="well",member="n2",cause="mtu"}', values: '0x30'}
+      - {series: 'raftfs_member_stalled{instance="stalled",member="n2",cause="mtu"}', values: '1x30'}
+      - {series: 'raftfs_tolerated_failures{instance="stalled"}', values: '0x30'}
+      - {series: 'raftfs_has_leader{instance="stalled"}', values: '1x30'}
+      - {series: 'raftfs_voters{instance="stalled"}', values: '3x30'}
       - {series: 'raftfs_member_diverged{instance="well",member="n2"}', values: '0x30'}
       - {series: 'raftfs_member_diverged{instance="diverged",member="n2"}', values: '1x30'}
       - {series: 'raftfs_health{instance="well",check="replica"}', values: '0x30'}
@@ -70,6 +76,8 @@ tests:
           - {labels: '{alertname="RaftfsRepaired",instance="mended"}', value: 1}
           - {labels: '{alertname="RaftfsNotVerified",instance="overdue"}', value: 1}
           - {labels: '{alertname="RaftfsMemberDown",instance="down"}', value: 1}
+          - {labels: '{alertname="RaftfsMemberStalled",instance="stalled"}', value: 1}
+          - {labels: '{alertname="RaftfsQuorumAtRisk",instance="stalled"}', value: 1}
           - {labels: '{alertname="RaftfsLeaderUnstable",instance="unstable"}', value: 1}
           - {labels: '{alertname="RaftfsDiskSlow",instance="slow"}', value: 1}
           - {labels: '{alertname="RaftfsNearlyFull",instance="tree"}', value: 1}

@@ -163,6 +163,47 @@ static void voters_that_are_not_ready_are_named(void **state)
 	assert_int_equal(health.note_count, 0);
 }
 
+static void a_stalled_member_is_named_until_it_is_down(void **state)
+{
+	(void)state;
+
+	n3->progress = NODE_STALLED_DISK;
+	THEN_IT_SAYS(HEALTH_WARNING,
+		     "n3 answers, but makes no progress: its disk");
+	GIVEN_SILENT(n3);
+	THEN_IT_SAYS(HEALTH_WARNING, "does not answer");
+	THEN_IT_LACKS("progress");
+	n2->progress = NODE_STALLED_MTU;
+	THEN_IT_SAYS(HEALTH_WARNING, "n2 leads, but large packets do not");
+}
+
+static void a_wrong_mtu_is_not_taken_for_a_firewall(void **state)
+{
+	(void)state;
+
+	GIVEN_NO_QUORUM();
+	GIVEN_ONLY_CALLS_TO_IT_WORK(n2);
+	status.node.members[0].progress = NODE_STALLED_MTU;
+	THEN_IT_SAYS(
+		HEALTH_CRITICAL,
+		"n1 (this node) answers, but makes no progress: large packets");
+	THEN_IT_LACKS("firewall");
+	GIVEN_SILENT(n3);
+	n3->heard = NOW_MS - 60000;
+	THEN_IT_SAYS(HEALTH_CRITICAL, "(last heard 60 s ago): start raftfs");
+}
+
+static void slow_members_are_only_noted(void **state)
+{
+	(void)state;
+
+	status.node.members[0].progress = NODE_SLOW_DISK;
+	n3->progress = NODE_SLOW_LINE;
+	THEN_IT_SAYS(
+		HEALTH_OK,
+		"; behind, but advancing: n1 (busy disk), n3 (slow line)\n");
+}
+
 static void an_unfinished_upgrade_is_named(void **state)
 {
 	(void)state;
@@ -655,6 +696,9 @@ int main(void)
 		HEALTH_TEST(a_host_name_on_loopback_is_named),
 		HEALTH_TEST(a_failed_call_is_explained),
 		HEALTH_TEST(founders_that_disagree_are_not_told_to_start),
+		HEALTH_TEST(a_stalled_member_is_named_until_it_is_down),
+		HEALTH_TEST(a_wrong_mtu_is_not_taken_for_a_firewall),
+		HEALTH_TEST(slow_members_are_only_noted),
 		HEALTH_TEST(a_full_disk_is_critical),
 		HEALTH_TEST(little_free_space_is_a_warning),
 		HEALTH_TEST(a_diverged_member_is_named),
