@@ -99,14 +99,17 @@ static void apply_retention(struct node *n)
 	}
 }
 
-/* An entry that is delivered here and saved everywhere is seldom read again. If
- * it goes early, the next one reuses its memory instead of faulting pages
- * in. */
+/* Only a leader needs an entry after its delivery, for the members that lack it. One
+ * that is away or far behind gets it from the disk. If an entry goes early, the next
+ * one reuses its memory instead of faulting pages in. */
 static void trim_tail(struct node *n)
 {
-	raft_index spent = MIN(n->delivery.delivered, n->raft.settled);
+	raft_index delivered = MIN(n->delivery.delivered, n->raft.saved);
+	raft_index spent =
+		node_leads(n) ? MIN(delivered, n->raft.settled) : delivered;
 
-	tail_shrink(&n->tail, MIN(spent, n->raft.saved), TAIL_SPENT_BYTES);
+	tail_shrink(&n->tail, spent, TAIL_SPENT_BYTES);
+	tail_shrink(&n->tail, delivered, TAIL_DELIVERED_BYTES);
 	tail_trim(&n->tail, n->raft.saved);
 }
 

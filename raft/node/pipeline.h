@@ -12,8 +12,10 @@
 #include "raft/node/stamper.h"
 
 enum {
-	TAIL_BYTES = LIMIT_UNAPPLIED_BYTES,
-	TAIL_SPENT_BYTES = 4 << 20, /* iteration.c, trim_tail() */
+	/* iteration.c, trim_tail() */
+	TAIL_BYTES = 32 << 20,
+	TAIL_DELIVERED_BYTES = LIMIT_INFLIGHT_BYTES,
+	TAIL_SPENT_BYTES = 4 << 20,
 	TAIL_ENTRIES = 1 << 16,
 	/* Bytes forwarded to the leader and not delivered here yet. */
 	FORWARD_BYTES_MAX = 8 << 20,
