@@ -9,6 +9,8 @@
  * leases have revoked it (read_lease.h, RL1). */
 #include "raft/raft_internal.h"
 
+enum { UNSAVED_BYTES_MAX = 2 * LIMIT_MESSAGE_BYTES };
+
 void commit_advance(struct raft *r, raft_index index)
 {
 	if (index <= r->commit) {
@@ -40,6 +42,22 @@ static uint64_t match_of(const struct raft *r, const struct raft_progress *p)
 	return p->match;
 }
 
+/* Return index, or less if it is too far ahead of the leader's own disk. Entries stay in
+ * memory until they are saved. If the followers have faster disks, only the wait for the
+ * commit keeps their writers from filling the leader's memory. */
+static raft_index limit_unsaved(const struct raft *r, raft_index index)
+{
+	uint64_t bytes = 0;
+
+	for (raft_index i = r->saves.index; i < index; i++) {
+		bytes += sizes_at(&r->sizes, i + 1);
+		if (bytes > UNSAVED_BYTES_MAX) {
+			return i;
+		}
+	}
+	return index;
+}
+
 void commit_count(struct raft *r)
 {
 	struct raft_progress *self = members_self(r);
@@ -55,7 +73,7 @@ void commit_count(struct raft *r)
 			least = r->peer[i].match;
 		}
 	}
-	index = members_agree(r, match_of);
+	index = limit_unsaved(r, members_agree(r, match_of));
 	index = read_lease_grant_visible(r, index);
 	if (runs_term(&r->runs, index) == r->hard.term) {
 		commit_advance(r, index);

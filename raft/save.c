@@ -8,6 +8,8 @@
  * never too early. */
 #include "raft/raft_internal.h"
 
+enum { PROGRESS_BYTES = 512 << 10 };
+
 void save_init(struct raft *r)
 {
 	r->saves.index = runs_last(&r->runs);
@@ -91,9 +93,26 @@ void save_seal(struct raft *r)
 	save->last = runs_last(&r->runs);
 }
 
+/* A disk that works through a queue of large saves has not stalled, however long the
+ * last of them waits. Small saves prove nothing: a disk that takes seconds for those
+ * should not be the leader's. */
+static void credit_progress(struct raft *r, raft_index saved_before)
+{
+	struct saves *s = &r->saves;
+
+	if (s->count == 0 ||
+	    sizes_sum(&r->sizes, saved_before, s->index) < PROGRESS_BYTES) {
+		return;
+	}
+	for (uint32_t i = 0; i < s->count; i++) {
+		s->ring[(s->head + i) % SAVES_MAX].since = r->now;
+	}
+}
+
 void save_done(struct raft *r, raft_seq seq)
 {
 	struct saves *s = &r->saves;
+	raft_index saved_before = s->index;
 
 	CHECK(seq <= s->newest);
 	if (seq <= s->durable) {
@@ -105,6 +124,7 @@ void save_done(struct raft *r, raft_seq seq)
 		s->head = (s->head + 1) % SAVES_MAX;
 		s->count--;
 	}
+	credit_progress(r, saved_before);
 }
 
 raft_seq save_covering(const struct raft *r, raft_index index)
