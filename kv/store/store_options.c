@@ -29,6 +29,7 @@ enum {
 	WRITE_BUFFERS = 3,
 	CACHE_BYTES = 32 << 20,
 	TABLE_BYTES = 16 << 20,
+	TABLE_PIECE_BYTES = 512 << 10,
 	BASE_LEVEL_BYTES = 64 << 20,
 	/* RocksDB 9.10 lets a compaction grow to twice this size. */
 	COMPACTION_BYTES = ROCKS_COMPACTION_BYTES_MAX / 2,
@@ -81,6 +82,8 @@ static rocksdb_options_t *named_options(void)
 		/* Otherwise COMPACTION_BYTES does not bound what a compaction
 		 * reads, and so the space that it needs. RocksDB 9 ignores this. */
 		"ignore_max_compaction_bytes_for_input=false",
+		/* See set_pacing(). */
+		"strict_bytes_per_sync=true",
 	};
 	rocksdb_options_t *options = rocksdb_options_create();
 
@@ -158,6 +161,17 @@ static void set_write_buffers(rocksdb_options_t *o, const char *path)
 		o, 1.0 / WRITE_BUFFER_FILTER_SHARE);
 }
 
+/* A sync of the Raft log waits for all that the disk was given before it, and a whole
+ * table takes an SD card seconds. So a table goes to the disk in pieces while it is
+ * made, each when the one before it is written (strict_bytes_per_sync). Unlike a rate
+ * limit, that suits a disk of any speed. */
+static void set_pacing(rocksdb_options_t *o)
+{
+	rocksdb_options_set_writable_file_max_buffer_size(o, TABLE_PIECE_BYTES);
+	/* The buffer is written when the next block does not fit, so it is never full. */
+	rocksdb_options_set_bytes_per_sync(o, TABLE_PIECE_BYTES / 2);
+}
+
 rocksdb_options_t *rocks_options_new(const char *path)
 {
 	rocksdb_options_t *o = named_options();
@@ -165,6 +179,7 @@ rocksdb_options_t *rocks_options_new(const char *path)
 	set_tables(o);
 	set_compaction(o);
 	set_write_buffers(o, path);
+	set_pacing(o);
 	rocksdb_options_set_create_if_missing(o, 1);
 	rocksdb_options_set_paranoid_checks(o, 1);
 	rocksdb_options_set_max_open_files(o, OPEN_FILES);

@@ -11,6 +11,8 @@
  *   Y2  RocksDB's text log is kept in memory. About 17 KB of it are written at
  *       each open even if it is switched off, and Debian's build aborts if
  *       there is no space for them.
+ *   Y3  The next piece of a table (store_options.c, set_pacing()) waits while a
+ *       save of the Raft log is late. Only RocksDB calls sync_file_range(2).
  *
  * These functions apply to the whole program. That does no harm, because no
  * other part distinguishes an exceeded quota from a full disk
@@ -25,6 +27,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/os/disk_priority.h"
 #include "kv/store/store_internal.h"
 
 const char rocks_directory[] = "/proc/self/fd/";
@@ -116,6 +119,18 @@ int fdatasync(int fd)
 	static void *_Atomic found;
 
 	return (int)of_quota(NEXT(&found, fdatasync)(fd));
+}
+
+int sync_file_range(int fd, off_t at, off_t size, unsigned flags)
+{
+	static void *_Atomic found;
+
+	/* Y3. Without flags, RocksDB only asks whether the call is supported. */
+	if (flags != 0) {
+		disk_priority_yield();
+	}
+	return (int)of_quota(
+		NEXT(&found, sync_file_range)(fd, at, size, flags));
 }
 
 int rename(const char *from, const char *to)

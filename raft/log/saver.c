@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/metrics/metric.h"
 #include "base/metrics/trace.h"
+#include "base/os/disk_priority.h"
 #include "base/wait.h"
 #include "raft/log/preparer.h"
 #include "raft/log/save_batch.h"
@@ -86,8 +87,11 @@ static bool pause_full(struct saver *s)
 static void compact(struct saver *s, raft_index index)
 {
 	struct log_state state;
-	int rc = log_compact(s->log, index);
+	int rc;
 
+	disk_priority_begin(); /* saves wait behind it */
+	rc = log_compact(s->log, index);
+	disk_priority_end();
 	if (rc != 0 && rc != STATUS_NO_SPACE) {
 		log_fatal("cannot compact the log: %s", log_problem(s->log));
 	}
@@ -140,9 +144,12 @@ typedef int (*disk_action)(struct saver *s, struct raft_pos pos);
 static int save_batch(struct saver *s, struct raft_pos unused)
 {
 	uint64_t began_ns = metric_begin();
-	int rc = log_save(s->log, &s->batch.record);
+	int rc;
 
 	(void)unused;
+	disk_priority_begin();
+	rc = log_save(s->log, &s->batch.record);
+	disk_priority_end();
 	if (rc == 0) {
 		metric_end(&process_metrics.log_sync, began_ns);
 	}

@@ -13,7 +13,9 @@
  * were kept and how many were lost.
  *
  * SIGUSR2 prepares a cut at the worst moment: one of the next flushes prints
- * "stalled", and waits for the cut. */
+ * "stalled", and waits for the cut.
+ *
+ * With DISK_MB_PER_S in the environment, all disks together write at that rate. */
 #define FUSE_USE_VERSION 31
 #include <err.h>
 #include <errno.h>
@@ -55,6 +57,7 @@ static struct disk {
 static int disk_count;
 static volatile sig_atomic_t is_cut, must_stall;
 static long flushes_before_stall;
+static size_t mb_per_s; /* 0: unlimited */
 static size_t kept_bytes, lost_bytes;
 
 static void disk_open(struct disk *d, const char *path)
@@ -142,6 +145,9 @@ static int on_write(const char *path, const char *data, size_t size, off_t at,
 	if (d == NULL || at + (off_t)size > d->size) {
 		return -EIO;
 	}
+	if (mb_per_s != 0) {
+		usleep((useconds_t)(size / mb_per_s));
+	}
 	memcpy(d->content + at, data, size);
 	if (!is_cut) {
 		struct cached_write *w = malloc(sizeof *w + size);
@@ -217,8 +223,10 @@ static int serve(char *program, char *mountpoint)
 
 int main(int argc, char **argv)
 {
+	const char *rate = getenv("DISK_MB_PER_S");
 	const struct cached_write *w;
 
+	mb_per_s = rate != NULL ? strtoul(rate, NULL, 10) : 0;
 	disk_count = argc - 4;
 	if (disk_count < 1 || disk_count > DISKS_MAX) {
 		errx(2, "usage: MOUNTPOINT SEED PIECE_BYTES IMAGE...");
