@@ -33,6 +33,7 @@ static void free_node(struct node *n)
 		n->files.disk->ops->free(n->files.disk);
 	}
 	descriptors_close_one(&n->listener.fd);
+	lookups_forget(&n->listener.lookups);
 	if (n->files.lock_fd >= 0) {
 		if (n->files.clear_on_close) {
 			data_directory_clear(n->files.path,
@@ -73,7 +74,7 @@ static int bind_early(struct node *n, bool is_idle, struct buffer *problem)
 	    (may_be_member && !n->listener.given)) {
 		return 0;
 	}
-	rc = listener_bind(n, n->listener.wanted, problem);
+	rc = listener_bind(n, n->listener.wanted, !may_be_member, problem);
 	if ((rc == STATUS_INVALID ||
 	     (rc == STATUS_DENIED && n->encryption.secret.size > 0)) &&
 	    may_be_member && !is_idle) {

@@ -268,34 +268,22 @@ static void describe_bind_error(const char *text, const char *port, int error,
 	}
 }
 
-int options_listen(const char *text, int *fd, struct buffer *problem)
+int options_listen(const char *text, int *fd, struct buffer *problem,
+		   const struct addrinfo *list)
 {
-	struct addrinfo hints = {
-		.ai_socktype = SOCK_STREAM,
-		.ai_flags = AI_PASSIVE,
-	};
-	struct addrinfo *list;
 	struct address address;
-	int rc;
+	int rc = 0;
 
 	CHECK(address_parse(text, &address) == 0);
-	rc = getaddrinfo(address.host, address.port, &hints, &list);
-	if (rc != 0) {
-		buffer_printf(problem, "cannot listen on %s: %s", text,
-			      gai_strerror(rc));
-		return STATUS_NOT_FOUND;
-	}
 	*fd = -1;
-	for (struct addrinfo *at = list; at != NULL && *fd < 0;
+	for (const struct addrinfo *at = list; at != NULL && *fd < 0;
 	     at = at->ai_next) {
 		*fd = bind_one(at);
 	}
-	rc = 0;
 	if (*fd < 0) {
 		rc = status_of_errno(errno);
 		describe_bind_error(text, address.port, errno, problem);
 	}
-	freeaddrinfo(list);
 	return rc;
 }
 

@@ -16,13 +16,13 @@ MUST_USE int options_take(struct node *n, const struct node_config *config,
 MUST_USE int options_check_founders(const struct node *n,
 				    struct buffer *problem);
 
-/* Listen on HOST:PORT and return the socket in *fd. On failure problem receives
- * one line.
- * STATUS_NOT_FOUND: the host name does not resolve.
+/* Listen on HOST:PORT, which resolves to `list`, and return the socket in *fd. On
+ * failure problem receives one line.
  * STATUS_INVALID: this machine does not have the address.
  * STATUS_BUSY, STATUS_DENIED, STATUS_IO: the port cannot be used. */
 MUST_USE int options_listen(const char *address, int *fd,
-			    struct buffer *problem);
+			    struct buffer *problem,
+			    const struct addrinfo *list);
 
 /* Create the directory with mode 0700 if it is missing, and make its name
  * durable. *made is set if it was created. */

@@ -230,7 +230,7 @@ static bool listen_for(struct node *n, const char *address)
 	bool listens = n->listener.listening;
 
 	if (!listens && address[0] != 0 &&
-	    listener_bind(n, address, &problem) == 0) {
+	    listener_bind(n, address, true, &problem) == 0) {
 		inbound_listen(n);
 		listens = true;
 	}

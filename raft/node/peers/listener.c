@@ -14,18 +14,22 @@
  * During boot a host name may not resolve yet, and the machine may lack the
  * address. A member starts nevertheless and tries again with each sweep. So does
  * an empty node, unless the machine has other addresses. Then it refuses to
- * start, because it might found or join a cluster under a wrong name. */
+ * start, because it might found or join a cluster under a wrong name.
+ *
+ * A member does not wait for a slow lookup either, because its mount would wait too.
+ * A sweep completes the attempt when the answers are there. */
 #include "raft/node/peers/listener.h"
 
-#include <stdatomic.h>
 #include <string.h>
 
 #include "base/address.h"
 #include "base/log.h"
-#include "base/mem.h"
 #include "raft/node/node_internal.h"
 #include "raft/node/options.h"
 #include "raft/transport/local_address.h"
+
+/* With a sound resolver, a port that is in use still fails the start. */
+enum { LOOKUP_MS = 500 };
 
 /* "": it does not listen, or the address is not known yet. */
 static const char *wanted(const struct node *n)
@@ -114,19 +118,34 @@ static void describe_not_here(const struct node *n, const char *address,
 	}
 }
 
-/* Do the options name a node on another machine? */
-static bool names_other_machine(const struct node *n)
+static bool has_network_address(const struct addrinfo *list)
 {
-	for (size_t i = 0; i < n->options.founder_count; i++) {
-		const char *address = n->options.founders[i].address;
+	while (list != NULL && local_address_is_loopback(list->ai_addr)) {
+		list = list->ai_next;
+	}
+	return list != NULL;
+}
+
+/* Set *is_named if the options name a node on another machine. False: that is not known
+ * yet. */
+static bool find_other_machine(struct node *n, bool *is_named)
+{
+	bool is_known = true;
+
+	for (size_t i = 0; i <= n->options.founder_count && !*is_named; i++) {
+		const char *address = i < n->options.founder_count
+					      ? n->options.founders[i].address
+					      : n->options.join;
+		const struct addrinfo *list = NULL;
 
 		if (address[0] != 0 &&
-		    local_address_reach(address) == LOCAL_NETWORK) {
-			return true;
+		    lookups_find(&n->listener.lookups, address, &list) ==
+			    EAI_INPROGRESS) {
+			is_known = false;
 		}
+		*is_named = has_network_address(list);
 	}
-	return n->options.join[0] != 0 &&
-	       local_address_reach(n->options.join) == LOCAL_NETWORK;
+	return is_known || *is_named;
 }
 
 void listener_describe_hidden(const struct node *n, struct buffer *out)
@@ -144,9 +163,6 @@ static void warn_if_hidden(struct node *n)
 {
 	struct buffer line = {0};
 
-	n->listener.is_hidden = n->listener.is_loopback &&
-				!address_is_loopback(n->listener.bound) &&
-				names_other_machine(n);
 	if (n->listener.is_hidden) {
 		listener_describe_hidden(n, &line);
 		log_warn("%s", buffer_text(&line));
@@ -177,33 +193,37 @@ static int defer_or_refuse(struct node *n, const char *address,
 }
 
 /* STATUS_NOT_FOUND: it may work later, because names and addresses may be
- * missing during boot. */
+ * missing during boot. STATUS_PENDING: a name is still being resolved. */
 static int bind_to(struct node *n, const char *address, struct buffer *problem)
 {
-	enum local_address_reach reach = n->options.only_loopback
-						 ? local_address_reach(address)
-						 : LOCAL_LOOPBACK;
+	const struct addrinfo *list;
+	int error = lookups_find(&n->listener.lookups, address, &list);
+	bool is_loopback = error == 0 && !has_network_address(list);
+	bool is_hidden = false;
 	size_t start = problem->size;
-	int rc = STATUS_NOT_FOUND;
+	int rc;
 
-	if (reach == LOCAL_NETWORK) {
+	if (error == EAI_INPROGRESS ||
+	    (is_loopback && !address_is_loopback(address) &&
+	     !find_other_machine(n, &is_hidden))) {
+		return STATUS_PENDING;
+	}
+	if (error != 0) {
+		buffer_printf(problem, "cannot listen on %s: %s", address,
+			      gai_strerror(error));
+		return STATUS_NOT_FOUND;
+	}
+	if (n->options.only_loopback && !is_loopback) {
 		return defer_or_refuse(n, address, problem);
 	}
-	if (reach == LOCAL_UNKNOWN) {
-		buffer_printf(problem,
-			      "cannot listen on %s: its name does not "
-			      "resolve",
-			      address);
-	} else {
-		rc = options_listen(address, &n->listener.fd, problem);
-	}
+	rc = options_listen(address, &n->listener.fd, problem, list);
 	if (rc == 0) {
 		name_copy(n->listener.bound, sizeof n->listener.bound, address);
 		n->listener.is_fallback = false;
 		n->listener.advertised_address[0] = 0;
 		n->listener.is_loopback =
-			address_is_loopback(address) ||
-			local_address_reach(address) == LOCAL_LOOPBACK;
+			address_is_loopback(address) || is_loopback;
+		n->listener.is_hidden = is_hidden;
 		warn_if_hidden(n);
 	}
 	if (rc == STATUS_INVALID && !local_address_has_network()) {
@@ -223,15 +243,38 @@ static bool is_late(const struct node *n)
 	       n->listener.advertised_address[0] != 0;
 }
 
+static void explain_once(struct node *n, const char *why)
+{
+	if (!n->listener.has_explained) {
+		log_warn("%s; trying again", why);
+	}
+	n->listener.has_explained = true;
+}
+
+/* The next attempt needs fresh answers, because a name may get another address. */
+static void end_attempt(struct node *n, int rc)
+{
+	n->listener.lookups.wait_ms = 0;
+	if (rc != STATUS_PENDING) {
+		lookups_forget(&n->listener.lookups);
+	}
+}
+
 /* If it may work later, log that once and continue without an error. */
 static int wait_if_late(struct node *n, int rc, size_t start,
 			struct buffer *problem)
 {
-	if (rc != STATUS_NOT_FOUND) {
+	end_attempt(n, rc);
+	if (rc == STATUS_NOT_FOUND) {
+		explain_once(n, buffer_text(problem) + start);
+	} else if (rc != STATUS_PENDING) {
 		return rc;
+	} else if (!is_late(n)) {
+		log_warn("host names resolve slowly, so this node will listen "
+			 "on %s later",
+			 wanted(n));
 	}
 	if (!is_late(n)) {
-		log_warn("%s; trying again", buffer_text(problem) + start);
 		name_copy(n->listener.advertised_address,
 			  sizeof n->listener.advertised_address, wanted(n));
 	}
@@ -239,12 +282,13 @@ static int wait_if_late(struct node *n, int rc, size_t start,
 	return 0;
 }
 
-int listener_bind(struct node *n, const char *address, struct buffer *problem)
+int listener_bind(struct node *n, const char *address, bool is_empty,
+		  struct buffer *problem)
 {
 	size_t start = problem->size;
-	int rc = bind_to(n, address, problem);
 
-	return wait_if_late(n, rc, start, problem);
+	n->listener.lookups.wait_ms = is_empty ? UINT32_MAX : LOOKUP_MS;
+	return wait_if_late(n, bind_to(n, address, problem), start, problem);
 }
 
 static int bind_known(struct node *n, struct buffer *problem)
@@ -267,7 +311,11 @@ static int bind_known(struct node *n, struct buffer *problem)
 
 int listener_bind_known(struct node *n, struct buffer *problem)
 {
-	return n->listener.fd < 0 && !is_late(n) ? bind_known(n, problem) : 0;
+	if (n->listener.fd >= 0 || is_late(n)) {
+		return 0;
+	}
+	n->listener.lookups.wait_ms = LOOKUP_MS;
+	return bind_known(n, problem);
 }
 
 void listener_on_encrypted(struct node *n)
@@ -288,9 +336,6 @@ void listener_on_encrypted(struct node *n)
 
 /* --- Trying again --------------------------------------------------------- */
 
-/* There is one lookup at a time in this process, because it may take long. */
-static atomic_bool is_asking;
-
 /* Does the node listen elsewhere only for want of the cluster's address? */
 static bool wants_to_move(const struct node *n)
 {
@@ -298,58 +343,27 @@ static bool wants_to_move(const struct node *n)
 	       n->listener.advertised_address[0] != 0;
 }
 
-static int bind_again(struct node *n, struct buffer *problem)
+/* If the machine has moved, its name may still resolve to the old address. A running
+ * node then keeps trying. */
+void listener_sweep(struct node *n)
 {
-	if (wants_to_move(n)) {
-		return bind_to(n, wanted(n), problem);
-	}
-	return is_late(n) ? bind_known(n, problem) : 0;
-}
-
-/* The name resolves now, so binding to it does not block the loop. If the
- * machine has moved, it may still resolve to the old address. A running node
- * then keeps trying. */
-static void on_resolved(uv_getaddrinfo_t *request, int status,
-			struct addrinfo *list)
-{
-	struct node *n = request->data;
 	struct buffer problem = {0};
 
-	uv_freeaddrinfo(list);
-	mem_free(request);
-	atomic_store(&is_asking, false);
-	if (status != 0 || n->ending.stopped || n->ending.failed) {
+	if (!(is_late(n) || wants_to_move(n)) || n->ending.stopped ||
+	    n->ending.failed) {
 		return;
 	}
-	if (bind_again(n, &problem) != 0) {
-		log_debug("%s", buffer_text(&problem));
-	} else if (n->listener.fd >= 0) {
+	if (wants_to_move(n)) {
+		end_attempt(n, bind_to(n, wanted(n), &problem));
+	} else if (bind_known(n, &problem) != 0) {
+		explain_once(n, buffer_text(&problem));
+	}
+	if (n->listener.fd >= 0) {
 		inbound_listen(n);
 		log_info("listening on %s", n->listener.bound);
 		listener_compare(n);
-		n->loop.dirty = true;
 	}
 	buffer_deinit(&problem);
-}
-
-void listener_sweep(struct node *n)
-{
-	struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	struct address address;
-	uv_getaddrinfo_t *request;
-
-	if (!(is_late(n) || wants_to_move(n)) ||
-	    address_parse(n->listener.advertised_address, &address) != 0 ||
-	    atomic_exchange(&is_asking, true)) {
-		return;
-	}
-	request = mem_zalloc(sizeof *request);
-	request->data = n;
-	if (uv_getaddrinfo(&n->loop.uv, request, on_resolved, address.host,
-			   address.port, &hints) != 0) {
-		mem_free(request);
-		atomic_store(&is_asking, false);
-	}
 }
 
 /* --- Comparing with the cluster's address --------------------------------- */

@@ -5,6 +5,7 @@
 
 #include <uv.h>
 
+#include "base/os/lookups.h"
 #include "raft/node/node.h"
 
 struct node_listener {
@@ -21,14 +22,17 @@ struct node_listener {
 	/* `bound` is a name for a loopback address, and no other machine has called. */
 	bool is_hidden;
 	bool awaits_encryption; /* it may listen only after that */
+	bool has_explained;	/* why it does not listen */
+	struct lookups lookups; /* those of the present attempt */
 	int fd;
 	uv_tcp_t tcp;
 	bool listening; /* the loop accepts connections on `tcp` */
 	bool is_moving; /* `tcp` is being closed, to listen on fd next */
 };
 
-/* Listen on address. STATUS_BUSY, STATUS_INVALID, ...: problem says why not. */
-MUST_USE int listener_bind(struct node *n, const char *address,
+/* Listen on address. Only an empty node waits until its name is resolved.
+ * STATUS_BUSY, STATUS_INVALID, ...: problem says why not. */
+MUST_USE int listener_bind(struct node *n, const char *address, bool is_empty,
 			   struct buffer *problem);
 /* If the node does not listen yet, listen on the address that the cluster or
  * --peers has for it. */
