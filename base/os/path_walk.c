@@ -25,14 +25,23 @@ struct walk {
 	unsigned links;
 };
 
-static bool is_of_type(int fd, const char *type)
+typedef bool (*device_test)(dev_t device, const char *text);
+
+static bool has_number(dev_t device, const char *number)
+{
+	char own[32];
+
+	snprintf(own, sizeof own, "%u:%u", major(device), minor(device));
+	return strcmp(own, number) == 0;
+}
+
+static bool passes(int fd, device_test test, const char *text)
 {
 	struct statx st;
 
 	return statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE,
 		     &st) == 0 &&
-	       mount_table_has(makedev(st.stx_dev_major, st.stx_dev_minor),
-			       type);
+	       test(makedev(st.stx_dev_major, st.stx_dev_minor), text);
 }
 
 static void go_to(struct walk *w, int fd)
@@ -92,7 +101,7 @@ static bool goes_up(const char *rest)
 	return strcmp(rest, "..") == 0 || strncmp(rest, "../", 3) == 0;
 }
 
-bool path_walk_enters(const char *path, const char *type)
+static bool enters(const char *path, device_test test, const char *text)
 {
 	struct walk w = {.fd = -1, .rest = mem_strdup(path)};
 	bool found = false;
@@ -103,7 +112,7 @@ bool path_walk_enters(const char *path, const char *type)
 
 		memmove(w.rest, w.rest + slashes, strlen(w.rest + slashes) + 1);
 		/* A path such as MOUNT/.. does not enter the mount. */
-		found = !goes_up(w.rest) && is_of_type(w.fd, type);
+		found = !goes_up(w.rest) && passes(w.fd, test, text);
 		if (w.rest[0] == '\0') {
 			break;
 		}
@@ -114,4 +123,17 @@ bool path_walk_enters(const char *path, const char *type)
 	go_to(&w, -1);
 	mem_free(w.rest);
 	return found;
+}
+
+bool path_walk_enters(const char *path, const char *type)
+{
+	return enters(path, mount_table_has, type);
+}
+
+bool path_walk_enters_own(const char *path, const char *mountpoint)
+{
+	struct mount_table_mount top;
+
+	return mount_table_at(mountpoint, &top) && top.is_own &&
+	       enters(path, has_number, top.device);
 }

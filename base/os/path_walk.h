@@ -12,5 +12,7 @@
  * symbolic links and bind mounts? The type is as in /proc/mounts, for example
  * "fuse.raftfs". If a part of the path does not exist, the rest is ignored. */
 bool path_walk_enters(const char *path, const char *type);
+/* The same for the one mount of raftfs at this mount point. False: there is none. */
+bool path_walk_enters_own(const char *path, const char *mountpoint);
 
 #endif

@@ -10,9 +10,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/log.h"
 #include "base/metrics/metric.h"
+#include "base/os/mount_table.h"
+#include "base/os/path_walk.h"
 #include "base/status.h"
 #include "fs/daemon/daemon.h"
 #include "fs/daemon/disk_wait.h"
@@ -184,6 +187,16 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 	return rc;
 }
 
+/* The C library would read this file for the first log line, even for UTC. A guard or a
+ * holder may write that line while nobody serves the mount. */
+static void load_time_zone(void)
+{
+	if (path_walk_enters("/etc/localtime", MOUNT_TABLE_OWN_TYPE)) {
+		(void)setenv("TZ", "UTC0", 0);
+	}
+	tzset();
+}
+
 int main(int argc, char **argv)
 {
 	struct daemon d = {
@@ -199,6 +212,7 @@ int main(int argc, char **argv)
 	if (read_backup_is_wanted(argc, argv)) {
 		return read_backup_main(argv);
 	}
+	load_time_zone();
 	reexec_init(&d.reexec, argv);
 	readiness_init(&d.readiness, d.reexec.cause == REEXEC_FIRST);
 	if (d.reexec.cause != REEXEC_FIRST) {

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/path_walk.h"
 #include "fs/mount/saved/takeover_state.h"
 #include "raft/node/node.h"
 
@@ -64,6 +65,14 @@ static void check(char **argv, const struct options *o, struct buffer *line)
 				      setting_at(o, i).name);
 			return;
 		}
+	}
+	if (o->config != NULL && !o->no_mount &&
+	    path_walk_enters_own(o->config, o->mountpoint)) {
+		buffer_printf(
+			line,
+			"%s lies in this node's mount; move it to a local disk",
+			o->config);
+		return;
 	}
 	buffer_printf(line, UPGRADE_CHECK_YES);
 }

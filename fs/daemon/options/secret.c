@@ -11,6 +11,7 @@
 
 #include "base/invitation.h"
 #include "base/mem.h"
+#include "base/os/path_walk.h"
 #include "base/status.h"
 #include "fs/daemon/options/path.h"
 #include "raft/node/node.h"
@@ -158,12 +159,31 @@ static bool will_encrypt(const struct options *o)
 				  : node_will_encrypt(o->data, has_secret);
 }
 
+/* Nobody serves that mount yet. */
+static bool is_in_own_mount(const struct options *o)
+{
+	char *path = path_absolute(o->secret_file);
+	bool is = !o->no_mount && path_walk_enters_own(path, o->mountpoint);
+
+	mem_free(path);
+	return is;
+}
+
 /* The file may be missing if the node encrypts without it. */
 static int take_secret(struct options *o, struct buffer *problem)
 {
 	char *path;
 	int rc;
 
+	if (o->secret_file != NULL && is_in_own_mount(o)) {
+		return will_encrypt(o)
+			       ? 0
+			       : status_invalid(problem,
+						"the secret file '%s' lies in "
+						"this node's mount; move it to "
+						"a local disk",
+						o->secret_file);
+	}
 	if (o->secret_file != NULL) {
 		return read_file(o->secret_file, will_encrypt(o), &o->secret,
 				 problem);
