@@ -113,6 +113,28 @@ static int check_directory(struct kv *kv, const char *directory,
 	return rc;
 }
 
+/* The sender has read every key when it made the snapshot. So only the bytes of the
+ * files can have changed since, and their checksums show that. */
+int kv_on_verify(void *context, const char *directory, store_pace goes_on,
+		 void *caller)
+{
+	struct kv *kv = context;
+	struct buffer problem = {0};
+	struct store *store;
+	int rc = kv->backend.store_peek(kv->backend.context, directory, &store,
+					&problem);
+
+	if (rc == 0) {
+		rc = store->ops->scrub(store, goes_on, caller);
+		store->ops->close(store);
+	} else {
+		log_error("the received snapshot does not open: %s",
+			  buffer_text(&problem));
+	}
+	buffer_deinit(&problem);
+	return rc;
+}
+
 /* On a full disk a received snapshot is kept until there is free space to open
  * it. Return 0 to try again, or STATUS_ENDED. */
 static int await_space(struct kv *kv, bool *waited, struct buffer *problem)

@@ -31,10 +31,12 @@
 
 struct kv;
 
-/* node_client.snapshot and .load, called on the node's snapshot thread; context
- * is kv. */
+/* node_client.snapshot, .verify and .load, called on the node's snapshot thread;
+ * context is kv. */
 int kv_on_snapshot(void *context, const char *directory,
 		   struct snap_info *info);
+int kv_on_verify(void *context, const char *directory, store_pace goes_on,
+		 void *caller);
 int kv_on_load(void *context, const char *directory, struct raft_pos pos);
 /* The two halves of kv_on_snapshot(), between which a backup answers its user.
  * STATUS_CORRUPT: the state is damaged, and kv_snapshot_damaged() must follow.

@@ -94,7 +94,7 @@ struct node_client {
 	 * not wanted. */
 	void (*repair_wanted)(void *context, const char *what);
 
-	/* snapshot() and load() run on a thread of the node's, one call at a
+	/* The rest runs on a thread of the node's, one call at a
 	 * time, and may block on the disk. commit() is not called while load()
 	 * runs, nor after it until the core has been told.
 	 *
@@ -106,6 +106,13 @@ struct node_client {
 	 * directory. */
 	int (*snapshot)(void *context, const char *directory,
 			struct snap_info *info);
+	/* Verify the checksums of the received state in `directory`.
+	 * Call goes_on(caller, bytes) for each piece, and return STATUS_ENDED if that
+	 * is false. Any error refuses the snapshot; STATUS_CORRUPT: it is damaged.
+	 * NULL: the state has no checksums. */
+	int (*verify)(void *context, const char *directory,
+		      bool (*goes_on)(void *caller, size_t bytes),
+		      void *caller);
 	/* Replace the whole state by the one in `directory`, which is moved
 	 * away. It was made by snapshot() on another node, and is received,
 	 * verified and durable on the disk of the data directory. It must end

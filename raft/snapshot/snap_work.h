@@ -2,7 +2,7 @@
 /* snap_work.h - the snapshot thread, which does the disk work of snapshots.
  *
  * It carries out one job at a time. Each job is short, except those of the
- * client, which make and load a state. The event loop adds the jobs and
+ * client, which make, verify and load a state. The event loop adds the jobs and
  * collects them. */
 #ifndef RAFT_SNAPSHOT_SNAP_WORK_H
 #define RAFT_SNAPSHOT_SNAP_WORK_H

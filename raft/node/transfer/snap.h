@@ -17,6 +17,10 @@
  *       the log.
  *   S5  A transfer uses only a copy that was made with the client's consent for
  *       all that was withheld when the transfer began (node.h, may_snapshot).
+ *   S6  The core learns only of a snapshot that the client has verified, because it
+ *       gives up its log for it. The hashes of a transfer do not show what has rotted on
+ *       the sender's disk. After a refusal as damaged, the sender makes a new copy, and
+ *       so finds its own damage.
  *
  * All functions are for the loop. None steps the core while it is being
  * stepped (node_internal.h, N1). */

@@ -2,7 +2,7 @@
 /* snap_receive.c - the follower's half of a snapshot transfer.
  *
  *   GREETED -OFFER-> SCANNING -present files-> TAKING -DONE-> FINISHING
- *     -all is durable-> STAGED -the core wants it-> LOADING -> OVER
+ *     -all is durable and verified-> STAGED -the core wants it-> LOADING -> OVER
  *
  * Any state: refuse() -> OVER. The verdict is sent and the connection ends, but
  * the received files remain for the next attempt. The transfer is freed when
@@ -52,6 +52,10 @@ struct snap_receive {
 	struct snap_intake *intake; /* NULL: no offer was accepted */
 	uint64_t written;	    /* bytes of chunks */
 	uint64_t steps;		    /* of disk work, at the last ping */
+
+	struct snap_job verify;
+	bool is_verifying;
+	int verify_rc;
 };
 
 static void on_frame(struct conn *c, const struct frame *frame);
@@ -304,6 +308,40 @@ static void stage(struct snap_receive *r)
 	}
 }
 
+/* Each call also shows the sender that this disk makes progress. */
+static bool goes_on(void *work, size_t bytes)
+{
+	(void)bytes;
+	return !snap_work_stopping(work);
+}
+
+static void run_verify(struct snap_job *job)
+{
+	struct snap_receive *r = CONTAINER_OF(job, struct snap_receive, verify);
+	const struct node *n = r->snap->node;
+
+	r->verify_rc = n->client->verify(n->context, r->snap->incoming, goes_on,
+					 r->snap->work);
+}
+
+/* The files of a damaged snapshot stay. The next sender replaces those whose hashes
+ * differ from its own. */
+static void verify_done(struct snap_job *job, bool ran)
+{
+	struct snap_receive *r = CONTAINER_OF(job, struct snap_receive, verify);
+
+	r->is_verifying = false;
+	r->snap->node->loop.dirty = true;
+	if (!ran || r->state != RECEIVE_FINISHING) {
+		return;
+	}
+	if (r->verify_rc != 0) {
+		refuse(r, r->verify_rc);
+	} else {
+		stage(r);
+	}
+}
+
 static void on_finished(void *context, int rc)
 {
 	struct snap_receive *r = context;
@@ -317,6 +355,11 @@ static void on_finished(void *context, int rc)
 			   "the sender finished before all data was sent");
 	} else if (rc != 0) {
 		refuse(r, rc);
+	} else if (r->snap->node->client->verify != NULL) {
+		r->is_verifying = true; /* snap.h, S6 */
+		r->verify = (struct snap_job){.run = run_verify,
+					      .done = verify_done};
+		snap_work_add(r->snap->work, &r->verify);
 	} else {
 		stage(r);
 	}
@@ -454,6 +497,7 @@ void snap_receive_iterate(struct snap *snap)
 		/* The sender closes the connection. If it does not, the sweep
 		 * does. */
 		if (r->state == RECEIVE_OVER && r->conn == NULL &&
+		    !r->is_verifying &&
 		    (r->intake == NULL || snap_intake_idle(r->intake))) {
 			forget(r);
 		}

@@ -17,6 +17,7 @@
 
 #include "base/directory.h"
 #include "kv/apply/command.h"
+#include "kv/state/snapshot.h"
 #include "kv/store/swappable_store.h"
 #include "tests/lib/fakes/test_machine.h"
 #include "tests/unit/kv/other_node_fixture.h"
@@ -58,6 +59,41 @@ static void a_snapshot_says_where_it_ends_and_who_is_a_member(void **state)
 	assert_int_equal(fakenode_snapshot(fixture->node, directory, &info),
 			 STATUS_EXISTS);
 	buffer_deinit(&info.members);
+}
+
+static bool count_bytes(void *sum, size_t bytes)
+{
+	*(size_t *)sum += bytes;
+	return true;
+}
+
+static void rot_in_a_received_table_is_found(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct snap_info info = {.pos = {0}};
+	char directory[128], command[512];
+	size_t bytes = 0;
+
+	snprintf(directory, sizeof directory, "%s/snapshot-1",
+		 fixture->directory);
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_done(fixture, "a", "a=ok:a; ");
+	assert_int_equal(fakenode_snapshot(fixture->node, directory, &info), 0);
+	buffer_deinit(&info.members);
+	assert_int_equal(
+		kv_on_verify(fixture->kv, directory, count_bytes, &bytes), 0);
+	assert_true(bytes > 0);
+
+	/* The tables are hard links to those of the running state. */
+	snprintf(command, sizeof command,
+		 "cd %s && set -- *.sst && cp $1 new && printf rotten 1<>new "
+		 "&& mv new $1",
+		 directory);
+	assert_int_equal(system(command), 0);
+
+	assert_int_equal(kv_on_verify(fixture->kv, directory, count_bytes,
+				      &bytes),
+			 STATUS_CORRUPT);
 }
 
 /* --- The state ------------------------------------------------------------ */
@@ -557,6 +593,7 @@ int main(void)
 			watchers_are_told_that_anything_may_have_changed),
 		KV_FIXTURE_TEST(a_read_that_waits_for_it_is_answered),
 		KV_FIXTURE_TEST(an_initial_state_from_a_snapshot_counts),
+		KV_FIXTURE_TEST_ON_ROCKSDB(rot_in_a_received_table_is_found),
 		KV_FIXTURE_TEST(entries_before_its_end_are_dropped),
 		KV_FIXTURE_TEST(an_install_waits_for_disk_space),
 		KV_FIXTURE_TEST(an_install_stops_waiting_for_space_at_shutdown),

@@ -181,6 +181,20 @@ static void on_failed(void *context, const char *line)
 	pthread_mutex_unlock(&k->mutex);
 }
 
+static int on_verify(void *context, const char *directory,
+		     bool (*goes_on)(void *caller, size_t bytes), void *caller)
+{
+	struct fixture_node *k = context;
+
+	(void)directory;
+	if (!goes_on(caller, 1)) {
+		return STATUS_ENDED;
+	}
+	return atomic_exchange(&k->next_snapshot_is_rotten, false)
+		       ? STATUS_CORRUPT
+		       : 0;
+}
+
 static bool is_suspect(void *context)
 {
 	const struct fixture_node *k = context;
@@ -200,6 +214,7 @@ static const struct node_client client = {
 	.failed = on_failed,
 	.is_suspect = is_suspect,
 	.snapshot = fixture_on_snapshot,
+	.verify = on_verify,
 	.load = fixture_on_load,
 };
 

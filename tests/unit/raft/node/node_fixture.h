@@ -76,7 +76,8 @@ struct fixture_node {
 	unsigned made, loaded;
 	atomic_bool is_suspect;
 	atomic_bool next_copy_fails;
-	bool holding_load, in_load; /* a load waits while it is held */
+	atomic_bool next_snapshot_is_rotten; /* of those that it receives */
+	bool holding_load, in_load;	     /* a load waits while it is held */
 	bool holding_copy, in_copy; /* the same for creating a snapshot */
 	/* Where to copy the data directory before and after the next load. */
 	const char *keep_before, *keep_after;

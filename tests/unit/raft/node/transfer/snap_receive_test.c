@@ -426,6 +426,20 @@ static void a_snapshot_that_has_lost_a_file_is_not_loaded(void **state)
 	end(&t);
 }
 
+static void a_snapshot_that_has_rotted_on_its_sender_is_refused(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *k = &fixture->nodes[2];
+	struct talk t = GIVEN_OFFER(fixture, pos_of(k, AHEAD));
+
+	atomic_store(&k->next_snapshot_is_rotten, true);
+	say_all(&t);
+
+	assert_verdict(&t, STATUS_CORRUPT);
+	assert_int_equal(k->loaded, 0);
+	end(&t);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -441,6 +455,7 @@ int main(void)
 		TEST(a_file_with_the_wrong_checksum_is_refused),
 		TEST(frames_out_of_place_end_the_connection),
 		TEST(a_snapshot_that_has_lost_a_file_is_not_loaded),
+		TEST(a_snapshot_that_has_rotted_on_its_sender_is_refused),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap_receive",
