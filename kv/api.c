@@ -59,7 +59,9 @@ static uint64_t enqueue(struct kv *kv, const uint64_t *session,
 	} else if (now >= limit) {
 		status = STATUS_TIMED_OUT;
 	} else {
-		deadline_ms = deadline_ms < limit ? deadline_ms : limit;
+		if (deadline_ms != KV_NO_DEADLINE || session == NULL) {
+			deadline_ms = kv_progress_deadline(kv, deadline_ms);
+		}
 		id = proposals_add(&kv->proposals, operation, deadline_ms, done,
 				   context, &status);
 	}
@@ -143,12 +145,10 @@ void kv_expire(struct kv *kv, uint64_t number)
 
 uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms)
 {
-	uint64_t limit;
-
 	pthread_mutex_lock(&kv->lock);
-	limit = kv_leader_deadline(kv);
+	deadline_ms = kv_progress_deadline(kv, deadline_ms);
 	pthread_mutex_unlock(&kv->lock);
-	return deadline_ms < limit ? deadline_ms : limit;
+	return deadline_ms;
 }
 
 void kv_keep_sessions(struct kv *kv, uint64_t first)

@@ -259,6 +259,24 @@ void barriers_expire(struct barriers *b, uint64_t now_ms,
 	expire_list(b, &b->applying, now_ms, answers);
 }
 
+static void postpone_list(struct barrier_list *list, uint64_t due_ms)
+{
+	struct barrier *at;
+
+	TAILQ_FOREACH (at, list, link) {
+		if (!at->falls_back_when_due && at->due_ms < due_ms) {
+			at->due_ms = due_ms;
+		}
+	}
+}
+
+void barriers_postpone(struct barriers *b, uint64_t asking_ms,
+		       uint64_t applying_ms)
+{
+	postpone_list(&b->asking, asking_ms + b->timeout_ms);
+	postpone_list(&b->applying, applying_ms + b->timeout_ms);
+}
+
 static void renew_list(struct barrier_list *list, uint64_t now_ms,
 		       uint64_t wait_ms)
 {

@@ -26,7 +26,7 @@
  *       The same holds for a node that has never had the state, until it has
  *       applied the opening of its own session.
  *   B5  While the node hears a leader, no barrier falls back, however long the
- *       answer or the catching up takes. It waits and fails at its timeout,
+ *       answer or the catching up takes. It fails after a timeout without progress,
  *       with STATUS_NO_SPACE if the state waits for free disk space.
  *
  * If a barrier has waited for barriers_leader_wait_ms() and no leader with a
@@ -133,6 +133,10 @@ uint64_t barriers_leader_wait_ms(const struct barriers *b);
 void barriers_heard(struct barriers *b, uint64_t heard_ms);
 void barriers_expire(struct barriers *b, uint64_t now_ms,
 		     struct barrier_list *answers);
+/* Count the timeouts from the last progress (progress.h): that of barriers which ask for an
+ * index, and that of those which have one. */
+void barriers_postpone(struct barriers *b, uint64_t asking_ms,
+		       uint64_t applying_ms);
 /* Call this when the process did not run for a while. Each wait for a leader
  * starts again, and none ends before a leader had the time to be heard. */
 void barriers_renew(struct barriers *b, uint64_t now_ms);

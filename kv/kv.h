@@ -162,7 +162,8 @@ typedef void (*kv_done)(void *context, int status, struct bytes result);
 
 /* Propose an operation, which is copied. It waits for this node's session and
  * for the first state of the machine. deadline_ms is clock_ms() plus the time
- * allowed. Without a leader, a proposal may end sooner: config.timeout_ms after
+ * allowed. It is postponed to config.timeout_ms after the last progress of a slow cluster
+ * (progress.h). Without a leader, a proposal may end sooner: config.timeout_ms after
  * the leader was lost, or after this node began to wait for one. `done` is NULL
  * if nobody waits for the outcome. Return a number for kv_interrupt(), never
  * 0. */
@@ -217,7 +218,7 @@ uint64_t kv_rollback_count(struct kv *kv);
  * is heard, and the state is only what this node has applied.
  * STATUS_NO_QUORUM: there is no leader and the barrier must not fall back, or
  * it was not served in time. The time allowed is config.timeout_ms, or that of
- * two elections if they take longer.
+ * two elections if they take longer, from the last progress (progress.h).
  * STATUS_NO_SPACE: this node cannot catch up, because its disk is full.
  * STATUS_FULL: too many barriers wait.
  * STATUS_INTERRUPTED, STATUS_ENDED: kv_barrier_interrupt(), kv_close(). */

@@ -36,6 +36,7 @@
 #include "kv/member_change.h"
 #include "kv/members.h"
 #include "kv/node_events.h"
+#include "kv/progress.h"
 #include "kv/propose.h"
 #include "kv/read_lease.h"
 #include "kv/rollback.h"
@@ -132,6 +133,7 @@ struct kv {
 	struct client_session session;
 	struct proposals proposals;
 	struct barriers barriers;
+	struct kv_progress progress;
 	struct kv_changes changes;
 	struct kv_tick tick;
 	struct kv_lag lag;

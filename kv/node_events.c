@@ -2,6 +2,7 @@
 #include "kv/node_events.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -63,6 +64,7 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 				   kv->space.is_low, clock_ms(),
 				   &heard.unready);
 	}
+	heard.makes_progress = kv_progress_is_recent(kv, clock_ms());
 	heard.full = kv->space.is_full;
 	heard.has_margin = kv->space.cluster_has_margin;
 	pthread_mutex_unlock(&kv->lock);
@@ -182,6 +184,9 @@ static void on_heard(struct kv *kv, const struct heard *h)
 	    h->sent_ms > kv->session.renewed_ms &&
 	    h->sent_ms <= kv->session.alive_ms) {
 		client_session_renew(kv, h->sent_ms);
+		if (h->makes_progress) {
+			kv->progress.reported_ms = h->sent_ms;
+		}
 	}
 	if (h->session == kv->proposals.session && !kv->leading) {
 		(void)kv_space_set(kv, h->full, h->has_margin);
@@ -272,6 +277,9 @@ static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 			       ? SUCCESSOR_REPORT_MS
 			       : kv->session_ms / ALIVES_PER_SESSION;
 
+	if (kv->proposals.count + kv->barriers.count > 0) {
+		gap = MIN(gap, kv_progress_interval_ms(kv));
+	}
 	return kv_elapsed(kv->session.alive_ms, now) < gap
 		       ? 0
 		       : prepare_alive(kv, now, message);
@@ -341,6 +349,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	if (status->raft.has_diverged) {
 		end_calls(kv, &answers, &barriers);
 	}
+	kv_progress_tick(kv, status, now);
 	proposals_expire(&kv->proposals, now, &answers);
 	was_cut_off = kv->tick.was_cut_off;
 	if (has_paused(kv, now)) {
@@ -363,7 +372,8 @@ static raft_ms on_tick(void *context, raft_ms now)
 	silent = client_session_tick(kv, now, quorum);
 	leader = alive_due(kv, now, &message);
 	leader_tasks_tick(kv, now);
-	proposals_repeat_oldest(&kv->proposals, now, kv->timeout_ms);
+	proposals_repeat_oldest(&kv->proposals, now, kv->progress.behind_ms,
+				kv->timeout_ms);
 	wake = kv_route_has_entry(kv, now);
 	due = now +
 	      (TAILQ_EMPTY(&kv->barriers.asking) ? KV_TICK_MS : TICK_BUSY_MS);

@@ -2,6 +2,7 @@
 #include "kv/propose.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "base/metrics/metric.h"
@@ -11,6 +12,7 @@
 enum {
 	/* How long an interrupted proposal waits for its outcome. */
 	INTERRUPT_MS = 1000,
+	LOST_ROUTES_MAX = 3, /* P8 */
 };
 
 void proposals_init(struct proposals *p)
@@ -251,13 +253,14 @@ void proposals_offer_again(struct proposals *p)
 
 		if (at != NULL && !at->offer) {
 			at->offer = true;
+			at->lost_routes++;
 			p->offer_count++;
 		}
 	}
 }
 
 void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
-			     uint64_t interval_ms)
+			     uint64_t behind_ms, uint64_t interval_ms)
 {
 	struct proposal *oldest = p->low < p->next ? *slot(p, p->low) : NULL;
 
@@ -267,7 +270,7 @@ void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
 	if (oldest->id != p->oldest_id || oldest->offer) {
 		p->oldest_id = oldest->id;
 		p->oldest_since_ms = now_ms;
-	} else if (now_ms >= p->oldest_since_ms + interval_ms) {
+	} else if (now_ms >= MAX(p->oldest_since_ms, behind_ms) + interval_ms) {
 		p->oldest_since_ms = now_ms;
 		p->offer_from = p->low;
 		p->offer_count++;
@@ -398,6 +401,9 @@ struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 	    found == NULL) {
 		return NULL;
 	}
+	if (number == p->low) {
+		p->applied_id = found->id;
+	}
 	save_result(found, result); /* session_resume.h, SU2 */
 	answer(p, found, 0, result, answers);
 	return found;
@@ -501,6 +507,18 @@ void proposals_shorten(struct proposals *p, uint64_t due_ms)
 	}
 }
 
+void proposals_postpone(struct proposals *p, uint64_t due_ms)
+{
+	struct proposal *at;
+	struct proposal *next;
+
+	HASH_ITER (by_id, p->by_id, at, next) {
+		if (!at->is_hurried && at->lost_routes <= LOST_ROUTES_MAX) {
+			at->due_ms = MAX(at->due_ms, due_ms);
+		}
+	}
+}
+
 void proposals_expire(struct proposals *p, uint64_t now_ms,
 		      struct proposal_list *answers)
 {
@@ -546,6 +564,7 @@ void proposals_interrupt(struct proposals *p, uint64_t id, uint64_t now_ms,
 		answer(p, found, STATUS_INTERRUPTED, bytes_of("", 0), answers);
 		return;
 	}
+	found->is_hurried = true;
 	if (!found->interrupted && now_ms + INTERRUPT_MS < found->due_ms) {
 		found->interrupted = true;
 		found->due_ms = now_ms + INTERRUPT_MS;

@@ -13,8 +13,8 @@
  *   P2  A proposal that was handed over has its own number in the session. It
  *       is offered again only under that number, after the route to the leader
  *       has changed. One without a deadline is also offered again if it stays
- *       the oldest for long, because nothing else would end its wait if its
- *       message were dropped.
+ *       the oldest for long although no entry is on its way. The leader then lacks
+ *       it, and nothing else would end its wait.
  *   P3  Suppose that this node applies the end of its session, and some
  *       proposals that were handed over are not applied yet. These have had no
  *       effect and never will. Earlier copies would have been seen, and later
@@ -32,6 +32,8 @@
  *   P7  If a void proposal ends without a result, a session that will be kept is
  *       suspended first. Any further proposal in it, even by the next daemon, would
  *       make the state forget that result (session_resume.h, SU2).
+ *   P8  The deadline of a proposal that has lost several routes is no longer postponed. It
+ *       may be what breaks them, while the entries of others make progress.
  *
  * `low` is the lowest number that is not answered yet. If a copy of an answered
  * proposal comes after an entry with a higher low, every replica ignores it. So
@@ -53,9 +55,11 @@ struct proposal {
 	uint64_t id;	      /* for kv_interrupt() */
 	uint64_t number;      /* in the session; 0: not handed over */
 	bool offer;	      /* it was handed over and must be offered again */
-	bool interrupted;     /* proposals_interrupt() has set the deadline */
+	bool is_hurried;      /* by proposals_interrupt() */
+	bool interrupted;     /* that has set the deadline */
 	uint64_t session;     /* to which it is bound; 0: none */
 	uint64_t paced_bytes; /* the credit that it needs (P6); 0: not paced */
+	unsigned lost_routes; /* P8 */
 	uint64_t due_ms;
 	uint64_t began_ns;   /* for the metrics */
 	struct entry *entry; /* as first handed over, or not stamped yet */
@@ -73,6 +77,8 @@ TAILQ_HEAD(proposal_list, proposal);
 
 struct proposals {
 	uint64_t last_id;
+	uint64_t
+		applied_id; /* of the last one that was applied as the oldest */
 	struct proposal *by_id; /* all */
 	size_t count;
 	struct proposal_list waiting; /* in the order of arrival */
@@ -147,9 +153,9 @@ void proposals_went_back(struct proposals *p, struct proposal_list *answers);
 /* Offer everything again that was handed over, because it may be lost. */
 void proposals_offer_again(struct proposals *p);
 /* Call this at each tick. It offers the oldest proposal again after each
- * interval_ms, if that has no deadline (P2). */
+ * interval_ms, if that has no deadline (P2). behind_ms: when entries were last on their way. */
 void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
-			     uint64_t interval_ms);
+			     uint64_t behind_ms, uint64_t interval_ms);
 
 /* The session has a result for this entry. Is that the result of an operation that this
  * process has not proposed? is_copy: the result stems from an earlier entry. */
@@ -163,6 +169,8 @@ struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 /* No present proposal waits longer than until due_ms, unless it is bound and has
  * KV_NO_DEADLINE. */
 void proposals_shorten(struct proposals *p, uint64_t due_ms);
+/* Each present proposal waits at least until due_ms, unless it is interrupted, or P8 applies. */
+void proposals_postpone(struct proposals *p, uint64_t due_ms);
 /* Answer the proposals whose deadline has passed. p->due_ms is the next
  * deadline. */
 void proposals_expire(struct proposals *p, uint64_t now_ms,

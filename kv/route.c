@@ -91,6 +91,7 @@ void kv_route_on_change(void *context, bool open)
 
 	pthread_mutex_lock(&kv->lock);
 	if (open) {
+		kv->route.opened_ms = clock_ms();
 		proposals_offer_again(&kv->proposals);
 		kv->session.is_open_offered = false;
 	} else if (kv->route.is_open) {

@@ -18,6 +18,7 @@ enum { KV_ROUTE_OWN_ENTRIES = 64 };
 /* All fields are (lock). */
 struct kv_route {
 	bool is_open;
+	uint64_t opened_ms;
 	uint64_t lost_ms; /* when it was last closed, or kv was opened */
 	/* Entries of kv's own that wait to be handed over. */
 	struct entry *own[KV_ROUTE_OWN_ENTRIES];

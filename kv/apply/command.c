@@ -229,6 +229,7 @@ void heard_encode(const struct heard *h, struct buffer *out)
 	m.heard.sent_ms = h->sent_ms;
 	m.heard.full = h->full;
 	m.heard.has_margin = h->has_margin;
+	m.heard.makes_progress = h->makes_progress;
 	m.heard.session_ms = h->session_ms;
 	m.heard.wall_ms = h->wall_ms;
 	m.heard.applied = h->applied;
@@ -275,6 +276,7 @@ static void decode_heard(const kv_Heard *m, struct heard *h)
 		.sent_ms = m->sent_ms,
 		.full = m->full,
 		.has_margin = m->has_margin,
+		.makes_progress = m->makes_progress,
 		.session_ms = m->session_ms,
 		.wall_ms = m->wall_ms < (uint64_t)clock_ms_max
 				   ? m->wall_ms

@@ -2,6 +2,7 @@
 /* node_status.c - publishes the status and the leases for other threads. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/address.h"
 #include "base/clock.h"
@@ -341,6 +342,38 @@ static raft_ms leader_heard(struct node *n)
 							 : n->contact.reached;
 }
 
+/* A leader waits for the voters that lack its next entry to commit. A follower that has
+ * uncommitted entries waits for other nodes, whatever more it sends or gets. */
+static bool waits_for(const struct node *n, const struct peer *p)
+{
+	struct raft_peer_status peer;
+
+	if (n->raft.role != RAFT_LEADER) {
+		return p->member.id == n->raft.leader &&
+		       n->raft.last <= n->raft.commit;
+	}
+	return n->raft.last > n->raft.commit &&
+	       raft_peer(n->core, p->member.id, &peer) == 0 && !peer.learner &&
+	       peer.match <= n->raft.commit;
+}
+
+static raft_ms part_moved(const struct node *n)
+{
+	raft_ms moved = n->published.status.part_moved;
+
+	for (size_t i = 0; i < n->links.peer_count; i++) {
+		const struct peer *p = n->links.peers[i];
+		raft_ms sent = p->out != NULL ? p->out->part_moved : 0;
+		raft_ms received =
+			p->in != NULL && !node_leads(n) ? p->in->part_moved : 0;
+
+		if (MAX(sent, received) > moved && waits_for(n, p)) {
+			moved = MAX(sent, received);
+		}
+	}
+	return moved;
+}
+
 void node_status_publish(struct node *n)
 {
 	struct node_status *s = &n->published.status;
@@ -375,6 +408,7 @@ void node_status_publish(struct node *n)
 		  n->listener.advertised_address);
 	node_status_update_contact(n);
 	s->led = n->contact.led;
+	s->part_moved = part_moved(n);
 	s->damage[0] = 0;
 	if (n->raft.repairing) {
 		pthread_mutex_lock(&n->repair.mutex);

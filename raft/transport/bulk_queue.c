@@ -176,6 +176,7 @@ static void send_part(struct bulk_queue *q, struct bulk_queue_stream to,
 	frame_seal(to.out, start, is_whole ? f->kind : kind, (*to.number)++);
 	f->sent += size;
 	q->sent += size;
+	q->parts_end = q->sent;
 	q->waiting -= size;
 	if (is_last) {
 		drop_first(q);

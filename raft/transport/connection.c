@@ -75,6 +75,9 @@ static void echo(struct conn *c, struct bytes body)
 
 static void on_echo(struct conn *c, struct bytes body)
 {
+	if (c->bulk_queue.arrived < c->bulk_queue.parts_end) {
+		c->part_moved = clock_ms();
+	}
 	if (!bulk_queue_echo(&c->bulk_queue, body, clock_ms())) {
 		conn_close(c, STATUS_MALFORMED, "an echo without a mark");
 		return;
@@ -89,6 +92,7 @@ static void on_part(struct conn *c, const struct frame *frame)
 {
 	struct frame whole;
 
+	c->part_moved = clock_ms();
 	if (!bulk_queue_join(&c->whole, frame->body, c->frame_bytes_max)) {
 		conn_close(c, STATUS_MALFORMED, "parts that do not fit");
 	} else if (frame->kind == BULK_QUEUE_LAST) {

@@ -88,6 +88,7 @@ struct conn {
 	bool has_bulk_queue;
 	struct bulk_queue bulk_queue;
 	struct buffer whole; /* a frame that arrives in parts */
+	raft_ms part_moved; /* when a part last arrived, here or at the other side */
 	bool write_pending;
 	bool closing;
 };

@@ -289,7 +289,7 @@ static void try_to_pass(struct request *r, int error)
 
 	r->wal.lacks_quorum =
 		(error != EAGAIN && (error != 0 || r->fell_back)) ||
-		clock_ms() >= r->arrived_ms + m->config.timeout_ms;
+		request_is_late(r);
 	pthread_mutex_lock(&m->wal->lock);
 	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all);
 	     t != NULL && !o.must_wait && o.error == 0; t = next) {

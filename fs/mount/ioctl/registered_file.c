@@ -21,11 +21,6 @@ static void reply(struct request *r, int error)
 	}
 }
 
-static bool has_time(const struct request *r)
-{
-	return clock_ms() < r->arrived_ms + r->mount->config.timeout_ms;
-}
-
 /* --- The registrar -------------------------------------------------------- */
 
 static void tick_run(struct work *work)
@@ -81,7 +76,7 @@ static void linger_run(struct work *work)
 
 	if (atomic_load(&m->common.stopping)) {
 		reply(r, ENOTCONN);
-	} else if (!has_time(r)) {
+	} else if (request_is_late(r)) {
 		reply(r, is_going ? EROFS : EBUSY);
 	} else if (is_gone) {
 		request_propose(r, &r->op, create_applied);
@@ -152,7 +147,7 @@ void registered_file_wait(struct request *r, const void *argument)
 /* EAGAIN: the state had changed since the operation was made from it. */
 static void end_applied(struct request *r, int error)
 {
-	if (error == EAGAIN && has_time(r)) {
+	if (error == EAGAIN && !request_is_late(r)) {
 		registered_file_end(r, NULL);
 	} else {
 		reply(r, error);

@@ -167,9 +167,8 @@ static bool is_late(const struct lock_file *f, const struct lock_command *c,
 	const struct locker *l = f->locker;
 	uint64_t deadline_ms = c->began_ms + l->config.timeout_ms;
 
-	return now_ms >= (l->is_hard && c->call != NULL
-				  ? kv_deadline(l->config.kv, deadline_ms)
-				  : deadline_ms);
+	return (now_ms >= deadline_ms || (l->is_hard && c->call != NULL)) &&
+	       now_ms >= kv_deadline(l->config.kv, deadline_ms);
 }
 
 /* EINTR says that nothing has happened, but no withdrawal brings an exclusive lock back. */

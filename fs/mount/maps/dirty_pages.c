@@ -121,8 +121,7 @@ static bool is_hopeless(struct request *r)
 {
 	return r->write_back.refused_version != 0 &&
 	       (r->op.version <= r->write_back.refused_version ||
-		(clock_ms() > r->arrived_ms + r->mount->config.timeout_ms &&
-		 !patience_is_unlimited(r)));
+		(request_is_late(r) && !patience_is_unlimited(r)));
 }
 
 static void propose(struct request *r, const struct buffer *data)

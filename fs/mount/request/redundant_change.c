@@ -37,9 +37,7 @@ static bool may_skip(struct request *r)
 static void barrier_passed(struct request *r, int error)
 {
 	uint64_t waited_ms = clock_ms() - r->arrived_ms;
-	bool has_failed =
-		error == EINTR ||
-		(error != 0 && waited_ms >= r->mount->config.timeout_ms);
+	bool has_failed = error == EINTR || (error != 0 && request_is_late(r));
 
 	if (waited_ms >= SLOW_BARRIER_MS) {
 		r->mount->skips_changes_ms = clock_ms() + PAUSE_MS;

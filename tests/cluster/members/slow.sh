@@ -45,7 +45,6 @@ go_on() {
 }
 
 cluster_begin "$nodes"
-NODE_OPTIONS="--timeout $DEADLINE"
 cluster_start
 echo before >"${MNT[1]}/key"
 for ((i = 1; i <= NODES; i++)); do slow_down "$i"; done

@@ -163,6 +163,13 @@ void fakenode_role(struct node *n, raft_id leader)
 	n->client->role(n->context, &raft);
 }
 
+void fakenode_part_moved(struct node *n)
+{
+	pthread_mutex_lock(&n->lock);
+	n->status.part_moved = clock_ms();
+	pthread_mutex_unlock(&n->lock);
+}
+
 void fakenode_led(struct node *n)
 {
 	pthread_mutex_lock(&n->lock);

@@ -42,6 +42,8 @@ void fakenode_route(struct node *n, bool open);
 void fakenode_role(struct node *n, raft_id leader);
 /* Simulate that the node hears from its leader now. */
 void fakenode_led(struct node *n);
+/* Simulate that a part of a large entry crosses a link now. */
+void fakenode_part_moved(struct node *n);
 /* Return the last requested membership change and its ticket.
  * fakenode_changed() answers such a request. */
 uint64_t fakenode_change(const struct node *n, struct member_change *change);

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "kv/progress.h"
+
+#include <sys/param.h>
+
+#include "kv/kv_internal.h"
+
+enum { ROUTE_SETTLE_MS = 2 * KV_TICK_MS }; /* PG3 */
+
+uint64_t kv_progress_interval_ms(const struct kv *kv)
+{
+	return MAX(kv->timeout_ms / 5, 2 * KV_TICK_MS);
+}
+
+static bool is_overdue(const struct kv *kv, const struct backlog *b,
+		       uint64_t now_ms)
+{
+	return b->done < b->target &&
+	       now_ms >= b->since_ms + kv_progress_interval_ms(kv);
+}
+
+/* Return whether it was overdue, and has shrunk. `last` falls if items are given up. */
+static bool follow_backlog(const struct kv *kv, struct backlog *b,
+			   uint64_t done, uint64_t last, uint64_t now_ms)
+{
+	bool has_shrunk = is_overdue(kv, b, now_ms) && done > b->done;
+
+	b->done = done;
+	if (done >= b->target || last < b->target) {
+		b->target = last;
+		b->since_ms = now_ms;
+	}
+	return has_shrunk;
+}
+
+/* What a tick finds counts from the tick before, so that no outage is reported late. */
+static void follow_backlogs(struct kv *kv, raft_index last, uint64_t now_ms)
+{
+	const struct proposals *own = &kv->proposals;
+	struct kv_progress *p = &kv->progress;
+	uint64_t applied = kv_applied(kv);
+
+	if (applied > p->entries.done) {
+		p->applied_ms = p->ticked_ms;
+		p->parts_since_ms = 0;
+	}
+	if (follow_backlog(kv, &p->entries, applied, MAX(last, kv->lag.index),
+			   now_ms)) {
+		p->moved_ms = p->ticked_ms;
+	}
+	if (follow_backlog(kv, &p->proposals, own->applied_id,
+			   own->count > 0 ? own->last_id : 0, now_ms)) {
+		p->moved_ms = p->ticked_ms;
+	}
+	p->ticked_ms = now_ms;
+}
+
+/* PG4. Parts do not help a node whose disk keeps it from applying what is committed. */
+static void follow_parts(struct kv *kv, const struct node_status *status)
+{
+	struct kv_progress *p = &kv->progress;
+	uint64_t part_ms = MAX(status->part_moved, p->reported_ms);
+
+	if (part_ms <= MAX(p->moved_ms, p->applied_ms) ||
+	    p->entries.done < status->raft.commit) {
+		return;
+	}
+	if (p->parts_since_ms == 0) {
+		p->parts_since_ms = part_ms;
+	}
+	if (part_ms < p->parts_since_ms + PROGRESS_ENTRY_MS) {
+		p->moved_ms = part_ms;
+	}
+}
+
+void kv_progress_tick(struct kv *kv, const struct node_status *status,
+		      uint64_t now_ms)
+{
+	struct kv_progress *p = &kv->progress;
+	uint64_t confirmed_ms;
+
+	follow_backlogs(kv, status->raft.last, now_ms);
+	follow_parts(kv, status);
+	p->behind_ms = is_overdue(kv, &p->entries, now_ms)
+			       ? now_ms
+			       : MAX(p->behind_ms, p->moved_ms);
+	confirmed_ms = MIN(p->moved_ms, kv->session.renewed_ms);
+	if (confirmed_ms > p->confirmed_ms &&
+	    kv->session.renewed_ms >= kv->route.opened_ms + ROUTE_SETTLE_MS) {
+		p->confirmed_ms = confirmed_ms;
+		proposals_postpone(&kv->proposals, kv_progress_deadline(kv, 0));
+	}
+	barriers_postpone(&kv->barriers, p->confirmed_ms,
+			  MAX(p->moved_ms, p->applied_ms));
+}
+
+bool kv_progress_is_recent(const struct kv *kv, uint64_t now_ms)
+{
+	return kv->progress.moved_ms != 0 &&
+	       now_ms < kv->progress.moved_ms + kv_progress_interval_ms(kv);
+}
+
+uint64_t kv_progress_deadline(const struct kv *kv, uint64_t deadline_ms)
+{
+	uint64_t limit_ms = kv_leader_deadline(kv);
+
+	if (kv->progress.confirmed_ms != 0) {
+		deadline_ms = MAX(deadline_ms,
+				  kv->progress.confirmed_ms + kv->timeout_ms);
+	}
+	return MIN(deadline_ms, limit_ms);
+}

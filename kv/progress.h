@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* progress.h - tells a slow cluster from an outage, so that timeouts count only the time
+ * without progress.
+ *
+ * At 1 Mbit/s, the largest write needs 8 s to reach the leader, and 16 s more to reach both
+ * followers. Every later change waits behind it, and so may a read.
+ *
+ *   PG1  Progress is that of entries that are overdue: a part of a large one has crossed a
+ *        link, or a backlog has shrunk. Heartbeats are none, and neither is the ordinary work
+ *        of a busy cluster, which would keep a lost call waiting for ever.
+ *   PG2  A follower may have an entry and wait for slower ones. So the leader reports its own
+ *        progress when it answers a keep-alive.
+ *   PG3  What arrives from the leader does not show that anything gets to it. So for calls that
+ *        need that, progress counts only up to the last keep-alive that was answered. It must
+ *        have been sent well after the route opened, behind the proposals that were offered
+ *        again. A path that drops large packets then stops it too.
+ *   PG4  A link that breaks again and again moves parts, but never a whole entry. So parts
+ *        count for at most PROGRESS_ENTRY_MS in which nothing is applied. See also propose.h, P8.
+ *
+ * The transfer of a snapshot is no progress: it can take hours, and its receiver is out of
+ * service. Nothing here decides what is committed or read. The lock of kv is held. */
+#ifndef KV_PROGRESS_H
+#define KV_PROGRESS_H
+
+#include "raft/node/node.h"
+
+struct kv;
+
+/* The largest entry, to fourteen members at 1 Mbit/s. */
+enum { PROGRESS_ENTRY_MS = 120000 };
+
+/* A queue whose items have rising numbers. It is timed until it has done `target`. */
+struct backlog {
+	uint64_t done, target;
+	uint64_t since_ms;
+};
+
+/* A time of 0 means never. */
+struct kv_progress {
+	struct backlog entries;	  /* to be applied */
+	struct backlog proposals; /* of this node */
+	uint64_t ticked_ms;
+	uint64_t applied_ms;	 /* when an entry was last applied */
+	uint64_t reported_ms;	 /* PG2 */
+	uint64_t parts_since_ms; /* PG4; 0: none have moved since applied_ms */
+	uint64_t moved_ms;	 /* PG1 */
+	uint64_t confirmed_ms;	 /* PG3 */
+	uint64_t
+		behind_ms; /* when entries were last overdue, even without progress */
+};
+
+/* Look for progress, and postpone the deadlines of proposals and barriers. */
+void kv_progress_tick(struct kv *kv, const struct node_status *status,
+		      uint64_t now_ms);
+/* Was there progress within the last kv_progress_interval_ms()? */
+bool kv_progress_is_recent(const struct kv *kv, uint64_t now_ms);
+/* After this time an entry is overdue. While calls wait, keep-alives must be as frequent. */
+uint64_t kv_progress_interval_ms(const struct kv *kv);
+/* Return deadline_ms, or a later time because of progress, or an earlier one because there is
+ * no leader. */
+uint64_t kv_progress_deadline(const struct kv *kv, uint64_t deadline_ms);
+
+#endif

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a call waits for as long as the entries that it needs make progress, and fails
+ * within the timeout otherwise. A proposal is not sent again while it may be on its way. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/mem.h"
+#include "tests/unit/kv/kv_fixture.h"
+
+/* What happens at each tick. */
+enum {
+	ANSWERS = 1, /* the leader answers keep-alives */
+	PARTS = 2,   /* a part of a large entry arrives */
+	REPORTS = 4, /* the answers say that the leader makes progress */
+	APPLIES = 8, /* an entry of another node is applied */
+	LAGS = 16,   /* the answers show that the leader is far ahead */
+};
+
+static void answer(struct kv_fixture *fixture, unsigned what)
+{
+	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION,
+			      .sent_ms = clock_ms(),
+			      .wall_ms = clock_wall_ns() / 1000000,
+			      .applied = (what & LAGS) != 0 ? 9999 : 0,
+			      .makes_progress = (what & REPORTS) != 0};
+	struct buffer reply = {0};
+
+	heard_encode(&heard, &reply);
+	fakenode_message(fixture->node, FAKENODE_OTHER, buffer_bytes(&reply));
+	buffer_deinit(&reply);
+}
+
+static void pass(struct kv_fixture *fixture, uint64_t ms, unsigned what)
+{
+	for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += KV_TICK_MS) {
+		fakenode_led(fixture->node);
+		if (what & PARTS) {
+			fakenode_part_moved(fixture->node);
+		}
+		if (what & APPLIES) {
+			fakenode_commit_entry(fixture->node,
+					      entry_new(ENTRY_NOOP, NULL, 0));
+		}
+		fakenode_sleep(fixture->node, KV_TICK_MS);
+		if ((what & ANSWERS) &&
+		    fixture->kv->session.alive_ms == clock_ms()) {
+			answer(fixture, what);
+		}
+	}
+}
+
+static void GIVEN_SENT(struct kv_fixture *fixture)
+{
+	static struct waiter a;
+
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_propose(fixture, &a, "a");
+	assert_int_equal(fakenode_take(fixture->node), 1);
+}
+
+static void assert_failed(struct kv_fixture *fixture, int status)
+{
+	char *text = mem_printf("a=%s ", status_text(status));
+
+	assert_told(fixture, text);
+	mem_free(text);
+}
+
+static void a_proposal_fails_one_timeout_after_its_progress(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 20000, ANSWERS | PARTS);
+	pass(*state, 20000, ANSWERS | REPORTS);
+	pass(*state, 20000, ANSWERS | APPLIES | LAGS);
+	pass(*state, 4800, ANSWERS | LAGS);
+	assert_told(*state, "");
+	pass(*state, 200, ANSWERS | LAGS);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
+static void the_work_of_a_busy_cluster_is_no_progress(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 5000, ANSWERS | APPLIES);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
+static void parts_do_not_count_if_nothing_reaches_the_leader(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 5000, PARTS);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
+static void parts_that_never_make_an_entry_stop_counting(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 120000, ANSWERS | PARTS);
+	assert_told(*state, "");
+	pass(*state, 5100, ANSWERS | PARTS);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
+static void a_proposal_that_keeps_losing_its_route_fails(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_SENT(fixture);
+	for (size_t copies = 2; copies <= 5; copies++) {
+		pass(fixture, 6000, ANSWERS | PARTS);
+		fakenode_route(fixture->node, false);
+		fakenode_route(fixture->node, true);
+		assert_int_equal(fakenode_take(fixture->node), copies);
+	}
+	pass(fixture, 5000, ANSWERS | PARTS);
+	assert_failed(fixture, STATUS_UNKNOWN);
+}
+
+static void progress_does_not_delay_an_interruption(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_SENT(fixture);
+	kv_interrupt(fixture->kv, fixture->kv->proposals.last_id);
+	pass(fixture, 1000, ANSWERS | PARTS);
+	assert_failed(fixture, STATUS_UNKNOWN);
+}
+
+static void a_proposal_waits_for_those_before_it(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct waiter b, c;
+
+	GIVEN_SENT(fixture);
+	kv_fixture_propose(fixture, &b, "b");
+	kv_fixture_propose(fixture, &c, "c");
+	assert_int_equal(fakenode_take(fixture->node), 3);
+	for (size_t i = 0; i < 3; i++) {
+		pass(fixture, 3000, ANSWERS);
+		fakenode_commit(fixture->node, i);
+	}
+	assert_told(fixture, "a=ok:a; b=ok:a;b; c=ok:a;b;c; ");
+}
+
+static void a_proposal_is_repeated_only_if_nothing_is_on_its_way(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	static struct waiter a;
+
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_propose_in(fixture, &a, "a", KV_FIXTURE_FIRST_SESSION, NULL);
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	pass(fixture, 20000, ANSWERS | PARTS);
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	pass(fixture, 5000, ANSWERS);
+	assert_int_equal(fakenode_take(fixture->node), 2);
+	pass(fixture, 20000, ANSWERS | LAGS);
+	assert_int_equal(fakenode_take(fixture->node), 2);
+}
+
+static void a_read_waits_while_its_node_catches_up(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct waiter a;
+	bool lease;
+
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_barrier(fixture, &a, "a", KV_READS_FRESH);
+	fakenode_answer(fixture->node, fakenode_ticket(fixture->node, &lease),
+			9999, 0);
+	pass(fixture, 20000, PARTS);
+	pass(fixture, 20000, APPLIES);
+	assert_told(fixture, "");
+	pass(fixture, 5000, 0);
+	assert_failed(fixture, STATUS_NO_QUORUM);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		KV_FIXTURE_TEST(
+			a_proposal_fails_one_timeout_after_its_progress),
+		KV_FIXTURE_TEST(the_work_of_a_busy_cluster_is_no_progress),
+		KV_FIXTURE_TEST(
+			parts_do_not_count_if_nothing_reaches_the_leader),
+		KV_FIXTURE_TEST(parts_that_never_make_an_entry_stop_counting),
+		KV_FIXTURE_TEST(a_proposal_that_keeps_losing_its_route_fails),
+		KV_FIXTURE_TEST(progress_does_not_delay_an_interruption),
+		KV_FIXTURE_TEST(a_proposal_waits_for_those_before_it),
+		KV_FIXTURE_TEST(
+			a_proposal_is_repeated_only_if_nothing_is_on_its_way),
+		KV_FIXTURE_TEST(a_read_waits_while_its_node_catches_up),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
