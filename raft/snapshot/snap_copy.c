@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <xxhash.h>
 
 #include "base/directory.h"
@@ -259,8 +260,9 @@ static int begin_file(struct snap_reader *r)
 	return 0;
 }
 
-int snap_reader_next(struct snap_reader *r, enum snap_read *what,
-		     struct snap_chunk *chunk, uint64_t *sum)
+int snap_reader_next(struct snap_reader *r, size_t bytes_max,
+		     enum snap_read *what, struct snap_chunk *chunk,
+		     uint64_t *sum)
 {
 	const struct snap_file *file = &r->copy->files[r->file];
 	size_t size;
@@ -286,7 +288,7 @@ int snap_reader_next(struct snap_reader *r, enum snap_read *what,
 		return rc;
 	}
 	*chunk = (struct snap_chunk){.file = r->file, .at = r->at};
-	rc = read_on(r, file->size, &size);
+	rc = read_on(r, MIN(file->size, r->at + bytes_max), &size);
 	if (rc != 0) {
 		return rc;
 	}

@@ -55,8 +55,9 @@ enum snap_read {
 /* Take the next step. The data of *chunk is lent until the next call, and *sum
  * is its checksum. Errors of the disk; STATUS_SHORT: a file is shorter than it
  * was. */
-MUST_USE int snap_reader_next(struct snap_reader *r, enum snap_read *what,
-			      struct snap_chunk *chunk, uint64_t *sum);
+MUST_USE int snap_reader_next(struct snap_reader *r, size_t bytes_max,
+			      enum snap_read *what, struct snap_chunk *chunk,
+			      uint64_t *sum);
 /* The bytes of the receiver's pieces that were found to be the same, so far. */
 uint64_t snap_reader_kept(const struct snap_reader *r);
 

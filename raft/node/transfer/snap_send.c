@@ -10,7 +10,7 @@
  * core; everything else only changes the state.
  *
  * Chunks are read one at a time on the snapshot thread. The next one is read
- * only if the receiver keeps up (by its ACKs), the connection can take it and
+ * only if the link keeps up (snap_window.h), the connection can take it and
  * the rate allows it. Whenever one of these changes, pump() is called. */
 #include <inttypes.h>
 #include <string.h>
@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/node/transfer/snap.h"
+#include "raft/snapshot/snap_window.h"
 
 enum send_state {
 	SEND_BEGUN,
@@ -49,12 +50,13 @@ struct snap_send {
 	/* LOST: when to tell the core; FOLLOWED: when to give up. */
 	raft_ms due;
 	raft_ms began, moved; /* moved: when there last was any progress */
-	/* Bytes of chunks; taken: acknowledged by the receiver. */
-	uint64_t sent, taken;
+	uint64_t trip_ms;     /* how long the dialing took */
+	struct snap_window window;
 
 	/* The chunk that is being read. */
 	struct snap_job job;
 	bool reading;
+	size_t chunk_bytes; /* at most */
 	int rc;
 	enum snap_read what;
 	struct snap_chunk chunk;
@@ -111,7 +113,7 @@ static void lose(struct snap_send *s, raft_ms after_ms, const char *why)
 	snap->counts.failed++;
 	snap_hang_up(&s->conn);
 	log_info("snapshot to %s not sent: %s; bytes=%" PRIu64,
-		 peers_name_of(n, s->to), why, s->sent);
+		 peers_name_of(n, s->to), why, s->window.sent);
 }
 
 /* --- Reading chunks ------------------------------------------------------- */
@@ -120,7 +122,8 @@ static void run_read(struct snap_job *job)
 {
 	struct snap_send *s = CONTAINER_OF(job, struct snap_send, job);
 
-	s->rc = snap_reader_next(s->reader, &s->what, &s->chunk, &s->sum);
+	s->rc = snap_reader_next(s->reader, s->chunk_bytes, &s->what, &s->chunk,
+				 &s->sum);
 }
 
 static void send_chunk(struct snap_send *s)
@@ -129,7 +132,7 @@ static void send_chunk(struct snap_send *s)
 	size_t start;
 
 	snap_encode_chunk(conn_frame(c, &start), &s->chunk, s->sum);
-	s->sent += s->chunk.data.size;
+	snap_window_sent(&s->window, s->chunk.data.size, clock_ms());
 	s->snap->counts.bytes_sent += s->chunk.data.size;
 	conn_send(c, start, SNAP_CHUNK);
 	conn_flush(c);
@@ -190,17 +193,16 @@ static void on_pace(uv_timer_t *timer)
 }
 
 /* May another chunk be sent? If not, a timer calls pump() later. */
-static bool may_send(struct snap *snap)
+static bool may_send(struct snap *snap, size_t bytes)
 {
-	if (snap_pace_take(&snap->pace, clock_ms(), SNAP_CHUNK_BYTES)) {
+	if (snap_pace_take(&snap->pace, clock_ms(), bytes)) {
 		return true;
 	}
 	if (!snap->is_pacing) {
 		snap->is_pacing = true;
 		uv_update_time(&snap->node->loop.uv);
 		CHECK(uv_timer_start(&snap->pacer, on_pace,
-				     snap_pace_wait(&snap->pace,
-						    SNAP_CHUNK_BYTES),
+				     snap_pace_wait(&snap->pace, bytes),
 				     0) == 0);
 	}
 	return false;
@@ -208,10 +210,13 @@ static bool may_send(struct snap *snap)
 
 static void pump(struct snap_send *s)
 {
-	if (s->state != SEND_STREAMING || s->reading ||
-	    s->sent - s->taken > SNAP_WINDOW_BYTES - SNAP_CHUNK_BYTES ||
+	if (s->state != SEND_STREAMING || s->reading) {
+		return;
+	}
+	s->chunk_bytes = snap_window_chunk_bytes(&s->window, clock_ms());
+	if (s->chunk_bytes == 0 ||
 	    conn_queued(s->conn) > SNAP_WINDOW_BYTES / 2 ||
-	    !may_send(s->snap)) {
+	    !may_send(s->snap, s->chunk_bytes)) {
 		return;
 	}
 	s->reading = true;
@@ -266,7 +271,10 @@ static void on_hello(struct snap_send *s, const struct frame *frame)
 static void on_have(struct snap_send *s)
 {
 	const struct snap_message *m = &s->snap->message;
+	/* Less than that of appends, for which callers wait. */
+	uint32_t slack_ms = s->snap->node->options.core.election_ms / 6;
 
+	snap_window_init(&s->window, slack_ms, s->trip_ms, clock_ms());
 	s->reader = snap_reader_new(s->copy, m->piece, m->pieces);
 	move(s, SEND_STREAMING);
 	pump(s);
@@ -274,14 +282,11 @@ static void on_have(struct snap_send *s)
 
 static void on_ack(struct snap_send *s)
 {
-	uint64_t taken = s->snap->message.ack;
-
-	if (taken < s->taken || taken > s->sent) {
+	if (!snap_window_ack(&s->window, s->snap->message.ack, clock_ms())) {
 		lose(s, SNAP_AGAIN_MS,
 		     "the receiver acknowledged data that was not sent");
 		return;
 	}
-	s->taken = taken;
 	s->moved = clock_ms();
 	pump(s);
 }
@@ -306,7 +311,7 @@ static void on_verdict(struct snap_send *s)
 	snap->counts.sent++;
 	log_info("snapshot to %s sent index=%" PRIu64 " bytes=%" PRIu64
 		 " ms=%" PRIu64,
-		 peers_name_of(snap->node, s->to), s->index, s->sent,
+		 peers_name_of(snap->node, s->to), s->index, s->window.sent,
 		 s->moved - s->began);
 	snap_hang_up(&s->conn);
 }
@@ -396,6 +401,7 @@ static void on_connected(uv_connect_t *connect, int status)
 		conn_close(c, STATUS_IO, uv_strerror(status));
 		return;
 	}
+	s->trip_ms = clock_ms() - s->moved;
 	move(s, SEND_GREETING);
 	conn_call(c,
 		  encryption_mode(n) == WIRE_TLS_REQUIRED ? n->encryption.tls

@@ -118,7 +118,9 @@ static unsigned read_all(const struct snap_piece *pieces, size_t count,
 		struct snap_chunk chunk;
 		uint64_t sum;
 
-		assert_int_equal(snap_reader_next(r, &what, &chunk, &sum), 0);
+		assert_int_equal(snap_reader_next(r, SNAP_CHUNK_BYTES, &what,
+						  &chunk, &sum),
+				 0);
 		if (what != SNAP_READ_CHUNK) {
 			continue;
 		}
@@ -223,7 +225,8 @@ static void a_file_that_shrank_is_noticed(void **state)
 	assert_int_equal(make(), 0);
 	assert_int_equal(truncate(path, 1000), 0);
 	r = snap_reader_new(copy, NULL, 0);
-	assert_int_equal(snap_reader_next(r, &what, &chunk, &sum),
+	assert_int_equal(snap_reader_next(r, SNAP_CHUNK_BYTES, &what, &chunk,
+					  &sum),
 			 STATUS_SHORT);
 
 	snap_reader_free(r);

@@ -323,7 +323,7 @@ static void chunks_wait_for_the_receiver(void **state)
 
 	GIVEN_OFFER(s);
 	say_have(s, NULL, 0);
-	while (came < SNAP_WINDOW_BYTES) {
+	while (came < FLIGHT_FIRST_BYTES) {
 		assert_true(hears(s, SNAP_CHUNK));
 		came += message.chunk.data.size;
 	}
@@ -333,9 +333,9 @@ static void chunks_wait_for_the_receiver(void **state)
 	assert_true(caller_hears(&s->snap, WIRE_PING, &body));
 	assert_int_equal(s->snap.number, number + 2);
 
-	say_ack(s, SNAP_CHUNK_BYTES);
+	say_ack(s, came);
 	assert_true(hears(s, SNAP_CHUNK));
-	assert_int_equal(came, SNAP_WINDOW_BYTES);
+	assert_int_equal(came, FLIGHT_FIRST_BYTES);
 }
 
 static void data_that_the_receiver_has_is_skipped(void **state)
@@ -351,6 +351,9 @@ static void data_that_the_receiver_has_is_skipped(void **state)
 	say_have(s, NULL, 0);
 	XXH3_64bits_reset(hash);
 	while (came < MIB) {
+		if (came > 0) {
+			say_ack(s, came);
+		}
 		assert_true(hears(s, SNAP_CHUNK));
 		XXH3_64bits_update(hash, message.chunk.data.data,
 				   message.chunk.data.size);
