@@ -173,8 +173,8 @@ static bool is_served_by_lease(struct kv *kv, raft_index index)
 	return true;
 }
 
-uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
-		    void *context)
+static uint64_t begin_barrier(struct kv *kv, enum kv_reads reads,
+			      bool may_end_early, kv_ready ready, void *context)
 {
 	bool strict = reads == KV_READS_STRICT;
 	bool leased;
@@ -222,6 +222,9 @@ uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 				      ready, context);
 		id = waiter == NULL ? 0 : waiter->id;
 		status = waiter == NULL ? STATUS_FULL : 0;
+		if (waiter != NULL) {
+			waiter->may_end_early = may_end_early;
+		}
 		if (waiter != NULL && reads == KV_READS_TRIED) {
 			barriers_limit_wait(&kv->barriers, waiter);
 		}
@@ -233,6 +236,18 @@ uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 	}
 	kv_request_read_index(kv, false);
 	return id;
+}
+
+uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
+		    void *context)
+{
+	return begin_barrier(kv, reads, false, ready, context);
+}
+
+uint64_t kv_barrier_for_keys(struct kv *kv, enum kv_reads reads, kv_ready ready,
+			     void *context)
+{
+	return begin_barrier(kv, reads, true, ready, context);
 }
 
 void kv_barrier_interrupt(struct kv *kv, uint64_t number)

@@ -169,6 +169,32 @@ void barriers_applied(struct barriers *b, uint64_t applied,
 	}
 }
 
+bool barriers_await_keys(const struct barriers *b, uint64_t then_ms)
+{
+	const struct barrier *at;
+
+	TAILQ_FOREACH (at, &b->applying, link) {
+		if (at->may_end_early && at->since_ms <= then_ms) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void barriers_know_keys(struct barriers *b, uint64_t through,
+			struct barrier_list *answers)
+{
+	struct barrier *at;
+	struct barrier *next;
+
+	for (at = TAILQ_FIRST(&b->applying); at != NULL; at = next) {
+		next = TAILQ_NEXT(at, link);
+		if (at->may_end_early && at->index <= through) {
+			answer(b, at, STATUS_PENDING, false, answers);
+		}
+	}
+}
+
 /* --- Time ----------------------------------------------------------------- */
 
 uint64_t barriers_leader_wait_ms(const struct barriers *b)

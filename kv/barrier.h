@@ -55,6 +55,7 @@ struct barrier {
 	uint64_t id;
 	bool strict;
 	bool falls_back_when_due; /* KV_READS_TRIED */
+	bool may_end_early;	  /* kv_barrier_for_keys() */
 	uint64_t first_ticket;	  /* that may serve it */
 	uint64_t index;		  /* that must be applied; 0: not known yet */
 	uint64_t since_ms;	  /* since when it has waited for a leader */
@@ -124,6 +125,11 @@ void barriers_answered(struct barriers *b, uint64_t ticket, uint64_t index,
 		       struct barrier_list *answers);
 void barriers_applied(struct barriers *b, uint64_t applied,
 		      struct barrier_list *answers);
+/* Has a barrier that may end early its read index, and waited since then_ms or longer? */
+bool barriers_await_keys(const struct barriers *b, uint64_t then_ms);
+/* End those with a read index up to `through` (backlog_keys.h, BK2). */
+void barriers_know_keys(struct barriers *b, uint64_t through,
+			struct barrier_list *answers);
 /* Return how long a barrier waits while no leader is heard. That is at most
  * half of the timeout, so that a node without a leader answers from its applied
  * state instead of failing. */

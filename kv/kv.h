@@ -229,6 +229,13 @@ typedef void (*kv_ready)(void *context, int status, bool fell_back);
 uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 		    void *context);
 void kv_barrier_interrupt(struct kv *kv, uint64_t number);
+/* The same, but on a node that lags it may end early, with STATUS_PENDING (backlog_keys.h).
+ * The reader may then go on if kv_is_unchanged(), and otherwise needs kv_barrier(). */
+uint64_t kv_barrier_for_keys(struct kv *kv, enum kv_reads reads, kv_ready ready,
+			     void *context);
+/* `since` is what kv_applied() returned before the keys were read from the state. */
+bool kv_is_unchanged(struct kv *kv, const struct kv_cache_keys *cache_keys,
+		     uint64_t since);
 
 /* The newest applied state, for any thread; lent until kv_close(). */
 struct kv_reader *kv_newest(struct kv *kv);

@@ -25,6 +25,7 @@
 
 #include "kv/applier.h"
 #include "kv/apply/apply.h"
+#include "kv/backlog_keys.h"
 #include "kv/backup/backup_thread.h"
 #include "kv/barrier.h"
 #include "kv/client_session.h"
@@ -133,6 +134,7 @@ struct kv {
 	struct client_session session;
 	struct proposals proposals;
 	struct barriers barriers;
+	struct backlog_keys backlog_keys;
 	struct kv_progress progress;
 	struct kv_changes changes;
 	struct kv_tick tick;

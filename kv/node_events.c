@@ -64,6 +64,9 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 				   kv->space.is_low, clock_ms(),
 				   &heard.unready);
 	}
+	if (heard_it && a->wants_backlog_keys) {
+		backlog_keys_list(kv, a->newest, &heard.backlog_keys);
+	}
 	heard.makes_progress = kv_progress_is_recent(kv, clock_ms());
 	heard.full = kv->space.is_full;
 	heard.has_margin = kv->space.cluster_has_margin;
@@ -128,6 +131,7 @@ static raft_id prepare_alive(struct kv *kv, uint64_t now,
 		.session = kv->proposals.session,
 		.sent_ms = now,
 		.newest = atomic_load(&kv->applied),
+		.wants_backlog_keys = backlog_keys_are_wanted(kv, now),
 		.low = kv->space.is_low,
 		.has_margin = kv->space.has_margin,
 		.can_lead = kv->successor.can_lead,
@@ -172,6 +176,7 @@ static void continue_report(struct kv *kv, const struct heard *h)
 
 static void on_heard(struct kv *kv, const struct heard *h)
 {
+	struct barrier_list answers = TAILQ_HEAD_INITIALIZER(answers);
 	bool odd;
 	bool log;
 
@@ -190,11 +195,13 @@ static void on_heard(struct kv *kv, const struct heard *h)
 	}
 	if (h->session == kv->proposals.session && !kv->leading) {
 		(void)kv_space_set(kv, h->full, h->has_margin);
+		backlog_keys_take(kv, &h->backlog_keys, &answers);
 	}
 	if (h->wall_ms != 0) {
 		ready_voters_hear(&kv->ready_voters, &h->unready, clock_ms());
 	}
 	pthread_mutex_unlock(&kv->lock);
+	barriers_tell(&answers);
 	if (odd) {
 		log_warn("--session-timeout differs from the leader's, but "
 			 "should be the same on every node: seconds=%g "
@@ -272,7 +279,9 @@ static raft_id alive_due(struct kv *kv, uint64_t now, struct buffer *message)
 {
 	bool is_overdue =
 		kv_elapsed(kv->session.renewed_ms, now) >= kv->session_ms / 2;
-	uint64_t gap = kv->session.is_alive_urgent || is_overdue ? ALIVE_GAP_MS
+	bool is_urgent = kv->session.is_alive_urgent ||
+			 backlog_keys_are_awaited(kv, now);
+	uint64_t gap = is_urgent || is_overdue ? ALIVE_GAP_MS
 		       : kv->successor.can_lead
 			       ? SUCCESSOR_REPORT_MS
 			       : kv->session_ms / ALIVES_PER_SESSION;

@@ -132,6 +132,7 @@ void kv_route_on_read_done(void *context, uint64_t ticket, raft_index index,
 	pthread_mutex_lock(&kv->lock);
 	barriers_answered(&kv->barriers, ticket, index, status,
 			  atomic_load(&kv->applied), &answers);
+	barriers_know_keys(&kv->barriers, kv->backlog_keys.through, &answers);
 	pthread_mutex_unlock(&kv->lock);
 	barriers_tell(&answers);
 	kv_request_read_index(kv, false);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cache_key.h - the cache keys (kv/apply/machine.h) of what an operation may
- * change. They follow from the operation alone, without the state.
+ * change. They follow from the operation alone, without the state. Nodes exchange them
+ * (proto/kv.proto, BacklogKeys), so all releases must compute them alike.
  *
  * One cache key stands for an inode: its attributes, its content and, for a
  * directory, its listing. Another stands for a name in a directory.

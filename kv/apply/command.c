@@ -210,6 +210,7 @@ void alive_encode(const struct alive *a, struct buffer *out)
 	m.alive.compared = a->compared;
 	m.alive.ahead_ms = a->ahead_ms;
 	m.alive.newest = a->newest;
+	m.alive.wants_backlog_keys = a->wants_backlog_keys;
 	m.alive.has_part = a->part.count > 0;
 	m.alive.part = encode_position(&a->part);
 	static_assert(sizeof m.alive.unready == sizeof a->unready.ids,
@@ -234,6 +235,14 @@ void heard_encode(const struct heard *h, struct buffer *out)
 	m.heard.wall_ms = h->wall_ms;
 	m.heard.applied = h->applied;
 	m.heard.verdict = h->off.verdict;
+	m.heard.has_backlog_keys = h->backlog_keys.through != 0;
+	m.heard.backlog_keys.after = h->backlog_keys.after;
+	m.heard.backlog_keys.through = h->backlog_keys.through;
+	static_assert(sizeof m.heard.backlog_keys.bits ==
+			      sizeof h->backlog_keys.bits,
+		      "proto/kv.options has this size");
+	memcpy(m.heard.backlog_keys.bits, h->backlog_keys.bits,
+	       sizeof h->backlog_keys.bits);
 	m.heard.has_received = h->received.count > 0;
 	m.heard.received = encode_position(&h->received);
 	for (size_t i = 0; i < h->off.count; i++) {
@@ -284,8 +293,12 @@ static void decode_heard(const kv_Heard *m, struct heard *h)
 		.applied = m->applied,
 		.off = {.count = m->off_count},
 		.received = decode_position(&m->received),
+		.backlog_keys = {.after = m->backlog_keys.after,
+				 .through = m->backlog_keys.through},
 		.unready = {.count = m->unready_count},
 	};
+	memcpy(h->backlog_keys.bits, m->backlog_keys.bits,
+	       sizeof h->backlog_keys.bits);
 	memcpy(h->unready.ids, m->unready, sizeof h->unready.ids);
 	if (m->verdict <= CLOCKS_UNDECIDED) {
 		h->off.verdict = (enum clocks_verdict)m->verdict;
@@ -333,6 +346,7 @@ int peer_decode(struct bytes message, enum peer_kind *kind, struct alive *a,
 		.ahead_ms = bounded(m.alive.ahead_ms),
 		.held = held.found,
 		.newest = m.alive.newest,
+		.wants_backlog_keys = m.alive.wants_backlog_keys,
 		.part = decode_position(&m.alive.part),
 		.unready = {.count = m.alive.unready_count},
 	};

@@ -86,6 +86,7 @@ struct alive {
 	int64_t ahead_ms;  /* the node's wall clock minus the leader's */
 	struct bytes held; /* ids, each 8 bytes in big-endian order */
 	uint64_t newest;
+	bool wants_backlog_keys;
 	struct list_position part; /* `held` fits into the rest of the list */
 	struct unready_voters unready;
 };
@@ -104,6 +105,13 @@ struct clocks_off {
 	int64_t ahead_ms[COMMAND_CLOCKS];
 };
 
+enum { COMMAND_BACKLOG_KEY_BYTES = 512 };
+
+struct backlog_keys {
+	uint64_t after, through; /* through 0: nothing is known */
+	uint8_t bits[COMMAND_BACKLOG_KEY_BYTES];
+};
+
 struct heard {
 	uint64_t session;
 	uint64_t sent_ms;
@@ -117,6 +125,7 @@ struct heard {
 	uint64_t applied;
 	struct clocks_off off;
 	struct list_position received;
+	struct backlog_keys backlog_keys;
 	struct unready_voters unready;
 };
 

@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
-#include "fs/tree/cache_key.h"
+#include "fs/tree/read_keys.h"
 #include "fs/tree/tree.h"
 #include "kv/apply/record.h"
 #include "tests/sim/leader_contact.h"
@@ -138,7 +138,7 @@ static void on_ready(void *context, int status, bool fell_back)
 }
 
 /* The caller has called client_enter(). This function calls client_leave(). */
-static void barrier(struct client *c, enum kv_reads reads)
+static void barrier(struct client *c, enum kv_reads reads, bool has_keys)
 {
 	const uint64_t timeout_ms = BARRIER_MS + sim_plan()->timeout_ms;
 	struct kv *kv = sim_kv(c->node);
@@ -148,7 +148,8 @@ static void barrier(struct client *c, enum kv_reads reads)
 	c->reads = reads;
 	c->began_ms = sim_clock_ms(c->node);
 	c->unproven = leader_contact_is_unproven(c->node);
-	id = kv_barrier(kv, reads, on_ready, c);
+	id = has_keys ? kv_barrier_for_keys(kv, reads, on_ready, c)
+		      : kv_barrier(kv, reads, on_ready, c);
 	client_leave(c);
 	if (id != 0 && sim_chance(&c->random, c->habits->signal)) {
 		sim_wait(&c->wait, sim_below(&c->random, 500 * SIM_MS));
@@ -238,38 +239,6 @@ static int errno_of_barrier(const struct client *c)
 	}
 }
 
-bool client_read(struct client *c, struct operation what)
-{
-	const struct object *o = history_object_of(what.object);
-	struct buffer text = {0};
-	struct applied applied = {0};
-	struct kv_view *view;
-	struct operation *d;
-	int rc;
-
-	if (!client_enter(c)) {
-		return false;
-	}
-	d = call(c, what);
-	barrier(c, what.reads);
-	rc = errno_of_barrier(c);
-	if (rc == 0 && !client_enter(c)) {
-		rc = -EAGAIN;
-	}
-	if (rc == 0) {
-		view = kv_view_open(sim_kv(c->node));
-		rc = applied_load(&view->reader, &applied) != 0
-			     ? -EIO
-			     : client_look(&view->reader, o->name[what.cell],
-					   &text);
-		kv_view_close(sim_kv(c->node), view);
-		client_leave(c);
-	}
-	finish_read(c, d, rc, applied.index, buffer_bytes(&text));
-	buffer_deinit(&text);
-	return (rc == 0 || rc == -ENOENT) && !c->fell_back;
-}
-
 /* --- Reading by the lease ------------------------------------------------- */
 
 struct kv_cache_keys client_cache_keys(struct bytes name, uint64_t ino)
@@ -283,9 +252,10 @@ struct kv_cache_keys client_cache_keys(struct bytes name, uint64_t ino)
 	return cache_keys;
 }
 
-/* Return whether the lease covers what was read into seen and text. */
-static bool look_by_lease(struct kv *kv, struct bytes name,
-			  struct name_state *seen, struct buffer *text)
+/* Return whether what was read into seen and text is covered: by the keys of the backlog if
+ * the node lags, and otherwise by the lease. */
+static bool look_by_keys(struct kv *kv, bool lags, struct bytes name,
+			 struct name_state *seen, struct buffer *text)
 {
 	uint64_t since = kv_applied(kv);
 	struct kv_view *view = kv_view_open(kv);
@@ -300,10 +270,13 @@ static bool look_by_lease(struct kv *kv, struct bytes name,
 	if (seen->exists) {
 		rc = fs_read(&view->reader, attr.ino, 0, attr.size, text, NULL);
 	}
-	kv_view_close(kv, view);
 	cache_keys = client_cache_keys(name, seen->exists ? attr.ino : 0);
+	if (lags && !fs_read_keys(&view->reader, FS_ROOT, name, &cache_keys)) {
+		rc = -EIO;
+	}
+	kv_view_close(kv, view);
 	return (rc == 0 || rc == -ENOENT) &&
-	       kv_is_fresh(kv, &cache_keys, since);
+	       (lags ? kv_is_unchanged : kv_is_fresh)(kv, &cache_keys, since);
 }
 
 static void finish_leased(struct operation *d, struct name_state *seen,
@@ -337,8 +310,8 @@ bool client_read_by_lease(struct client *c, struct operation what)
 		return false;
 	}
 	d = call(c, what);
-	is_covered = look_by_lease(sim_kv(c->node), bytes_of_text(name), &seen,
-				   &text);
+	is_covered = look_by_keys(sim_kv(c->node), false, bytes_of_text(name),
+				  &seen, &text);
 	client_leave(c);
 	if (is_covered && !is_read_excused(d, 0)) {
 		finish_leased(d, &seen, buffer_bytes(&text));
@@ -347,6 +320,69 @@ bool client_read_by_lease(struct client *c, struct operation what)
 	}
 	buffer_deinit(&text);
 	return is_covered;
+}
+
+/* --- Reading behind a barrier --------------------------------------------- */
+
+/* The barrier has ended early. Return whether that suffices, or else pass a whole one. */
+static bool read_unchanged(struct client *c, struct operation *d,
+			   const char *name)
+{
+	struct name_state seen = {.last = UINT64_MAX};
+	struct buffer text = {0};
+	bool is_covered;
+
+	if (!client_enter(c)) {
+		c->status = STATUS_ENDED;
+		return false;
+	}
+	is_covered = look_by_keys(sim_kv(c->node), true, bytes_of_text(name),
+				  &seen, &text) &&
+		     !is_read_excused(d, 0);
+	if (is_covered) {
+		client_leave(c);
+		finish_leased(d, &seen, buffer_bytes(&text));
+	} else {
+		barrier(c, c->reads, false);
+	}
+	buffer_deinit(&text);
+	return is_covered;
+}
+
+bool client_read(struct client *c, struct operation what)
+{
+	const struct object *o = history_object_of(what.object);
+	struct buffer text = {0};
+	struct applied applied = {0};
+	struct kv_view *view;
+	struct operation *d;
+	int rc;
+
+	if (!client_enter(c)) {
+		return false;
+	}
+	d = call(c, what);
+	barrier(c, what.reads, true);
+	if (c->status == STATUS_PENDING &&
+	    read_unchanged(c, d, o->name[what.cell])) {
+		return true;
+	}
+	rc = errno_of_barrier(c);
+	if (rc == 0 && !client_enter(c)) {
+		rc = -EAGAIN;
+	}
+	if (rc == 0) {
+		view = kv_view_open(sim_kv(c->node));
+		rc = applied_load(&view->reader, &applied) != 0
+			     ? -EIO
+			     : client_look(&view->reader, o->name[what.cell],
+					   &text);
+		kv_view_close(sim_kv(c->node), view);
+		client_leave(c);
+	}
+	finish_read(c, d, rc, applied.index, buffer_bytes(&text));
+	buffer_deinit(&text);
+	return (rc == 0 || rc == -ENOENT) && !c->fell_back;
 }
 
 /* --- Changing ------------------------------------------------------------- */

@@ -13,5 +13,8 @@
 enum kv_reads read_mode_of(const struct mount_common *c, uint64_t ino);
 /* Does the read lease cover ino, so that no barrier is needed? */
 bool read_mode_is_covered(const struct mount_common *c, uint64_t ino);
+/* kv_barrier_for_keys() has ended early. May this read go on? See fs_read_keys(). */
+bool read_mode_is_unchanged(const struct mount_common *c, uint64_t ino,
+			    struct bytes name);
 
 #endif

@@ -447,6 +447,19 @@ uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 	return number;
 }
 
+/* This node never lags. */
+uint64_t kv_barrier_for_keys(struct kv *kv, enum kv_reads reads, kv_ready ready,
+			     void *context)
+{
+	return kv_barrier(kv, reads, ready, context);
+}
+
+bool kv_is_unchanged(struct kv *kv, const struct kv_cache_keys *cache_keys,
+		     uint64_t since)
+{
+	return kv_is_fresh(kv, cache_keys, since);
+}
+
 void kv_barrier_interrupt(struct kv *kv, uint64_t number)
 {
 	(void)kv; /* every barrier is answered soon */

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <xxhash.h>
 
-#include "fs/tree/cache_key.h"
+#include "fs/tree/read_keys.h"
 #include "tests/lib/models/treegen.h"
 #include "tests/unit/fs/tree/acl_bytes.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
@@ -27,6 +27,7 @@ struct picture {
 	uint64_t digest[INODES];
 	uint64_t rights[INODES]; /* a digest of the owner, mode and ACLs */
 	uint32_t nlink[INODES];
+	struct kv_cache_keys read_keys[INODES];
 	struct name names[OPERATIONS];
 	size_t name_count;
 };
@@ -100,6 +101,8 @@ static void see_inode(struct picture *p, const struct fs_attr *a)
 	see_content(&r, a->mode);
 	p->digest[a->ino] = XXH3_64bits(r.seen.data, r.seen.size);
 	p->nlink[a->ino] = a->nlink;
+	assert_true(fs_read_keys(fixture_reader(&k), a->ino, bytes_of("", 0),
+				 &p->read_keys[a->ino]));
 	buffer_deinit(&r.seen);
 }
 
@@ -167,6 +170,16 @@ static bool has_name_of(const struct fs_op *op, const struct picture *p,
 	return false;
 }
 
+static bool has_any(const struct fs_op *op, const struct kv_cache_keys *keys)
+{
+	for (size_t i = 0; i < keys->count; i++) {
+		if (has(op, keys->at[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void check_inode(const struct fs_op *op, const struct picture *before,
 			const struct picture *after, uint64_t ino)
 {
@@ -176,6 +189,7 @@ static void check_inode(const struct fs_op *op, const struct picture *before,
 		return;
 	}
 	require(has(op, ino) || has_name_of(op, before, ino), op, "an inode");
+	require(has_any(op, &before->read_keys[ino]), op, "a lagging read");
 	if (after->digest[ino] != 0 &&
 	    before->rights[ino] != after->rights[ino]) {
 		require(has(op, fs_cache_key_of_rights(ino)), op, "rights");
