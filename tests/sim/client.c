@@ -12,6 +12,7 @@
 #include "kv/apply/record.h"
 #include "tests/sim/leader_contact.h"
 #include "tests/sim/oracle.h"
+#include "tests/sim/raft_invariants.h"
 
 enum {
 	GRACE_MS = 2500,   /* allowed beyond a deadline (C1) */
@@ -61,17 +62,31 @@ bool client_busy(int node)
 	return clients.inside[node] > 0;
 }
 
-/* Wait for the answer and check C1. A paused node receives nothing, so the call
+/* Return a number that changes whenever entries advance towards this node. */
+static uint64_t progress_of(int node)
+{
+	return sim_parts_sent() + invariants_committed() +
+	       (sim_state(node) == SIM_UP ? kv_applied(sim_kv(node)) : 0);
+}
+
+/* Wait for the answer and check C1, counting from the last progress. A paused node receives nothing, so the call
  * gets another again_ms after a pause. With 0 it gets no new time. */
 static void wait_answer(struct client *c, uint64_t due_ms, uint64_t again_ms)
 {
 	uint64_t last_ms = clock_ms();
+	uint64_t progress =
+		UINT64_MAX; /* it may have come just before the call */
 
 	while (!c->answered) {
 		uint64_t now_ms;
 
 		sim_wait(&c->wait, 100 * SIM_MS);
 		now_ms = clock_ms();
+		if (progress != progress_of(c->node)) {
+			progress = progress_of(c->node);
+			due_ms = MAX(due_ms, now_ms + BARRIER_MS +
+						     sim_plan()->timeout_ms);
+		}
 		if (again_ms > 0 && now_ms - last_ms > 500) {
 			due_ms = now_ms + again_ms;
 		}

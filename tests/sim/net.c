@@ -5,6 +5,7 @@
 
 #include "base/frame.h"
 #include "base/mem.h"
+#include "raft/transport/bulk_queue.h"
 #include "raft/transport/connection.h"
 #include "raft/transport/wire.h"
 #include "tests/sim/machine_image.h"
@@ -28,6 +29,7 @@ static struct {
 	uint64_t numbers;
 	uint64_t connections;
 	uint64_t busy_until[SIM_NODES_MAX][SIM_NODES_MAX]; /* N5 */
+	uint64_t parts_sent;
 } net;
 
 void net_reset(void)
@@ -319,6 +321,11 @@ static void report_sent(const struct end *from, const struct packet *p)
 	emit_event(SIM_EV_SENT, from->node, from->other->node, p->number, text);
 }
 
+uint64_t sim_parts_sent(void)
+{
+	return net.parts_sent;
+}
+
 /* For TCP, a frame that the middlebox drops or delays counts as arrived. */
 static void send_frame(struct end *from, struct bytes bytes)
 {
@@ -327,6 +334,8 @@ static void send_frame(struct end *from, struct bytes bytes)
 
 	p->is_frame = true;
 	p->kind = bytes.data[5];
+	net.parts_sent +=
+		p->kind == BULK_QUEUE_PART || p->kind == BULK_QUEUE_LAST;
 	p->sealed = from->out_number++;
 	report_sent(from, p);
 	if (from->sent == from->acknowledged) {
