@@ -8,7 +8,8 @@
  * functions run as the node, in the client's task.
  *
  *   C1  While a node runs and its disk responds, it answers every call by the
- *       deadline plus a grace period, on its own clock. The status is one that
+ *       deadline plus a grace period, on its own clock. Progress postpones the
+ *       deadline (kv/progress.h). The status is one that
  *       kv.h names. "No space" occurs only after a disk was full, and a change
  *       gets it only if it adds to the tree.
  *
