@@ -68,6 +68,7 @@ static void postpone(struct mount *m, uint64_t due_ms, bool has_stalled)
 {
 	struct handles *h = &m->handles;
 	unsigned delays_max = m->config.timeout_ms / LIMIT_TRUNCATE_MS;
+	bool is_slow = clock_ms() < kv_deadline(m->kv, 0); /* kv/progress.h */
 	struct handle *next;
 	uint64_t now_ms;
 
@@ -80,7 +81,7 @@ static void postpone(struct mount *m, uint64_t due_ms, bool has_stalled)
 		next = TAILQ_NEXT(handle, timer.link);
 		handle->timer.has_waited = is_waiting(m, handle, now_ms);
 		if ((has_stalled || has_waited || handle->timer.has_waited) &&
-		    handle->timer.delays++ < delays_max) {
+		    (is_slow || handle->timer.delays++ < delays_max)) {
 			handles_timer_add(h, handle, now_ms);
 		}
 	}
