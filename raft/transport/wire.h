@@ -163,7 +163,8 @@ struct wire_entry {
 };
 
 /* What a PING on a link says about its sender. Two followers exchange nothing
- * else from which one could learn that the other's repair has ended. */
+ * else from which one could learn that the other's repair has ended. These are
+ * its two lowest bits; raft/node/peers/ping.c has the others. */
 enum wire_ping {
 	WIRE_PING_PLAIN = 1, /* nothing; releases before 0.3.0 send only this */
 	WIRE_PING_WHOLE,     /* it is not under repair */

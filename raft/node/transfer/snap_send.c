@@ -618,6 +618,15 @@ void snap_send_iterate(struct snap *snap)
 	}
 }
 
+static void watch_path(const struct snap_send *s)
+{
+	struct peer *p = peers_by_id(s->snap->node, s->to);
+
+	if (p != NULL) {
+		ping_watch(p, s->conn, &p->snapshot_path);
+	}
+}
+
 void snap_send_sweep(struct snap *snap)
 {
 	static const uint8_t here = SNAP_IS_HERE;
@@ -631,6 +640,7 @@ void snap_send_sweep(struct snap *snap)
 		if (++s->conn->silent > SNAP_SILENT_SWEEPS) {
 			conn_close(s->conn, STATUS_TIMED_OUT, "silent");
 		} else if (s->state > SEND_GREETING) {
+			watch_path(s);
 			buffer_append(conn_frame(s->conn, &start), &here,
 				      sizeof here);
 			conn_send(s->conn, start, WIRE_PING);
