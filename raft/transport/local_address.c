@@ -32,23 +32,6 @@ bool local_address_is_loopback(const struct sockaddr *at)
 				 IN6_IS_ADDR_LOOPBACK(&six->sin6_addr);
 }
 
-enum local_address_reach local_address_reach(const char *address)
-{
-	struct addrinfo *list = find(address);
-	enum local_address_reach reach = LOCAL_LOOPBACK;
-
-	if (list == NULL) {
-		return LOCAL_UNKNOWN;
-	}
-	for (struct addrinfo *at = list; at != NULL; at = at->ai_next) {
-		if (!local_address_is_loopback(at->ai_addr)) {
-			reach = LOCAL_NETWORK;
-		}
-	}
-	freeaddrinfo(list);
-	return reach;
-}
-
 /* Can a socket be bound to the address? On any port, because the given one may
  * be in use. */
 static bool can_bind(const struct addrinfo *at)

@@ -10,14 +10,6 @@
 /* Each refusal to start for want of an address contains this text. */
 #define LOCAL_ADDRESS_MISSING "this machine does not have"
 
-/* From where a valid HOST:PORT can be called. */
-enum local_address_reach {
-	LOCAL_UNKNOWN, /* the host name does not resolve */
-	LOCAL_LOOPBACK,
-	LOCAL_NETWORK,
-};
-enum local_address_reach local_address_reach(const char *address);
-
 struct sockaddr;
 bool local_address_is_loopback(const struct sockaddr *at);
 

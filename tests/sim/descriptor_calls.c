@@ -206,15 +206,19 @@ WRAP(int, fdatasync, int fd)
 	return descriptor_of(fd) != NULL ? sync_one(fd) : __real_fdatasync(fd);
 }
 
-int __wrap_options_listen(const char *text, int *fd, struct buffer *problem);
+struct addrinfo;
+int __wrap_options_listen(const char *text, int *fd, struct buffer *problem,
+			  const struct addrinfo *list);
 
 /* The descriptor has no socket behind it, because stream.c needs none. */
-int __wrap_options_listen(const char *text, int *fd, struct buffer *problem)
+int __wrap_options_listen(const char *text, int *fd, struct buffer *problem,
+			  const struct addrinfo *list)
 {
 	struct call c = call_begin();
 
 	(void)text;
 	(void)problem;
+	(void)list;
 	*fd = descriptor_new(c.node, NULL);
 	return call_end(c, 0, 0);
 }
