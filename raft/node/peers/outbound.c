@@ -190,6 +190,7 @@ static void dial(struct peer *p)
 	 * out. */
 	if (p->node->identity.founded && p->node->listener.bound[0] == 0 &&
 	    p->node->listener.advertised_address[0] != 0) {
+		resolve(p); /* or slow lookups would add up */
 		retry_later(p, "this node waits for its own address");
 		return;
 	}
