@@ -6,6 +6,12 @@
 
 #include "base/check.h"
 
+void heap_trim_use_one_arena(void)
+{
+	/* Another allocator, such as a sanitizer's, may refuse. */
+	(void)mallopt(M_ARENA_MAX, 1);
+}
+
 uint64_t heap_trim_processor_ms(void)
 {
 	struct timespec t;

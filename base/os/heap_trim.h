@@ -2,12 +2,12 @@
 /* heap_trim.h - returns the free memory of the heap to the system, once after each
  * burst of work.
  *
- * glibc has an arena for each few threads, and by itself shrinks one only from its
- * end. So a few blocks of a cache keep all that was freed below them. A trim locks
- * the arenas in turn, and the pages must be faulted in again later. It therefore
- * waits for a period in which the process is idle. Reads are work, too, so the
- * measure is processor time. A process that is never idle is trimmed twice a minute,
- * because each of its arenas would otherwise stay as large as it has ever been.
+ * By itself, glibc shrinks the heap only from its end. So a few blocks of a cache
+ * keep all that was freed below them. A trim locks the heap, and the pages must be
+ * faulted in again later. It therefore waits for a period in which the process is
+ * idle. Reads are work, too, so the measure is processor time. A process that is
+ * never idle is trimmed twice a minute, because its heap would otherwise stay as
+ * large as it has ever been.
  *
  * For one thread. */
 #ifndef BASE_OS_HEAP_TRIM_H
@@ -30,6 +30,11 @@ struct heap_trim {
 	unsigned busy_periods; /* since the last trim */
 	bool is_wanted;
 };
+
+/* Let all threads reuse what any of them has freed. Threads take turns at the same
+ * work, so with an arena for each, every arena would grow to the peak of that work.
+ * Call this before the first thread is started. */
+void heap_trim_use_one_arena(void);
 
 /* The processor time that all threads of this process have used. */
 uint64_t heap_trim_processor_ms(void);

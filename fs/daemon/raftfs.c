@@ -14,6 +14,7 @@
 
 #include "base/log.h"
 #include "base/metrics/metric.h"
+#include "base/os/heap_trim.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
 #include "base/status.h"
@@ -209,6 +210,7 @@ int main(int argc, char **argv)
 	};
 	int rc;
 
+	heap_trim_use_one_arena();
 	if (read_backup_is_wanted(argc, argv)) {
 		return read_backup_main(argv);
 	}
