@@ -80,7 +80,7 @@ void bulk_begin(void)
 	bulk.bytes = sim.plan.entry_bytes_max - 1024;
 	bulk.gap_ns = sim.plan.faults_ms * SIM_MS /
 		      (100 + sim_below(&bulk.random, 1400));
-	if (sim_below(&bulk.random, 2) == 0) {
+	if (sim_below(&bulk.random, 2) == 0 && !sim.plan.has_slow_lines) {
 		sim_spawn(SIM_WORLD, "bulk", run, NULL);
 	}
 }

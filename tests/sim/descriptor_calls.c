@@ -106,6 +106,7 @@ WRAP(ssize_t, pwrite, int fd, const void *data, size_t size, off_t offset)
 		error = ENOSPC;
 	} else {
 		writes_add(d->vnode->inode, at, data, size);
+		disk_queue(c.node, size);
 		sim_trace(at ^ size << 32);
 	}
 	return call_end(c, error, (int)size);

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* disk.c - the disk of a node's machine: how much fits on it, and what a power
- * cut leaves. The system calls on its files are in tests/sim/path_calls.c and
+/* disk.c - the disk of a node's machine: how much fits on it, how fast it is, and what a
+ * power cut leaves. The system calls on its files are in tests/sim/path_calls.c and
  * tests/sim/descriptor_calls.c. */
+#include <sys/param.h>
+
 #include "tests/sim/files.h"
 #include "tests/sim/sim_internal.h"
 
@@ -25,6 +27,23 @@ uint64_t disk_free(int node)
 		space = h->free_bytes_max;
 	}
 	return space;
+}
+
+void disk_queue(int node, uint64_t bytes)
+{
+	struct host *h = &sim.hosts[node];
+
+	if (h->disk_rate != 0) {
+		h->disk_busy_until = MAX(h->disk_busy_until, sim.now) +
+				     bytes * SIM_S / h->disk_rate;
+	}
+}
+
+void disk_drain(int node)
+{
+	if (sim.hosts[node].disk_busy_until > sim.now) {
+		sim_sleep(sim.hosts[node].disk_busy_until - sim.now);
+	}
 }
 
 void disk_power_cut(int node)

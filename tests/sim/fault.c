@@ -14,6 +14,7 @@
 #include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
 #include "tests/sim/rollbacks.h"
+#include "tests/sim/slow_lines.h"
 #include "tests/sim/state_faults.h"
 
 enum {
@@ -542,7 +543,7 @@ static bool all_founded(void)
 
 static void found(void)
 {
-	bool crashes = sim_below(r(), 3) == 0;
+	bool crashes = sim_below(r(), 3) == 0 && !sim.plan.has_slow_lines;
 	uint64_t limit = sim.now + FOUND_LIMIT_MS * SIM_MS;
 
 	for (unsigned i = 0; i < sim.plan.nodes; i++) {
@@ -589,7 +590,11 @@ void fault_main(void *context)
 	report(SIM_EV_PHASE, SIM_WORLD, "faults");
 	old_disks_begin();
 	rollbacks_begin();
-	inject_faults();
+	if (sim.plan.has_slow_lines) {
+		slow_lines_run();
+	} else {
+		inject_faults();
+	}
 	recovery_begin();
 	recovery_await();
 	finish();

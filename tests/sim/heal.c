@@ -19,7 +19,8 @@ static struct sim_random *r(void)
  * all voters answer, so runs with state faults drop none. */
 static void choose_healed(void)
 {
-	bool is_all = sim_below(r(), 3) == 0 || sim.plan.has_state_faults;
+	bool is_all = sim_below(r(), 3) == 0 || sim.plan.has_state_faults ||
+		      sim.plan.has_slow_lines;
 
 	quorums_fit(sim.healed);
 	for (int i = 0; i < (int)sim_nodes(); i++) {

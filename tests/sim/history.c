@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "base/mem.h"
+#include "tests/sim/slow_lines.h"
 
 static struct {
 	struct object object[HISTORY_OBJECTS_MAX];
@@ -116,6 +117,7 @@ void history_changed(struct operation *d, enum operation_end how,
 		     struct bytes result)
 {
 	end(d, how);
+	slow_lines_answered(d, false);
 	if (how == OPERATION_UNKNOWN) {
 		return;
 	}
@@ -147,6 +149,7 @@ void history_read(struct operation *d, enum operation_end how, bool fell_back,
 	bool is_sure = d->reads != KV_READS_LOCAL && !fell_back;
 
 	end(d, how);
+	slow_lines_answered(d, fell_back);
 	if (how == OPERATION_REFUSED) {
 		return;
 	}

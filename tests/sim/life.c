@@ -67,6 +67,7 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	int was = sim_enter(SIM_WORLD);
 
 	sim_trace(at->index ^ (uint64_t)node << 48);
+	sim.hosts[node].unflushed_bytes += operation.size;
 	upgrade_saw(at->level);
 	clock_check_cluster_time(node, at);
 	if (at->index > sim.commits) {

@@ -2,6 +2,7 @@
 #include "tests/sim/net.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/frame.h"
 #include "base/mem.h"
@@ -9,6 +10,8 @@
 #include "raft/transport/connection.h"
 #include "raft/transport/wire.h"
 #include "tests/sim/machine_image.h"
+#include "tests/sim/slow_lines.h"
+#include "tests/sim/uplink.h"
 
 struct packet {
 	struct packet *next;
@@ -35,6 +38,7 @@ static struct {
 void net_reset(void)
 {
 	memset(&net, 0, sizeof net);
+	uplink_reset();
 }
 
 bool sim_reaches(int from, int to)
@@ -47,7 +51,7 @@ static uint64_t delay(int from, int to)
 {
 	uint64_t jitter = sim_below(&sim.net, sim.rates.jitter_ns + 1);
 
-	return sim.links.delay_ns[from][to] + jitter;
+	return sim.links.delay_ns[from][to] + jitter + uplink_wait_ns(from);
 }
 
 static bool is_alive(const struct end *e)
@@ -78,6 +82,9 @@ static struct end *new_end(int node, bool is_dialler)
 static void fail_end(struct end *e, int error)
 {
 	if (e->is_open && e->error == 0) {
+		if (e->flow != NULL) {
+			uplink_abort(e->flow);
+		}
 		e->error = error;
 		sim_count(SIM_BROKEN);
 		emit_event(SIM_EV_LINK, e->node, e->other->node, e->number,
@@ -238,6 +245,81 @@ static void on_due(void *context, uint64_t number)
 	}
 }
 
+/* --- Slow lines (N6) ------------------------------------------------------ */
+
+/* Hand over at most size bytes of the first packet in transit, and return their number. */
+static size_t deliver_piece(struct end *from, size_t size)
+{
+	struct packet *p = from->in_transit.first;
+
+	size = MIN(size, p->size - from->in_transit_start);
+	buffer_append(&p->to->in, p->data + from->in_transit_start, size);
+	from->in_transit_start += size;
+	if (from->in_transit_start == p->size) {
+		sim_count(SIM_MESSAGES);
+		emit_event(SIM_EV_ARRIVED, from->node, p->to->node, p->number,
+			   "");
+		from->in_transit.first = p->next;
+		from->in_transit_start = 0;
+		mem_free(p);
+	}
+	return size;
+}
+
+static void on_flow_arrived(void *context, size_t size)
+{
+	struct end *from = context;
+	struct end *to = from->other;
+
+	if (!to->is_open || !life_is(to->node, to->life)) {
+		uplink_abort(from->flow);
+		reset(from);
+		return;
+	}
+	while (size > 0 && from->in_transit.first != NULL) {
+		size -= deliver_piece(from, size);
+	}
+	to->has_fin = size > 0;
+	poke(to);
+}
+
+static void on_flow_acknowledged(void *context, size_t size)
+{
+	struct end *from = context;
+	bool was_full =
+		from->sent - from->acknowledged >= sim.rates.window_bytes;
+
+	from->acknowledged += size;
+	from->silent_since = sim.now;
+	if (was_full) {
+		poke(from);
+	}
+}
+
+static struct flow *flow_of(struct end *from)
+{
+	if (from->flow == NULL) {
+		from->flow = uplink_open((struct flow_config){
+			.from = from->node,
+			.to = from->other->node,
+			.arrived = on_flow_arrived,
+			.acknowledged = on_flow_acknowledged,
+			.context = from,
+		});
+	}
+	return from->flow;
+}
+
+static void put_in_transit(struct end *from, struct packet *p)
+{
+	if (from->in_transit.first == NULL) {
+		from->in_transit.last = &from->in_transit.first;
+	}
+	*from->in_transit.last = p;
+	from->in_transit.last = &p->next;
+	slow_lines_sent(from->node, p->to->node, p->kind, p->size);
+}
+
 /* --- The middlebox -------------------------------------------------------- */
 
 static struct packet *new_packet(struct end *from, struct bytes bytes)
@@ -343,6 +425,10 @@ static void send_frame(struct end *from, struct bytes bytes)
 	}
 	from->sent += p->size;
 	watch(from);
+	if (sim.plan.has_slow_lines) {
+		put_in_transit(from, p);
+		return;
+	}
 	if (!may_be_lost(p->kind)) {
 		p->rank = ++from->ranks_sent;
 		send_in_order(from, p);
@@ -389,6 +475,9 @@ static void send_frames(struct end *from)
 		}
 		send_frame(from, bytes_of(at, size));
 		start += size;
+	}
+	if (sim.plan.has_slow_lines) {
+		uplink_send(flow_of(from), start);
 	}
 	from->out.size -= start;
 	memmove(from->out.data, from->out.data + start, from->out.size);
@@ -504,6 +593,8 @@ void net_close(struct end *e, bool silent)
 	if (e->is_open && !silent && e->error == 0) {
 		if (e->in.size > e->in_start) {
 			reset(e->other);
+		} else if (sim.plan.has_slow_lines) {
+			uplink_send(flow_of(e), 1); /* FIN counts as a byte */
 		} else {
 			p = new_packet(e, bytes_of("", 0));
 			p->is_fin = true;

@@ -14,6 +14,8 @@
  *       data for an unknown connection with a reset.
  *   N5  If a link has a limited bandwidth, its connections share that in the
  *       order of sending. A frame arrives when its last byte does.
+ *   N6  In runs with slow lines, uplink.h replaces the middlebox. A frame then
+ *       arrives in pieces.
  *
  * Each end of a connection belongs to one life of a node and to a libuv handle,
  * until either is gone. The world owns all memory. */
@@ -24,6 +26,7 @@
 
 #include "tests/sim/sim_internal.h"
 
+struct flow;
 struct loop;
 struct packet;
 
@@ -57,6 +60,10 @@ struct end {
 	struct packets held; /* incoming packets that wait behind a cut */
 	uint64_t ranks_sent, ranks_arrived; /* frames that keep their order */
 	struct packet *early;		    /* these wait for an earlier one */
+	/* N6. */
+	struct flow *flow;
+	struct packets in_transit;
+	size_t in_transit_start; /* bytes of the first that have arrived */
 };
 
 struct listener {

@@ -476,7 +476,7 @@ void old_disks_begin(void)
 	rewind_state.random = sim_stream(STREAM_REWIND);
 	if (sim.plan.seed >= SEED_FIRST && !sim.plan.rocksdb &&
 	    !sim.plan.has_state_faults && !sim.plan.has_takeovers &&
-	    !sim.plan.has_rollbacks &&
+	    !sim.plan.has_rollbacks && !sim.plan.has_slow_lines &&
 	    (sim.plan.seed < SEED_AT_ONCE || !sim.rates.is_slow) &&
 	    sim_below(&rewind_state.random, 3) == 0) {
 		sim_spawn(SIM_WORLD, "rewind", run, NULL);

@@ -111,6 +111,8 @@ static const char *const names[ORACLE_COUNTS] = {
 	[ORACLE_ROLLBACKS_UNKNOWN] = "rollbacks that not all peers know of",
 	[ORACLE_ROLLBACKS_OF_LEADERS] = "rollbacks of leaders",
 	[ORACLE_CONDITIONAL_SETS] = "conditional sets",
+	[ORACLE_LARGE_WRITES] = "large writes on slow lines",
+	[ORACLE_LARGE_WRITES_LATE] = "soft writes beyond the timeout",
 	[ORACLE_EXCUSED] = "answers excused by a state fault",
 };
 
@@ -368,5 +370,7 @@ static const struct sim_oracle oracle = {
 
 const struct sim_oracle *oracle_of(uint64_t seed)
 {
-	return seed >= SIM_SEED_ROLLBACKS ? &rollback_oracle : &oracle;
+	return seed >= SIM_SEED_ROLLBACKS && seed < SIM_SEED_SLOW_LINES
+		       ? &rollback_oracle
+		       : &oracle;
 }

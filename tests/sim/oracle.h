@@ -21,6 +21,7 @@
  *   quota_client.h       that the limits of directories are exact
  *   verdict_safety.h     that a healthy majority is never overwritten
  *   marked_leader.h      that a marked leader hands over, and never in vain
+ *   slow_lines.h         that slow lines cause no failure and no election
  *   final_checks.h       the recovery phase */
 #ifndef TESTS_SIM_ORACLE_H
 #define TESTS_SIM_ORACLE_H
@@ -107,6 +108,8 @@ enum oracle_count {
 	ORACLE_ROLLBACKS_UNKNOWN,
 	ORACLE_ROLLBACKS_OF_LEADERS,
 	ORACLE_CONDITIONAL_SETS,
+	ORACLE_LARGE_WRITES,
+	ORACLE_LARGE_WRITES_LATE,
 	ORACLE_EXCUSED, /* answers of a node with a state fault */
 	ORACLE_COUNTS,
 };

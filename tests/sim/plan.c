@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "tests/sim/sim_internal.h"
+#include "tests/sim/slow_lines.h"
 
 /* A higher level would change the runs in tests/sim/SEEDS and
  * tests/sim/mutants/TABLE. */
@@ -407,10 +408,8 @@ static void draw_rates_of_features(struct sim_plan *p)
 	}
 }
 
-void plan_draw(void)
+static void draw_run_with_faults(struct sim_plan *p)
 {
-	struct sim_plan *p = &sim.plan;
-
 	p->nodes = draw_nodes();
 	p->lossless = maybe(70);
 	if (p->seed >= SIM_SEED_TAKEOVERS && p->seed < SIM_SEED_CLOCKS) {
@@ -466,6 +465,17 @@ void plan_draw(void)
 		sim.rates.corrupt_ms = (uint32_t)scaled(500, 8000);
 	}
 	draw_rates_of_features(p);
+}
+
+void plan_draw(void)
+{
+	if (sim.plan.seed >= SIM_SEED_SLOW_LINES) {
+		draw_schedule(&sim.rates);
+		draw_clocks();
+		slow_lines_draw();
+	} else {
+		draw_run_with_faults(&sim.plan);
+	}
 	name_hosts();
 }
 

@@ -491,13 +491,19 @@ static const struct oracle_floor takeover_floors[] = {
 	{ORACLE_LOCKS_BACK_LOCAL, 500}, {ORACLE_TAKEOVERS, 1200},
 };
 
-/* The only ones from SIM_SEED_ROLLBACKS on. */
+/* The only ones from SIM_SEED_ROLLBACKS to SIM_SEED_SLOW_LINES. */
 static const struct oracle_floor rollback_floors[] = {
 	{ORACLE_ROLLBACKS, 500},
 	{ORACLE_ROLLBACKS_UNKNOWN, 200},
 	{ORACLE_ROLLBACKS_OF_LEADERS, 100},
 	{ORACLE_LOCKED_WRITES, 40000},
 	{ORACLE_CONDITIONAL_SETS, 70000},
+};
+
+/* The only ones from SIM_SEED_SLOW_LINES on. */
+static const struct oracle_floor slow_line_floors[] = {
+	{ORACLE_LARGE_WRITES, 3000},
+	{ORACLE_LARGE_WRITES_LATE, 1000},
 };
 
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,
@@ -529,6 +535,10 @@ bool seeds_floors(const struct seeds_totals *t)
 {
 	bool enough = true;
 
+	if (t->next > SIM_SEED_SLOW_LINES) {
+		return are_enough(t, slow_line_floors,
+				  COUNT_OF(slow_line_floors));
+	}
 	if (t->next > SIM_SEED_ROLLBACKS) {
 		return are_enough(t, rollback_floors,
 				  COUNT_OF(rollback_floors));

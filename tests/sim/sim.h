@@ -145,6 +145,8 @@ enum { SIM_SEED_CLOCKS = 4000001 };
 /* From this seed on, machines are rolled back with their memory, and runs have no other
  * feature. */
 enum { SIM_SEED_ROLLBACKS = 5000001 };
+/* From this seed on, lines and disks are slow, and nothing fails. */
+enum { SIM_SEED_SLOW_LINES = 6000001 };
 
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
@@ -175,6 +177,7 @@ struct sim_plan {
 	bool has_quotas;	/* quota_client.h */
 	bool has_takeovers;	/* takeover_client.h */
 	bool has_rollbacks;	/* rollbacks.h */
+	bool has_slow_lines;	/* slow_lines.h */
 	uint32_t hard_nodes;	/* bit i: the mount of node i is hard */
 	uint64_t verify_rate;	/* as in struct kv_backend */
 };

@@ -16,6 +16,7 @@
  *   disk.c          disk space and power cuts
  *   system_call.c   what the system calls on those files share
  *   net.c           frames in flight
+ *   uplink.c        TCP over home lines
  *   stream.c        libuv's streams over the simulated network
  *   loop.c          libuv's event loop
  *   state.c         the store below kv
@@ -28,6 +29,7 @@
  *   state_faults.c  silent changes and rot
  *   round_requests.c  rounds of verification
  *   bulk_writer.c   background writes
+ *   slow_lines.c    large copies instead of faults
  *   member_churn.c  membership changes and marks
  *   upgrade.c       old and new releases
  *   heal.c          the recovery phase */
@@ -55,6 +57,7 @@ enum sim_stream_name {
 	STREAM_STATE_FAULT,
 	STREAM_ROUNDS,
 	STREAM_FEATURES,
+	STREAM_SLOW_LINES,
 };
 
 enum {
@@ -218,7 +221,10 @@ struct host {
 	int64_t wall_ns;
 	/* Disk: see disk.c. */
 	struct files *files;
-	uint64_t foreign; /* bytes that other programs use */
+	uint64_t disk_rate;	  /* bytes per second; 0: unlimited */
+	uint64_t disk_busy_until; /* ns */
+	uint64_t unflushed_bytes; /* of applied operations */
+	uint64_t foreign;	  /* bytes that other programs use */
 	/* Other programs take any free space beyond this. 0: they do not. */
 	uint64_t free_bytes_max;
 	uint64_t stalled_until; /* ns */
@@ -279,6 +285,10 @@ void disk_begin(int node);
 void disk_power_cut(int node); /* loses some of the unsynced data */
 void disk_wipe(int node);
 uint64_t disk_free(int node); /* bytes */
+/* A disk with a limited rate writes in the background, in the order of the calls. */
+void disk_queue(int node, uint64_t bytes);
+/* Wait until all that is queued now has been written. */
+void disk_drain(int node);
 /* Flip a bit in a synced file of the log or the state. Return false if no
  * suitable byte was found. */
 bool disk_corrupt(int node);
@@ -297,6 +307,10 @@ struct net_links {
 	uint64_t delay_ns[SIM_NODES_MAX][SIM_NODES_MAX];
 	/* The bandwidth in bytes per second. 0: unlimited. */
 	uint64_t rate[SIM_NODES_MAX][SIM_NODES_MAX];
+	/* For uplink.h, which replaces those rates in runs with slow lines. */
+	uint64_t uplink_rate[SIM_NODES_MAX];
+	uint64_t buffer_ns;
+	unsigned segment_loss; /* parts per million */
 };
 void net_reset(void);
 void net_cut(int from, int to, bool cut);

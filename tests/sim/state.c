@@ -477,6 +477,9 @@ static int front_flush(struct store *s)
 	struct front *f = front_of(s);
 	int was, rc;
 
+	disk_queue(f->node, sim.hosts[f->node].unflushed_bytes);
+	sim.hosts[f->node].unflushed_bytes = 0;
+	disk_drain(f->node);
 	sim_sleep(sim_below(&sim.stores, 4 * sim.rates.sync_ns + 1));
 	task_point();
 	was = sim_enter(SIM_DEVICE);

@@ -44,6 +44,7 @@ void call_take_time(struct call *c, uint64_t about_ns)
 		ns += sim_below(&sim.disk, sim.rates.slow_ns + 1);
 	}
 	sim_leave(c->was);
+	disk_drain(c->node);
 	sim_sleep(ns);
 	/* Poll, because the recovery phase can end a stall early. */
 	while (sim.now < c->host->stalled_until) {

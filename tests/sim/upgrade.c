@@ -32,7 +32,7 @@ void upgrade_begin(void)
 	chance = sim_below(r, 100);
 	upgrade.kind = chance < 60 ? TODAY : chance < 70 ? ALL_OLD : MIXED;
 	if (sim.plan.has_state_faults || sim.plan.has_takeovers ||
-	    sim.plan.has_rollbacks) {
+	    sim.plan.has_rollbacks || sim.plan.has_slow_lines) {
 		upgrade.kind = TODAY; /* no old release has what these need */
 	}
 	if ((sim.plan.has_registrations || sim.plan.has_marks ||

@@ -2,6 +2,7 @@
 #include "tests/sim/workload.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "tests/sim/final_checks.h"
@@ -71,6 +72,12 @@ void workload_begin(void)
 	load.habits.impatient = (unsigned)sim_below(&r, 200000);
 	load.habits.signal = (unsigned)sim_below(&r, 60000);
 	load.habits.large = (unsigned)sim_below(&r, 30000);
+	if (sim_plan()->has_slow_lines) {
+		/* Calls are small and patient, and go on however long the copies take. */
+		load.habits = (struct client_habits){0};
+		load.operations_max = UINT32_MAX;
+		load.think_ns = MIN(load.think_ns, 2 * SIM_S);
+	}
 	draw_objects(&r);
 }
 
