@@ -25,5 +25,7 @@ bench-inotify: all $(BENCH) ## the same for inotify while nobody watches
 	@BUILD=$(BUILD) tests/bench/overhead.sh inotify
 bench-scale: all ## costs against the size of the state, a directory and the cluster; PAGE=
 	@BUILD=$(BUILD) tests/bench/scale.sh
+bench-lines: all $(BENCH) ## a copy and a snapshot on home lines, beside etcd and TCP; PAGE=
+	@BUILD=$(BUILD) tests/bench/lines.sh
 .PHONY: bench bench-scale bench-docs bench-compare bench-install bench-tls bench-inotify
-.PHONY: bench-verify bench-costs
+.PHONY: bench-verify bench-costs bench-lines
