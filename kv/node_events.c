@@ -329,6 +329,18 @@ static void end_calls(struct kv *kv, struct proposal_list *answers,
 	barriers_end(&kv->barriers, STATUS_DIVERGED, barriers);
 }
 
+/* Lock held. */
+static void expire_barriers(struct kv *kv, const struct node_status *status,
+			    uint64_t now, struct barrier_list *answers)
+{
+	if (has_paused(kv, now)) {
+		barriers_renew(&kv->barriers, now);
+	}
+	barriers_heard(&kv->barriers, status->led);
+	kv->barriers.lacks_space = node_space_low(kv->node);
+	barriers_expire(&kv->barriers, now, answers);
+}
+
 static void hand_over_as_marked(struct kv *kv, raft_id to)
 {
 	if (to != 0) {
@@ -361,12 +373,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	kv_progress_tick(kv, status, now);
 	proposals_expire(&kv->proposals, now, &answers);
 	was_cut_off = kv->tick.was_cut_off;
-	if (has_paused(kv, now)) {
-		barriers_renew(&kv->barriers, now);
-	}
-	barriers_heard(&kv->barriers, status->led);
-	kv->barriers.lacks_space = node_space_low(kv->node);
-	barriers_expire(&kv->barriers, now, &barriers);
+	expire_barriers(kv, status, now, &barriers);
 	is_cut_off = kv->barriers.cut_off;
 	kv->tick.was_cut_off = is_cut_off;
 	if (is_cut_off && !was_cut_off) {

@@ -9,7 +9,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # The headers by which the layers above use kv and the tree.
 of_kv='^kv/(kv|members|store/batch|apply/machine)\.h$'
 of_kv+=' ^kv/(backup/backup|erasure/erasure|status/(overview|status|trace))\.h$'
-of_tree='^fs/tree/(tree|cache_key|capacity|census|origin|resources)\.h$'
+of_tree='^fs/tree/(tree|cache_key|read_keys|capacity|census|origin|resources)\.h$'
 of_tree+=' ^fs/tree/(lock/(claim|lock|run)|ops/(patch|redundant|registration))\.h$'
 of_tree+=' ^fs/tree/records/(acl|backlink|quota)\.h$'
 of_tree+=' ^fs/tree/history/(closes|erasure|journal|revision_reader|versioned_files)\.h$'
@@ -38,7 +38,7 @@ membership ^raft/membership/
 	project ^(proto|base)/
 	library pb
 snapshot ^raft/snapshot/
-	project ^raft/snapshot/ ^raft/log/disk\.h$ ^raft/transport/wire\.h$ ^raft/raft\.h$
+	project ^raft/snapshot/ ^raft/log/disk\.h$ ^raft/transport/wire\.h$ ^raft/(raft|flight)\.h$
 	project ^(proto|base)/
 	library pb xxhash
 node ^raft/node/

@@ -69,8 +69,8 @@ static uint64_t progress_of(int node)
 	       (sim_state(node) == SIM_UP ? kv_applied(sim_kv(node)) : 0);
 }
 
-/* Wait for the answer and check C1, counting from the last progress. A paused node receives nothing, so the call
- * gets another again_ms after a pause. With 0 it gets no new time. */
+/* Wait for the answer and check C1, counting from the last progress. A paused node receives
+ * nothing, so the call gets another again_ms after a pause. With 0 it gets no new time. */
 static void wait_answer(struct client *c, uint64_t due_ms, uint64_t again_ms)
 {
 	uint64_t last_ms = clock_ms();
