@@ -19,6 +19,8 @@
  *        gathers. It could not be saved sooner, and now it also shares its
  *        messages. If the save lasts over GATHER_MS, the followers get the
  *        group anyway. */
+#include <sys/param.h>
+
 #include "base/clock.h"
 #include "raft/node/node_internal.h"
 
@@ -63,10 +65,31 @@ static uint64_t link_to(struct node *n, raft_id leader)
 	return p != NULL ? peer_link(p) : 0;
 }
 
+/* A follower forgets its leader if heartbeats wait behind data that TCP has to resend. No
+ * proposal is lost then, so the route stays for a moment. Nothing new is forwarded on it. */
+static raft_id leader_of_route(struct node *n)
+{
+	const struct peer *p = peers_by_id(n, n->route.leader);
+	raft_ms moved;
+
+	if (node_leads(n)) {
+		return n->identity.self;
+	}
+	if (n->raft.leader != 0 || n->raft.term != n->route.term || p == NULL ||
+	    peer_link(p) == 0) {
+		return n->raft.leader;
+	}
+	moved = MIN(MAX(p->in->part_moved, p->out->part_moved), n->contact.led);
+	return moved != 0 && n->now < moved + 4 * (raft_ms)n->options.core
+							       .election_ms
+		       ? n->route.leader
+		       : 0;
+}
+
 static void update_route(struct node *n)
 {
 	struct route *route = &n->route;
-	raft_id leader = node_leads(n) ? n->identity.self : n->raft.leader;
+	raft_id leader = leader_of_route(n);
 	uint64_t link = link_to(n, leader);
 
 	if (route->term != n->raft.term || route->leader != leader ||
