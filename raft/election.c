@@ -412,9 +412,25 @@ void election_on_saved(struct raft *r)
 
 /* --- Time ----------------------------------------------------------------- */
 
+/* After a lost packet, a heartbeat can wait long behind data. While that data arrives, the
+ * leader does not resign. But the member may be in a later term already, so this lasts only
+ * briefly, and counts neither for a lease nor as a voter that was heard. */
+void election_on_data_arrived(struct raft *r, raft_id peer, raft_ms when)
+{
+	struct raft_progress *p = members_find(r, peer);
+
+	if (r->role == RAFT_LEADER && p != NULL) {
+		p->data_arrived = smaller(
+			when, p->heard + 3 * (raft_ms)r->config.election_ms);
+	}
+}
+
 static uint64_t heard_of(const struct raft *r, const struct raft_progress *p)
 {
-	return members_is_self(r, p) ? RAFT_NEVER : p->heard;
+	if (members_is_self(r, p)) {
+		return RAFT_NEVER;
+	}
+	return p->heard > p->data_arrived ? p->heard : p->data_arrived;
 }
 
 raft_ms election_quorum_heard(const struct raft *r)

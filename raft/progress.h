@@ -72,8 +72,9 @@ struct raft_progress {
 	 * time of progress_init(), for check-quorum, and `replied` is 0. */
 	raft_ms heard;
 	raft_ms replied;
-	uint64_t round;	    /* the newest read round that it acknowledged */
-	raft_ms round_sent; /* when that round was sent; 0: none */
+	raft_ms data_arrived; /* election_on_data_arrived(); 0: never */
+	uint64_t round;	      /* the newest read round that it acknowledged */
+	raft_ms round_sent;   /* when that round was sent; 0: none */
 	/* The member's newest request for a read index, the round that confirms
 	 * it, and the index. read_number 0: none. */
 	uint64_t read_number;

@@ -93,6 +93,7 @@ enum raft_event_kind {
 	RAFT_EV_SNAP_RECEIVED,
 	RAFT_EV_SNAP_LOADED,
 	RAFT_EV_READ_LEASE,
+	RAFT_EV_DATA_ARRIVED,
 };
 
 /* What a peer says when it connects: its term, the end of its log, and the
@@ -204,6 +205,10 @@ struct raft_event {
 			bool wanted;
 			bool revoked; /* is every entry of the log revoked? */
 		} read_lease;
+		struct {
+			raft_id peer; /* has received a part of a large append */
+			raft_ms when;
+		} data_arrived;
 	};
 };
 

@@ -274,6 +274,7 @@ void election_renew(struct raft *r);
 raft_ms election_deadline(const struct raft *r);
 /* Leader: the latest time since which a majority has answered. */
 raft_ms election_quorum_heard(const struct raft *r);
+void election_on_data_arrived(struct raft *r, raft_id peer, raft_ms when);
 /* Must this (pre-)vote request be refused whatever its term is, because of a
  * promise to a leader (Raft thesis, section 6.4.1)? */
 bool election_must_refuse(const struct raft *r, const struct raft_msg *m);

@@ -359,6 +359,10 @@ static int on_event(struct raft *r, const struct raft_event *ev)
 	case RAFT_EV_READ_LEASE:
 		read_lease_hold_on_event(r, ev);
 		break;
+	case RAFT_EV_DATA_ARRIVED:
+		election_on_data_arrived(r, ev->data_arrived.peer,
+					 ev->data_arrived.when);
+		break;
 	case RAFT_EV_CHANGE:
 		return change_propose(r, ev->change.members, ev->change.size);
 	case RAFT_EV_TRANSFER:

@@ -29,6 +29,12 @@ static void trace_msg(struct buffer *out, const struct raft_msg *m)
 	}
 }
 
+static void trace_members(struct buffer *out, const struct raft_members *m)
+{
+	buffer_printf(out, "change voters=%u outgoing=%u learners=%u",
+		      m->voter_count, m->outgoing_count, m->learner_count);
+}
+
 void step_log_event(struct buffer *out, const struct raft_event *ev)
 {
 	buffer_printf(out, "%llu ", (big)ev->now);
@@ -64,10 +70,7 @@ void step_log_event(struct buffer *out, const struct raft_event *ev)
 			      (big)ev->compacted.term);
 		return;
 	case RAFT_EV_CHANGE:
-		buffer_printf(out, "change voters=%u outgoing=%u learners=%u",
-			      ev->change.members->voter_count,
-			      ev->change.members->outgoing_count,
-			      ev->change.members->learner_count);
+		trace_members(out, ev->change.members);
 		return;
 	case RAFT_EV_TRANSFER:
 		buffer_printf(out, "transfer to=%04x",
@@ -87,6 +90,10 @@ void step_log_event(struct buffer *out, const struct raft_event *ev)
 			      (big)ev->snap_received.term,
 			      (big)ev->snap_received.pos.index,
 			      (big)ev->snap_received.pos.term);
+		return;
+	case RAFT_EV_DATA_ARRIVED:
+		buffer_printf(out, "data arrived at %04x",
+			      shown(ev->data_arrived.peer));
 		return;
 	case RAFT_EV_READ_LEASE:
 		buffer_printf(out, "lease wanted=%d revoked=%d",

@@ -87,12 +87,27 @@ void peer_store_hello(struct peer *p, const struct wire_hello *hello)
 	name_copy(p->release, sizeof p->release, hello->release);
 }
 
+/* The core needs to know that only while the peer's replies are late. */
+static void report_arrival(struct node *n, const struct peer *p, raft_ms when)
+{
+	struct raft_event ev = {.kind = RAFT_EV_DATA_ARRIVED,
+				.data_arrived = {p->member.id, when}};
+	struct raft_peer_status peer;
+
+	if (n->core != NULL && !n->ending.stopped &&
+	    raft_peer(n->core, p->member.id, &peer) == 0 &&
+	    when > peer.heard + n->options.core.heartbeat_ms) {
+		(void)driver_step(n, &ev);
+	}
+}
+
 /* The link can take more data, so proposals can be sent again. */
 static void on_drained(struct conn *c)
 {
 	struct node *n = c->owner;
 
 	n->loop.dirty = true;
+	report_arrival(n, c->peer, c->part_moved);
 }
 
 void peer_enable_bulk_queue(struct node *n, struct conn *c,

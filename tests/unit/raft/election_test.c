@@ -107,6 +107,29 @@ static void a_leader_resigns_when_its_quorum_is_silent(void **state)
 	single_core_deinit(&s);
 }
 
+static void data_that_arrives_delays_the_resignation_briefly(void **state)
+{
+	struct raft_event ev = {.kind = RAFT_EV_DATA_ARRIVED,
+				.data_arrived.peer = 2};
+	raft_ms since;
+	(void)state;
+
+	single_core_init(&s, 3, 1, 0, EMPTY);
+	single_core_lead(&s);
+	since = s.now;
+	while (single_core_status(&s).role == RAFT_LEADER) {
+		assert_true(s.now < since + 2400);
+		assert_true(s.now < since + 600 ||
+			    single_core_status(&s).voters_heard == 1);
+		s.now += 100;
+		ev.data_arrived.when = s.now;
+		single_core_step(&s, ev);
+	}
+
+	assert_int_equal(s.now, since + 2400);
+	single_core_deinit(&s);
+}
+
 static void a_paused_leader_takes_no_proposal(void **state)
 {
 	const uint32_t size = 1;
@@ -208,6 +231,8 @@ int main(void)
 		cmocka_unit_test(the_lease_promise_outlives_a_change_of_term),
 		cmocka_unit_test(a_grant_waits_for_its_save),
 		cmocka_unit_test(a_leader_resigns_when_its_quorum_is_silent),
+		cmocka_unit_test(
+			data_that_arrives_delays_the_resignation_briefly),
 		cmocka_unit_test(a_paused_leader_takes_no_proposal),
 		cmocka_unit_test(
 			a_stalled_disk_grants_no_prevote_and_does_not_stand),
