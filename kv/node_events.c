@@ -462,5 +462,6 @@ const struct node_client kv_client = {
 	.cluster_time_ns = on_cluster_time,
 	.is_suspect = verifier_is_suspect,
 	.snapshot = kv_on_snapshot,
+	.verify = kv_on_verify,
 	.load = kv_on_load,
 };

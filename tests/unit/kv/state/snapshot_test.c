@@ -17,7 +17,6 @@
 
 #include "base/directory.h"
 #include "kv/apply/command.h"
-#include "kv/state/snapshot.h"
 #include "kv/store/swappable_store.h"
 #include "tests/lib/fakes/test_machine.h"
 #include "tests/unit/kv/other_node_fixture.h"
@@ -80,8 +79,9 @@ static void rot_in_a_received_table_is_found(void **state)
 	kv_fixture_done(fixture, "a", "a=ok:a; ");
 	assert_int_equal(fakenode_snapshot(fixture->node, directory, &info), 0);
 	buffer_deinit(&info.members);
-	assert_int_equal(
-		kv_on_verify(fixture->kv, directory, count_bytes, &bytes), 0);
+	assert_int_equal(kv_client.verify(fixture->kv, directory, count_bytes,
+					  &bytes),
+			 0);
 	assert_true(bytes > 0);
 
 	/* The tables are hard links to those of the running state. */
@@ -91,8 +91,8 @@ static void rot_in_a_received_table_is_found(void **state)
 		 directory);
 	assert_int_equal(system(command), 0);
 
-	assert_int_equal(kv_on_verify(fixture->kv, directory, count_bytes,
-				      &bytes),
+	assert_int_equal(kv_client.verify(fixture->kv, directory, count_bytes,
+					  &bytes),
 			 STATUS_CORRUPT);
 }
 
