@@ -21,6 +21,11 @@ static void reply(struct request *r, int error)
 	}
 }
 
+static bool has_time(const struct request *r)
+{
+	return clock_ms() < r->arrived_ms + r->mount->config.timeout_ms;
+}
+
 /* --- The registrar -------------------------------------------------------- */
 
 static void tick_run(struct work *work)
@@ -76,7 +81,7 @@ static void linger_run(struct work *work)
 
 	if (atomic_load(&m->common.stopping)) {
 		reply(r, ENOTCONN);
-	} else if (request_is_late(r)) {
+	} else if (!has_time(r)) {
 		reply(r, is_going ? EROFS : EBUSY);
 	} else if (is_gone) {
 		request_propose(r, &r->op, create_applied);
@@ -147,7 +152,7 @@ void registered_file_wait(struct request *r, const void *argument)
 /* EAGAIN: the state had changed since the operation was made from it. */
 static void end_applied(struct request *r, int error)
 {
-	if (error == EAGAIN && !request_is_late(r)) {
+	if (error == EAGAIN && has_time(r)) {
 		registered_file_end(r, NULL);
 	} else {
 		reply(r, error);

@@ -194,7 +194,7 @@ static bool awaits_stores(struct request *r)
 	} else if (!is_mapped || now_ms >= r->busy_ms + LIMIT_WRITE_BACK_MS) {
 		return false;
 	}
-	return !request_is_late(r);
+	return now_ms < r->arrived_ms + r->mount->config.timeout_ms;
 }
 
 /* As for any unlock, the next lock owner must see what was stored in memory maps. */
