@@ -11,7 +11,8 @@
 #include "base/check.h"
 
 /* name is what ps(1) shows, in at most 15 bytes; NULL: the name of the caller's
- * thread. Return 0, or the errno of pthread_create(3). */
+ * thread. It is set before run() begins. Return 0, or the errno of
+ * pthread_create(3). */
 MUST_USE int thread_try_start(pthread_t *thread, const char *name,
 			      void *(*run)(void *), void *context);
 /* The same, but a failure makes the process exit with one line. */

@@ -9,23 +9,20 @@
 
 #include "base/thread.h"
 
-static void *wait_for_mutex(void *mutex)
+enum { NAME_BYTES = 16 };
+
+static void *get_own_name(void *name)
 {
-	pthread_mutex_lock(mutex);
-	pthread_mutex_unlock(mutex);
+	(void)pthread_getname_np(pthread_self(), name, NAME_BYTES);
 	return NULL;
 }
 
 static void assert_named(const char *given, const char *expected)
 {
-	pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 	pthread_t thread;
-	char name[16] = "";
+	char name[NAME_BYTES] = "";
 
-	pthread_mutex_lock(&mutex);
-	thread_start(&thread, given, wait_for_mutex, &mutex);
-	(void)pthread_getname_np(thread, name, sizeof name);
-	pthread_mutex_unlock(&mutex);
+	thread_start(&thread, given, get_own_name, name);
 	pthread_join(thread, NULL);
 	assert_string_equal(name, expected);
 }
@@ -35,13 +32,22 @@ static void a_thread_without_a_name_inherits_one(void **state)
 	(void)state;
 	assert_int_equal(pthread_setname_np(pthread_self(), "raftfs-0.3"), 0);
 	assert_named(NULL, "raftfs-0.3");
-	assert_named("raftfs-timer", "raftfs-timer");
+}
+
+/* In some rounds, the new thread runs before its creator goes on. */
+static void a_thread_has_its_name_from_the_beginning(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 500; i++) {
+		assert_named("raftfs-volumes", "raftfs-volumes");
+	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_thread_without_a_name_inherits_one),
+		cmocka_unit_test(a_thread_has_its_name_from_the_beginning),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
