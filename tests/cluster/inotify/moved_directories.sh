@@ -10,7 +10,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 
 guard_begin 3
-NODE_OPTIONS+=" --timeout $DEADLINE --session-timeout 1h"
+# A replaced directory is emptied only after keep-alives, which a longer session would delay.
+NODE_OPTIONS+=" --timeout $DEADLINE --session-timeout 60"
 node_launch 1
 node_launch 2
 node_launch 3 --inotify off
