@@ -32,6 +32,9 @@
  *        made as a leader and does not know to be committed. For
  *        ACKED_INDEX_WAIT_MS after its start, or until it follows a leader and
  *        has that entry, the receiver votes only for logs that reach it.
+ *   AI7  While a node has a suspect (divergence.c), its elections disregard what
+ *        only the suspect has named. A log must still reach the furthest acked
+ *        index that another node has named, or that was saved before the start.
  *
  * AI3 never blames a node that has lost nothing. Entries and term are durable
  * before the node acknowledges them. Only the leader of a later term can cut
@@ -77,6 +80,12 @@
  * wait for. If members have joined since, they try to connect to it. So the
  * node stands only after ACKED_INDEX_LONE_MS, and the first greeting tells it
  * that it has gone back.
+ *
+ * AI7 is for a node whose clone has acknowledged entries behind a partition.
+ * Only the suspect has these entries, and it gets no vote (divergence.c, DV2),
+ * so AI3 would allow no leader at all. There are two histories already, and one
+ * must give way. The node still counts as having gone back, so it avoids the
+ * terms in which its clone may have voted.
  *
  * These cases are not covered:
  *   - All members that know of an acknowledgment are gone for good, or have
@@ -364,10 +373,51 @@ struct raft_pos acked_index_lost(const struct raft *r)
 	return lost_after(r, runs_last_pos(&r->runs));
 }
 
-void acked_index_hear(struct raft *r, const struct raft_acked_index *acked)
+/* AI7. The only voter is excepted, because it would lead without any majority
+ * having chosen its history. */
+static bool is_disregarded(const struct raft *r, raft_id id)
+{
+	return id != 0 && id == r->divergence.suspect &&
+	       !members_is_lone_voter(r);
+}
+
+/* The position that a log must reach to get this node's vote (AI3, AI7). */
+static struct raft_pos required(const struct raft *r)
+{
+	const struct acked_indexes *n = &r->acked_indexes;
+	struct raft_pos lost = acked_index_lost(r);
+
+	return is_disregarded(r, n->source) && is_before(n->of_others, lost)
+		       ? n->of_others
+		       : lost;
+}
+
+/* `from` names pos as this node's acked index, which is not stored yet. */
+static void note_source(struct raft *r, raft_id from, struct raft_pos pos)
+{
+	struct acked_indexes *n = &r->acked_indexes;
+	struct raft_pos known = stored(r, r->config.self).pos;
+
+	if (from == n->source) {
+		return;
+	}
+	if (is_before(known, pos)) {
+		n->source = from;
+		n->of_others = later(n->of_others, known);
+	} else {
+		n->of_others = later(n->of_others, pos);
+	}
+}
+
+void acked_index_hear(struct raft *r, raft_id from,
+		      const struct raft_acked_index *acked)
 {
 	struct raft_acked_index heard = *acked;
+	struct raft_pos needed;
 
+	if (heard.id == r->config.self && heard.pos.index != 0) {
+		note_source(r, from, heard.pos);
+	}
 	/* A further acked index replaces the one that shows a known loss. It
 	 * must show the loss too, even if its term is from before this start. */
 	if (heard.id == r->config.self && has_known_loss(r) &&
@@ -379,7 +429,9 @@ void acked_index_hear(struct raft *r, const struct raft_acked_index *acked)
 	 * of a machine can be restored together with its disk. Such a leader
 	 * would append entries that contradict what it had appended in the same
 	 * term. */
-	if (r->role != RAFT_FOLLOWER && acked_index_lost(r).index != 0) {
+	needed = r->role == RAFT_LEADER ? acked_index_lost(r) : required(r);
+	if (r->role != RAFT_FOLLOWER &&
+	    is_before(runs_last_pos(&r->runs), needed)) {
 		election_follow(r, r->hard.term, 0, RAFT_BECAUSE_WENT_BACK);
 	}
 }
@@ -397,7 +449,7 @@ void acked_index_greet(struct raft *r, raft_id peer,
 	if (g->term > r->acked_indexes.term) {
 		r->acked_indexes.term = g->term;
 	}
-	acked_index_hear(r, &g->acked_index);
+	acked_index_hear(r, peer, &g->acked_index);
 }
 
 /* The cluster has gone on without these entries (divergence.c), so no log may
@@ -457,13 +509,13 @@ static bool reaches(const struct raft *r, struct raft_pos pos)
 {
 	uint32_t i;
 
-	if (is_before(pos, acked_index_lost(r))) {
+	if (is_before(pos, required(r))) {
 		return false;
 	}
 	for (i = 0; r->now < waits_until(r) && i < r->peer_count; i++) {
 		const struct raft_progress *p = &r->peer[i];
 
-		if (is_other_voter(r, p) &&
+		if (is_other_voter(r, p) && !is_disregarded(r, p->id) &&
 		    is_before(pos, is_doubtful(r) ? p->end : p->open_offer)) {
 			return false;
 		}
@@ -503,6 +555,12 @@ bool acked_index_may_answer(const struct raft *r)
 
 raft_term acked_index_forgotten_term(const struct raft *r)
 {
+	raft_term lost = acked_index_lost(r).term;
+
+	/* Under AI7, a candidate's log does not prove that it is past this term. */
+	if (r->divergence.suspect != 0 && lost > r->acked_indexes.term) {
+		return lost;
+	}
 	return is_doubtful(r) ? r->acked_indexes.term : 0;
 }
 

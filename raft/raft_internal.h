@@ -108,6 +108,11 @@ struct acked_indexes {
 	struct raft_pos held; /* the furthest end of the log since the start */
 	raft_term term;	      /* the highest of the terms in greetings */
 	struct raft_pos open_offer; /* when this node last stepped down */
+	/* Who first named this node's own acked index (0: its disk), and the
+	 * furthest one from any other source. That is enough for AI7, because a
+	 * node has only one suspect. */
+	raft_id source;
+	struct raft_pos of_others;
 	bool old;      /* raft_boot.old: votes may have been forgotten */
 	raft_ms until; /* end of the wait for missing voters; 0: it is over */
 };
@@ -362,7 +367,8 @@ void repair_heard(struct raft *r, struct raft_progress *p, uint64_t repair);
 void acked_index_init(struct raft *r, const struct raft_boot *boot);
 /* Add an acked index to the message if its kind has one. */
 void acked_index_attach(struct raft *r, struct raft_msg *m);
-void acked_index_hear(struct raft *r, const struct raft_acked_index *acked);
+void acked_index_hear(struct raft *r, raft_id from,
+		      const struct raft_acked_index *acked);
 void acked_index_greet(struct raft *r, raft_id peer,
 		       const struct raft_greeting *g);
 /* A node that has diverged has this acked index for this node. */

@@ -234,7 +234,8 @@ static void on_recv(struct raft *r, const struct raft_event *ev)
 		r->counters.messages_ignored++;
 		return;
 	}
-	acked_index_hear(r, &m->acked_index); /* it may change the answer */
+	/* This may change the answer. */
+	acked_index_hear(r, m->from, &m->acked_index);
 	/* The term of a pre-vote does not exist yet. */
 	if (m->kind == RAFT_PREVOTE) {
 		election_on_prevote(r, m);

@@ -234,6 +234,8 @@ static void settle_acked_indexes(struct raft *r, const struct bounds *bounds,
 		return;
 	}
 	sort_acked_indexes(n);
+	n->source = 0; /* only for AI7, which needs two histories */
+	n->of_others = (struct raft_pos){0};
 	if (!bounds->recent) { /* an old disk makes no use of it */
 		n->open_offer = (struct raft_pos){0};
 	}

@@ -319,12 +319,23 @@ static bool has_own_tail(const struct node *n, const struct peer *p)
 	       p->greeted.followed == raft_term_at(n->core, n->raft.last);
 }
 
+/* RS7: can raft/divergence.c decide between this node's history and another? */
+static bool can_diverge(const struct node *n)
+{
+	return n->configs.now.level >= LEVEL_DIVERGENCE &&
+	       atomic_load(&n->repair.has_other_voters);
+}
+
 enum restored_lead restored_lead(struct node *n, const struct raft_event *ev)
 {
 	raft_id id = sender_of(ev);
 	struct peer *p = id != 0 ? peers_by_id(n, id) : NULL;
 	struct raft_peer_status sender;
 
+	if (p != NULL && id == n->raft.suspect && can_diverge(n) &&
+	    (n->raft.role == RAFT_LEADER || has_own_tail(n, p))) {
+		return RESTORED_LEADS_OTHERS;
+	}
 	if (n->raft.role != RAFT_LEADER) {
 		return has_own_tail(n, p) ? RESTORED_LEADS : RESTORED_FOLLOWS;
 	}
@@ -334,8 +345,7 @@ enum restored_lead restored_lead(struct node *n, const struct raft_event *ev)
 	if (p != NULL && sender.match != 0) {
 		p->greeted.followed = n->raft.term;
 	}
-	if (sender.match == 0 && n->configs.now.level >= LEVEL_DIVERGENCE &&
-	    atomic_load(&n->repair.has_other_voters) &&
+	if (sender.match == 0 && can_diverge(n) &&
 	    raft_term_at(n->core, n->raft.commit) == n->raft.term) {
 		return RESTORED_LEADS_OTHERS;
 	}

@@ -43,6 +43,8 @@
  *        leader only resigns, and raft/divergence.c finds out which side has
  *        diverged. Until then it takes any snapshot for a contradiction. This
  *        needs LEVEL_DIVERGENCE.
+ *        The same holds if it learns of the loss from its suspect, which may have
+ *        gone on with a clone. A repair would take away the deciding vote.
  *   RS8  A leader whose memory was restored may resign before it reaches a peer.
  *        RS5 applies to it as long as its log ends in its own uncommitted entries,
  *        if it learns of the loss from a member that had followed it.

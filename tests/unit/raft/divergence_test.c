@@ -217,6 +217,104 @@ static void what_only_a_diverged_node_has_is_not_waited_for(void **state)
 	assert_int_equal(single_core_status(&s).lost.index, 0);
 }
 
+/* --- After a clone of this node has followed node 2 (acked_index.c, AI7) --- */
+
+static void name_loss(raft_id peer, struct raft_pos pos)
+{
+	struct raft_event ev = {.kind = RAFT_EV_LINK,
+				.link = {.peer = peer, .up = true}};
+
+	ev.link.greeting = (struct raft_greeting){
+		.term = 2, .acked_index = {1, pos.term, pos}};
+	if (peer == 2) {
+		ev.link.greeting.last = pos;
+	}
+	single_core_step(&s, ev);
+}
+
+static void suspect_node_2(void)
+{
+	single_core_recv(&s, heartbeat(POS(3, 3), 3));
+	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
+}
+
+static bool helps_node_3(raft_term term, struct raft_pos pos)
+{
+	struct raft_msg m = {
+		.kind = RAFT_PREVOTE, .from = 3, .term = term, .pos = pos};
+
+	single_core_recv(&s, m);
+	return !single_core_sent(&s, RAFT_PREVOTE_REPLY, 3, 0)->send.reject;
+}
+
+static void a_loss_that_only_the_suspect_names_costs_no_vote(void **state)
+{
+	(void)state;
+	name_loss(3, POS(2, 5));
+	name_loss(2, POS(3, 8));
+	name_loss(2, POS(3, 9));
+	single_core_clock(&s, s.config.election_ms);
+	assert_false(helps_node_3(4, POS(2, 5)));
+
+	suspect_node_2();
+	assert_true(helps_node_3(4, POS(2, 5)));
+	/* The clone may have voted in term 3. */
+	assert_false(helps_node_3(3, POS(2, 5)));
+}
+
+static void the_original_of_a_clone_can_be_elected(void **state)
+{
+	struct raft_msg grant = {
+		.kind = RAFT_PREVOTE_REPLY, .from = 3, .term = 4};
+	(void)state;
+
+	name_loss(3, POS(2, 4));
+	name_loss(2, POS(3, 9));
+	suspect_node_2();
+	single_core_recv(&s, grant);
+	single_core_save_newest(&s);
+	grant.kind = RAFT_VOTE_REPLY;
+	single_core_recv(&s, grant);
+	name_loss(2, POS(3, 9));
+	assert_int_equal(single_core_status(&s).role, RAFT_LEADER);
+	assert_int_equal(single_core_status(&s).term, 4);
+}
+
+static void THEN_IT_REQUIRES_ENTRY_7(void)
+{
+	suspect_node_2();
+	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
+	assert_false(helps_node_3(4, POS(2, 6)));
+	assert_true(helps_node_3(4, POS(2, 7)));
+}
+
+static void a_loss_that_another_node_named_before_counts(void **state)
+{
+	(void)state;
+	name_loss(3, POS(2, 7));
+	name_loss(2, POS(3, 9));
+	THEN_IT_REQUIRES_ENTRY_7();
+}
+
+static void a_loss_that_another_node_names_later_counts(void **state)
+{
+	(void)state;
+	name_loss(2, POS(3, 9));
+	name_loss(3, POS(2, 7));
+	THEN_IT_REQUIRES_ENTRY_7();
+}
+
+static void the_only_voter_does_not_disregard_its_suspect(void **state)
+{
+	(void)state;
+	single_core_deinit(&s);
+	single_core_init(&s, 1, 2, 4, LOG(1, 2, 2, 2, 2));
+	name_loss(2, POS(3, 9));
+	suspect_node_2();
+	single_core_clock(&s, 60000);
+	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
+}
+
 #define TEST(name)                                                             \
 	cmocka_unit_test_setup_teardown(name, GIVEN_FOLLOWER, teardown)
 
@@ -235,6 +333,11 @@ int main(void)
 		TEST(a_node_with_another_leader_keeps_it),
 		TEST(what_either_has_not_committed_is_no_contradiction),
 		TEST(what_only_a_diverged_node_has_is_not_waited_for),
+		TEST(a_loss_that_only_the_suspect_names_costs_no_vote),
+		TEST(the_original_of_a_clone_can_be_elected),
+		TEST(a_loss_that_another_node_named_before_counts),
+		TEST(a_loss_that_another_node_names_later_counts),
+		TEST(the_only_voter_does_not_disregard_its_suspect),
 	};
 
 	return cmocka_run_group_tests_name("raft/divergence", tests, NULL,

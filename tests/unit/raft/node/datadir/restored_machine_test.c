@@ -16,6 +16,7 @@
 #include "raft/node/node_internal.h"
 #include "raft/raft_internal.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
+#include "tests/unit/raft/single_core.h"
 
 /* The cluster is n1 to n4, all stopped; the fifth is a copy of n4. */
 static void GIVEN_COPY(struct fixture *fixture)
@@ -119,6 +120,29 @@ static void only_a_late_refusal_ends_a_copy(void **state)
 	assert_non_null(strstr(n.ending.failure, "is a copy"));
 }
 
+/* Node 2 has followed this leader, and has then gone on with its clone. */
+static void a_suspect_sends_no_leader_into_a_repair(void **state)
+{
+	static struct single_core s;
+	static struct node n;
+	static struct peer p = {.member.id = 2};
+	const struct raft_event ev = {.kind = RAFT_EV_LINK, .link.peer = 2};
+	(void)state;
+
+	single_core_init_leader(&s);
+	n.core = s.core;
+	n.raft = single_core_status(&s);
+	n.links.peers[n.links.peer_count++] = &p;
+	n.configs.now.level = LEVEL_DIVERGENCE;
+	n.repair.has_other_voters = true;
+	n.raft.suspect = 3;
+	assert_int_equal(restored_lead(&n, &ev), RESTORED_LEADS);
+
+	n.raft.suspect = 2;
+	assert_int_equal(restored_lead(&n, &ev), RESTORED_LEADS_OTHERS);
+	single_core_deinit(&s);
+}
+
 enum { LONG_AGO_S = 1000 };
 
 /* Return the time in the file `notes` of k. Set it first, unless set_s is 0. */
@@ -177,6 +201,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		FIXTURE_TEST(GIVEN_FIVE, one_of_two_copies_goes_on),
 		cmocka_unit_test(only_a_late_refusal_ends_a_copy),
+		cmocka_unit_test(a_suspect_sends_no_leader_into_a_repair),
 		FIXTURE_TEST(GIVEN_FIVE, a_disk_stays_old_while_its_node_waits),
 	};
 
