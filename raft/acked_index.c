@@ -68,7 +68,7 @@
  * power cut. So a node that has gone back, or whose disk was old, waits: it
  * votes only once all voters have connected. Until it follows a leader and its
  * own log reaches all of theirs, it then votes only for a log that does. After
- * ACKED_INDEX_WAIT_MS it no longer waits, because voters may never come back.
+ * ACKED_INDEX_OLD_MS it no longer waits, because voters may never come back.
  *
  * A node may have committed an entry early, and its acknowledgment may be lost.
  * No acked index covers that entry. To record each offer as acknowledged would
@@ -102,7 +102,7 @@
  *   - A former leader is paused for longer than AI5 lasts, and then connects to
  *     the node before a voter that knows of the new leader does.
  *   - The node has forgotten a vote, and no member that knows of its term
- *     connects within ACKED_INDEX_WAIT_MS. It may then vote again in that term.
+ *     connects within ACKED_INDEX_OLD_MS. It may then vote again in that term.
  *
  * Acked indexes do not restrict a node that has lost nothing, so for such a
  * node they may be saved late or be lost. A node of release 0.1.0 ignores acked
@@ -472,14 +472,25 @@ static bool is_doubtful(const struct raft *r)
 	return r->acked_indexes.old || acked_index_lost(r).index != 0;
 }
 
+static raft_ms wait_ms(const struct raft *r)
+{
+	if (members_is_lone_voter(r)) {
+		return ACKED_INDEX_LONE_MS;
+	}
+	/* What a node under repair lacks says nothing about its disk's age. */
+	if (r->acked_indexes.old || (is_doubtful(r) && !repair_is_on(r))) {
+		return ACKED_INDEX_OLD_MS;
+	}
+	return ACKED_INDEX_WAIT_MS;
+}
+
 /* The end of the wait for missing voters. 0: it ended when a leader was
  * known. */
 static raft_ms waits_until(const struct raft *r)
 {
-	return members_is_lone_voter(r) && r->acked_indexes.until != 0
-		       ? r->acked_indexes.until - ACKED_INDEX_WAIT_MS +
-				 ACKED_INDEX_LONE_MS
-		       : r->acked_indexes.until;
+	raft_ms until = r->acked_indexes.until;
+
+	return until != 0 ? until - ACKED_INDEX_WAIT_MS + wait_ms(r) : 0;
 }
 
 /* Does this node wait for missing voters? */
@@ -521,6 +532,12 @@ static bool reaches(const struct raft *r, struct raft_pos pos)
 		}
 	}
 	return true;
+}
+
+bool acked_index_awaits_voters(const struct raft *r)
+{
+	return is_waiting(r) && wait_ms(r) == ACKED_INDEX_OLD_MS &&
+	       members_is_voter(r) && !acked_index_may_stand(r);
 }
 
 /* A leader's message alone proves nothing. It may have been delayed until after

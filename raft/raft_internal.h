@@ -93,8 +93,11 @@ struct transfer {
 /* --- What members have acknowledged (acked_index.c) ----------------------- */
 
 enum {
-	/* How long missing voters are waited for. */
+	/* How long an open offer binds a node after a normal restart (AI6). */
 	ACKED_INDEX_WAIT_MS = 10000,
+	/* How long a node whose disk may be old waits for missing voters. A VPN
+	 * may come up long after its machine. */
+	ACKED_INDEX_OLD_MS = 60000,
 	/* How long the only voter waits for members that it may have forgotten.
 	 * Such members try to connect every 4 s or more often, even if the
 	 * machine was down. */
@@ -114,7 +117,7 @@ struct acked_indexes {
 	raft_id source;
 	struct raft_pos of_others;
 	bool old;      /* raft_boot.old: votes may have been forgotten */
-	raft_ms until; /* end of the wait for missing voters; 0: it is over */
+	raft_ms until; /* start + ACKED_INDEX_WAIT_MS; 0: all waits are over */
 };
 
 /* --- Committed entries that contradict each other (divergence.c) ---------- */
@@ -384,6 +387,7 @@ struct raft_pos acked_index_lost(const struct raft *r);
 /* This node grants no (pre-)vote for this term or an earlier one, because it
  * may have forgotten what it promised there. 0: it has forgotten nothing. */
 raft_term acked_index_forgotten_term(const struct raft *r);
+bool acked_index_awaits_voters(const struct raft *r);
 bool acked_index_is_disk_current(const struct raft *r);
 /* May this node answer a leader (acked_index.c, AI5)? */
 bool acked_index_may_answer(const struct raft *r);

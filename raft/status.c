@@ -92,6 +92,7 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->repair_target = r->repair_target;
 	status->lost = acked_index_lost(r);
 	status->is_disk_current = acked_index_is_disk_current(r);
+	status->awaits_voters = acked_index_awaits_voters(r);
 	status->suspect = r->divergence.suspect;
 	status->has_diverged = r->divergence.is_certain;
 	status->counters = r->counters;

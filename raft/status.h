@@ -104,6 +104,9 @@ struct raft_status {
 	/* The driver may record that the disk is in use, so that the next start
 	 * does not take it for old (raft_boot.old). */
 	bool is_disk_current;
+	/* The disk may be old, so the node still waits for the other voters, or
+	 * for their entries, before it takes full part in elections. */
+	bool awaits_voters;
 	/* The node whose committed entries contradict this one's; 0: none is
 	 * known. If has_diverged, this node is in the minority and takes part
 	 * in nothing any more (divergence.c). */

@@ -175,6 +175,12 @@ static void describe_quorum(struct node *n, struct buffer *out)
 		describe_repairs(n, voters, out);
 	} else if (restored_explain(n, out)) {
 		return;
+	} else if (2 * heard > voters && heard < voters &&
+		   raft->awaits_voters) {
+		buffer_printf(out,
+			      "no quorum: this node's disk may be old, so it "
+			      "waits up to 60 s for the missing voters");
+		describe_missing(n, out);
 	} else if (2 * heard > voters) {
 		buffer_printf(out,
 			      "no quorum: no leader elected yet, %zu of %zu "

@@ -7,6 +7,8 @@
 #include "tests/sim/quorums.h"
 
 enum { RECOVERY_LIMIT_MS = 60000, ERASURE_WAIT_MS = 30000, LOOK_MS = 20 };
+/* An old disk waits for 60 s, of which RECOVERY_LIMIT_MS allows for 10. */
+enum { OLD_DISK_GRACE_MS = 50000 };
 
 static struct sim_random *r(void)
 {
@@ -234,6 +236,22 @@ static uint64_t slow_scans_ns(uint64_t earlier_repairs)
 	       sim.plan.verify_rate;
 }
 
+/* Does a healed node without a leader wait for voters because its disk may be old
+ * (raft/acked_index.c)? */
+static bool is_voter_awaited(void)
+{
+	bool waits = false;
+	struct raft_status status;
+
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		if (sim.healed[i] && sim_core(i) != NULL) {
+			raft_status(sim_core(i), &status);
+			waits |= status.awaits_voters && status.leader == 0;
+		}
+	}
+	return waits;
+}
+
 void recovery_await(void)
 {
 	const struct sim_oracle *oracle = sim.options.oracle;
@@ -245,16 +263,19 @@ void recovery_await(void)
 			? sim.counts[SIM_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS
 			: 0;
 	uint64_t earlier_repairs = sim.counts[SIM_DISCARDS_BY_VERDICT];
-	uint64_t grace_ns = 0;
+	uint64_t grace_ns = 0, waited_ms = 0;
 	struct buffer problem = {0};
 	bool is_done = false;
 
 	while (!is_done) {
+		if (waited_ms < OLD_DISK_GRACE_MS && is_voter_awaited()) {
+			waited_ms += LOOK_MS;
+		}
 		if (sim.now > limit && grace_ns == 0 && oracle != NULL &&
 		    oracle->grace_ns != NULL) {
 			grace_ns = MIN(oracle->grace_ns(), jumps_ns);
 		}
-		if (sim.now > limit + grace_ns +
+		if (sim.now > limit + grace_ns + waited_ms * SIM_MS +
 				      slow_scans_ns(earlier_repairs) +
 				      SIM_MS * ERASURE_WAIT_MS *
 					      count_overdue_erasures()) {

@@ -46,6 +46,14 @@ void restored_close(struct node *n)
 	CHECK(pthread_mutex_destroy(&n->restored.file_mutex) == 0);
 }
 
+/* A disk does not grow old while its node runs, even without a leader. Otherwise
+ * a restart in a long outage would begin the wait for all voters. */
+static bool is_aging(const struct acked_index_file *f)
+{
+	return f->written_s != 0 && !is_old(f) &&
+	       wall_s() > f->written_s + OLD_DISK_S / 2;
+}
+
 /* Copy the acked indexes from the core, with the time when the disk was last
  * known to be current. */
 static void take_acked_indexes(struct node *n)
@@ -53,8 +61,9 @@ static void take_acked_indexes(struct node *n)
 	struct restored *r = &n->restored;
 
 	r->next.count = raft_acked_indexes(n->core, r->next.acked_indexes);
-	r->next.current_s =
-		n->raft.is_disk_current ? wall_s() : r->file.written_s;
+	r->next.current_s = n->raft.is_disk_current || is_aging(&r->file)
+				    ? wall_s()
+				    : r->file.written_s;
 }
 
 static bool is_written(const struct restored *r)
@@ -117,8 +126,9 @@ static void save(struct node *n)
 	}
 	r->looked = n->now;
 	take_acked_indexes(n);
-	if (is_written(r) && (!n->raft.is_disk_current ||
-			      n->now - r->saved < ACKED_INDEX_STAMP_MS)) {
+	if (is_written(r) && !is_aging(&r->file) &&
+	    (!n->raft.is_disk_current ||
+	     n->now - r->saved < ACKED_INDEX_STAMP_MS)) {
 		return;
 	}
 	r->saved = n->now;

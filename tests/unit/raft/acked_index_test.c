@@ -269,7 +269,7 @@ static void a_further_acked_index_does_not_hide_a_loss(void **state)
 	boot.now = s.now;
 	s.core = raft_init(s.core, &s.config, &boot);
 	connect(3, (struct raft_greeting){.acked_index = {1, 1, {1, 9}}});
-	single_core_clock(&s, 10000);
+	single_core_clock(&s, 60000);
 	assert_false(is_granted(RAFT_VOTE, 4, POS(1, 4)));
 	assert_false(is_granted(RAFT_VOTE, 5, POS(1, 8)));
 	assert_true(is_granted(RAFT_VOTE, 6, POS(1, 9)));
@@ -371,10 +371,12 @@ static void an_old_disk_goes_on_without_those_who_never_come(void **state)
 
 	given_restart(3, true);
 	connect(2, plain);
-	single_core_clock(&s, 9999);
+	single_core_clock(&s, 59999);
+	assert_true(single_core_status(&s).awaits_voters);
 	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
 	assert_int_equal(raft_deadline(s.core), s.now + 1);
 	single_core_clock(&s, 1);
+	assert_false(single_core_status(&s).awaits_voters);
 	assert_int_equal(single_core_status(&s).role, RAFT_PRECANDIDATE);
 	single_core_deinit(&s);
 }
@@ -386,7 +388,7 @@ static void a_rolled_back_node_waits_for_every_voter(void **state)
 
 	given_restart(3, false);
 	given_acked_index();
-	wait_quiet();
+	single_core_clock(&s, 59999);
 	assert_false(is_granted(RAFT_PREVOTE, 4, (struct raft_pos){3, 9}));
 	connect(3, plain);
 	assert_true(is_granted(RAFT_PREVOTE, 4, (struct raft_pos){3, 9}));
@@ -510,7 +512,7 @@ static void a_disk_stays_old_while_it_could_vote_twice(void **state)
 
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){.term = 4, .last = {4, 4}});
-	single_core_clock(&s, 10000);
+	single_core_clock(&s, 60000);
 	single_core_append(&s, 4, POS(3, 3), 0, LOG(4));
 	assert_int_equal(single_core_status(&s).leader, 2);
 	assert_false(single_core_status(&s).is_disk_current);

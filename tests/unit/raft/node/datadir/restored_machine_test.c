@@ -14,7 +14,7 @@
 #include "base/mem.h"
 #include "raft/log/acked_index_file.h"
 #include "raft/node/node_internal.h"
-#include "raft/raft_internal.h"
+#include "tests/lib/fakes/scaled_clock.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 #include "tests/unit/raft/single_core.h"
 
@@ -175,6 +175,21 @@ static bool is_stamped_after_a_write(void *context)
 	return stamp_of(context, 0) > LONG_AGO_S;
 }
 
+/* Jump over the rest of the wait once the node has followed for three writes of
+ * the file. */
+static bool is_stamped_after_a_jump(void *context)
+{
+	static uint64_t jump_ms;
+
+	if (jump_ms == 0 && fixture_applied(context) > 1) {
+		jump_ms = clock_ms() + 3 * (uint64_t)ACKED_INDEX_SAVE_MS;
+	} else if (jump_ms != 0 && clock_ms() >= jump_ms) {
+		jump_ms = UINT64_MAX;
+		scaled_clock_advance(60000);
+	}
+	return is_stamped_after_a_write(context);
+}
+
 /* n4 follows a leader, but never meets n5. */
 static void a_disk_stays_old_while_its_node_waits(void **state)
 {
@@ -192,8 +207,54 @@ static void a_disk_stays_old_while_its_node_waits(void **state)
 	started_ms = clock_ms();
 	fixture_start(old);
 
-	assert_true(fixture_await_until(is_stamped_after_a_write, old));
-	assert_true(clock_ms() - started_ms >= ACKED_INDEX_WAIT_MS);
+	assert_true(fixture_await_until(is_stamped_after_a_jump, old));
+	assert_true(clock_ms() - started_ms >= 60000);
+}
+
+static bool names_the_wait(const struct node_status *status, uint64_t unused)
+{
+	(void)unused;
+	return strstr(status->waiting, "may be old, so it waits up to 60 s for "
+				       "the missing voters; n4: ") != NULL;
+}
+
+static void GIVEN_ALL_STOPPED(struct fixture *fixture)
+{
+	(void)GIVEN_CLUSTER(fixture);
+	fixture_propose(&fixture->nodes[0], 0, 1, 8);
+	assert_all_have(fixture, 1);
+	for (size_t i = 0; i < 5; i++) {
+		fixture_stop(&fixture->nodes[i]);
+	}
+}
+
+static void a_node_says_that_it_waits_for_voters(void **state)
+{
+	struct fixture *fixture = *state;
+
+	GIVEN_ALL_STOPPED(fixture);
+	(void)stamp_of(&fixture->nodes[2], LONG_AGO_S);
+	for (size_t i = 0; i < 3; i++) {
+		fixture_start(&fixture->nodes[i]);
+	}
+	assert_true(
+		fixture_await_status(&fixture->nodes[2], names_the_wait, 0));
+}
+
+static bool is_stamp_recent(void *context)
+{
+	return stamp_of(context, 0) + 100 > clock_wall_ns() / 1000000000;
+}
+
+static void a_disk_does_not_grow_old_in_an_outage(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *alone = &fixture->nodes[0];
+
+	GIVEN_ALL_STOPPED(fixture);
+	(void)stamp_of(alone, clock_wall_ns() / 1000000000 - 160);
+	fixture_start(alone);
+	assert_true(fixture_await_until(is_stamp_recent, alone));
 }
 
 int main(void)
@@ -203,6 +264,8 @@ int main(void)
 		cmocka_unit_test(only_a_late_refusal_ends_a_copy),
 		cmocka_unit_test(a_suspect_sends_no_leader_into_a_repair),
 		FIXTURE_TEST(GIVEN_FIVE, a_disk_stays_old_while_its_node_waits),
+		FIXTURE_TEST(GIVEN_FIVE, a_node_says_that_it_waits_for_voters),
+		FIXTURE_TEST(GIVEN_FIVE, a_disk_does_not_grow_old_in_an_outage),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/restored_machine",
