@@ -269,6 +269,27 @@ def an_open_that_loses_a_race_obeys_the_mode(directory, mode, user, error):
     expect("the content", (here / "f").read_bytes(), OLD if error else b"")
 
 
+# --- The caller's rights depend on a read that fails ---------------------------
+
+
+def a_change_fails_if_its_rights_cannot_be_read(directory, name):
+    """The caller owns the setgid file, but is not in its group."""
+    failures = 0
+    for nth in itertools.count(1):
+        with example(NODE / directory / str(nth)) as fd:
+            os.chown(fd, 1, 1)
+            os.chmod(fd, 0o2666)
+            with failing(FAULTS.reads, nth, 1):
+                outcome = Call(as_user, 1, 2, CALLS[name], fd).outcome()
+                was_hit = FAULTS.reads.count >= FAULTS.reads.first
+            expect(f"setgid stays, if read {nth} fails",
+                   os.fstat(fd).st_mode & 0o2000 != 0, outcome == "EIO")
+        failures += outcome == "EIO"
+        if not was_hit:
+            break
+    expect("the call has failed", failures > 0, True)
+
+
 # --- Arguments that are refused or corrected -----------------------------------
 
 
@@ -301,6 +322,7 @@ play_all({
             ("660", (2, 1), None), ("626", (2, 1), "EACCES"),
             ("606", (2, 2), None), ("664", (2, 2), "EACCES"),
             ("666", (0, 0), None), ("600", (0, 0), "EACCES")]),
+        *((a_change_fails_if_its_rights_cannot_be_read, name) for name in ("chmod", "write")),
         a_time_out_of_range_becomes_the_nearest_one, a_whiteout_is_refused,
         status_files_are_only_read,
     ],

@@ -129,7 +129,7 @@ void whole_file_replace(struct request *r, const void *argument)
 			       .data = buffer_bytes(&r->text),
 			       .if_version = replace.version,
 			       .fence = ops_fence(r)};
-	r->op.flags |= privileges_flags(r->req, r->ino);
+	r->op.flags |= privileges_flags(r, r->ino);
 	r->proposal.bypasses_kernel = true;
 	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, replace_passed);
 }

@@ -289,7 +289,7 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 	if (!fi->writepage) {
 		/* Without a page cache, the kernel leaves this to the
 		 * daemon. */
-		r->op.flags |= privileges_flags(req, ino);
+		r->op.flags |= privileges_flags(r, ino);
 	}
 	if (is_later_piece(r)) {
 		queue_piece(r);

@@ -220,7 +220,7 @@ static void change_allowed(struct request *r, int error)
 		return;
 	}
 	if (r->op.flags & FS_KILLPRIV) {
-		r->op.caller_gid = privileges_caller_gid(r->req, r->ino);
+		r->op.caller_gid = privileges_caller_gid(r, r->ino);
 	}
 	redundant_change_skip_or_propose(r, request_reply_error);
 }

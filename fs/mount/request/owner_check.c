@@ -82,14 +82,22 @@ static bool sets_foreign_setgid(const struct request *r,
 	       !caller_rights_may_keep_setgid(r->req, attr);
 }
 
-/* If the file cannot be read, the commit reports why. */
+/* If the file is gone, the commit reports that. If only this node cannot read it,
+ * the others would apply the change unchecked. */
 static void conclude(struct request *r, int error)
 {
 	pid_t caller = fuse_req_ctx(r->req)->pid;
 	struct fs_attr attr;
+	int rc;
 
-	if (error == 0 &&
-	    fs_getattr(kv_newest(r->mount->kv), r->ino, &attr) == 0) {
+	if (error != 0) {
+		r->owner_checked(r, error);
+		return;
+	}
+	rc = fs_getattr(kv_newest(r->mount->kv), r->ino, &attr);
+	if (rc != 0) {
+		error = rc == -ESTALE ? 0 : EIO;
+	} else {
 		error = judge(r, &attr);
 		if (error != 0 && caller_is_hidden(caller)) {
 			error = 0;

@@ -3,33 +3,47 @@
 
 #include "fs/mount/request/caller_rights.h"
 
-static bool has_setgid(fuse_req_t req, uint64_t ino, struct fs_attr *attr)
+static bool has_setgid(fuse_req_t req, uint64_t ino, struct fs_attr *attr,
+		       bool *is_unreadable)
 {
-	return fs_getattr(kv_newest(mount_of(req)->kv), ino, attr) == 0 &&
-	       (attr->mode & S_ISGID) != 0;
+	int rc = fs_getattr(kv_newest(mount_of(req)->kv), ino, attr);
+
+	*is_unreadable |= rc != 0 && rc != -ESTALE;
+	return rc == 0 && (attr->mode & S_ISGID) != 0;
 }
 
-uint32_t privileges_flags(fuse_req_t req, uint64_t ino)
+static bool clears_setgid(fuse_req_t req, uint64_t ino, bool *is_unreadable)
 {
 	struct fs_attr attr;
 
-	if (fuse_req_ctx(req)->uid == 0) {
-		return 0;
-	}
-	if (kv_level(mount_of(req)->kv) >= FS_LEVEL_KILL_SETGID &&
-	    has_setgid(req, ino, &attr) && !S_ISDIR(attr.mode) &&
-	    !caller_rights_may_keep_setgid(req, &attr)) {
+	return fuse_req_ctx(req)->uid != 0 &&
+	       kv_level(mount_of(req)->kv) >= FS_LEVEL_KILL_SETGID &&
+	       has_setgid(req, ino, &attr, is_unreadable) &&
+	       !S_ISDIR(attr.mode) &&
+	       !caller_rights_may_keep_setgid(req, &attr);
+}
+
+bool privileges_may_clear_setgid(fuse_req_t req, uint64_t ino)
+{
+	bool is_unreadable = false;
+
+	return clears_setgid(req, ino, &is_unreadable) || is_unreadable;
+}
+
+uint32_t privileges_flags(struct request *r, uint64_t ino)
+{
+	if (clears_setgid(r->req, ino, &r->proposal.is_unchecked)) {
 		return FS_KILLPRIV | FS_KILL_SETGID;
 	}
-	return FS_KILLPRIV;
+	return fuse_req_ctx(r->req)->uid != 0 ? FS_KILLPRIV : 0;
 }
 
-gid_t privileges_caller_gid(fuse_req_t req, uint64_t ino)
+gid_t privileges_caller_gid(struct request *r, uint64_t ino)
 {
 	struct fs_attr attr;
 
-	return has_setgid(req, ino, &attr) &&
-			       caller_rights_may_keep_setgid(req, &attr)
+	return has_setgid(r->req, ino, &attr, &r->proposal.is_unchecked) &&
+			       caller_rights_may_keep_setgid(r->req, &attr)
 		       ? attr.gid
-		       : fuse_req_ctx(req)->gid;
+		       : fuse_req_ctx(r->req)->gid;
 }

@@ -11,10 +11,15 @@
 
 #include "fs/mount/request/request.h"
 
+/* Would a change of the content of ino clear setgid? True also if that is unknown. */
+bool privileges_may_clear_setgid(fuse_req_t req, uint64_t ino);
+
+/* If the next two cannot read ino, the proposal of r fails with EIO. */
+
 /* Return the fs_op.flags for a change of the content of ino. Root keeps both bits. */
-uint32_t privileges_flags(fuse_req_t req, uint64_t ino);
+uint32_t privileges_flags(struct request *r, uint64_t ino);
 /* Return fs_op.caller_gid for a new access ACL of ino. Like chmod, that clears setgid
  * unless the caller is in the group of the file, or has CAP_FSETID over it. */
-gid_t privileges_caller_gid(fuse_req_t req, uint64_t ino);
+gid_t privileges_caller_gid(struct request *r, uint64_t ino);
 
 #endif
