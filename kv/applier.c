@@ -214,7 +214,7 @@ static size_t apply_all(struct kv *kv, struct entry **entries, size_t count,
 	size_t done = 0;
 
 	/* The index differs if the batch before these entries was given up. */
-	while (done < count &&
+	while (done < count && !kv->repair_turn.is_awaited &&
 	       entries[done]->index == kv->applier.applied.index + 1) {
 		size_t bytes;
 		size_t part = applier_batch(&kv->applier, entries + done,

@@ -99,6 +99,7 @@ static void kv_free(struct kv *kv)
 	kv_read_lease_deinit(&kv->read_lease);
 	usage_scan_deinit(&kv->usage);
 	verifier_deinit(kv);
+	buffer_deinit(&kv->repair_turn.members);
 	keepalives_reset(&kv->keepalives);
 	if (kv->store != NULL) {
 		kv->store->ops->close(kv->store);
@@ -187,6 +188,7 @@ static void stop_threads(struct kv *kv)
 
 static int start_node(struct kv *kv)
 {
+	const struct repair_turn *turn = &kv->repair_turn;
 	struct node_state state = {.applied = kv->applier.applied.index};
 	struct buffer members = {0};
 	int rc = membership_load(&kv->store->reader, &state.members_index,
@@ -194,6 +196,11 @@ static int start_node(struct kv *kv)
 
 	if (rc == 0) {
 		state.members = buffer_bytes(&members);
+		if (turn->is_awaited) {
+			state.applied = turn->applied;
+			state.members = buffer_bytes(&turn->members);
+			state.members_index = turn->members_index;
+		}
 		kv_read_lease_start(kv);
 		rc = node_start(kv->node, &state);
 	}
@@ -251,7 +258,23 @@ static int open_directory(struct kv *kv, struct buffer *problem)
 	return STATUS_IO;
 }
 
-/* *damaged is set if the data is damaged and a repair has been requested. */
+static int load(struct kv *kv, bool repair, bool *damaged,
+		struct buffer *problem)
+{
+	int rc = kv_set_aside(kv, problem);
+
+	if (rc != 0) {
+		return rc;
+	}
+	if (repair) {
+		repair_turn_load(kv);
+	}
+	rc = kv_load(kv, problem);
+	*damaged = rc == STATUS_CORRUPT && kv_record_damage(kv, problem);
+	return rc;
+}
+
+/* *damaged is set if the data is damaged, and that has been recorded. */
 static int prepare(const struct kv_config *config,
 		   const struct kv_backend *backend, bool repair,
 		   struct kv **prepared, bool *damaged, struct buffer *problem)
@@ -297,13 +320,7 @@ static int prepare(const struct kv_config *config,
 		rc = open_directory(kv, problem);
 	}
 	if (rc == 0) {
-		rc = kv_set_aside(kv, problem);
-	}
-	if (rc == 0) {
-		rc = kv_load(kv, problem);
-		*damaged = rc == STATUS_CORRUPT &&
-			   node_want_repair(kv->node, buffer_text(problem),
-					    problem) == 0;
+		rc = load(kv, repair, damaged, problem);
 	}
 	if (rc != 0) {
 		if (kv->node != NULL) {
@@ -323,8 +340,10 @@ int kv_prepare(const struct kv_config *config, const struct kv_backend *backend,
 	size_t start = problem->size;
 	int rc = prepare(config, backend, repair, prepared, &damaged, problem);
 
-	/* The next attempt begins the repair, with an empty state. */
-	if (damaged) {
+	/* The next attempt waits for the turn of this node. If it cannot, the one
+	 * after it begins the repair. */
+	for (int i = 0; i < 2 && damaged; i++) {
+		damaged = false;
 		problem->size = start;
 		rc = prepare(config, backend, repair, prepared, &damaged,
 			     problem);
@@ -337,8 +356,9 @@ void kv_drop(struct kv *kv)
 	kv_free(kv);
 }
 
-int kv_open_on(const struct kv_config *config, const struct kv_backend *backend,
-	       struct kv **opened, struct buffer *problem)
+static int open_once(const struct kv_config *config,
+		     const struct kv_backend *backend, struct kv **opened,
+		     struct buffer *problem)
 {
 	struct kv *kv;
 	int rc = check_finished(config->data, problem);
@@ -353,6 +373,9 @@ int kv_open_on(const struct kv_config *config, const struct kv_backend *backend,
 		config->locked(config->context);
 	}
 	kv_continue_session(kv, &config->session_resume);
+	/* A mount that is taken over has calls whose deadlines must be kept. */
+	kv->repair_turn.is_opening = kv->repair_turn.is_awaited &&
+				     config->session_resume.deadline_ms == 0;
 	rc = start(kv, problem);
 	if (rc != 0) {
 		node_forget(kv->node);
@@ -361,6 +384,24 @@ int kv_open_on(const struct kv_config *config, const struct kv_backend *backend,
 	}
 	*opened = kv;
 	return 0;
+}
+
+int kv_open_on(const struct kv_config *config, const struct kv_backend *backend,
+	       struct kv **opened, struct buffer *problem)
+{
+	struct kv_config again = *config;
+	struct kv *kv = NULL;
+	int rc = open_once(config, backend, &kv, problem);
+
+	if (rc == 0 && kv->repair_turn.is_opening && repair_turn_await(kv)) {
+		kv_close(kv);
+		again.locked = NULL;
+		rc = open_once(&again, backend, &kv, problem);
+	}
+	if (rc == 0) {
+		*opened = kv;
+	}
+	return rc;
 }
 
 /* Wait until the end of the session is applied, for a second at most. Lock

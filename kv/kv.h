@@ -128,6 +128,9 @@ void kv_resume(struct kv *kv);
  * previous daemon's until kv_session() is not 0, and that may have been
  * wrong. */
 bool kv_began_under_repair(const struct kv *kv);
+/* Is the state damaged, while the cluster still needs this node's log and vote
+ * (kv/state/repair_turn.h)? That counts as a repair in progress. */
+bool kv_awaits_repair_turn(const struct kv *kv);
 /* Get the id of this node's cluster. False: it has none yet. */
 bool kv_cluster(struct kv *kv, uint8_t cluster[16]);
 /* Does the state have the entries up to index, which an earlier daemon has

@@ -44,6 +44,7 @@
 #include "kv/route.h"
 #include "kv/space.h"
 #include "kv/state/flusher.h"
+#include "kv/state/repair_turn.h"
 #include "kv/state/state_file.h"
 #include "kv/status/clock_skew.h"
 #include "kv/status/cluster_trace.h"
@@ -70,7 +71,8 @@ struct kv_backend {
 	uint64_t flush_entries, flush_ms; /* 0: FLUSHER_ENTRIES, FLUSHER_MS */
 	uint64_t usage_scan_ms;		  /* 0: USAGE_SCAN_MS */
 	uint64_t verify_rate;		  /* a fixed one; 0: as for users */
-	bool trims_heap; /* see base/os/heap_trim.h; not in a simulation */
+	bool trims_heap;      /* see base/os/heap_trim.h; not in a simulation */
+	bool repairs_at_once; /* for simulations: without repair_turn.h */
 };
 
 struct kv {
@@ -121,6 +123,7 @@ struct kv {
 	struct backup_thread backup;
 	struct eraser eraser;
 	struct rollback rollback;
+	struct repair_turn repair_turn;
 
 	pthread_mutex_t lock;
 	/* (lock): all below. */

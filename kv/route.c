@@ -24,13 +24,16 @@ void kv_route_push(struct kv *kv, struct entry *e)
 
 bool kv_route_has_entry(const struct kv *kv, uint64_t now)
 {
-	return kv->route.is_open &&
+	return kv->route.is_open && !kv->repair_turn.is_awaited &&
 	       (kv->route.own_count > 0 || client_session_wants_open(kv, now) ||
 		(kv->has_root && proposals_wanted(&kv->proposals)));
 }
 
 static struct entry *next_entry(struct kv *kv, uint64_t now, size_t bytes_max)
 {
+	if (kv->repair_turn.is_awaited) {
+		return NULL;
+	}
 	if (kv->route.own_count > 0) {
 		struct entry *first = kv->route.own[0];
 

@@ -65,7 +65,8 @@ static void on_repair_wanted(void *context, const char *what)
 {
 	struct daemon *d = context;
 
-	repair_restart(&d->fd_store, &d->daemonize, what);
+	repair_restart(&d->fd_store, &d->daemonize, what,
+		       d->kv != NULL && kv_awaits_repair_turn(d->kv));
 }
 
 /* A start that fails leaves no dead mount. Later the mount stays, so that programs

@@ -84,14 +84,32 @@ static void check_member(const struct kv_status *s, const struct node_member *m,
 			   "%s is being repaired from the others, "
 			   "and does not vote until it is whole",
 			   m->name);
+	} else if (s->awaits_repair_turn[m - s->node.members]) {
+		health_add(h, HEALTH_WARNING, "repair",
+			   "run raftfsctl health there, and look at its disk",
+			   "%s is damaged, and only votes until it can be "
+			   "repaired",
+			   m->name);
 	}
 }
 
 /* --- This node ------------------------------------------------------------ */
 
+static void check_repair_turn(const struct kv_status *s, struct health *h)
+{
+	if (s->repair_obstacle != NULL) {
+		health_add(h, HEALTH_CRITICAL, "repair",
+			   "keep it running, and start the voters that are "
+			   "down; if none is, see DAMAGE in man raftfs",
+			   "this node only votes and serves nothing: its "
+			   "repair waits until %s (%s)",
+			   s->repair_obstacle, s->node.damage);
+	}
+}
+
 static void check_repair(const struct kv_status *s, struct health *h)
 {
-	if (s->node.damage[0] != '\0') {
+	if (s->node.damage[0] != '\0' && s->repair_obstacle == NULL) {
 		health_add(h, HEALTH_WARNING, "repair",
 			   "wait, and look at its disk",
 			   "this node is being repaired from the "
@@ -261,6 +279,7 @@ void health_check_status(const struct kv_status *status, struct health *h)
 		check_disk(status, h);
 		return;
 	}
+	check_repair_turn(status, h);
 	progress_report_stalled(status, h); /* it may explain what follows */
 	check_quorum(status, h);
 	check_disk(status, h);

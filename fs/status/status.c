@@ -228,7 +228,10 @@ static void repair_line(const struct kv_status *status, struct buffer *out)
 		buffer_printf(out, "repair: none\n");
 		return;
 	}
-	if (status->node.raft.repair_target == 0) {
+	if (status->repair_obstacle != NULL) {
+		buffer_printf(out, "repair: still votes, waits until %s (",
+			      status->repair_obstacle);
+	} else if (status->node.raft.repair_target == 0) {
 		buffer_printf(out,
 			      "repair: does not vote, waits for a leader (");
 	} else {

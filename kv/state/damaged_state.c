@@ -56,6 +56,12 @@ int kv_set_aside(struct kv *kv, struct buffer *problem)
 	if (aside == NULL) {
 		return 0;
 	}
+	if (directory_has(kv->data, REPAIR_TURN_EMPTY)) {
+		char *empty = mem_printf("%s/" REPAIR_TURN_EMPTY, kv->data);
+
+		(void)directory_remove(empty);
+		mem_free(empty);
+	}
 	rc = directory_list(kv->data, move_state, &m);
 	if (rc != 0) {
 		buffer_printf(problem,
@@ -68,17 +74,47 @@ int kv_set_aside(struct kv *kv, struct buffer *problem)
 	return rc;
 }
 
+/* Without its state file, or with a mark already, the node cannot wait
+ * (repair_turn.h, RT4). */
+bool kv_record_damage(struct kv *kv, struct buffer *problem)
+{
+	const char *what = buffer_text(problem);
+
+	if (kv->repair_turn.what[0] != '\0') {
+		what = kv->repair_turn.what;
+	} else if (kv->state_file.directory != 0 &&
+		   repair_turn_mark(kv, what)) {
+		return true;
+	}
+	return node_want_repair(kv->node, what, problem) == 0;
+}
+
 /* --- Damage found while the node runs ------------------------------------- */
 
-void kv_damaged(struct kv *kv, int rc, const char *what)
+void kv_repair_now(struct kv *kv, const char *what)
 {
 	struct buffer ignored = {0};
 
-	if (rc == STATUS_CORRUPT && atomic_load(&kv->running) &&
-	    node_want_repair(kv->node, what, &ignored) == 0) {
+	if (node_want_repair(kv->node, what, &ignored) == 0) {
 		node_exit_for_repair(kv->node, what);
 	}
 	buffer_deinit(&ignored);
+}
+
+/* If a node that waits already finds damage, another wait would find it again. */
+static void exit_to_wait(struct kv *kv, const char *what)
+{
+	if (!kv->repair_turn.is_awaited && repair_turn_mark(kv, what)) {
+		node_exit_for_repair(kv->node, what);
+	}
+}
+
+void kv_damaged(struct kv *kv, int rc, const char *what)
+{
+	if (rc == STATUS_CORRUPT && atomic_load(&kv->running)) {
+		exit_to_wait(kv, what);
+		kv_repair_now(kv, what);
+	}
 }
 
 void kv_exit_if_damaged(struct kv *kv, int rc, const char *what)
@@ -88,6 +124,7 @@ void kv_exit_if_damaged(struct kv *kv, int rc, const char *what)
 	if (rc != STATUS_CORRUPT) {
 		return;
 	}
+	exit_to_wait(kv, what);
 	if (node_want_repair(kv->node, what, &why_not) == 0) {
 		node_exit_for_repair(kv->node, what);
 	}

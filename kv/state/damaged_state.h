@@ -8,8 +8,8 @@
  *                                              '--> alone: an error
  *
  * Both cases are handled alike: the damage is recorded durably, and the next
- * open begins the repair. So a damaged block that only some reads touch is
- * found only once. */
+ * open waits for the node's turn to be repaired (repair_turn.h). So a damaged
+ * block that only some reads touch is found only once. */
 #ifndef KV_STATE_DAMAGED_STATE_H
 #define KV_STATE_DAMAGED_STATE_H
 
@@ -19,9 +19,15 @@ struct kv;
 
 /* If the node begins a repair, move the state aside as well. */
 MUST_USE int kv_set_aside(struct kv *kv, struct buffer *problem);
+/* kv_load() has found the damage that problem describes. Return whether the next
+ * open will deal with it. If not, the reason is appended. */
+MUST_USE bool kv_record_damage(struct kv *kv, struct buffer *problem);
+/* Exit so that the next start gives up log and vote. The caller knows that the
+ * cluster can do without them. This returns if the repair cannot be requested. */
+void kv_repair_now(struct kv *kv, const char *what);
 /* Report that a call returned rc because of `what`. Unless rc is
  * STATUS_CORRUPT, nothing happens. If the node can be repaired, this does not
- * return: the process exits, and the next start begins the repair. Any thread;
+ * return: the process exits, and the next start awaits its turn. Any thread;
  * no lock may be held. */
 void kv_damaged(struct kv *kv, int rc, const char *what);
 /* The same for damage with which a running node cannot go on. If it cannot be

@@ -40,7 +40,9 @@ static int load_state_file(struct kv *kv, raft_index last,
 
 static int open_store(struct kv *kv, struct buffer *problem)
 {
-	char *path = state_file_directory(kv->data, &kv->state_file);
+	char *path = kv->repair_turn.is_awaited
+			     ? mem_printf("%s/" REPAIR_TURN_EMPTY, kv->data)
+			     : state_file_directory(kv->data, &kv->state_file);
 	struct store *store;
 	int rc;
 
@@ -234,8 +236,97 @@ static bool has_had_state(struct kv *kv)
 	return has;
 }
 
+static int fit_to_log(struct kv *kv, struct buffer *problem)
+{
+	int rc = reset_log(kv, problem);
+
+	return rc == 0 ? check_state(kv, problem) : rc;
+}
+
+static int open_whole(struct kv *kv, struct buffer *problem)
+{
+	raft_index base, commit, last;
+	int rc = open_store(kv, problem);
+
+	if (rc == 0) {
+		rc = fit_to_log(kv, problem);
+	}
+	if (rc == 0) {
+		rc = members_check(kv, problem);
+	}
+	if (rc == 0) {
+		node_log(kv->node, &base, &commit, &last);
+		rc = replay(kv, commit, problem);
+	}
+	return rc;
+}
+
+/* Does the log fit the state file, and have a committed configuration? */
+static bool has_log_enough(struct kv *kv)
+{
+	const struct state_file *file = &kv->state_file;
+	raft_index base, commit, last;
+
+	node_log(kv->node, &base, &commit, &last);
+	return base <= file->index && file->index <= last &&
+	       node_term(kv->node, file->index) == file->term &&
+	       file->members_index <= last &&
+	       (base == 0 || file->members_index > base);
+}
+
+/* Find what Raft needs of a damaged state, with the checks of any start. */
+static int salvage(struct kv *kv, struct buffer *problem)
+{
+	struct repair_turn *t = &kv->repair_turn;
+	int rc = open_store(kv, problem);
+
+	t->applied = kv->state_file.index;
+	if (rc == 0) {
+		rc = fit_to_log(kv, problem);
+		if (rc != 0) {
+			return rc; /* the log may have lost entries */
+		}
+		t->applied = kv->applier.applied.index;
+		rc = members_check(kv, problem);
+	}
+	if (rc == 0) {
+		return membership_load(&kv->store->reader, &t->members_index,
+				       &t->members);
+	}
+	return has_log_enough(kv) ? 0 : STATUS_CORRUPT;
+}
+
+/* Begin to wait, with an empty state (repair_turn.h, RT2). STATUS_CORRUPT: the
+ * node cannot vote, so it need not wait (RT4). */
+static int open_empty(struct kv *kv, struct buffer *problem)
+{
+	struct repair_turn *t = &kv->repair_turn;
+	size_t start = problem->size;
+	raft_index base, last;
+	int rc = node_repairs(kv->node) ? STATUS_CORRUPT : salvage(kv, problem);
+
+	problem->size = start;
+	if (rc != 0) {
+		buffer_printf(problem, "%s", t->what);
+		return STATUS_CORRUPT;
+	}
+	applier_deinit(&kv->applier);
+	if (kv->store != NULL) {
+		kv->store->ops->close(kv->store);
+		kv->store = NULL;
+	}
+	node_log(kv->node, &base, &t->commit, &last);
+	t->is_awaited = true;
+	t->obstacle = "the other voters answer";
+	log_warn("%s: this node serves nothing, but keeps its log and its vote "
+		 "until the other voters can do without them",
+		 t->what);
+	return open_store(kv, problem);
+}
+
 int kv_load(struct kv *kv, struct buffer *problem)
 {
+	bool is_marked = kv->repair_turn.what[0] != '\0';
 	raft_index base;
 	raft_index commit;
 	raft_index last;
@@ -246,26 +337,14 @@ int kv_load(struct kv *kv, struct buffer *problem)
 	 * session must not be taken for the one of the other start. */
 	kv->session.opening += kv->identity.process_nonce / 2;
 	kv->session.first_opening = kv->session.opening;
-	kv->began_under_repair = node_repairs(kv->node);
+	kv->began_under_repair = is_marked || node_repairs(kv->node);
 	atomic_store(&kv->barriers.may_go_back, kv->began_under_repair);
 	node_log(kv->node, &base, &commit, &last);
 	rc = load_state_file(kv, last, problem);
 	if (rc == 0) {
 		kv_remove_strays(kv);
-		rc = open_store(kv, problem);
-	}
-	if (rc == 0) {
-		rc = reset_log(kv, problem);
-	}
-	if (rc == 0) {
-		rc = check_state(kv, problem);
-	}
-	if (rc == 0) {
-		rc = members_check(kv, problem);
-	}
-	if (rc == 0) {
-		node_log(kv->node, &base, &commit, &last);
-		rc = replay(kv, commit, problem);
+		rc = is_marked ? open_empty(kv, problem)
+			       : open_whole(kv, problem);
 	}
 	if (rc == 0) {
 		rc = load_has_root(kv, problem);

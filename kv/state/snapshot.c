@@ -235,6 +235,9 @@ static int load(struct kv *kv, const char *directory, struct raft_pos pos)
 	char *path = state_file_directory(kv->data, &next);
 	int rc = take_directory(kv, directory, path, &next, &install.store);
 
+	if (rc == 0 && kv->repair_turn.is_awaited) {
+		repair_turn_on_replaced(kv);
+	}
 	if (rc == 0) {
 		kv->state_file = next;
 		install.path = path;
@@ -432,6 +435,7 @@ void kv_install(struct kv *kv, struct kv_install *install)
 
 	CHECK(install->pos.index > kv->applier.applied.index);
 	swappable_replace(kv->store, install->store, install->path);
+	kv->repair_turn.is_awaited = false;
 	rc = applier_reload(&kv->applier);
 	if (rc == 0) {
 		CHECK(kv->applier.applied.index == install->pos.index);

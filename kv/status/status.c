@@ -119,6 +119,23 @@ static void set_disk(struct kv_status *s, const struct kv *kv)
 	}
 }
 
+/* Lock held. */
+static void set_repair_turns(struct kv_status *s, const struct kv *kv)
+{
+	if (kv->repair_turn.is_awaited) {
+		s->repair_obstacle = kv->repair_turn.obstacle;
+		snprintf(s->node.damage, sizeof s->node.damage, "%s",
+			 kv->repair_turn.what);
+	}
+	for (size_t i = 0; i < s->node.member_count; i++) {
+		const struct round_member *m =
+			round_find(&kv->verifier.round, s->node.members[i].id);
+
+		s->awaits_repair_turn[i] = m != NULL && m->latest.awaits_turn &&
+					   round_hears(m, s->taken_ms);
+	}
+}
+
 void kv_log_clocks(struct kv *kv)
 {
 	struct kv_status *status = mem_alloc(sizeof *status);
@@ -158,6 +175,7 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	status->session = kv->proposals.usable ? kv->proposals.session : 0;
 	status->proposals = kv->proposals.count;
 	set_clocks(status, kv);
+	set_repair_turns(status, kv);
 	eraser_status(&kv->eraser, status);
 	unready = unready_voters(status, kv);
 	verifier_status(&kv->verifier, &status->node, now,

@@ -150,6 +150,9 @@ void round_hear(struct round *r, struct round_member *from,
 	}
 	from->latest = *report;
 	from->heard_ms = now_ms;
+	if (!report->wants_answer) {
+		from->answered_ms = now_ms;
+	}
 	if (r->index != 0 && report->round == r->index &&
 	    from->result.outcome == SCAN_NONE && result->outcome != SCAN_NONE &&
 	    (result->outcome != SCAN_DONE || sketch.size > 0)) {

@@ -36,7 +36,8 @@ struct round_member {
 	uint64_t heard_ms;	    /* when that arrived; 0: never */
 	uint64_t progress_ms;	    /* when its work_done last changed */
 	uint64_t asked_ms;
-	bool must_be_told;	   /* of this node's new result */
+	uint64_t answered_ms; /* when it last answered a question; 0: never */
+	bool must_be_told;    /* of this node's new result */
 	struct scan_result result; /* in this round */
 	/* Encoded. That of another member is kept only until it is compared. */
 	struct buffer sketch;

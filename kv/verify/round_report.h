@@ -44,6 +44,7 @@ struct round_report {
 	struct scan_result result;
 	enum round_wish wish;
 	bool is_repairing;
+	bool awaits_turn;
 	bool is_suspect;
 	bool has_receivers_result;
 	bool wants_answer;

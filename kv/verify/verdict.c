@@ -64,7 +64,7 @@ static bool prevails(const struct round *r, const struct round_member *m)
  * snapshot, which no suspect node sends. */
 static bool has_discarded(const struct round_member *m)
 {
-	return m->is_connected && m->is_repairing;
+	return m->is_connected && (m->is_repairing || m->latest.awaits_turn);
 }
 
 /* Would VD2 still hold if the voters without a digest all had one and the same
@@ -269,4 +269,53 @@ bool verdict_allows_damage_repair(const struct round *r,
 		}
 	}
 	return r->is_member && v->replicas[0] == KV_REPLICA_DAMAGED;
+}
+
+static bool has_answered(const struct round_member *m, uint64_t now_ms)
+{
+	return m->is_connected && m->answered_ms != 0 &&
+	       now_ms < m->answered_ms + FRESH_MS;
+}
+
+static bool stays(const struct round *r, const struct round_member *m,
+		  raft_index commit)
+{
+	if (m->latest.awaits_turn) {
+		return precedes(&r->members[0], m);
+	}
+	return !m->latest.is_repairing && m->latest.applied >= commit;
+}
+
+const char *verdict_turn_obstacle(const struct round *r, raft_id leader,
+				  raft_index commit, uint64_t now_ms)
+{
+	const struct round_member *source = round_find(r, leader);
+	size_t voters = 1, answering = 0, staying = 0;
+
+	if (!r->members[0].is_voter) {
+		return NULL;
+	}
+	for (size_t i = 1; i < r->count; i++) {
+		const struct round_member *m = &r->members[i];
+
+		voters += m->is_voter;
+		if (m->is_voter && has_answered(m, now_ms)) {
+			answering++;
+			staying += stays(r, m, commit);
+		}
+	}
+	if (2 * answering <= voters) {
+		return "the other voters are a majority without it";
+	}
+	if (source == NULL || !has_answered(source, now_ms) ||
+	    source->latest.awaits_turn ||
+	    source->latest.result.outcome == SCAN_DAMAGED) {
+		return "a voter with a sound database leads";
+	}
+	if (r->is_joint) {
+		return "the membership change has ended";
+	}
+	return 2 * staying > voters
+		       ? NULL
+		       : "another voter is repaired or has caught up";
 }

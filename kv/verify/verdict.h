@@ -16,8 +16,13 @@
  *   VD4  Of the different voters, only the one with the lowest id is repaired.
  *        Learners follow after them, in the same way.
  *   VD5  A round finds the rot of all members at the same moment. So damaged
- *        members are repaired in that order too, and under a sound leader. Like
- *        a node whose read finds damage, they do not wait for absent voters.
+ *        members stop serving in that order too, and under a sound leader. Like
+ *        a node whose read finds damage, they then await their turn.
+ *   VD6  A damaged voter gives up log and vote only under a sound leader, and if a
+ *        majority of the voters stays. A voter stays if it has just answered, and
+ *        either has caught up, or awaits its own turn with a higher id. An answer
+ *        shows that the voter no longer counts on this node. So of several that
+ *        go at once, the one with the highest id has counted none of the others.
  *
  * No two different voters lose their data at once, although each decides alone.
  * Say that A decides in the round r. It has B's result of r, so B has left all
@@ -49,8 +54,12 @@ const char *verdict_obstacle(const struct round *r, const struct verdict *v);
  * result, so that they can name what differs. */
 bool verdict_allows_repair(const struct round *r, const struct verdict *v,
 			   uint64_t now_ms);
-/* VD5: is this node damaged, and may it be repaired now? */
+/* VD5: is this node damaged, and may it stop serving now? */
 bool verdict_allows_damage_repair(const struct round *r,
 				  const struct verdict *v, raft_id leader);
+/* VD6: return what this damaged node waits for, as verdict_obstacle() does. NULL:
+ * it is its turn. A voter has caught up if it has applied the index `commit`. */
+const char *verdict_turn_obstacle(const struct round *r, raft_id leader,
+				  raft_index commit, uint64_t now_ms);
 
 #endif

@@ -208,7 +208,7 @@ bool verifier_is_suspect(void *context)
 	bool is;
 
 	pthread_mutex_lock(&kv->lock);
-	is = kv->verifier.marks.is_suspect;
+	is = kv->verifier.marks.is_suspect || kv->repair_turn.is_awaited;
 	pthread_mutex_unlock(&kv->lock);
 	return is;
 }
@@ -255,6 +255,7 @@ static void update_own_report(struct kv *kv, const struct tick *t)
 	own->wish =
 		v->wish == WISH_REQUESTED || is_settled ? v->wish : WISH_NONE;
 	own->is_repairing = t->status->raft.repairing;
+	own->awaits_turn = kv->repair_turn.is_awaited;
 	own->is_suspect = v->marks.is_suspect;
 }
 
@@ -301,6 +302,7 @@ bool verifier_doubts_own_state(const struct kv *kv)
 	const struct verifier *v = &kv->verifier;
 
 	return v->marks.is_suspect || v->is_leaving ||
+	       kv->repair_turn.is_awaited ||
 	       is_found_wrong(v, kv->identity.self);
 }
 
@@ -317,7 +319,7 @@ static raft_id find_successor(const struct verifier *v, uint64_t now_ms,
 
 		if (m->is_voter && m->is_connected &&
 		    (may_be_marked || !m->avoids_leading) &&
-		    !is_found_wrong(v, m->id)) {
+		    !m->latest.awaits_turn && !is_found_wrong(v, m->id)) {
 			return m->id;
 		}
 	}
@@ -352,6 +354,24 @@ static void leave(struct kv *kv, const struct verdict *verdict,
 	    t->now_ms >= v->verdict_ms + LEAVE_MS &&
 	    (verdict_allows_repair(&v->round, verdict, t->now_ms) ||
 	     verdict_allows_damage_repair(&v->round, verdict, kv->leader))) {
+		v->is_leaving = true;
+		pthread_cond_signal(&v->wake);
+	}
+}
+
+/* Below LEVEL_VERIFY, no member would answer. The first status has no term, because
+ * it is from before the node knew its members and its level. */
+static void await_turn(struct kv *kv, struct tick *t)
+{
+	struct repair_turn *turn = &kv->repair_turn;
+	struct verifier *v = &kv->verifier;
+	const char *obstacle = verdict_turn_obstacle(&v->round, kv->leader,
+						     turn->commit, t->now_ms);
+
+	t->is_wrong = true;
+	if (obstacle != NULL && t->status->level >= LEVEL_VERIFY) {
+		turn->obstacle = obstacle;
+	} else if (t->status->raft.term != 0 && t->now_ms >= v->leave_ms) {
 		v->is_leaving = true;
 		pthread_cond_signal(&v->wake);
 	}
@@ -435,7 +455,7 @@ static uint64_t ask_gap_ms(const struct kv *kv, const struct round_member *m,
 	    (m->id == kv->leader && r->members[0].latest.wish != WISH_NONE)) {
 		return ROUND_ASK_MS;
 	}
-	if (lacks || m->latest.is_suspect ||
+	if (lacks || m->latest.is_suspect || m->latest.awaits_turn ||
 	    m->latest.result.outcome == SCAN_DAMAGED ||
 	    round_is_scanning(m, t->now_ms)) {
 		return ROUND_ASK_LATE_MS;
@@ -491,7 +511,7 @@ void verifier_tick(struct kv *kv, const struct node_status *status,
 	struct tick t = {.status = status, .now_ms = now_ms};
 	struct kv_verify_waiter *waiters;
 
-	if (kv_level(kv) < LEVEL_VERIFY) {
+	if (kv_level(kv) < LEVEL_VERIFY && !kv->repair_turn.is_awaited) {
 		return;
 	}
 	if (node_space_low(kv->node)) {
@@ -500,7 +520,11 @@ void verifier_tick(struct kv *kv, const struct node_status *status,
 	pthread_mutex_lock(&kv->lock);
 	round_set_members(&v->round, status);
 	update_own_report(kv, &t);
-	judge(kv, &t);
+	if (kv->repair_turn.is_awaited) {
+		await_turn(kv, &t);
+	} else {
+		judge(kv, &t);
+	}
 	verifier_see_replaced(v);
 	if (kv->leading && (t.is_wrong || v->marks.is_outvoted)) {
 		hand_over(v, &t);
@@ -533,7 +557,9 @@ bool verifier_receive(struct kv *kv, raft_id from, struct bytes message)
 	m = round_find(r, from);
 	if (m != NULL && m != &r->members[0]) {
 		round_hear(r, m, &report, sketch, clock_ms());
-		if (report.wants_answer) {
+		/* A node that awaits its turn would count on this one (VD6). */
+		if (report.wants_answer &&
+		    !(report.awaits_turn && kv->verifier.is_leaving)) {
 			round_tell(r, m, false, &answer);
 		}
 	}

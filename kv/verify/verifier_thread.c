@@ -179,19 +179,31 @@ static void save_marks(struct kv *kv)
 	pthread_mutex_lock(&kv->lock);
 }
 
-/* This returns only if the repair cannot begin. */
+static char *describe_verdict(const struct round *r, bool is_damaged)
+{
+	return mem_printf(
+		"the state database %s at index %" PRIu64,
+		is_damaged ? "is damaged: its checksums failed in the round"
+			   : "differs from that of the majority",
+		r->index);
+}
+
+/* This returns only if the repair cannot begin. A node that has awaited its turn
+ * is in no round. */
 static void repair(struct kv *kv)
 {
 	struct verifier *v = &kv->verifier;
-	char *what = mem_printf(
-		"the state database %s at index %" PRIu64,
-		v->round.members[0].result.outcome == SCAN_DAMAGED
-			? "is damaged: its checksums failed in the round"
-			: "differs from that of the majority",
-		v->round.index);
+	bool is_damaged = v->round.members[0].result.outcome == SCAN_DAMAGED;
+	char *what = v->round.index == 0
+			     ? mem_strdup(kv->repair_turn.what)
+			     : describe_verdict(&v->round, is_damaged);
 
 	pthread_mutex_unlock(&kv->lock);
-	kv_damaged(kv, STATUS_CORRUPT, what);
+	if (is_damaged) {
+		kv_damaged(kv, STATUS_CORRUPT, what);
+	} else {
+		kv_repair_now(kv, what);
+	}
 	log_error("%s, but its repair cannot begin", what);
 	mem_free(what);
 	pthread_mutex_lock(&kv->lock);
@@ -208,7 +220,7 @@ void *verifier_main(void *context)
 	while (v->must_save_marks || !kv->stopping) {
 		if (v->must_save_marks) {
 			save_marks(kv);
-		} else if (v->is_leaving) {
+		} else if (v->is_leaving && !kv->repair_turn.is_opening) {
 			repair(kv);
 		} else if (v->view != NULL) {
 			scan(kv);

@@ -226,6 +226,8 @@ MUST_USE int node_cleared(struct node *node, struct buffer *problem);
 /* Was a repair in progress when the node was opened? If so, it may lack entries
  * whose effect it has already shown. */
 bool node_repairs(const struct node *node);
+/* (any) Can this node be repaired from its peers (damage.h, DM1, DM2 and DM4)? */
+bool node_may_repair(const struct node *node);
 /* (any) Request a repair at the next open, because the client's state is
  * damaged as `what` describes it for the user.
  * 0: the request is durable, and the node is of no more use.

@@ -54,7 +54,14 @@ bool disk_is_repaired(int node)
 	const struct vnode *data = look(node, NULL);
 
 	return data != NULL && !has(&data->now, "repair") &&
-	       !has(&data->durable, "repair");
+	       !has(&data->durable, "repair") &&
+	       !disk_has_damaged_state(node) &&
+	       !has(&data->durable, "state-damaged");
+}
+
+bool disk_has_damaged_state(int node)
+{
+	return look(node, "state-damaged") != NULL;
 }
 
 /* Return the state file if it is synced. Corrupting it stands in

@@ -151,10 +151,11 @@ int __wrap_raft_step(struct raft *r, const struct raft_event *ev,
  * corrupted bytes were unused, or the log has moved past them. */
 static void look_at_damage(struct host *h, const struct raft_boot *boot)
 {
-	h->repairs = boot->repair != 0;
+	h->repairs = boot->repair != 0 ||
+		     disk_has_damaged_state((int)(h - sim.hosts));
 	h->shown_applied = boot->applied < boot->commit ? boot->commit : 0;
 	h->is_repairing = h->repairs;
-	if (h->is_repairing) {
+	if (h->repairs) {
 		h->is_damaged = true;
 	} else if (h->life > h->damaged_life) {
 		h->is_damaged = false;
@@ -364,6 +365,7 @@ static int open_kv(int node, struct buffer *problem)
 		.flush_entries = p->flush_entries,
 		.flush_ms = p->flush_ms,
 		.verify_rate = p->verify_rate,
+		.repairs_at_once = !p->has_repair_turns,
 	};
 	struct kv_config config = {
 		.name = h->name,

@@ -294,6 +294,7 @@ void disk_drain(int node);
 bool disk_corrupt(int node);
 /* Is the file `repair` gone from the disk, even after a power cut? */
 bool disk_is_repaired(int node);
+bool disk_has_damaged_state(int node); /* the node has marked it so */
 
 /* --- Open files (system_call.c) ------------------------------------------- */
 

@@ -151,9 +151,26 @@ int __wrap_node_want_repair(struct node *n, const char *what,
 	bool by_verdict = strstr(what, "that of the majority") != NULL;
 	int was = sim_enter(SIM_WORLD);
 
-	if (by_verdict || sim_is_faulty(node)) {
+	if (by_verdict || sim_is_faulty(node) || disk_has_damaged_state(node)) {
 		note_discard(node, by_verdict);
 	}
 	sim_leave(was);
 	return __real_node_want_repair(n, what, problem);
+}
+
+bool __real_repair_turn_mark(struct kv *kv, const char *what);
+bool __wrap_repair_turn_mark(struct kv *kv, const char *what);
+
+/* The node exits after this, but keeps its log and its vote. */
+bool __wrap_repair_turn_mark(struct kv *kv, const char *what)
+{
+	int node = task_current()->node;
+	int was = sim_enter(SIM_WORLD);
+
+	if (sim.plan.has_repair_turns && sim_is_faulty(node)) {
+		sim.hosts[node].is_damaged = true;
+		sim.hosts[node].damaged_life = sim.hosts[node].life;
+	}
+	sim_leave(was);
+	return __real_repair_turn_mark(kv, what);
 }

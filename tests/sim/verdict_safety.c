@@ -347,12 +347,15 @@ static bool withholds_snapshots(int node)
 		sim_kv(node)->verifier.marks.is_suspect);
 }
 
+/* A node that awaits its repair has no state, and will begin with an empty log. */
 static bool is_denied_snapshot(int node)
 {
 	int leader = leader_of(node);
+	bool is_empty =
+		sim_kv(node) != NULL && kv_awaits_repair_turn(sim_kv(node));
 
 	return leader >= 0 && withholds_snapshots(leader) &&
-	       invariants_status(node)->commit + 1 <
+	       (is_empty ? 0 : invariants_status(node)->commit) + 1 <
 		       invariants_status(leader)->first;
 }
 

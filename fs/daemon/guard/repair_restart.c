@@ -16,7 +16,7 @@ static NORETURN void give_up(const char *what)
 	_exit(EXIT_DAMAGED_AGAIN);
 }
 
-static void restart(const struct fd_store *s, const char *what)
+static void restart(const struct fd_store *s, const char *what, bool is_counted)
 {
 	struct reexec next = *s->reexec;
 	uint64_t now_ms = clock_ms();
@@ -24,7 +24,7 @@ static void restart(const struct fd_store *s, const char *what)
 	if (now_ms - next.repaired_ms >= REPAIRS_GAP_MS) {
 		next.repair_count = 0;
 	}
-	if (next.repair_count++ >= REPAIRS_MAX) {
+	if (!is_counted && next.repair_count++ >= REPAIRS_MAX) {
 		give_up(what);
 	}
 	next.repaired_ms = now_ms;
@@ -42,7 +42,7 @@ static void restart(const struct fd_store *s, const char *what)
 /* Whoever has started the daemon in the background must not learn of a success
  * before there is a mount, and a successor cannot tell them later. */
 void repair_restart(const struct fd_store *s, struct daemonize *daemonize,
-		    const char *what)
+		    const char *what, bool is_counted)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -56,7 +56,7 @@ void repair_restart(const struct fd_store *s, struct daemonize *daemonize,
 					   "repaired from its peers");
 	}
 	if (!daemonize->in_background || daemonize->has_reported) {
-		restart(s, what);
+		restart(s, what, is_counted);
 	}
 	pthread_mutex_unlock(&lock);
 }

@@ -21,8 +21,9 @@ enum {
 
 /* `what` describes the damage. This returns only if the daemon is to exit
  * instead: it has neither a guard nor systemd, it is shutting down, or its
- * program cannot be executed. Any thread. */
+ * program cannot be executed. is_counted: the daemon has restarted for this damage
+ * before, to await its turn. Any thread. */
 void repair_restart(const struct fd_store *s, struct daemonize *daemonize,
-		    const char *what);
+		    const char *what, bool is_counted);
 
 #endif

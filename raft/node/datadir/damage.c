@@ -147,12 +147,17 @@ static int want(struct node *n, const char *what, struct buffer *problem)
 	return rc;
 }
 
+bool node_may_repair(const struct node *n)
+{
+	return n->repair.enabled && atomic_load(&n->repair.has_other_voters) &&
+	       n->files.vote_file.known && !node_has_diverged(n);
+}
+
 int damage_want(struct node *n, const char *what, struct buffer *problem)
 {
 	int rc;
 
-	if (!n->repair.enabled || !atomic_load(&n->repair.has_other_voters) ||
-	    !n->files.vote_file.known || node_has_diverged(n)) {
+	if (!node_may_repair(n)) {
 		return refuse(n, problem);
 	}
 	pthread_mutex_lock(&n->repair.mutex);

@@ -498,6 +498,12 @@ void node_exit_for_repair(struct node *node, const char *what)
 	check_failed(what, __FILE__, __LINE__); /* no request succeeds */
 }
 
+bool node_may_repair(const struct node *n)
+{
+	(void)n;
+	return false;
+}
+
 int node_want_repair(struct node *n, const char *what, struct buffer *problem)
 {
 	(void)n;

@@ -391,6 +391,64 @@ static void a_member_that_replays_the_round_is_seen_as_repaired(void **state)
 	assert_true(first_sees_third_replaced());
 }
 
+/* The roles: 's' sound, 'w' awaits its turn, 'r' under repair, 'b' behind, '-' down.
+ * Node 0 leads. Return them with a 'G' for each node whose turn it is. */
+static const char *turns_of(const char *roles)
+{
+	static char text[NODES_MAX + 1];
+
+	given(roles);
+	for (size_t i = 0; i < count; i++) {
+		struct round_report *own = &nodes[i].members[0].latest;
+
+		own->awaits_turn = roles[i] == 'w';
+		own->is_repairing = roles[i] == 'r';
+		own->applied = strchr("wb", roles[i]) != NULL ? 0 : INDEX;
+	}
+	exchange_after(0);
+	(void)snprintf(text, sizeof text, "%s", roles);
+	for (size_t i = 0; i < count; i++) {
+		if (roles[i] == 'w' &&
+		    verdict_turn_obstacle(&nodes[i], 1, INDEX, now_ms) ==
+			    NULL) {
+			text[i] = 'G';
+		}
+	}
+	return text;
+}
+
+static void a_damaged_voter_goes_only_if_a_majority_stays(void **state)
+{
+	(void)state;
+	assert_string_equal(turns_of("ssw"), "ssG");
+	assert_string_equal(turns_of("sww"), "sGw");
+	assert_string_equal(turns_of("srw"), "srw");
+	assert_string_equal(turns_of("sbw"), "sbw");
+	assert_string_equal(turns_of("s-w"), "s-w");
+	assert_string_equal(turns_of("sw"), "sw");
+	assert_string_equal(turns_of("wss"), "wss");
+	assert_string_equal(turns_of("www"), "www");
+	assert_string_equal(turns_of("swwww"), "sGGww");
+	assert_string_equal(turns_of("ss-ww"), "ss-Gw");
+}
+
+/* The sender of a question may not have heard yet that this node is damaged. */
+static void only_a_fresh_answer_gives_a_voter_its_turn(void **state)
+{
+	const struct round_report question = {.awaits_turn = true,
+					      .wants_answer = true};
+
+	(void)state;
+	assert_string_equal(turns_of("sww"), "sGw");
+	now_ms += ROUND_SILENT_MS;
+	tell(0, 1);
+	round_hear(&nodes[1], round_find(&nodes[1], 3), &question,
+		   bytes_of("", 0), now_ms);
+	assert_non_null(verdict_turn_obstacle(&nodes[1], 1, INDEX, now_ms));
+	tell(2, 1);
+	assert_null(verdict_turn_obstacle(&nodes[1], 1, INDEX, now_ms));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -404,6 +462,8 @@ int main(void)
 			damaged_voters_are_repaired_one_after_the_other),
 		cmocka_unit_test(a_scan_is_awaited_while_it_makes_progress),
 		cmocka_unit_test(a_late_result_still_counts),
+		cmocka_unit_test(a_damaged_voter_goes_only_if_a_majority_stays),
+		cmocka_unit_test(only_a_fresh_answer_gives_a_voter_its_turn),
 		cmocka_unit_test(
 			a_member_that_replays_the_round_is_seen_as_repaired),
 		cmocka_unit_test(copies_do_not_prevail_because_a_voter_is_down),
