@@ -274,20 +274,14 @@ def an_open_that_loses_a_race_obeys_the_mode(directory, mode, user, error):
 
 def a_change_fails_if_its_rights_cannot_be_read(directory, name):
     """The caller owns the setgid file, but is not in its group."""
-    failures = 0
-    for nth in itertools.count(1):
-        with example(NODE / directory / str(nth)) as fd:
-            os.chown(fd, 1, 1)
-            os.chmod(fd, 0o2666)
-            with failing(FAULTS.reads, nth, 1):
-                outcome = Call(as_user, 1, 2, CALLS[name], fd).outcome()
-                was_hit = FAULTS.reads.count >= FAULTS.reads.first
-            expect(f"setgid stays, if read {nth} fails",
-                   os.fstat(fd).st_mode & 0o2000 != 0, outcome == "EIO")
-        failures += outcome == "EIO"
-        if not was_hit:
-            break
-    expect("the call has failed", failures > 0, True)
+    with example(NODE / directory / "d") as fd:
+        os.chown(fd, 1, 1)
+        os.chmod(fd, 0o2666)
+        before = state_of(fd)
+        os.fstat(fd)  # so that the kernel need not ask
+        with failing(FAULTS.reads):
+            outcome = Call(as_user, 1, 2, CALLS[name], fd).outcome()
+        expect("the call", (outcome, state_of(fd)), ("EIO", before))
 
 
 # --- Arguments that are refused or corrected -----------------------------------
