@@ -11,14 +11,15 @@ cd "$(dirname "$0")/../../.." || exit 1
 spoil() { # N, stopped: the file `large` gets a bad sector
 	local table
 	table=$(find "${DATA[$1]}"/state-* -name '*.sst' -printf '%s %p\n' | sort -n | tail -n 1)
-	echo rotten | must dd of="${table#* }" bs=1 seek=$((${table%% *} / 2)) conv=notrunc status=none
+	echo rotten |
+		must dd of="${table#* }" bs=1 seek=$((${table%% *} / 2)) conv=notrunc status=none
 	rm -rf "${DATA[$1]}/damaged"
 }
 finds_damage() { # N
 	in_time cat "${MNT[$1]}/large" >/dev/null 2>&1
 	[ -e "${DATA[$1]}/state-damaged" ] || [ -e "${DATA[$1]}/damaged" ]
 }
-writes_large() { head -c 1000000 /dev/urandom | in_time dd of="${MNT[1]}/large" bs=1M iflag=fullblock status=none; }
+writes_large() { in_time dd if=/dev/urandom of="${MNT[1]}/large" bs=1MB count=1 status=none; }
 writes() { ctl "$1" set "/$2" text 2>/dev/null; } # N NAME
 reads() { [ "$(in_time cat "${MNT[$1]}/$2" 2>/dev/null)" = text ]; } # N NAME
 health_says() { ctl "$1" health 2>&1 | grep -q "$2"; }               # N TEXT
