@@ -24,7 +24,7 @@ bool repair_turn_mark(struct kv *kv, const char *what)
 {
 	int fd;
 
-	if (kv->backend.repairs_at_once || !node_may_repair(kv->node)) {
+	if (!node_may_repair(kv->node)) {
 		return false;
 	}
 	fd = openat(kv->directory, MARK,
@@ -54,7 +54,7 @@ void repair_turn_load(struct kv *kv)
 	struct repair_turn *t = &kv->repair_turn;
 	int fd;
 
-	if (kv->backend.repairs_at_once || !directory_has(kv->data, MARK)) {
+	if (!directory_has(kv->data, MARK)) {
 		return;
 	}
 	if (!node_may_repair(kv->node)) { /* it serves what is intact */

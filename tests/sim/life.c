@@ -365,7 +365,6 @@ static int open_kv(int node, struct buffer *problem)
 		.flush_entries = p->flush_entries,
 		.flush_ms = p->flush_ms,
 		.verify_rate = p->verify_rate,
-		.repairs_at_once = !p->has_repair_turns,
 	};
 	struct kv_config config = {
 		.name = h->name,

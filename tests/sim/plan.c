@@ -361,9 +361,6 @@ static void draw_features(struct sim_plan *p)
 	}
 	p->has_quotas =
 		p->seed >= SIM_SEED_QUOTAS && sim_chance(&random, 750000);
-	p->has_repair_turns = p->has_state_faults &&
-			      p->seed >= SIM_SEED_QUOTAS &&
-			      p->seed <= SIM_SEED_REPAIR_TURNS_LAST;
 	/* Only a round is sure to find a state fault. */
 	p->has_rounds = p->has_rounds || p->has_state_faults;
 	/* name_record.h and reference_replica.h need a state in memory. */

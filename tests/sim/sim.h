@@ -136,9 +136,6 @@ void sim_run(const struct sim_options *options, struct sim_result *result);
 enum { SIM_SEED_COMBINED = 1000001 };
 /* From this seed on, a run may also have limited directories. */
 enum { SIM_SEED_QUOTAS = 2000001 };
-/* From there up to this seed, damaged nodes await their turn (kv/state/repair_turn.h).
- * In the other runs they are repaired at once, as in release 0.5.0. */
-enum { SIM_SEED_REPAIR_TURNS_LAST = 2001000 };
 
 /* From this seed on, processes outlive their daemon, and runs have no other feature. */
 enum { SIM_SEED_TAKEOVERS = 3000001 };
@@ -173,7 +170,6 @@ struct sim_plan {
 	bool has_locks;		/* clients take locks (lock_client.h) */
 	bool has_kernel;	/* clients use its cache (stat_client.h) */
 	bool has_registrations; /* registration_client.h */
-	bool has_repair_turns;	/* kv/state/repair_turn.h */
 	bool has_rounds;	/* users request rounds of verification */
 	bool has_state_faults;	/* state_faults.h */
 	bool has_marks;		/* members are marked and demoted */

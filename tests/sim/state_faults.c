@@ -167,7 +167,7 @@ bool __wrap_repair_turn_mark(struct kv *kv, const char *what)
 	int node = task_current()->node;
 	int was = sim_enter(SIM_WORLD);
 
-	if (sim.plan.has_repair_turns && sim_is_faulty(node)) {
+	if (sim_is_faulty(node)) {
 		sim.hosts[node].is_damaged = true;
 		sim.hosts[node].damaged_life = sim.hosts[node].life;
 	}
