@@ -418,10 +418,12 @@ static int start(struct daemon *d, struct buffer *problem)
 		rc = await_kept_mount(d, problem);
 	}
 	if (rc == 0 && !d->options.no_mount) {
+		fd_store_take_device(&d->fd_store, d->kv);
 		pthread_mutex_lock(&mounting);
 		rc = open_mount(d, problem);
 		pthread_mutex_unlock(&mounting);
 	}
+	fd_store_started(&d->fd_store);
 	return rc;
 }
 

@@ -28,6 +28,8 @@
 #include "fs/mount/serve/takeover.h"
 #include "fs/status/mount_health.h"
 
+#define DEVICE_IS_BUSY "the process that answers its calls is frozen"
+
 enum { ALARM_POLL_MS = 100 };
 
 /* --- Who keeps the mount -------------------------------------------------- */
@@ -62,14 +64,27 @@ static void derive(struct fd_store *s, bool finds_holder)
 		.finds_holder = finds_holder});
 }
 
-void fd_store_forked(struct fd_store *s)
-{
-	derive(s, s->keeping.origin == ORIGIN_HOLDER);
-}
-
 static struct takeover_state_head *head_of(const struct fd_store *s)
 {
 	return takeover_state_head(s->takeover_state);
+}
+
+void fd_store_forked(struct fd_store *s)
+{
+	derive(s, s->keeping.origin == ORIGIN_HOLDER);
+	if (s->keeping.origin != ORIGIN_PREDECESSOR || head_of(s)->is_hard ||
+	    s->options->lacks_disk) {
+		return;
+	}
+	vacancy_mark(s->takeover_state, head_of(s)->serving_generation);
+	s->deadline_ms = head_of(s)->vacant_ms + s->options->timeout_ms;
+	s->vacancy = (struct vacancy){.state = s->takeover_state,
+				      .device = s->device,
+				      .guard = s->reexec->guard,
+				      .timeout_ms = s->options->timeout_ms,
+				      .is_upgrade = s->reexec->cause ==
+						    REEXEC_UPGRADE};
+	vacancy_start(&s->vacancy);
 }
 
 /* --- The guard and systemd ------------------------------------------------ */
@@ -228,6 +243,9 @@ static const char *find_obstacle(struct fd_store *s)
 		head->unserved_ms = clock_ms();
 	}
 	s->deadline_ms = head->unserved_ms + o->timeout_ms;
+	if (!vacancy_await_device(s->takeover_state, o->timeout_ms)) {
+		return DEVICE_IS_BUSY;
+	}
 	return takeover_obstacle(s->takeover_state, s->device);
 }
 
@@ -323,13 +341,24 @@ void fd_store_yield_to_holder(const struct fd_store *s)
 	remove_stored(s, GUARD_GIVEN_UP);
 }
 
-/* Give the mount up if the node is not open in time. The start that is in
- * progress would resume the session, and with it the locks of that mount. So
- * the program is executed again. */
+/* The start that is in progress would resume the session, and with it the locks of
+ * the mount. So the program is executed again. */
+static NORETURN void give_up_and_restart(const struct fd_store *s,
+					 const char *why)
+{
+	struct reexec restart = *s->reexec;
+
+	(void)!vacancy_stop(&s->vacancy);
+	give_up(s, why);
+	log_flush();
+	restart.cause = REEXEC_RESTART;
+	log_fatal("cannot start %s again: %s", restart.program,
+		  strerror(reexec_exec(&restart)));
+}
+
 static void *await_deadline(void *context)
 {
 	struct fd_store *s = context;
-	struct reexec restart = *s->reexec;
 	struct absence_watch watch = {s->takeover_state, s->options->timeout_ms,
 				      0};
 
@@ -341,12 +370,18 @@ static void *await_deadline(void *context)
 			return NULL;
 		}
 	} while (absence_lets_wait(&watch, clock_ms()) ||
-		 clock_ms() < s->deadline_ms);
-	give_up(s, "the start takes longer than --timeout");
-	log_flush();
-	restart.cause = REEXEC_RESTART;
-	log_fatal("cannot start %s again: %s", restart.program,
-		  strerror(reexec_exec(&restart)));
+		 clock_ms() < head_of(s)->unserved_ms + s->options->timeout_ms);
+	give_up_and_restart(s, "the start takes too long");
+}
+
+static void stop_alarm(struct fd_store *s)
+{
+	if (s->has_alarm) {
+		sem_post(&s->is_in_time);
+		pthread_join(s->alarm, NULL);
+		sem_destroy(&s->is_in_time);
+	}
+	s->has_alarm = false;
 }
 
 /* --- Start and end -------------------------------------------------------- */
@@ -418,20 +453,45 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 		}
 	}
 	if (k.origin == ORIGIN_PREDECESSOR) {
+		s->has_alarm = true;
 		sem_init(&s->is_in_time, 0, 0);
 		thread_start(&s->alarm, "raftfs-alarm", await_deadline, s);
+		vacancy_allow_sleep(&s->vacancy, true);
 	}
 	return resume;
 }
 
+/* After a restart the alarm goes on, because an old guard has dropped its deadline
+ * (GUARD_STARTING). In an upgrade, it would keep the guard from going back. */
 void fd_store_node_opened(struct fd_store *s)
 {
-	if (s->keeping.origin == ORIGIN_PREDECESSOR) {
-		sem_post(&s->is_in_time);
-		pthread_join(s->alarm, NULL);
-		sem_destroy(&s->is_in_time);
+	vacancy_allow_sleep(&s->vacancy, false);
+	if (s->vacancy.state == NULL || s->reexec->cause != REEXEC_RESTART) {
+		stop_alarm(s);
 	}
 	buffer_deinit(&s->saved_results);
+}
+
+void fd_store_take_device(const struct fd_store *s, struct kv *kv)
+{
+	if (s->vacancy.state == NULL) {
+		return;
+	}
+	vacancy_allow_sleep(&s->vacancy, true);
+	kv_await_saved_results(kv);
+	if (!vacancy_hand_over(&s->vacancy)) {
+		give_up_and_restart(s, DEVICE_IS_BUSY);
+	}
+	if (head_of(s)->has_failed_requests) {
+		log_warn("calls have failed, because the start has taken "
+			 "longer than --timeout");
+	}
+}
+
+void fd_store_started(struct fd_store *s)
+{
+	stop_alarm(s);
+	vacancy_end(&s->vacancy);
 }
 
 void fd_store_announce(struct fd_store *s)
@@ -471,6 +531,11 @@ void fd_store_put(struct fd_store *s, int device)
 
 void fd_store_expect_successor(const struct fd_store *s, bool expects)
 {
+	if (s->takeover_state != NULL && expects) {
+		vacancy_mark(s->takeover_state, head_of(s)->serving_generation);
+	} else if (s->takeover_state != NULL) {
+		head_of(s)->vacant_generation = 0;
+	}
 	if (s->keeping.restarter == RESTARTER_GUARD) {
 		send_to_guard(s, expects ? GUARD_UPGRADING : GUARD_SERVING);
 	}

@@ -21,7 +21,9 @@
  *   any        holder   holder       holder                    holder
  *
  * (1) The mount ends with the daemon; the sentry aborts what is left (sentry.h).
- * (2) The thread raftfs-alarm, from fd_store_begin() until the node is open.
+ * (2) The thread raftfs-alarm, from fd_store_begin() until the node is open, or after
+ *     a restart until the mount is. On a soft mount, vacancy.h postpones the deadlines of
+ *     these three rows for a successor that is slow.
  * (3) --keep-mount has been turned off, so the holder is dismissed once this daemon
  *     has the mount (fs/daemon/holder/kept_mount.h). */
 #ifndef FS_DAEMON_GUARD_FD_STORE_H
@@ -31,6 +33,7 @@
 #include <semaphore.h>
 
 #include "fs/daemon/guard/reexec.h"
+#include "fs/daemon/guard/vacancy.h"
 #include "fs/daemon/options/options.h"
 #include "fs/mount/saved/takeover_state.h"
 
@@ -70,6 +73,8 @@ struct fd_store {
 	atomic_bool is_stored; /* fd_store_put() has been called */
 	uint64_t deadline_ms;  /* of the takeover */
 	struct buffer saved_results;
+	struct vacancy vacancy;
+	bool has_alarm;
 	pthread_t alarm;
 	sem_t is_in_time;
 };
@@ -88,11 +93,15 @@ void fd_store_forked(struct fd_store *s);
 /* A holder has the mount now, so the guard and systemd must let go of it. */
 void fd_store_yield_to_holder(const struct fd_store *s);
 /* Call it before the node is opened, while no thread but the log's runs. Without
- * a holder: if callers in the mount have waited for --timeout before the node is
- * open, the mount is given up and the program is executed again. A hard mount waits
- * longer (absence_lets_wait()). */
+ * a holder: if the deadline passes before the node is open, the mount is given up and
+ * the program is executed again. A hard mount waits longer (absence_lets_wait()). */
 struct kv_session_resume fd_store_begin(struct fd_store *s);
 void fd_store_node_opened(struct fd_store *s); /* or failed to */
+/* Call it just before mount_open(). It blocks until the saved results are final and
+ * no other process reads the predecessor's device. */
+void fd_store_take_device(const struct fd_store *s, struct kv *kv);
+/* The start is over, whether it has succeeded or not. */
+void fd_store_started(struct fd_store *s);
 /* The daemon has started, but cannot take its holder's mount yet. The guard
  * restarts it after a crash from now on. */
 void fd_store_announce(struct fd_store *s);

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -15,7 +16,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/process_title.h"
+#include "fs/daemon/guard/activity.h"
 #include "fs/daemon/guard/config_copy.h"
+#include "fs/daemon/guard/vacancy.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/serve/takeover.h"
 
@@ -39,6 +42,7 @@ struct guard {
 	bool is_upgrading;
 	bool is_told_to_exit;
 	uint32_t timeout_ms;
+	uint32_t generation; /* of the last daemon that has died */
 	uint64_t started_ms;
 	unsigned early_crashes;
 	uint64_t give_up_ms; /* 0: there is no deadline */
@@ -102,12 +106,27 @@ static void read_messages(struct guard *g)
 		}
 		if (text[0] == GUARD_SERVING) {
 			on_serving(g, text + 1);
-		} else if (text[0] == GUARD_UPGRADING) {
+		} else if (text[0] == GUARD_UPGRADING ||
+			   text[0] == GUARD_STARTING) {
 			expect_successor(g);
 		} else if (text[0] == GUARD_EXITING) {
 			g->restarts = false;
 		}
 	}
+}
+
+static void mark_vacancy(struct guard *g)
+{
+	int fd = dup(g->next->stored.at[REEXEC_TAKEOVER_STATE]);
+	struct takeover_state *state = takeover_state_open(fd);
+
+	if (state == NULL) {
+		close(fd);
+		return;
+	}
+	g->generation = takeover_state_head(state)->serving_generation;
+	vacancy_mark(state, g->generation);
+	takeover_state_close(state);
 }
 
 static void restart(struct guard *g)
@@ -118,6 +137,8 @@ static void restart(struct guard *g)
 	 * back to. So no deadline is needed. */
 	if (g->next->stored.count == 0) {
 		g->give_up_ms = 0;
+	} else {
+		mark_vacancy(g);
 	}
 	expect_successor(g);
 	g->next->cause = REEXEC_RESTART;
@@ -201,6 +222,28 @@ static void read_signal(struct guard *g)
 	}
 }
 
+/* The program of an upgrade has just been loaded in time, for its check. And until
+ * execve(2) has succeeded, the old program reads the device. */
+static void on_deadline(struct guard *g)
+{
+	const struct vacancy_load load = {.stored = &g->next->stored,
+					  .generation = g->generation,
+					  .timeout_ms = g->timeout_ms,
+					  .is_active = activity_in_tree,
+					  .process = g->daemon,
+					  .wake_fd = g->signals};
+
+	g->give_up_ms = g->is_upgrading || g->is_told_to_exit
+				? 0
+				: vacancy_await_load(&load);
+	if (g->give_up_ms != 0) {
+		return;
+	}
+	log_error("no daemon has taken over in time");
+	give_up_mount(g);
+	(void)kill(g->daemon, SIGKILL); /* the next daemon mounts again */
+}
+
 static int watch(struct guard *g)
 {
 	struct pollfd wait[] = {{.fd = g->socket, .events = POLLIN},
@@ -210,14 +253,14 @@ static int watch(struct guard *g)
 		uint64_t now_ms = clock_ms();
 
 		if (g->give_up_ms != 0 && now_ms >= g->give_up_ms) {
-			log_error("no daemon has taken over in time");
-			give_up_mount(g);
-			/* The next daemon mounts again. */
-			(void)kill(g->daemon, SIGKILL);
+			on_deadline(g);
+			now_ms = clock_ms();
 		}
-		(void)poll(wait, COUNT_OF(wait),
-			   g->give_up_ms == 0 ? -1
-					      : (int)(g->give_up_ms - now_ms));
+		(void)poll(
+			wait, COUNT_OF(wait),
+			g->give_up_ms == 0
+				? -1
+				: (int)(MAX(g->give_up_ms, now_ms) - now_ms));
 		read_messages(g);
 		read_signal(g);
 	}

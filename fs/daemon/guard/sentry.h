@@ -20,8 +20,8 @@
 int sentry_start(const char *mountpoint, struct takeover_state *state,
 		 uint32_t timeout_ms);
 /* Call it when this daemon serves the mount; the sentries of earlier daemons then
- * exit. If this daemon exits, its successor must call this within --timeout. On a hard
- * mount it only has to start by then (absence_lets_wait()). */
+ * exit. If this daemon exits, its successor must be starting within --timeout
+ * (vacancy.h; on a hard mount, absence_lets_wait()). */
 void sentry_arm(int socket, struct takeover_state *state, int device);
 /* Call it if no successor is wanted. On return the sentry has closed the
  * device. */

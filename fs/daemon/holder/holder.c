@@ -3,12 +3,10 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 #include "base/log.h"
@@ -28,7 +26,6 @@ enum {
 	TICK_MS = 1000,
 	REPLACE_MS = 5000,
 	RETRY_MS = 20,
-	READ_US = 20000,
 };
 
 struct holder {
@@ -80,11 +77,6 @@ static void stop_answering(struct holder *h)
 	h->calls = NULL;
 }
 
-static void on_alarm(int number)
-{
-	(void)number; /* the signal only has to interrupt a read(2) */
-}
-
 static bool is_question(struct bytes request, const char *name)
 {
 	size_t pos =
@@ -112,23 +104,6 @@ static void take_request(struct holder *h, struct bytes request)
 	}
 	(void)kernel_request_reply(
 		h->mount.device, kernel_request_header(request).unique, answer);
-}
-
-/* The read blocks if the caller was killed after poll(2), so a timer ends it.
- * O_NONBLOCK would also change the descriptor of the daemon. If the holder is
- * killed, a daemon that has claimed it finds the request in the inbox. */
-static void read_request(struct holder *h)
-{
-	static const struct itimerval on = {{0, READ_US}, {0, READ_US}}, off;
-	void *inbox = takeover_state_inbox(h->mount.state, 0);
-	ssize_t size;
-
-	(void)setitimer(ITIMER_REAL, &on, NULL);
-	size = read(h->mount.device, inbox, TAKEOVER_STATE_INBOX_BYTES);
-	(void)setitimer(ITIMER_REAL, &off, NULL);
-	if (size > 0) {
-		take_request(h, bytes_of(inbox, (size_t)size));
-	}
 }
 
 /* --- The mount ------------------------------------------------------------ */
@@ -412,7 +387,7 @@ static void await_events(struct holder *h, int stop_fd, struct pollfd *wait)
 static void handle_events(struct holder *h, const struct pollfd *wait)
 {
 	if (wait[DEVICE].revents == POLLIN) {
-		read_request(h);
+		take_request(h, waiting_calls_read(h->calls));
 	}
 	if (wait[TABLE].revents != 0 || (wait[DEVICE].revents & POLLERR) != 0) {
 		check_mount(h);
@@ -439,10 +414,8 @@ static void handle_events(struct holder *h, const struct pollfd *wait)
 
 int holder_run(struct holder *h, int stop_fd, struct buffer *problem)
 {
-	struct sigaction action = {.sa_handler = on_alarm};
 	struct pollfd wait[CLIENTS + CLIENTS_MAX] = {0};
 
-	sigaction(SIGALRM, &action, NULL); /* no SA_RESTART */
 	while (!h->is_done && wait[STOP].revents == 0) {
 		await_events(h, stop_fd, wait);
 		handle_events(h, wait);

@@ -3,7 +3,10 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
+#include <signal.h>
 #include <sys/param.h>
+#include <sys/time.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "fs/daemon/holder/mount_facts.h"
@@ -14,7 +17,7 @@
 #include "fs/mount/request/request.h"
 #include "fs/mount/saved/kernel_request.h"
 
-enum { HARD_POLL_MS = 100, MAPPERS_POLL_MS = 1000 };
+enum { HARD_POLL_MS = 100, MAPPERS_POLL_MS = 1000, READ_US = 20000 };
 
 /* The request itself is in the takeover state. */
 struct call {
@@ -32,6 +35,7 @@ struct call {
 
 struct waiting_calls {
 	struct takeover_state *state;
+	int device;
 	struct absence *absence;
 	struct absence_watch watch;
 	bool has_foreign_pids;
@@ -112,6 +116,21 @@ static void enqueue(struct waiting_calls *w, const struct call *call,
 		    call->is_hard ? now_ms + HARD_POLL_MS : call->due_ms);
 }
 
+static void on_alarm(int number)
+{
+	(void)number; /* the signal only has to interrupt a read(2) */
+}
+
+static void catch_alarm(void)
+{
+	struct sigaction action = {.sa_handler = on_alarm};
+
+	sigemptyset(&action.sa_mask);
+	sigaddset(&action.sa_mask, SIGALRM);
+	sigaction(SIGALRM, &action, NULL); /* no SA_RESTART */
+	pthread_sigmask(SIG_UNBLOCK, &action.sa_mask, NULL);
+}
+
 struct waiting_calls *waiting_calls_new(struct takeover_state *state,
 					int device, uint32_t timeout_ms)
 {
@@ -121,7 +140,9 @@ struct waiting_calls *waiting_calls_new(struct takeover_state *state,
 	struct pending *left;
 	size_t count;
 
+	catch_alarm();
 	w->state = state;
+	w->device = device;
 	w->absence = absence_begin(state, device);
 	w->watch = (struct absence_watch){state, timeout_ms, 0};
 	w->has_foreign_pids = mount_facts_have_other_pids(head);
@@ -149,6 +170,21 @@ void waiting_calls_free(struct waiting_calls *w)
 		buffer_deinit(&w->calls);
 		mem_free(w);
 	}
+}
+
+/* The read blocks if the caller was killed after poll(2), so a timer ends it.
+ * O_NONBLOCK would also change the descriptor of the daemon. If this process is
+ * killed, the next daemon finds the request in the inbox. */
+struct bytes waiting_calls_read(const struct waiting_calls *w)
+{
+	static const struct itimerval on = {{0, READ_US}, {0, READ_US}}, off;
+	void *inbox = takeover_state_inbox(w->state, 0);
+	ssize_t size;
+
+	(void)setitimer(ITIMER_REAL, &on, NULL);
+	size = read(w->device, inbox, TAKEOVER_STATE_INBOX_BYTES);
+	(void)setitimer(ITIMER_REAL, &off, NULL);
+	return bytes_of(inbox, size > 0 ? (size_t)size : 0);
 }
 
 /* EINTR says that nothing has happened, which is not known of an inherited

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* waiting_calls.h - how the holder answers the kernel while no daemon does.
+ * Without a holder, fs/daemon/guard/vacancy.h does the same.
  *
  * A request is recorded in the takeover state, so a daemon that comes in time
  * serves it. It fails at the deadline, and so does what the last daemon has left
@@ -14,7 +15,7 @@
  * is one of process 1 or of a soft caller. Only a fatal signal ends such a wait, or any
  * signal if /proc hides the caller.
  *
- * For one thread. */
+ * For one thread, which gets SIGALRM. */
 #ifndef FS_DAEMON_HOLDER_WAITING_CALLS_H
 #define FS_DAEMON_HOLDER_WAITING_CALLS_H
 
@@ -31,6 +32,9 @@ void waiting_calls_free(struct waiting_calls *w);
 
 /* Could this request outlast the deadline? */
 bool waiting_calls_is_hard(const struct waiting_calls *w, struct bytes request);
+/* Read a request that poll(2) has announced. It is empty if there is none after all, and
+ * is lent until the next read. */
+struct bytes waiting_calls_read(const struct waiting_calls *w);
 /* Take a request that was read from the device. */
 void waiting_calls_add(struct waiting_calls *w, struct bytes request,
 		       uint64_t now_ms);

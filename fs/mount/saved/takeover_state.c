@@ -404,9 +404,10 @@ void *takeover_state_next(const struct takeover_state *state,
 {
 	while (++*slot <= *used_of(takeover_state_head(state), table)) {
 		struct cell *c = cell_at(state, table, *slot);
+		uint32_t copy = c->copy; /* another process may remove it */
 
-		if (c->copy != 0) {
-			return copy_in(c, table, c->copy);
+		if (copy != 0) {
+			return copy_in(c, table, copy);
 		}
 	}
 	return NULL;

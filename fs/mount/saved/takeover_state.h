@@ -84,8 +84,8 @@ struct takeover_state_head {
 	uint32_t format;
 	/* The daemon was told to exit. An upgrade must not lose that signal. */
 	atomic_bool is_told_to_end;
-	/* When a daemon found the mount unserved; 0: it has been served
-	 * since. */
+	/* When a daemon found the mount unserved, or was last seen to start; 0: it
+	 * has been served since. */
 	_Atomic uint64_t unserved_ms;
 	struct kv_resume_point resume_point;
 	/* inotify.h: its position in the journal, and its latest injectors. */
@@ -131,7 +131,14 @@ struct takeover_state_head {
 	 * holder fails, and withdraws a failed request for a lock (absence.h, AB5). */
 	atomic_bool tells_lost_stores;
 	struct saved_old_paths old_paths;
+	/* The daemon of this serving_generation has ended at this time
+	 * (fs/daemon/guard/vacancy.h). */
+	_Atomic uint32_t vacant_generation;
+	_Atomic uint64_t vacant_ms;
 };
+
+/* A flag in `unrecorded` (fs/daemon/guard/vacancy.h, VA3). */
+#define TAKEOVER_STATE_HAS_READER (1U << 31)
 
 struct takeover_state;
 

@@ -40,7 +40,8 @@ const char *takeover_obstacle(const struct takeover_state *state, int device)
 	if (!is_connected(device) || takeover_is_unmounted(state)) {
 		return "it has ended";
 	}
-	if (takeover_state_head(state)->unrecorded > 0) {
+	if ((takeover_state_head(state)->unrecorded &
+	     ~TAKEOVER_STATE_HAS_READER) > 0) {
 		return "too many files are open, or too many calls wait";
 	}
 	return NULL;

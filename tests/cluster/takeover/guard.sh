@@ -125,7 +125,7 @@ calls_fail_after() { # COMMAND: it spoils the program
 	start --timeout $((1 + SLOW))
 	must "$1" "$RAFTFS"
 	daemon_kill9 1
-	gets holder 'ENOTCONN|ECONNABORTED' write lost
+	must wait_for has_lost_the_mount holder
 	puppet_kill holder
 }
 calls_fail_without_a_daemon() {
@@ -141,21 +141,6 @@ mounts_anew() {
 	puppet holder 1 file
 	does holder try flock ex
 	ends_by SIGTERM
-}
-
-# The data directory stays locked until the mount is given up.
-slow_start_gives_the_mount_up() {
-	local lock
-	start --timeout 2
-	must kill -STOP "${PID[1]}"
-	daemon_kill9 1
-	exec {lock}<"${DATA[1]}/lock"
-	must flock "$lock"
-	must kill -CONT "${PID[1]}"
-	gets holder 'ENOTCONN|ECONNABORTED' write lost
-	exec {lock}<&-
-	puppet_kill holder
-	mounts_anew
 }
 
 signal_ends_an_inherited_wait() {
@@ -277,7 +262,7 @@ NODE_OPTIONS+=" --timeout 1h" # the parts that outwait it give their own
 guard_begin 1
 for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_end \
 	daemon_ends_if_its_guard_dies_during_its_start \
-	calls_fail_without_a_daemon slow_start_gives_the_mount_up \
+	calls_fail_without_a_daemon \
 	signal_ends_an_inherited_wait relative_paths_stay old_program_returns \
 	old_program_returns_without_a_mount start_after_a_kill_succeeds \
 	auto_unmount_has_no_guard auto_unmount_waits_for_the_device}; do

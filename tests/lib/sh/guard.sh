@@ -60,3 +60,9 @@ daemon_upgrade() { # N [PROGRAM]
 	[ "$(daemon_of "$1")" = "$before" ] || fail "the daemon of n$1 is another process"
 	daemon_runs "$1" "$program" || fail "n$1 does not run the new $program"
 }
+
+# Calls time out for as long as a successor seems to be starting.
+has_lost_the_mount() { # PUPPET
+	gets "$1" 'ETIMEDOUT|ENOTCONN|ECONNABORTED' write lost
+	[ "$ANSWER" != ETIMEDOUT ]
+}
