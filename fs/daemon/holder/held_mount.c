@@ -206,8 +206,9 @@ static bool is_alive(const char *mountpoint)
 static void probe(int socket, const void *mountpoint)
 {
 	struct pollfd closed = {.fd = socket, .events = POLLIN};
+	bool was_alive = is_alive(mountpoint);
 
-	if (is_alive(mountpoint) && send(socket, "", 1, MSG_NOSIGNAL) == 1) {
+	if (send(socket, &was_alive, 1, MSG_NOSIGNAL) == 1 && was_alive) {
 		while (poll(&closed, 1, PROBE_MS) == 0 &&
 		       is_alive(mountpoint)) {
 		}
@@ -217,7 +218,7 @@ static void probe(int socket, const void *mountpoint)
 int held_mount_probe(const char *mountpoint)
 {
 	struct pollfd verdict = {.fd = -1, .events = POLLIN};
-	char byte;
+	bool was_alive;
 
 	if (has_own_mount(mountpoint)) {
 		verdict.fd =
@@ -225,7 +226,7 @@ int held_mount_probe(const char *mountpoint)
 				"raftfs-probe", probe, mountpoint});
 	}
 	if (verdict.fd >= 0 && poll(&verdict, 1, VERDICT_MS) > 0 &&
-	    recv(verdict.fd, &byte, 1, 0) == 0) {
+	    recv(verdict.fd, &was_alive, 1, 0) == 1 && !was_alive) {
 		close(verdict.fd);
 		return -1;
 	}
