@@ -27,10 +27,22 @@ const char *progress_report_cause(enum node_progress progress)
 	return texts[progress].cause;
 }
 
+/* Such a member applies nothing, but health names the true cause. */
+static bool awaits_repair_turn(const struct kv_status *s,
+			       const struct node_member *m)
+{
+	return kv_status_is_self(s, m)
+		       ? s->repair_obstacle != NULL
+		       : s->awaits_repair_turn[m - s->node.members];
+}
+
 /* A wrong MTU breaks the link again and again, so such a member often seems down. */
 enum node_progress progress_report_of(const struct kv_status *s,
 				      const struct node_member *m)
 {
+	if (awaits_repair_turn(s, m)) {
+		return NODE_KEEPS_UP;
+	}
 	return health_is_down(s, m) && m->progress != NODE_STALLED_MTU
 		       ? NODE_KEEPS_UP
 		       : m->progress;

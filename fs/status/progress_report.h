@@ -13,7 +13,7 @@
 
 /* Return the cause of a stall as one word, or NULL if that is no stall. */
 const char *progress_report_cause(enum node_progress progress);
-/* Return the progress of a member, or NODE_KEEPS_UP if it is down. */
+/* Return the progress of a member, or NODE_KEEPS_UP if it is down or awaits a repair. */
 enum node_progress progress_report_of(const struct kv_status *s,
 				      const struct node_member *m);
 /* Add a problem for each stalled member. */

@@ -177,6 +177,15 @@ static void a_stalled_member_is_named_until_it_is_down(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING, "n2 leads, but large packets do not");
 }
 
+static void a_member_that_awaits_its_repair_has_no_stalled_disk(void **state)
+{
+	(void)state;
+	n3->progress = NODE_STALLED_DISK;
+	status.awaits_repair_turn[2] = true;
+	THEN_IT_SAYS(HEALTH_WARNING, "n3 is damaged");
+	THEN_IT_LACKS("stalled");
+}
+
 static void a_wrong_mtu_is_not_taken_for_a_firewall(void **state)
 {
 	(void)state;
@@ -697,6 +706,8 @@ int main(void)
 		HEALTH_TEST(a_failed_call_is_explained),
 		HEALTH_TEST(founders_that_disagree_are_not_told_to_start),
 		HEALTH_TEST(a_stalled_member_is_named_until_it_is_down),
+		HEALTH_TEST(
+			a_member_that_awaits_its_repair_has_no_stalled_disk),
 		HEALTH_TEST(a_wrong_mtu_is_not_taken_for_a_firewall),
 		HEALTH_TEST(slow_members_are_only_noted),
 		HEALTH_TEST(a_full_disk_is_critical),
