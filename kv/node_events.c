@@ -461,6 +461,7 @@ const struct node_client kv_client = {
 	.may_snapshot = eraser_may_snapshot,
 	.cluster_time_ns = on_cluster_time,
 	.is_suspect = verifier_is_suspect,
+	.lacks_state = repair_turn_is_awaited_by,
 	.snapshot = kv_on_snapshot,
 	.verify = kv_on_verify,
 	.load = kv_on_load,

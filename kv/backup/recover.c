@@ -18,7 +18,8 @@ static int inspect(struct kv *kv, struct kv_survivor *s, struct buffer *problem)
 
 	*s = (struct kv_survivor){
 		.applied = kv->applier.applied.index,
-		.repairing = node_repairs(kv->node),
+		.repairing =
+			node_repairs(kv->node) || repair_turn_is_marked(kv),
 	};
 	(void)snprintf(s->name, sizeof s->name, "%s", kv->name);
 	node_log(kv->node, &base, &s->commit, &s->last);

@@ -19,6 +19,11 @@ enum { OPENING_MS = 10000 };
 
 /* --- The mark ------------------------------------------------------------- */
 
+bool repair_turn_is_marked(const struct kv *kv)
+{
+	return directory_has(kv->data, MARK);
+}
+
 /* Only the name must be durable. Of several threads, the first writes its text. */
 bool repair_turn_mark(struct kv *kv, const char *what)
 {
@@ -35,7 +40,7 @@ bool repair_turn_mark(struct kv *kv, const char *what)
 		}
 		(void)close(fd);
 	}
-	return directory_has(kv->data, MARK) && directory_sync(kv->data) == 0;
+	return repair_turn_is_marked(kv) && directory_sync(kv->data) == 0;
 }
 
 /* A mark that stays costs a needless repair. */
@@ -54,7 +59,7 @@ void repair_turn_load(struct kv *kv)
 	struct repair_turn *t = &kv->repair_turn;
 	int fd;
 
-	if (!directory_has(kv->data, MARK)) {
+	if (!repair_turn_is_marked(kv)) {
 		return;
 	}
 	if (!node_may_repair(kv->node)) { /* it serves what is intact */
@@ -87,6 +92,19 @@ void repair_turn_on_replaced(struct kv *kv)
 bool kv_awaits_repair_turn(const struct kv *kv)
 {
 	return kv->repair_turn.is_awaited;
+}
+
+bool repair_turn_is_awaited_by(void *context, raft_id id)
+{
+	struct kv *kv = context;
+	const struct round_member *m;
+	bool is_awaited;
+
+	pthread_mutex_lock(&kv->lock);
+	m = round_find(&kv->verifier.round, id);
+	is_awaited = m != NULL && m->latest.awaits_turn;
+	pthread_mutex_unlock(&kv->lock);
+	return is_awaited;
 }
 
 static bool is_worth_waiting(const struct kv *kv, uint64_t until_ms)

@@ -82,6 +82,8 @@ struct node_client {
 	uint64_t (*cluster_time_ns)(void *context);
 	/* May the state be wrong? No snapshot is offered then. NULL: never. */
 	bool (*is_suspect)(void *context);
+	/* Is this member known to have a log, but no usable state? NULL: none is. */
+	bool (*lacks_state)(void *context, raft_id id);
 	/* These two are called only after node_erase() or node_withhold(). */
 	/* The log waits for node_flushed() to reach the applied index. */
 	void (*flush)(void *context);

@@ -2,6 +2,7 @@
 #include "fs/daemon/guard/upgrade.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -13,6 +14,7 @@
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/mount.h"
 #include "fs/mount/serve/takeover.h"
+#include "kv/status/status.h"
 
 struct attempt {
 	struct upgrade *upgrade;
@@ -43,6 +45,18 @@ static const char *find_obstacle(const struct fd_store *s, const char *program)
 	return takeover_obstacle(s->takeover_state, s->device);
 }
 
+/* The state of a node that awaits its repair is empty, so only its log has the level. */
+static uint32_t level_of(struct kv *kv)
+{
+	struct kv_status *status = mem_alloc(sizeof *status);
+	uint32_t level;
+
+	kv_status(kv, status);
+	level = MAX(kv_level(kv), status->node.level);
+	mem_free(status);
+	return level;
+}
+
 /* Execute the next program. This returns only if nothing has changed, with the
  * reason, which may point into `answer`. */
 static const char *replace(const struct upgrade *u, const struct reexec *next,
@@ -53,7 +67,7 @@ static const char *replace(const struct upgrade *u, const struct reexec *next,
 	if (why != NULL) {
 		return why;
 	}
-	if (!upgrade_check_run(next, u->fd_store->options, kv_level(u->kv),
+	if (!upgrade_check_run(next, u->fd_store->options, level_of(u->kv),
 			       answer)) {
 		return buffer_text(answer);
 	}

@@ -118,13 +118,15 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 		      raft_ms since, struct buffer *problem)
 {
 	const struct wire_member *stranded = NULL;
-	size_t voters = 0, there = 0, able = 0;
+	size_t voters = 0, there = 0, able = 0, sound = 0;
 
 	for (size_t i = 0; i < draft->count; i++) {
 		const struct wire_member *m = &draft->members[i];
 
 		if (m->standing == WIRE_VOTER || m->standing == WIRE_INCOMING) {
 			voters++;
+			sound += n->client->lacks_state == NULL ||
+				 !n->client->lacks_state(n->context, m->id);
 			there += has_answered(n, m->id, since);
 			if (is_stranded(n, m->id)) {
 				stranded = m;
@@ -132,6 +134,11 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 				able += has_answered(n, m->id, since);
 			}
 		}
+	}
+	if (voters > 0 && sound == 0) {
+		buffer_printf(problem, "no voter with a sound database would "
+				       "remain; see DAMAGE in man raftfs");
+		return false;
 	}
 	if (2 * able > voters) {
 		return true;

@@ -49,6 +49,15 @@ must wait_for health_says 1 'n2 is damaged'
 reads 2 kept && fail "n2 answers from a damaged database"
 in_time flock "${MNT[2]}/kept" true 2>/dev/null && fail "n2 grants a lock"
 
+note "an upgrade and recover know of its level and its damage"
+old=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$old"; exit "$rc"; }
+program_install "$PROGRAMS/old/raftfs" "$old/raftfs"
+mentions 1 level ctl 2 upgrade "$PROGRAMS/old/raftfs"
+must node_stop 2
+ctl 2 recover 2>&1 | grep -q 'Recover another one' || fail "recover does not warn"
+node_launch 2
+must wait_for health_says 2 'repair waits'
+
 note "it still votes after a crash"
 daemon_kill9 2
 must node_stop 1
@@ -89,6 +98,24 @@ must wait_for writes 1 fifth
 await_repair 2 fifth
 await_repair 3 fifth
 trees_are_equal || fail "the trees differ"
+
+note "of two voters, the sound one must stay, and the other is repaired as a learner"
+must ctl 1 member demote n3
+must node_stop 2
+spoil 2
+node_start 2
+must wait_for finds_damage 2
+must wait_for writes 1 sixth
+must wait_for health_says 1 'n2 is damaged'
+mentions 1 'no voter with a sound database' ctl 1 member demote n1
+must ctl 1 member demote n2
+await_repair 2 sixth
+for n in 2 3; do
+	must ctl 1 member promote "n$n"
+done
+must wait_for health_says 1 'tolerates 1 failure'
+must writes 2 seventh
+must writes 3 seventh
 
 note "if all are damaged, each keeps its data"
 for n in 1 2 3; do
