@@ -239,6 +239,13 @@ static const struct barrier *any_unheard(const struct barriers *b,
 	return found != NULL ? found : find_unheard(b, &b->applying, now_ms);
 }
 
+static bool may_be_delayed(const struct barriers *b, uint64_t now_ms)
+{
+	return b->has_slow_link && now_ms < b->heard_ms +
+						    barriers_leader_wait_ms(b) +
+						    b->timeout_ms / 4;
+}
+
 void barriers_heard(struct barriers *b, uint64_t heard_ms)
 {
 	if (heard_ms > b->heard_ms) {
@@ -277,7 +284,7 @@ void barriers_expire(struct barriers *b, uint64_t now_ms,
 {
 	const struct barrier *unheard = any_unheard(b, now_ms);
 
-	if (unheard != NULL && !b->cut_off) {
+	if (unheard != NULL && !b->cut_off && !may_be_delayed(b, now_ms)) {
 		b->cut_off = true;
 		b->cut_off_ms = unheard_since(b, unheard);
 	}

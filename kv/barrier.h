@@ -33,7 +33,7 @@
  * quorum was heard in that time, the node counts as cut off. Fresh barriers
  * then fall back at once, and strict ones fail at once. This ends when a leader
  * is heard or a ticket is answered; a node that is cut off keeps asking for
- * one.
+ * one. Behind a slow link, the leader may be silent for a quarter of the timeout longer.
  *
  * An unanswered ticket may have been lost, so after a while another one is
  * issued beside it. Time in which the process did not run does not count as
@@ -80,8 +80,9 @@ struct barriers {
 	uint64_t asked_ms; /* when the last ticket was issued */
 	bool refused;	   /* the last ticket was refused: pause briefly */
 	bool cut_off;
-	bool lacks_space;  /* this node's disk is nearly full */
-	uint64_t heard_ms; /* when a leader was last known to be heard */
+	bool lacks_space;   /* this node's disk is nearly full */
+	bool has_slow_link; /* raft/node/peers/slow_link.h */
+	uint64_t heard_ms;  /* when a leader was last known to be heard */
 	/* True while B4 applies, because a read of the applied state might show
 	 * less than an earlier one. That lasts until a barrier is served with a
 	 * read index or a lease, or until `shown_index` is applied. Any thread

@@ -338,6 +338,7 @@ static void expire_barriers(struct kv *kv, const struct node_status *status,
 	}
 	barriers_heard(&kv->barriers, status->led);
 	kv->barriers.lacks_space = node_space_low(kv->node);
+	kv->barriers.has_slow_link = status->has_slow_link;
 	barriers_expire(&kv->barriers, now, answers);
 }
 

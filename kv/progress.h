@@ -6,8 +6,8 @@
  * followers. Every later change waits behind it, and so may a read.
  *
  *   PG1  Progress is that of entries that are overdue: a part of a large one has crossed a
- *        link, or a backlog has shrunk. Heartbeats are none, and neither is the ordinary work
- *        of a busy cluster, which would keep a lost call waiting for ever.
+ *        slow link, or a backlog has shrunk. Heartbeats are none, and neither is the ordinary
+ *        work of a busy cluster, which would keep a lost call waiting for ever.
  *   PG2  A follower may have an entry and wait for slower ones. So the leader reports its own
  *        progress when it answers a keep-alive.
  *   PG3  What arrives from the leader does not show that anything gets to it. So for calls that

@@ -230,3 +230,12 @@ void append_on_append(struct raft *r, const struct raft_event *ev)
 	early_commit_on_append(r, m);
 	accept(r, m, held);
 }
+
+/* The leader's next append may wait behind data. It does not count as heard, so this node
+ * still votes for others. The driver limits how long that goes on. */
+void append_on_data_arrived(struct raft *r, raft_id peer)
+{
+	if (r->role == RAFT_FOLLOWER && r->leader == peer) {
+		election_delay(r);
+	}
+}

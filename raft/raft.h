@@ -206,7 +206,7 @@ struct raft_event {
 			bool revoked; /* is every entry of the log revoked? */
 		} read_lease;
 		struct {
-			raft_id peer; /* has received a part of a large append */
+			raft_id peer; /* its messages may wait behind data */
 			raft_ms when;
 		} data_arrived;
 	};

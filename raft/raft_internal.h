@@ -289,6 +289,7 @@ bool election_must_refuse(const struct raft *r, const struct raft_msg *m);
 
 /* The follower's side of replication. */
 void append_on_append(struct raft *r, const struct raft_event *ev);
+void append_on_data_arrived(struct raft *r, raft_id peer);
 /* Can a leader have sent this append? */
 bool append_is_plausible(const struct raft_event *ev);
 

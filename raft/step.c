@@ -363,6 +363,7 @@ static int on_event(struct raft *r, const struct raft_event *ev)
 	case RAFT_EV_DATA_ARRIVED:
 		election_on_data_arrived(r, ev->data_arrived.peer,
 					 ev->data_arrived.when);
+		append_on_data_arrived(r, ev->data_arrived.peer);
 		break;
 	case RAFT_EV_CHANGE:
 		return change_propose(r, ev->change.members, ev->change.size);

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "raft/node/node_internal.h"
+#include "raft/node/peers/slow_link.h"
 #include "raft/node/transfer/snap.h"
 
 void iteration_check_deadline(struct node *n)
@@ -123,6 +124,7 @@ static void settle(struct node *n)
 			peers_follow(n);
 		}
 		peers_settle(n);
+		slow_link_iterate(n);
 		damage_iterate(n);
 		diverged_iterate(n);
 		restored_iterate(n);

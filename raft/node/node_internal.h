@@ -121,6 +121,7 @@ struct node_ending {
 struct node_contact {
 	raft_ms led;	 /* when a leader with a majority was last heard */
 	raft_ms reached; /* when this node could last send to its leader */
+	raft_ms excused; /* when slow_link.h last gave a peer more time */
 	/* Since when no leader with a majority is known; 0: there is one. */
 	raft_ms unled;
 };

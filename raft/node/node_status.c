@@ -7,6 +7,7 @@
 #include "base/address.h"
 #include "base/clock.h"
 #include "raft/node/node_internal.h"
+#include "raft/node/peers/slow_link.h"
 #include "raft/node/transfer/snap.h"
 #include "raft/transport/local_address.h"
 
@@ -369,9 +370,10 @@ static raft_ms part_moved(const struct node *n)
 
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		const struct peer *p = n->links.peers[i];
-		raft_ms sent = p->out != NULL ? p->out->part_moved : 0;
-		raft_ms received =
-			p->in != NULL && !node_leads(n) ? p->in->part_moved : 0;
+		raft_ms sent = p->out != NULL ? p->out->slow_part_moved : 0;
+		raft_ms received = p->in != NULL && !node_leads(n)
+					   ? p->in->slow_part_moved
+					   : 0;
 
 		if (MAX(sent, received) > moved && waits_for(n, p)) {
 			moved = MAX(sent, received);
@@ -415,6 +417,7 @@ void node_status_publish(struct node *n)
 	node_status_update_contact(n);
 	s->led = n->contact.led;
 	s->part_moved = part_moved(n);
+	s->has_slow_link = slow_link_exists(n);
 	s->damage[0] = 0;
 	if (n->raft.repairing) {
 		pthread_mutex_lock(&n->repair.mutex);

@@ -92,9 +92,10 @@ struct node_status {
 	/* When this node last heard a leader with a majority, or was one; 0:
 	 * never since the start. */
 	raft_ms led;
-	/* When a part of a large entry that this node waits for last crossed a link. */
+	/* When a part of a large entry that this node waits for last crossed a slow link. */
 	raft_ms part_moved;
-	char damage[512]; /* why this node is being repaired; "": it is not */
+	bool has_slow_link; /* peers/slow_link.h */
+	char damage[512];   /* why this node is being repaired; "": it is not */
 	uint64_t log_bytes;
 	uint64_t bad_frames;
 	bool is_encrypted;

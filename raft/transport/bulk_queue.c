@@ -199,6 +199,9 @@ void bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
 	while (q->first != NULL && sendable_bytes(q, now) > 0) {
 		size_t rest = q->first->size - q->first->sent;
 
+		if (q->first->sent == 0) {
+			q->begun = now;
+		}
 		send_part(q, to, rest < most ? rest : most);
 		if (q->sent - q->marked >= most) {
 			send_mark(q, to);

@@ -73,10 +73,20 @@ static void echo(struct conn *c, struct bytes body)
 	conn_send(c, start, BULK_QUEUE_ECHO);
 }
 
+enum { SLOW_FRAME_MS = 100 }; /* the largest entry at about 80 Mbit/s */
+
+static void note_part(struct conn *c, raft_ms frame_begun)
+{
+	c->part_moved = clock_ms();
+	if (c->part_moved >= frame_begun + SLOW_FRAME_MS) {
+		c->slow_part_moved = c->part_moved;
+	}
+}
+
 static void on_echo(struct conn *c, struct bytes body)
 {
 	if (c->bulk_queue.arrived < c->bulk_queue.parts_end) {
-		c->part_moved = clock_ms();
+		note_part(c, c->bulk_queue.begun);
 	}
 	if (!bulk_queue_echo(&c->bulk_queue, body, clock_ms())) {
 		conn_close(c, STATUS_MALFORMED, "an echo without a mark");
@@ -92,7 +102,10 @@ static void on_part(struct conn *c, const struct frame *frame)
 {
 	struct frame whole;
 
-	c->part_moved = clock_ms();
+	if (c->whole.size == 0) {
+		c->whole_begun = clock_ms();
+	}
+	note_part(c, c->whole_begun);
 	if (!bulk_queue_join(&c->whole, frame->body, c->frame_bytes_max)) {
 		conn_close(c, STATUS_MALFORMED, "parts that do not fit");
 	} else if (frame->kind == BULK_QUEUE_LAST) {

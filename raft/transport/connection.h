@@ -88,7 +88,9 @@ struct conn {
 	bool has_bulk_queue;
 	struct bulk_queue bulk_queue;
 	struct buffer whole; /* a frame that arrives in parts */
+	raft_ms whole_begun; /* when its first part did */
 	raft_ms part_moved; /* when a part last arrived, here or at the other side */
+	raft_ms slow_part_moved; /* the same, of a frame that was long on its way */
 	bool write_pending;
 	bool closing;
 };

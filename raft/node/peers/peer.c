@@ -94,7 +94,7 @@ static void report_arrival(struct node *n, const struct peer *p, raft_ms when)
 				.data_arrived = {p->member.id, when}};
 	struct raft_peer_status peer;
 
-	if (n->core != NULL && !n->ending.stopped &&
+	if (n->core != NULL && !n->ending.stopped && node_leads(n) &&
 	    raft_peer(n->core, p->member.id, &peer) == 0 &&
 	    when > peer.heard + n->options.core.heartbeat_ms) {
 		(void)driver_step(n, &ev);
