@@ -29,9 +29,19 @@ struct entry *client_session_take_open(struct kv *kv, uint64_t now)
 
 	kv->session.is_open_offered = true;
 	kv->session.open_offered_ms = now;
+	if (kv->session.awaited_ms == 0) {
+		kv->session.awaited_ms = now;
+	}
 	return command_open(&owner, kv->proposals.has_gone_back
 					    ? 0
 					    : kv->proposals.keeps_from);
+}
+
+bool client_session_is_late(const struct kv *kv, uint64_t now)
+{
+	return kv->session.awaited_ms != 0 && !kv->closing &&
+	       !kv->backend.awaits_opening_silently &&
+	       now >= kv->session.awaited_ms + kv_progress_interval_ms(kv);
 }
 
 static bool is_wanted(const struct kv *kv, const struct session_owner *owner)
@@ -60,6 +70,7 @@ void client_session_on_opened(struct kv *kv, uint64_t session,
 		proposals_lost(&kv->proposals, answers);
 	}
 	kv->rollback.has_past = true;
+	kv->session.awaited_ms = 0;
 	client_session_renew(kv, clock_ms());
 	proposals_open(&kv->proposals, session);
 	barriers_session_opened(&kv->barriers);

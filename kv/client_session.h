@@ -6,6 +6,9 @@
  * keep-alive renews the session. Without such answers the node gives it up
  * before the leader can end it (leader_tasks.h), and wants a new one.
  *
+ * A node that lags learns the id of its new session late. Until then it sends keep-alives with
+ * the id 0. They keep the leader from ending that session, and confirm progress (progress.h).
+ *
  * The id of the session is in struct proposals. kv/apply/session.h says what
  * the state remembers of it. All functions are called with the lock held. */
 #ifndef KV_CLIENT_SESSION_H
@@ -25,6 +28,8 @@ struct client_session {
 	uint64_t opening; /* number of the opening that is wanted or in use */
 	bool is_open_offered; /* the node has taken the entry for that opening */
 	uint64_t open_offered_ms;
+	uint64_t
+		awaited_ms; /* since when an opening is on its way; 0: none is */
 	/* When the last answered keep-alive was sent. The session's timeout
 	 * counts from there. */
 	uint64_t renewed_ms;
@@ -48,6 +53,8 @@ struct client_session {
 bool client_session_wants_open(const struct kv *kv, uint64_t now);
 /* Return that entry, with one reference for the caller. */
 struct entry *client_session_take_open(struct kv *kv, uint64_t now);
+/* Does the opening take so long that keep-alives must be sent without a session? */
+bool client_session_is_late(const struct kv *kv, uint64_t now);
 /* A session was opened. If it is the one that this node wants, use it. */
 void client_session_on_opened(struct kv *kv, uint64_t session,
 			      const struct session_owner *owner,

@@ -96,6 +96,19 @@ bool keepalives_hear(struct keepalives *k, const struct alive *a, uint64_t node,
 	return true;
 }
 
+void keepalives_await(struct keepalives *k, uint64_t node, uint64_t applied,
+		      uint64_t now_ms)
+{
+	struct keepalives_entry *at;
+
+	for (at = k->sessions; at != NULL; at = at->hh.next) {
+		if (at->owner == node && at->session > applied &&
+		    at->heard_ms == 0) {
+			at->awaited_ms = now_ms;
+		}
+	}
+}
+
 const struct report *keepalives_report(const struct keepalives *k,
 				       uint64_t session)
 {

@@ -23,7 +23,9 @@ struct keepalives_entry {
 	uint64_t since_ms;
 	/* Of the last keep-alive; 0: none since this node leads. */
 	uint64_t heard_ms;
-	uint64_t ended_ms; /* when its end was proposed; 0: never */
+	uint64_t owner;	     /* Raft id, from the state; 0: not read yet */
+	uint64_t awaited_ms; /* of the last keepalives_await(); 0: never */
+	uint64_t ended_ms;   /* when its end was proposed; 0: never */
 	uint64_t applied;
 	bool low;		       /* the node's data disk is nearly full */
 	bool has_margin;	       /* with `low` (space.h) */
@@ -49,6 +51,10 @@ void keepalives_reset(struct keepalives *k);
 /* Store a keep-alive. Return false if the table is full. */
 bool keepalives_hear(struct keepalives *k, const struct alive *a, uint64_t node,
 		     uint64_t now_ms);
+/* Store a keep-alive without a session. It counts for the session that the node cannot know
+ * yet, because it has applied only so much. */
+void keepalives_await(struct keepalives *k, uint64_t node, uint64_t applied,
+		      uint64_t now_ms);
 /* Return the last keep-alive of the node, or NULL if there was none since the
  * last reset. */
 const struct keepalives_entry *

@@ -2,6 +2,7 @@
 #include "kv/leader_tasks.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -110,9 +111,9 @@ static void expire_sessions(struct kv *kv, const struct live *live,
 			continue; /* this node's own session is alive */
 		}
 		CHECK(e != NULL); /* there are at most KEEPALIVES_SESSIONS */
-		expiry_ms =
-			silence_ms_max(kv) +
-			(e->heard_ms > e->since_ms ? e->heard_ms : e->since_ms);
+		e->owner = live->nodes[i];
+		expiry_ms = silence_ms_max(kv) +
+			    MAX(MAX(e->heard_ms, e->awaited_ms), e->since_ms);
 		if (now < expiry_ms && expiry_ms < kv->tasks.expiry_ms) {
 			kv->tasks.expiry_ms = expiry_ms;
 		}
@@ -131,7 +132,7 @@ static void expire_sessions(struct kv *kv, const struct live *live,
 /* --- Garbage collection --------------------------------------------------- */
 
 /* A node that needs a snapshot opens sessions but does not learn of them, so it
- * sends no keep-alive. To wait for one would stop gc() until the snapshot has
+ * sends no usage report. To wait for one would stop gc() until the snapshot has
  * arrived, which may itself wait for gc() (eraser.h, EZ2). This leader knows how
  * far a node has got only with the entries of its own term. Lock held. */
 static bool is_unknown_to_node(const struct kv *kv,
@@ -150,6 +151,13 @@ static bool is_unknown_to_node(const struct kv *kv,
 	return false;
 }
 
+/* A node that does not reach its opening holds gc() up only as long as a silent one. */
+static bool is_long_awaited(const struct kv *kv,
+			    const struct keepalives_entry *e)
+{
+	return e->awaited_ms >= e->since_ms + silence_ms_max(kv);
+}
+
 /* Drop the sessions that do not count. Return whether all others have sent a
  * keep-alive. Lock held. */
 static bool keep_heard(struct kv *kv, const struct node_status *status,
@@ -159,12 +167,14 @@ static bool keep_heard(struct kv *kv, const struct node_status *status,
 
 	for (size_t i = 0; i < live->count; i++) {
 		uint64_t id = live->ids[i];
+		const struct keepalives_entry *e =
+			keepalives_find(&kv->keepalives, id, now);
 
-		if (id == kv->proposals.session ||
-		    keepalives_find(&kv->keepalives, id, now)->heard_ms > 0) {
+		if (id == kv->proposals.session || e->heard_ms > 0) {
 			live->nodes[count] = live->nodes[i];
 			live->ids[count++] = id;
-		} else if (!is_unknown_to_node(kv, status, id,
+		} else if (!is_long_awaited(kv, e) &&
+			   !is_unknown_to_node(kv, status, id,
 					       live->nodes[i])) {
 			return false;
 		}

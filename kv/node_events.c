@@ -53,7 +53,11 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 
 	node_status(kv->node, status);
 	pthread_mutex_lock(&kv->lock);
-	heard_it = kv->leading &&
+	if (a->session == 0) {
+		keepalives_await(&kv->keepalives, from, a->newest, clock_ms());
+		heard.applied = kv_applied(kv);
+	}
+	heard_it = kv->leading && a->session != 0 &&
 		   keepalives_hear(&kv->keepalives, a, from, clock_ms());
 	if (heard_it) {
 		heard.received =
@@ -73,7 +77,7 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 	pthread_mutex_unlock(&kv->lock);
 	mem_free(status);
 	kv_space_do(kv, &due);
-	if (heard_it && kv_leads_quorum(kv)) {
+	if ((heard_it || a->session == 0) && kv_leads_quorum(kv)) {
 		heard_encode(&heard, &reply);
 		node_send(kv->node, from, buffer_bytes(&reply));
 	}
@@ -97,6 +101,14 @@ static bool has_odd_timeout(struct kv *kv, const struct heard *h)
 	return is_new && odd != 0;
 }
 
+static void hear_lag(struct kv *kv, const struct heard *h, uint64_t now)
+{
+	if (atomic_load(&kv->applied) >= kv->lag.index) {
+		kv->lag.index = h->applied;
+		kv->lag.since_ms = now;
+	}
+}
+
 /* Compare this node's clock with the one in an answer to its own keep-alive. A
  * difference that is new to the leader is reported soon. Return whether the
  * leader's verdict should be logged. Lock held. */
@@ -115,10 +127,7 @@ static bool hear_clocks(struct kv *kv, const struct heard *h)
 		kv->session.is_alive_urgent = true;
 	}
 	kv->clocks.compared = true;
-	if (atomic_load(&kv->applied) >= kv->lag.index) {
-		kv->lag.index = h->applied;
-		kv->lag.since_ms = now;
-	}
+	hear_lag(kv, h, now);
 	return clocks_take(&kv->clocks, &h->off, now);
 }
 
@@ -128,22 +137,25 @@ static raft_id prepare_alive(struct kv *kv, uint64_t now,
 			     struct buffer *message)
 {
 	struct alive a = {
-		.session = kv->proposals.session,
+		.session = kv->proposals.usable ? kv->proposals.session : 0,
 		.sent_ms = now,
 		.newest = atomic_load(&kv->applied),
 		.wants_backlog_keys = backlog_keys_are_wanted(kv, now),
 		.low = kv->space.is_low,
 		.has_margin = kv->space.has_margin,
-		.can_lead = kv->successor.can_lead,
+		.can_lead = kv->successor.can_lead && kv->proposals.usable,
 		.compared = kv->clocks.compared,
 		.ahead_ms = kv->clocks.ahead_ms,
 		.unready = kv->ready_voters.seen,
 	};
 
-	if (!kv->proposals.usable || kv->leader == 0 || kv->leading) {
+	if ((a.session == 0 && !client_session_is_late(kv, now)) ||
+	    kv->leader == 0 || kv->leading) {
 		return 0;
 	}
-	usage_scan_send(&kv->usage, &a);
+	if (a.session != 0) {
+		usage_scan_send(&kv->usage, &a);
+	}
 	alive_encode(&a, message);
 	kv->session.alive_ms = now;
 	kv->session.is_alive_urgent = false;
@@ -174,6 +186,30 @@ static void continue_report(struct kv *kv, const struct heard *h)
 	send_alive(kv, leader, &message);
 }
 
+/* Count from when the keep-alive was sent. The leader counts from its arrival, which is later,
+ * so this node gives up its session first. Lock held. */
+static void renew(struct kv *kv, const struct heard *h)
+{
+	if (h->sent_ms > kv->session.renewed_ms &&
+	    h->sent_ms <= kv->session.alive_ms) {
+		client_session_renew(kv, h->sent_ms);
+		if (h->makes_progress && h->applied <= kv_applied(kv)) {
+			kv->progress.reported_ms = h->sent_ms;
+		}
+	}
+}
+
+/* Such an answer confirms progress, but must not renew a session that is in use. */
+static void on_heard_without_session(struct kv *kv, const struct heard *h)
+{
+	pthread_mutex_lock(&kv->lock);
+	if (!kv->proposals.usable && !kv->leading) {
+		hear_lag(kv, h, clock_ms());
+		renew(kv, h);
+	}
+	pthread_mutex_unlock(&kv->lock);
+}
+
 static void on_heard(struct kv *kv, const struct heard *h)
 {
 	struct barrier_list answers = TAILQ_HEAD_INITIALIZER(answers);
@@ -183,15 +219,8 @@ static void on_heard(struct kv *kv, const struct heard *h)
 	pthread_mutex_lock(&kv->lock);
 	odd = has_odd_timeout(kv, h);
 	log = hear_clocks(kv, h);
-	/* Count from when the keep-alive was sent. The leader counts from its
-	 * arrival, which is later, so this node gives up its session first. */
-	if (h->session == kv->proposals.session &&
-	    h->sent_ms > kv->session.renewed_ms &&
-	    h->sent_ms <= kv->session.alive_ms) {
-		client_session_renew(kv, h->sent_ms);
-		if (h->makes_progress) {
-			kv->progress.reported_ms = h->sent_ms;
-		}
+	if (h->session == kv->proposals.session) {
+		renew(kv, h);
 	}
 	if (h->session == kv->proposals.session && !kv->leading) {
 		(void)kv_space_set(kv, h->full, h->has_margin);
@@ -234,6 +263,8 @@ static void on_message(void *context, raft_id from, struct bytes message)
 	}
 	if (kind == PEER_ALIVE) {
 		on_alive(kv, from, &a);
+	} else if (h.session == 0) {
+		on_heard_without_session(kv, &h);
 	} else {
 		on_heard(kv, &h);
 		continue_report(kv, &h);

@@ -9,7 +9,8 @@
  *        slow link, or a backlog has shrunk. Heartbeats are none, and neither is the ordinary
  *        work of a busy cluster, which would keep a lost call waiting for ever.
  *   PG2  A follower may have an entry and wait for slower ones. So the leader reports its own
- *        progress when it answers a keep-alive.
+ *        progress when it answers a keep-alive. That does not help a follower that lacks
+ *        committed entries.
  *   PG3  What arrives from the leader does not show that anything gets to it. So for calls that
  *        need that, progress counts only up to the last keep-alive that was answered. It must
  *        have been sent well after the route opened, behind the proposals that were offered

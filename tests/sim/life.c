@@ -364,6 +364,7 @@ static int open_kv(int node, struct buffer *problem)
 		.node = &tuning,
 		.flush_entries = p->flush_entries,
 		.flush_ms = p->flush_ms,
+		.awaits_opening_silently = p->seed < SIM_SEED_SLOW_LINES,
 		.verify_rate = p->verify_rate,
 	};
 	struct kv_config config = {

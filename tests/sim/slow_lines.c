@@ -249,8 +249,7 @@ static void get_session(void *session)
 	*(uint64_t *)session = kv_session_in_use(sim_kv(sim_who()));
 }
 
-/* A node that applies its opening late may find the end of that session further on in the log. So
- * it must apply all that the leader had when the first keep-alive arrived. */
+/* At first, a node must apply all that the leader had a second after its opening. */
 static void check_standing(int node)
 {
 	struct standing *s = &lines.standings[node];
@@ -259,10 +258,17 @@ static void check_standing(int node)
 	if (!sim_call(node, get_session, &session)) {
 		return;
 	}
-	if (s->since_ns != 0 && s->session != session) {
+	if (s->since_ns != 0 && s->session != 0 && s->session != session) {
 		sim_fail("SL1 %s has lost its session", sim_name(node));
 	}
-	if (session == 0 || session != s->session) {
+	if (lines.term != 0) {
+		s->session = session;
+		if (s->since_ns == 0 &&
+		    has_applied(node,
+				invariants_status(lines.leader)->first - 1)) {
+			s->since_ns = sim.now;
+		}
+	} else if (session == 0 || session != s->session) {
 		*s = (struct standing){.session = session,
 				       .opened_ns = sim.now};
 	} else if (sim.now < s->opened_ns + SIM_S) {
@@ -398,6 +404,7 @@ static void await_running_nodes(void)
 	for (int i = 0; i < (int)sim_nodes(); i++) {
 		while (sim_state(i) != SIM_DOWN &&
 		       (lines.standings[i].since_ns == 0 ||
+			lines.standings[i].session == 0 ||
 			!has_applied(i, committed))) {
 			watch(sim_name(i));
 		}

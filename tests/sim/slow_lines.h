@@ -7,7 +7,8 @@
  * log has moved on, and gets its snapshot during further copies.
  *
  * A node is in good standing from when it has a session and has caught up with the leader,
- * until it is stopped. It stays so however far it lags.
+ * until it is stopped. It stays so however far it lags. A node that returns is in good standing
+ * as soon as it has loaded its snapshot.
  *
  *   SL1  A call that begins on a node in good standing neither fails nor falls back to old
  *        content. The node keeps its session.

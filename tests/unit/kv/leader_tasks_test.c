@@ -328,6 +328,40 @@ static void a_timer_counts_from_before_the_election(void **state)
 	assert_int_equal(fixture->gc_calls, 0);
 }
 
+/* Let 20 s pass with keep-alives that name no session. Return whether this one is left. */
+static bool outlasts_waiting(struct kv_fixture *fixture, uint64_t session,
+			     uint64_t applied)
+{
+	struct buffer message = {0};
+	struct session s;
+
+	alive_encode(&(struct alive){.newest = applied}, &message);
+	for (int i = 0; i < 20; i++) {
+		fakenode_clock(clock_ms() + 1000);
+		fakenode_message(fixture->node, FAKENODE_OTHER,
+				 buffer_bytes(&message));
+		leader_tasks_run(fixture->kv);
+		fakenode_settle(fixture->node);
+	}
+	buffer_deinit(&message);
+	return session_load(kv_newest(fixture->kv), session, &s) == 0;
+}
+
+static void a_session_lives_while_its_node_awaits_the_opening(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	uint64_t peer;
+
+	GIVEN_LEADER(fixture);
+	GIVEN_INITIAL_STATE(fixture);
+	GIVEN_PEER_SESSION(fixture);
+	peer = fixture->log.commit;
+
+	assert_true(outlasts_waiting(fixture, peer, peer - 1));
+	assert_true(atomic_load(&fixture->gc_calls) > 0);
+	assert_false(outlasts_waiting(fixture, peer, peer));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -346,6 +380,8 @@ int main(void)
 		KV_FIXTURE_TEST(a_report_that_arrives_late_frees_nothing),
 		KV_FIXTURE_TEST(without_a_majority_a_leader_has_no_tasks),
 		KV_FIXTURE_TEST(without_a_lease_the_tasks_go_on),
+		KV_FIXTURE_TEST(
+			a_session_lives_while_its_node_awaits_the_opening),
 	};
 
 	return cmocka_run_group_tests_name("kv/leader_tasks", tests, NULL,

@@ -22,7 +22,7 @@ enum {
 
 static void answer(struct kv_fixture *fixture, unsigned what)
 {
-	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION,
+	struct heard heard = {.session = fixture->kv->proposals.session,
 			      .sent_ms = clock_ms(),
 			      .wall_ms = clock_wall_ns() / 1000000,
 			      .applied = (what & LAGS) != 0 ? 9999 : 0,
@@ -179,6 +179,45 @@ static void a_read_waits_while_its_node_catches_up(void **state)
 	assert_failed(fixture, STATUS_NO_QUORUM);
 }
 
+static void the_leaders_progress_does_not_help_a_stuck_node(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 5000, ANSWERS | REPORTS | LAGS);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
+static void a_proposal_waits_for_an_opening_behind_a_backlog(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	static struct waiter a;
+
+	GIVEN_OPEN(fixture);
+	fakenode_role(fixture->node, FAKENODE_OTHER);
+	fakenode_route(fixture->node, true);
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	kv_fixture_propose(fixture, &a, "a");
+	pass(fixture, 20000, ANSWERS | APPLIES | LAGS);
+	pass(fixture, 20000, ANSWERS | REPORTS);
+	assert_told(fixture, "");
+	pass(fixture, 5000, ANSWERS);
+	assert_failed(fixture, STATUS_TIMED_OUT);
+}
+
+static void an_answer_without_a_session_renews_none(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct buffer reply = {0};
+
+	GIVEN_FOLLOWER(fixture);
+	pass(fixture, 7000, 0);
+	heard_encode(&(struct heard){.sent_ms = fixture->kv->session.alive_ms},
+		     &reply);
+	fakenode_message(fixture->node, FAKENODE_OTHER, buffer_bytes(&reply));
+	buffer_deinit(&reply);
+	pass(fixture, 1000, 0);
+	assert_false(kv_fixture_session_usable(fixture));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -194,6 +233,11 @@ int main(void)
 		KV_FIXTURE_TEST(
 			a_proposal_is_repeated_only_if_nothing_is_on_its_way),
 		KV_FIXTURE_TEST(a_read_waits_while_its_node_catches_up),
+		KV_FIXTURE_TEST(
+			the_leaders_progress_does_not_help_a_stuck_node),
+		KV_FIXTURE_TEST(
+			a_proposal_waits_for_an_opening_behind_a_backlog),
+		KV_FIXTURE_TEST(an_answer_without_a_session_renews_none),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
