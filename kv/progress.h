@@ -27,8 +27,8 @@
 
 struct kv;
 
-/* The largest entry, to fourteen members at 1 Mbit/s. */
-enum { PROGRESS_ENTRY_MS = 120000 };
+/* The largest message, to eight followers at 1 Mbit/s. */
+enum { PROGRESS_ENTRY_MS = 300000 };
 
 /* A queue whose items have rising numbers. It is timed until it has done `target`. */
 struct backlog {

@@ -99,7 +99,7 @@ static void parts_do_not_count_if_nothing_reaches_the_leader(void **state)
 static void parts_that_never_make_an_entry_stop_counting(void **state)
 {
 	GIVEN_SENT(*state);
-	pass(*state, 120000, ANSWERS | PARTS);
+	pass(*state, 300000, ANSWERS | PARTS);
 	assert_told(*state, "");
 	pass(*state, 5100, ANSWERS | PARTS);
 	assert_failed(*state, STATUS_UNKNOWN);
