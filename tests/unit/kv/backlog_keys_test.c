@@ -137,6 +137,30 @@ static void the_leader_lists_what_the_follower_lacks(void **state)
 	assert_false(is_unchanged(fixture, 'b', after));
 }
 
+static void keys_do_not_end_an_ordinary_barrier(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	bool lease;
+
+	GIVEN_FOLLOWER(fixture);
+	status = WAITS;
+	(void)kv_barrier(fixture->kv, KV_READS_FRESH, on_ready, NULL);
+	fakenode_answer(fixture->node, fakenode_ticket(fixture->node, &lease),
+			50, 0);
+	hear(fixture, (struct backlog_keys){.after = 2, .through = 50});
+	assert_int_equal(status, WAITS);
+}
+
+static void keys_are_refreshed_while_the_backlog_lasts(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_FOLLOWER(fixture);
+	assert_false(backlog_keys_are_wanted(fixture->kv, clock_ms()));
+	hear(fixture, (struct backlog_keys){.after = 2, .through = 50});
+	assert_true(backlog_keys_are_wanted(fixture->kv, clock_ms()));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -144,6 +168,8 @@ int main(void)
 		KV_FIXTURE_TEST(only_keys_up_to_the_read_index_end_a_barrier),
 		KV_FIXTURE_TEST(a_late_answer_clears_no_key),
 		KV_FIXTURE_TEST(the_leader_lists_what_the_follower_lacks),
+		KV_FIXTURE_TEST(keys_do_not_end_an_ordinary_barrier),
+		KV_FIXTURE_TEST(keys_are_refreshed_while_the_backlog_lasts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

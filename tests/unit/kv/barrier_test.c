@@ -473,6 +473,23 @@ static void tickets_in_flight_are_bounded(void **state)
 	drop(&r);
 }
 
+static void a_leader_behind_a_slow_link_may_be_silent_longer(void **state)
+{
+	struct reads r;
+	struct waiter a;
+
+	(void)state;
+	GIVEN_READS(&r);
+	r.b.has_slow_link = true;
+	barriers_heard(&r.b, 1000);
+	add(&r, &a, "a", false, 1000);
+	barriers_expire(&r.b, 3249, &r.answers);
+	assert_told(&r, "");
+	barriers_expire(&r.b, 3250, &r.answers);
+	assert_told(&r, "a=fell back ");
+	drop(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -503,6 +520,8 @@ int main(void)
 			a_pause_gives_time_to_hear_a_leader_and_no_more),
 		cmocka_unit_test(an_interrupted_barrier_is_answered_at_once),
 		cmocka_unit_test(tickets_in_flight_are_bounded),
+		cmocka_unit_test(
+			a_leader_behind_a_slow_link_may_be_silent_longer),
 	};
 
 	return cmocka_run_group_tests_name("kv/barrier", tests, NULL, NULL);

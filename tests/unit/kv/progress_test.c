@@ -92,6 +92,7 @@ static void the_work_of_a_busy_cluster_is_no_progress(void **state)
 static void parts_do_not_count_if_nothing_reaches_the_leader(void **state)
 {
 	GIVEN_SENT(*state);
+	pass(*state, 3000, ANSWERS | PARTS);
 	pass(*state, 5000, PARTS);
 	assert_failed(*state, STATUS_UNKNOWN);
 }
@@ -99,6 +100,8 @@ static void parts_do_not_count_if_nothing_reaches_the_leader(void **state)
 static void parts_that_never_make_an_entry_stop_counting(void **state)
 {
 	GIVEN_SENT(*state);
+	pass(*state, 20000, ANSWERS | PARTS);
+	pass(*state, 100, ANSWERS | APPLIES);
 	pass(*state, 300000, ANSWERS | PARTS);
 	assert_told(*state, "");
 	pass(*state, 5100, ANSWERS | PARTS);
@@ -218,6 +221,48 @@ static void an_answer_without_a_session_renews_none(void **state)
 	assert_false(kv_fixture_session_usable(fixture));
 }
 
+static void parts_do_not_count_behind_a_stalled_disk(void **state)
+{
+	struct kv *kv;
+	static struct node_status status;
+
+	GIVEN_SENT(*state);
+	pass(*state, 1000, ANSWERS);
+	kv = ((struct kv_fixture *)*state)->kv;
+	status.raft.commit = status.raft.last = kv_applied(kv) + 1;
+	status.part_moved = clock_ms();
+	pthread_mutex_lock(&kv->lock);
+	kv_progress_tick(kv, &status, clock_ms());
+	pthread_mutex_unlock(&kv->lock);
+	assert_false(kv_progress_is_recent(kv, clock_ms()));
+}
+
+static void the_first_answer_on_a_new_route_confirms_nothing(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_SENT(fixture);
+	pass(fixture, 3000, PARTS);
+	fakenode_route(fixture->node, false);
+	fakenode_route(fixture->node, true);
+	fixture->kv->session.is_alive_urgent = true;
+	pass(fixture, 100, ANSWERS | PARTS);
+	pass(fixture, 1900, PARTS);
+	assert_failed(fixture, STATUS_UNKNOWN);
+}
+
+static void a_read_waits_for_its_index_while_the_leader_advances(void **state)
+{
+	static struct waiter a;
+
+	GIVEN_FOLLOWER(*state);
+	kv_fixture_barrier(*state, &a, "a", KV_READS_FRESH);
+	pass(*state, 20000, ANSWERS | REPORTS);
+	assert_told(*state, "");
+	pass(*state, 5000, ANSWERS);
+	assert_failed(*state, STATUS_NO_QUORUM);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -238,6 +283,11 @@ int main(void)
 		KV_FIXTURE_TEST(
 			a_proposal_waits_for_an_opening_behind_a_backlog),
 		KV_FIXTURE_TEST(an_answer_without_a_session_renews_none),
+		KV_FIXTURE_TEST(parts_do_not_count_behind_a_stalled_disk),
+		KV_FIXTURE_TEST(
+			the_first_answer_on_a_new_route_confirms_nothing),
+		KV_FIXTURE_TEST(
+			a_read_waits_for_its_index_while_the_leader_advances),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

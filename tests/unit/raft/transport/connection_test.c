@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "raft/transport/connection.h"
+#include "tests/lib/fakes/scaled_clock.h"
 
 enum { KIND = 3, BODY_BYTES = 8 * CONN_ALIVE_BYTES, SWEEPS = 5 };
 
@@ -130,6 +131,35 @@ static void a_few_bytes_are_not_a_sign_of_life(void **state)
 	assert_int_equal(way.conn->silent, 0);
 }
 
+static void part_arrives(uint64_t number)
+{
+	size_t start;
+
+	buffer_reset(&way.frame);
+	start = frame_begin(&way.frame);
+	buffer_append(&way.frame, (uint8_t[]){KIND, 'x'}, 2);
+	frame_seal(&way.frame, start, BULK_QUEUE_PART, number);
+	assert_int_equal(write(way.sender, way.frame.data, way.frame.size),
+			 way.frame.size);
+	while (way.conn->whole.size < number + 2) {
+		uv_run(&way.loop, UV_RUN_ONCE);
+	}
+}
+
+static void only_a_frame_that_takes_long_has_slow_parts(void **state)
+{
+	(void)state;
+	scaled_clock_set_speed(0);
+	conn_enable_bulk_queue(way.conn, 0);
+	part_arrives(0);
+	scaled_clock_advance(99);
+	part_arrives(1);
+	assert_int_equal(way.conn->slow_part_moved, 0);
+	scaled_clock_advance(1);
+	part_arrives(2);
+	assert_int_not_equal(way.conn->slow_part_moved, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -138,6 +168,9 @@ int main(void)
 			teardown),
 		cmocka_unit_test_setup_teardown(
 			a_few_bytes_are_not_a_sign_of_life, setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			only_a_frame_that_takes_long_has_slow_parts, setup,
+			teardown),
 	};
 
 	return cmocka_run_group_tests_name("node/conn", tests, NULL, NULL);
