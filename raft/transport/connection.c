@@ -75,18 +75,18 @@ static void echo(struct conn *c, struct bytes body)
 
 enum { SLOW_FRAME_MS = 100 }; /* the largest entry at about 80 Mbit/s */
 
-static void note_part(struct conn *c, raft_ms frame_begun)
+static void note_part(struct conn *c, raft_ms frame_begun, raft_ms now)
 {
-	c->part_moved = clock_ms();
-	if (c->part_moved >= frame_begun + SLOW_FRAME_MS) {
-		c->slow_part_moved = c->part_moved;
+	c->part_moved = now;
+	if (now >= frame_begun + SLOW_FRAME_MS) {
+		c->slow_part_moved = now;
 	}
 }
 
 static void on_echo(struct conn *c, struct bytes body)
 {
 	if (c->bulk_queue.arrived < c->bulk_queue.parts_end) {
-		note_part(c, c->bulk_queue.begun);
+		note_part(c, c->bulk_queue.begun, clock_ms());
 	}
 	if (!bulk_queue_echo(&c->bulk_queue, body, clock_ms())) {
 		conn_close(c, STATUS_MALFORMED, "an echo without a mark");
@@ -100,12 +100,13 @@ static void on_echo(struct conn *c, struct bytes body)
 
 static void on_part(struct conn *c, const struct frame *frame)
 {
+	raft_ms now = clock_ms();
 	struct frame whole;
 
 	if (c->whole.size == 0) {
-		c->whole_begun = clock_ms();
+		c->whole_begun = now;
 	}
-	note_part(c, c->whole_begun);
+	note_part(c, c->whole_begun, now);
 	if (!bulk_queue_join(&c->whole, frame->body, c->frame_bytes_max)) {
 		conn_close(c, STATUS_MALFORMED, "parts that do not fit");
 	} else if (frame->kind == BULK_QUEUE_LAST) {
