@@ -51,6 +51,7 @@ static void lines_are_filled_but_their_buffers_are_not(void **state)
 	send_over(125, 150);
 	send_over(1250, 30);
 	send_over(1250, 150);
+	send_over(1250, 200);
 	send_over(125000, 1);
 }
 
