@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,6 +46,16 @@ int flock(int fd, int operation)
 {
 	hold("node", SLEEP_MS);
 	return (int)syscall(SYS_flock, fd, operation);
+}
+
+/* raftfs-vacancy begins by blocking all signals. */
+int sigprocmask(int how, const sigset_t *set, sigset_t *oset)
+{
+	if (how == SIG_SETMASK && set != NULL && sigismember(set, SIGSEGV)) {
+		hold("vacancy", SLEEP_MS);
+	}
+	errno = pthread_sigmask(how, set, oset);
+	return errno == 0 ? 0 : -1;
 }
 
 /* The control socket follows the node. This step never ends. */

@@ -441,6 +441,10 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 	if (k.origin == ORIGIN_HOLDER) {
 		holder_link_start(s->link);
 		s->deadline_ms = clock_ms() + s->options->timeout_ms;
+	} else if (s->vacancy.child.pid != 0) {
+		/* Even a late successor needs time to settle interrupted changes. */
+		s->deadline_ms = MAX(s->deadline_ms,
+				     clock_ms() + s->options->timeout_ms / 2);
 	}
 	if (k.origin != ORIGIN_SELF) {
 		/* The mount must be served in time even without a quorum. */

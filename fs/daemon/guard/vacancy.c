@@ -168,6 +168,17 @@ static bool is_starting(const struct vacancy *v, pid_t successor,
 		       : activity == ACTIVITY_BUSY || may_sleep;
 }
 
+/* All messages are read, because an old one would hide the end of the stream. */
+static bool is_wanted(pid_t successor, int socket, bool *may_sleep)
+{
+	ssize_t size;
+
+	do {
+		size = recv(socket, may_sleep, 1, MSG_DONTWAIT);
+	} while (size > 0);
+	return size < 0 && getppid() == successor;
+}
+
 static void answer_during_start(const struct vacancy *v, pid_t successor,
 				int socket)
 {
@@ -184,7 +195,7 @@ static void answer_during_start(const struct vacancy *v, pid_t successor,
 			(void)prctl(PR_SET_PDEATHSIG, 0);
 			head->unrecorded |= TAKEOVER_STATE_HAS_READER;
 		}
-		if (recv(socket, &may_sleep, 1, MSG_DONTWAIT) == 0) {
+		if (!is_wanted(successor, socket, &may_sleep)) {
 			break;
 		}
 		if (is_starting(v, successor, may_sleep)) {

@@ -161,6 +161,19 @@ a_frozen_vacancy_holds_nobody_up() {
 	release
 	finish
 }
+the_vacancy_of_a_dead_successor_does_nothing() {
+	under_guard
+	must touch "$CLUSTER_DIR/vacancy"
+	hold node crash
+	must wait_for test ! -e "$CLUSTER_DIR/vacancy" -a ! -e "$CLUSTER_DIR/node"
+	crash
+	mount_works
+	release
+	BEGAN=$(milliseconds)
+	must wait_for is_late
+	mount_works
+	finish
+}
 a_hung_upgrade_is_undone() {
 	under_guard
 	program_install "$PROGRAMS/next/raftfs"
@@ -195,4 +208,5 @@ must "${CC:-gcc}" -shared -fPIC -D_GNU_SOURCE -o "$CLUSTER_DIR/held_start.so" \
 run_parts slow_starts_keep_the_mount they_do_after_the_last_release \
 	the_last_release_continues_after_failed_calls a_stopped_successor_keeps_the_mount \
 	a_frozen_vacancy_holds_nobody_up a_hung_upgrade_is_undone a_hung_restart_ends_the_mount \
-	the_mount_ends_if_systemd_starts_nobody interrupted_changes_land_at_most_once
+	the_mount_ends_if_systemd_starts_nobody interrupted_changes_land_at_most_once \
+	the_vacancy_of_a_dead_successor_does_nothing
