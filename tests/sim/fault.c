@@ -595,6 +595,9 @@ void fault_main(void *context)
 	} else {
 		inject_faults();
 	}
+	if (sim.has_damaged_quorum) {
+		fault_give_up();
+	}
 	recovery_begin();
 	recovery_await();
 	finish();

@@ -372,6 +372,7 @@ struct sim_run {
 	int who;
 	struct host hosts[SIM_NODES_MAX];
 	bool healed[SIM_NODES_MAX];
+	bool has_damaged_quorum; /* the sound voters have been too few */
 	struct net_links links;
 	uint64_t counts[SIM_COUNTS];
 	uint64_t commits; /* the highest index applied anywhere */

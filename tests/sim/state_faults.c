@@ -161,13 +161,20 @@ int __wrap_node_want_repair(struct node *n, const char *what,
 bool __real_repair_turn_mark(struct kv *kv, const char *what);
 bool __wrap_repair_turn_mark(struct kv *kv, const char *what);
 
-/* The node exits after this, but keeps its log and its vote. */
+/* The node exits after this, but keeps its log and its vote. If the sound voters are no
+ * quorum, a repair may need an administrator, so the run ends with its faults. */
 bool __wrap_repair_turn_mark(struct kv *kv, const char *what)
 {
 	int node = task_current()->node;
 	int was = sim_enter(SIM_WORLD);
 
 	if (sim_is_faulty(node)) {
+		if (!quorums_can_lose_now(node)) {
+			sim.has_damaged_quorum = true;
+			if (sim.phase == SIM_RECOVERY) {
+				fault_give_up();
+			}
+		}
 		sim.hosts[node].is_damaged = true;
 		sim.hosts[node].damaged_life = sim.hosts[node].life;
 	}
