@@ -193,8 +193,8 @@ static void renew(struct kv *kv, const struct heard *h)
 	if (h->sent_ms > kv->session.renewed_ms &&
 	    h->sent_ms <= kv->session.alive_ms) {
 		client_session_renew(kv, h->sent_ms);
-		if (h->makes_progress && h->applied <= kv_applied(kv)) {
-			kv->progress.reported_ms = h->sent_ms;
+		if (h->makes_progress) {
+			kv_progress_hear(kv, h->sent_ms, h->applied);
 		}
 	}
 }

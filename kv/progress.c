@@ -94,6 +94,16 @@ void kv_progress_tick(struct kv *kv, const struct node_status *status,
 			  MAX(p->moved_ms, p->applied_ms));
 }
 
+void kv_progress_hear(struct kv *kv, uint64_t sent_ms, uint64_t leader_applied)
+{
+	struct kv_progress *p = &kv->progress;
+
+	p->moved_ms = MAX(p->moved_ms, MIN(p->applied_ms, sent_ms));
+	if (leader_applied <= kv_applied(kv)) {
+		p->reported_ms = sent_ms;
+	}
+}
+
 bool kv_progress_is_recent(const struct kv *kv, uint64_t now_ms)
 {
 	return kv->progress.moved_ms != 0 &&

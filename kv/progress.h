@@ -9,8 +9,8 @@
  *        slow link, or a backlog has shrunk. Heartbeats are none, and neither is the ordinary
  *        work of a busy cluster, which would keep a lost call waiting for ever.
  *   PG2  A follower may have an entry and wait for slower ones. So the leader reports its own
- *        progress when it answers a keep-alive. That does not help a follower that lacks
- *        committed entries.
+ *        progress when it answers a keep-alive. A follower that lacks committed entries
+ *        counts that only up to when it last applied one.
  *   PG3  What arrives from the leader does not show that anything gets to it. So for calls that
  *        need that, progress counts only up to the last keep-alive that was answered. It must
  *        have been sent well after the route opened, behind the proposals that were offered
@@ -53,6 +53,8 @@ struct kv_progress {
 /* Look for progress, and postpone the deadlines of proposals and barriers. */
 void kv_progress_tick(struct kv *kv, const struct node_status *status,
 		      uint64_t now_ms);
+/* PG2: the leader has reported progress in answer to a keep-alive. */
+void kv_progress_hear(struct kv *kv, uint64_t sent_ms, uint64_t leader_applied);
 /* Was there progress within the last kv_progress_interval_ms()? */
 bool kv_progress_is_recent(const struct kv *kv, uint64_t now_ms);
 /* After this time an entry is overdue. While calls wait, keep-alives must be as frequent. */

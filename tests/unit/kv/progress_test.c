@@ -18,6 +18,7 @@ enum {
 	REPORTS = 4, /* the answers say that the leader makes progress */
 	APPLIES = 8, /* an entry of another node is applied */
 	LAGS = 16,   /* the answers show that the leader is far ahead */
+	TRAILS = 32, /* they show that it is one entry ahead */
 };
 
 static void answer(struct kv_fixture *fixture, unsigned what)
@@ -29,6 +30,9 @@ static void answer(struct kv_fixture *fixture, unsigned what)
 			      .makes_progress = (what & REPORTS) != 0};
 	struct buffer reply = {0};
 
+	if (what & TRAILS) {
+		heard.applied = kv_applied(fixture->kv) + 1;
+	}
 	heard_encode(&heard, &reply);
 	fakenode_message(fixture->node, FAKENODE_OTHER, buffer_bytes(&reply));
 	buffer_deinit(&reply);
@@ -182,6 +186,15 @@ static void a_read_waits_while_its_node_catches_up(void **state)
 	assert_failed(fixture, STATUS_NO_QUORUM);
 }
 
+static void a_proposal_waits_behind_the_small_entries_of_others(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 20000, ANSWERS | REPORTS | APPLIES | TRAILS);
+	assert_told(*state, "");
+	pass(*state, 5000, ANSWERS | REPORTS | TRAILS);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
 static void the_leaders_progress_does_not_help_a_stuck_node(void **state)
 {
 	GIVEN_SENT(*state);
@@ -282,6 +295,8 @@ int main(void)
 			the_leaders_progress_does_not_help_a_stuck_node),
 		KV_FIXTURE_TEST(
 			a_proposal_waits_for_an_opening_behind_a_backlog),
+		KV_FIXTURE_TEST(
+			a_proposal_waits_behind_the_small_entries_of_others),
 		KV_FIXTURE_TEST(an_answer_without_a_session_renews_none),
 		KV_FIXTURE_TEST(parts_do_not_count_behind_a_stalled_disk),
 		KV_FIXTURE_TEST(
