@@ -11,7 +11,7 @@
 /* The faults can last many times as long as planned. Without a bound, a slow
  * link could then not carry the backlog within the time for the recovery. The
  * lower seeds have none, so that they keep their runs. */
-enum { WRITES_MAX = 2000 };
+enum { WRITES_MAX = 2000, SEED_BOUNDED = 200000 };
 
 static struct {
 	unsigned files;
@@ -61,8 +61,7 @@ static void write_one(void *context)
 
 static void run(void *context)
 {
-	uint64_t left =
-		sim.plan.seed >= SIM_SEED_COMBINED ? WRITES_MAX : UINT64_MAX;
+	uint64_t left = sim.plan.seed >= SEED_BOUNDED ? WRITES_MAX : UINT64_MAX;
 
 	(void)context;
 	for (; left > 0 && sim.phase != SIM_RECOVERY; left--) {

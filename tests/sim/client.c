@@ -283,7 +283,8 @@ static bool look_by_keys(struct kv *kv, bool lags, struct bytes name,
 	seen->first = applied.index;
 	seen->exists = rc == 0;
 	if (seen->exists) {
-		rc = fs_read(&view->reader, attr.ino, 0, attr.size, text, NULL);
+		rc = fs_read(&view->reader, attr.ino, 0,
+			     MIN(attr.size, LOOK_BYTES_MAX), text, NULL);
 	}
 	cache_keys = client_cache_keys(name, seen->exists ? attr.ino : 0);
 	if (lags && !fs_read_keys(&view->reader, FS_ROOT, name, &cache_keys)) {
