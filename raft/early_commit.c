@@ -28,6 +28,8 @@
  *        It may never save the entry. If the others cannot commit without it,
  *        all reads would then wait by EC4. They still do if its disk stops
  *        without a warning, because an offer cannot be withdrawn.
+ *   EC6  A member gets no offer while much has yet to reach it over a slow link.
+ *        All reads would wait for that transfer, to save one round trip.
  *
  * Why such an entry is committed. An entry of term t names the log of that
  * term's leader up to there (Raft paper, section 5.3). So by EC1 and EC2 a
@@ -70,11 +72,22 @@ void early_commit_on_proposal(struct raft *r, raft_id origin)
 	}
 }
 
+/* EC6 */
+static bool is_far_behind(const struct raft *r, const struct raft_progress *p)
+{
+	enum { BYTES_MAX = 32 << 10 }; /* a quarter of a second at 1 Mbit/s */
+
+	return p->has_slow_link &&
+	       (p->match < r->commit ||
+		sizes_sum(&r->sizes, p->match, p->next - 1) > BYTES_MAX);
+}
+
 /* Does p wait for an entry of its own that is neither committed nor offered? */
 static bool is_waiting(const struct raft *r, const struct raft_progress *p)
 {
 	return p->takes_offers && p->state == PROGRESS_REPLICATE &&
-	       p->proposed > r->commit && p->proposed > p->offer.index;
+	       p->proposed > r->commit && p->proposed > p->offer.index &&
+	       !is_far_behind(r, p);
 }
 
 /* What a majority has saved once p has saved all that it was sent. */

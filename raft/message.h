@@ -127,6 +127,7 @@ struct raft_msg {
 	/* APPEND_REPLY that accepts: the sender asks for offers
 	 * (early_commit.c). Release 0.2.0 never does. */
 	bool takes_offers;
+	bool has_slow_link; /* not sent: the receiver's driver sets it */
 	/* APPEND without entries: pos is an entry that the receiver is known to
 	 * have, so this message may overtake entries that are still on their
 	 * way. The flag is for the sender's driver and is not sent. */

@@ -67,7 +67,7 @@ struct raft_progress {
 	 * proposal, and the newest offer over the present connection. */
 	raft_index proposed;
 	struct raft_offer offer;
-	bool takes_offers;
+	bool takes_offers, has_slow_link;
 	/* When the member last replied. Before its first reply, `heard` is the
 	 * time of progress_init(), for check-quorum, and `replied` is 0. */
 	raft_ms heard;

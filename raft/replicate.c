@@ -309,6 +309,7 @@ void replicate_on_reply(struct raft *r, const struct raft_msg *m)
 		return;
 	}
 	p->takes_offers = m->takes_offers;
+	p->has_slow_link = m->has_slow_link;
 	match = p->match;
 	/* Only an acceptance raises match (known bug 16). */
 	progress_accept(p, m->pos.index, m->last);

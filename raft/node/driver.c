@@ -10,6 +10,7 @@
 #include "base/metrics/metric.h"
 #include "base/metrics/trace.h"
 #include "raft/node/node_internal.h"
+#include "raft/node/peers/slow_link.h"
 #include "raft/node/step_log.h"
 #include "raft/node/transfer/snap.h"
 
@@ -439,6 +440,7 @@ void driver_receive(struct node *n, struct conn *c, struct peer *p)
 		election_events_on_vote_request(n, &m->core);
 	}
 	update_repairing(p, &m->core);
+	ev.recv.msg.has_slow_link = slow_link_leads_to(n, p);
 	if (!log_configurations_receive(n, &ev)) {
 		conn_close(c, STATUS_MALFORMED, "an invalid configuration");
 		return;

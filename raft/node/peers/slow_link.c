@@ -8,7 +8,7 @@
 /* The frames of other peers can fill the uplink long after this one has got its own. */
 enum { REMEMBERED_MS = 60000 };
 
-static bool is_slow(const struct node *n, const struct peer *p)
+bool slow_link_leads_to(const struct node *n, const struct peer *p)
 {
 	raft_ms moved = peer_link(p) == 0 ? 0
 					  : MAX(p->in->slow_part_moved,
@@ -20,7 +20,7 @@ static bool is_slow(const struct node *n, const struct peer *p)
 bool slow_link_exists(const struct node *n)
 {
 	for (size_t i = 0; i < n->links.peer_count; i++) {
-		if (is_slow(n, n->links.peers[i])) {
+		if (slow_link_leads_to(n, n->links.peers[i])) {
 			return true;
 		}
 	}
@@ -46,7 +46,8 @@ void slow_link_iterate(struct node *n)
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		const struct peer *p = n->links.peers[i];
 
-		if (is_slow(n, p) && is_briefly_silent(n, p->member.id)) {
+		if (slow_link_leads_to(n, p) &&
+		    is_briefly_silent(n, p->member.id)) {
 			struct raft_event ev = {.kind = RAFT_EV_DATA_ARRIVED,
 						.data_arrived = {p->member.id,
 								 n->now}};

@@ -14,7 +14,9 @@
 #include <stdbool.h>
 
 struct node;
+struct peer;
 
+bool slow_link_leads_to(const struct node *n, const struct peer *p);
 bool slow_link_exists(const struct node *n);
 /* Call this several times in each election timeout. It may step the core. */
 void slow_link_iterate(struct node *n);

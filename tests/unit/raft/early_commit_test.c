@@ -13,7 +13,8 @@
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
-static bool takes_offers; /* node 2 */
+static bool takes_offers, has_slow_link; /* node 2 */
+static uint32_t entry_size;
 
 static void acknowledge(raft_index match)
 {
@@ -23,7 +24,8 @@ static void acknowledge(raft_index match)
 					       .pos.index = match,
 					       .last = match,
 					       .round = 1,
-					       .takes_offers = takes_offers});
+					       .takes_offers = takes_offers,
+					       .has_slow_link = has_slow_link});
 }
 
 static int set_up(void **state)
@@ -32,6 +34,8 @@ static int set_up(void **state)
 	single_core_init_leader(&s);
 	s.core->config.notice_ms = 3;
 	takes_offers = true;
+	has_slow_link = false;
+	entry_size = 10;
 	acknowledge(2);
 	single_core_clock(&s, 3);
 	return 0;
@@ -47,11 +51,10 @@ static int tear_down(void **state)
 /* The leader appends and saves an entry of node 2. */
 static void forward(void)
 {
-	const uint32_t size = 10;
 	const raft_id origin = 2;
 	struct raft_event ev = {
 		.kind = RAFT_EV_PROPOSE,
-		.propose = {.sizes = &size,
+		.propose = {.sizes = &entry_size,
 			    .count = 1,
 			    .origins = &origin,
 			    .origin_count = 1},
@@ -81,6 +84,23 @@ static void the_offer_takes_the_place_of_the_notice(void **state)
 	assert_int_equal(sent().kind, RAFT_MSG_NONE);
 	single_core_clock(&s, 10);
 	assert_int_equal(sent().kind, RAFT_MSG_NONE);
+}
+
+static void a_large_entry_is_not_offered_over_a_slow_link(void **state)
+{
+	(void)state;
+	s.core->config.uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES;
+	entry_size = 1 << 20;
+	forward();
+	assert_int_equal(sent().offer.index, 3);
+	has_slow_link = true;
+	acknowledge(3);
+	forward();
+	assert_int_equal(sent().offer.index, 0);
+	acknowledge(4);
+	entry_size = 10;
+	forward();
+	assert_int_equal(sent().offer.index, 5);
 }
 
 static void entries_of_others_are_not_offered(void **state)
@@ -211,6 +231,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 		TEST(the_offer_takes_the_place_of_the_notice),
+		TEST(a_large_entry_is_not_offered_over_a_slow_link),
 		TEST(entries_of_others_are_not_offered),
 		TEST(an_earlier_release_gets_the_notice_and_no_offer),
 		TEST(a_holder_that_does_not_revoke_gets_the_notice),
