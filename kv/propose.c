@@ -513,7 +513,8 @@ void proposals_postpone(struct proposals *p, uint64_t due_ms)
 	struct proposal *next;
 
 	HASH_ITER (by_id, p->by_id, at, next) {
-		if (!at->is_hurried && at->lost_routes <= LOST_ROUTES_MAX) {
+		if (!at->is_hurried && !at->is_void &&
+		    at->lost_routes <= LOST_ROUTES_MAX) {
 			at->due_ms = MAX(at->due_ms, due_ms);
 		}
 	}

@@ -169,7 +169,8 @@ struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 /* No present proposal waits longer than until due_ms, unless it is bound and has
  * KV_NO_DEADLINE. */
 void proposals_shorten(struct proposals *p, uint64_t due_ms);
-/* Each present proposal waits at least until due_ms, unless it is interrupted, or P8 applies. */
+/* Each present proposal waits at least until due_ms, unless it is interrupted, or P8 applies.
+ * Those of proposals_inherit() keep their deadline too, because the whole mount waits for them. */
 void proposals_postpone(struct proposals *p, uint64_t due_ms);
 /* Answer the proposals whose deadline has passed. p->due_ms is the next
  * deadline. */

@@ -140,6 +140,21 @@ static void the_outcome_is_unknown_at_the_deadline(void **state)
 	assert_int_equal(saved_result.outcome, KV_UNKNOWN);
 }
 
+/* Calls would fail meanwhile, and a failed close costs the session its locks. */
+static void progress_does_not_postpone_the_takeover(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	entry_unref(GIVEN_IN_FLIGHT(fixture));
+	crash(fixture);
+	succeed(fixture);
+	pthread_mutex_lock(&fixture->kv->lock);
+	proposals_postpone(&fixture->kv->proposals, clock_ms() + 5000);
+	pthread_mutex_unlock(&fixture->kv->lock);
+	fakenode_sleep(fixture->node, 1100);
+	assert_int_equal(fixture->kv->session.void_count, 0);
+}
+
 static void a_late_void_proposal_does_not_cost_the_next_session(void **state)
 {
 	struct kv_fixture *fixture = *state;
@@ -255,6 +270,7 @@ int main(void)
 		KV_FIXTURE_TEST(
 			the_outcome_is_unknown_if_the_session_ends_first),
 		KV_FIXTURE_TEST(the_outcome_is_unknown_at_the_deadline),
+		KV_FIXTURE_TEST(progress_does_not_postpone_the_takeover),
 		KV_FIXTURE_TEST(
 			a_late_void_proposal_does_not_cost_the_next_session),
 		KV_FIXTURE_TEST(
