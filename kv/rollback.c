@@ -7,9 +7,16 @@
 #include "base/log.h"
 #include "kv/kv_internal.h"
 
-/* A machine can go back to the same image many times. Only the log index differs
- * between these, so the openings count on from a multiple of it (RB4). */
-enum { OPENINGS_PER_INDEX = 1 << 16 };
+/* A machine can go back to the same image many times, so the openings count on from a
+ * multiple of the log index (RB4). Even that repeats if no acknowledgment has left the machine
+ * in between. The nanosecond at which it learns of the rollback then tells the times apart. */
+static uint64_t openings_before(raft_index index)
+{
+	enum { OPENINGS_PER_INDEX = 1 << 16 };
+
+	return index * OPENINGS_PER_INDEX +
+	       clock_wall_ns() % (OPENINGS_PER_INDEX - 1);
+}
 
 /* index belongs to the forgotten time. Lock held. */
 static void drop_session(struct kv *kv, raft_index index,
@@ -23,8 +30,8 @@ static void drop_session(struct kv *kv, raft_index index,
 		 kv->proposals.session, kv->proposals.count);
 	kv->rollback.count++;
 	proposals_went_back(&kv->proposals, answers);
-	s->opening = MAX(s->opening + 1,
-			 s->first_opening + index * OPENINGS_PER_INDEX);
+	s->opening =
+		MAX(s->opening + 1, s->first_opening + openings_before(index));
 	s->is_open_offered = false;
 	pthread_cond_broadcast(&s->ended);
 }

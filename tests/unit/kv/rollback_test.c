@@ -105,6 +105,26 @@ static void a_forgotten_opening_is_not_taken_for_the_next(void **state)
 	assert_fresh_start(fixture);
 }
 
+/* The forgotten opening may have a higher number than the present one, or a lower one. */
+static void the_same_loss_leads_to_another_session_each_time(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	uint64_t in_image, last = FIRST;
+
+	GIVEN_FOLLOWER(fixture);
+	in_image = fixture->kv->session.opening;
+	for (int i = 0; i < 8; i++) {
+		pthread_mutex_lock(&fixture->kv->lock);
+		fixture->kv->session.opening = in_image;
+		pthread_mutex_unlock(&fixture->kv->lock);
+		fakenode_clock(clock_ms() + 1);
+		fakenode_went_back(fixture->node, LOST_INDEX);
+		fakenode_settle(fixture->node);
+		assert_true(kv_session(fixture->kv) > last);
+		last = kv_session(fixture->kv);
+	}
+}
+
 static void later_sessions_are_kept_again(void **state)
 {
 	struct kv_fixture *fixture = *state;
@@ -211,6 +231,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		KV_FIXTURE_TEST(all_proposals_fail_and_none_is_repeated),
 		KV_FIXTURE_TEST(a_forgotten_opening_is_not_taken_for_the_next),
+		KV_FIXTURE_TEST(
+			the_same_loss_leads_to_another_session_each_time),
 		KV_FIXTURE_TEST(later_sessions_are_kept_again),
 		KV_FIXTURE_TEST(a_start_on_an_old_disk_fails_no_call),
 		KV_FIXTURE_TEST(the_next_daemon_knows_of_the_rollback),
