@@ -16,17 +16,24 @@ enum { WRITES_MAX = 2000, SEED_BOUNDED = 200000 };
 static struct {
 	unsigned files;
 	uint32_t bytes; /* the maximum size of a write */
-	uint64_t gap_ns;
+	uint64_t gap_ns, written_ns;
 	unsigned count; /* of operations */
 	int node;	/* the node that makes the next write */
 	struct sim_random random;
 } bulk;
 
-static void nobody_waits(void *context, int status, struct bytes result)
+static void on_written(void *context, int status, struct bytes result)
 {
 	(void)context;
-	(void)status;
 	(void)result;
+	if (status == 0) {
+		bulk.written_ns = sim.now;
+	}
+}
+
+uint64_t bulk_written_ns(void)
+{
+	return bulk.written_ns;
 }
 
 static void write_one(void *context)
@@ -54,7 +61,7 @@ static void write_one(void *context)
 	}
 	fs_op_encode(&op, &operation);
 	(void)kv_propose(kv, buffer_bytes(&operation),
-			 clock_ms() + sim.plan.timeout_ms, nobody_waits, NULL);
+			 clock_ms() + sim.plan.timeout_ms, on_written, NULL);
 	buffer_deinit(&operation);
 	buffer_deinit(&data);
 }
@@ -75,6 +82,7 @@ void bulk_begin(void)
 {
 	bulk.random = sim_stream(STREAM_BULK);
 	bulk.count = 0;
+	bulk.written_ns = 0;
 	bulk.files = 1 + (unsigned)sim_below(&bulk.random, 40);
 	bulk.bytes = sim.plan.entry_bytes_max - 1024;
 	bulk.gap_ns = sim.plan.faults_ms * SIM_MS /

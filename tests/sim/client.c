@@ -62,10 +62,23 @@ bool client_busy(int node)
 	return clients.inside[node] > 0;
 }
 
+/* A commit may wait for a voter that has yet to get what is committed already. */
+static uint64_t caught_up_entries(void)
+{
+	uint64_t sum = 0;
+
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		const struct raft_status *s = invariants_status(i);
+
+		sum += s != NULL ? MIN(s->last, invariants_committed()) : 0;
+	}
+	return sum;
+}
+
 /* Return a number that changes whenever entries advance towards this node. */
 static uint64_t progress_of(int node)
 {
-	return sim_parts_sent() + invariants_committed() +
+	return sim_parts_sent() + caught_up_entries() + invariants_committed() +
 	       (sim_state(node) == SIM_UP ? kv_applied(sim_kv(node)) : 0);
 }
 

@@ -268,6 +268,10 @@ void recovery_await(void)
 	bool is_done = false;
 
 	while (!is_done) {
+		/* Writes from the time of the faults do not time out while a slow link
+		 * carries them, and the recovery waits behind them. */
+		limit = MAX(limit,
+			    bulk_written_ns() + RECOVERY_LIMIT_MS * SIM_MS);
 		if (waited_ms < OLD_DISK_GRACE_MS && is_voter_awaited()) {
 			waited_ms += LOOK_MS;
 		}

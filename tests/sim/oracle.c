@@ -227,6 +227,11 @@ static void on_stepped(int node, const struct raft *core,
 	verdict_safety_stepped(node);
 	lease_safety_stepped(node, core, event);
 	marked_leader_stepped(node, out);
+	/* The snapshot answers its calls before the core learns that it is loaded. */
+	if (invariants_status(node) != NULL &&
+	    invariants_status(node)->loading) {
+		takeover_history_skipped(node);
+	}
 	if (event->kind == RAFT_EV_SNAP_LOADED) {
 		lock_history_installed(node);
 		hard_history_installed(node);

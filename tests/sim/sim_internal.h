@@ -383,6 +383,7 @@ enum { JUMP_MAX_MS = 30000 }; /* of a wall clock, in either direction */
 
 void plan_draw(void);
 void bulk_begin(void);
+uint64_t bulk_written_ns(void); /* when its last write has succeeded */
 void churn_begin(void);
 void round_requests_begin(void);
 void recovery_begin(void);
