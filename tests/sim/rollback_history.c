@@ -15,6 +15,7 @@ struct call {
 	int node;
 	bool is_locked;
 	bool has_failed; /* so it may land after its unlock */
+	bool may_lack_lock; /* its lock may have been freed in the forgotten time */
 	uint32_t previous;
 	raft_index index; /* 0: it is not applied */
 	uint64_t result;  /* a hash */
@@ -73,6 +74,9 @@ uint32_t rollback_history_call(int node, bool is_locked, uint32_t previous)
 	CHECK(past.count + 1 < CALLS_MAX);
 	past.calls[++past.count] = (struct call){
 		.node = node, .is_locked = is_locked, .previous = previous};
+	past.calls[past.count].may_lack_lock =
+		previous != 0 && (past.calls[previous].may_lack_lock ||
+				  is_excused(previous, true));
 	if (past.excuses[node].until != 0) {
 		past.excuses[node].last_call = past.count;
 	}
@@ -104,7 +108,8 @@ static void check_lock(uint32_t number)
 	if (past.calls[c->previous].index != 0 &&
 	    past.calls[c->previous].index <
 		    past.calls[past.last_locked].index) {
-		if (is_excused(number, false)) {
+		if (is_excused(number, false) || c->may_lack_lock ||
+		    past.calls[past.last_locked].may_lack_lock) {
 			return;
 		}
 		sim_fail("RH4 call %u on %s has the lock of call %u, but call "
