@@ -6,10 +6,10 @@
 
 #include "base/check.h"
 
-void heap_trim_use_one_arena(void)
+void heap_trim_limit_arenas(void)
 {
 	/* Another allocator, such as a sanitizer's, may refuse. */
-	(void)mallopt(M_ARENA_MAX, 1);
+	(void)mallopt(M_ARENA_MAX, 4);
 }
 
 uint64_t heap_trim_processor_ms(void)

@@ -31,10 +31,11 @@ struct heap_trim {
 	bool is_wanted;
 };
 
-/* Let all threads reuse what any of them has freed. Threads take turns at the same
+/* Let the threads share a few arenas. Threads take turns at the same
  * work, so with an arena for each, every arena would grow to the peak of that work.
+ * With a single one, parallel readers would wait for its lock.
  * Call this before the first thread is started. */
-void heap_trim_use_one_arena(void);
+void heap_trim_limit_arenas(void);
 
 /* The processor time that all threads of this process have used. */
 uint64_t heap_trim_processor_ms(void);
