@@ -2,7 +2,8 @@
 /* locker.h - takes and frees locks (fs/tree/lock/lock.h) for the programs of a
  * node, and keeps their changes from outliving their locks.
  *
- * It knows nothing of FUSE, so the simulator runs it too.
+ * It knows nothing of FUSE, so the simulator runs it too. Read lock_holder.h first: it
+ * follows one lock through an outage.
  *
  *   LC1  The operations on one file are proposed one at a time, in the order of
  *        the calls. A request that waits for a lock delays no other call.

@@ -57,6 +57,7 @@ static void finish(struct lock_file *f, struct lock_command *c, int error)
 {
 	answer(f, c, error);
 	if (c->holder != NULL) {
+		CHECK(c->holder->commands > 0);
 		c->holder->commands--;
 	}
 	TAILQ_REMOVE(c->list, c, link);
@@ -90,7 +91,10 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 	if (c->lock.ticket == 0) {
 		c->lock.ticket = ++f->locker->last_ticket;
 	}
-	c->began_ms = c->freed_ms = clock_ms();
+	c->began_ms = clock_ms();
+	c->freed_ms = holder != NULL && kind == COMMAND_RELEASE
+			      ? holder->closed_ms
+			      : c->began_ms;
 	c->list = kind == COMMAND_TEST ? &f->lingering : &f->queue;
 	TAILQ_INSERT_TAIL(c->list, c, link);
 	return c;
@@ -113,10 +117,11 @@ static void grant(struct lock_file *f, struct lock_command *c)
 	if (c->call->fences_process) {
 		c->holder->fences_process = true;
 	}
-	c->holder->pid = c->lock.pid;
-	c->holder->may_hold = true;
+	holder_set_process(c->holder, c->lock.pid);
 	if (c->holder->fence == 0 && !c->call->sets_no_fence) {
-		c->holder->fence = c->lock.session;
+		holder_step(c->holder, HOLDER_ON_GRANTED, c->lock.session);
+	} else {
+		holder_step(c->holder, HOLDER_ON_LISTED, 0);
 	}
 	f->may_be_nameless = true;
 	finish(f, c, 0);
@@ -292,13 +297,13 @@ static void propose_next(struct lock_file *f)
 	f->session = l->is_hard ? reclaim_settled_session(l) : 0;
 	c = TAILQ_FIRST(&f->queue);
 	/* A shared lock may be a downgrade, which lets others in as well. */
-	if (c->lock.type != FS_EXCLUSIVE && c->holder->may_hold &&
+	if (c->lock.type != FS_EXCLUSIVE && holder_may_hold(c->holder) &&
 	    l->config.holds_back(l->config.context, c->began_ms)) {
 		return;
 	}
-	if (l->is_hard &&
-	    (f->session == 0 || l->parked_count > 0 ||
-	     (l->lost_count > 0 && l->new_count > 0 && has_losses(f)))) {
+	if (l->is_hard && (f->session == 0 || l->parked_count > 0 ||
+			   (l->processes.loss_count > 0 && l->new_count > 0 &&
+			    has_losses(f)))) {
 		return; /* locker.h, LC8 and LC10 */
 	}
 	f->proposed = c;
@@ -360,6 +365,7 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 	struct lock_command *c = f->proposed;
 	struct fs_result result;
 
+	CHECK(c != NULL && c == TAILQ_FIRST(&f->queue)); /* locker.h, LC1 */
 	f->proposed = NULL;
 	if (status == 0 && fs_result_decode(encoded, &result) != 0) {
 		status = STATUS_UNKNOWN;

@@ -17,43 +17,9 @@
 #include <uthash.h>
 
 #include "base/log_limit.h"
+#include "fs/mount/lock/lock_holder.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/tree/tree.h"
-
-/* locker.h, LC11. Each byte of the local range has a bit. */
-struct local_locks {
-	uint8_t held;
-	uint8_t exclusive; /* of those */
-	uint64_t since_ns; /* the last grant */
-};
-
-/* An owner that has asked for a lock through a handle. It exists while it may
- * hold one, has a fence, or has commands. */
-struct holder {
-	uint64_t handle;
-	uint64_t owner;
-	bool is_flock;
-	bool may_hold;
-	uint64_t fence;
-	bool fences_process; /* the fence is that of the process `pid` too */
-	uint32_t pid;
-	/* holder_set_loss() sets these two. */
-	bool is_lost;	   /* locker.h, LC9 */
-	uint64_t freed_ms; /* when it freed a lost lock (LC13); 0: it has not */
-	/* An FS_OP_RECLAIM may have moved its locks to a later session. */
-	bool is_claimed;
-	/* An unanswered command has frees_loss, and a takeover must restore that. */
-	bool must_downgrade;
-	uint64_t refused_hash; /* of the last one that was refused; 0: none */
-	struct local_locks local;
-	unsigned commands;
-	/* The release of the handle is expected until then; 0: it is not
-	 * expected. */
-	uint64_t closing_ms;
-	uint64_t released_ms; /* of its last close; 0: the handle is open */
-	uint32_t slot;	      /* in the takeover state */
-	LIST_ENTRY(holder) link;
-};
 
 enum command_kind {
 	COMMAND_ACQUIRE,
@@ -114,6 +80,7 @@ struct locker {
 	pthread_mutex_t mutex;
 	struct lock_file *files;	/* uthash by ino */
 	LIST_HEAD(, lock_file) ticking; /* those for the next tick */
+	struct lock_processes processes;
 	bool is_tick_due;
 	bool is_stopped;
 	unsigned users; /* its owner, and each proposal in progress */
@@ -125,9 +92,8 @@ struct locker {
 	uint64_t settled_session; /* the last one without dormant locks */
 	uint64_t kept_session;	  /* reclaim_keep_sessions() */
 	bool is_resuming;	  /* from locker_resume() to the next tick */
-	size_t lost_count;	  /* of holders with any loss */
 	struct log_limit loss_log_limit;
-	/* The latest closing_ms of a lost holder. */
+	/* Until then, the release of a lost holder is expected. */
 	_Atomic uint64_t lost_closing_ms;
 	size_t reclaim_count;				/* in progress */
 	STAILQ_HEAD(reclaim_queue, reclaim) reclaiming; /* to be proposed */
@@ -135,17 +101,6 @@ struct locker {
 	size_t parked_count; /* of these changes */
 	size_t new_count; /* of those that are being judged for the first time */
 };
-
-/* No lock has this owner (locker_set_fence()). */
-static inline bool holder_is_only_fenced(const struct holder *h)
-{
-	return h->owner == ~h->handle;
-}
-
-static inline bool holder_has_loss(const struct holder *h)
-{
-	return h->is_lost || h->freed_ms != 0;
-}
 
 /* locker.c */
 
@@ -156,9 +111,34 @@ struct lock_file *lock_file_find(struct locker *l, uint64_t ino);
 /* Advance its commands. This frees the file if nothing is left of it. */
 void lock_file_advance(struct lock_file *f);
 void lock_file_want_tick(struct lock_file *f);
+struct lock_file *lock_file_get(struct locker *l, uint64_t ino); /* or add it */
+void locker_advance_all(struct locker *l);
+void locker_watch_session(struct locker *l);
+
+/* locker_saved.c */
+
 void holder_save(struct lock_file *f, struct holder *h);
 /* The caller of c is about to be answered, but c must still take effect. */
 void command_save(struct lock_file *f, struct lock_command *c);
+
+/* locker_holders.c */
+
+struct holder *holders_add(struct lock_file *f, const struct holder *initial);
+/* Return the holder of lock's owner and handle; it is added if necessary. */
+struct holder *holders_get(struct lock_file *f, const struct fs_lock *lock);
+/* Return a holder of lock's owner that may have something to unlock, or a fence
+ * that an unlock can end. NULL: there is none. */
+struct holder *holders_to_unlock(struct lock_file *f,
+				 const struct fs_lock *lock);
+/* Return a holder of the handle that has a fence, or NULL. */
+const struct holder *holders_fenced(const struct lock_file *f, uint64_t handle);
+/* A descriptor of the handle is closed. Return one of its holders, or NULL. */
+struct holder *holders_close(struct lock_file *f, uint64_t handle);
+/* That was the last one, so free its locks. Return false if it has no holder. */
+bool holders_release(struct lock_file *f, uint64_t handle);
+/* Free the holders that are not needed, and record the others. Return true if that
+ * must be repeated, because one still fences earlier changes. */
+bool holders_sweep(struct lock_file *f);
 bool holders_is_closing(const struct lock_file *f, uint64_t handle,
 			uint64_t now_ms);
 /* Return fs_op.fence for a command that locks or unlocks (locker.h, LC7). */
@@ -195,8 +175,6 @@ bool local_find_blocker(const struct lock_file *f, const struct fs_lock *wanted,
 
 /* locker_loss.c */
 
-void holder_set_loss(struct locker *l, struct holder *h, bool is_lost,
-		     uint64_t freed_ms);
 /* Call locker_config.lost() or overtaken(), if h has a loss. */
 void holder_announce_loss(const struct locker *l, const struct holder *h);
 void holder_lose(struct lock_file *f, struct holder *h);

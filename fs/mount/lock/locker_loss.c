@@ -8,32 +8,28 @@
 /* The first entry of a log is a configuration, so no session has this id. */
 enum { ENDED_SESSION = 1 };
 
-void holder_set_loss(struct locker *l, struct holder *h, bool is_lost,
-		     uint64_t freed_ms)
-{
-	l->lost_count -= holder_has_loss(h);
-	h->is_lost = is_lost;
-	h->freed_ms = freed_ms;
-	l->lost_count += holder_has_loss(h);
-}
-
 void holder_announce_loss(const struct locker *l, const struct holder *h)
 {
 	void (*tell)(void *context, uint32_t pid) =
-		h->is_lost && h->released_ms == 0 ? l->config.lost
-						  : l->config.overtaken;
+		holder_is_lost(h) && !h->is_released ? l->config.lost
+						     : l->config.overtaken;
 
 	if (tell != NULL && l->is_hard && !l->is_stopped &&
-	    holder_has_loss(h) && !holder_is_only_fenced(h)) {
+	    holder_has_loss(h) && !holder_has_borrowed(h)) {
 		tell(l->config.context, h->pid);
 	}
 }
 
-void holder_lose(struct lock_file *f, struct holder *h)
+static void lose(struct lock_file *f, struct holder *h, uint64_t fence)
 {
-	holder_set_loss(f->locker, h, true, 0);
+	holder_step(h, HOLDER_ON_DEFEATED, fence);
 	holder_announce_loss(f->locker, h);
 	holder_save(f, h);
+}
+
+void holder_lose(struct lock_file *f, struct holder *h)
+{
+	lose(f, h, h->fence);
 }
 
 /* The unlock names no handle, so no fence stops it, and the fence stays. */
@@ -59,9 +55,8 @@ void loss_log(const struct lock_file *f, const struct holder *h)
 
 void holder_give_up(struct lock_file *f, struct holder *h)
 {
-	if (h->fence != 0 && !h->is_lost) {
-		h->fence = ENDED_SESSION;
-		holder_lose(f, h);
+	if (h->fence != 0 && !holder_is_lost(h)) {
+		lose(f, h, ENDED_SESSION);
 		holder_free_locks(f, h);
 		loss_log(f, h);
 	}
@@ -104,7 +99,7 @@ bool locker_has_losses(struct locker *l)
 	bool has;
 
 	pthread_mutex_lock(&l->mutex);
-	has = l->lost_count > 0;
+	has = l->processes.loss_count > 0;
 	pthread_mutex_unlock(&l->mutex);
 	return has;
 }
@@ -119,7 +114,7 @@ bool locker_handle_has_lost(struct locker *l, uint64_t ino, uint64_t handle,
 	f = lock_file_find(l, ino);
 	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
 	while (h != NULL && !(h->handle == handle &&
-			      (h->is_lost || h->freed_ms > since_ms))) {
+			      (holder_is_lost(h) || h->freed_ms > since_ms))) {
 		h = LIST_NEXT(h, link);
 	}
 	pthread_mutex_unlock(&l->mutex);
@@ -133,26 +128,24 @@ bool locker_has_lost(struct locker *l, uint64_t ino, uint64_t handle)
 
 static bool fences_change(const struct holder *h, uint64_t since_ms)
 {
-	if (!h->is_lost) {
+	if (!holder_is_lost(h)) {
 		return h->freed_ms > since_ms;
 	}
-	return !holder_is_only_fenced(h) &&
-	       (h->released_ms == 0 || h->released_ms > since_ms);
+	return !holder_has_borrowed(h) &&
+	       (!h->is_released || h->closed_ms > since_ms);
 }
 
 bool locker_process_has_lost(struct locker *l, uint32_t pid, uint64_t since_ms)
 {
+	const struct lock_process *p;
 	const struct holder *h;
-	bool has_lost = false;
 
 	pthread_mutex_lock(&l->mutex);
-	for (const struct lock_file *f = l->lost_count > 0 ? l->files : NULL;
-	     f != NULL && !has_lost; f = f->hh.next) {
-		LIST_FOREACH (h, &f->holders, link) {
-			has_lost = has_lost || (h->pid == pid &&
-						fences_change(h, since_ms));
-		}
+	p = lock_process_find(&l->processes, pid);
+	h = p != NULL && p->loss_count > 0 ? LIST_FIRST(&p->holders) : NULL;
+	while (h != NULL && !fences_change(h, since_ms)) {
+		h = LIST_NEXT(h, process_link);
 	}
 	pthread_mutex_unlock(&l->mutex);
-	return has_lost;
+	return h != NULL;
 }

@@ -39,12 +39,11 @@ static void come_back(struct claimant c, uint64_t session)
 {
 	struct holder *h = c.holder;
 
-	h->is_claimed = false;
 	h->refused_hash = 0;
-	if (h->is_lost) {
+	if (holder_is_lost(h)) {
 		holder_free_locks(c.file, h);
 	} else if (h->fence != 0) {
-		h->fence = session;
+		holder_step(h, HOLDER_ON_RETURNED, session);
 		c.file->may_be_nameless = true;
 	}
 	holder_save(c.file, h);
@@ -61,7 +60,7 @@ static void on_done(void *context, int status, struct bytes encoded)
 	for (size_t i = 0; i < r->count; i++) {
 		struct holder *h = r->claimants[i].holder;
 
-		if (h->is_lost || (is_known && result.error == 0)) {
+		if (holder_is_lost(h) || (is_known && result.error == 0)) {
 			come_back(r->claimants[i], r->session);
 		} else if (is_known) {
 			h->refused_hash = r->hash;
@@ -245,8 +244,11 @@ static bool judge(struct claimant c, struct claim *claim)
 	if (lacks_node_lock) {
 		h->local = (struct local_locks){0};
 	}
-	holder_set_loss(c.file->locker, h, was_armed,
-			MAX(h->freed_ms, freed_ms));
+	freed_ms = MAX(h->freed_ms, freed_ms);
+	if (was_armed) {
+		holder_step(h, HOLDER_ON_DEFEATED, 0);
+	}
+	holder_set_freed(h, freed_ms);
 	holder_announce_loss(c.file->locker, h);
 	return true;
 }
@@ -298,7 +300,8 @@ static void lose_process(const struct attempt *a, bool is_known)
 
 	for (size_t i = 0; i < a->count; i++) {
 		struct claimant c = a->claimants[i];
-		bool may_be_back = c.holder->is_claimed;
+		bool may_be_back = c.holder->state == HOLDER_CLAIMED ||
+				   holder_is_lost(c.holder);
 		struct claim claim = {0};
 
 		if (is_known) {
@@ -310,7 +313,6 @@ static void lose_process(const struct attempt *a, bool is_known)
 		if (judge(c, &claim)) {
 			come_back(c, a->session);
 		} else {
-			c.holder->is_claimed = false;
 			holder_lose(c.file, c.holder);
 			if (may_be_back) {
 				holder_free_locks(c.file, c.holder);
@@ -348,7 +350,7 @@ static bool propose(const struct attempt *a)
 
 		r->claimants[r->count] = c;
 		c.holder->commands++;
-		c.holder->is_claimed = true;
+		holder_step(c.holder, HOLDER_ON_CLAIMED, 0);
 		holder_save(c.file, c.holder);
 	}
 	l->reclaim_count++;
@@ -394,17 +396,12 @@ static void claim_for_process(struct attempt *a)
 
 /* --- All processes -------------------------------------------------------- */
 
-static bool is_dormant(const struct holder *h, uint64_t session)
-{
-	return h->fence != 0 && h->fence != session && !h->is_lost;
-}
-
 bool reclaim_is_due(const struct lock_file *f)
 {
 	uint64_t session = kv_session_in_use(f->locker->config.kv);
 	const struct holder *h = LIST_FIRST(&f->holders);
 
-	while (h != NULL && !is_dormant(h, session)) {
+	while (h != NULL && !holder_is_dormant(h, session)) {
 		h = LIST_NEXT(h, link);
 	}
 	return h != NULL && f->locker->is_hard;
@@ -432,8 +429,8 @@ static struct claimant *list_claimants(struct locker *l, uint64_t session,
 	*count = 0;
 	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
-			if (is_dormant(h, session) &&
-			    !holder_is_only_fenced(h)) {
+			if (holder_is_dormant(h, session) &&
+			    !holder_has_borrowed(h)) {
 				all = mem_grow(all, &capacity, *count + 1,
 					       sizeof *all);
 				all[(*count)++] = (struct claimant){f, h};
@@ -499,22 +496,20 @@ static bool claim_each(struct locker *l, uint64_t session,
 }
 
 /* Does the process have a lock in this session, and none that is lost? */
-static bool is_back(const struct locker *l, uint32_t pid, uint64_t session)
+static bool is_back(const struct lock_process *p, uint64_t session)
 {
 	const struct holder *h;
 	bool has_lock = false;
 
-	for (const struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
-		LIST_FOREACH (h, &f->holders, link) {
-			if (h->pid != pid || holder_is_only_fenced(h)) {
-				continue;
-			}
-			if (h->is_lost && h->released_ms == 0) {
-				return false;
-			}
-			has_lock = has_lock ||
-				   (h->fence == session && h->freed_ms == 0);
+	LIST_FOREACH (h, &p->holders, process_link) {
+		if (holder_has_borrowed(h)) {
+			continue;
 		}
+		if (holder_is_lost(h) && !h->is_released) {
+			return false;
+		}
+		has_lock =
+			has_lock || (h->fence == session && h->freed_ms == 0);
 	}
 	return has_lock;
 }
@@ -528,12 +523,12 @@ static void settle_fences(struct locker *l, uint64_t session)
 
 	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
-			if (!is_dormant(h, session)) {
+			if (!holder_is_dormant(h, session)) {
 				continue;
 			}
 			if (l->kept_session != 0 &&
 			    h->fence >= l->kept_session &&
-			    is_back(l, h->pid, session)) {
+			    is_back(h->process, session)) {
 				come_back((struct claimant){f, h}, session);
 			} else {
 				holder_lose(f, h);
@@ -605,7 +600,7 @@ uint64_t locker_sound_session(struct locker *l)
 
 	pthread_mutex_lock(&l->mutex);
 	session = reclaim_settled_session(l);
-	session = l->lost_count == 0 ? session : 0;
+	session = l->processes.loss_count == 0 ? session : 0;
 	locker_unlock_and_act(l);
 	return session;
 }

@@ -48,8 +48,8 @@ enum takeover_state_table {
 	TAKEOVER_STATE_REQUESTS,      /* pending.h */
 	TAKEOVER_STATE_HANDLES,	      /* handle.c */
 	TAKEOVER_STATE_TEXTS,	      /* generated_file.c */
-	TAKEOVER_STATE_HOLDERS,	      /* locker.c */
-	TAKEOVER_STATE_UNLOCKS,	      /* locker.c */
+	TAKEOVER_STATE_HOLDERS,	      /* locker_saved.c */
+	TAKEOVER_STATE_UNLOCKS,	      /* locker_saved.c */
 	TAKEOVER_STATE_CONFIG,	      /* fs/daemon/guard/fd_store.c */
 	TAKEOVER_STATE_EVENT_READERS, /* event_file.c */
 	/* Release 0.2.0 does not have the tables from here on. Their records have
