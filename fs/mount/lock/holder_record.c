@@ -25,7 +25,9 @@ struct holder_record holder_record_of(const struct holder *h)
 		.has_freed = h->freed_ms != 0,
 		.until_ms = until_ms & UNTIL_MS_MAX,
 		.must_downgrade = h->must_downgrade,
-		.since_ns = h->local.since_ns,
+		.since_ns = h->is_read_only && h->local.held == 0
+				    ? SINCE_READ_ONLY
+				    : h->local.since_ns,
 	};
 }
 
@@ -56,10 +58,11 @@ struct holder holder_record_restore(const struct holder_record *record)
 		.is_flock = record->is_flock,
 		.pid = record->pid,
 		.fences_process = record->fences_process,
+		.is_read_only = record->since_ns == SINCE_READ_ONLY,
 		.state = state_of(record),
 		.fence = record->fence,
 		.local = {record->held, record->exclusive & record->held,
-			  record->since_ns},
+			  record->held != 0 ? record->since_ns : 0},
 		.freed_ms = has_freed ? record->until_ms : 0,
 		.closed_ms = record->is_released ? record->until_ms : 0,
 		.is_released = record->is_released && record->until_ms != 0,

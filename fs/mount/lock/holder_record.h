@@ -7,6 +7,7 @@
  *   closed_ms     Unless the handle is released: never. The release then counts from a later
  *                 time, so more changes precede it.
  *   freed_ms      If the handle is released: the time of that, for the same reason.
+ *   is_read_only  With local locks, or after release 0.5.0: no, so its locks need a name.
  *   refused_hash  None, so the tree is asked again.
  *
  * The commands have records of their own, or are repeated with their calls. */
@@ -20,6 +21,9 @@
 /* Release 0.4.0 takes CLAIMED for LOST, because it cannot find such locks. */
 enum { FATE_LOST = 1, FATE_CLAIMED = 2 };
 
+/* The record has no other room for is_read_only, and no grant has this time. */
+enum { SINCE_READ_ONLY = 1 };
+
 struct holder_record {
 	uint64_t ino, handle, owner, fence;
 	uint32_t pid;
@@ -31,7 +35,7 @@ struct holder_record {
 	 * freed_ms. needs_no_name belongs to the file. */
 	uint64_t needs_no_name : 1, is_released : 1, has_freed : 1;
 	uint64_t until_ms : 44, must_downgrade : 1;
-	uint64_t since_ns;
+	uint64_t since_ns; /* without local locks, it may be SINCE_READ_ONLY */
 };
 static_assert(sizeof(struct holder_record) == 56, "takeover_state.h, LE3");
 

@@ -41,9 +41,9 @@
  *      session, and the program has noticed nothing but a delay.
  *
  * Step 3 may find a lock defeated: another node has held a conflicting one, however
- * briefly, or has taken the name of the file away (locker.h, LC14). Then all holders
- * of the process become LOST, also those of other files, and the write fails with EIO.
- * A takeover changes nothing about that.
+ * briefly. Removing or replacing the file does the same, except to a shared lock of a
+ * read-only handle (locker.h, LC14). Then all holders of the process become LOST, also
+ * those of other files, and the write fails with EIO. A takeover changes nothing about that.
  *
  * But suppose that another thread had unlocked or closed the defeated lock in step 2,
  * after the write began. The process no longer relies on that lock, so its other locks
@@ -109,6 +109,7 @@ struct holder {
 	bool is_flock;
 	uint32_t pid;	     /* of the last grant; holder_set_process() */
 	bool fences_process; /* locker.h, LC7 */
+	bool is_read_only;   /* its handle is (locker.h, LC14) */
 
 	enum holder_state state;
 	uint64_t fence;

@@ -39,7 +39,8 @@
  *        not come back. If it is lost, that fences only the changes that began
  *        earlier. A grant that the process was never told of fences nothing.
  *   LC14 The locks of a file without a name come back only if this node has removed
- *        the name, or saw the file without it before the outage.
+ *        the name, or saw the file without it before the outage. Shared locks of a
+ *        read-only handle need no name, because .NET takes one at every open.
  *
  * Below FS_LEVEL_WAIVERS, LC13 needs all locks of the owner on that file to be
  * freed, and no lock of a file without a name comes back.
@@ -96,6 +97,7 @@ struct locker_call {
 	struct fs_lock lock;
 	bool is_repeated; /* an earlier daemon may have proposed that ticket */
 	bool may_wait;
+	bool is_read_only;   /* the handle is not open for writing */
 	bool fences_process; /* see locker_fence_of_process() */
 	bool sets_no_fence;  /* nothing is read or changed under this lock */
 	/* A lock of another node that is in the way may belong to a file that

@@ -117,6 +117,7 @@ static void grant(struct lock_file *f, struct lock_command *c)
 	if (c->call->fences_process) {
 		c->holder->fences_process = true;
 	}
+	c->holder->is_read_only = c->call->is_read_only;
 	holder_set_process(c->holder, c->lock.pid);
 	if (c->holder->fence == 0 && !c->call->sets_no_fence) {
 		holder_step(c->holder, HOLDER_ON_GRANTED, c->lock.session);

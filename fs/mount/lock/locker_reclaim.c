@@ -263,17 +263,32 @@ static void begin_claim(const struct attempt *a, struct claimant c,
 	claim_init(claim, c.file->claimed, &owner, a->source);
 }
 
+static bool is_exclusive(const struct fs_lock *lock)
+{
+	return lock->type == FS_EXCLUSIVE;
+}
+
+/* locker.h, LC14 */
+static bool needs_name(struct claimant c, const struct claim *claim)
+{
+	return !c.file->needs_no_name &&
+	       (!c.holder->is_read_only ||
+		has_any(&claim->intact, is_exclusive) ||
+		has_any(&claim->lost, is_exclusive));
+}
+
 /* Name the locks of c in the operation, if any can come back. Return false if c
  * relies on one that cannot. */
 static bool add_claimant(struct attempt *a, struct claimant c)
 {
 	const struct claim_file *file = c.file->claimed;
-	bool is_nameless = !file->has_name && c.file->needs_no_name;
 	struct claim claim = {0};
+	bool is_nameless;
 	bool needs_waiver;
 	bool may_go_on;
 
 	begin_claim(a, c, &claim);
+	is_nameless = !file->has_name && !needs_name(c, &claim);
 	needs_waiver = claim.lost.count > 0 || is_nameless;
 	if ((!file->has_name && !is_nameless) ||
 	    (needs_waiver && !a->may_waive)) {

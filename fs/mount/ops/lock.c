@@ -72,6 +72,7 @@ static void call_begin(struct request *r,
 {
 	r->call.ino = r->ino;
 	r->call.done = done;
+	r->call.is_read_only = !r->handle->is_writable && !r->handle->may_map;
 	r->call.lock.uid = fuse_req_ctx(r->req)->uid;
 	r->call.lock.ticket = r->pending.unique;
 	r->call.is_repeated = pending_is_replayed(&r->pending);

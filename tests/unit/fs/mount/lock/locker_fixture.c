@@ -304,6 +304,7 @@ void set(struct call *c, enum fs_lock_type type, bool may_wait)
 		.ino = INO,
 		.lock = {.type = type, .owner = id, .handle = id, .pid = 1},
 		.fences_process = !node.is_no_database,
+		.is_read_only = node.is_read_only,
 		.may_wait = may_wait,
 		.done = on_answer};
 	c->call.lock.flags = node.lock_flags;
@@ -360,7 +361,7 @@ int set_up(void **state)
 	node.holds_back = false;
 	node.is_cut_off = false;
 	node.lock_flags = 0;
-	node.is_no_database = false;
+	node.is_no_database = node.is_read_only = false;
 	node.takeover_state = takeover_state_create();
 	start_locker();
 	return 0;

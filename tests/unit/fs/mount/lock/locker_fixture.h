@@ -31,6 +31,7 @@ struct test_node {
 	uint64_t first_kept; /* kv_keep_sessions() */
 	bool has_given_up;   /* kv_give_up_session() */
 	bool is_no_database; /* the calls lack fences_process */
+	bool is_read_only;   /* the handles of the calls are */
 	uint32_t lost_pid;   /* of the last locker_config.lost() */
 	uint32_t overtaken_pid;
 	uint32_t lock_flags;	    /* of the calls */

@@ -613,6 +613,39 @@ static void a_removal_by_another_node_in_the_outage_is_a_loss(void **state)
 	assert_int_equal(change_after_outage(), STATUS_IO);
 }
 
+/* Another node removes the file in an outage, in which the daemon is replaced too. */
+static int change_after_removal(enum fs_lock_type type, bool is_read_only)
+{
+	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	node.is_read_only = is_read_only;
+	set(&a, type, false);
+	commit();
+	begin_outage();
+	unlink_on("n2");
+	assert_int_equal(fixture_purge(&node.fixture, INO), 0);
+	take_over();
+	return change_after_outage();
+}
+
+static void the_shared_lock_of_a_reader_needs_no_name(void **state)
+{
+	(void)state;
+	assert_int_equal(change_after_removal(FS_SHARED, true), 0);
+	assert_false(locker_has_losses(node.locker));
+}
+
+static void the_exclusive_lock_of_a_reader_needs_a_name(void **state)
+{
+	(void)state;
+	assert_int_equal(change_after_removal(FS_EXCLUSIVE, true), STATUS_IO);
+}
+
+static void the_shared_lock_of_a_writer_needs_a_name(void **state)
+{
+	(void)state;
+	assert_int_equal(change_after_removal(FS_SHARED, false), STATUS_IO);
+}
+
 /* --- Takeovers ------------------------------------------------------------ */
 
 static void a_crash_during_a_reclaim_loses_no_lock(void **state)
@@ -1051,6 +1084,9 @@ int main(void)
 		TEST(a_lock_that_is_taken_after_the_removal_comes_back),
 		TEST(a_removal_in_flight_at_the_outage_is_the_nodes_own),
 		TEST(a_removal_by_another_node_in_the_outage_is_a_loss),
+		TEST(the_shared_lock_of_a_reader_needs_no_name),
+		TEST(the_exclusive_lock_of_a_reader_needs_a_name),
+		TEST(the_shared_lock_of_a_writer_needs_a_name),
 		TEST(a_crash_during_a_reclaim_loses_no_lock),
 		TEST(a_crash_during_a_reclaim_hides_no_later_loss),
 		TEST(the_next_daemon_knows_when_a_lock_was_freed),
