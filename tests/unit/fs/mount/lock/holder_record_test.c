@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: each field of a holder is saved, or is restored to its most cautious value
+ * (fs/mount/lock/holder_record.h). */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/check.h"
+#include "fs/mount/lock/holder_record.h"
+#include "tests/lib/fields.h"
+
+#define FIELD(name, fate) FIELD_OF(struct holder, name, fate)
+
+static const struct field fields[] = {
+	FIELD(ino, SAVED),
+	FIELD(handle, SAVED),
+	FIELD(owner, SAVED),
+	FIELD(is_flock, SAVED),
+	FIELD(pid, SAVED),
+	FIELD(fences_process, SAVED),
+	FIELD(is_read_only, CAUTIOUS), /* beside local locks */
+	FIELD(state, SAVED),
+	FIELD(fence, SAVED),
+	FIELD(local.held, SAVED),
+	FIELD(local.exclusive, SAVED),
+	FIELD(local.since_ns, SAVED),
+	FIELD(freed_ms, CAUTIOUS), /* after the release */
+	FIELD(closed_ms, SAVED),
+	FIELD(is_released, SAVED),
+	FIELD(must_downgrade, SAVED),
+	FIELD(refused_hash, CAUTIOUS),
+	FIELD(commands, REBUILT),
+	FIELD(slot, REBUILT),
+	FIELD(process, REBUILT),
+	FIELD(process_link, REBUILT),
+	FIELD(link, REBUILT),
+};
+
+static struct holder take_over(const struct holder *h)
+{
+	struct holder_record record = holder_record_of(h);
+
+	return holder_record_restore(&record);
+}
+
+static void each_field_has_a_fate(void **state)
+{
+	struct holder h;
+
+	(void)state;
+	FIELDS_FILL(&h);
+	fields_assert_complete(fields, COUNT_OF(fields), &h, sizeof h);
+}
+
+static void each_field_meets_its_fate(void **state)
+{
+	const struct holder before = {.ino = 1,
+				      .handle = 2,
+				      .owner = 3,
+				      .is_flock = true,
+				      .pid = 4,
+				      .fences_process = true,
+				      .is_read_only = true,
+				      .state = HOLDER_CLAIMED,
+				      .fence = 5,
+				      .local = {7, 6, 8},
+				      .freed_ms = 9,
+				      .closed_ms = 10,
+				      .is_released = true,
+				      .must_downgrade = true,
+				      .refused_hash = 11};
+	const struct holder cautious = {.freed_ms = 10};
+	const struct holder after = take_over(&before);
+
+	(void)state;
+	fields_assert_restored(fields, COUNT_OF(fields), &before, &cautious,
+			       &after);
+}
+
+static void an_open_handle_keeps_when_it_freed_a_lock(void **state)
+{
+	const struct holder after =
+		take_over(&(struct holder){.state = HOLDER_HELD,
+					   .fence = 5,
+					   .is_read_only = true,
+					   .freed_ms = 9,
+					   .closed_ms = 10});
+
+	(void)state;
+	assert_true(after.is_read_only);
+	assert_int_equal(after.freed_ms, 9);
+	assert_int_equal(after.closed_ms, 0);
+}
+
+static void each_state_is_saved_unless_a_command_may_have_locked(void **state)
+{
+	(void)state;
+	for (enum holder_state s = HOLDER_IDLE; s < HOLDER_STATES; s++) {
+		struct holder h = {.state = s,
+				   .fence = s > HOLDER_LISTED ? 5 : 0};
+		struct holder after = take_over(&h);
+
+		assert_int_equal(after.state, s);
+		h.commands = 1;
+		after = take_over(&h);
+		assert_true(holder_may_hold(&after));
+		assert_int_equal(holder_is_lost(&after), holder_is_lost(&h));
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(each_field_has_a_fate),
+		cmocka_unit_test(each_field_meets_its_fate),
+		cmocka_unit_test(an_open_handle_keeps_when_it_freed_a_lock),
+		cmocka_unit_test(
+			each_state_is_saved_unless_a_command_may_have_locked),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
