@@ -46,7 +46,7 @@ enum {
 
 enum takeover_state_table {
 	TAKEOVER_STATE_REQUESTS,      /* pending.h */
-	TAKEOVER_STATE_HANDLES,	      /* handle.c */
+	TAKEOVER_STATE_HANDLES,	      /* handle_record.c */
 	TAKEOVER_STATE_TEXTS,	      /* generated_file.c */
 	TAKEOVER_STATE_HOLDERS,	      /* locker_saved.c */
 	TAKEOVER_STATE_UNLOCKS,	      /* locker_saved.c */
@@ -58,7 +58,7 @@ enum takeover_state_table {
 	TAKEOVER_STATE_HANDLE_FENCES, /* handle_fence.c */
 	/* wal_transaction.c. It is empty below level 6, and so for release 0.3.0. */
 	TAKEOVER_STATE_TRANSACTIONS,
-	/* handle.c. Release 0.4.0 ignores it, and may leave it outdated. */
+	/* handle_record.c. Release 0.4.0 ignores it, and may leave it outdated. */
 	TAKEOVER_STATE_HANDLE_EXTRAS,
 	TAKEOVER_STATE_DATABASES, /* database_memory.c; empty below level 7 */
 	/* name_lists.c. Release 0.5.0 ignores it, and may leave it outdated. */
