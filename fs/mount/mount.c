@@ -33,7 +33,7 @@
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/paths/old_paths.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/fences.h"
 #include "fs/mount/request/reply_cache.h"
 #include "fs/mount/serve/fuse_threads.h"
 #include "fs/mount/serve/kernel_session.h"
@@ -100,6 +100,7 @@ static void tick_run(struct work *work)
 		return;
 	}
 	locker_tick(m->locker);
+	lost_mappers_settle(&m->lost_mappers); /* a tick follows each loss */
 	if (hard_has_outage(&m->hard)) {
 		background_slots_watch(&m->slots);
 	}
@@ -131,8 +132,8 @@ static void start_locker(struct mount *m)
 					       m->config.takeover_state,
 				       .wake = on_wake,
 				       .holds_back = holds_back,
-				       .lost = lock_loss_mark_handles,
-				       .overtaken = lock_loss_doubt_stores,
+				       .lost = fences_on_lost,
+				       .overtaken = fences_on_overtaken,
 				       .node_name = m->common.node_name,
 				       .context = m};
 	struct kv_status *status = mem_alloc(sizeof *status);
@@ -140,6 +141,9 @@ static void start_locker(struct mount *m)
 	kv_status(m->kv, status);
 	memcpy(m->common.node_name, status->name, sizeof m->common.node_name);
 	mem_free(status);
+	m->lost_mappers.handles = &m->handles;
+	m->lost_mappers.copies = m->copies;
+	m->lost_mappers.invalidations = &m->invalidations;
 	m->locker_work.run = tick_run;
 	m->locker = m->hard.locker = locker_new(&config);
 	local_locks_set_source(locker_list_local, m->locker);
@@ -201,6 +205,7 @@ static void mount_free(struct mount *m)
 	close_queue_free(m->closes);
 	old_paths_free(m->paths);
 	drafts_free(m->drafts);
+	lost_mappers_deinit(&m->lost_mappers);
 	page_copies_free(m->copies);
 	kernel_inodes_deinit(&m->inodes);
 	handles_deinit(&m->handles);

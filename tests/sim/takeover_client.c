@@ -649,9 +649,10 @@ static bool holds_nothing_back(void *context, uint64_t since_ms)
 	return false;
 }
 
-static void on_lost(void *context, uint32_t pid)
+static void on_lost(void *context, uint32_t pid, uint64_t handle)
 {
 	(void)context;
+	(void)handle;
 	takeover_history_lost(pid);
 }
 

@@ -277,6 +277,18 @@ static bool has_local_range(const struct request *r)
 	       kv_level(r->mount->kv) >= FS_LEVEL_HARD_MOUNTS;
 }
 
+/* Return the old value. */
+static bool exchange_shut_out(struct request *r, bool is_shut_out)
+{
+	bool was_shut_out =
+		atomic_exchange(&r->handle->is_shut_out, is_shut_out);
+
+	if (was_shut_out != is_shut_out) {
+		handle_save(&r->mount->handles, r->handle);
+	}
+	return was_shut_out;
+}
+
 bool databases_lock(struct request *r, bool is_test)
 {
 	struct fs_lock *lock = &r->call.lock;
@@ -294,7 +306,7 @@ bool databases_lock(struct request *r, bool is_test)
 		   r->handle->is_fence_source &&
 		   is_lock_of(r, DATABASE_LMDB_MEMORY)) {
 		lock->flags |= FS_LOCK_ONE_NODE;
-		return !atomic_exchange(&r->handle->is_shut_out, false);
+		return !exchange_shut_out(r, false);
 	}
 	return true;
 }
@@ -571,8 +583,8 @@ static void look_for_blocker(struct request *r, int error)
 	} else if (error == 0 && clock_ms() < r->arrived_ms + RELEASE_MS) {
 		request_pause(r, look_for_blocker);
 	} else {
-		r->handle->is_shut_out =
-			is_lmdb_try(r) && is_memory_outdated(r);
+		(void)exchange_shut_out(r, is_lmdb_try(r) &&
+						   is_memory_outdated(r));
 		if (r->handle->is_shut_out || !is_lmdb_try(r)) {
 			log_limit_warn(
 				&limit, clock_ms(),
@@ -633,7 +645,7 @@ void databases_locked(struct request *r)
 		begin_transaction(r);
 	}
 	if (r->handle->is_fence_source && is_lmdb_try(r)) {
-		r->handle->is_shut_out = r->call.is_refused_remotely;
+		(void)exchange_shut_out(r, r->call.is_refused_remotely);
 	}
 	if (r->call.error == 0 && r->call.lock.type != FS_UNLOCKED &&
 	    is_lock_of(r, r->handle->kind)) {

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 
 #include "fs/mount/request/caller_fence.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/fences.h"
 
 /* Return the newest transaction of the file, or NULL. An older one has lost its
  * write lock, or has released it without a quorum. The lock is held. */
@@ -89,7 +89,6 @@ static bool is_plain_write(const struct wal_transaction *t, struct request *r)
 	       !(r->op.flags & FS_APPEND) &&
 	       (r->op.fence == 0 || r->op.fence == session) &&
 	       kv_session_is_confirmed(m->kv, session) &&
-	       !lock_loss_of_request(r) &&
 	       !handle_has_pages(&m->handles, r->handle) &&
 	       !handles_is_truncating(&m->handles, r->ino);
 }
@@ -161,7 +160,7 @@ bool wal_frames_keep(struct request *r)
 	struct wal_transaction *t;
 	bool is_kept;
 
-	if (m->wal->count == 0) {
+	if (m->wal->count == 0 || fences_stop(r, FENCES_OF_LOCKS)) {
 		return false;
 	}
 	pthread_mutex_lock(&m->wal->lock);

@@ -7,7 +7,7 @@
 #include "fs/mount/handle/handle_cache.h"
 #include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/handle/handle_invariants.h"
-#include "fs/mount/kernel/caller.h"
+#include "fs/mount/handle/handle_sharers.h"
 #include "fs/status/holdings.h"
 
 static_assert((int)LIMIT_OPEN_FILES <= (int)TAKEOVER_STATE_HANDLES_MAX,
@@ -139,6 +139,9 @@ static struct handle *get(struct handles *h, uint64_t id, bool is_flush)
 		   atomic_exchange(&handle->opening.is_fresh, false)) {
 		handles_save_locked(h, handle);
 	}
+	if (handle != NULL && is_flush) {
+		handle->was_flushed = true;
+	}
 	handles_unlock(h);
 	return handle;
 }
@@ -186,6 +189,7 @@ void handles_unuse_locked(struct handles *h, struct handle *handle)
 	}
 	h->fence_source_count -= handle->is_fence_source ? 1 : 0;
 	handles_unsave_locked(h, handle);
+	handle_sharers_free_locked(h, handle);
 	inode->fenced_count -= handle->fenced.is_set ? 1 : 0;
 	listing_head_free(handle->listing.head);
 	mem_free(handle);
@@ -466,9 +470,8 @@ void handles_set_stores_lost(struct handles *h, uint64_t ino, bool is_lost)
 	handles_unlock(h);
 }
 
-/* With the lock held. */
-static void fence_stores(struct handles *h, struct handle *handle,
-			 pid_t process)
+void handle_fence_stores_locked(struct handles *h, struct handle *handle,
+				pid_t process)
 {
 	handle->inode->fenced_count += handle->fenced.is_set ? 0 : 1;
 	handle->fenced = (struct handle_fenced){true, process};
@@ -479,54 +482,7 @@ void handle_fence_stores(struct handles *h, struct handle *handle,
 			 pid_t process)
 {
 	pthread_mutex_lock(&h->lock);
-	fence_stores(h, handle, process);
-	handles_unlock(h);
-}
-
-/* Nothing shows which processes an exited one has forked. So any process of the same
- * program may have inherited its maps. */
-static bool may_be_heir(const struct handle *handle, long program)
-{
-	return program != 0 &&
-	       (handle->program == 0 || handle->program == program) &&
-	       (caller_has_exited(handle->process) ||
-		caller_has_exited(handle->first_process));
-}
-
-/* Any relative may have filled the latest page, so the opener counts too. A child that
- * touches no new page is never seen. */
-static bool may_store_through(const struct handle *handle,
-			      const struct process_kin *kin)
-{
-	bool has_pages = handle->inode->filled != 0;
-	pid_t filler = handle->process;
-	pid_t opener = caller_process(handle->opening.caller);
-
-	for (size_t i = 0; i < (has_pages ? kin->count : 1); i++) {
-		if (filler == kin->processes[i] ||
-		    opener == kin->processes[i]) {
-			return true;
-		}
-	}
-	return has_pages && may_be_heir(handle, kin->program);
-}
-
-void handles_list_mapped(struct handles *h, const struct process_kin *kin,
-			 bool fences, struct buffer *inos)
-{
-	struct handle *handle;
-
-	pthread_mutex_lock(&h->lock);
-	LIST_FOREACH (handle, &h->all, all_link) {
-		if (handle->may_map && !handle->fenced.is_set &&
-		    may_store_through(handle, kin)) {
-			if (fences) {
-				fence_stores(h, handle, kin->processes[0]);
-			}
-			buffer_append(inos, &handle->inode->ino,
-				      sizeof handle->inode->ino);
-		}
-	}
+	handle_fence_stores_locked(h, handle, process);
 	handles_unlock(h);
 }
 

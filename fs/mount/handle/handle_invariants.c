@@ -2,6 +2,7 @@
 #include "fs/mount/handle/handle_invariants.h"
 
 #include "base/check.h"
+#include "fs/mount/handle/handle_sharers.h"
 
 enum { CHECKED_HANDLES_MAX = 64 };
 
@@ -78,6 +79,8 @@ static unsigned check_inode(const struct handles *h, struct open_inode *inode)
 		CHECK(handle->inode == inode && handle->users > 0); /* H1 */
 		CHECK(handle->is_dir || !handle->opening.is_fresh ||
 		      handle->opening.is_listed); /* H5 */
+		CHECK(!handle->may_map || handle->sharers == NULL ||
+		      handle_has_sharer(handle, handle->process)); /* SH1 */
 		if (h->was_checked) {
 			check_transition(handle);
 		}

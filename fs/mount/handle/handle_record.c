@@ -1,9 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* handle_record.c - the records of handles in the takeover state. */
+/* handle_record.c - the records of handles in the takeover state.
+ *
+ * Each field of a handle is saved, or is restored to its most cautious value:
+ *
+ *   uid, deferred.origin    No user is charged or named for it.
+ *   program                 Without a list of sharers: any may have inherited its maps.
+ *   was_flushed             Yes, so its opener is not known to have it (fence/lock_heirs.h, LH3).
+ *   deferred.error          EIO.
+ *   deferred.first_closer   None, so a hidden writer counts as the opener too.
+ *   is_loss_logged, run, opening.has_quorum, listing.has_passed_barrier, listing.head
+ *                           Nothing is known, so the work is repeated.
+ *
+ * Timers and counts begin again, and the locker reports its lost locks again. None of these
+ * values makes a call fail unless a lock is lost. */
 #include <errno.h>
 
 #include "fs/mount/handle/handle_cache.h"
 #include "fs/mount/handle/handle_invariants.h"
+#include "fs/mount/handle/handle_sharers.h"
 #include "fs/mount/saved/pending.h"
 #include "fs/status/holdings.h"
 
@@ -65,9 +79,14 @@ struct extra_record {
 	struct seen_content seen;
 	uint64_t opened_ms;
 	struct handle_fenced fenced;
-	uint32_t role, memory_locks;
+	uint32_t role;
+	uint8_t memory_locks;
+	/* Release 0.5.0 writes zeros here, and leaves refused_end as it was. */
+	bool is_shut_out;
+	uint16_t earlier_descriptors;
+	uint64_t refused_end;
 };
-static_assert(sizeof(struct extra_record) == 48, "takeover_state.h, LE3");
+static_assert(sizeof(struct extra_record) == 56, "takeover_state.h, LE3");
 
 /* A fence source needs no record of its memory_locks, because it holds the lock of DB1 for
  * as long as it is open. */
@@ -79,20 +98,26 @@ static bool needs_extra(const struct handle *handle)
 
 static bool has_extra(const struct handle *handle)
 {
-	return needs_extra(handle) || (handle->trunc.state != TRUNC_NONE &&
-				       handle->deferred.seen.version != 0);
+	return needs_extra(handle) || handle->is_shut_out ||
+	       (handle->refused.awaits_undo && handle->refused.end != 0) ||
+	       (handle->trunc.state != TRUNC_NONE &&
+		handle->deferred.seen.version != 0);
 }
 
 /* The next daemon can do without what an open has seen (takeover.c). So a user who
  * fills the table with truncations does not prevent a takeover. */
 static void save_extra(struct handles *h, struct handle *handle)
 {
-	struct extra_record record = {handle->id,
-				      handle->deferred.seen,
-				      handle->deferred.opened_ms,
-				      handle->fenced,
-				      handle->role,
-				      handle->memory_locks};
+	struct extra_record record = {
+		handle->id,
+		handle->deferred.seen,
+		handle->deferred.opened_ms,
+		handle->fenced,
+		handle->role,
+		handle->memory_locks,
+		handle->is_shut_out,
+		(uint16_t)handle->deferred.earlier_descriptors,
+		handle->refused.end};
 	struct bytes bytes = bytes_of(&record, sizeof record);
 
 	if (needs_extra(handle)) {
@@ -235,6 +260,8 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->may_map = !record->is_dir && flags.may_map;
 	handle->has_written = flags.has_written;
 	handle->is_writable = flags.is_writable;
+	handle->is_write_only = flags.is_writable && !flags.may_map;
+	handle->was_flushed = true;
 	handle->is_for_exec = flags.is_for_exec;
 	handle->inode->has_lost_stores |= flags.has_lost_stores;
 	if (flags.is_fence_source) {
@@ -272,7 +299,11 @@ static void restore_extras(struct handles *h)
 			handle->deferred.opened_ms = record->opened_ms;
 			handle->fenced = record->fenced;
 			handle->role = (enum memory_role)record->role;
-			handle->memory_locks = (uint8_t)record->memory_locks;
+			handle->memory_locks = record->memory_locks;
+			handle->is_shut_out = record->is_shut_out;
+			handle->deferred.earlier_descriptors =
+				record->earlier_descriptors;
+			handle->refused.end = record->refused_end;
 			handle->inode->fenced_count += record->fenced.is_set;
 		} else {
 			takeover_state_remove(h->takeover_state,
@@ -348,6 +379,7 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 		restore(h, record, slot);
 	}
 	restore_extras(h);
+	handle_sharers_restore(h);
 	restore_memories(h);
 	slot = 0;
 	while ((p = takeover_state_next(h->takeover_state,

@@ -10,6 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+#include "fs/mount/kernel/proc_status.h"
+
 enum { EXAMINED_MAX = 1024, PROC_PATH_BYTES = 64 };
 
 enum phase { HIDDEN, EXITING, RUNNING };
@@ -104,4 +107,78 @@ int descriptors_count_writable(pid_t thread, uint32_t connection, uint64_t ino,
 	count = count_in(dir, connection, ino, count_max);
 	closedir(dir);
 	return count;
+}
+
+/* --- All descriptors of some files ---------------------------------------- */
+
+/* fdinfo lacks the device, and before Linux 5.14 the inode number too. If the link cannot
+ * tell, the number alone counts. */
+static bool is_on_mount(pid_t thread, int fd, uint32_t connection,
+			uint64_t *ino)
+{
+	char path[PROC_PATH_BYTES];
+	struct statx file;
+
+	snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)thread, fd);
+	if (phase_of(thread) == HIDDEN) {
+		return true;
+	}
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &file) != 0) {
+		return errno != ENOENT;
+	}
+	*ino = file.stx_ino;
+	return file.stx_dev_major == 0 && file.stx_dev_minor == connection;
+}
+
+/* Return false if the descriptor is hidden. */
+static bool add_if_wanted(pid_t thread, int dir, const char *name,
+			  struct descriptor_search *s)
+{
+	int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
+	char info[128] = "";
+	ssize_t size = fd >= 0 ? read(fd, info, sizeof info - 1) : -1;
+	bool is_hidden = size < 0 && errno != ENOENT;
+	uint64_t ino = proc_status_number(info, "\nino:", 10);
+	int flags = (int)proc_status_number(info, "\nflags:", 8);
+	int access =
+		(flags & O_ACCMODE) == O_ACCMODE ? O_RDONLY : flags & O_ACCMODE;
+
+	if (fd >= 0) {
+		close(fd);
+	}
+	if (size > 0 && !(flags & O_PATH) &&
+	    (ino == 0 || s->is_wanted(s->context, ino)) &&
+	    is_on_mount(thread, (int)strtol(name, NULL, 10), s->connection,
+			&ino)) {
+		s->found = mem_grow(s->found, &s->capacity, s->count + 1,
+				    sizeof *s->found);
+		s->found[s->count++] = (struct descriptor){ino, access};
+	}
+	return !is_hidden;
+}
+
+bool descriptors_find(pid_t thread, struct descriptor_search *s)
+{
+	char path[PROC_PATH_BYTES];
+	const struct dirent *entry;
+	bool is_visible = true;
+	DIR *dir;
+
+	snprintf(path, sizeof path, "/proc/%d/fdinfo", (int)thread);
+	dir = opendir(path);
+	if (dir == NULL) {
+		return false;
+	}
+	while (is_visible && (entry = readdir(dir)) != NULL) {
+		is_visible =
+			entry->d_name[0] == '.' ||
+			add_if_wanted(thread, dirfd(dir), entry->d_name, s);
+	}
+	closedir(dir);
+	return is_visible;
+}
+
+void descriptor_search_deinit(struct descriptor_search *s)
+{
+	mem_free(s->found);
 }

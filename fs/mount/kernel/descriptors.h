@@ -6,6 +6,7 @@
 #ifndef FS_MOUNT_KERNEL_DESCRIPTORS_H
 #define FS_MOUNT_KERNEL_DESCRIPTORS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -19,5 +20,25 @@ enum { DESCRIPTORS_HIDDEN = -1 };
  * execve(2), and make this call wait for it. */
 int descriptors_count_writable(pid_t thread, uint32_t connection, uint64_t ino,
 			       int count_max);
+
+struct descriptor {
+	uint64_t ino;
+	int access; /* O_RDONLY, O_WRONLY or O_RDWR */
+};
+
+/* The caller sets the fields up to context, and zeroes the others. */
+struct descriptor_search {
+	uint32_t connection;
+	bool (*is_wanted)(void *context, uint64_t ino);
+	void *context;
+	struct descriptor *found;
+	size_t count, capacity;
+};
+
+/* Find all descriptors that the thread has of the wanted files. False: they are hidden, or the
+ * thread is gone. It need not be waiting: only a link with a wanted inode number is followed, and
+ * none while the thread is seen to be in execve(2). */
+bool descriptors_find(pid_t thread, struct descriptor_search *s);
+void descriptor_search_deinit(struct descriptor_search *s);
 
 #endif

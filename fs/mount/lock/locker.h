@@ -83,7 +83,7 @@ struct locker_config {
 	/* On a hard mount, process pid has lost a lock that it has not freed, so it
 	 * is fenced (LC9). This precedes the judgement of any change in the new
 	 * session, and may be repeated, as by locker_resume(). NULL: not wanted. */
-	void (*lost)(void *context, uint32_t pid);
+	void (*lost)(void *context, uint32_t pid, uint64_t handle);
 	/* The same for a lock that pid had freed before its loss was found (LC13). */
 	void (*overtaken)(void *context, uint32_t pid);
 	void *context;

@@ -10,13 +10,17 @@ enum { ENDED_SESSION = 1 };
 
 void holder_announce_loss(const struct locker *l, const struct holder *h)
 {
-	void (*tell)(void *context, uint32_t pid) =
-		holder_is_lost(h) && !h->is_released ? l->config.lost
-						     : l->config.overtaken;
+	const struct locker_config *config = &l->config;
+	bool is_fenced = holder_is_lost(h) && !h->is_released;
 
-	if (tell != NULL && l->is_hard && !l->is_stopped &&
-	    holder_has_loss(h) && !holder_has_borrowed(h)) {
-		tell(l->config.context, h->pid);
+	if (!l->is_hard || l->is_stopped || !holder_has_loss(h) ||
+	    holder_has_borrowed(h)) {
+		return;
+	}
+	if (is_fenced && config->lost != NULL) {
+		config->lost(config->context, h->pid, h->handle);
+	} else if (!is_fenced && config->overtaken != NULL) {
+		config->overtaken(config->context, h->pid);
 	}
 }
 

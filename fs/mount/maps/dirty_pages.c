@@ -8,7 +8,7 @@
 #include "fs/mount/handle/handle_invariants.h"
 #include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/request/caller_fence.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/map_fence.h"
 #include "fs/mount/request/patience.h"
 #include "fs/mount/truncate/truncate_order.h"
 
@@ -100,7 +100,7 @@ static void patch_applied(struct request *r, int error)
 		advance(r);
 		return;
 	}
-	if (error == EIO && lock_loss_outdates_patch(r)) {
+	if (error == EIO && map_fence_outdates_patch(r)) {
 		advance(r);
 		return;
 	}
@@ -179,7 +179,7 @@ void dirty_pages_serve(struct request *r)
 	pid_t process;
 
 	caller_fence_begin_write_back(&r->mount->handles, r);
-	if (lock_loss_of_stores(r->mount, r->handle, &process) ||
+	if (map_fence_is_set(r->mount, r->handle, &process) ||
 	    (memory != NULL &&
 	     !database_memory_write(memory, r->offset, r->op.data, &kept))) {
 		finish(r, EIO);

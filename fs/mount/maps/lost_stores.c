@@ -4,16 +4,16 @@
 #include <errno.h>
 
 #include "fs/mount/request/caller_fence.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/map_fence.h"
 #include "fs/status/loss_report.h"
 
 static bool has_mapper_lost(struct mount *m, const struct handle *handle,
 			    pid_t *process)
 {
-	uint64_t fence = lock_loss_fence_of_stores(m, handle, process);
+	uint64_t fence = map_fence_session(m, handle, process);
 
 	return (fence != 0 && kv_session_has_ended(m->kv, fence)) ||
-	       lock_loss_of_stores(m, handle, process);
+	       map_fence_is_set(m, handle, process);
 }
 
 static void report(struct mount *m, uint64_t ino, const struct handle *handle)
@@ -55,8 +55,8 @@ int lost_stores_admit_fill(struct request *r)
 	pid_t process;
 
 	if (r->handle->inode->has_lost_stores ||
-	    (lock_loss_of_stores(m, r->handle, &process) &&
-	     !lock_loss_is_mapper_fenced(r))) {
+	    (map_fence_is_set(m, r->handle, &process) &&
+	     !map_fence_is_for_caller(r))) {
 		report(m, r->ino, r->handle);
 		return EIO;
 	}

@@ -12,10 +12,10 @@
  *   ST2  After a conflict with another node (page_copies.h, PC2), pages are filled as
  *        before. The map then shows that node's write, as after any later one. ST1
  *        still holds for the memory of a database.
- *   ST3  While a process that has lost a lock may store into the file (request/lock_loss.h,
- *        LS2; handle/handle_fence.h, HF2), no page is filled for anybody else. That
+ *   ST3  While a process that has lost a lock may store into the file (request/map_fence.h,
+ *        MF1; handle/handle_fence.h, HF2), no page is filled for anybody else. That
  *        process itself may go on reading, and learns of its loss by EIO. For an
- *        ordinary lock on a soft mount, only ST1 applies (request/lock_loss.h, LS4).
+ *        ordinary lock on a soft mount, only ST1 applies (request/map_fence.h, MF2).
  *
  * Any thread, without a lock. */
 #ifndef FS_MOUNT_MAPS_LOST_STORES_H

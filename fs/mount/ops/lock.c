@@ -13,7 +13,7 @@
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/fences.h"
 #include "fs/mount/request/path_check.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/virtual/status_files.h"
@@ -57,7 +57,7 @@ bool ops_is_fenced(const struct request *r)
 
 bool ops_awaits_lock(struct request *r, request_next again)
 {
-	if (!hard_is_on(r->mount) || lock_loss_of_request(r)) {
+	if (!hard_is_on(r->mount) || fences_stop(r, FENCES_OF_LOCKS)) {
 		return false;
 	}
 	(void)locker_sound_session(r->mount->locker); /* nothing else may ask */
@@ -103,6 +103,9 @@ static struct request *lock_request(fuse_req_t req, uint64_t ino,
 	r = request_new(req);
 	r->ino = ino;
 	request_use_handle(r, fi);
+	if (hard_is_on(r->mount)) {
+		fences_note_opener(r->mount, r->handle);
+	}
 	r->call.lock = (struct fs_lock){.type = type,
 					.last = FS_LOCK_END,
 					.owner = fi->lock_owner,

@@ -13,7 +13,7 @@
 #include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/caller_fence.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/map_fence.h"
 #include "fs/mount/request/privileges.h"
 #include "fs/mount/request/write_pieces.h"
 #include "fs/mount/truncate/truncate_order.h"
@@ -248,8 +248,7 @@ static uint64_t fence_of_write(const struct request *r)
 	pid_t process;
 
 	if (r->fi.writepage) {
-		oldest = lock_loss_fence_of_stores(r->mount, r->handle,
-						   &process);
+		oldest = map_fence_session(r->mount, r->handle, &process);
 	}
 	return oldest != 0 ? oldest : own;
 }

@@ -6,7 +6,7 @@
 #include "base/log_limit.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/handle/handle_fence.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/fences.h"
 #include "fs/status/holdings.h"
 
 /* --- Runs ----------------------------------------------------------------- */
@@ -150,7 +150,7 @@ static int keep(struct request *r, struct handle *handle,
 
 int caller_fence_defer_truncation(struct request *r, struct handle *handle)
 {
-	lock_loss_remember(r, handle);
+	fences_note_opener(r->mount, handle);
 	return keep(r, handle, HANDLE_FENCE_TRUNCATION);
 }
 
@@ -171,7 +171,7 @@ int caller_fence_expect_stores(struct request *r)
 	int error;
 
 	if (r->handle->may_map || r->handle->is_write_only) {
-		lock_loss_remember(r, r->handle);
+		fences_note_opener(r->mount, r->handle);
 	}
 	if (!may_store_data(r)) {
 		return 0;

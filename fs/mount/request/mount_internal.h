@@ -20,6 +20,7 @@
 #include "fs/mount/cache/inode_pruner.h"
 #include "fs/mount/cache/invalidate_queue.h"
 #include "fs/mount/cache/page_copies.h"
+#include "fs/mount/fence/lost_mappers.h"
 #include "fs/mount/handle/handle.h"
 #include "fs/mount/handle/handle_cache.h"
 #include "fs/mount/handle/kernel_inodes.h"
@@ -60,6 +61,7 @@ struct mount {
 	atomic_bool awaits_repair;
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
+	struct lost_mappers lost_mappers;
 	struct hard hard;
 	struct background_slots slots;
 	_Atomic uint64_t

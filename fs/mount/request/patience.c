@@ -7,7 +7,7 @@
 #include "fs/mount/hard/soft_callers.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/kernel/kubelet.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/fences.h"
 
 enum { LOOK_MS = 250 };
 
@@ -57,7 +57,7 @@ static bool must_be_limited(struct request *r, bool is_first_look)
 		return holds_up_exit(r);
 	}
 	if ((r->opcode == FUSE_FLUSH || r->opcode == FUSE_WRITE) &&
-	    caller_is_killed(lock_loss_process(r))) {
+	    caller_is_killed(fences_process_of(r))) {
 		return true;
 	}
 	return is_first_look && (r->opcode == FUSE_IOCTL || caller == 1 ||

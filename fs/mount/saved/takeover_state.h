@@ -63,6 +63,7 @@ enum takeover_state_table {
 	TAKEOVER_STATE_DATABASES, /* database_memory.c; empty below level 7 */
 	/* name_lists.c. Release 0.5.0 ignores it, and may leave it outdated. */
 	TAKEOVER_STATE_OLD_NAMES,
+	TAKEOVER_STATE_SHARERS, /* handle_sharers.c; the same */
 	TAKEOVER_STATE_TABLES,
 };
 

@@ -206,9 +206,10 @@ static bool on_holds_back(void *context, uint64_t since_ms)
 	return node.holds_back;
 }
 
-static void on_lost(void *context, uint32_t pid)
+static void on_lost(void *context, uint32_t pid, uint64_t handle)
 {
 	(void)context;
+	(void)handle;
 	node.lost_pid = pid;
 }
 

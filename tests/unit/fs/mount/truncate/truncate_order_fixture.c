@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "fs/mount/database/wal_frames.h"
-#include "fs/mount/request/lock_loss.h"
+#include "fs/mount/request/fences.h"
 #include "fs/mount/request/path_check.h"
 #include "fs/tree/records/inode.h"
 
@@ -138,7 +138,7 @@ uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 }
 
 /* The mount is soft or stops, so the next three are never called. */
-bool lock_loss_of_truncation(struct mount *m, const struct handle *handle)
+bool fences_stop_truncation(struct mount *m, const struct handle *handle)
 {
 	(void)m;
 	(void)handle;

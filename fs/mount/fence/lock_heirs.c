@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/fence/lock_heirs.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+
+#include "fs/mount/handle/handle_sharers.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/kernel/descriptors.h"
+#include "fs/mount/kernel/relatives.h"
+
+enum {
+	FEW_OPENERS =
+		16, /* with more, the descriptors of a caller are quicker to examine */
+	ANCESTORS_MAX = 16,
+};
+
+/* --- Orphans -------------------------------------------------------------- */
+
+/* With more than count_max openers, the answer is yes. */
+static bool has_any_opener_exited(struct handles *h, size_t count_max)
+{
+	struct buffer openers = {0};
+	bool has_exited;
+	pid_t opener;
+
+	pthread_mutex_lock(&h->lock);
+	has_exited = HASH_COUNT(h->lost_openers) > count_max;
+	for (const struct lost_opener *o = h->lost_openers;
+	     o != NULL && !has_exited; o = o->hh.next) {
+		buffer_append(&openers, &o->process, sizeof o->process);
+	}
+	pthread_mutex_unlock(&h->lock);
+	for (size_t pos = 0; pos < openers.size && !has_exited;
+	     pos += sizeof opener) {
+		memcpy(&opener, openers.data + pos, sizeof opener);
+		has_exited = caller_has_exited(opener);
+	}
+	buffer_deinit(&openers);
+	return has_exited;
+}
+
+bool lock_heirs_may_exist(struct handles *h)
+{
+	return h->lost_lock_count > 0 && has_any_opener_exited(h, FEW_OPENERS);
+}
+
+static bool has_lost_lock(void *context, uint64_t ino)
+{
+	struct handles *h = context;
+	const struct open_inode *inode;
+	bool has;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	has = inode != NULL && inode->lost_lock_count > 0;
+	pthread_mutex_unlock(&h->lock);
+	return has;
+}
+
+/* --- The descriptors of one kind ------------------------------------------ */
+
+/* A process and its ancestors; then zeros. */
+struct family {
+	pid_t processes[ANCESTORS_MAX];
+};
+
+/* A handle that such a descriptor may have. */
+struct candidate {
+	uint64_t id;
+	pid_t lost_opener; /* 0: it has lost no lock, or its opener is hidden */
+	bool is_own, is_of_family;
+};
+
+static int access_of(const struct handle *handle)
+{
+	return handle->may_map	     ? O_RDWR
+	       : handle->is_writable ? O_WRONLY
+				     : O_RDONLY;
+}
+
+static struct candidate describe(const struct heir_query *q,
+				 const struct family *f,
+				 const struct handle *handle)
+{
+	struct candidate c = {.id = handle->id,
+			      .lost_opener =
+				      handle->lost_opener != NULL
+					      ? handle->lost_opener->process
+					      : 0,
+			      .is_own = handle->opening.caller == q->thread &&
+					!handle->was_flushed &&
+					handle->inode->ino != q->opening_ino};
+
+	for (size_t i = 0; i < ANCESTORS_MAX && f->processes[i] != 0; i++) {
+		c.is_of_family = c.is_of_family ||
+				 handle_has_sharer(handle, f->processes[i]);
+	}
+	return c;
+}
+
+static void list_candidates(const struct heir_query *q, const struct family *f,
+			    struct descriptor kind, struct buffer *candidates)
+{
+	const struct open_inode *inode;
+	const struct handle *handle;
+
+	pthread_mutex_lock(&q->handles->lock);
+	inode = handles_find(q->handles, kind.ino);
+	handle = inode != NULL ? LIST_FIRST(&inode->handles) : NULL;
+	for (; handle != NULL; handle = LIST_NEXT(handle, inode_link)) {
+		if (handle->id != 0 && access_of(handle) == kind.access) {
+			struct candidate c = describe(q, f, handle);
+
+			buffer_append(candidates, &c, sizeof c);
+		}
+	}
+	pthread_mutex_unlock(&q->handles->lock);
+}
+
+/* May one of the thread's `count` descriptors of this kind be an orphan's? */
+static bool may_have_orphan(const struct heir_query *q, const struct family *f,
+			    struct descriptor kind, size_t count)
+{
+	struct buffer candidates = {0};
+	bool has_orphan = false;
+	size_t accounted = 0;
+	struct candidate c;
+
+	list_candidates(q, f, kind, &candidates);
+	for (size_t pos = 0; pos < candidates.size; pos += sizeof c) {
+		memcpy(&c, candidates.data + pos, sizeof c);
+		if (locker_handle_has_lost(q->locker, kind.ino, c.id,
+					   UINT64_MAX)) {
+			has_orphan =
+				has_orphan || caller_has_exited(c.lost_opener);
+		} else if (c.is_own ||
+			   (c.is_of_family &&
+			    locker_fence(q->locker, kind.ino, c.id) != 0)) {
+			accounted++;
+		}
+	}
+	buffer_deinit(&candidates);
+	return has_orphan && count > accounted;
+}
+
+/* --- A process ------------------------------------------------------------ */
+
+static int by_kind(const void *a, const void *b)
+{
+	const struct descriptor *x = a, *y = b;
+
+	return x->ino != y->ino ? (x->ino > y->ino) - (x->ino < y->ino)
+				: x->access - y->access;
+}
+
+static bool may_have_any_orphan(const struct heir_query *q,
+				struct descriptor *all, size_t count)
+{
+	struct family f = {{caller_process(q->thread)}};
+
+	for (size_t i = 1; i < ANCESTORS_MAX && f.processes[i - 1] != 0; i++) {
+		f.processes[i] = relatives_parent(f.processes[i - 1]);
+	}
+	qsort(all, count, sizeof *all, by_kind);
+	for (size_t first = 0, end = 1; first < count; end++) {
+		if (end == count || by_kind(&all[first], &all[end]) != 0) {
+			if (may_have_orphan(q, &f, all[first], end - first)) {
+				return true;
+			}
+			first = end;
+		}
+	}
+	return false;
+}
+
+bool lock_heirs_include(const struct heir_query *q)
+{
+	struct descriptor_search s = {.connection = q->connection,
+				      .is_wanted = has_lost_lock,
+				      .context = q->handles};
+	bool is_heir;
+
+	if (q->thread == 0) {
+		return false;
+	}
+	if (descriptors_find(q->thread, &s)) {
+		is_heir =
+			s.count > 0 && may_have_any_orphan(q, s.found, s.count);
+	} else {
+		is_heir = !relatives_is_gone(q->thread) &&
+			  has_any_opener_exited(q->handles, SIZE_MAX);
+	}
+	descriptor_search_deinit(&s);
+	return is_heir;
+}
+
+/* An exiting process closes its files while it still has its children. */
+void lock_heirs_note_close(const struct heir_query *q, struct handle *handle)
+{
+	uint64_t ino = handle->inode->ino;
+	struct buffer children = {0};
+	pid_t child;
+
+	if (q->handles->lost_lock_count == 0 || q->thread == 0 ||
+	    !has_lost_lock(q->handles, ino) ||
+	    locker_fence(q->locker, ino, handle->id) == 0 ||
+	    locker_has_lost(q->locker, ino, handle->id)) {
+		return;
+	}
+	relatives_list_children(caller_process(q->thread), &children);
+	for (size_t pos = 0; pos < children.size; pos += sizeof child) {
+		memcpy(&child, children.data + pos, sizeof child);
+		handle_add_sharer(q->handles, handle, child, false);
+	}
+	buffer_deinit(&children);
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* fences.h - all that keeps a former lock owner from changing the tree.
+ *
+ * A lock can be lost while its program still runs (lock/lock_holder.h). A fence then makes
+ * calls fail with EIO. These are the kinds, and a takeover ends none of them.
+ *
+ * On any mount:
+ *
+ *   HANDLE    stops every call through the open file that had the lock, in any process.
+ *             It ends with the last close of that file; an unlock does not end it.
+ *   DATABASE  stops what an SQLite process does to its databases and journals through other
+ *             descriptors. It ends when the process has closed or wholly unlocked the
+ *             database (database/databases.h).
+ *   RUN       stops every change by the descendants of `raftfsctl run`. It ends with the
+ *             run (caller_fence.h).
+ *   MAP       stops all write-backs of a file that a fenced process may have mapped, because
+ *             the kernel does not say who has stored. Other programs that map the file get
+ *             SIGBUS. It ends when that descriptor is closed and unmapped. On a soft mount,
+ *             it applies only to the locked file itself (map_fence.h).
+ *
+ * A soft mount has no others, so there a process can go on changing files through other
+ * descriptors. On a hard mount, calls wait through an outage, and the program may never
+ * notice one. So it has three more:
+ *
+ *   PROCESS   stops every change by the process that took the lock, but none by its children.
+ *             After `flock 9`, that is the shell. It ends with the last close of the files of
+ *             all its lost locks, except for changes that began before.
+ *   HEIR      begins when the process that opened such a file has exited. It stops every change
+ *             by a process that still has the descriptor, or that /proc hides. It ends for
+ *             each process when that closes the descriptor (fence/lock_heirs.h).
+ *   PAGES     stops the write-back of any page that the kernel had when a lock of this node was
+ *             lost, but only if another node has changed that file. That holds for all
+ *             programs, and even if the lock had been freed in the outage. It ends for each
+ *             page when that is read again (fence/lost_mappers.h).
+ *
+ * A node may not know yet that its session has ended. So the tree has the last word: a change
+ * carries its HANDLE, DATABASE or MAP fence in fs_op.fence, and its RUN fence in
+ * fs_op.caller_fence. On a hard mount, it is judged here instead of carrying fs_op.fence, and takes
+ * effect only in the session for which it was judged (lock/locker.h, LC10).
+ *
+ * Any thread. No mutex may be held, because /proc may be read. */
+#ifndef FS_MOUNT_REQUEST_FENCES_H
+#define FS_MOUNT_REQUEST_FENCES_H
+
+#include "fs/mount/fence/lock_heirs.h"
+#include "fs/mount/request/request.h"
+
+enum fences {
+	FENCES_OF_LOCKS, /* all kinds but RUN */
+	FENCES_OF_RUNS,
+};
+
+/* Is the change of r fenced, as far as this node knows? On a soft mount, r->op.fence must be set. */
+bool fences_stop(struct request *r, enum fences kinds);
+/* The same for a deferred truncation on a hard mount, whose caller is no longer there. */
+bool fences_stop_truncation(struct mount *m, const struct handle *handle);
+
+/* The callbacks `lost` and `overtaken` of the locker; context: the mount. */
+void fences_on_lost(void *context, uint32_t process, uint64_t handle);
+void fences_on_overtaken(void *context, uint32_t process);
+/* Set handle->process to its opener, unless it is set. */
+void fences_note_opener(struct mount *m, struct handle *handle);
+/* Return the process of r. If its thread has exited, as that of an asynchronous
+ * write may, this is the process of its handle. */
+pid_t fences_process_of(const struct request *r);
+struct heir_query fences_heir_query(struct mount *m, pid_t thread);
+
+#endif

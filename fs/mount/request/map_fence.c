@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/request/map_fence.h"
+
+#include <linux/fuse.h>
+
+#include "fs/mount/handle/handle_invariants.h"
+#include "fs/mount/handle/handle_sharers.h"
+#include "fs/mount/kernel/caller.h"
+#include "fs/mount/request/fences.h"
+
+void map_fence_note_filler(struct request *r)
+{
+	struct handle *handle = r->handle;
+	pid_t caller = fuse_req_ctx(r->req)->pid;
+
+	if (!handle->may_map) {
+		return;
+	}
+	if (handle->program == 0 && hard_is_on(r->mount)) {
+		handle->program = caller_program(caller);
+	}
+	r->read.filler =
+		caller == handle->process ? caller : caller_process(caller);
+	handle_add_sharer(&r->mount->handles, handle, r->read.filler, true);
+}
+
+/* Another process may have filled a page through the same handle since r arrived. */
+static pid_t mapper_of(const struct request *r)
+{
+	return r->opcode == FUSE_READ ? r->read.filler : r->handle->process;
+}
+
+bool map_fence_outdates_patch(const struct request *r)
+{
+	return r->write_back.discards !=
+	       page_copies_discards(r->mount->copies, r->ino);
+}
+
+bool map_fence_delays_mapper(struct request *r)
+{
+	struct mount *m = r->mount;
+	pid_t process = mapper_of(r);
+
+	if (!r->handle->may_map || !hard_is_on(m) ||
+	    map_fence_is_for_caller(r) ||
+	    !locker_process_has_lost(m->locker, (uint32_t)process,
+				     clock_ms())) {
+		return false;
+	}
+	if (clock_ms() < r->arrived_ms + RELEASE_MS) {
+		return true;
+	}
+	handle_fence_stores(&m->handles, r->handle, process);
+	invalidate_queue_add(&m->invalidations, r->ino);
+	return false;
+}
+
+/* --- Heirs ---------------------------------------------------------------- */
+
+/* Append a struct mapper for each sharer of each unmarked handle that may map the file. */
+static void list_sharers(struct handles *h, const struct open_inode *inode,
+			 struct buffer *mappers)
+{
+	const struct handle *any;
+
+	pthread_mutex_lock(&h->lock);
+	LIST_FOREACH (any, &inode->handles, inode_link) {
+		if (any->id == 0 || !any->may_map || any->fenced.is_set) {
+			continue;
+		}
+		for (size_t i = 0; i < handle_sharer_count(any); i++) {
+			buffer_append(mappers,
+				      &(struct mapper){any->id,
+						       handle_sharer(any, i)},
+				      sizeof(struct mapper));
+		}
+	}
+	handles_unlock(h);
+}
+
+static void mark_if_open(struct handles *h, struct mapper mapper)
+{
+	struct handle *handle;
+
+	pthread_mutex_lock(&h->lock);
+	HASH_FIND(hh, h->published, &mapper.handle, sizeof mapper.handle,
+		  handle);
+	if (handle != NULL) {
+		handle_fence_stores_locked(h, handle, mapper.process);
+	}
+	handles_unlock(h);
+}
+
+/* No request reports that an opener has exited, so heirs are looked for each time. */
+static void mark_handles_of_heirs(struct mount *m,
+				  const struct open_inode *inode)
+{
+	struct buffer mappers = {0};
+	struct mapper mapper;
+
+	list_sharers(&m->handles, inode, &mappers);
+	for (size_t pos = 0; pos < mappers.size; pos += sizeof mapper) {
+		struct heir_query q;
+
+		memcpy(&mapper, mappers.data + pos, sizeof mapper);
+		q = fences_heir_query(m, mapper.process);
+		if (lock_heirs_include(&q)) {
+			mark_if_open(&m->handles, mapper);
+			invalidate_queue_add(&m->invalidations, inode->ino);
+		}
+	}
+	buffer_deinit(&mappers);
+}
+
+/* --- Questions ------------------------------------------------------------ */
+
+/* Before Linux 6.6, only the files of databases can be mapped for writing. */
+bool map_fence_is_set(struct mount *m, const struct handle *handle,
+		      pid_t *process)
+{
+	struct handle_fenced fenced;
+
+	lost_mappers_settle(&m->lost_mappers);
+	if (hard_is_on(m) && lock_heirs_may_exist(&m->handles)) {
+		mark_handles_of_heirs(m, handle->inode);
+	}
+	fenced = handle_fenced_mapper(&m->handles, handle);
+	*process = fenced.process;
+	return fenced.is_set &&
+	       (m->maps_direct_io || database_file_is_mapped(handle->kind)) &&
+	       !memory_users_exist(&m->handles, m->locker, handle);
+}
+
+uint64_t map_fence_session(struct mount *m, const struct handle *handle,
+			   pid_t *process)
+{
+	struct buffer mappers = {0};
+	struct mapper mapper;
+	uint64_t oldest = 0;
+
+	if (hard_is_on(m) ||
+	    memory_users_exist(&m->handles, m->locker, handle)) {
+		return 0;
+	}
+	handles_list_mappers(&m->handles, handle, &mappers);
+	for (size_t pos = 0; pos < mappers.size; pos += sizeof mapper) {
+		uint64_t fence;
+
+		memcpy(&mapper, mappers.data + pos, sizeof mapper);
+		fence = locker_fence(m->locker, handle->inode->ino,
+				     mapper.handle);
+		if (fence != 0 && (oldest == 0 || fence < oldest)) {
+			oldest = fence;
+			*process = mapper.process;
+		}
+	}
+	buffer_deinit(&mappers);
+	return oldest;
+}
+
+bool map_fence_is_for_caller(const struct request *r)
+{
+	struct handles *h = &r->mount->handles;
+	struct handle_fenced fenced;
+
+	pthread_mutex_lock(&h->lock);
+	fenced = r->handle->fenced;
+	pthread_mutex_unlock(&h->lock);
+	return fenced.is_set && fenced.process == mapper_of(r);
+}
