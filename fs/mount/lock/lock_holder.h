@@ -132,6 +132,9 @@ struct holder {
 	uint64_t ino;
 	struct lock_process *process;
 	LIST_ENTRY(holder) process_link;
+	LIST_ENTRY(holder) handle_link, owner_link; /* holder_groups.h */
+	bool is_touched;			    /* holder_touch() */
+	LIST_ENTRY(holder) touched_link;
 	LIST_ENTRY(holder) link; /* in its file */
 };
 

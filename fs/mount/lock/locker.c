@@ -86,6 +86,7 @@ static void look_up_name(struct lock_file *f)
 		}
 	}
 	f->needs_no_name = true;
+	holders_touch_all(f);
 }
 
 void lock_file_advance(struct lock_file *f)
@@ -112,6 +113,7 @@ void locker_advance_all(struct locker *l)
 	struct lock_file *next;
 
 	HASH_ITER (hh, l->files, f, next) {
+		holders_touch_all(f);
 		f->has_changed = f->may_be_nameless = true;
 		f->knows_foreign = false;
 		lock_file_advance(f);
@@ -212,6 +214,7 @@ static void on_file_changed(struct lock_file *f,
 		f->needs_no_name = name != NULL &&
 				   bytes_equal(n->mount, bytes_of_text(name)) &&
 				   is_nameless(f);
+		holders_touch_all(f);
 	}
 	lock_file_advance(f);
 }
@@ -461,6 +464,7 @@ void locker_set_fence(struct locker *l, uint64_t ino, uint64_t handle,
 			&(struct fs_lock){.handle = handle, .owner = ~handle});
 	holder_step(h, HOLDER_ON_BORROWED, fence);
 	holder_set_process(h, pid);
+	holder_touch(f, h);
 	if (fence != l->settled_session) {
 		l->settled_session = 0; /* it is dormant or lost */
 		locker_watch_session(l);

@@ -25,13 +25,9 @@ static void move(struct lock_command *c, struct command_list *list)
 /* The owner takes its exclusive lock for held, but only a shared one came back. */
 static void fail_downgrade(struct lock_file *f, const struct lock_command *c)
 {
-	struct holder *h;
-
-	LIST_FOREACH (h, &f->holders, link) {
-		if (h->owner == c->holder->owner &&
-		    h->is_flock == c->holder->is_flock) {
-			holder_give_up(f, h);
-		}
+	for (struct holder *h = holders_of_owner(f, &c->lock); h != NULL;
+	     h = LIST_NEXT(h, owner_link)) {
+		holder_give_up(f, h);
 	}
 }
 
@@ -45,6 +41,7 @@ static void answer(struct lock_file *f, struct lock_command *c, int error)
 			fail_downgrade(f, c);
 		}
 		c->holder->must_downgrade = false;
+		holder_touch(f, c->holder);
 	}
 	if (c->call != NULL) {
 		c->call->error = error;
@@ -59,6 +56,7 @@ static void finish(struct lock_file *f, struct lock_command *c, int error)
 	if (c->holder != NULL) {
 		CHECK(c->holder->commands > 0);
 		c->holder->commands--;
+		holder_touch(f, c->holder);
 	}
 	TAILQ_REMOVE(c->list, c, link);
 	takeover_state_remove(f->locker->config.takeover_state,
@@ -77,6 +75,7 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 	c->call = call;
 	if (holder != NULL) {
 		holder->commands++;
+		holder_touch(f, holder);
 		c->lock.handle = holder->handle;
 	}
 	if (call != NULL) {

@@ -17,7 +17,7 @@
 #include <uthash.h>
 
 #include "base/log_limit.h"
-#include "fs/mount/lock/lock_holder.h"
+#include "fs/mount/lock/holder_groups.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/tree/tree.h"
 
@@ -54,6 +54,8 @@ struct lock_file {
 	struct locker *locker;
 	uint64_t ino;
 	LIST_HEAD(, holder) holders;
+	size_t holder_count;
+	LIST_HEAD(, holder) touched; /* those for the next sweep */
 	struct command_list queue;
 	struct command_list waiting;
 	struct command_list lingering;
@@ -65,6 +67,7 @@ struct lock_file {
 	bool has_changed;   /* `waiting` must be compared with the state */
 	bool is_ticking;
 	bool needs_no_name;	    /* locker.h, LC14 */
+	bool may_have_local;	    /* it has had a local lock (LC11) */
 	bool may_be_nameless;	    /* that has to be looked up */
 	struct claim_file *claimed; /* only while reclaims are being planned */
 	/* The local range, as other sessions hold it or may get it back. */
@@ -81,6 +84,7 @@ struct locker {
 	struct lock_file *files;	/* uthash by ino */
 	LIST_HEAD(, lock_file) ticking; /* those for the next tick */
 	struct lock_processes processes;
+	struct holder_group *groups;
 	bool is_tick_due;
 	bool is_stopped;
 	unsigned users; /* its owner, and each proposal in progress */
@@ -118,12 +122,21 @@ void locker_watch_session(struct locker *l);
 /* locker_saved.c */
 
 void holder_save(struct lock_file *f, struct holder *h);
+/* Is its record up to date, or is none kept? */
+bool holder_is_saved(const struct lock_file *f, const struct holder *h);
 /* The caller of c is about to be answered, but c must still take effect. */
 void command_save(struct lock_file *f, struct lock_command *c);
 
 /* locker_holders.c */
 
 struct holder *holders_add(struct lock_file *f, const struct holder *initial);
+/* h has changed, so the next sweep has to record or free it. */
+void holder_touch(struct lock_file *f, struct holder *h);
+void holders_touch_all(struct lock_file *f);
+/* As in holder_groups.h. */
+struct holder *holders_of_handle(const struct lock_file *f, uint64_t handle);
+struct holder *holders_of_owner(const struct lock_file *f,
+				const struct fs_lock *lock);
 /* Return the holder of lock's owner and handle; it is added if necessary. */
 struct holder *holders_get(struct lock_file *f, const struct fs_lock *lock);
 /* Return a holder of lock's owner that may have something to unlock, or a fence
@@ -136,7 +149,7 @@ const struct holder *holders_fenced(const struct lock_file *f, uint64_t handle);
 struct holder *holders_close(struct lock_file *f, uint64_t handle);
 /* That was the last one, so free its locks. Return false if it has no holder. */
 bool holders_release(struct lock_file *f, uint64_t handle);
-/* Free the holders that are not needed, and record the others. Return true if that
+/* Free the touched holders that are not needed, and record the others. Return true if that
  * must be repeated, because one still fences earlier changes. */
 bool holders_sweep(struct lock_file *f);
 bool holders_is_closing(const struct lock_file *f, uint64_t handle,

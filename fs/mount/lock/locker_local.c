@@ -205,8 +205,9 @@ enum local_verdict local_serve(struct lock_file *f, struct lock_command *c)
 	struct holder *h;
 
 	if (c->kind == COMMAND_UNLOCK) {
-		LIST_FOREACH (h, &f->holders, link) {
-			if (h->owner == c->lock.owner && h->local.held != 0) {
+		h = holders_of_owner(f, &c->lock);
+		for (; h != NULL; h = LIST_NEXT(h, owner_link)) {
+			if (h->local.held != 0) {
 				set_bits(&h->local, bits_of(&c->lock),
 					 FS_UNLOCKED);
 				holder_save(f, h); /* before c's record goes */
@@ -225,7 +226,7 @@ enum local_verdict local_serve(struct lock_file *f, struct lock_command *c)
 	}
 	set_bits(&c->holder->local, bits_of(&c->lock), c->lock.type);
 	c->holder->local.since_ns = clock_wall_ns();
-	c->call->is_local = true;
+	c->call->is_local = f->may_have_local = true;
 	return LOCAL_DONE;
 }
 
@@ -245,7 +246,8 @@ bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
 {
 	struct holder *h;
 
-	if (c->kind != COMMAND_ACQUIRE && c->kind != COMMAND_UNLOCK) {
+	if (!f->may_have_local ||
+	    (c->kind != COMMAND_ACQUIRE && c->kind != COMMAND_UNLOCK)) {
 		return false;
 	}
 	LIST_FOREACH (h, &f->holders, link) {
@@ -258,6 +260,7 @@ bool local_next_to_publish(struct lock_file *f, const struct lock_command *c,
 		s = stored_of(f, h);
 		set_bits(&h->local, s.own,
 			 FS_UNLOCKED); /* they are published */
+		holder_touch(f, h);
 		if (bits_concerned(h, &c->lock) != 0) {
 			*lock = s.node_lock;
 			describe(h, bits_concerned(h, &c->lock), lock);

@@ -116,10 +116,9 @@ bool locker_handle_has_lost(struct locker *l, uint64_t ino, uint64_t handle,
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
-	while (h != NULL && !(h->handle == handle &&
-			      (holder_is_lost(h) || h->freed_ms > since_ms))) {
-		h = LIST_NEXT(h, link);
+	h = f != NULL ? holders_of_handle(f, handle) : NULL;
+	while (h != NULL && !holder_is_lost(h) && h->freed_ms <= since_ms) {
+		h = LIST_NEXT(h, handle_link);
 	}
 	pthread_mutex_unlock(&l->mutex);
 	return h != NULL;

@@ -68,6 +68,7 @@ static void on_done(void *context, int status, struct bytes encoded)
 	}
 	for (size_t i = 0; i < r->count; i++) {
 		r->claimants[i].holder->commands--;
+		holder_touch(r->claimants[i].file, r->claimants[i].holder);
 		lock_file_advance(r->claimants[i].file);
 	}
 	mem_free(r);
@@ -249,6 +250,7 @@ static bool judge(struct claimant c, struct claim *claim)
 		holder_step(h, HOLDER_ON_DEFEATED, 0);
 	}
 	holder_set_freed(h, freed_ms);
+	holder_touch(c.file, h);
 	holder_announce_loss(c.file->locker, h);
 	return true;
 }

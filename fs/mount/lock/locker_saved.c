@@ -18,12 +18,40 @@ struct unlock_record {
 };
 static_assert(sizeof(struct unlock_record) == 56, "takeover_state.h, LE3");
 
-void holder_save(struct lock_file *f, struct holder *h)
+static struct holder_record record_of(const struct lock_file *f,
+				      const struct holder *h)
 {
 	struct holder_record record = holder_record_of(h);
 
 	holder_check(h);
 	record.needs_no_name = f->needs_no_name;
+	return record;
+}
+
+bool holder_is_saved(const struct lock_file *f, const struct holder *h)
+{
+	const struct takeover_state *state = f->locker->config.takeover_state;
+	struct holder_record record = record_of(f, h);
+	uint32_t slot = h->slot - 1;
+	const void *saved;
+
+	if (state == NULL) {
+		return true;
+	}
+	saved = h->slot != 0
+			? takeover_state_next(state, TAKEOVER_STATE_HOLDERS,
+					      &slot)
+			: NULL;
+	return saved == NULL ||
+	       bytes_equal(bytes_of(saved, sizeof record),
+			   bytes_of(&record, sizeof record)) ||
+	       takeover_state_is_frozen(state);
+}
+
+void holder_save(struct lock_file *f, struct holder *h)
+{
+	struct holder_record record = record_of(f, h);
+
 	takeover_state_put(f->locker->config.takeover_state,
 			   TAKEOVER_STATE_HOLDERS, &h->slot,
 			   bytes_of(&record, sizeof record));
@@ -66,6 +94,7 @@ static void restore_holder(struct lock_file *f, struct holder_record record,
 	}
 	restored = holder_record_restore(&record);
 	f->needs_no_name = f->needs_no_name || record.needs_no_name;
+	f->may_have_local = f->may_have_local || record.held != 0;
 	holders_add(f, &restored)->slot = slot;
 }
 

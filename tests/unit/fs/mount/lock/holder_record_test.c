@@ -36,6 +36,10 @@ static const struct field fields[] = {
 	FIELD(slot, REBUILT),
 	FIELD(process, REBUILT),
 	FIELD(process_link, REBUILT),
+	FIELD(handle_link, REBUILT),
+	FIELD(owner_link, REBUILT),
+	FIELD(is_touched, REBUILT),
+	FIELD(touched_link, REBUILT),
 	FIELD(link, REBUILT),
 };
 
