@@ -18,14 +18,15 @@
  *     |            borrowed              v        defeated     v
  *     '--------------------------> ONLY_FENCED ----------> LOST_UNLOCKED
  *
- * From any state, `freed` leads back to IDLE, and only that ends a fence. It happens
- * at the last close of the handle, and when the owner unlocks all that it has in the
- * session of its fence. So unlocking a lost lock ends nothing, except for SQLite
+ * From any state, `freed` leads back to IDLE, and only that clears `fence`. It happens
+ * at the last close of the handle, and when the owner unlocks all that it has while that
+ * session lasts. So unlocking a lost lock ends nothing, except for SQLite
  * (locker.h, LC7). lock_holder.c has the whole table.
  *
- * A node that is cut off cannot see its session end, so that is no event. A lock that
- * is HELD in a session that has ended is called dormant. On a soft mount it never
- * comes back, even if nobody else has taken it. On a hard mount it goes like this:
+ * A node that is cut off cannot see its session end, so that is no event. A holder whose
+ * session has ended, and that is in neither lost state, is called dormant. On a soft mount it
+ * stays so: the lock is gone even if nobody else has taken it, and the tree refuses whatever
+ * names that session. On a hard mount it goes like this:
  *
  *   1. A program calls flock(2). The tree grants the lock in session 10: HELD, with
  *      fence 10.
@@ -36,14 +37,14 @@
  *      any, so it proposes to move them to session 20: CLAIMED.
  *   4. The daemon crashes. Its successor restores the holder from its record, but cannot
  *      know whether the reclaim was applied. So it repeats step 3, which finds the lock
- *      in either session. If the successor is soft, it frees the lock instead.
+ *      in either session. If the successor is soft, the lock is gone, and its fence stays.
  *   5. The reclaim is applied: HELD, with fence 20. The write is proposed in that
  *      session, and the program has noticed nothing but a delay.
  *
  * Step 3 may find a lock defeated: another node has held a conflicting one, however
- * briefly. Removing or replacing the file does the same, except to a shared lock of a
- * read-only handle (locker.h, LC14). Then all holders of the process become LOST, also
- * those of other files, and the write fails with EIO. A takeover changes nothing about that.
+ * briefly. Then all holders of the process are lost, also those of other files, and the write
+ * fails with EIO. A takeover changes nothing about that. Another node also defeats a lock by
+ * removing or replacing its file, unless it is a shared one of a read-only handle (locker.h, LC14).
  *
  * But suppose that another thread had unlocked or closed the defeated lock in step 2,
  * after the write began. The process no longer relies on that lock, so its other locks
@@ -73,7 +74,7 @@ enum holder_state {
 	HOLDER_LISTED,
 	HOLDER_HELD,
 	HOLDER_CLAIMED, /* its locks may be in a later session than its fence */
-	/* There is nothing to unlock: the lock has ended with its session on a soft mount,
+	/* There is nothing to unlock: a close has found the lock gone on a soft mount,
 	 * or the fence is that of another file of a database. */
 	HOLDER_ONLY_FENCED,
 	HOLDER_LOST,

@@ -2,12 +2,12 @@
 /* fences.h - all that keeps a former lock owner from changing the tree.
  *
  * A lock can be lost while its program still runs (lock/lock_holder.h). A fence then makes
- * calls fail with EIO. These are the kinds, and a takeover ends none of them.
+ * calls fail with EIO. These are the kinds, and all of them outlive the daemon.
  *
  * On any mount:
  *
- *   HANDLE    stops every call through the open file that had the lock, in any process.
- *             It ends with the last close of that file; an unlock does not end it.
+ *   HANDLE    stops reads, changes, locks and unlocks through the open file that had the lock,
+ *             in any process. It ends with the last close of that file.
  *   DATABASE  stops what an SQLite process does to its databases and journals through other
  *             descriptors. It ends when the process has closed or wholly unlocked the
  *             database (database/databases.h).
@@ -25,13 +25,13 @@
  *   PROCESS   stops every change by the process that took the lock, but none by its children.
  *             After `flock 9`, that is the shell. It ends with the last close of the files of
  *             all its lost locks, except for changes that began before.
- *   HEIR      begins when the process that opened such a file has exited. It stops every change
- *             by a process that still has the descriptor, or that /proc hides. It ends for
- *             each process when that closes the descriptor (fence/lock_heirs.h).
- *   PAGES     stops the write-back of any page that the kernel had when a lock of this node was
- *             lost, but only if another node has changed that file. That holds for all
- *             programs, and even if the lock had been freed in the outage. It ends for each
- *             page when that is read again (fence/lost_mappers.h).
+ *   HEIR      begins when the process that opened the descriptor of a lost lock has exited. It
+ *             stops every change by a process that still has that descriptor, until it closes it.
+ *             One that /proc hides is stopped until the last close (fence/lock_heirs.h).
+ *   PAGES     begins when the node finds any of its locks lost, even one that was freed in the
+ *             outage. A page that the kernel has then, of any program, is not written back if
+ *             another node has changed its file: its stores are lost, and msync(2) fails. Pages
+ *             that are read later are not affected (fence/lost_mappers.h).
  *
  * A node may not know yet that its session has ended. So the tree has the last word: a change
  * carries its HANDLE, DATABASE or MAP fence in fs_op.fence, and its RUN fence in
