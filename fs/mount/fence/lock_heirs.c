@@ -79,6 +79,19 @@ static int access_of(const struct handle *handle)
 				     : O_RDONLY;
 }
 
+/* Is the handle certain to have a descriptor in the process that has opened it? While another
+ * thread is still in open(2), it is fresh or has a second user (handle.h). */
+static bool is_own(const struct heir_query *q, pid_t process,
+		   const struct handle *handle)
+{
+	if (handle->was_flushed || handle->inode->ino == q->opening_ino) {
+		return false;
+	}
+	return handle->opening.caller == q->thread ||
+	       (handle_sharer(handle, 0) == process &&
+		!handle->opening.is_fresh && handle->users == 1);
+}
+
 static struct candidate describe(const struct heir_query *q,
 				 const struct family *f,
 				 const struct handle *handle)
@@ -88,9 +101,7 @@ static struct candidate describe(const struct heir_query *q,
 				      handle->lost_opener != NULL
 					      ? handle->lost_opener->process
 					      : 0,
-			      .is_own = handle->opening.caller == q->thread &&
-					!handle->was_flushed &&
-					handle->inode->ino != q->opening_ino};
+			      .is_own = is_own(q, f->processes[0], handle)};
 
 	for (size_t i = 0; i < ANCESTORS_MAX && f->processes[i] != 0; i++) {
 		c.is_of_family = c.is_of_family ||
@@ -118,6 +129,23 @@ static void list_candidates(const struct heir_query *q, const struct family *f,
 	pthread_mutex_unlock(&q->handles->lock);
 }
 
+static bool is_lock_of_family(const struct heir_query *q,
+			      const struct family *f, uint64_t ino,
+			      struct candidate c)
+{
+	uint32_t taker;
+
+	if (!locker_uses_handle(q->locker, ino, c.id, &taker)) {
+		return false;
+	}
+	for (size_t i = 0; i < ANCESTORS_MAX && taker != 0; i++) {
+		if (f->processes[i] == (pid_t)taker) {
+			return true;
+		}
+	}
+	return c.is_of_family;
+}
+
 /* May one of the thread's `count` descriptors of this kind be an orphan's? */
 static bool may_have_orphan(const struct heir_query *q, const struct family *f,
 			    struct descriptor kind, size_t count)
@@ -134,9 +162,7 @@ static bool may_have_orphan(const struct heir_query *q, const struct family *f,
 					   UINT64_MAX)) {
 			has_orphan =
 				has_orphan || caller_has_exited(c.lost_opener);
-		} else if (c.is_own ||
-			   (c.is_of_family &&
-			    locker_fence(q->locker, kind.ino, c.id) != 0)) {
+		} else if (c.is_own || is_lock_of_family(q, f, kind.ino, c)) {
 			accounted++;
 		}
 	}

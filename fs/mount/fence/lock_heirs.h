@@ -8,9 +8,10 @@
  *   LH1  While there is an orphan, a process is an heir unless it is seen to lack it.
  *   LH2  /proc shows the file and the access mode of a descriptor, but not its handle. So a
  *        process lacks an orphan if other handles account for all its descriptors of that kind.
- *   LH3  A handle accounts for one descriptor of the thread that has opened it, until any
- *        is closed. With a lock that is not lost, it accounts for one of each of its sharers and
- *        their descendants. So the service can be started again beside its old instance.
+ *   LH3  A handle accounts for one descriptor of its opener, until any is closed. While it waits
+ *        for a lock or has one that is not lost, it accounts for one of each of its sharers, of the
+ *        process of that lock, and of their descendants. So a standby keeps working, and the
+ *        service can be started again beside its old instance.
  *
  * Any thread. No mutex may be held. */
 #ifndef FS_MOUNT_FENCE_LOCK_HEIRS_H

@@ -98,7 +98,8 @@ static void examine_processes(struct round *r)
 	}
 }
 
-/* The kernel does not say who has stored, so the pages of all files are in doubt. */
+/* The kernel does not say who has stored, so the pages of all files are in doubt. The drop ends
+ * that doubt, and programs that have the pages of a marked file get SIGBUS only after it. */
 static void doubt_pages(const struct lost_mappers *l)
 {
 	size_t count;
@@ -106,6 +107,7 @@ static void doubt_pages(const struct lost_mappers *l)
 
 	for (size_t i = 0; i < count; i++) {
 		page_copies_discard(l->copies, inos[i]);
+		invalidate_queue_add(l->invalidations, inos[i]);
 	}
 	mem_free(inos);
 }
@@ -153,9 +155,8 @@ static const struct clue *find_loser(const struct round *r,
 				   : r->programs;
 }
 
-/* Append the inode numbers of the handles that get a mark. The lock is held. */
-static void mark_handles(struct handles *h, const struct round *r,
-			 struct buffer *inos)
+/* The lock is held. */
+static void mark_handles(struct handles *h, const struct round *r)
 {
 	struct handle *handle;
 
@@ -166,22 +167,16 @@ static void mark_handles(struct handles *h, const struct round *r,
 
 		if (c != NULL) {
 			handle_fence_stores_locked(h, handle, c->loser);
-			buffer_append(inos, &handle->inode->ino,
-				      sizeof handle->inode->ino);
 		}
 	}
 }
 
-/* Programs that have the pages already get SIGBUS only after a drop. */
 static void end_round(struct lost_mappers *l, struct round *r)
 {
-	struct buffer inos = {0};
-	uint64_t ino;
-
 	pthread_mutex_lock(&l->handles->lock);
 	if (l->settled_count == r->settled_count) {
 		if (r->losers_size > 0) {
-			mark_handles(l->handles, r, &inos);
+			mark_handles(l->handles, r);
 			l->losers.size -= r->losers_size;
 			memmove(l->losers.data, l->losers.data + r->losers_size,
 				l->losers.size);
@@ -189,11 +184,6 @@ static void end_round(struct lost_mappers *l, struct round *r)
 		l->settled_count = r->reported_count;
 	}
 	handles_unlock(l->handles);
-	for (size_t pos = 0; pos < inos.size; pos += sizeof ino) {
-		memcpy(&ino, inos.data + pos, sizeof ino);
-		invalidate_queue_add(l->invalidations, ino);
-	}
-	buffer_deinit(&inos);
 	free_clues(r->losers);
 	free_clues(r->ancestors);
 	free_clues(r->programs);

@@ -64,7 +64,9 @@ static struct flags decode_flags(uint8_t byte)
 struct handle_record {
 	uint64_t id, ino;
 	uint64_t end; /* of a directory's listing, or a file's valid_index */
-	uint64_t truncator; /* the handle whose entry does its truncation */
+	/* The handle whose entry does its truncation. 0: none is in flight, and the handle is not
+	 * shared. Release 0.5.0 never writes that. */
+	uint64_t truncator;
 	uint64_t flushed_by;
 	int32_t opener;
 	uint8_t trunc_state, flags, kind;
@@ -145,6 +147,16 @@ void handles_unsave_locked(struct handles *h, struct handle *handle)
 	remove_extra(h, handle);
 }
 
+static uint64_t truncator_of(const struct handle *handle)
+{
+	if (handle->trunc.state == TRUNC_SERVED) {
+		return handle->deferred.served_by->id;
+	}
+	return handle->is_shared || truncate_state_is_busy(&handle->trunc)
+		       ? handle->id
+		       : 0;
+}
+
 void handles_save_locked(struct handles *h, struct handle *handle)
 {
 	const struct truncation *t = &handle->trunc;
@@ -161,9 +173,7 @@ void handles_save_locked(struct handles *h, struct handle *handle)
 		.ino = handle->inode->ino,
 		.end = handle->is_dir ? handle->listing.end
 				      : handle->inode->valid_index,
-		.truncator = t->state == TRUNC_SERVED
-				     ? handle->deferred.served_by->id
-				     : handle->id,
+		.truncator = truncator_of(handle),
 		.flushed_by = handle->deferred.flushed_by,
 		.opener = handle->opening.caller,
 		.trunc_state = (uint8_t)t->state,
@@ -274,6 +284,7 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->was_emptied = record->was_emptied;
 	handle->refused.awaits_undo = record->awaits_undo;
 	handle->process = record->process;
+	handle->is_shared = record->truncator != 0;
 	handle->trunc = trunc_of(h->takeover_state, record);
 	handle->deferred.error = EIO;
 	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */

@@ -69,14 +69,10 @@ static void add(struct handles *h, struct handle *handle, pid_t process)
 				   bytes_of(s, sizeof *s));
 }
 
-/* The handle's own record names the opener by its thread, which may end. So an opener that is not
- * the first thread of its process needs a list, too. */
 void handle_add_sharer(struct handles *h, struct handle *handle, pid_t process,
 		       bool has_filled)
 {
-	pid_t thread = handle->opening.caller;
-
-	if (process == handle->process && (process == thread || thread <= 0)) {
+	if (process == handle->process) {
 		return;
 	}
 	pthread_mutex_lock(&h->lock);
@@ -84,10 +80,11 @@ void handle_add_sharer(struct handles *h, struct handle *handle, pid_t process,
 		begin_list(handle, handle->process);
 	}
 	add(h, handle, process);
-	if (has_filled &&
-	    atomic_exchange(&handle->process, process) != process) {
-		handles_save_locked(h, handle);
+	handle->is_shared = true;
+	if (has_filled) {
+		handle->process = process;
 	}
+	handles_save_locked(h, handle);
 	handles_unlock(h);
 }
 
@@ -187,8 +184,10 @@ void handle_sharers_restore(struct handles *h)
 		}
 	}
 	LIST_FOREACH (handle, &h->all, all_link) {
-		if (handle->may_map) {
+		if (handle->may_map && handle->is_shared) {
 			complete_list(h, handle);
 		}
+		handle->is_shared = handle->sharers != NULL;
+		handle_save(h, handle);
 	}
 }

@@ -4,10 +4,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/kcmp.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -130,10 +132,31 @@ static bool is_on_mount(pid_t thread, int fd, uint32_t connection,
 	return file.stx_dev_major == 0 && file.stx_dev_minor == connection;
 }
 
+/* Few processes have many descriptors of one file. Not every kernel has kcmp(2). */
+static void add_unless_duplicate(pid_t thread, struct descriptor_search *s,
+				 struct descriptor d)
+{
+	enum { COMPARED_MAX = 4 };
+
+	for (size_t back = 1; back <= s->count && back <= COMPARED_MAX;
+	     back++) {
+		const struct descriptor *earlier = &s->found[s->count - back];
+
+		if (earlier->ino == d.ino && phase_of(thread) == RUNNING &&
+		    syscall(SYS_kcmp, thread, thread, KCMP_FILE,
+			    (long)earlier->fd, (long)d.fd) == 0) {
+			return;
+		}
+	}
+	s->found = mem_grow(s->found, &s->capacity, s->count + 1, sizeof d);
+	s->found[s->count++] = d;
+}
+
 /* Return false if the descriptor is hidden. */
 static bool add_if_wanted(pid_t thread, int dir, const char *name,
 			  struct descriptor_search *s)
 {
+	int number = (int)strtol(name, NULL, 10);
 	int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
 	char info[128] = "";
 	ssize_t size = fd >= 0 ? read(fd, info, sizeof info - 1) : -1;
@@ -148,11 +171,9 @@ static bool add_if_wanted(pid_t thread, int dir, const char *name,
 	}
 	if (size > 0 && !(flags & O_PATH) &&
 	    (ino == 0 || s->is_wanted(s->context, ino)) &&
-	    is_on_mount(thread, (int)strtol(name, NULL, 10), s->connection,
-			&ino)) {
-		s->found = mem_grow(s->found, &s->capacity, s->count + 1,
-				    sizeof *s->found);
-		s->found[s->count++] = (struct descriptor){ino, access};
+	    is_on_mount(thread, number, s->connection, &ino)) {
+		add_unless_duplicate(thread, s,
+				     (struct descriptor){ino, access, number});
 	}
 	return !is_hidden;
 }

@@ -24,6 +24,7 @@ int descriptors_count_writable(pid_t thread, uint32_t connection, uint64_t ino,
 struct descriptor {
 	uint64_t ino;
 	int access; /* O_RDONLY, O_WRONLY or O_RDWR */
+	int fd;
 };
 
 /* The caller sets the fields up to context, and zeroes the others. */
@@ -35,8 +36,10 @@ struct descriptor_search {
 	size_t count, capacity;
 };
 
-/* Find all descriptors that the thread has of the wanted files. False: they are hidden, or the
- * thread is gone. It need not be waiting: only a link with a wanted inode number is followed, and
+/* Find all descriptors that the thread has of the wanted files, without most duplicates.
+ * False: they are hidden, or the thread is gone.
+ *
+ * It need not be waiting: only a link with a wanted inode number is followed, and
  * none while the thread is seen to be in execve(2). */
 bool descriptors_find(pid_t thread, struct descriptor_search *s);
 void descriptor_search_deinit(struct descriptor_search *s);

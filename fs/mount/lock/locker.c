@@ -473,6 +473,20 @@ void locker_set_fence(struct locker *l, uint64_t ino, uint64_t handle,
 	locker_unlock_and_act(l);
 }
 
+bool locker_uses_handle(struct locker *l, uint64_t ino, uint64_t handle,
+			uint32_t *pid)
+{
+	const struct holder *h;
+	bool uses;
+
+	pthread_mutex_lock(&l->mutex);
+	h = holder_groups_of_handle(l->groups, ino, handle);
+	uses = h != NULL && !h->is_released;
+	*pid = uses ? h->pid : 0;
+	pthread_mutex_unlock(&l->mutex);
+	return uses;
+}
+
 bool locker_fences_processes(struct locker *l, uint64_t ino)
 {
 	const struct lock_file *f;

@@ -2,6 +2,7 @@
 """Whom a lost lock fences besides its own process. These are the cases of heirs.sh."""
 import fcntl
 import os
+import re
 import resource
 import socket
 from concurrent.futures import ThreadPoolExecutor
@@ -148,6 +149,40 @@ def service_in_the_background_is_fenced(directory: Path, flags: int, crashes: bo
         expect("the old one after the close", old.does(write, data), None)
 
 
+def take_lock(kind: int) -> Any:
+    return error_of(fcntl.flock, kept["lock"], kind)
+
+
+def in_thread(function: Callable[..., Any], *arguments: Any) -> Any:
+    with ThreadPoolExecutor() as thread:
+        return thread.submit(function, *arguments).result()
+
+
+def duplicate_lock() -> None:
+    os.dup(kept["lock"])
+
+
+def other_users_of_the_lock_file_are_spared(directory: Path) -> None:
+    data = directory / "data"
+    with Program() as old, Program() as standby, Program() as new:
+        old.does(lock, directory)
+        old.daemonizes()
+        with outage(directory):
+            pass
+        new.does(open_lock, directory)
+        new.daemonizes()
+        new.does(take_lock, fcntl.LOCK_EX)
+        expect("one that locks after its fork", new.does(write, data), None)
+        standby.does(open_lock, directory)
+        expect("a try", standby.does(take_lock, fcntl.LOCK_EX | fcntl.LOCK_NB), "EAGAIN")
+        expect("another thread of the standby", standby.does(in_thread, write, data), None)
+        if re.search(r" T __\w+_sys_kcmp$", Path("/proc/kallsyms").read_text(), re.MULTILINE):
+            new.does(duplicate_lock)
+            expect("one with two descriptors", new.does(write, data), None)
+        old.does(open_lock, directory)
+        expect("the old one with a second open", old.does(write, data), "EIO")
+
+
 def child_is_fenced_only_once_the_opener_has_exited(directory: Path) -> None:
     """Until then, this is `flock file command`."""
     with Program() as program:
@@ -204,17 +239,12 @@ def send_data(directory: Path) -> None:
         socket.send_fds(kept["sender"], [b"x"], [fd])
 
 
-def map_in_thread(directory: Path) -> None:
-    with ThreadPoolExecutor() as thread:
-        thread.submit(map_data, directory).result()
-
-
 def bystander_keeps_its_map_over_a_crash(directory: Path) -> None:
     (HERE / directory / "data").write_bytes(b"old")
     with Program() as loser, Program() as bystander:
-        bystander.does(map_in_thread, directory)
-        bystander.does(load)
+        bystander.does(in_thread, map_data, directory)
         crash()
+        bystander.does(load)
         loser.does(lock, directory)
         with outage(directory):
             pass
@@ -260,5 +290,5 @@ play_all([
     child_is_fenced_only_once_the_opener_has_exited, map_of_an_heir_is_fenced,
     *((each_filler_is_remembered, crashes) for crashes in (False, True)),
     bystander_keeps_its_map_over_a_crash, no_old_page_overwrites_the_new_owner,
-    reader_of_a_replaced_file_is_not_fenced,
+    reader_of_a_replaced_file_is_not_fenced, other_users_of_the_lock_file_are_spared,
 ])

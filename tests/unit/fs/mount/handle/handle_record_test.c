@@ -37,6 +37,7 @@ static const struct field fields[] = {
 	FIELD(is_for_exec, SAVED),
 	FIELD(kind, SAVED),
 	FIELD(process, SAVED),
+	FIELD(is_shared, SAVED),
 	FIELD(program, SAVED),
 	FIELD(fenced.is_set, SAVED),
 	FIELD(fenced.process, SAVED),
@@ -221,6 +222,7 @@ static void a_shared_handle_without_a_list_may_be_anybodys(void **state)
 
 	(void)state;
 	f->process = 1;
+	f->is_shared = true;
 	after = take_over(f);
 	assert_true(after->sharers->is_incomplete);
 	assert_int_equal(after->program, PROGRAM_ANY);
