@@ -11,6 +11,7 @@ bench-docs: all $(BENCH) ## measure every figure of docs/performance.md and of t
 	@BUILD=$(BUILD) tests/bench/run.sh docs/performance.md README.md
 	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/costs.sh
 	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/scale.sh
+	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/locks.sh
 bench-costs: all $(BENCH) ## failover, memory and the cost of features; PARTS= PAGE=
 	@BUILD=$(BUILD) tests/bench/costs.sh
 bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAINST= (HEAD)
@@ -27,5 +28,7 @@ bench-scale: all ## costs against the size of the state, a directory and the clu
 	@BUILD=$(BUILD) tests/bench/scale.sh
 bench-lines: all $(BENCH) ## a copy and a snapshot on home lines, beside etcd and TCP; PAGE=
 	@BUILD=$(BUILD) tests/bench/lines.sh
+bench-locks: all ## processor time against the number of locks and open files; ROWS= PAGE=
+	@BUILD=$(BUILD) tests/bench/locks.sh
 .PHONY: bench bench-scale bench-docs bench-compare bench-install bench-tls bench-inotify
-.PHONY: bench-verify bench-costs bench-lines
+.PHONY: bench-verify bench-costs bench-lines bench-locks
