@@ -15,8 +15,10 @@
  *   8  -  contended inodes, 8 bytes each */
 #include "fs/tree/lock/lock_record.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "fs/tree/records/key.h"
@@ -25,6 +27,10 @@
 enum { HEAD_BYTES = 8, LOCK_BYTES = 64, INO_BYTES = 8 };
 enum { HAS_ACCOUNT = 0x80, ACCOUNT_BYTES = 4 };
 enum { HAS_CLOCK = 0x40, CLOCK_BYTES = 8 };
+enum {
+	LOCK_BYTES_MAX = LOCK_BYTES + LIMIT_NODE_NAME_BYTES +
+			 FS_PROCESS_NAME_BYTES + ACCOUNT_BYTES + CLOCK_BYTES
+};
 
 static void append_head(struct buffer *out, uint64_t count)
 {
@@ -36,33 +42,60 @@ static void append_head(struct buffer *out, uint64_t count)
 
 /* --- One lock ------------------------------------------------------------- */
 
-void fs_lock_encode(const struct fs_lock *lock, struct buffer *out)
+/* Each change decodes and encodes all locks of its file. Unlike get_le64() and put_le64(),
+ * these two are inlined. */
+static uint64_t load(const uint8_t *at)
 {
-	uint8_t at[LOCK_BYTES] = {(uint8_t)lock->type, (uint8_t)lock->flags,
-				  (uint8_t)strlen(lock->node),
-				  (uint8_t)strlen(lock->process)};
+	uint64_t value;
 
+	memcpy(&value, at, sizeof value);
+	return le64toh(value);
+}
+
+static void store(uint8_t *at, uint64_t value)
+{
+	value = htole64(value);
+	memcpy(at, &value, sizeof value);
+}
+
+/* Return the size. Up to LOCK_BYTES_MAX are overwritten, because it is faster to copy
+ * a whole name than a part. */
+static size_t encode(const struct fs_lock *lock, uint8_t *at)
+{
+	size_t size = LOCK_BYTES;
+
+	at[0] = (uint8_t)lock->type;
+	at[1] = (uint8_t)lock->flags;
 	at[1] |= lock->has_account ? HAS_ACCOUNT : 0;
 	at[1] |= lock->clock_ns != 0 ? HAS_CLOCK : 0;
+	at[2] = (uint8_t)strlen(lock->node);
+	at[3] = (uint8_t)strlen(lock->process);
 	put_le32(at + 4, lock->pid);
-	put_le64(at + 8, lock->first);
-	put_le64(at + 16, lock->last);
-	put_le64(at + 24, lock->session);
-	put_le64(at + 32, lock->owner);
-	put_le64(at + 40, lock->handle);
-	put_le64(at + 48, lock->ticket);
-	put_le64(at + 56, lock->since_ns);
-	buffer_append(out, at, sizeof at);
-	buffer_append(out, lock->node, at[2]);
-	buffer_append(out, lock->process, at[3]);
+	store(at + 8, lock->first);
+	store(at + 16, lock->last);
+	store(at + 24, lock->session);
+	store(at + 32, lock->owner);
+	store(at + 40, lock->handle);
+	store(at + 48, lock->ticket);
+	store(at + 56, lock->since_ns);
+	memcpy(at + size, lock->node, LIMIT_NODE_NAME_BYTES);
+	size += at[2];
+	memcpy(at + size, lock->process, FS_PROCESS_NAME_BYTES);
+	size += at[3];
 	if (lock->has_account) {
-		put_le32(at, lock->uid);
-		buffer_append(out, at, ACCOUNT_BYTES);
+		put_le32(at + size, lock->uid);
+		size += ACCOUNT_BYTES;
 	}
 	if (lock->clock_ns != 0) {
-		put_le64(at, lock->clock_ns);
-		buffer_append(out, at, CLOCK_BYTES);
+		store(at + size, lock->clock_ns);
+		size += CLOCK_BYTES;
 	}
+	return size;
+}
+
+void fs_lock_encode(const struct fs_lock *lock, struct buffer *out)
+{
+	buffer_grow(out, encode(lock, buffer_reserve(out, LOCK_BYTES_MAX)));
 }
 
 bool lock_decode(struct bytes *rest, struct fs_lock *lock)
@@ -86,22 +119,21 @@ bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 	    at[2] > LIMIT_NODE_NAME_BYTES || at[3] > FS_PROCESS_NAME_BYTES) {
 		return false;
 	}
-	*lock = (struct fs_lock){
-		.type = (enum fs_lock_type)at[0],
-		.flags = flags,
-		.pid = get_le32(at + 4),
-		.first = get_le64(at + 8),
-		.last = get_le64(at + 16),
-		.session = get_le64(at + 24),
-		.owner = get_le64(at + 32),
-		.handle = get_le64(at + 40),
-		.ticket = get_le64(at + 48),
-		.since_ns = get_le64(at + 56),
-		.clock_ns = size > clock_pos ? get_le64(at + clock_pos) : 0,
-		.uid = has_account ? get_le32(at + clock_pos - ACCOUNT_BYTES)
-				   : 0,
-		.has_account = has_account,
-	};
+	lock->type = (enum fs_lock_type)at[0];
+	lock->flags = flags;
+	lock->pid = get_le32(at + 4);
+	lock->first = load(at + 8);
+	lock->last = load(at + 16);
+	lock->session = load(at + 24);
+	lock->owner = load(at + 32);
+	lock->handle = load(at + 40);
+	lock->ticket = load(at + 48);
+	lock->since_ns = load(at + 56);
+	lock->clock_ns = size > clock_pos ? load(at + clock_pos) : 0;
+	lock->uid = has_account ? get_le32(at + clock_pos - ACCOUNT_BYTES) : 0;
+	lock->has_account = has_account;
+	memset(lock->node, 0, sizeof lock->node);
+	memset(lock->process, 0, sizeof lock->process);
 	memcpy(lock->node, at + LOCK_BYTES, at[2]);
 	memcpy(lock->process, at + LOCK_BYTES + at[2], at[3]);
 	*rest = bytes_of(at + size, rest->size - size);
@@ -111,18 +143,28 @@ bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 
 /* --- Lists ---------------------------------------------------------------- */
 
+/* Make room for more locks, and return the place of the first. */
+static struct fs_lock *reserve(struct lock_list *list, size_t more)
+{
+	list->at = mem_grow(list->at, &list->capacity, list->count + more,
+			    sizeof *list->at);
+	return &list->at[list->count];
+}
+
 void lock_list_add(struct lock_list *list, struct fs_lock lock)
 {
-	list->at = mem_grow(list->at, &list->capacity, list->count + 1,
-			    sizeof lock);
-	list->at[list->count++] = lock;
+	*reserve(list, 1) = lock;
+	list->count++;
 }
 
 void lock_list_compact(struct lock_list *list)
 {
 	size_t kept = 0;
 
-	for (size_t i = 0; i < list->count; i++) {
+	while (kept < list->count && list->at[kept].type != FS_UNLOCKED) {
+		kept++;
+	}
+	for (size_t i = kept; i < list->count; i++) {
 		if (list->at[i].type != FS_UNLOCKED) {
 			list->at[kept++] = list->at[i];
 		}
@@ -135,19 +177,23 @@ int lock_lists_decode(struct bytes value, struct lock_list *first,
 {
 	struct bytes rest;
 	uint32_t first_count;
-	struct fs_lock lock;
 
 	if (record_check(value, HEAD_BYTES) != 0) {
 		return -EUCLEAN;
 	}
 	rest = bytes_of(value.data + HEAD_BYTES, value.size - HEAD_BYTES);
 	first_count = get_le32(value.data + 4);
+	/* The spare place is for the lock that the caller may add. */
+	reserve(first, MIN(first_count, rest.size / LOCK_BYTES) + 1);
 	while (rest.size > 0) {
-		if (!lock_decode(&rest, &lock) || lock.type == FS_UNLOCKED) {
+		struct lock_list *list =
+			first->count < first_count ? first : second;
+		struct fs_lock *lock = reserve(list, 1);
+
+		if (!lock_decode(&rest, lock) || lock->type == FS_UNLOCKED) {
 			return -EUCLEAN;
 		}
-		lock_list_add(first->count < first_count ? first : second,
-			      lock);
+		list->count++;
 	}
 	return first->count == first_count ? 0 : -EUCLEAN;
 }
@@ -163,6 +209,7 @@ void lock_lists_put(struct kv_batch *b, struct bytes key,
 		return;
 	}
 	append_head(&value, first->count);
+	(void)buffer_reserve(&value, first->count * LOCK_BYTES_MAX);
 	for (size_t i = 0; i < first->count; i++) {
 		fs_lock_encode(&first->at[i], &value);
 	}
@@ -247,6 +294,8 @@ bool lock_summary_lists(const struct lock_summary *s, uint64_t ino)
 
 static void add_to_accounts(struct ledger *l, const struct lock_table *t)
 {
+	struct account *a = NULL;
+
 	for (size_t i = 0; i < lock_table_count(t); i++) {
 		bool is_waiting = i >= t->held.count;
 		const struct fs_lock *lock =
@@ -254,8 +303,9 @@ static void add_to_accounts(struct ledger *l, const struct lock_table *t)
 				   : &t->held.at[i];
 
 		if (lock->has_account) {
-			struct account *a = ledger_open(l, lock->uid);
-
+			if (a == NULL || a->uid != lock->uid) {
+				a = ledger_open(l, lock->uid);
+			}
 			a->amount++;
 			a->waiting_count += is_waiting;
 		}
