@@ -9,6 +9,20 @@
 
 #include "base/check.h"
 
+static void (*large_observer)(size_t size);
+
+void mem_observe_large(void (*observer)(size_t size))
+{
+	large_observer = observer;
+}
+
+static void announce(size_t size)
+{
+	if (size >= MEM_LARGE_BYTES && large_observer != NULL) {
+		large_observer(size);
+	}
+}
+
 static void *or_abort(void *block)
 {
 	if (block == NULL) {
@@ -20,16 +34,19 @@ static void *or_abort(void *block)
 
 void *mem_alloc(size_t size)
 {
+	announce(size);
 	return or_abort(malloc(size > 0 ? size : 1));
 }
 
 void *mem_zalloc(size_t size)
 {
+	announce(size);
 	return or_abort(calloc(1, size > 0 ? size : 1));
 }
 
 void *mem_realloc(void *block, size_t size)
 {
+	announce(size);
 	return or_abort(realloc(block, size > 0 ? size : 1));
 }
 

@@ -23,4 +23,10 @@ char *mem_vprintf(const char *format, va_list args)
 	__attribute__((format(printf, 1, 0)));
 void mem_free(void *block); /* block may be NULL */
 
+enum { MEM_LARGE_BYTES = 64 << 10 };
+
+/* Have each thread call `observer` before it allocates a block of MEM_LARGE_BYTES or
+ * more, or resizes one to that. Call this before the first thread is started. */
+void mem_observe_large(void (*observer)(size_t size));
+
 #endif

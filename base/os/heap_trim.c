@@ -1,16 +1,81 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/os/heap_trim.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <malloc.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/check.h"
+#include "base/mem.h"
 
-void heap_trim_limit_arenas(void)
+/* --- Trimming by size ----------------------------------------------------- */
+
+enum {
+	ARENAS = 4,
+	MEASURE_BYTES = 8 << 20, /* allocated between two measurements */
+};
+
+static atomic_size_t unmeasured_bytes;
+static pthread_mutex_t measure_lock = PTHREAD_MUTEX_INITIALIZER;
+static uint64_t smallest_bytes; /* resident; protected by measure_lock */
+
+/* Return 0 if it is unknown. */
+static uint64_t resident_bytes(void)
+{
+	int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+	char text[64] = "";
+	uint64_t pages = 0;
+
+	if (fd < 0) {
+		return 0;
+	}
+	if (read(fd, text, sizeof text - 1) > 0) {
+		pages = strtoull(text + strcspn(text, " "), NULL, 10);
+	}
+	close(fd);
+	return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static void trim_if_grown(void)
+{
+	uint64_t bytes = resident_bytes();
+
+	if (bytes > HEAP_TRIM_RESIDENT_BYTES &&
+	    bytes * 100 > smallest_bytes * (100 + HEAP_TRIM_GROWTH_PERCENT)) {
+		(void)malloc_trim(0);
+		smallest_bytes = resident_bytes();
+	} else if (bytes < smallest_bytes) {
+		smallest_bytes = bytes;
+	}
+}
+
+static void on_large_block(size_t size)
+{
+	int saved_errno = errno;
+
+	if (atomic_fetch_add(&unmeasured_bytes, size) + size >= MEASURE_BYTES &&
+	    pthread_mutex_trylock(&measure_lock) == 0) {
+		atomic_store(&unmeasured_bytes, 0);
+		trim_if_grown();
+		pthread_mutex_unlock(&measure_lock);
+	}
+	errno = saved_errno;
+}
+
+void heap_trim_limit_growth(void)
 {
 	/* Another allocator, such as a sanitizer's, may refuse. */
-	(void)mallopt(M_ARENA_MAX, 4);
+	(void)mallopt(M_ARENA_MAX, ARENAS);
+	mem_observe_large(on_large_block);
 }
+
+/* --- Trimming by time ----------------------------------------------------- */
 
 uint64_t heap_trim_processor_ms(void)
 {

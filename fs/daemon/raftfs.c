@@ -210,7 +210,7 @@ int main(int argc, char **argv)
 	};
 	int rc;
 
-	heap_trim_limit_arenas();
+	heap_trim_limit_growth();
 	if (read_backup_is_wanted(argc, argv)) {
 		return read_backup_main(argv);
 	}

@@ -32,11 +32,13 @@ write_in_parallel() { # N
 
 ! ldd "$RAFTFS" | grep -q 'lib[at]san' || skip "a sanitizer needs memory of its own"
 cluster_begin 3
-cluster_start --timeout "$((DEADLINE / 2))"
+must "$RAFTFSCTL" secret "$CLUSTER_DIR/secret" >/dev/null # encryption needs further buffers
+cluster_start --secret "$CLUSTER_DIR/secret" --timeout "$((DEADLINE / 2))"
 make_leader 1
 must node_stop 3
 source=$CLUSTER_DIR/source
-head -c 6M /dev/urandom >"$source"
+# Free memory accumulates in the heap only over hundreds of MiB.
+head -c 24M /dev/urandom >"$source"
 must in_time cp "$source" "${MNT[1]}/old"
 
 write_in_parallel 2

@@ -1,11 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: the heap is trimmed once after work, and only rarely while the process is busy. */
+/* Promise: the heap is trimmed once after work, and only rarely while the process is busy,
+ * unless free memory makes the process too large. */
+#include <malloc.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base/mem.h"
 #include "base/os/heap_trim.h"
 
 static void work_is_followed_by_one_trim(void **state)
@@ -47,12 +54,62 @@ static void endless_work_is_trimmed_twice_a_minute(void **state)
 		heap_trim_watch(&t, 65000, 60000)); /* it has ended after all */
 }
 
+enum { MIB = 1 << 20 };
+
+static char *blocks[280];
+static size_t block_count;
+
+static void grow_to(size_t mib)
+{
+	while (block_count < mib) {
+		blocks[block_count++] = memset(mem_alloc(MIB), 1, MIB);
+	}
+}
+
+/* Free a block amid the heap, grow the heap, and return whether the block was trimmed. */
+static bool is_trimmed_on_the_way_to(size_t mib)
+{
+	char *hole = memset(mem_alloc(MIB * 3 / 4), 1, MIB * 3 / 4);
+	char *page = hole + MIB / 2 - (uintptr_t)hole % (size_t)getpagesize();
+	unsigned char residency;
+
+	grow_to(block_count + 1);
+	mem_free(hole);
+	grow_to(mib);
+	assert_int_equal(mincore(page, 1, &residency), 0);
+	return (residency & 1) == 0;
+}
+
+static void only_a_large_process_that_has_grown_is_trimmed(void **state)
+{
+	(void)state;
+	if (mallinfo2().arena == 0) {
+		return; /* a sanitizer has its own allocator */
+	}
+	assert_int_equal(mallopt(M_MMAP_THRESHOLD, 2 * MIB), 1);
+	/* A huge page could fill a hole again. */
+	(void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+	heap_trim_limit_growth();
+	for (int round = 0; round < 2; round++) {
+		assert_false(is_trimmed_on_the_way_to(150));
+		assert_true(is_trimmed_on_the_way_to(210));
+		assert_false(is_trimmed_on_the_way_to(220));
+		assert_true(is_trimmed_on_the_way_to(280));
+		while (block_count > 0) {
+			mem_free(blocks[--block_count]);
+		}
+		(void)malloc_trim(0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(work_is_followed_by_one_trim),
 		cmocka_unit_test(a_request_waits_for_an_idle_period),
 		cmocka_unit_test(endless_work_is_trimmed_twice_a_minute),
+		cmocka_unit_test(
+			only_a_large_process_that_has_grown_is_trimmed),
 	};
 
 	return cmocka_run_group_tests_name("base/os/heap_trim", tests, NULL,
