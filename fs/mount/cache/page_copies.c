@@ -9,10 +9,18 @@
 #include "base/mem.h"
 #include "fs/tree/ops/patch.h"
 
+/* Only requests that began before the crash matter for PC5, and those come first. */
+enum { BYPASSES_MAX = 1024 };
+
+struct bypass {
+	uint64_t offset, end;
+};
+
 struct page {
 	uint64_t offset;
 	uint64_t version;  /* of the file when the page was read */
 	struct copy *copy; /* or NULL */
+	bool is_in_doubt;  /* page_copies_discard() */
 	struct file *file;
 	TAILQ_ENTRY(page) link;
 	UT_hash_handle hh;
@@ -44,6 +52,10 @@ struct file {
 	/* Of the last change through this mount, and of the last other one. */
 	uint64_t own_index, foreign_index;
 	struct page *pages;
+	bool is_inherited;
+	/* PC5, for the pages without a record. They outlive the drop, as in PC4. */
+	struct bypass *bypasses;
+	size_t bypass_count, bypass_capacity;
 	UT_hash_handle hh;
 };
 
@@ -161,6 +173,8 @@ static struct page *use_page(struct page_copies *c, struct file *f,
 	} else {
 		if (c->page_count == PAGE_RECORDS_MAX) {
 			p = TAILQ_FIRST(&largest_user(c, false)->pages);
+			/* It will look like a page from the last daemon. */
+			p->file->bypass_count = 0;
 			remove_page(c, p->file, p);
 		}
 		p = mem_zalloc(sizeof *p);
@@ -187,6 +201,7 @@ static void remove_file(struct page_copies *c, struct file *f)
 		mem_free(f->user);
 	}
 	HASH_DEL(c->files, f);
+	mem_free(f->bypasses);
 	mem_free(f);
 }
 
@@ -279,6 +294,36 @@ void page_copies_dropped(struct page_copies *c, uint64_t ino, uint64_t index)
 	f = find(c, ino);
 	if (f != NULL) {
 		f->dropped_index = MAX(f->dropped_index, index);
+		f->is_inherited = false;
+	}
+	pthread_mutex_unlock(&c->lock);
+}
+
+void page_copies_inherit(struct page_copies *c, uint64_t ino)
+{
+	struct file *f;
+
+	pthread_mutex_lock(&c->lock);
+	f = find(c, ino);
+	if (f != NULL) {
+		f->is_inherited = true;
+	}
+	pthread_mutex_unlock(&c->lock);
+}
+
+void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t offset,
+			uint64_t size)
+{
+	struct file *f;
+
+	pthread_mutex_lock(&c->lock);
+	f = find(c, ino);
+	if (f != NULL && f->is_inherited && f->bypass_count < BYPASSES_MAX) {
+		f->bypasses =
+			mem_grow(f->bypasses, &f->bypass_capacity,
+				 f->bypass_count + 1, sizeof f->bypasses[0]);
+		f->bypasses[f->bypass_count++] =
+			(struct bypass){offset, offset + size};
 	}
 	pthread_mutex_unlock(&c->lock);
 }
@@ -292,7 +337,7 @@ void page_copies_discard(struct page_copies *c, uint64_t ino)
 	if (f != NULL) {
 		f->discards++;
 		for (struct page *p = f->pages; p != NULL; p = p->hh.next) {
-			drop_copy(c, p);
+			p->is_in_doubt = true;
 		}
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -332,6 +377,7 @@ static void fill_page(struct page_copies *c, struct file *f,
 	uint8_t *copy;
 
 	p->version = fill->version;
+	p->is_in_doubt = false;
 	if (!fill->keeps_copy) {
 		drop_copy(c, p);
 		return;
@@ -362,12 +408,40 @@ static uint64_t condition_of(const struct file *f, const struct page *p)
 		       : 1;
 }
 
-/* A patch has either only pages with a copy or only pages without one. */
+/* Return what the page at offset is compared with; NULL: all of it is written. For PC5,
+ * `memory` gets a content that differs in all bytes but the bypassed ones. */
+static const uint8_t *base_of(const struct file *f, uint64_t offset,
+			      struct bytes page, struct buffer *memory)
+{
+	const struct page *p = find_page(f, offset);
+	uint8_t *base;
+
+	if (p != NULL || f == NULL || f->bypass_count == 0) {
+		return p != NULL && p->copy != NULL ? p->copy->data : NULL;
+	}
+	base = buffer_reserve(memory, page.size);
+	for (size_t i = 0; i < page.size; i++) {
+		base[i] = (uint8_t)~page.data[i];
+	}
+	for (size_t i = 0; i < f->bypass_count; i++) {
+		uint64_t first = MAX(f->bypasses[i].offset, offset);
+		uint64_t end = MIN(f->bypasses[i].end, offset + page.size);
+
+		if (first < end) {
+			memcpy(base + (first - offset),
+			       page.data + (first - offset), end - first);
+		}
+	}
+	return base;
+}
+
+/* A patch has either only pages with a condition or only pages without one. */
 struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 				      uint64_t offset, struct bytes content,
 				      struct buffer *data)
 {
 	struct page_patch patch = {.is_empty = true};
+	struct buffer memory = {0};
 	const struct file *f;
 
 	content.size = MIN(content.size, FS_PATCH_BYTES_MAX);
@@ -377,7 +451,9 @@ struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 	while (patch.size < content.size) {
 		const struct page *p = find_page(f, offset + patch.size);
 		uint64_t version =
-			p != NULL && p->copy != NULL ? 0 : condition_of(f, p);
+			p != NULL && p->copy != NULL && !p->is_in_doubt
+				? 0
+				: condition_of(f, p);
 
 		if (patch.size > 0 && (version == 0) != (patch.version == 0)) {
 			break;
@@ -388,17 +464,15 @@ struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 	}
 	fs_patch_begin(data, patch.size);
 	for (size_t pos = 0; pos < patch.size; pos += PAGE_BYTES) {
-		const uint8_t *before =
-			patch.version == 0
-				? find_page(f, offset + pos)->copy->data
-				: NULL;
+		struct bytes page = page_of(content, pos);
+		const uint8_t *base = base_of(f, offset + pos, page, &memory);
 
-		if (fs_patch_add(data, pos, page_of(content, pos), before) >
-		    0) {
+		if (fs_patch_add(data, pos, page, base) > 0) {
 			patch.is_empty = false;
 		}
 	}
 	pthread_mutex_unlock(&c->lock);
+	buffer_deinit(&memory);
 	return patch;
 }
 

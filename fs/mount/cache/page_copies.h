@@ -15,6 +15,11 @@
  *        recently used one. A file counts for the user who has opened it first.
  *   PC4  A copy outlives a drop of its page. Before Linux 6.16, a drop does not
  *        wait for a write-back that has begun.
+ *   PC5  A page that was read during a write(2) on this mount may lack that write, which
+ *        is answered only after the page is dropped. A crash in between loses the copy.
+ *        So a page from the last daemon is written without the bytes of such a write. The
+ *        kernel writes these bytes back before it sends the write, so this omits only a
+ *        store into them that raced with the call.
  *
  * Any thread; one lock. Nothing here depends on FUSE. */
 #ifndef FS_MOUNT_CACHE_PAGE_COPIES_H
@@ -60,7 +65,13 @@ void page_copies_changed(struct page_copies *c, uint64_t ino, uint64_t index,
 			 bool is_own);
 /* The kernel has dropped all pages that it had when `index` was applied. */
 void page_copies_dropped(struct page_copies *c, uint64_t ino, uint64_t index);
-/* Discard the copies of a file, so that PC2 applies to the pages that the kernel has. */
+/* The kernel's pages of the file are from the last daemon, until they are dropped. */
+void page_copies_inherit(struct page_copies *c, uint64_t ino);
+/* An unanswered request changes these bytes, and bypasses the pages (PC5). */
+void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t offset,
+			uint64_t size);
+/* Apply the condition of PC2 to all pages that the kernel has of a file. PC1 still
+ * holds for them, because they may lack a write of this mount. */
 void page_copies_discard(struct page_copies *c, uint64_t ino);
 /* Return how often that has happened. */
 unsigned page_copies_discards(struct page_copies *c, uint64_t ino);

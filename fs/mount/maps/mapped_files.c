@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/maps/mapped_files.h"
 
+#include <linux/falloc.h>
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "fs/mount/saved/kernel_request.h"
 #include "fs/tree/history/journal.h"
 
 /* The kernel drops all pages of a file when it is opened. */
@@ -24,6 +26,30 @@ void mapped_files_close(struct mount *m, const struct handle *handle)
 }
 
 /* --- Changes -------------------------------------------------------------- */
+
+/* Before Linux 6.6, the writes to a file that can be mapped go through its pages. */
+void mapped_files_on_request(struct mount *m, struct bytes request)
+{
+	struct fuse_in_header header = kernel_request_header(request);
+	struct fuse_copy_file_range_in copy;
+	struct fuse_fallocate_in hole;
+	struct fuse_write_in in;
+
+	if (kernel_request_is_direct_write(request, &in) && m->maps_direct_io) {
+		page_copies_bypass(m->copies, header.nodeid, in.offset,
+				   in.size);
+	} else if (header.opcode == FUSE_FALLOCATE &&
+		   kernel_request_arguments(request, &hole, sizeof hole) &&
+		   (hole.mode &
+		    (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE))) {
+		page_copies_bypass(m->copies, header.nodeid, hole.offset,
+				   hole.length);
+	} else if (header.opcode == FUSE_COPY_FILE_RANGE &&
+		   kernel_request_arguments(request, &copy, sizeof copy)) {
+		page_copies_bypass(m->copies, copy.nodeid_out, copy.off_out,
+				   copy.len);
+	}
+}
 
 /* The files that may be mapped, in a state whose last changes were not notified. */
 struct review {
@@ -135,6 +161,7 @@ void mapped_files_resume(struct mount *m)
 						 ? inode->valid_index
 						 : attr.version,
 					 handle->uid);
+			page_copies_inherit(m->copies, inode->ino);
 		}
 	}
 	view = kv_view_open(m->kv);

@@ -15,6 +15,9 @@ void mapped_files_open(struct request *r);
 void mapped_files_close(struct mount *m, const struct handle *handle);
 /* Continue with the handles that handles_restore() has made. */
 void mapped_files_resume(struct mount *m);
+/* This request of the kernel is about to be served (page_copies.h, PC5). INIT must
+ * have been served. */
+void mapped_files_on_request(struct mount *m, struct bytes request);
 
 /* The callback for kv_watch(); context: the mount. */
 void mapped_files_on_notification(void *context, uint64_t index,

@@ -6,6 +6,7 @@
 
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/maps/lost_stores.h"
+#include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/request/shares.h"
 #include "fs/mount/saved/kernel_request.h"
 #include "fs/mount/serve/repair_wait.h"
@@ -24,6 +25,7 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	} else if (!shares_admit_open(request, &pending)) {
 		request_refuse(m, pending, request, EMFILE);
 	} else {
+		mapped_files_on_request(m, request);
 		request_run_handler(m, buf, pending);
 	}
 }

@@ -274,6 +274,21 @@ static void replay(struct mount *m, struct pending p)
 	buffer_deinit(&request);
 }
 
+/* A write may be applied already, and a write-back may be replayed before it. */
+static void announce_replays(struct mount *m, const struct pending *all,
+			     size_t count)
+{
+	struct buffer request = {0};
+
+	for (size_t i = 0; i < count; i++) {
+		takeover_state_attachment(m->config.takeover_state,
+					  TAKEOVER_STATE_REQUESTS, all[i].slot,
+					  &request);
+		mapped_files_on_request(m, buffer_bytes(&request));
+	}
+	buffer_deinit(&request);
+}
+
 static bool is_open(void *context, uint64_t handle)
 {
 	return handles_get(&((struct mount *)context)->handles, handle) != NULL;
@@ -380,6 +395,7 @@ void takeover_resume(struct mount *m)
 	for (size_t i = 0; i < count; i++) {
 		replay(m, all[i]);
 		if (i == 0) { /* INIT */
+			announce_replays(m, all, count);
 			serve_kept_releases(m);
 		}
 	}

@@ -10,7 +10,7 @@ import resource
 import signal
 from concurrent.futures import ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any, Callable, Iterator
@@ -267,6 +267,31 @@ def soft_mount_fences_all_maps_of_the_file(directory: Path, kind: str, maps_firs
         expect_in_health(f"/{directory}/data", f"process {owner.does(os.getpid)}", node=THIRD)
 
 
+def waiting_calls() -> int:
+    return int(HERE.ctl("metrics").split("\nraftfs_waiting_calls ")[1].split()[0])
+
+
+def write_record() -> int:
+    return os.pwrite(kept["data"], b"new", 3)
+
+
+def crash_keeps_a_store_and_the_write_beside_it(directory: Path) -> None:
+    """The page is read while the write waits, and the next daemon has no copy of it."""
+    (HERE / directory / "data").write_bytes(b"oldold")
+    with Program() as writer, Program() as mapper, ExitStack() as outage:
+        for program in writer, mapper:
+            program.does(map_file, HERE / directory / "data")
+        outage.enter_context(cut_off())
+        written = writer.submit(write_record)
+        wait_for("the write waits", lambda: waiting_calls() > 0)
+        mapper.does(store, b"own")
+        with HERE.killed():
+            outage.close()
+        expect("the write", written.result(DEADLINE), 3)
+        expect("msync", mapper.does(sync), None)
+    expect("the content", (THERE / directory / "data").read_bytes(), b"ownnew")
+
+
 def map_without_copies(path: Path, size: int) -> None:
     """The daemon keeps copies only of the last 64 MiB that were read."""
     size += 64 << 20
@@ -303,7 +328,7 @@ def thousands_of_write_backs_fail_together(directory: Path) -> None:
             synced = program.submit(sync)
             wait_for("the daemon has the pages", lambda: bytes_read() > before + count * PAGE)
             fcntl.flock(rival, fcntl.LOCK_EX)
-            proposed = int(HERE.ctl("metrics").split("\nraftfs_waiting_calls ")[1].split()[0])
+            proposed = waiting_calls()
         error = synced.result()
     expect("the daemon's process", HERE.daemon(), daemon)
     if proposed + (THERE / directory / "data").read_bytes().count(b"x") > count // 4:
@@ -318,7 +343,7 @@ play_all([
     *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
     *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
     *((map_of_an_exited_parent, has_the_lock) for has_the_lock in (True, False)),
-    inherited_map_is_fenced, bystander_is_told,
+    inherited_map_is_fenced, bystander_is_told, crash_keeps_a_store_and_the_write_beside_it,
     (soft_mount_fences_all_maps_of_the_file, "flock", True),
     (soft_mount_fences_all_maps_of_the_file, "lockf", True),
     (soft_mount_fences_all_maps_of_the_file, "flock", False),

@@ -174,6 +174,39 @@ static void one_user_does_not_evict_the_copies_of_another(void **state)
 	assert_int_equal(compare(1).version, 0);
 }
 
+static void an_inherited_page_omits_an_unanswered_write(void **state)
+{
+	(void)state;
+	page_copies_inherit(c, INO);
+	page_copies_bypass(c, INO, PAGE_BYTES - 2, 5);
+	page_copies_changed(c, INO, 11, true);
+	page_copies_dropped(c, INO, 11);
+	page_copies_bypass(c, INO, 0, 8);
+
+	assert_int_equal(compare(2).version, 11);
+	assert_int_equal(data.size, 2 * (MASK_BYTES + PAGE_BYTES) - 5);
+	assert_memory_equal(data.data + MASK_BYTES - 1, "\x3f\xf8", 2);
+
+	fill(0, 11, false);
+	assert_int_equal(compare(1).version, 11);
+	assert_int_equal(data.size, MASK_BYTES + PAGE_BYTES);
+}
+
+static void a_page_in_doubt_undoes_no_write_of_this_mount(void **state)
+{
+	(void)state;
+	fill(0, 11, true);
+	pages[1] = 'L';
+	page_copies_discard(c, INO);
+	page_copies_changed(c, INO, 12, true);
+
+	assert_int_equal(compare(1).version, 12);
+	assert_int_equal(data.size, MASK_BYTES + 1);
+
+	fill(0, 12, true);
+	assert_int_equal(compare(1).version, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -188,6 +221,8 @@ int main(void)
 		TEST(one_user_does_not_evict_the_copies_of_another),
 		TEST(the_next_daemon_learns_of_pages_that_are_outdated),
 		TEST(a_large_file_leaves_space_for_the_pages_of_others),
+		TEST(an_inherited_page_omits_an_unanswered_write),
+		TEST(a_page_in_doubt_undoes_no_write_of_this_mount),
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/page_copies", tests,
