@@ -20,7 +20,8 @@ static const struct wording {
 	[LOSS_STORES] = {"stores into a memory map could not be written, for "
 			 "lack of room or of a quorum, or after a lost lock",
 			 "check the content of the file; its maps on this node "
-			 "raise SIGBUS until all programs have closed it"},
+			 "raise SIGBUS until no program has it open for "
+			 "both reading and writing"},
 	[LOSS_CONFLICT] = {"stores into a memory map were dropped, because "
 			   "they could have undone writes of another node",
 			   "check the content of the file"},

@@ -29,6 +29,19 @@ static void report(struct mount *m, uint64_t ino, const struct handle *handle)
 	}
 }
 
+/* A reader of SQLite's memory keeps the next program from rebuilding it (database_files.h,
+ * DB3), so it counts too. */
+void lost_stores_review(struct mount *m, const struct handle *handle)
+{
+	uint64_t ino = handle->inode->ino;
+
+	if (handle->inode->has_lost_stores &&
+	    handle->kind != DATABASE_SQLITE_MEMORY &&
+	    page_copies_valid_index(m->copies, ino) == 0) {
+		handles_set_stores_lost(&m->handles, ino, false);
+	}
+}
+
 /* The next daemon repeats a write-back that this one no longer answers. Nobody can look
  * at a file that no longer exists. */
 void lost_stores_record(struct mount *m, uint64_t ino, struct handle *handle,

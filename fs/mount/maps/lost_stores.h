@@ -6,9 +6,9 @@
  * So no page is filled whose stores were or would be refused. The program gets SIGBUS
  * instead, and `health` names the file.
  *
- *   ST1  After a failed write-back, no page of the file is filled until it is no longer
- *        open on this node. An open is not refused, because Berkeley DB would then do
- *        without the file.
+ *   ST1  After a failed write-back, no page of the file is filled until its last handle
+ *        that could store is released. An open is not refused, because Berkeley DB would
+ *        then do without the file.
  *   ST2  After a conflict with another node (page_copies.h, PC2), pages are filled as
  *        before. The map then shows that node's write, as after any later one. ST1
  *        still holds for the memory of a database.
@@ -28,6 +28,8 @@
  * ECANCELED for a conflict. */
 void lost_stores_record(struct mount *m, uint64_t ino, struct handle *handle,
 			int error);
+/* End ST1 for the file of this handle, unless page_copies.h still has it open. */
+void lost_stores_review(struct mount *m, const struct handle *handle);
 /* r is a READ that fills pages. Return 0, or EIO if it must not. */
 int lost_stores_admit_fill(struct request *r);
 

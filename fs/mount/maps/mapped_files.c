@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/saved/kernel_request.h"
 #include "fs/tree/history/journal.h"
 
@@ -22,6 +23,7 @@ void mapped_files_close(struct mount *m, const struct handle *handle)
 {
 	if (handle->may_map) {
 		page_copies_close(m->copies, handle->inode->ino);
+		lost_stores_review(m, handle);
 	}
 }
 
@@ -163,6 +165,9 @@ void mapped_files_resume(struct mount *m)
 					 handle->uid);
 			page_copies_inherit(m->copies, inode->ino);
 		}
+	}
+	LIST_FOREACH (handle, &m->handles.all, all_link) {
+		lost_stores_review(m, handle);
 	}
 	view = kv_view_open(m->kv);
 	review_files(m, &view->reader);

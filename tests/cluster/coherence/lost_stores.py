@@ -118,14 +118,35 @@ def failed_write_back_ends_the_map(directory: Path, crashes: bool) -> None:
                 pass
         wait_for("the program dies of a load", lambda: program.does(load) == "killed")
     expect_in_health("could not be written", f"/{directory}/data")
-
-    def successor_stores() -> bool:
-        with Program() as successor:
-            successor.does(map_file, HERE / directory / "data")
-            return successor.does(store, b"def") is None and successor.does(sync) is None
-
-    wait_for("the file can be mapped again once it is closed", successor_stores)
+    wait_for("the file can be mapped again once it is closed",
+             lambda: new_map_works(HERE / directory / "data"))
     expect("the content", content(directory), b"def")
+
+
+def open_file(path: Path, flags: int) -> None:
+    kept["data"] = os.open(path, flags)
+
+
+def new_map_works(path: Path) -> bool:
+    with Program() as program:
+        program.does(map_file, path)
+        return program.does(store, b"def") is None and program.does(sync) is None
+
+
+def only_a_possible_mapper_keeps_a_file_unusable(directory: Path) -> None:
+    path = HERE / directory / "data"
+    HERE.ctl("limits", f"/{directory}", "--bytes", "1M")
+    with opened(path, os.O_CREAT) as fd:
+        os.pwrite(fd, bytes(8192), 1 << 19)
+    HERE.ctl("limits", f"/{directory}", "--bytes", "4K")
+    with Program() as reader, Program() as mapper:
+        reader.does(open_file, path, os.O_RDONLY)
+        mapper.does(map_file, path)
+        expect("a map works in the full directory", new_map_works(path), False)
+        HERE.ctl("limits", f"/{directory}", "--bytes", "1M")
+        expect("a map works beside the old one", new_map_works(path), False)
+        mapper.does(unmap)
+        wait_for("a map works beside the reader", lambda: new_map_works(path))
 
 
 def fenced_stores_never_land(directory: Path, order: str) -> None:
@@ -340,6 +361,7 @@ resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 THERE.lead()
 play_all([
     *((failed_write_back_ends_the_map, crashes) for crashes in (False, True)),
+    only_a_possible_mapper_keeps_a_file_unusable,
     *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
     *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
     *((map_of_an_exited_parent, has_the_lock) for has_the_lock in (True, False)),
