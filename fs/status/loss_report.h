@@ -4,7 +4,9 @@
  *
  * The program is told too, but many never ask: they ignore the result of close(2),
  * or do not call msync(2). A loss is reported until LOSS_REPORT_MS after it was
- * last seen. Any thread. */
+ * last seen, or until its file is deleted. In that time it is logged once, for up to
+ * LOSS_LOG_USER_FILES files of one owner. Beyond LOSS_LOG_FILES in all, only root's are
+ * logged. Any thread, without a lock of the mount. */
 #ifndef FS_STATUS_LOSS_REPORT_H
 #define FS_STATUS_LOSS_REPORT_H
 
@@ -13,6 +15,7 @@
 struct kv_reader;
 
 enum { LOSS_REPORT_MS = 3600 * 1000, LOSS_REPORT_FILES = 16 };
+enum { LOSS_LOG_USER_FILES = 1000, LOSS_LOG_FILES = 4000 };
 
 /* The takeover state stores these numbers. */
 enum loss_kind {
@@ -35,6 +38,17 @@ struct losses {
 	uint64_t evicted_ms; /* seen_ms of the last one that had to make room */
 };
 
+/* What is true of a damaged file now. */
+struct loss_file {
+	bool is_deleted;
+	uint32_t owner;
+	int32_t keeper; /* a process that keeps its maps unusable, or 0 */
+};
+typedef struct loss_file (*loss_source)(void *context, uint64_t ino,
+					bool wants_keeper);
+
+/* NULL: there is no mount. The last source is not called after this. */
+void loss_report_set_source(loss_source examine, void *context);
 /* Use the losses in this place, which outlives the daemon and is lent until the
  * next call. NULL: use a place of this process. */
 void loss_report_keep_in(struct losses *place);

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "fs/mount/handle/handle_invariants.h"
+#include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/map_fence.h"
 #include "fs/status/loss_report.h"
@@ -78,4 +80,51 @@ int lost_stores_admit_fill(struct request *r)
 		return EIO;
 	}
 	return 0;
+}
+
+/* Return a running process that keeps ST1 in force, or 0. The last one to ask for a page has
+ * probably died of that, so the opener counts too. */
+static pid_t find_keeper(struct handles *h, uint64_t ino)
+{
+	const struct open_inode *inode;
+	const struct handle *handle;
+	struct buffer pids = {0};
+	pid_t keeper = 0;
+
+	pthread_mutex_lock(&h->lock);
+	inode = handles_find(h, ino);
+	if (inode != NULL && inode->has_lost_stores) {
+		LIST_FOREACH (handle, &inode->handles, inode_link) {
+			pid_t users[] = {handle->process,
+					 handle->opening.caller};
+
+			if (handle->id != 0 && handle->may_map) {
+				buffer_append(&pids, users, sizeof users);
+			}
+		}
+	}
+	handles_unlock(h);
+	for (size_t pos = 0; pos < pids.size && keeper == 0;
+	     pos += sizeof keeper) {
+		memcpy(&keeper, pids.data + pos, sizeof keeper);
+		keeper = keeper > 0 && !caller_has_exited(keeper)
+				 ? caller_process(keeper)
+				 : 0;
+	}
+	buffer_deinit(&pids);
+	return keeper;
+}
+
+struct loss_file lost_stores_examine(void *context, uint64_t ino,
+				     bool wants_keeper)
+{
+	struct mount *m = context;
+	struct fs_attr attr;
+	int rc = fs_getattr(kv_newest(m->kv), ino, &attr);
+
+	return (struct loss_file){
+		.is_deleted = rc == 0 ? attr.nlink == 0
+				      : rc == -ESTALE && !m->awaits_repair,
+		.owner = rc == 0 ? attr.uid : FS_UID_UNKNOWN,
+		.keeper = wants_keeper ? find_keeper(&m->handles, ino) : 0};
 }

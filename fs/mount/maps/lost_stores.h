@@ -32,5 +32,8 @@ void lost_stores_record(struct mount *m, uint64_t ino, struct handle *handle,
 void lost_stores_review(struct mount *m, const struct handle *handle);
 /* r is a READ that fills pages. Return 0, or EIO if it must not. */
 int lost_stores_admit_fill(struct request *r);
+/* The source for loss_report.h; context: the mount. */
+struct loss_file lost_stores_examine(void *context, uint64_t ino,
+				     bool wants_keeper);
 
 #endif
