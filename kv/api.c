@@ -265,6 +265,15 @@ struct kv_reader *kv_newest(struct kv *kv)
 	return &kv->store->reader;
 }
 
+uint64_t kv_newest_index(struct kv *kv)
+{
+	struct applied applied;
+
+	return applied_load(kv_newest(kv), &applied) == 0
+		       ? applied.index
+		       : atomic_load(&kv->applied);
+}
+
 struct kv_view *kv_view_open(struct kv *kv)
 {
 	return kv->store->ops->view(kv->store);

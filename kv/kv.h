@@ -242,6 +242,8 @@ bool kv_is_unchanged(struct kv *kv, const struct kv_cache_keys *cache_keys,
 
 /* The newest applied state, for any thread; lent until kv_close(). */
 struct kv_reader *kv_newest(struct kv *kv);
+/* Return its index. That is above kv_applied() until the watchers have been notified. */
+uint64_t kv_newest_index(struct kv *kv);
 /* Return a frozen view of the state. Call kv_view_close() soon. */
 struct kv_view *kv_view_open(struct kv *kv);
 void kv_view_close(struct kv *kv, struct kv_view *view);

@@ -30,6 +30,7 @@
 #include "fs/mount/inotify/close_queue.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/ioctl/registered_file.h"
+#include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/paths/old_paths.h"
@@ -196,11 +197,13 @@ static struct mount *mount_new(const struct mount_config *config)
 	inode_pruner_init(&m->pruner, &m->common, &m->inodes);
 	m->invalidator = (struct invalidator){&m->common, &m->handles,
 					      &m->inodes, m->copies};
+	loss_report_set_source(lost_stores_examine, m);
 	return m;
 }
 
 static void mount_free(struct mount *m)
 {
+	loss_report_set_source(NULL, NULL);
 	repair_wait_free(m->repair_wait);
 	close_queue_free(m->closes);
 	old_paths_free(m->paths);

@@ -333,6 +333,21 @@ void locker_tick(struct locker *l)
 	locker_unlock_and_act(l);
 }
 
+void locker_recheck(struct locker *l)
+{
+	struct lock_file *next;
+
+	pthread_mutex_lock(&l->mutex);
+	for (struct lock_file *f = LIST_FIRST(&l->ticking); f != NULL;
+	     f = next) {
+		next = LIST_NEXT(f, ticking_link);
+		if (!TAILQ_EMPTY(&f->waiting)) {
+			lock_file_advance(f);
+		}
+	}
+	locker_unlock_and_act(l);
+}
+
 /* --- Calls ---------------------------------------------------------------- */
 
 void locker_set(struct locker *l, struct locker_call *call)

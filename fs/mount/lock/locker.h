@@ -19,6 +19,8 @@
  *        until an unlock ends it (LC7).
  *   LC6  A grant is reported only while its session is confirmed (kv/kv.h). A
  *        node that wakes up may apply a grant long after the lock was lost.
+ *        A call may delay its grant further, even beyond timeout_ms. Until it is
+ *        reported, a grant sets no fence and can be withdrawn.
  *   LC7  A lock with fences_process fences the later requests of its process
  *        for that file through any handle, but no unlock. If the process itself
  *        unlocks the whole file, the fence ends, because SQLite then checks its
@@ -106,7 +108,12 @@ struct locker_call {
 	/* As in struct locker_change, for a request that lacks a quorum. NULL:
 	 * it waits for at most timeout_ms. */
 	int (*patience)(struct locker_call *call);
+	/* The state has granted the request. Must the answer still wait (LC6)? This runs
+	 * under the mutex, and again at each tick and locker_recheck(). NULL: no. */
+	bool (*delays_grant)(struct locker_call *call);
 	void (*done)(struct locker_call *call);
+	/* delays_grant() sets these at its first call for a grant, when granted_ms is 0. */
+	uint64_t granted_ms, granted_index;
 	int error; /* 0 or a positive errno, of lock.h or errmap.h */
 	bool is_refused_remotely; /* EAGAIN, because of another node */
 	bool is_local;		  /* it was granted by LC11 */
@@ -152,6 +159,7 @@ void locker_set_hard(struct locker *l, bool is_hard);
 void locker_stop(struct locker *l);
 void locker_free(struct locker *l); /* after locker_stop() and the last tick */
 void locker_tick(struct locker *l);
+void locker_recheck(struct locker *l); /* a delayed grant may be due */
 
 /* Lock or unlock. An unlock without a quorum succeeds, because of LC2. One with
  * FS_LOCK_RUN ends the run of its handle (fs/tree/lock/run.h). */

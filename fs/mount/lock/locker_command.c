@@ -111,6 +111,11 @@ void command_withdraw_first(struct lock_file *f, const struct lock_command *c)
 	TAILQ_INSERT_HEAD(&f->queue, first, link);
 }
 
+static bool is_delayed(const struct lock_command *c)
+{
+	return c->call->delays_grant != NULL && c->call->delays_grant(c->call);
+}
+
 static void grant(struct lock_file *f, struct lock_command *c)
 {
 	if (c->call->fences_process) {
@@ -334,7 +339,8 @@ static void applied(struct lock_file *f, struct lock_command *c,
 		c->kind = COMMAND_WITHDRAW;
 	} else if (result->waits ||
 		   !kv_session_is_confirmed(f->locker->config.kv,
-					    result->session)) {
+					    result->session) ||
+		   is_delayed(c)) {
 		c->has_waited = c->has_waited || result->waits;
 		f->has_changed = true; /* its grant may be applied already */
 		move(c, &f->waiting);
@@ -491,6 +497,7 @@ static void find_granted(struct lock_file *f)
 	struct kv *kv = f->locker->config.kv;
 	struct lock_command *c = TAILQ_FIRST(&f->waiting);
 	struct buffer tickets = {0};
+	bool has_delayed = false;
 	size_t count;
 
 	(void)buffer_reserve(&tickets, sizeof(struct ticket)); /* for qsort() */
@@ -508,23 +515,31 @@ static void find_granted(struct lock_file *f)
 			continue;
 		}
 		if (kv_session_has_ended(kv, own.session)) {
+			c->call->granted_ms = 0;
 			move(c, &f->queue);
-		} else if (kv_session_is_confirmed(kv, own.session)) {
-			grant(f, c);
-		} else {
+		} else if (!kv_session_is_confirmed(kv, own.session)) {
 			f->has_changed = true; /* look again at the next tick */
+		} else if (is_delayed(c)) {
+			has_delayed = true;
+		} else {
+			grant(f, c);
 		}
 	}
+	f->has_changed = f->has_changed || has_delayed;
 	buffer_deinit(&tickets);
 }
 
 static void withdraw_if_interrupted(struct lock_file *f, struct lock_command *c,
 				    uint64_t now_ms)
 {
-	(void)now_ms;
-	if (c->call->interrupted_ms != 0 && !is_patient(c)) {
+	if (c->call->interrupted_ms == 0 || is_patient(c)) {
+		return;
+	}
+	if (c->has_waited || c->call->granted_ms == 0) {
 		c->kind = COMMAND_WITHDRAW;
 		move(c, &f->queue);
+	} else if (now_ms >= c->call->interrupted_ms + INTERRUPT_MS) {
+		move(c, &f->queue); /* expire() ends it, as any slow call */
 	}
 }
 

@@ -531,6 +531,11 @@ uint64_t kv_applied(struct kv *kv)
 	return 0;
 }
 
+uint64_t kv_newest_index(struct kv *kv)
+{
+	return kv_applied(kv);
+}
+
 uint64_t kv_read_lease(struct kv *kv, const struct kv_cache_keys *cache_keys,
 		       uint64_t since)
 {

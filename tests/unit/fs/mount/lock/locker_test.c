@@ -80,6 +80,44 @@ static void a_downgrade_that_may_still_land_does_not_get_eintr(void **state)
 	assert_int_equal(a.answer, ETIMEDOUT);
 }
 
+static bool delays_for_ever(struct locker_call *call)
+{
+	call->granted_ms = 1;
+	return true;
+}
+
+static void a_signal_takes_a_delayed_grant_back_after_a_second(void **state)
+{
+	(void)state;
+	set(&a, FS_EXCLUSIVE, false);
+	a.call.delays_grant = delays_for_ever;
+	commit();
+	locker_interrupt(node.locker, &a.call);
+	pass(20);
+	assert_int_equal(a.answer, UNANSWERED);
+	pass(1000);
+	assert_int_equal(a.answer, EINTR);
+	commit();
+	THEN_NO_LOCK_IS_LEFT();
+}
+
+static void a_delayed_grant_is_not_reported_once_it_is_lost(void **state)
+{
+	(void)state;
+	set(&a, FS_EXCLUSIVE, true);
+	a.call.delays_grant = delays_for_ever;
+	commit();
+	lose_session();
+	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
+	a.call.delays_grant = NULL;
+	pass(20);
+	commit();
+	assert_int_equal(a.answer, UNANSWERED);
+	assert_int_equal(a.call.granted_ms, 0);
+	assert_int_equal(other_node(FS_UNLOCKED), 0);
+	assert_int_equal(a.answer, 0);
+}
+
 static void GIVEN_A_REFUSED_FLOCK_UPGRADE(void)
 {
 	node.lock_flags = FS_LOCK_FLOCK;
@@ -434,6 +472,8 @@ int main(void)
 		TEST(a_lock_with_an_unknown_outcome_is_withdrawn),
 		TEST(a_grant_that_races_a_signal_is_given_back),
 		TEST(a_signal_ends_a_wait_without_a_quorum),
+		TEST(a_signal_takes_a_delayed_grant_back_after_a_second),
+		TEST(a_delayed_grant_is_not_reported_once_it_is_lost),
 		TEST(a_downgrade_that_may_still_land_does_not_get_eintr),
 		TEST(a_refused_flock_upgrade_unlocks_even_in_an_outage),
 		TEST(a_refused_flock_upgrade_spares_a_later_grant),
