@@ -6,6 +6,7 @@ These are the cases of lost_stores.sh. HERE is a hard mount, and THIRD a soft on
 import fcntl
 import multiprocessing
 import os
+import re
 import resource
 import signal
 from concurrent.futures import ProcessPoolExecutor
@@ -72,8 +73,12 @@ def close_lock() -> None:
     os.close(kept.pop("lock"))
 
 
+def health_of(node: Node) -> str:
+    return str(attempt(os.environ["RAFTFSCTL"], "--data", node.data, "health").stdout)
+
+
 def expect_in_health(*texts: str, node: Node = HERE) -> None:
-    health = attempt(os.environ["RAFTFSCTL"], "--data", node.data, "health").stdout
+    health = health_of(node)
     if not any(all(text in line for text in texts) for line in health.splitlines()):
         raise Wrong(f"health does not mention {texts}: {health}")
 
@@ -145,8 +150,14 @@ def only_a_possible_mapper_keeps_a_file_unusable(directory: Path) -> None:
         expect("a map works in the full directory", new_map_works(path), False)
         HERE.ctl("limits", f"/{directory}", "--bytes", "1M")
         expect("a map works beside the old one", new_map_works(path), False)
+        keeper = f"/{directory}/data, kept open by process {mapper.does(os.getpid)}"
+        wait_for("health names the mapper", lambda: keeper in health_of(HERE))
         mapper.does(unmap)
         wait_for("a map works beside the reader", lambda: new_map_works(path))
+    name, health = re.compile(rf"inode {path.stat().st_ino}\b"), HERE / ".raftfs/health"
+    expect("the file is reported", bool(name.search(health.read_text())), True)
+    path.unlink()
+    expect("the deleted file is reported", bool(name.search(health.read_text())), False)
 
 
 def fenced_stores_never_land(directory: Path, order: str) -> None:
