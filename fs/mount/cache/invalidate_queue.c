@@ -23,6 +23,8 @@ struct drop {
 	uint64_t version; /* the newest that a waiter found */
 	uint64_t number;  /* rises from drop to drop */
 	uint64_t due_ms;  /* of an expiry; else 0 */
+	/* The first change by others that the pages lack; 0: none, 1: any. */
+	uint64_t missed_index;
 	struct waiter_queue waiters;
 	STAILQ_ENTRY(drop) link;
 };
@@ -279,7 +281,7 @@ static void add_files(struct invalidate_queue *q, bool only_writable)
 
 	pthread_mutex_lock(&q->lock);
 	for (size_t i = 0; i < count && !q->stopping; i++) {
-		(void)drop_add(q, &q->drops, inos[i]);
+		drop_add(q, &q->drops, inos[i])->missed_index = 1;
 	}
 	pthread_mutex_unlock(&q->lock);
 	mem_free(inos);
@@ -319,6 +321,38 @@ void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms)
 	pthread_mutex_unlock(&q->lock);
 }
 
+bool invalidate_queue_is_behind(struct invalidate_queue *q, uint64_t index,
+				bool (*matters)(void *context, uint64_t ino),
+				void *context)
+{
+	const struct drop_queue *queues[] = {&q->running, &q->drops};
+	const struct drop *d = NULL;
+
+	pthread_mutex_lock(&q->lock);
+	for (size_t i = 0; i < COUNT_OF(queues) && d == NULL; i++) {
+		STAILQ_FOREACH (d, queues[i], link) {
+			if (d->missed_index != 0 && d->missed_index <= index &&
+			    matters(context, d->ino)) {
+				break;
+			}
+		}
+	}
+	pthread_mutex_unlock(&q->lock);
+	return d != NULL;
+}
+
+static void add_missed(struct invalidate_queue *q, uint64_t ino, uint64_t index)
+{
+	pthread_mutex_lock(&q->lock);
+	if (!q->stopping) {
+		struct drop *d = drop_in(q, &q->drops, ino);
+
+		d->missed_index =
+			d->missed_index != 0 ? d->missed_index : index;
+	}
+	pthread_mutex_unlock(&q->lock);
+}
+
 /* What a program sees of a database's memory depends on its locks (database_files.h, DB5). */
 static bool outdates_pages(struct handles *h, const struct fs_notification *n)
 {
@@ -326,6 +360,24 @@ static bool outdates_pages(struct handles *h, const struct fs_notification *n)
 		       ? handles_has_memory(h, n->ino)
 		       : n->kind == FS_NOTIFICATION_CONTENT &&
 				 handles_changed(h, n->ino);
+}
+
+/* handles_changed() leaves the drop to the writes in progress. For a change by others that
+ * is too late, because a lock may be granted first. */
+static void on_change(struct invalidate_queue *q, uint64_t index,
+		      const struct fs_notification *n)
+{
+	struct handles *h = q->invalidator->handles;
+	bool must_drop = outdates_pages(h, n);
+	uint64_t fills;
+
+	if (n->kind == FS_NOTIFICATION_CONTENT &&
+	    !mount_has_made(q->common, n) &&
+	    handles_dropping(h, n->ino, &fills)) {
+		add_missed(q, n->ino, index);
+	} else if (must_drop) {
+		invalidate_queue_add(q, n->ino);
+	}
 }
 
 void invalidate_queue_on_notification(void *context, uint64_t index,
@@ -339,10 +391,10 @@ void invalidate_queue_on_notification(void *context, uint64_t index,
 			 "open files index=%llu",
 			 (unsigned long long)index);
 		invalidate_queue_add_all(q);
-	} else if (fs_notification_decode(notification, &change) == 0 &&
-		   outdates_pages(q->invalidator->handles, &change)) {
-		invalidate_queue_add(q, change.ino);
+	} else if (fs_notification_decode(notification, &change) == 0) {
+		on_change(q, index, &change);
 	}
+	q->notified_index = index;
 }
 
 void invalidate_queue_pause(struct invalidate_queue *q, uint32_t timeout_ms)

@@ -61,6 +61,8 @@ struct invalidate_queue {
 	bool stopping;		    /* protected by lock */
 	uint64_t kills_ms; /* when kills_work is due, or 0; protected by lock */
 	struct work kills_work;
+	_Atomic uint64_t
+		notified_index; /* all earlier entries have queued their drops */
 	pthread_t threads[INVALIDATE_THREADS];
 };
 
@@ -83,6 +85,12 @@ void invalidate_queue_add_writable(struct invalidate_queue *q);
 /* Wait until the drops that are queued now have ended, but at most
  * timeout_ms. */
 void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms);
+/* May pages still lack a change up to `index` that was not made through this mount? Only
+ * the files for which matters() is true count. It runs under the lock of the queue. Any
+ * thread; does not block. */
+bool invalidate_queue_is_behind(struct invalidate_queue *q, uint64_t index,
+				bool (*matters)(void *context, uint64_t ino),
+				void *context);
 /* The callback for kv_watch(); context: the queue. */
 void invalidate_queue_on_notification(void *context, uint64_t index,
 				      struct bytes notification);

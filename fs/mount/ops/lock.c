@@ -12,6 +12,7 @@
 #include "fs/mount/database/databases.h"
 #include "fs/mount/database/wal_frames.h"
 #include "fs/mount/kernel/caller.h"
+#include "fs/mount/maps/grant_delay.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/fences.h"
 #include "fs/mount/request/path_check.h"
@@ -168,6 +169,7 @@ static void set_now(struct request *r, int error)
 		request_reply_error(r, ENOLCK);
 		return;
 	}
+	r->call.delays_grant = grant_delay_is_needed;
 	call_begin(r, set_done);
 	locker_set(r->mount->locker, &r->call);
 }

@@ -400,9 +400,9 @@ void takeover_resume(struct mount *m)
 		}
 	}
 	mem_free(all);
+	invalidate_queue_add_all(&m->invalidations); /* before any grant */
 	m->is_taking_over = false;
 	end_absence(state);
 	close_queue_resume(m->closes);
-	invalidate_queue_add_all(&m->invalidations);
 	log_info("took over the mount at %s", m->config.mountpoint);
 }

@@ -6,13 +6,14 @@ read on THIRD, so that no check makes the kernel of HERE write a page back.
 """
 import fcntl
 import os
+import signal
 import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 
-from cases import (LONG, NODES, PAGE, Map, NotReached, append, error_of, fork, frozen,
-                   join, play_all, run, write_at)
+from cases import (LIBC, LONG, NODES, PAGE, Map, NotReached, append, checked, error_of, fork,
+                   frozen, join, play_all, run, write_at)
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, opened, wait_for
 
@@ -169,6 +170,63 @@ def map_outlives_its_descriptor(directory):
     if not kernel_allows(6, 16, "munmap waits for its write-back"):
         wait_for("munmap has written the last store", lambda: b"c" in (THIRD / path).read_bytes())
     expect_content(path, dots(2 * PAGE, {0: b"aA", PAGE: b"bBc"}))
+
+
+# --- A lock file beside the map ------------------------------------------------
+
+
+@contextmanager
+def outdated_page(path, memory):
+    """THERE writes "W", and HERE cannot drop its page during the block."""
+    memory.load(0)
+    with frozen(*map(int, run("pgrep", "-x", "-P", HERE.daemon(), "raftfs-pages").split())):
+        write_at(THERE / path, 0, b"W")
+        yield
+
+
+def is_locked(directory):
+    return f"/{directory}/lock" in HERE.ctl("locks")
+
+
+def lock_file_waits_for_the_map(directory):
+    def load_under_lock():
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return memory.load(0)
+
+    with mapped(directory) as (path, _, memory), opened(HERE / directory / "lock") as lock, \
+            ThreadPoolExecutor(1) as pool:
+        with outdated_page(path, memory):
+            loaded = pool.submit(load_under_lock)
+            wait_for("the lock is granted", lambda: is_locked(directory))
+        expect("the byte under the lock", loaded.result(), b"W")
+
+
+def interrupted_wait_for_a_map_leaves_no_lock(directory):
+    with mapped(directory) as (path, _, memory), opened(HERE / directory / "lock") as lock, \
+            outdated_page(path, memory):
+        signal.signal(signal.SIGALRM, lambda *_: None)
+        signal.setitimer(signal.ITIMER_REAL, 0.2, 0.2)
+        error = error_of(checked, LIBC.flock(lock, fcntl.LOCK_EX))
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        if error is None:
+            raise NotReached("the page was dropped before the write")
+        expect("flock", error, "EINTR")
+        wait_for("the lock is free", lambda: not is_locked(directory))
+
+
+def map_of_another_user_blocks_no_lock(directory):
+    path = directory / "f"
+    (THERE / path).write_bytes(dots(PAGE))
+    os.chown(THERE / path, 1000, 1000)
+    with ExitStack() as stack:
+        LIBC.setfsuid(1000)
+        fd = stack.enter_context(opened(HERE / path))
+        LIBC.setfsuid(0)
+        lock = stack.enter_context(opened(HERE / directory / "lock"))
+        with Map(fd, PAGE) as memory, ThreadPoolExecutor(1) as pool, outdated_page(path, memory):
+            locked = pool.submit(fcntl.flock, lock, fcntl.LOCK_EX)
+            wait_for("flock returns", locked.done)
+            locked.result()
 
 
 # --- The size changes under a dirty page ---------------------------------------
@@ -342,6 +400,8 @@ play_all([
     counters_swap_their_nodes_under_record_locks, three_nodes_count_at_once,
     byte_is_stored_back_to_its_old_value, synced_byte_is_not_written_again,
     write_and_store_on_one_node_keep_their_order, map_outlives_its_descriptor,
+    lock_file_waits_for_the_map, interrupted_wait_for_a_map_leaves_no_lock,
+    map_of_another_user_blocks_no_lock,
     truncation_stays, shorter_content_stays, extension_stays, hole_stays,
     upgrade_writes_dirty_pages_back, killed_daemon_loses_no_write,
     *([huge_map_loses_no_write] if LONG else []),

@@ -292,6 +292,32 @@ static void a_change_invalidates_only_open_files(void **state)
 	assert_true(was_invalidated(7));
 }
 
+static bool any_file(void *context, uint64_t ino)
+{
+	(void)context;
+	(void)ino;
+	return true;
+}
+
+static void pages_are_behind_even_while_their_file_is_written(void **state)
+{
+	struct mount *m = *state;
+	struct invalidate_queue *q = &m->invalidations;
+	uint8_t change[18] = {FS_NOTIFICATION_CONTENT, 7};
+
+	m->common.node_name[0] = 'n';
+	handle_write_begin(&m->handles, handle_new(&m->handles, 7, false, 1));
+	(void)handles_filling(&m->handles, 7, 0);
+	invalidate_queue_pause(q, 0);
+	invalidate_queue_on_notification(q, 5, bytes_of(change, sizeof change));
+	invalidate_queue_on_notification(q, 9, bytes_of(change, sizeof change));
+
+	assert_false(invalidate_queue_is_behind(q, 4, any_file, NULL));
+	assert_true(invalidate_queue_is_behind(q, 6, any_file, NULL));
+	stop(m);
+	assert_false(invalidate_queue_is_behind(q, 9, any_file, NULL));
+}
+
 static void pages_expire_in_their_time(void **state)
 {
 	struct mount *m = *state;
@@ -350,6 +376,7 @@ int main(void)
 		NOTIFY_TEST(a_pause_lets_a_running_refresh_have_its_drop),
 		NOTIFY_TEST(a_replaced_state_drops_every_open_file),
 		NOTIFY_TEST(a_change_invalidates_only_open_files),
+		NOTIFY_TEST(pages_are_behind_even_while_their_file_is_written),
 		NOTIFY_TEST(pages_expire_in_their_time),
 		NOTIFY_TEST(an_expiry_can_be_brought_forward),
 		NOTIFY_TEST(a_request_after_the_stop_goes_on_at_once),
