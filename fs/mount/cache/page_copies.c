@@ -20,7 +20,7 @@ struct page {
 	uint64_t offset;
 	uint64_t version;  /* of the file when the page was read */
 	struct copy *copy; /* or NULL */
-	bool is_in_doubt;  /* page_copies_discard() */
+	bool is_in_doubt;  /* page_copies_doubt() */
 	struct file *file;
 	TAILQ_ENTRY(page) link;
 	UT_hash_handle hh;
@@ -46,7 +46,7 @@ struct user {
 struct file {
 	uint64_t ino;
 	struct user *user;
-	unsigned opens, discards;
+	unsigned opens, doubts;
 	uint64_t opened_index;
 	uint64_t dropped_index;
 	/* Of the last change through this mount, and of the last other one. */
@@ -328,14 +328,14 @@ void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t offset,
 	pthread_mutex_unlock(&c->lock);
 }
 
-void page_copies_discard(struct page_copies *c, uint64_t ino)
+void page_copies_doubt(struct page_copies *c, uint64_t ino)
 {
 	struct file *f;
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
 	if (f != NULL) {
-		f->discards++;
+		f->doubts++;
 		for (struct page *p = f->pages; p != NULL; p = p->hh.next) {
 			p->is_in_doubt = true;
 		}
@@ -343,16 +343,16 @@ void page_copies_discard(struct page_copies *c, uint64_t ino)
 	pthread_mutex_unlock(&c->lock);
 }
 
-unsigned page_copies_discards(struct page_copies *c, uint64_t ino)
+unsigned page_copies_doubts(struct page_copies *c, uint64_t ino)
 {
 	const struct file *f;
-	unsigned discards;
+	unsigned doubts;
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	discards = f != NULL ? f->discards : 0;
+	doubts = f != NULL ? f->doubts : 0;
 	pthread_mutex_unlock(&c->lock);
-	return discards;
+	return doubts;
 }
 
 uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino)
@@ -447,7 +447,7 @@ struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 	content.size = MIN(content.size, FS_PATCH_BYTES_MAX);
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	patch.discards = f != NULL ? f->discards : 0;
+	patch.doubts = f != NULL ? f->doubts : 0;
 	while (patch.size < content.size) {
 		const struct page *p = find_page(f, offset + patch.size);
 		uint64_t version =

@@ -72,18 +72,18 @@ void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t offset,
 			uint64_t size);
 /* Apply the condition of PC2 to all pages that the kernel has of a file. PC1 still
  * holds for them, because they may lack a write of this mount. */
-void page_copies_discard(struct page_copies *c, uint64_t ino);
+void page_copies_doubt(struct page_copies *c, uint64_t ino);
 /* Return how often that has happened. */
-unsigned page_copies_discards(struct page_copies *c, uint64_t ino);
+unsigned page_copies_doubts(struct page_copies *c, uint64_t ino);
 /* Return the index for page_copies_open() of the next daemon; 0: not open. */
 uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino);
 
 /* The first part of a write-back, as one FS_OP_PATCH. */
 struct page_patch {
 	size_t size;
-	uint64_t version;  /* its condition (PC2), or 0 */
-	bool is_empty;	   /* nothing has to be written */
-	unsigned discards; /* page_copies_discards() */
+	uint64_t version; /* its condition (PC2), or 0 */
+	bool is_empty;	  /* nothing has to be written */
+	unsigned doubts;  /* page_copies_doubts() */
 };
 
 /* content begins at offset, the start of a page. `data` is replaced. */

@@ -106,7 +106,7 @@ static void doubt_pages(const struct lost_mappers *l)
 	uint64_t *inos = handles_files(l->handles, true, &count);
 
 	for (size_t i = 0; i < count; i++) {
-		page_copies_discard(l->copies, inos[i]);
+		page_copies_doubt(l->copies, inos[i]);
 		invalidate_queue_add(l->invalidations, inos[i]);
 	}
 	mem_free(inos);

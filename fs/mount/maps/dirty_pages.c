@@ -152,7 +152,7 @@ static void advance(struct request *r)
 	r->op.offset = r->offset + r->done_bytes;
 	r->op.length = patch.size;
 	r->op.version = patch.version;
-	r->write_back.discards = patch.discards;
+	r->write_back.doubts = patch.doubts;
 	if (patch.is_empty) {
 		finish(r, 0);
 	} else if (patch.version == 0 || r->write_back.has_turn ||

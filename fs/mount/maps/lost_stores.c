@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "fs/mount/handle/handle_invariants.h"
+#include "fs/mount/handle/handle_sharers.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/map_fence.h"
@@ -82,8 +83,16 @@ int lost_stores_admit_fill(struct request *r)
 	return 0;
 }
 
+static void append_sharers(const struct handle *handle, struct buffer *pids)
+{
+	for (size_t i = 0; i < handle_sharer_count(handle); i++) {
+		buffer_append(pids, &(pid_t){handle_sharer(handle, i)},
+			      sizeof(pid_t));
+	}
+}
+
 /* Return a running process that keeps ST1 in force, or 0. The last one to ask for a page has
- * probably died of that, so the opener counts too. */
+ * probably died of that, so all sharers count. */
 static pid_t find_keeper(struct handles *h, uint64_t ino)
 {
 	const struct open_inode *inode;
@@ -95,11 +104,8 @@ static pid_t find_keeper(struct handles *h, uint64_t ino)
 	inode = handles_find(h, ino);
 	if (inode != NULL && inode->has_lost_stores) {
 		LIST_FOREACH (handle, &inode->handles, inode_link) {
-			pid_t users[] = {handle->process,
-					 handle->opening.caller};
-
 			if (handle->id != 0 && handle->may_map) {
-				buffer_append(&pids, users, sizeof users);
+				append_sharers(handle, &pids);
 			}
 		}
 	}

@@ -32,8 +32,8 @@ static pid_t mapper_of(const struct request *r)
 
 bool map_fence_outdates_patch(const struct request *r)
 {
-	return r->write_back.discards !=
-	       page_copies_discards(r->mount->copies, r->ino);
+	return r->write_back.doubts !=
+	       page_copies_doubts(r->mount->copies, r->ino);
 }
 
 bool map_fence_delays_mapper(struct request *r)

@@ -197,7 +197,7 @@ static void a_page_in_doubt_undoes_no_write_of_this_mount(void **state)
 	(void)state;
 	fill(0, 11, true);
 	pages[1] = 'L';
-	page_copies_discard(c, INO);
+	page_copies_doubt(c, INO);
 	page_copies_changed(c, INO, 12, true);
 
 	assert_int_equal(compare(1).version, 12);
