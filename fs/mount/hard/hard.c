@@ -97,38 +97,57 @@ void hard_deinit(struct hard *h)
 
 /* The kernel holds the lock of a file or a directory during a call, and process 1
  * may be waiting for it. It may also be the one that has to bring the quorum
- * back. The lock is held. */
-static void watch_init(struct hard *h, uint64_t now_ms)
+ * back. */
+static void watch_init(struct work *work)
 {
-	if (now_ms < h->init_seen_ms + INIT_POLL_MS) {
-		return;
+	struct hard *h = CONTAINER_OF(work, struct hard, init_work);
+	bool is_stuck = caller_init_is_stuck(&h->init_stuck_ms,
+					     h->common->config->timeout_ms);
+
+	if (is_stuck) {
+		log_warn("process 1 may be stuck behind a call that waits for "
+			 "a quorum, so the waiting calls fail");
+		h->init_stuck_ms = 0;
+	}
+	pthread_mutex_lock(&h->lock);
+	h->limited_ms = is_stuck ? h->init_seen_ms : h->limited_ms;
+	h->watches_init = false;
+	pthread_mutex_unlock(&h->lock);
+	mount_done(h->common);
+}
+
+/* Return whether the caller has to submit init_work. The lock is held. */
+static bool begin_watch(struct hard *h, uint64_t now_ms)
+{
+	if (h->watches_init || now_ms < h->init_seen_ms + INIT_POLL_MS) {
+		return false;
 	}
 	if (now_ms > h->init_seen_ms + HARD_WAIT_MS) {
 		h->init_stuck_ms = 0;
 	}
 	h->init_seen_ms = now_ms;
-	if (caller_init_is_stuck(&h->init_stuck_ms,
-				 h->common->config->timeout_ms)) {
-		log_warn("process 1 may be stuck behind a call that waits for "
-			 "a quorum, so the waiting calls fail");
-		h->limited_ms = now_ms;
-		h->init_stuck_ms = 0;
-	}
+	h->watches_init = true;
+	h->init_work.run = watch_init;
+	return true;
 }
 
 /* HM3. Return whether the call is among those that have to fail. */
 static bool record(struct hard *h, struct hard_wait *w, uint64_t now_ms)
 {
-	bool is_limited;
+	bool is_limited, watches;
 
 	pthread_mutex_lock(&h->lock);
 	if (w->asked_ms == 0) {
 		LIST_INSERT_HEAD(&h->waits, w, link);
 	}
 	w->asked_ms = now_ms;
-	watch_init(h, now_ms);
+	watches = begin_watch(h, now_ms);
 	is_limited = w->since_ms <= h->limited_ms;
 	pthread_mutex_unlock(&h->lock);
+	if (watches) {
+		mount_busy(h->common);
+		workers_submit(&h->common->workers, &h->init_work);
+	}
 	return is_limited;
 }
 

@@ -26,7 +26,7 @@ enum { HARD_WAIT_MS = 1000 };
 /* The wait of one call. Its owner zeroes it and sets since_ms. */
 struct hard_wait {
 	uint64_t since_ms;
-	bool is_limited;
+	atomic_bool is_limited;
 	uint64_t asked_ms; /* 0: it is not in the list */
 	LIST_ENTRY(hard_wait) link;
 };
@@ -51,7 +51,10 @@ struct hard {
 	pthread_mutex_t lock; /* for all below; no other is taken under it */
 	LIST_HEAD(, hard_wait) waits;
 	uint64_t limited_ms; /* calls that began by then are limited (HM2) */
-	uint64_t init_seen_ms, init_stuck_ms; /* caller_init_is_stuck() */
+	uint64_t init_seen_ms;
+	bool watches_init; /* init_work is submitted, and owns init_stuck_ms */
+	struct work init_work;
+	uint64_t init_stuck_ms; /* caller_init_is_stuck() */
 };
 
 void hard_init(struct hard *h, struct mount_common *common);

@@ -7,9 +7,21 @@
 #include "fs/mount/hard/soft_callers.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/kernel/kubelet.h"
-#include "fs/mount/request/fences.h"
 
 enum { LOOK_MS = 250 };
+
+/* One look into /proc for a request. That may be answered meanwhile, which frees its req
+ * and perhaps its handle. So this has copies of what it needs from those. */
+struct examination {
+	struct work work;
+	struct request *request;
+	bool is_first;
+	pid_t caller;
+	pid_t substitute; /* for a caller that has exited or is hidden */
+	bool is_write_back;
+	bool is_memory;	       /* of a database */
+	struct buffer mappers; /* of a write-back */
+};
 
 /* Thousands of write-backs may ask about the same few processes. */
 static bool was_killed_lately(pid_t process)
@@ -31,43 +43,58 @@ static bool was_killed_lately(pid_t process)
 
 /* A program that exits by itself cannot be killed any more. It waits for its
  * stores, but not for the shared memory of a database, which holds no data. */
-static bool holds_up_exit(struct request *r)
+static bool holds_up_exit(const struct examination *e)
 {
-	bool is_memory = database_file_lock_byte(r->handle->kind) != UINT64_MAX;
-	struct buffer mappers = {0};
 	bool holds_up = false;
 	struct mapper mapper;
 
-	handles_list_mappers(&r->mount->handles, r->handle, &mappers);
-	for (size_t pos = 0; pos < mappers.size && !holds_up;
+	for (size_t pos = 0; pos < e->mappers.size && !holds_up;
 	     pos += sizeof mapper) {
-		memcpy(&mapper, mappers.data + pos, sizeof mapper);
+		memcpy(&mapper, e->mappers.data + pos, sizeof mapper);
 		holds_up = was_killed_lately(mapper.process) ||
-			   (is_memory && caller_is_exiting(mapper.process));
+			   (e->is_memory && caller_is_exiting(mapper.process));
 	}
-	buffer_deinit(&mappers);
 	return holds_up;
 }
 
-static bool must_be_limited(struct request *r, bool is_first_look)
+static pid_t process_of(const struct examination *e)
 {
-	pid_t caller = fuse_req_ctx(r->req)->pid;
-
-	if (r->fi.writepage) {
-		return holds_up_exit(r);
-	}
-	if ((r->opcode == FUSE_FLUSH || r->opcode == FUSE_WRITE) &&
-	    caller_is_killed(fences_process_of(r))) {
-		return true;
-	}
-	return is_first_look && (r->opcode == FUSE_IOCTL || caller == 1 ||
-				 soft_callers_has(caller) ||
-				 kubelet_examines(r->opcode, caller));
+	return caller_process(e->caller != 0 && caller_is_hidden(e->caller)
+				      ? e->substitute
+				      : e->caller);
 }
 
-/* A look into /proc may hold the locker's mutex, which applying entries needs too. If each
- * of thousands of requests looked every LOOK_MS, the node would do nothing else. So the
- * looks are scattered over a time that grows with the number of requests. */
+static bool must_be_limited(const struct examination *e)
+{
+	uint32_t opcode = e->request->opcode;
+
+	if (e->is_write_back) {
+		return holds_up_exit(e);
+	}
+	if ((opcode == FUSE_FLUSH || opcode == FUSE_WRITE) &&
+	    caller_is_killed(process_of(e))) {
+		return true;
+	}
+	return e->is_first && (opcode == FUSE_IOCTL || e->caller == 1 ||
+			       soft_callers_has(e->caller) ||
+			       kubelet_examines(opcode, e->caller));
+}
+
+static void examine(struct work *work)
+{
+	struct examination *e = CONTAINER_OF(work, struct examination, work);
+	struct request *r = e->request;
+
+	if (must_be_limited(e)) {
+		r->hard_wait.is_limited = true;
+	}
+	buffer_deinit(&e->mappers);
+	mem_free(e);
+	request_unuse(r);
+}
+
+/* If each of thousands of requests looked every LOOK_MS, the workers would do nothing else.
+ * So the looks are scattered over a time that grows with the number of requests. */
 static uint64_t next_look_ms(const struct request *r, uint64_t now_ms)
 {
 	return now_ms + LOOK_MS +
@@ -75,24 +102,61 @@ static uint64_t next_look_ms(const struct request *r, uint64_t now_ms)
 		       mount_busy_count(&r->mount->common);
 }
 
+static bool is_look_due(const struct request *r)
+{
+	return !r->interrupt.is_hurried && !r->hard_wait.is_limited &&
+	       clock_ms() >= r->look_due_ms;
+}
+
+static struct work *begin_examination(struct request *r)
+{
+	struct examination *e = mem_zalloc(sizeof *e);
+
+	request_use(r);
+	e->work.run = examine;
+	e->request = r;
+	e->is_first = r->look_due_ms == 0;
+	e->caller = fuse_req_ctx(r->req)->pid;
+	e->is_write_back = r->fi.writepage;
+	if (e->is_write_back) {
+		e->is_memory =
+			database_file_lock_byte(r->handle->kind) != UINT64_MAX;
+		handles_list_mappers(&r->mount->handles, r->handle,
+				     &e->mappers);
+	} else if (r->opcode == FUSE_FLUSH || r->opcode == FUSE_WRITE) {
+		e->substitute =
+			r->handle != NULL ? r->handle->process : e->caller;
+	}
+	r->look_due_ms = next_look_ms(r, clock_ms());
+	return &e->work;
+}
+
+static int known_patience(struct request *r)
+{
+	return r->interrupt.is_hurried
+		       ? STATUS_INTERRUPTED
+		       : hard_patience(&r->mount->hard, &r->hard_wait);
+}
+
 int patience_of(struct request *r)
 {
-	uint64_t now_ms = clock_ms();
+	if (is_look_due(r)) {
+		examine(begin_examination(r));
+	}
+	return known_patience(r);
+}
 
-	if (atomic_load(&r->interrupt.is_hurried)) {
-		return STATUS_INTERRUPTED;
+int patience_under_mutex(struct request *r)
+{
+	if (is_look_due(r)) {
+		workers_submit(&r->mount->common.workers, begin_examination(r));
 	}
-	if (!r->hard_wait.is_limited && now_ms >= r->look_due_ms) {
-		r->hard_wait.is_limited =
-			must_be_limited(r, r->look_due_ms == 0);
-		r->look_due_ms = next_look_ms(r, now_ms);
-	}
-	return hard_patience(&r->mount->hard, &r->hard_wait);
+	return known_patience(r);
 }
 
 int patience_of_lock_call(struct locker_call *call)
 {
-	return patience_of(CONTAINER_OF(call, struct request, call));
+	return patience_under_mutex(CONTAINER_OF(call, struct request, call));
 }
 
 bool patience_is_unlimited(struct request *r)

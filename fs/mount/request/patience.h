@@ -11,8 +11,11 @@
 #include "fs/mount/request/request.h"
 
 /* Return 0 if r goes on waiting, else STATUS_TIMED_OUT or STATUS_INTERRUPTED.
- * One thread at a time, which may hold the locker's mutex. */
+ * One thread at a time, which holds no mutex. */
 int patience_of(struct request *r);
+/* The same for the callbacks of the locker, which holds its mutex. A worker reads /proc,
+ * so a later call gets the result. */
+int patience_under_mutex(struct request *r);
 int patience_of_lock_call(struct locker_call *call); /* of its request */
 /* Is r on a hard mount, and neither limited nor at the end of its patience? */
 bool patience_is_unlimited(struct request *r);
