@@ -10,10 +10,13 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "fs/mount/kernel/proc_status.h"
 
 /* A walk begins again when an ancestor exits, which shortens the lineage. */
 enum { WALKS_MAX = ANCESTRY_DEPTH_MAX };
+/* Several threads may walk at once, so each keeps only this many descriptors for the cache. */
+enum { KEPT_FILES_MAX = 8 };
 
 /* --- One process ---------------------------------------------------------- */
 
@@ -85,41 +88,55 @@ bool process_all_are_visible(void)
 
 /* --- The cache ------------------------------------------------------------ */
 
-static struct ancestry_entry *entry_for(struct ancestry *a, pid_t thread)
+struct ancestry_entry {
+	pid_t thread;
+	int fd;
+	uint64_t walk_number, cached_number; /* when its walk began and ended */
+	struct lineage lineage;
+};
+
+static struct ancestry_entry *exchange(struct ancestry *a, pid_t thread,
+				       struct ancestry_entry *e)
 {
-	return &a->cache[(size_t)thread % ANCESTRY_CACHED];
+	return atomic_exchange(&a->cache[(size_t)thread % ANCESTRY_CACHED], e);
 }
 
-static void clear(struct ancestry_entry *e)
+static void discard(struct ancestry_entry *e)
 {
-	if (e->thread != 0) {
+	if (e != NULL) {
 		close(e->fd);
-		e->thread = 0;
+		mem_free(e);
 	}
 }
 
 void ancestry_forget(struct ancestry *a)
 {
-	for (size_t i = 0; i < ANCESTRY_CACHED; i++) {
-		clear(&a->cache[i]);
+	a->forgotten_number = ++a->last_number;
+	for (pid_t i = 0; i < ANCESTRY_CACHED; i++) {
+		discard(exchange(a, i, NULL));
 	}
 }
 
-/* NULL: it is not cached, or the entry was of an earlier thread. */
-static const struct lineage *cached(struct ancestry *a, pid_t thread)
+/* False: it was not cached before `number`, or the entry was of an earlier thread. */
+static bool find_cached(struct ancestry *a, pid_t thread, uint64_t number,
+			struct lineage *lineage)
 {
-	struct ancestry_entry *e = entry_for(a, thread);
+	struct ancestry_entry *e = exchange(a, thread, NULL);
+	bool is_found =
+		e != NULL && e->thread == thread && e->cached_number < number;
 	struct process_status status;
 
-	if (e->thread != thread) {
-		return NULL;
+	if (e == NULL || e->walk_number < a->forgotten_number ||
+	    (is_found && !process_read(e->fd, &status))) {
+		discard(e);
+		return false;
 	}
-	if (!process_read(e->fd, &status)) {
-		clear(e);
-		return NULL;
+	if (is_found) {
+		*lineage = e->lineage;
+		lineage->uid = status.uid;
 	}
-	e->lineage.uid = status.uid;
-	return &e->lineage;
+	discard(exchange(a, thread, e));
+	return is_found;
 }
 
 /* --- The walk ------------------------------------------------------------- */
@@ -127,7 +144,9 @@ static const struct lineage *cached(struct ancestry *a, pid_t thread)
 struct walk {
 	pid_t thread;
 	struct lineage *lineage;
-	int fds[ANCESTRY_DEPTH_MAX]; /* of the thread and its first ancestors */
+	uint64_t number;
+	/* Of the thread and its first ancestors, and then of the last two that were reached. */
+	int fds[KEPT_FILES_MAX + 2];
 	size_t fd_count;
 };
 
@@ -159,6 +178,11 @@ static enum walk_end open_parent(struct walk *w, pid_t parent)
 	if (!process_read(child_fd, &child) || child.parent != parent) {
 		return WALK_DISTURBED;
 	}
+	if (w->fd_count == COUNT_OF(w->fds)) {
+		close(child_fd);
+		w->fds[KEPT_FILES_MAX] = fd;
+		w->fd_count--;
+	}
 	return fd >= 0 ? WALK_GOES_ON : WALK_FAILED;
 }
 
@@ -167,7 +191,7 @@ static enum walk_end climb(struct ancestry *a, struct walk *w)
 {
 	struct lineage *lineage = w->lineage;
 	struct process_status status;
-	const struct lineage *rest;
+	struct lineage rest;
 
 	if (!process_read(w->fds[w->fd_count - 1], &status)) {
 		return WALK_DISTURBED;
@@ -179,9 +203,8 @@ static enum walk_end climb(struct ancestry *a, struct walk *w)
 	if (status.parent == 0) {
 		return WALK_DONE;
 	}
-	rest = cached(a, status.parent);
-	if (rest != NULL) {
-		return append(lineage, rest);
+	if (find_cached(a, status.parent, w->number, &rest)) {
+		return append(lineage, &rest);
 	}
 	return lineage->count < ANCESTRY_DEPTH_MAX
 		       ? open_parent(w, status.parent)
@@ -192,20 +215,23 @@ static enum walk_end climb(struct ancestry *a, struct walk *w)
 static void remember(struct ancestry *a, const struct walk *w, size_t i)
 {
 	pid_t thread = i == 0 ? w->thread : w->lineage->processes[i];
-	struct ancestry_entry *e = entry_for(a, thread);
+	struct ancestry_entry *e = mem_zalloc(sizeof *e);
 
-	clear(e);
+	e->walk_number = w->number;
+	e->cached_number = ++a->last_number;
 	e->thread = thread;
 	e->fd = w->fds[i];
 	e->lineage.count = w->lineage->count - i;
 	memcpy(e->lineage.processes, w->lineage->processes + i,
 	       e->lineage.count * sizeof e->lineage.processes[0]);
+	discard(exchange(a, thread, e));
 }
 
 static enum walk_end walk(struct ancestry *a, pid_t thread,
 			  struct lineage *lineage)
 {
-	struct walk w = {thread, lineage, {process_open(thread)}, 1};
+	struct walk w = {
+		thread, lineage, ++a->last_number, {process_open(thread)}, 1};
 	enum walk_end end = WALK_GOES_ON;
 
 	if (w.fds[0] < 0) {
@@ -216,7 +242,7 @@ static enum walk_end walk(struct ancestry *a, pid_t thread,
 		end = climb(a, &w);
 	}
 	for (size_t i = w.fd_count; i-- > 0;) {
-		if (end == WALK_DONE) {
+		if (end == WALK_DONE && i < KEPT_FILES_MAX) {
 			remember(a, &w, i);
 		} else {
 			close(w.fds[i]);
@@ -227,12 +253,10 @@ static enum walk_end walk(struct ancestry *a, pid_t thread,
 
 bool ancestry_find(struct ancestry *a, pid_t thread, struct lineage *lineage)
 {
-	const struct lineage *known = cached(a, thread);
 	enum walk_end end = WALK_DISTURBED;
 
 	CHECK(thread > 0);
-	if (known != NULL) {
-		*lineage = *known;
+	if (find_cached(a, thread, UINT64_MAX, lineage)) {
 		return true;
 	}
 	for (int i = 0; i < WALKS_MAX && end == WALK_DISTURBED; i++) {

@@ -7,14 +7,16 @@
  * use again.
  *
  *   AN1  Each process of a lineage has been an ancestor of the thread since the
- *        last ancestry_forget(), and no present ancestor is missing.
+ *        last ancestry_forget() before the search, and no present ancestor is missing.
  *   AN2  A thread that was asked about recently costs one read. A new child of
  *        such a process costs two, however deep it is.
  *
- * One thread at a time for each struct. */
+ * Any thread. A search takes an entry out of the cache while it reads the file. Another
+ * search does without that entry meanwhile, so none waits. */
 #ifndef FS_MOUNT_FENCE_ANCESTRY_H
 #define FS_MOUNT_FENCE_ANCESTRY_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -50,17 +52,15 @@ struct lineage {
 
 /* It begins as all zeros. */
 struct ancestry {
-	struct ancestry_entry {
-		pid_t thread; /* 0: the entry is free */
-		int fd;
-		struct lineage lineage;
-	} cache[ANCESTRY_CACHED];
+	/* Walks, new entries and ancestry_forget() get rising numbers. */
+	_Atomic uint64_t last_number, forgotten_number;
+	struct ancestry_entry *_Atomic cache[ANCESTRY_CACHED];
 };
 
 /* False: the thread is gone, an ancestor is hidden, or there are too many. */
 MUST_USE bool ancestry_find(struct ancestry *a, pid_t thread,
 			    struct lineage *lineage);
-/* Empty the cache, and close its descriptors. */
+/* Empty the cache, and close its descriptors. One such call at a time. */
 void ancestry_forget(struct ancestry *a);
 
 #endif

@@ -35,8 +35,10 @@ static_assert(sizeof(struct enrollment_record) == 40, "takeover_state.h, LE3");
 
 struct enrollment {
 	struct enrollment_record record;
-	int fd;	       /* process_open(); -1: the process is gone */
-	uint32_t slot; /* in the takeover state */
+	int fd;		     /* process_open(), or -1 */
+	atomic_bool is_gone; /* its process */
+	atomic_uint users;   /* the table, and each selection */
+	uint32_t slot;	     /* in the takeover state */
 	LIST_ENTRY(enrollment) process_link;
 	LIST_ENTRY(enrollment) handle_link;
 };
@@ -49,7 +51,25 @@ struct enrollments {
 	struct ancestry ancestry;
 	struct enrollment_list by_process[BUCKETS];
 	struct enrollment_list by_handle[BUCKETS];
+	atomic_uint insertions[BUCKETS]; /* into by_process */
 };
+
+/* The enrollments that have the numbers of a lineage, nearest first. They stay in memory,
+ * so that /proc can be asked about them without the lock. */
+struct selection {
+	size_t count;
+	struct enrollment **at;
+};
+
+static void unuse(struct enrollment *n)
+{
+	if (--n->users == 0) {
+		if (n->fd >= 0) {
+			close(n->fd);
+		}
+		mem_free(n);
+	}
+}
 
 /* --- The table; the lock is held ------------------------------------------ */
 
@@ -73,6 +93,9 @@ static struct enrollment *insert(struct enrollments *e,
 
 	n->record = *record;
 	n->fd = fd;
+	n->is_gone = fd < 0;
+	n->users = 1;
+	e->insertions[(size_t)record->process % BUCKETS]++;
 	LIST_INSERT_HEAD(near_process(e, record->process), n, process_link);
 	LIST_INSERT_HEAD(near_handle(e, record->lock.handle), n, handle_link);
 	e->count++;
@@ -85,64 +108,92 @@ static void discard(struct enrollments *e, struct enrollment *n)
 	LIST_REMOVE(n, process_link);
 	LIST_REMOVE(n, handle_link);
 	holding_release(HOLDING_ENROLLMENTS, n->record.uid, 1);
-	if (n->fd >= 0) {
-		close(n->fd);
-	}
-	mem_free(n);
+	unuse(n);
 	if (--e->count == 0) {
 		ancestry_forget(&e->ancestry);
 	}
 }
 
-/* Is n of the process that has this number now? */
-static bool is_of(struct enrollment *n, pid_t process)
+/* --- Whom a lock covers --------------------------------------------------- */
+
+static void selection_init(struct selection *s, struct enrollments *e,
+			   const struct lineage *lineage)
+{
+	struct buffer found = {0};
+	struct enrollment *n;
+
+	s->count = 0;
+	pthread_mutex_lock(&e->lock);
+	for (size_t i = 0; i < lineage->count; i++) {
+		pid_t process = lineage->processes[i];
+
+		LIST_FOREACH (n, near_process(e, process), process_link) {
+			if (n->record.process == process) {
+				n->users++;
+				s->count++;
+				buffer_append(&found, &n,
+					      sizeof(struct enrollment *));
+			}
+		}
+	}
+	pthread_mutex_unlock(&e->lock);
+	s->at = (void *)found.data;
+}
+
+static void selection_deinit(struct selection *s)
+{
+	for (size_t i = 0; i < s->count; i++) {
+		unuse(s->at[i]);
+	}
+	mem_free(s->at);
+}
+
+/* Is n of the process that has its number now? */
+static bool is_current(struct enrollment *n)
 {
 	struct process_status status;
 
-	if (n->record.process != process || n->fd < 0) {
-		return false;
+	if (!n->is_gone && !process_read(n->fd, &status)) {
+		n->is_gone = true;
 	}
-	if (!process_read(n->fd, &status)) {
-		close(n->fd);
-		n->fd = -1;
-	}
-	return n->fd >= 0;
+	return !n->is_gone;
 }
 
-static bool is_enrolled(struct enrollments *e, pid_t process, uint64_t handle)
+static bool is_enrolled(const struct selection *s, pid_t process,
+			uint64_t handle)
 {
-	struct enrollment *n;
+	for (size_t i = 0; i < s->count; i++) {
+		struct enrollment *n = s->at[i];
 
-	LIST_FOREACH (n, near_process(e, process), process_link) {
-		if (n->record.lock.handle == handle && is_of(n, process)) {
+		if (n->record.process == process &&
+		    n->record.lock.handle == handle && is_current(n)) {
 			return true;
 		}
 	}
 	return false;
 }
 
-/* --- Whom a lock covers; the lock is held --------------------------------- */
-
-/* Add the locks with which `ancestor` covers the first process of the lineage
- * (EN1, EN2). */
-static void add_locks_of(struct enrollments *e, pid_t ancestor,
-			 const struct lineage *lineage, uint32_t uid,
-			 struct fs_caller_fence *fence)
+/* Add the locks that cover the first process of the lineage (EN1, EN2). */
+static void add_locks_of(struct enrollments *e, const struct lineage *lineage,
+			 uint32_t uid, struct fs_caller_fence *fence)
 {
-	struct enrollment *n;
+	pid_t process = lineage->processes[0];
+	struct selection s;
 
-	LIST_FOREACH (n, near_process(e, ancestor), process_link) {
-		const struct enrollment_record *record = &n->record;
+	selection_init(&s, e, lineage);
+	for (size_t i = 0; i < s.count; i++) {
+		const struct enrollment_record *record = &s.at[i]->record;
 
-		if ((record->covers_all_users || record->uid == uid ||
+		if (record->process != process &&
+		    (record->covers_all_users || record->uid == uid ||
 		     record->uid == lineage->uid) &&
 		    !fs_caller_fence_has(fence, record->lock) &&
-		    is_of(n, ancestor) &&
-		    !is_enrolled(e, lineage->processes[0],
-				 record->lock.handle)) {
+		    is_current(s.at[i]) &&
+		    !is_enrolled(&s, process, record->lock.handle)) {
 			fs_caller_fence_add(fence, record->lock);
 		}
 	}
+	selection_deinit(&s);
 }
 
 static void add_locks_of_user(struct enrollments *e, uint32_t uid,
@@ -150,6 +201,7 @@ static void add_locks_of_user(struct enrollments *e, uint32_t uid,
 {
 	const struct enrollment *n;
 
+	pthread_mutex_lock(&e->lock);
 	for (size_t i = 0; i < BUCKETS; i++) {
 		LIST_FOREACH (n, &e->by_handle[i], handle_link) {
 			if (n->record.uid == uid) {
@@ -157,32 +209,28 @@ static void add_locks_of_user(struct enrollments *e, uint32_t uid,
 			}
 		}
 	}
+	pthread_mutex_unlock(&e->lock);
 }
 
 /* Would a child of the lineage's first process have too many locks? */
-static bool is_too_deep(struct enrollments *e, const struct lineage *lineage,
-			struct fs_run_lock lock)
+static bool is_too_deep(const struct selection *s, struct fs_run_lock lock)
 {
 	struct fs_caller_fence fence = {0};
-	struct enrollment *n;
 
-	for (size_t i = 0; i < lineage->count; i++) {
-		pid_t process = lineage->processes[i];
-
-		LIST_FOREACH (n, near_process(e, process), process_link) {
-			if (is_of(n, process)) {
-				fs_caller_fence_add(&fence, n->record.lock);
-			}
+	for (size_t i = 0; i < s->count; i++) {
+		if (is_current(s->at[i])) {
+			fs_caller_fence_add(&fence, s->at[i]->record.lock);
 		}
 	}
 	return fence.count == FS_CALLER_FENCE_MAX &&
 	       !fs_caller_fence_has(&fence, lock);
 }
 
-/* --- Enrolling; the lock is held ------------------------------------------ */
+/* --- Enrolling ------------------------------------------------------------ */
 
+/* EAGAIN: `insertions` is outdated, so another thread may have enrolled the process. */
 static int enroll(struct enrollments *e, struct fs_run_lock lock, pid_t process,
-		  uint32_t uid)
+		  uint32_t uid, unsigned insertions)
 {
 	struct enrollment_record record = {.lock = lock,
 					   .identity =
@@ -190,55 +238,71 @@ static int enroll(struct enrollments *e, struct fs_run_lock lock, pid_t process,
 					   .process = process,
 					   .uid = uid};
 	struct process_status status;
-	int fd;
+	int fd = process_open(process);
+	int error = 0;
 
-	if (!holding_take(HOLDING_ENROLLMENTS, uid, 1)) {
-		return EDQUOT;
-	}
-	fd = process_open(process);
 	if (fd < 0) {
-		holding_release(HOLDING_ENROLLMENTS, uid, 1);
 		return ESRCH;
 	}
 	record.covers_all_users =
 		uid == 0 || (process_read(fd, &status) && status.may_kill_all);
-	takeover_state_put(e->state, TAKEOVER_STATE_ENROLLMENTS,
-			   &insert(e, &record, fd)->slot,
-			   bytes_of(&record, sizeof record));
-	return 0;
+	pthread_mutex_lock(&e->lock);
+	if (e->insertions[(size_t)process % BUCKETS] != insertions) {
+		error = EAGAIN;
+	} else if (!holding_take(HOLDING_ENROLLMENTS, uid, 1)) {
+		error = EDQUOT;
+	} else {
+		takeover_state_put(e->state, TAKEOVER_STATE_ENROLLMENTS,
+				   &insert(e, &record, fd)->slot,
+				   bytes_of(&record, sizeof record));
+	}
+	pthread_mutex_unlock(&e->lock);
+	if (error != 0) {
+		close(fd);
+	}
+	return error;
 }
 
-/* A cached lineage may name an earlier process with the caller's number. */
-static int admit(struct enrollments *e, struct fs_run_lock lock, pid_t thread,
-		 uint32_t uid)
+static int admit(struct enrollments *e, struct fs_run_lock lock,
+		 const struct lineage *lineage, uint32_t uid)
 {
-	struct lineage lineage;
+	pid_t process = lineage->processes[0];
+	unsigned insertions = e->insertions[(size_t)process % BUCKETS];
+	struct selection s;
+	int error = 0;
 
-	ancestry_forget(&e->ancestry);
-	if (!ancestry_find(&e->ancestry, thread, &lineage)) {
-		return ESRCH;
+	selection_init(&s, e, lineage);
+	if (!is_enrolled(&s, process, lock.handle)) {
+		error = is_too_deep(&s, lock)
+				? ELOOP
+				: enroll(e, lock, process, uid, insertions);
 	}
-	if (is_enrolled(e, lineage.processes[0], lock.handle)) {
-		return 0;
-	}
-	return is_too_deep(e, &lineage, lock)
-		       ? ELOOP
-		       : enroll(e, lock, lineage.processes[0], uid);
+	selection_deinit(&s);
+	return error;
 }
 
 /* --- The interface -------------------------------------------------------- */
 
+/* A cached lineage may name an earlier process with the caller's number. A search that is
+ * in progress can still use it, and then finds one lock too many. */
 int enrollments_add(struct enrollments *e, struct fs_run_lock lock,
 		    pid_t thread, uint32_t uid)
 {
+	struct lineage lineage;
 	int error;
 
 	if (thread == 0 || !process_all_are_visible()) {
 		return ESRCH;
 	}
 	pthread_mutex_lock(&e->lock);
-	error = admit(e, lock, thread, uid);
+	ancestry_forget(&e->ancestry);
 	pthread_mutex_unlock(&e->lock);
+	if (!ancestry_find(&e->ancestry, thread, &lineage)) {
+		return ESRCH;
+	}
+	do {
+		error = admit(e, lock, &lineage, uid);
+	} while (error == EAGAIN);
 	return error;
 }
 
@@ -287,16 +351,11 @@ void enrollments_fence(struct enrollments *e, pid_t thread, uint32_t uid,
 	if (e->count == 0 || thread == 0) {
 		return;
 	}
-	pthread_mutex_lock(&e->lock);
 	if (ancestry_find(&e->ancestry, thread, &lineage)) {
-		for (size_t i = 1; i < lineage.count; i++) {
-			add_locks_of(e, lineage.processes[i], &lineage, uid,
-				     fence);
-		}
+		add_locks_of(e, &lineage, uid, fence);
 	} else {
 		add_locks_of_user(e, uid, fence); /* EN3 */
 	}
-	pthread_mutex_unlock(&e->lock);
 }
 
 /* --- Life cycle ----------------------------------------------------------- */

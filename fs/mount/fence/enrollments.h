@@ -11,8 +11,8 @@
  *   EN4  Without enrollments, nothing is read and no lock is taken.
  *
  * The daemon owns the table, because the control socket asks too, and is served
- * before the mount is taken over. Any thread; one lock, which is held while /proc
- * is read.
+ * before the mount is taken over. Any thread; one lock, which is never held while
+ * /proc is read.
  *
  * A descriptor would miss renames and new files, and a control group needs privileges. */
 #ifndef FS_MOUNT_FENCE_ENROLLMENTS_H

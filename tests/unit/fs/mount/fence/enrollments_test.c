@@ -44,11 +44,16 @@ static void end(size_t i)
 static unsigned reads;
 static unsigned fatal_read; /* chain[victim] exits before it; 0: none */
 static size_t victim;
+static unsigned slow_read; /* meanwhile() runs during it; 0: none */
+static void (*meanwhile)(void);
 
 ssize_t pread(int fd, void *buffer, size_t size, off_t offset)
 {
 	if (++reads == fatal_read) {
 		end(victim);
+	}
+	if (reads == slow_read) {
+		meanwhile();
 	}
 	return syscall(SYS_pread64, fd, buffer, size, offset);
 }
@@ -98,7 +103,7 @@ static int set_up(void **state)
 	(void)state;
 	takeover_state = takeover_state_create();
 	table = enrollments_new(takeover_state);
-	reads = fatal_read = 0;
+	reads = fatal_read = slow_read = 0;
 	return prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
@@ -339,6 +344,46 @@ a_caller_that_exits_during_its_enrollment_holds_nothing(void **state)
 	}
 }
 
+static void enroll_too(void)
+{
+	OK(enroll(chain[0], 1));
+}
+
+static void two_threads_enroll_their_process_once(void **state)
+{
+	(void)state;
+	start_chain(1);
+	meanwhile = enroll_too;
+	for (unsigned at = 1; reads >= slow_read; at++) {
+		slow_read = reads + at;
+		OK(enroll(chain[0], 1));
+		assert_int_equal(holding_use(HOLDING_ENROLLMENTS).total, 1);
+		assert_true(enrollments_end(table, 1));
+	}
+}
+
+static void search_and_end_the_inner_run(void)
+{
+	assert_int_equal(locks_of(chain[3]), 21);
+	assert_true(enrollments_end(table, 2));
+}
+
+static void a_slow_read_holds_nobody_up(void **state)
+{
+	(void)state;
+	start_chain(4);
+	OK(enroll(chain[0], 1));
+	meanwhile = search_and_end_the_inner_run;
+	for (unsigned at = 1; reads >= slow_read; at++) {
+		uint64_t locks;
+
+		OK(enroll(chain[1], 2));
+		slow_read = reads + at;
+		locks = locks_of(chain[3]);
+		assert_true(locks == 21 || locks == 1);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -356,6 +401,8 @@ int main(void)
 		TEST(a_process_that_cannot_be_identified_stays_enrolled),
 		TEST(another_process_with_the_same_number_is_not_enrolled),
 		TEST(a_caller_that_exits_during_its_enrollment_holds_nothing),
+		TEST(two_threads_enroll_their_process_once),
+		TEST(a_slow_read_holds_nobody_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
