@@ -35,7 +35,7 @@ struct process_status {
 
 /* Return a descriptor of the thread's status file, or -1. */
 int process_open(pid_t thread);
-/* False: the thread is gone. */
+/* False: the thread is gone, or the read has failed (errno). */
 MUST_USE bool process_read(int fd, struct process_status *status);
 /* Return a number that no other process gets until the next boot. Before Linux
  * 6.9, it is the same for all. 0: it is unknown. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <sys/param.h>
 #include <sys/queue.h>
@@ -93,7 +94,6 @@ static struct enrollment *insert(struct enrollments *e,
 
 	n->record = *record;
 	n->fd = fd;
-	n->is_gone = fd < 0;
 	n->users = 1;
 	e->insertions[(size_t)record->process % BUCKETS]++;
 	LIST_INSERT_HEAD(near_process(e, record->process), n, process_link);
@@ -148,12 +148,26 @@ static void selection_deinit(struct selection *s)
 	mem_free(s->at);
 }
 
-/* Is n of the process that has its number now? */
+/* This does without /proc. Before Linux 6.9, or if an identity is unknown, another process
+ * may have taken the number unnoticed. The lock then covers too many. */
+static bool may_exist(const struct enrollment_record *record)
+{
+	uint64_t identity = process_identity(record->process);
+
+	if (identity != 0 && record->identity != 0) {
+		return identity == record->identity;
+	}
+	return kill(record->process, 0) == 0 || errno != ESRCH;
+}
+
+/* Is n of the process that has its number now? In doubt, it is (EN5). */
 static bool is_current(struct enrollment *n)
 {
 	struct process_status status;
 
-	if (!n->is_gone && !process_read(n->fd, &status)) {
+	errno = 0;
+	if (!n->is_gone && (n->fd < 0 || !process_read(n->fd, &status)) &&
+	    (errno == ESRCH || !may_exist(&n->record))) {
 		n->is_gone = true;
 	}
 	return !n->is_gone;
@@ -360,21 +374,14 @@ void enrollments_fence(struct enrollments *e, pid_t thread, uint32_t uid,
 
 /* --- Life cycle ----------------------------------------------------------- */
 
-/* Before Linux 6.9, or if an identity is unknown, another process may have taken
- * the number unnoticed. The lock then covers too many. */
 static void restore(struct enrollments *e,
 		    const struct enrollment_record *record, uint32_t slot)
 {
-	int fd = process_open(record->process);
-	uint64_t identity = process_identity(record->process);
+	struct enrollment *n = insert(e, record, process_open(record->process));
 
-	if (fd >= 0 && identity != 0 && record->identity != 0 &&
-	    identity != record->identity) {
-		close(fd);
-		fd = -1;
-	}
+	n->slot = slot;
+	n->is_gone = !may_exist(record);
 	holding_add(HOLDING_ENROLLMENTS, record->uid, 1);
-	insert(e, record, fd)->slot = slot;
 }
 
 /* No user may take the descriptors that the database needs. */

@@ -9,6 +9,8 @@
  *   EN3  If the ancestors of a caller cannot be found, all locks of its user cover
  *        it. Its changes then fail rather than escape the fence.
  *   EN4  Without enrollments, nothing is read and no lock is taken.
+ *   EN5  An enrolled process counts as gone only if the kernel says so, and not because
+ *        its file in /proc cannot be opened or read.
  *
  * The daemon owns the table, because the control socket asks too, and is served
  * before the mount is taken over. Any thread; one lock, which is never held while

@@ -44,7 +44,8 @@ static void end(size_t i)
 static unsigned reads;
 static unsigned fatal_read; /* chain[victim] exits before it; 0: none */
 static size_t victim;
-static unsigned slow_read; /* meanwhile() runs during it; 0: none */
+static unsigned failing_read; /* 0: none */
+static unsigned slow_read;    /* meanwhile() runs during it; 0: none */
 static void (*meanwhile)(void);
 
 ssize_t pread(int fd, void *buffer, size_t size, off_t offset)
@@ -54,6 +55,10 @@ ssize_t pread(int fd, void *buffer, size_t size, off_t offset)
 	}
 	if (reads == slow_read) {
 		meanwhile();
+	}
+	if (reads == failing_read) {
+		errno = ENOMEM;
+		return -1;
 	}
 	return syscall(SYS_pread64, fd, buffer, size, offset);
 }
@@ -103,7 +108,7 @@ static int set_up(void **state)
 	(void)state;
 	takeover_state = takeover_state_create();
 	table = enrollments_new(takeover_state);
-	reads = fatal_read = slow_read = 0;
+	reads = fatal_read = slow_read = failing_read = 0;
 	return prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
@@ -307,6 +312,34 @@ static void a_process_that_cannot_be_identified_stays_enrolled(void **state)
 	assert_int_equal(locks_of(chain[1]), 1);
 }
 
+static void a_process_that_cannot_be_opened_stays_enrolled(void **state)
+{
+	struct rlimit limit;
+
+	(void)state;
+	start_chain(2);
+	OK(enroll(chain[0], 1));
+	enrollments_free(table);
+	OK(getrlimit(RLIMIT_NOFILE, &limit));
+	OK(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max}));
+	table = enrollments_new(takeover_state);
+	OK(setrlimit(RLIMIT_NOFILE, &limit));
+	assert_int_equal(locks_of(chain[1]), 1);
+	assert_int_equal(locks_of(chain[0]), 0);
+	end(0);
+	assert_int_equal(locks_of(chain[1]), 0);
+}
+
+static void a_process_that_cannot_be_read_stays_enrolled(void **state)
+{
+	(void)state;
+	start_chain(2);
+	OK(enroll(chain[0], 1));
+	assert_int_equal(locks_of(chain[1]), 1);
+	failing_read = reads + 2; /* the first is of the caller */
+	assert_int_equal(locks_of(chain[1]), 1);
+}
+
 static void another_process_with_the_same_number_is_not_enrolled(void **state)
 {
 	uint32_t slot = 0;
@@ -399,6 +432,8 @@ int main(void)
 		TEST(a_daemon_with_few_descriptors_takes_fewer),
 		TEST(the_next_daemon_has_the_enrollments_that_have_not_ended),
 		TEST(a_process_that_cannot_be_identified_stays_enrolled),
+		TEST(a_process_that_cannot_be_opened_stays_enrolled),
+		TEST(a_process_that_cannot_be_read_stays_enrolled),
 		TEST(another_process_with_the_same_number_is_not_enrolled),
 		TEST(a_caller_that_exits_during_its_enrollment_holds_nothing),
 		TEST(two_threads_enroll_their_process_once),
