@@ -263,6 +263,7 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 
 	attr_cache_on_notification(d->attrs, is_known ? &note : NULL);
 	dentry_cache_on_notification(d->names, index, is_known ? &note : NULL);
+	dentry_cache_look(d->names);
 }
 
 static void daemon_main(void *context)

@@ -2,6 +2,7 @@
 #include "fs/mount/cache/dentry_cache.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
@@ -44,6 +45,7 @@ struct grant {
 	/* The caller's progress when it was first examined; UINT64_MAX: not
 	 * yet. */
 	uint64_t progress;
+	bool wants_look; /* by dentry_cache_look() */
 	LIST_ENTRY(grant) link;
 };
 
@@ -54,6 +56,7 @@ struct dentry_cache {
 	uint64_t paused_until_ms;
 	uint64_t inherited_until_ms; /* NC6 */
 	uint64_t last_grant;
+	atomic_bool wants_looks; /* some grant does */
 	LIST_HEAD(, name) stale;
 	struct name names[SLOTS / WAYS][WAYS];
 	struct grant grants[CALLERS]; /* by caller */
@@ -92,25 +95,58 @@ static void count_from(struct grant *g, uint64_t ran_ms)
 	g->name = NULL;
 }
 
-/* Return whether the slot is free now. */
-static bool look_at_caller(const struct dentry_cache *c, struct grant *g)
+/* A look can be put off, because the name stays cached for now whatever it finds. */
+static void want_look(struct dentry_cache *c, struct grant *g)
 {
-	uint64_t progress;
-
 	if (g->name == NULL || !g->is_sent) {
-		return g->name == NULL;
+		return;
 	}
 	if (clock_ms() >= g->sent_ms + NAME_RUN_MS) {
 		count_from(g, g->sent_ms + NAME_RUN_MS);
-		return true;
+	} else {
+		g->wants_look = true;
+		c->wants_looks = true;
 	}
-	progress = c->progress(g->caller);
+}
+
+static void look_at_caller(struct dentry_cache *c, struct grant *g)
+{
+	uint64_t number = g->number;
+	pid_t caller = g->caller;
+	uint64_t progress;
+
+	g->wants_look = false;
+	pthread_mutex_unlock(&c->lock);
+	progress = c->progress(caller);
+	pthread_mutex_lock(&c->lock);
+	if (g->name == NULL || g->number != number) {
+		return;
+	}
 	if (progress < g->progress) {
 		g->progress = progress;
 	} else if (progress == UINT64_MAX || progress - g->progress > 1) {
 		count_from(g, clock_ms());
 	}
-	return g->name == NULL;
+}
+
+bool dentry_cache_wants_look(const struct dentry_cache *c)
+{
+	return c->wants_looks;
+}
+
+void dentry_cache_look(struct dentry_cache *c)
+{
+	if (!c->wants_looks) {
+		return;
+	}
+	pthread_mutex_lock(&c->lock);
+	c->wants_looks = false;
+	for (size_t i = 0; i < CALLERS; i++) {
+		if (c->grants[i].name != NULL && c->grants[i].wants_look) {
+			look_at_caller(c, &c->grants[i]);
+		}
+	}
+	pthread_mutex_unlock(&c->lock);
 }
 
 /* A caller that asks again has run. */
@@ -125,13 +161,13 @@ static void notice_caller(struct dentry_cache *c, pid_t caller)
 	}
 }
 
-static bool may_be_cached(const struct dentry_cache *c, struct name *n)
+static bool may_be_cached(struct dentry_cache *c, struct name *n)
 {
 	struct grant *next;
 
 	for (struct grant *g = LIST_FIRST(&n->grants); g != NULL; g = next) {
 		next = LIST_NEXT(g, link);
-		(void)look_at_caller(c, g);
+		want_look(c, g);
 	}
 	return !LIST_EMPTY(&n->grants) || clock_ms() < n->until_ms;
 }
@@ -223,6 +259,18 @@ static uint32_t timeout_of(const struct dentry_cache *c, const struct name *n)
 			     NAME_DIRECTORY_MS);
 }
 
+/* Another caller may have the slot. The lock is released for a look at that one. */
+static void try_to_free_slot(struct dentry_cache *c, pid_t caller)
+{
+	struct grant *g = grant_of(c, caller);
+
+	notice_caller(c, caller);
+	want_look(c, g);
+	if (g->name != NULL && g->wants_look) {
+		look_at_caller(c, g);
+	}
+}
+
 /* The caller's slot is free. */
 static uint32_t grant_timeout(struct dentry_cache *c, struct name *n,
 			      struct dentry_reply *r)
@@ -252,16 +300,17 @@ uint32_t dentry_cache_timeout(struct dentry_cache *c, struct dentry_reply *r)
 		(void)count_use(c, r->dir, false);
 	}
 	if (r->caller > 0) {
-		notice_caller(c, r->caller);
+		try_to_free_slot(c, r->caller);
 		n = count_use(c, r->cache_key, r->is_directory);
 	}
 	/* kv_read_lease() shows that the notification of any newer change is
 	 * yet to come. */
 	if (n != NULL && kv_read_lease(c->kv, &cache_keys, r->since) != 0 &&
-	    look_at_caller(c, grant_of(c, r->caller))) {
+	    grant_of(c, r->caller)->name == NULL) {
 		timeout_ms = grant_timeout(c, n, r);
 	}
 	pthread_mutex_unlock(&c->lock);
+	dentry_cache_look(c);
 	return timeout_ms;
 }
 
@@ -362,5 +411,6 @@ bool dentry_cache_is_closed(struct dentry_cache *c, const struct fs_attr *attr)
 		}
 	}
 	pthread_mutex_unlock(&c->lock);
+	dentry_cache_look(c);
 	return is_closed;
 }

@@ -100,5 +100,9 @@ bool dentry_cache_rights_change(struct dentry_cache *c, uint64_t dir,
  * changed. */
 void dentry_cache_on_notification(struct dentry_cache *c, uint64_t index,
 				  const struct fs_notification *notification);
+/* The last two functions run under mutexes, so they do not call name_progress. If a look is
+ * wanted afterwards, take it soon and without a mutex, so that the timeouts begin (NC2). */
+bool dentry_cache_wants_look(const struct dentry_cache *c);
+void dentry_cache_look(struct dentry_cache *c);
 
 #endif

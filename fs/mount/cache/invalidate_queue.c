@@ -57,8 +57,50 @@ static void drop_run(struct invalidate_queue *q, struct drop *d)
 	resume_all(&waiters, 0);
 }
 
+static void list_callers(const struct drop_queue *drops, struct buffer *callers)
+{
+	const struct drop_waiter *w;
+	const struct drop *d;
+
+	STAILQ_FOREACH (d, drops, link) {
+		STAILQ_FOREACH (w, &d->waiters, link) {
+			buffer_append(callers, &w->caller, sizeof w->caller);
+		}
+	}
+}
+
+/* Append the callers of waiters that are killed. The lock is released meanwhile. */
+static void find_killed(struct invalidate_queue *q, struct buffer *killed)
+{
+	struct buffer callers = {0};
+	pid_t caller;
+
+	list_callers(&q->running, &callers);
+	list_callers(&q->drops, &callers);
+	pthread_mutex_unlock(&q->lock);
+	for (size_t pos = 0; pos < callers.size; pos += sizeof caller) {
+		memcpy(&caller, callers.data + pos, sizeof caller);
+		if (caller_is_killed(caller)) {
+			buffer_append(killed, &caller, sizeof caller);
+		}
+	}
+	buffer_deinit(&callers);
+	pthread_mutex_lock(&q->lock);
+}
+
+static bool has_caller(const struct buffer *callers, pid_t caller)
+{
+	for (size_t pos = 0; pos < callers->size; pos += sizeof caller) {
+		if (memcmp(callers->data + pos, &caller, sizeof caller) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Return whether any waiter is left. The lock is held. */
-static bool take_killed(struct drop_queue *drops, struct waiter_queue *killed)
+static bool take_killed(struct drop_queue *drops, const struct buffer *callers,
+			struct waiter_queue *killed)
 {
 	struct drop_waiter *w, *next;
 	bool has_waiters = false;
@@ -67,7 +109,7 @@ static bool take_killed(struct drop_queue *drops, struct waiter_queue *killed)
 	STAILQ_FOREACH (d, drops, link) {
 		for (w = STAILQ_FIRST(&d->waiters); w != NULL; w = next) {
 			next = STAILQ_NEXT(w, link);
-			if (caller_is_killed(w->caller) ||
+			if (has_caller(callers, w->caller) ||
 			    (w->gives_up != NULL && w->gives_up(w))) {
 				STAILQ_REMOVE(&d->waiters, w, drop_waiter,
 					      link);
@@ -91,8 +133,12 @@ static void kills_run(struct work *work)
 	pthread_mutex_lock(&q->lock);
 	goes_on = !q->stopping;
 	if (goes_on && clock_ms() >= q->kills_ms) {
-		goes_on = take_killed(&q->running, &killed);
-		goes_on = take_killed(&q->drops, &killed) || goes_on;
+		struct buffer callers = {0};
+
+		find_killed(q, &callers);
+		goes_on = take_killed(&q->running, &callers, &killed);
+		goes_on = take_killed(&q->drops, &callers, &killed) || goes_on;
+		buffer_deinit(&callers);
 		q->kills_ms = clock_ms() + KILLS_MS;
 	}
 	q->kills_ms = goes_on ? q->kills_ms : 0;

@@ -94,7 +94,8 @@ static bool is_plain_write(const struct wal_transaction *t, struct request *r)
 }
 
 /* Make the handle of r the writer of t, if r can begin a frame. */
-static void adopt(struct wal_transaction *t, struct request *r)
+static void adopt(struct wal_transaction *t, struct request *r,
+		  const struct fs_origin *origin)
 {
 	struct kv_view *view = kv_view_open(r->mount->kv);
 	struct buffer header = {0};
@@ -108,7 +109,7 @@ static void adopt(struct wal_transaction *t, struct request *r)
 		t->process = r->fi.lock_owner;
 		t->op.offset = r->offset;
 		t->op.flags = r->op.flags;
-		t->op.origin = request_origin(r);
+		t->op.origin = *origin;
 		t->op.caller_fence = *caller_fence_of(r);
 		r->handle->has_written = true;
 	}
@@ -126,7 +127,8 @@ static void carry(struct wal_transaction *t, struct request *r)
 	r->op.data = buffer_bytes(&t->bytes);
 }
 
-static bool keep(struct wal_transaction *t, struct request *r)
+static bool keep(struct wal_transaction *t, struct request *r,
+		 const struct fs_origin *origin)
 {
 	struct wal_cursor next;
 
@@ -134,7 +136,7 @@ static bool keep(struct wal_transaction *t, struct request *r)
 		return false;
 	}
 	if (t->handle == 0) {
-		adopt(t, r);
+		adopt(t, r, origin);
 	}
 	next = t->cursor;
 	if (!is_writer(t, r) ||
@@ -158,6 +160,7 @@ bool wal_frames_keep(struct request *r)
 {
 	struct mount *m = r->mount;
 	struct wal_transaction *t;
+	struct fs_origin origin = {0};
 	bool is_kept;
 
 	if (m->wal->count == 0 || fences_stop(r, FENCES_OF_LOCKS)) {
@@ -165,7 +168,16 @@ bool wal_frames_keep(struct request *r)
 	}
 	pthread_mutex_lock(&m->wal->lock);
 	t = find(m, r->ino);
-	is_kept = t != NULL && !t->is_in_flight && t->error == 0 && keep(t, r);
+	if (t != NULL && t->handle == 0 && !r->fi.writepage) {
+		/* Read from /proc what adopt() needs. */
+		pthread_mutex_unlock(&m->wal->lock);
+		origin = request_origin(r);
+		(void)caller_fence_of(r);
+		pthread_mutex_lock(&m->wal->lock);
+		t = find(m, r->ino);
+	}
+	is_kept = t != NULL && !t->is_in_flight && t->error == 0 &&
+		  keep(t, r, &origin);
 	pthread_mutex_unlock(&m->wal->lock);
 	return is_kept;
 }

@@ -48,11 +48,17 @@ static void *inquire(void *context)
 	return NULL;
 }
 
-/* Time alone ends no wait, because a busy machine must not change the answer. */
+/* Time alone ends no wait, because a busy machine must not change the answer. The lock is
+ * released meanwhile. */
 static bool is_stuck(const struct inquiry *q)
 {
-	return !q->has_one_left && q->asker != 0 &&
-	       caller_is_blocked(q->asker) && caller_is_blocked(q->pid);
+	bool is;
+
+	pthread_mutex_unlock(&lock);
+	is = q->asker != 0 && caller_is_blocked(q->asker) &&
+	     caller_is_blocked(q->pid);
+	pthread_mutex_lock(&lock);
+	return is;
 }
 
 static bool await(struct inquiry *q)
@@ -62,7 +68,7 @@ static bool await(struct inquiry *q)
 	pthread_mutex_lock(&lock);
 	for (int looks = 0; !q->has_one_left && looks < BLOCKED_LOOKS;) {
 		wait_at_most(&q->answered, &lock, LOOK_MS);
-		looks += is_stuck(q);
+		looks += !q->has_one_left && is_stuck(q);
 	}
 	answer = q->answer;
 	leave(q);

@@ -30,7 +30,9 @@ void fences_note_opener(struct mount *m, struct handle *handle)
 	}
 }
 
-pid_t fences_process_of(const struct request *r)
+/* Return the process of r. If its thread has exited, as that of an asynchronous
+ * write may, this is the process of its handle. */
+static pid_t process_of(const struct request *r)
 {
 	pid_t caller = fuse_req_ctx(r->req)->pid;
 
@@ -83,7 +85,7 @@ static bool is_of_heir(const struct request *r)
 		return false;
 	}
 	if (relatives_is_gone(q.thread)) {
-		q.thread = fences_process_of(r);
+		q.thread = process_of(r);
 	}
 	q.opening_ino = r->opcode == FUSE_SETATTR ? r->ino : 0;
 	return lock_heirs_include(&q);
@@ -106,8 +108,7 @@ static bool stops_call(const struct request *r)
 	return locker_has_losses(m->locker) &&
 	       (has_handle_lost(m, r->handle, r->arrived_ms) ||
 		has_handle_lost(m, r->source, r->arrived_ms) ||
-		locker_process_has_lost(m->locker,
-					(uint32_t)fences_process_of(r),
+		locker_process_has_lost(m->locker, (uint32_t)process_of(r),
 					r->arrived_ms) ||
 		is_of_heir(r));
 }

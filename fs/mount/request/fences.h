@@ -60,9 +60,6 @@ void fences_on_lost(void *context, uint32_t process, uint64_t handle);
 void fences_on_overtaken(void *context, uint32_t process);
 /* Set handle->process to its opener, unless it is set. */
 void fences_note_opener(struct mount *m, struct handle *handle);
-/* Return the process of r. If its thread has exited, as that of an asynchronous
- * write may, this is the process of its handle. */
-pid_t fences_process_of(const struct request *r);
 struct heir_query fences_heir_query(struct mount *m, pid_t thread);
 
 #endif

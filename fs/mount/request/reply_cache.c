@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/kernel/caller.h"
@@ -26,6 +27,36 @@ static bool revoke_attr(void *context, uint64_t ino)
 	return rc == 0 || is_disconnected(m);
 }
 
+struct look {
+	struct work work;
+	struct mount *mount;
+};
+
+static void look_run(struct work *work)
+{
+	struct look *look = CONTAINER_OF(work, struct look, work);
+
+	dentry_cache_look(look->mount->names);
+	mount_done(&look->mount->common);
+	mem_free(look);
+}
+
+/* The applier must not wait for /proc. Notifications outlast the workers, but those stop only
+ * once the mount is stopping and not busy. */
+static void submit_look(struct mount *m)
+{
+	struct look *look;
+
+	mount_busy(&m->common);
+	if (m->common.stopping) {
+		mount_done(&m->common);
+		return;
+	}
+	look = mem_alloc(sizeof *look);
+	*look = (struct look){.work.run = look_run, .mount = m};
+	workers_submit(&m->common.workers, &look->work);
+}
+
 static void on_notification(void *context, uint64_t index, struct bytes encoded)
 {
 	struct mount *m = context;
@@ -35,6 +66,9 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 	attr_cache_on_notification(m->attrs, is_known ? &notification : NULL);
 	dentry_cache_on_notification(m->names, index,
 				     is_known ? &notification : NULL);
+	if (dentry_cache_wants_look(m->names)) {
+		submit_look(m);
+	}
 }
 
 void reply_cache_start(struct mount *m)

@@ -103,6 +103,9 @@ static void change(const char *text)
 					       .name = bytes_of_text(text)};
 
 	dentry_cache_on_notification(cache, CHANGE, &notification);
+	if (dentry_cache_wants_look(cache)) {
+		dentry_cache_look(cache);
+	}
 }
 
 static bool is_closed(uint64_t dir, uint64_t version)

@@ -92,6 +92,12 @@ void loss_report_add(enum loss_kind kind, uint64_t ino, int32_t pid)
 	loss_count++;
 }
 
+void workers_submit(struct workers *w, struct work *work)
+{
+	(void)w;
+	work->run(work);
+}
+
 void workers_submit_later(struct workers *w, struct work *work)
 {
 	(void)w;
