@@ -97,7 +97,8 @@ struct inotify {
 	/* When the last request came that was not the injector's. */
 	_Atomic uint64_t used_ms;
 
-	/* Held while a request of the injector is served. */
+	/* Held while a request of the injector is served, which may search /proc for mounts.
+	 * No request of another program needs it. */
 	pthread_mutex_t script_lock;
 	struct script script;
 	struct mount_search_cache mounts;
