@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* fields.h - compares a struct before and after a takeover, field by field.
  *
- * Include it after cmocka.h. */
+ * Include it after the header of cmocka. */
 #ifndef TESTS_LIB_FIELDS_H
 #define TESTS_LIB_FIELDS_H
 

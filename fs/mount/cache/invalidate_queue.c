@@ -327,7 +327,12 @@ static void add_files(struct invalidate_queue *q, bool only_writable)
 
 	pthread_mutex_lock(&q->lock);
 	for (size_t i = 0; i < count && !q->stopping; i++) {
-		drop_add(q, &q->drops, inos[i])->missed_index = 1;
+		uint64_t fills;
+		bool has_pages = handles_dropping(q->invalidator->handles,
+						  inos[i], &fills);
+
+		drop_add(q, &q->drops, inos[i])->missed_index =
+			has_pages ? 1 : 0;
 	}
 	pthread_mutex_unlock(&q->lock);
 	mem_free(inos);

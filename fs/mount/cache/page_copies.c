@@ -13,7 +13,7 @@
 enum { BYPASSES_MAX = 1024 };
 
 struct bypass {
-	uint64_t offset, end;
+	uint64_t request, offset, end;
 };
 
 struct page {
@@ -311,8 +311,8 @@ void page_copies_inherit(struct page_copies *c, uint64_t ino)
 	pthread_mutex_unlock(&c->lock);
 }
 
-void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t offset,
-			uint64_t size)
+void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t request,
+			uint64_t offset, uint64_t size)
 {
 	struct file *f;
 
@@ -323,7 +323,22 @@ void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t offset,
 			mem_grow(f->bypasses, &f->bypass_capacity,
 				 f->bypass_count + 1, sizeof f->bypasses[0]);
 		f->bypasses[f->bypass_count++] =
-			(struct bypass){offset, offset + size};
+			(struct bypass){request, offset, offset + size};
+	}
+	pthread_mutex_unlock(&c->lock);
+}
+
+void page_copies_cancel_bypass(struct page_copies *c, uint64_t ino,
+			       uint64_t request)
+{
+	struct file *f;
+
+	pthread_mutex_lock(&c->lock);
+	f = find(c, ino);
+	for (size_t i = f != NULL ? f->bypass_count : 0; i-- > 0;) {
+		if (f->bypasses[i].request == request) {
+			f->bypasses[i] = f->bypasses[--f->bypass_count];
+		}
 	}
 	pthread_mutex_unlock(&c->lock);
 }

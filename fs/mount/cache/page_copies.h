@@ -68,8 +68,11 @@ void page_copies_dropped(struct page_copies *c, uint64_t ino, uint64_t index);
 /* The kernel's pages of the file are from the last daemon, until they are dropped. */
 void page_copies_inherit(struct page_copies *c, uint64_t ino);
 /* An unanswered request changes these bytes, and bypasses the pages (PC5). */
-void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t offset,
-			uint64_t size);
+void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t request,
+			uint64_t offset, uint64_t size);
+/* That request fails, and waits for no drop. Its program may store into those bytes next. */
+void page_copies_cancel_bypass(struct page_copies *c, uint64_t ino,
+			       uint64_t request);
 /* Apply the condition of PC2 to all pages that the kernel has of a file. PC1 still
  * holds for them, because they may lack a write of this mount. */
 void page_copies_doubt(struct page_copies *c, uint64_t ino);

@@ -46,6 +46,7 @@ uint64_t handles_filling(struct handles *h, uint64_t ino, uint64_t now_ms)
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
 	if (inode != NULL) {
+		h->filled_count += inode->filled == 0;
 		inode->filled = ++h->fills;
 		dropped_ms = inode->dropped_ms;
 	}

@@ -215,7 +215,7 @@ bool locker_fences_processes(struct locker *l, uint64_t ino);
 /* May the process have a record lock on this file? */
 bool locker_process_has_record_lock(struct locker *l, uint32_t pid,
 				    uint64_t ino);
-/* Has the handle a lock, or is it asking for one? If so, set the process that has taken it, or 0. */
+/* Has the handle a lock, or is it asking for one? *pid: who has taken it, or 0. */
 bool locker_uses_handle(struct locker *l, uint64_t ino, uint64_t handle,
 			uint32_t *pid);
 

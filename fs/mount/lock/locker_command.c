@@ -111,9 +111,16 @@ void command_withdraw_first(struct lock_file *f, const struct lock_command *c)
 	TAILQ_INSERT_HEAD(&f->queue, first, link);
 }
 
+/* A downgrade gives its owner nothing new, and no withdrawal could undo it. It can be recognized
+ * only for flock(2) and for the lock of an SQLite database. */
 static bool is_delayed(const struct lock_command *c)
 {
-	return c->call->delays_grant != NULL && c->call->delays_grant(c->call);
+	bool is_downgrade = c->lock.type == FS_SHARED &&
+			    c->holder->fence != 0 &&
+			    (c->holder->is_flock || c->call->fences_process);
+
+	return !is_downgrade && c->call->delays_grant != NULL &&
+	       c->call->delays_grant(c->call);
 }
 
 static void grant(struct lock_file *f, struct lock_command *c)

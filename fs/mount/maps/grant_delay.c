@@ -71,6 +71,9 @@ bool grant_delay_is_needed(struct locker_call *call)
 	struct mount *m = r->mount;
 	bool is_first = call->granted_ms == 0;
 
+	if (m->handles.filled_count == 0) {
+		return false; /* the kernel has no pages */
+	}
 	if (is_first) {
 		call->granted_ms = clock_ms();
 		call->granted_index = kv_newest_index(m->kv);

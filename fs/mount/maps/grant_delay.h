@@ -9,7 +9,8 @@
  *        lack an earlier change by others. Later changes do not prolong the wait. A write
  *        through this mount waits for its own drop.
  *   GD2  A drop may wait for a write-back, and that for a reclaim. So reclaims, unlocks and
- *        local locks never wait, and a delayed grant delays no other call.
+ *        local locks never wait. Neither do the downgrades of flock(2) and SQLite, and a
+ *        delayed grant delays no other call.
  *   GD3  A user can make drops slow with many dirty pages. So a grant waits at most
  *        GRANT_DELAY_STRANGER_MS for a file that only other ordinary users have opened.
  *

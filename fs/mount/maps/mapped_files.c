@@ -38,18 +38,18 @@ void mapped_files_on_request(struct mount *m, struct bytes request)
 	struct fuse_write_in in;
 
 	if (kernel_request_is_direct_write(request, &in) && m->maps_direct_io) {
-		page_copies_bypass(m->copies, header.nodeid, in.offset,
-				   in.size);
+		page_copies_bypass(m->copies, header.nodeid, header.unique,
+				   in.offset, in.size);
 	} else if (header.opcode == FUSE_FALLOCATE &&
 		   kernel_request_arguments(request, &hole, sizeof hole) &&
 		   (hole.mode &
 		    (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE))) {
-		page_copies_bypass(m->copies, header.nodeid, hole.offset,
-				   hole.length);
+		page_copies_bypass(m->copies, header.nodeid, header.unique,
+				   hole.offset, hole.length);
 	} else if (header.opcode == FUSE_COPY_FILE_RANGE &&
 		   kernel_request_arguments(request, &copy, sizeof copy)) {
-		page_copies_bypass(m->copies, copy.nodeid_out, copy.off_out,
-				   copy.len);
+		page_copies_bypass(m->copies, copy.nodeid_out, header.unique,
+				   copy.off_out, copy.len);
 	}
 }
 

@@ -50,7 +50,7 @@ enum fences {
 	FENCES_OF_RUNS,
 };
 
-/* Is the change of r fenced, as far as this node knows? On a soft mount, r->op.fence must be set. */
+/* Is the change of r fenced, as far as this node knows? A soft mount needs r->op.fence. */
 bool fences_stop(struct request *r, enum fences kinds);
 /* The same for a deferred truncation on a hard mount, whose caller is no longer there. */
 bool fences_stop_truncation(struct mount *m, const struct handle *handle);

@@ -178,10 +178,12 @@ static void an_inherited_page_omits_an_unanswered_write(void **state)
 {
 	(void)state;
 	page_copies_inherit(c, INO);
-	page_copies_bypass(c, INO, PAGE_BYTES - 2, 5);
+	page_copies_bypass(c, INO, 1, 100, 7);
+	page_copies_bypass(c, INO, 2, PAGE_BYTES - 2, 5);
+	page_copies_cancel_bypass(c, INO, 1);
 	page_copies_changed(c, INO, 11, true);
 	page_copies_dropped(c, INO, 11);
-	page_copies_bypass(c, INO, 0, 8);
+	page_copies_bypass(c, INO, 3, 0, 8);
 
 	assert_int_equal(compare(2).version, 11);
 	assert_int_equal(data.size, 2 * (MASK_BYTES + PAGE_BYTES) - 5);

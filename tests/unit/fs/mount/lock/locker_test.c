@@ -101,6 +101,16 @@ static void a_signal_takes_a_delayed_grant_back_after_a_second(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
+static void the_downgrade_of_a_database_is_not_delayed(void **state)
+{
+	(void)state;
+	GIVEN_A_HOLDS();
+	set(&a, FS_SHARED, false);
+	a.call.delays_grant = delays_for_ever;
+	commit();
+	assert_int_equal(a.answer, 0);
+}
+
 static void a_delayed_grant_is_not_reported_once_it_is_lost(void **state)
 {
 	(void)state;
@@ -473,6 +483,7 @@ int main(void)
 		TEST(a_grant_that_races_a_signal_is_given_back),
 		TEST(a_signal_ends_a_wait_without_a_quorum),
 		TEST(a_signal_takes_a_delayed_grant_back_after_a_second),
+		TEST(the_downgrade_of_a_database_is_not_delayed),
 		TEST(a_delayed_grant_is_not_reported_once_it_is_lost),
 		TEST(a_downgrade_that_may_still_land_does_not_get_eintr),
 		TEST(a_refused_flock_upgrade_unlocks_even_in_an_outage),
