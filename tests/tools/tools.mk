@@ -13,7 +13,7 @@ $(BUILD)/tests/posix/semantics: $(call objects,$(wildcard tests/posix/semantics_
 # place of what those define.
 VARIANT = $(BUILD)/tests/tools/raftfs
 VARIANTS = $(VARIANT)-nosync $(VARIANT)-nodirectsync $(VARIANT)-nodbsync $(VARIANT)-fake-kv \
-	$(VARIANT)-stopping
+	$(VARIANT)-stopping $(VARIANT)-dying
 # Its own syncs do nothing, to show that the test of power cuts would notice.
 $(VARIANT)-nosync: $(call objects,tests/tools/nosync.c)
 $(VARIANT)-nosync: private LDFLAGS += -Xlinker --wrap=fdatasync -Xlinker --wrap=fsync
@@ -26,6 +26,11 @@ $(VARIANT)-nodbsync: private LDFLAGS += -Xlinker --allow-multiple-definition
 # It can stop between a truncation and its reply.
 $(VARIANT)-stopping: $(call objects,tests/tools/stopping.c)
 $(VARIANT)-stopping: private LDFLAGS += -Xlinker --wrap=fuse_reply_attr
+# It can kill itself after any step that outlives it.
+DYING_WRAPS = kv_open proposals_take proposals_applied session_store syscall \
+	$(addprefix takeover_state_,add put put_if_room put_content remove)
+$(VARIANT)-dying: $(call objects,tests/tools/dying.c)
+$(VARIANT)-dying: private LDFLAGS += $(DYING_WRAPS:%=-Xlinker --wrap=%)
 # It runs over a map without Raft, whose quorum is a file.
 $(VARIANT)-fake-kv: $(call objects,$(wildcard tests/lib/fakes/fake_kv*.c tests/lib/fakes/mem*.c))
 $(VARIANTS): $(call objects,fs/daemon/raftfs.c) $(DAEMON)

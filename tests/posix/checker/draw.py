@@ -9,7 +9,7 @@ from dataclasses import replace
 from random import Random
 from typing import Callable
 
-from plan import CLOCK_STEPS, DATABASES, FILES, NODES, Plan, Program, Step
+from plan import CLOCK_STEPS, DATABASES, DEATHS, FILES, NODES, Plan, Program, Step
 
 PROGRAMS = 32
 CELLS = 4  # offsets and sizes stay below, except by appending
@@ -60,7 +60,20 @@ def draw_faults(random: Random, seed: int, victim: int) -> list[Step]:
     add("settle")
     if random.random() < 0.2:
         add(random.choice(("write-back", "evict")), victim)
+    if seed % 3 == 0:
+        faults = with_deaths(Random(f"deaths {seed}"), faults, victim)
     return with_clock_steps(Random(f"clocks {seed}"), faults) if seed % 11 < 4 else faults
+
+
+def with_deaths(random: Random, faults: list[Step], victim: int) -> list[Step]:
+    """Daemons die before the first trouble, in it, or while they recover from it."""
+    for _ in range(random.randint(1, 2)):
+        end = next(i for i, fault in enumerate(faults) if fault.words[0] in ("heal", "settle"))
+        steps = [random.randint(1, random.choice((30, 100, 400)))
+                 for _ in range(random.choice((1, 2, 3)))]
+        words = random.choice(DEATHS), random.choice((victim, victim, "leader")), *steps
+        faults.insert(random.randint(0, end), Step(0, "", tuple(map(str, words))))
+    return [replace(fault, phase=phase) for phase, fault in enumerate(faults)]
 
 
 def with_clock_steps(random: Random, faults: list[Step]) -> list[Step]:

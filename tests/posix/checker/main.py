@@ -40,6 +40,7 @@ class Session:
         outcome = play(plan)
         title = f"{name}, after {self.seconds():.0f} s"
         self.counts.update(f"fault: {text.split()[0]}" for _, text in outcome.faults)
+        self.counts.update(f"died after: {step}" for step in outcome.deaths)
         self.counts.update({"runs": 1, "programs": len(outcome.histories),
                             "snapshots installed": outcome.snapshots})
         for history in outcome.histories[:1]:

@@ -4,17 +4,23 @@
 An episode begins with a fault, and ends when all nodes have been seen to work again. The logs
 say which nodes lost their session or their leader. If they say so outside of all episodes, as on
 an overloaded machine, the whole time between two episodes becomes one.
+
+After the fault "die-at 1 40", the daemon of n1 kills itself at its 40th step (tests/tools/dying.c),
+while the plan goes on. With "die-at 1 40 7", the next daemon dies too, at its 7th step.
+"die-in-recovery" begins to count when the faults are healed. The count ends with the episode, or
+at another fault of that daemon. In place of a node, a fault can name the "leader".
 """
 import asyncio
 import os
 import re
 import subprocess
 import time
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
 from history import NEVER, Episode
-from plan import CLOCK_STEPS, NODES, Plan
+from plan import CLOCK_STEPS, DEATHS, NODES, Plan
 
 SLOW = int(os.environ.get("SLOW", "1"))
 SESSION_SECONDS = 2
@@ -23,11 +29,30 @@ LOGGED = {"lapse": "session counts as ended|session ended|session of the last da
           "old": "no leader with a quorum answers",
           "outage": "leader=none reason=(?!higher term|leadership transfer)"}
 CRASH = r".*(raftfs: bug:|Sanitizer|runtime error:|has died.*signal=(?!9\b)).*"
-NEED_DAEMON = ("freeze", "stop", "kill", "crash", "restart", "upgrade", "transfer")
+NEED_DAEMON = ("freeze", "stop", "kill", "crash", "restart", "upgrade", "transfer", "die-at")
 
 
 class Broken(Exception):
     """The nodes cannot go on."""
+
+
+class Countdown:
+    """The steps that the daemons of one node have left."""
+
+    def __init__(self, path: Path, steps: tuple[int, ...], earlier_deaths: int) -> None:
+        self.path, self.deaths = path, earlier_deaths + len(steps)
+        os.mkfifo(path)
+        self.fd = os.open(path, os.O_RDWR | os.O_NONBLOCK)
+        self.size = os.write(self.fd, b"".join(b"x".rjust(count) for count in steps))
+        assert self.size == sum(steps)
+
+    def stop(self) -> int:
+        """Return how many daemons of the node have died in all, or are about to."""
+        with suppress(BlockingIOError):
+            self.deaths -= os.read(self.fd, self.size).count(b"x")
+        self.path.unlink()
+        os.close(self.fd)
+        return self.deaths
 
 
 class Nodes:
@@ -36,8 +61,10 @@ class Nodes:
             "--reads", plan.reads, "--session-timeout", str(SESSION_SECONDS),
             "--timeout", str(TIMEOUT_SECONDS)]
         steps_clocks = any(fault.words[0] in CLOCK_STEPS for fault in plan.faults)
+        dies = any(fault.words[0] in DEATHS for fault in plan.faults)
         self.shell = subprocess.Popen([str(Path(__file__).with_name("nodes.sh")), *options],
-                                      env={**os.environ, "STEPS_CLOCKS": "1" * steps_clocks},
+                                      env={**os.environ, "STEPS_CLOCKS": "1" * steps_clocks,
+                                           "DIES_AT_STEPS": "1" * dies},
                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self.output = asyncio.StreamReader()
         self.directory = Path()
@@ -47,6 +74,8 @@ class Nodes:
         self.health: dict[int, str] = dict.fromkeys(NODES, "")
         self.faults: list[tuple[float, str]] = []
         self.snapshots = 0
+        self.countdowns: dict[int, Countdown] = {}
+        self.recovery_steps: dict[int, tuple[int, ...]] = {}
 
     async def open(self, directories: list[str]) -> None:
         await asyncio.get_running_loop().connect_read_pipe(
@@ -95,17 +124,29 @@ class Nodes:
             self.episodes.append(Episode(time.monotonic()))
         self.episodes[-1].facts |= {(fact, node) for fact in facts}
 
-    async def inflict(self, kind: str, word: str = "0") -> None:
-        node = int(word)
+    async def leader(self) -> int:
+        """If there is none, any node serves."""
+        for node in self.reachable():
+            if match := re.match(r"n(\d)", await self.run("ctl_status_of", node, "leader")):
+                return int(match[1])
+        return NODES[0]
+
+    async def stop_countdown(self, node: int) -> None:
+        if countdown := self.countdowns.pop(node, None):
+            await self.run("survives_deaths", node, countdown.stop())
+
+    async def inflict(self, kind: str, word: str = "0", *steps: str) -> None:
+        node = await self.leader() if word == "leader" else int(word)
         if (kind, node) in self.active or (kind in NEED_DAEMON and not self.has_daemon(node)):
             return
         if kind in NEED_DAEMON:
+            await self.stop_countdown(node)
             await self.ask_health(node)
-        self.faults.append((time.monotonic(), f"{kind} n{node}" if node else kind))
+        self.faults.append((time.monotonic(), " ".join([kind, f"n{node}", *steps]) if node else kind))
         if kind in CLOCK_STEPS:
             await self.run("set_wall_clock", node, CLOCK_STEPS[kind])
         else:
-            await getattr(self, kind.replace("-", "_"))(*[node] * bool(node))
+            await getattr(self, kind.replace("-", "_"))(*[node] * bool(node), *map(int, steps))
 
     async def begin_lasting(self, kind: str, node: int, function: str, *facts: str) -> None:
         self.note(node, *facts)
@@ -140,6 +181,19 @@ class Nodes:
     async def kill(self, node: int) -> None:
         self.note(node, "outage", "takeover")
         await self.run("kill_daemon", node)
+
+    async def die_at(self, node: int, *steps: int) -> None:
+        self.note(node, "outage", "takeover")
+        self.countdowns[node] = Countdown(self.directory / f"steps{node}", steps,
+                                          self.log(node).count("the daemon has died"))
+
+    async def die_in_recovery(self, node: int, *steps: int) -> None:
+        self.note(node, "outage")
+        self.recovery_steps[node] = steps
+
+    async def count_recovery(self) -> None:
+        for node in list(filter(self.has_daemon, self.recovery_steps)):
+            await self.inflict("die-at", str(node), *map(str, self.recovery_steps.pop(node)))
 
     async def crash(self, node: int) -> None:
         """The guard dies too, so the node stays away."""
@@ -192,6 +246,7 @@ class Nodes:
         await self.run("evict", node)
 
     async def heal(self) -> None:
+        await self.count_recovery()
         for kind, function in (("fill-disk", "free_disk"), ("cut", "node_heal"),
                                ("freeze", "thaw_daemon"), ("stop", "start"),
                                ("fill-directory", "empty_directory")):
@@ -199,10 +254,14 @@ class Nodes:
                 if (kind, node) in self.active:
                     await self.run(function, node)
         self.active.clear()
+        await self.count_recovery()  # of the nodes that had no daemon
 
     async def settle(self) -> None:
         await self.heal()
         await self.run("settle")
+        for node in list(self.countdowns):
+            await self.stop_countdown(node)
+            await self.run("settle")
         if self.is_in_trouble():
             self.episodes[-1].end = time.monotonic()
             for fact, node in self.episodes[-1].facts:
@@ -220,6 +279,10 @@ class Nodes:
 
     def crashes(self) -> list[str]:
         return [match[0] for node in NODES for match in re.finditer(CRASH, self.log(node))]
+
+    def deaths(self) -> list[str]:
+        """Return the kinds of the steps after which daemons have died."""
+        return [step for node in NODES for step in re.findall(r"dying after (\w+)", self.log(node))]
 
     def logged(self, pattern: str, node: int) -> list[float]:
         """Return the times at which the node has logged such a line."""

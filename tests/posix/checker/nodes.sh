@@ -4,6 +4,7 @@
 # nodes.sh - starts three nodes for nodes.py, and runs the functions that it names on stdin.
 # The output of each ends with the line "done". At the end of the input, all is removed.
 # With STEPS_CLOCKS, the wall clocks of the nodes can be set.
+# With DIES_AT_STEPS, the daemons are those of tests/tools/dying.c.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -15,10 +16,11 @@ cd "$(dirname "$0")/../../.." || exit 1
 DISK_MIB=512
 LIMITED=programs # the directory of all programs
 
-launch() { ${STEPS_CLOCKS:+clocked "$1"} kept_launch "$1"; }
+launch() { DYING_STEPS=$CLUSTER_DIR/steps$1 ${STEPS_CLOCKS:+clocked "$1"} kept_launch "$1"; }
 begin() { # OPTION...
 	local n
 	CLUSTER_NET=netns
+	[ -z "${DIES_AT_STEPS:-}" ] || RAFTFS=$RAFTFS_BUILD/tests/tools/raftfs-dying
 	guard_begin 3
 	trap end EXIT
 	holder_begin
@@ -59,6 +61,11 @@ health() { ctl "$1" health 2>&1; }
 answers() { ctl "$1" status >/dev/null 2>&1; }
 comes_back() { wait_for answers "$1" || fail "n$1 does not come back"; }
 kill_daemon() { daemon_kill9 "$1" && comes_back "$1"; }
+has_died() { (($(grep -c 'the daemon has died' "${LOG[$1]}") >= $2)); } # N TIMES
+survives_deaths() { # N TIMES
+	wait_for has_died "$@" || fail "the guard of n$1 misses a death"
+	comes_back "$1"
+}
 kill_with_guard() {
 	node_freeze "$1"
 	daemon_kill9 "$1"

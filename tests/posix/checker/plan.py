@@ -18,6 +18,7 @@ from dataclasses import dataclass
 NODES = (1, 2, 3)
 FILES = ("f", "g")
 DATABASES = ("journal", "wal", "lmdb")
+DEATHS = ("die-at", "die-in-recovery")  # These faults need the daemon of tests/tools/dying.c.
 # These faults put a node's wall clock so many seconds ahead. They excuse nothing.
 CLOCK_STEPS = {"clock-right": 0, "clock-day-ahead": 90_000, "clock-day-behind": -90_000,
                "clock-years-ahead": 320_000_000, "clock-years-behind": -320_000_000}

@@ -33,6 +33,7 @@ class Outcome:
     histories: list[History] = field(default_factory=list)
     faults: list[tuple[float, str]] = field(default_factory=list)
     snapshots: int = 0
+    deaths: list[str] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)  # about the nodes themselves
 
 
@@ -340,7 +341,8 @@ class Stage:
             await self.perform()
             outcome = Outcome([History(p.directory, self.plan.is_hard, self.plan.reads,
                                        list(p.calls), nodes.episodes, nodes.health, p.quiet)
-                               for p in self.players], nodes.faults, nodes.snapshots)
+                               for p in self.players], nodes.faults, nodes.snapshots,
+                              nodes.deaths())
         except Broken as error:
             outcome.findings.append(Finding("the nodes do not recover", None, str(error)))
         finally:

@@ -12,10 +12,11 @@ from typing import Generator
 
 from draw import FAULTS
 from history import Finding, History
-from plan import Plan, Program, Step
+from plan import DEATHS, Plan, Program, Step
 from play import play
 from verdict import judge
 
+TROUBLES = (*FAULTS, *DEATHS)  # Other faults only wait, or hasten what happens anyway.
 WIDTH = 16  # programs in a run for each finding, unless it has more parts
 PARTS_MAX = 36
 SHORT = 9  # steps; another round would cost more than it is worth
@@ -87,7 +88,7 @@ class Shrinker:
     def try_without(self, dropped: tuple[Step, ...]) -> Search:
         plan = self.best.plan
         kept = tuple(fault for fault in plan.faults if fault not in dropped)
-        if kept != plan.faults and (not kept or any(f.words[0] in FAULTS for f in kept)):
+        if kept != plan.faults and (not kept or any(f.words[0] in TROUBLES for f in kept)):
             yield from self.attempt(kept, list(plan.programs) * COPIES)
 
     def search(self) -> Search:
@@ -98,7 +99,7 @@ class Shrinker:
                 yield from self.try_without(dropped)
         yield from self.shrink_steps()
         for fault in reversed(self.best.plan.faults if self.best.repeats else ()):
-            if fault.words[0] in FAULTS:  # The others only wait, or hasten what happens anyway.
+            if fault.words[0] in TROUBLES:
                 yield from self.try_without((fault,))
 
 
