@@ -57,7 +57,8 @@ class Sqlite:
         # Create it for both users. To close an existing file would free the locks of this process.
         with suppress(FileExistsError):
             os.close(os.open(path, os.O_RDONLY | os.O_CREAT | os.O_EXCL, 0o666))
-        self.connection = sqlite3.connect(path, timeout=0.05, isolation_level=None)
+        self.connection = sqlite3.connect(path, timeout=0.05, isolation_level=None,
+                                          check_same_thread=False)
         try:
             self.connection.execute(f"PRAGMA synchronous = {synchronous}")
             if path.endswith("wal"):

@@ -9,7 +9,7 @@ from dataclasses import replace
 from random import Random
 from typing import Callable
 
-from plan import CLOCK_STEPS, DATABASES, DEATHS, FILES, NODES, Plan, Program, Step
+from plan import CLOCK_STEPS, DATABASES, DEATHS, FILES, NODES, THREADS, Plan, Program, Step
 
 PROGRAMS = 32
 CELLS = 4  # offsets and sizes stay below, except by appending
@@ -22,12 +22,15 @@ INTERRUPTIONS = ("", "kill", "", "upgrade", "", "flap", "", "kill", "", "restart
 PRESSURES = ("", "snapshot", "fill-directory", "", "fill-disk")
 FAULTS = [kind for kind in ABSENCES + INTERRUPTIONS + PRESSURES if kind]
 # What is answered before the commit, and the locks that guard it, weigh most.
-GROUPS = {"content": 1, "emptying": 3, "names": 3, "maps": 4, "locks": 5, "database": 4}
+GROUPS = {"content": 1, "emptying": 3, "names": 3, "maps": 4, "locks": 5, "database": 4,
+          "lock file": 3, "service": 3}
 # The programs share the daemons, and one call that waits there changes the path of all others. So
 # in about half of the seeds, the node in trouble gets only calls of one kind.
 RESTRAINTS: list[tuple[str, ...]] = [
     *[()] * 6, *[("lock", "begin", "query")] * 5, ("store", "load", "msync", "unmap"),
     ("open", "dup", "close", "read", "stat", "fstat")]
+# Steps with these words get no other thread. LMDB ties a transaction to its thread.
+MAIN_THREAD = {"fork", "daemonize", "exec", "exit", "kill", "signal", "lmdb"}
 
 Operation = Callable[[], object]
 
@@ -108,6 +111,8 @@ class Author:
         self.curiosity = random.choice((0, 0, 0.5))
         self.pace = random.choice((1, 1, 2, 3))
         self.is_filled = random.random() < 0.5
+        self.threads = random.choice([[""], [""], ["", *THREADS]])
+        self.has_records = random.random() < 0.5
         self.beginnings: list[Operation] = []
         self.operations = self.draw_operations(has_maps)
         # The libraries of the databases would hide an EINTR behind errors of their own.
@@ -125,8 +130,11 @@ class Author:
             "maps": [self.store, self.load, self.msync, self.unmap, self.resize],
             "locks": [self.lock_or_unlock, self.lock, self.write, self.append, self.close],
             "database": [self.advance, self.transaction, self.use_database],
+            "lock file": [self.update_record, self.load, self.read],
+            "service": [self.serve, self.fork, self.close, self.swap_or_change],
         }
-        weights = [weight * (has_maps or name != "maps") for name, weight in GROUPS.items()]
+        weights = [weight * (has_maps or name not in ("maps", "lock file"))
+                   for name, weight in GROUPS.items()]
         names = self.random.choices(list(GROUPS), weights, k=self.random.choice((1, 2, 2, 3)))
         operations: list[Operation] = []
         for first, *others in (groups[name] for name in dict.fromkeys(names)):
@@ -135,13 +143,13 @@ class Author:
             for operation in others:
                 operations += [operation] * self.random.choice((0, 0, 1, 2))
         extras: list[Operation] = [self.end, self.pause]
-        if {"locks", "maps"} <= set(names):
+        if {"locks", "maps"} <= set(names) or {"lock file", "service"} & set(names):
             self.files = FILES
         if set(names) == {"database"}:
             self.files = ()
         else:
             extras += [self.open, self.close, self.dup, self.fork, self.read, self.write,
-                       self.unlink]
+                       self.unlink, self.daemonize, self.exec]
         return operations + [operation for operation in extras if self.random.random() < 0.15]
 
     def work(self, count: int) -> None:
@@ -194,9 +202,12 @@ class Author:
 
     def add(self, *calls: str) -> None:
         """The calls follow each other at once."""
+        thread = self.random.choice(self.threads)
         for i, call in enumerate(calls, 1):
+            words = tuple(call.split()) + ("whole",) * (self.has_records and "store" in call)
             overlaps = i < len(calls) or self.random.random() < 0.1
-            self.steps.append(Step(self.phase, self.actor, tuple(call.split()), overlaps))
+            self.steps.append(Step(self.phase, self.actor, words, overlaps,
+                                   "" if MAIN_THREAD & set(words) else thread))
 
     @property
     def holds(self) -> dict[str, str]:
@@ -246,6 +257,15 @@ class Author:
             self.add("fork")
             self.held[child] = dict(self.holds)
             self.actors += [child] * (child not in self.actors)
+
+    def daemonize(self) -> None:
+        self.add("daemonize")
+
+    def exec(self) -> None:
+        kept = [slot for slot in "01" if slot in self.holds and self.random.random() < 0.7]
+        for key in {"0", "1", "4", "map 0", "map 1"} - set(kept):
+            self.holds.pop(key, None)
+        self.add(" ".join(["exec", *kept]))
 
     def end(self) -> None:
         self.holds.clear()
@@ -347,10 +367,11 @@ class Author:
             self.add(f"unmap {slot}")
 
     def lock(self) -> None:
-        slot = self.slot("rw", name=self.mostly(self.files[0]))
+        name, only_reads = self.mostly(self.files[0]), self.random.random() < 0.15
+        slot = self.open("r", name) if only_reads else self.slot("rw", name=name)
         kind = self.random.choice(self.lock_kinds)
         part = "all" if kind == "flock" else self.random.choice(("all", "all", "0", "1"))
-        mode = self.random.choice(("ex", "ex", "ex", "sh"))
+        mode = self.random.choice(("sh", "sh", "ex") if only_reads else ("ex", "ex", "ex", "sh"))
         self.holds["unlock"] = f"lock {slot} {kind} un {self.random.choice((part, 'all'))} try"
         self.add(f"lock {slot} {kind} {mode} {part} {self.random.choice(('wait', 'try', 'try'))}")
 
@@ -359,6 +380,28 @@ class Author:
             self.add(self.holds.pop("unlock"))
         else:
             self.lock()
+
+    def update_record(self) -> None:
+        """Change a map under the lock of another file. The next process may already wait for it."""
+        slot, cell, kind = self.mapped(), self.random.randrange(2), self.lock_kinds[0]
+        if "4" not in self.holds or self.random.random() < 0.1:
+            self.holds["4"] = "rw"
+            self.add(f"open 4 {FILES[0]} rw,creat")
+        self.add(f"lock 4 {kind} ex all wait", f"load {slot} {cell}", f"store {slot} {cell}",
+                 f"msync {slot}", f"lock 4 {kind} un all try")
+        self.steps[-1] = replace(self.steps[-1], overlaps=self.random.random() < 0.7)
+
+    def serve(self) -> None:
+        """A service locks one file, goes into the background, and then changes another one."""
+        if "unlock" not in self.holds:
+            self.lock()
+            if self.actor[1] == self.victim:
+                self.daemonize()
+                if self.random.random() < 0.2:
+                    self.exec()
+        elif self.actor[1] != self.victim:  # A standby tries again.
+            self.lock()
+        self.add(f"write {self.slot('w', 'rw', name=FILES[1])} {self.cell()} 1")
 
     def connected(self) -> str:
         if self.actor[1] != self.home and self.random.random() < 0.9:

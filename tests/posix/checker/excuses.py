@@ -39,7 +39,7 @@ EDGE = {
     "late store": "Stores into a shared map are durable after msync, fsync or an unlock",
     "lagging map": "A change made on another node appears in a map after a few milliseconds",
     "bystander": "so other programs on the node that map such a file get SIGBUS during this time",
-    "freed lock": "write-backs of dirty pages are refused in files that another node has changed",
+    "doubted page": "A write-back also fails if it could undo another node's write",
     "heir": "children have inherited from any process of the same program that has since exited",
     "given up": "The node was repaired or replaced, a write-back failed, or a configuration reload",
     "write-back": "In that case msync and fsync fail with EIO.",
@@ -100,6 +100,13 @@ class Excuses:
         opening = self.history.opens.get(call.description)
         return call.needs_its_path and opening is not None and self.may_be_old(opening)
 
+    def has_unknown_path(self, call: Call) -> bool:
+        """The daemon died while it saved the old names of a thread, so they count as changed."""
+        history, opening = self.history, self.history.opens[call.description]
+        return self.has_old_path(call) and any(
+            c.begin <= opening.begin and history.during("death", c.begin, c.end, c.node)
+            for c in history.where("open", "stat", "unlink", "rename", caller=opening.caller))
+
     def may_be_freed(self, call: Call) -> bool:
         """names.py checks that the file of its descriptor has really been deleted."""
         return call.inode != 0 and self.is_deleted(call, call.end)
@@ -156,6 +163,10 @@ class Excuses:
             return bool(sync.error) or self.was_told_before(sync, store.begin)
         return self.history.is_named_by_health(store.node, store.inode)
 
+    def has_landed(self, store: Call, moment: float) -> bool:
+        return self.lands_until(store) <= moment and not (
+            self.may_lose_store(store) or self.write_back_can_fail(store))
+
     def may_miss_extension(self, store: Call) -> bool:
         """The file has shrunk, and the map may not show yet that another node has extended it."""
         mapped = self.map_of(store).begin
@@ -169,10 +180,6 @@ class Excuses:
     def write_back_can_fail(self, store: Call, end: float = NEVER) -> bool:
         history, node = self.history, store.node
         begin, end = store.begin, min(end, self.lands_until(store))
-        changes = [c for c in history.where("write", "truncate", "allocate", "store", "open",
-                                            inode=store.inode)
-                   if c.node != node and (c.verb != "open" or "trunc" in c.flags)]
-        mapped = min(c.begin for c in history.where("map", node=node, inode=store.inode))
         kills = [r.ended for r in history.references if r.kind == "unmap" and r.ended.verb == "kill"
                  and (r.process.node, r.origin.inode) == (node, store.inode)]
         killed = [c for c in history.where(node=node, error="KILLED") + kills
@@ -180,32 +187,40 @@ class Excuses:
         return bool(
             self.is_soft_outage(begin, end)
             or (history.during("full", begin, end) and history.may_be_hole(store.inode))
-            or (history.during("takeover", mapped, end, node)
-                and any(c.begin < end for c in changes))
-            or self.grant("freed lock", any(c.begin < end for c in changes)
-                          and self.was_overtaken(node, mapped, end))
+            or self.grant("doubted page", self.is_doubted(store, end))
             or any(history.during("outage", c.begin, c.end) for c in killed)
             or self.is_deleted(store, end) or self.is_marked(store, end))
 
-    def was_overtaken(self, node: int, begin: float, end: float) -> bool:
-        """Has another node possibly taken a lock that this one held when its trouble began?"""
-        holdings = self.locks.holdings
-        return any(other.call.begin <= episode.end and episode.begin <= other.possible_until
-                   for own in holdings if own.call.node == node
-                   for episode in self.locks.lapses(own)
-                   if episode.begin <= end and begin <= episode.end
-                   for other in holdings if other.call.node != node and other.conflicts_with(own))
+    def is_doubted(self, store: Call, end: float) -> bool:
+        """After a takeover or the loss of any lock, another node's change fails a write-back."""
+        history, node = self.history, store.node
+        mapped = min(c.begin for c in history.where("map", node=node, inode=store.inode))
+        return any(c.node != node and c.begin < end and (c.verb != "open" or "trunc" in c.flags)
+                   for c in history.where(*CHANGES, "store", "open", inode=store.inode)) and bool(
+            history.during("takeover", mapped, end, node)
+            or self.may_lose_any_lock(node, mapped, end))
+
+    def may_lose_any_lock(self, node: int, begin: float, end: float) -> bool:
+        """The lock may be that of another program of the run."""
+        history = self.history
+        return history.is_hard and any(
+            history.during("lapse", begin, end, node) and other.has_rival(node)
+            or (history.during("full", begin, end) and other.where("lock", node=node)
+                and other.where("store", node=node)) for other in history.run)
 
     def is_inherited_beside_a_loss(self, reference: Reference, end: float) -> bool:
-        """All processes of a run are one program, so a loss in any history may count."""
-        opener = self.history.opens.get(reference.origin.description)
-        if not opener or not self.history.is_hard:
+        """All processes of a run are one program. A takeover acts on earlier losses again."""
+        history = self.history
+        opener = history.opens.get(reference.origin.description)
+        if not opener or not self.may_lose_any_lock(opener.node, 0, end):
             return False
-        family = [c for c in self.history.calls if c.process.family is opener.process.family]
+        span = opener.begin, min(end, reference.ended.end)
+        episodes = (history.during("lapse", *span, opener.node) + history.during("full", *span)
+                    + history.during("takeover", *span, opener.node))
         return self.grant("heir", any(
-            c.is_last and c.process is not reference.process and c.begin <= episode.end
-            for c in family for episode in self.history.during(
-                "lapse", opener.begin, min(end, reference.ended.end), opener.node)))
+            c.is_last and c.process.family is opener.process.family
+            and c.process is not reference.process and opener.begin <= c.end
+            and c.begin <= episode.end for c in history.calls for episode in episodes))
 
     def is_marked(self, call: Call, end: float) -> bool:
         """Can a process of this node that may have lost a lock store into this file?"""
@@ -216,10 +231,23 @@ class Excuses:
                    and (r.origin.inode, r.origin.database) == (call.inode, call.database)
                    and (r.kind != "close" or "rw" in r.origin.flags))
 
+    def mark_lasts_until(self, store: Call) -> float:
+        """The mark of a failed write-back ends with the last handle that could store.
+
+        The kernel releases a handle some time after its last close.
+        """
+        history, until = self.history, store.end
+        for r in sorted(history.references, key=lambda r: r.made.begin):
+            if ((r.process.node, r.origin.inode) == (store.node, store.inode)
+                    and (r.kind == "unmap" or "rw" in r.origin.flags) and r.made.begin <= until):
+                until = max(until, history.due(r.ended, TIMEOUT_SECONDS * SLOW, "outage"))
+        return until
+
     def follows_failed_write_back(self, call: Call) -> bool:
         inodes = {call.inode} if call.inode else {
             c.inode for c in self.history.where("open") if c.words[2] in call.words[1:3]}
         return any(store.inode in inodes and store.begin <= call.end
+                   and (call.error != "SIGBUS" or call.begin <= self.mark_lasts_until(store))
                    and self.write_back_can_fail(store, call.end)
                    for store in self.history.where("store", node=call.node))
 
@@ -245,7 +273,29 @@ class Excuses:
         self.grant("given up", given_up != NEVER)
         return min(lapses + [given_up])
 
+    def resembles_heir(self, call: Call, begin: float, end: float) -> bool:
+        """Can /proc not tell a descriptor of its process from that of a lost lock without opener?
+
+        It shows only the file and the access mode. That suffices if a descriptor was never copied.
+        """
+        history = self.history
+        copied = {(r.origin.inode, r.origin.flags[0]) for r in history.references
+                  if r.process is call.process and r.kind == "close" and r.made.begin <= end
+                  and begin <= r.ended.end and len(history.descriptors(r.origin.number)) > 1}
+        return history.is_hard and any(
+            (opening.inode, opening.flags[0]) in copied and self.lost_since(h) <= end
+            and any(c.is_last and c.begin <= end for c in history.where(process=opening.process))
+            and any(begin <= r.ended.end for r in history.references
+                    if r.origin.description == opening.number)
+            for h in self.locks.holdings
+            if h.call.node == call.node and (opening := history.opens.get(h.call.description)))
+
     def may_have_lost_lock(self, call: Call, begin: float, end: float) -> bool:
+        return self.resembles_heir(call, begin, end) or (
+            self.may_family_have_lost(call, begin, end)
+            and not (call.is_change and self.locks.is_spared(call)))
+
+    def may_family_have_lost(self, call: Call, begin: float, end: float) -> bool:
         """The locks of a process are lost together, and a child shares those of its parent."""
         family = [h for h in self.locks.holdings if h.call.process.family is call.process.family]
         since = min(map(self.lost_since, family), default=NEVER)

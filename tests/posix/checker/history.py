@@ -21,6 +21,7 @@ class Episode:
     old       the node was cut off from its leader
     lapse     the node's session has ended
     takeover  the node's daemon was replaced; stop: it had none for a while
+    death     the node's daemon has just died; such an episode is one moment
     freeze    the node's daemon did not run
     full      there was no room; disk: on the node's disk; directory: in the limited directory
     snapshot  the node has missed more than the log keeps
@@ -58,6 +59,13 @@ class Call:
     description: int = 0  # the number of the open
     inode: int = 0
     cell: int = 0  # of a store or a load
+    thread: str = ""  # as in its step
+    records: list[int] = field(default_factory=list)  # the cells of a read that are intact records
+
+    @property
+    def caller(self) -> object:
+        """Return what identifies its thread."""
+        return self if self.thread == "thread" else (self.process, self.thread)
 
     @property
     def verb(self) -> str:
@@ -97,8 +105,14 @@ class Call:
         """It changes or locks the file of a descriptor."""
         return self.verb in FILE_CHANGES or (self.verb == "lock" and self.words[3] != "un")
 
+    def ends(self, kind: str, slot: str) -> bool:
+        """Does it end such a Reference of its process?"""
+        if self.verb == "exec":
+            return kind != "close" or slot not in self.words
+        return self.is_last or self.words == (kind, slot)
+
     def __str__(self) -> str:
-        return f"{self.process.name} {' '.join(self.words)}"
+        return " ".join(filter(None, [self.process.name, self.thread, *self.words]))
 
 
 @dataclass
@@ -134,6 +148,8 @@ class History:
         self.calls = sorted(calls, key=lambda call: call.begin)
         self.episodes, self.health = episodes, health
         self.quiet = quiet  # Later calls only read the final tree.
+        self.run = [self]  # all that have shared the nodes
+        self.logs: dict[int, str] = defaultdict(str)
         self.opens = {call.number: call for call in calls if call.verb == "open"}
         self.references: list[Reference] = []
         self.follow_references()
@@ -144,7 +160,7 @@ class History:
         for call in self.calls:
             own = held[call.process]
             for kind, slot in list(own):
-                if call.is_last or call.words == (kind, slot):
+                if call.ends(kind, slot):
                     self.references.append(Reference(call.process, kind, *own.pop((kind, slot)),
                                                      call))
             if call.verb == "fork" and call.result:
@@ -192,8 +208,16 @@ class History:
                 if not call.is_refused and call.words[-1] in self.names_of(inode)]
 
     def is_named_by_health(self, node: int, inode: int) -> bool:
+        """health forgets a deleted file, so the log counts for that."""
+        text = self.health[node] + (self.logs[node] if self.removals(inode) else "")
         names = [f"{self.directory}/{name}" for name in self.names_of(inode)] + [f"inode {inode}"]
-        return re.search(rf"\b({'|'.join(names)})\b", self.health[node]) is not None
+        return re.search(rf"\b({'|'.join(names)})\b", text) is not None
+
+    def has_rival(self, node: int) -> bool:
+        """Does the node take locks, while another one does anything that can defeat a lock?"""
+        return bool(self.where("lock", "connect", node=node)) and any(
+            call.node != node and call.begin < self.quiet
+            for call in self.where("lock", "connect", "unlink", "rename"))
 
 
 def settled(call: Call) -> float:

@@ -69,6 +69,29 @@ class Locks:
                       or not self.history.during("lapse", h.call.begin, h.call.end, h.call.node))]
         return min(calls, key=lambda call: call.end) if calls else None
 
+    def granted_since(self, holding: Holding) -> float:
+        """A request that has waited was granted only after its rivals began to let go."""
+        call = holding.call
+        return max([call.begin] + [
+            h.certain_until for h in self.requests if h.conflicts_with(holding)
+            and h.call.end < h.certain_until < call.end < holding.certain_until
+            and not self.lapses(h) and self.given_up_since(h) == NEVER])
+
+    def is_new(self, holding: Holding) -> bool:
+        return not any(h is not holding and (h.owner, h.target) == (holding.owner, holding.target)
+                       and h.call.begin <= holding.call.end
+                       and holding.call.begin <= h.possible_until for h in self.holdings)
+
+    def refreshed(self, access: Call) -> float:
+        """Return the time up to which the map of this load or store must show all changes, or 0.
+
+        Any lock refreshes the maps of its file, and a new grant those of all files.
+        """
+        return max((self.granted_since(h) for h in self.requests
+                    if h.call.process is access.process and not h.call.error
+                    and h.call.end < access.begin
+                    and (h.call.inode == access.inode or self.is_new(h))), default=0)
+
     def lapses(self, holding: Holding) -> list[Episode]:
         return self.history.during("lapse", holding.call.begin, holding.possible_until,
                                    holding.call.node)
@@ -83,13 +106,19 @@ class Locks:
                     for store in history.where("store", node=call.node, inode=call.inode)
                     if store.begin <= min(episode.end, holding.possible_until)), default=NEVER)
 
+    def is_for_reading(self, holding: Holding) -> bool:
+        """Replacing a file does not defeat a shared lock of a read-only descriptor."""
+        return (not holding.is_exclusive
+                and "r" in self.history.opens[holding.call.description].flags)
+
     def is_wanted(self, holding: Holding, episode: Episode) -> bool:
         """Has another node possibly taken the lock, or removed its file, in this episode?"""
         node = holding.call.node
         spans = [(h.call.begin, h.possible_until) for h in self.holdings
                  if h.conflicts_with(holding) and h.call.node != node]
         spans += [(c.begin, NEVER if c.error else c.end)
-                  for c in self.history.removals(holding.call.inode) if c.node != node]
+                  for c in self.history.removals(holding.call.inode) if c.node != node
+                  and not self.is_for_reading(holding)]
         until = min(episode.end, holding.possible_until)
         return any(begin <= until and episode.begin <= end for begin, end in spans)
 
@@ -104,6 +133,29 @@ class Locks:
         return call.begin < min(closed, holding.certain_until) and (
             call.description == lock.description or (self.history.is_hard and is_opener))
 
+    def covers_heir(self, holding: Holding, call: Call, taken: float) -> bool:
+        """Once the opener has exited, a hard mount fences all that still have its descriptor.
+
+        A store sends no request, so for it the opener must have gone when the lock was taken.
+        """
+        history, lock = self.history, holding.call
+        if not history.is_hard or holding.owner != lock.description:
+            return False
+        by = min(call.begin, taken) if call.verb == "store" else call.begin
+        opener = history.opens[lock.description].process
+        return (lock.end <= call.begin < holding.certain_until
+                and any(c.is_last and c.end < by for c in history.where(process=opener))
+                and any(r.process is call.process and r.made.begin < call.begin < r.ended.begin
+                        for r in history.descriptors(lock.description)))
+
+    def is_spared(self, call: Call) -> bool:
+        """Has its process neither taken a lock, nor opened or kept the descriptor of one?"""
+        history, locked = self.history, {h.call.description for h in self.holdings}
+        return all(h.call.process is not call.process for h in self.holdings) and not any(
+            r.process is call.process and r.origin.description in locked
+            and (r.origin.process is call.process or call.begin <= r.ended.end)
+            for r in history.references)
+
     def is_changed_elsewhere(self, store: Call, begin: float, end: float) -> bool:
         """Has another node certainly changed the file of this store between these times?"""
         calls = [c for c in self.history.where("write", "store", "msync", inode=store.inode)
@@ -113,9 +165,16 @@ class Locks:
             sync.node == c.node and c.end <= sync.begin for sync in syncs)) for c in calls)
 
     def may_outlive(self, call: Call, holding: Holding, taken: float) -> bool:
-        """Is this a store that LS3 of lock_loss.h lets land, because its lock was freed in time?"""
-        return call.verb == "store" and any(
-            episode.begin <= taken and holding.certain_until <= episode.end
+        """Is this a store that may land, because no other node has changed its file?
+
+        Its lock was freed in time, or its process has inherited both the lock and the map.
+        """
+        if call.verb != "store":
+            return False
+        openers = [self.history.opens[c.description].process for c in (call, holding.call)]
+        is_unseen = call.process not in openers and call.description != holding.call.description
+        return any(
+            episode.begin <= taken and (is_unseen or holding.certain_until <= episode.end)
             and not self.is_changed_elsewhere(call, taken, episode.end)
             for episode in self.lapses(holding))
 
@@ -123,11 +182,14 @@ class Locks:
         """Return the time after which a change must not land, because another has the lock."""
         ends = [NEVER]
         for holding in self.requests:
-            if self.covers(holding, call) and (successor := self.successor(holding)):
-                is_lost = (successor.end < holding.certain_until
-                           and not self.may_outlive(call, holding, successor.end))
-                if is_lost or (call.inode == holding.call.inode and call.verb != "open"):
-                    ends.append(successor.end)
+            if holding.call.node != call.node or not (successor := self.successor(holding)):
+                continue
+            taken = successor.end
+            is_lost = taken < holding.certain_until and not self.may_outlive(call, holding, taken)
+            is_locked = call.inode == holding.call.inode and call.verb != "open"
+            if ((is_lost or is_locked) and self.covers(holding, call)
+                    or is_lost and self.covers_heir(holding, call, taken)):
+                ends.append(taken)
         return min(ends)
 
     def double_grants(self) -> Iterator[Finding]:

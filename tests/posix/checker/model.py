@@ -3,7 +3,7 @@
 from typing import Iterator, NamedTuple, Optional
 
 from excuses import Excuses
-from history import NEVER, Call, settled
+from history import FILE_CHANGES, NEVER, Call, settled
 from order import Event
 from truncations import DEFERRAL_SECONDS, Truncation
 
@@ -82,7 +82,7 @@ class FileModel:
         between = [c for c in self.history.where(node=opening.node)
                    if c.end > opening.begin and c.begin < writes[0].end
                    and c not in (opening, writes[0])]
-        return all(c.process is opening.process and c.description == opening.number
+        return all(c.caller == opening.caller and c.description == opening.number
                    for c in between) and [c.verb for c in between] in ([], ["dup", "close"]) and (
             not self.history.during("outage", opening.begin, writes[0].end)
             and all(c.node != opening.node for c in self.stores)
@@ -126,12 +126,11 @@ class FileModel:
     def read(self, call: Call) -> Iterator[Event[File]]:
         begin = self.excuses.earliest_view(call)
         if call.verb == "load":
-            locks = [c.begin for c in self.history.where("lock", process=call.process, error="")
-                     if c.inode == self.inode and c.words[3] != "un" and c.end < call.begin]
-            if self.excuses.grant("lagging map", not locks) or any(
-                    s.node == call.node and s.cell == call.cell for s in self.stores):
+            begin = self.excuses.locks.refreshed(call)
+            if self.excuses.grant("lagging map", not begin) or any(
+                    s.node == call.node and s.cell == call.cell and s.begin <= call.end
+                    and not self.excuses.has_landed(s, begin) for s in self.stores):
                 return
-            begin = min(begin, max(locks))
         is_old = self.excuses.may_be_old(call) or call.verb == "load"
         missed = {t for t in self.truncations
                   if t.opening.begin <= call.end and begin <= t.pending_until
@@ -152,6 +151,27 @@ class FileModel:
         if not self.excuses.grant("early size", is_early):
             yield Event(call, begin, call.end, apply, is_read=True,
                         after=(call, *stores, *self.excuses.seen_before(call)))
+
+    def is_undisturbed(self, store: Call, read: Call) -> bool:
+        """Did the store go into a current page, and land with no other change until the read?"""
+        excuses = self.excuses
+        changes = [(c, excuses.lands_until(c) if c.node != store.node else settled(c))
+                   for c in self.history.where(*FILE_CHANGES, "store", inode=self.inode)
+                   if c is not store and (c.verb != "store" or c.cell == store.cell)]
+        changes += [(t.opening, t.awaited_until) for t in self.truncations]
+        current = max(excuses.locks.refreshed(store), min(
+            excuses.earliest_view(c) for c in self.history.where("open", node=store.node,
+                                                                 inode=self.inode)))
+        return excuses.has_landed(store, excuses.earliest_view(read)) and not any(
+            c.begin <= read.end and (store.begin if c.node == store.node else current) <= end
+            for c, end in changes)
+
+    def torn_records(self) -> list[Call]:
+        """Return the stores of whole records of which a read has got only a part."""
+        return [store for store in self.stores if "whole" in store.words and any(
+            read.result[store.cell:store.cell + 1] == [store.value]
+            and store.cell not in read.records and self.is_undisturbed(store, read)
+            for read in self.history.where("read", inode=self.inode, error=""))]
 
 
 def database_event(call: Call, excuses: Excuses) -> Event[File]:

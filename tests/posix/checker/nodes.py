@@ -28,6 +28,7 @@ TIMEOUT_SECONDS = 1
 LOGGED = {"lapse": "session counts as ended|session ended|session of the last daemon",
           "old": "no leader with a quorum answers",
           "outage": "leader=none reason=(?!higher term|leadership transfer)"}
+DIED = "the daemon has died"
 CRASH = r".*(raftfs: bug:|Sanitizer|runtime error:|has died.*signal=(?!9\b)).*"
 NEED_DAEMON = ("freeze", "stop", "kill", "crash", "restart", "upgrade", "transfer", "die-at")
 
@@ -142,7 +143,8 @@ class Nodes:
         if kind in NEED_DAEMON:
             await self.stop_countdown(node)
             await self.ask_health(node)
-        self.faults.append((time.monotonic(), " ".join([kind, f"n{node}", *steps]) if node else kind))
+        text = " ".join([kind, f"n{node}", *steps]) if node else kind
+        self.faults.append((time.monotonic(), text))
         if kind in CLOCK_STEPS:
             await self.run("set_wall_clock", node, CLOCK_STEPS[kind])
         else:
@@ -184,8 +186,9 @@ class Nodes:
 
     async def die_at(self, node: int, *steps: int) -> None:
         self.note(node, "outage", "takeover")
+        await self.run("serves", node)  # A new guard does not replace a daemon before that.
         self.countdowns[node] = Countdown(self.directory / f"steps{node}", steps,
-                                          self.log(node).count("the daemon has died"))
+                                          self.log(node).count(DIED))
 
     async def die_in_recovery(self, node: int, *steps: int) -> None:
         self.note(node, "outage")
@@ -299,6 +302,8 @@ class Nodes:
                 for moment in self.logged(pattern, node):
                     if moment > self.began:
                         self.episode_at(moment).facts |= {(fact, node), ("outage", node)}
+        self.episodes += [Episode(moment, moment, {("death", node)})
+                          for node in NODES for moment in self.logged(DIED, node)]
 
     def episode_at(self, moment: float) -> Episode:
         for episode in self.episodes:

@@ -61,6 +61,7 @@ health() { ctl "$1" health 2>&1; }
 answers() { ctl "$1" status >/dev/null 2>&1; }
 comes_back() { wait_for answers "$1" || fail "n$1 does not come back"; }
 kill_daemon() { daemon_kill9 "$1" && comes_back "$1"; }
+serves() { wait_for node_is_up "$1" || fail "n$1 does not serve its mount"; }
 has_died() { (($(grep -c 'the daemon has died' "${LOG[$1]}") >= $2)); } # N TIMES
 survives_deaths() { # N TIMES
 	wait_for has_died "$@" || fail "the guard of n$1 misses a death"

@@ -12,6 +12,10 @@ The text of a plan with one program is a story:
 It begins with the kind of mount, the mode of reads and the size of a cell in bytes. Offsets and
 sizes count cells. A step names its process by a letter and a node, and process.py has its calls.
 nodes.py has the faults. After "&", the next step does not wait.
+
+With "thread" before its verb, a call is made by a new thread, which then ends. With "worker", it is
+made by a second thread that stays. Either way, a process makes one call at a time. The child of
+"a1 fork" is k1. After "a1 daemonize", the parent exits, and a1 is the child.
 """
 from dataclasses import dataclass
 
@@ -19,6 +23,7 @@ NODES = (1, 2, 3)
 FILES = ("f", "g")
 DATABASES = ("journal", "wal", "lmdb")
 DEATHS = ("die-at", "die-in-recovery")  # These faults need the daemon of tests/tools/dying.c.
+THREADS = ("thread", "worker")
 # These faults put a node's wall clock so many seconds ahead. They excuse nothing.
 CLOCK_STEPS = {"clock-right": 0, "clock-day-ahead": 90_000, "clock-day-behind": -90_000,
                "clock-years-ahead": 320_000_000, "clock-years-behind": -320_000_000}
@@ -30,9 +35,10 @@ class Step:
     actor: str  # empty for a fault
     words: tuple[str, ...]
     overlaps: bool = False
+    thread: str = ""  # one of THREADS, or empty for the main thread
 
     def __str__(self) -> str:
-        return " ".join([self.actor, *self.words, "&" * self.overlaps]).strip()
+        return " ".join(filter(None, [self.actor, self.thread, *self.words, "&" * self.overlaps]))
 
 
 @dataclass(frozen=True)
@@ -61,9 +67,10 @@ def from_story(story: str) -> Plan:
     faults: list[Step] = []
     steps: list[Step] = []
     for line in lines:
-        words = tuple(word for word in line if word != "&")
+        words = tuple(word for word in line if word not in ("&", *THREADS))
         if words[0][-1].isdigit():
-            steps.append(Step(len(faults), words[0], words[1:], "&" in line))
+            thread = line[1] if line[1] in THREADS else ""
+            steps.append(Step(len(faults), words[0], words[1:], "&" in line, thread))
         else:
             faults.append(Step(len(faults), "", words, "&" in line))
     return Plan(mount == "hard", reads, tuple(faults), (Program(int(cell_bytes), tuple(steps)),))

@@ -52,13 +52,13 @@ class Puppet:
         player.stage.puppets[self.serial] = self
         player.puppets.append(self)
 
-    def send(self, *words: str, child: Optional["Puppet"] = None) -> Call:
+    def send(self, *words: str, child: Optional["Puppet"] = None, thread: str = "") -> Call:
         value = next(self.player.values) if words[0] in ("write", "store", "begin") else 0
-        call = Call(next(SERIALS), self.who, words, value)
+        call = Call(next(SERIALS), self.who, words, value, thread=thread)
         self.queue.append(call)
         if child:
             self.children[call] = child
-        order = {"number": call.number, "words": words, "value": value,
+        order = {"number": call.number, "words": words, "value": value, "thread": thread,
                  "child": child and child.serial}
         self.unsent += json.dumps(order).encode() + b"\n"
         self.flush()
@@ -94,6 +94,7 @@ class Puppet:
     async def listen(self, pid: int, reader: asyncio.StreamReader,
                      writer: asyncio.StreamWriter) -> None:
         self.pidfd, self.writer = os.pidfd_open(pid), writer
+        self.killed = max(self.killed, time.monotonic())  # Its parent may have forked only now.
         self.flush()
         last_words = ""
         with suppress(ConnectionError):
@@ -115,7 +116,7 @@ class Puppet:
     def record(self, facts: dict[str, object]) -> None:
         call = self.queue[0]
         vars(call).update(facts)
-        if "begin" in facts:
+        if not facts.keys() & {"end", "skipped"}:
             if call in self.children:
                 call.result = self.children[call].who
             return
@@ -189,7 +190,7 @@ class Player:
         puppet = self.actors.get(actor)
         return puppet if puppet and not puppet.is_gone else self.new_puppet(actor)
 
-    def issue(self, actor: str, *words: str) -> Puppet:
+    def issue(self, actor: str, *words: str, thread: str = "") -> Puppet:
         puppet, verb = self.puppet(actor), words[0]
         if verb in ("exit", "kill"):
             del self.actors[actor]
@@ -199,11 +200,14 @@ class Player:
             puppet.interrupt()
         elif verb == "fork":
             puppet.send(verb, child=self.new_puppet("k" + actor[1], puppet.who))
+        elif verb == "daemonize":
+            puppet.send("fork", "setsid", child=self.new_puppet(actor, puppet.who))
+            puppet.send("exit")
         else:
             ender = {"open": "close", "dup": "close", "map": "unmap", "connect": "disconnect"}
             if verb in ender:
                 puppet.send(ender[verb], words[2 if verb == "dup" else 1])
-            puppet.send(*words)
+            puppet.send(*words, thread=thread)
         return puppet
 
     async def play(self, phase: int) -> None:
@@ -212,7 +216,7 @@ class Player:
                 await self.play_step(step)
 
     async def play_step(self, step: Step) -> None:
-        puppet = self.issue(step.actor, *step.words)
+        puppet = self.issue(step.actor, *step.words, thread=step.thread)
         if step.overlaps:
             return
         began = puppet.queue[0].begin if puppet.queue and step.words != ("kill",) else NEVER
@@ -343,6 +347,9 @@ class Stage:
                                        list(p.calls), nodes.episodes, nodes.health, p.quiet)
                                for p in self.players], nodes.faults, nodes.snapshots,
                               nodes.deaths())
+            logs = {node: nodes.log(node) for node in NODES}
+            for history in outcome.histories:
+                history.run, history.logs = outcome.histories, logs
         except Broken as error:
             outcome.findings.append(Finding("the nodes do not recover", None, str(error)))
         finally:

@@ -2,28 +2,37 @@
 """A process that makes the calls which play.py sends to it, and reports when they begin and end.
 
 A file consists of cells. A write fills cells with one value, which no other call of the program
-uses. A store changes only the first byte of a cell, because larger stores are not atomic. So the
-first bytes of the cells are the content that is judged.
+uses. A plain store changes only the first byte of a cell, and with the word "whole" it stores a
+record. That is not atomic, so only the first bytes of the cells must have one order. A read also
+reports which cells are intact records.
 
 Each public method of Calls is a call. Its arguments are the words of the step.
 
 The step "signal" sends a signal that has a handler. Python repeats most calls after EINTR, so a
 change that lands in spite of that error shows as one that was made twice.
 """
+import copy
 import ctypes
 import errno
 import faulthandler
 import fcntl
+import functools
 import gc
+import io
 import json
 import mmap
 import os
+import pickle
 import resource
 import signal
 import socket
 import struct
+import sys
 import time
 import traceback
+import zipfile
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
@@ -73,6 +82,33 @@ def inode_of(fd: int) -> int:
     return int(struct.unpack_from("Q", buffer, 32)[0])
 
 
+def record(value: int, size: int) -> bytes:
+    """Like counters, records have digits in common. A write-back omits bytes that seem unchanged,
+    so a record that is stored into an outdated page gets mixed with another one."""
+    return (bytes([value]) + f"{value:08b}"[::-1].encode() * (size // 8))[:size]
+
+
+@functools.cache
+def own_program() -> bytes:
+    """Return an archive that Python can run, because the users may not reach the sources."""
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w", strict_timestamps=False) as archive:
+        archive.write(__file__, "process.py")
+        archive.write(databases.__file__, "databases.py")
+        archive.writestr("__main__.py", "import process; process.resume()")
+    return content.getvalue()
+
+
+def memory_file(content: bytes) -> int:
+    fd = os.memfd_create("checker", 0)
+    os.pwrite(fd, content, 0)
+    return fd
+
+
+def accept_signals(accepts: bool = True) -> None:
+    signal.pthread_sigmask(signal.SIG_UNBLOCK if accepts else signal.SIG_BLOCK, [signal.SIGUSR1])
+
+
 class Calls:
     def __init__(self, address: str, directory: str, cell_bytes: int) -> None:
         self.address, self.directory, self.cell_bytes = address, directory, cell_bytes
@@ -80,17 +116,24 @@ class Calls:
         self.maps: dict[str, Handle] = {}
         self.connections: dict[str, databases.Connection] = {}
         self.order: dict[str, Any] = {}
+        self.program = own_program()
 
-    def _serve(self, serial: int) -> NoReturn:
+    def _connect(self, serial: int) -> NoReturn:
         self.socket = socket.socket(socket.AF_UNIX)
         self.socket.connect(self.address)
+        self._serve(serial=serial, pid=os.getpid())
+
+    def _serve(self, **greeting: object) -> NoReturn:
         faulthandler.enable(self.socket.fileno())  # names the signal that ends this process
-        self._report(serial=serial, pid=os.getpid())
-        for line in self.socket.makefile():
+        signal.signal(signal.SIGUSR1, lambda *_: None)
+        accept_signals()
+        self.worker = ThreadPoolExecutor(1, initializer=accept_signals)
+        self._report(**greeting)
+        # Later orders stay in the socket, where they outlive an exec.
+        while line := self.socket.recv(self.socket.recv(4096, socket.MSG_PEEK).find(b"\n") + 1):
             self.order = json.loads(line)
-            verb, *arguments = self.order["words"]
             try:
-                result = getattr(self, verb)(*arguments)
+                result = self._call(self.order["thread"], *self.order["words"])
                 self._report(end=time.monotonic(), result=result)
             except Skipped:
                 self._report(skipped=True)
@@ -98,6 +141,18 @@ class Calls:
                 name = errno.errorcode[error.errno or 0] if isinstance(error, OSError) else ""
                 self._report(end=time.monotonic(), error=name or databases.name_of(error))
         os._exit(0)
+
+    def _call(self, thread: str, verb: str, *arguments: str) -> object:
+        function = getattr(self, verb)
+        if not thread:
+            return function(*arguments)
+        accept_signals(False)
+        try:
+            with ThreadPoolExecutor(1, initializer=accept_signals) as brief:
+                executor = self.worker if thread == "worker" else brief
+                return executor.submit(function, *arguments).result()
+        finally:
+            accept_signals()
 
     def _report(self, **facts: object) -> None:
         self.socket.sendall(json.dumps(facts).encode() + b"\n")
@@ -136,13 +191,31 @@ class Calls:
         fd, old = os.dup(self._use(self.fds, slot)), self.fds[slot]
         self.fds[other] = Handle(fd, old.description, old.inode, old.flags)
 
-    def fork(self) -> None:
+    def fork(self, way: str = "") -> None:
         if self.connections:  # both libraries forbid it
             raise Skipped
         self._begin()
         if os.fork() == 0:
             os.close(self.socket.detach())
-            self._serve(self.order["child"])
+            if way == "setsid":
+                os.setsid()
+            self._connect(self.order["child"])
+
+    def exec(self, *slots: str) -> None:
+        """These descriptors stay open. The others and all maps end."""
+        if self.connections:
+            raise Skipped
+        self.fds = {slot: handle for slot, handle in self.fds.items() if slot in slots}
+        for fd in [self.socket.fileno(), *(handle.number for handle in self.fds.values())]:
+            os.set_inheritable(fd, True)
+        heir = copy.copy(self)
+        del heir.socket, heir.worker
+        heir.maps = {}
+        program, state = memory_file(self.program), memory_file(pickle.dumps(heir))
+        accept_signals(False)
+        self._begin()
+        os.execv(sys.executable, [sys.executable, "-I", f"/proc/self/fd/{program}", str(state),
+                                  str(self.socket.fileno())])
 
     def exit(self) -> None:
         self._begin()
@@ -165,7 +238,10 @@ class Calls:
         data = os.pread(self._use(self.fds, slot, "r"), READ_BYTES, 0)
         if len(data) == READ_BYTES:
             raise Skipped
-        return list(data[::self.cell_bytes])
+        size, values = self.cell_bytes, list(data[::self.cell_bytes])
+        self._report(records=[cell for cell, value in enumerate(values)
+                              if data.startswith(record(value, size), cell * size)])
+        return values
 
     def fstat(self, slot: str) -> float:
         return os.fstat(self._use(self.fds, slot)).st_size / self.cell_bytes
@@ -209,8 +285,12 @@ class Calls:
         address = self._use(self.maps, slot, cell=cell)
         return ctypes.c_ubyte.from_address(address + cell * self.cell_bytes)
 
-    def store(self, slot: str, cell: str) -> None:
-        self._byte(slot, cell).value = self.order["value"]
+    def store(self, slot: str, cell: str, way: str = "") -> None:
+        first = self._byte(slot, cell)
+        if way == "whole":  # memmove() may store a byte twice, so it does not get the first one.
+            rest = record(self.order["value"], self.cell_bytes)[1:]
+            ctypes.memmove(ctypes.addressof(first) + 1, rest, len(rest))
+        first.value = self.order["value"]
 
     def load(self, slot: str, cell: str) -> int:
         return self._byte(slot, cell).value
@@ -226,7 +306,8 @@ class Calls:
     # Locks
 
     def lock(self, slot: str, kind: str, mode: str, part: str, way: str) -> None:
-        fd = self._use(self.fds, slot, "rw")
+        need = "" if kind == "flock" else {"sh": "r", "ex": "w", "un": ""}[mode]
+        fd = self._use(self.fds, slot, need)
         if kind == "flock":
             fcntl.flock(fd, FLOCKS[mode] | (0 if way == "wait" else fcntl.LOCK_NB))
             return
@@ -271,6 +352,17 @@ class Calls:
         self._connection(name, False).checkpoint()
 
 
+def resume() -> None:
+    """Go on after Calls.exec()."""
+    with open(int(sys.argv[1]), "rb") as state:
+        calls = pickle.load(state)
+    for handle in calls.fds.values():
+        os.set_inheritable(handle.number, False)
+    calls.socket = socket.socket(fileno=int(sys.argv[2]))
+    with suppress(ConnectionError):
+        calls._serve(end=time.monotonic())
+
+
 def start(calls: Calls, serial: int, user: int) -> int:
     """Return the process ID of a new process."""
     pid = os.fork()
@@ -282,12 +374,11 @@ def start(calls: Calls, serial: int, user: int) -> int:
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
         signal.signal(signal.SIGCHLD, signal.SIG_IGN)
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-        signal.signal(signal.SIGUSR1, lambda *_: None)
         os.umask(0)
         os.setgroups([])
         os.setgid(user)
         os.setuid(user)
-        calls._serve(serial)
+        calls._connect(serial)
     except ConnectionError:
         pass
     except BaseException:

@@ -34,9 +34,9 @@ class Truncation:
         self.pending_until = self.awaited_until if self.is_refused else min(self.awaited_until, due)
 
     def are_rivals(self, one: Call, other: Call) -> bool:
-        """Do two programs run `echo v >file` at once? Then each replaces the whole content."""
+        """Do two threads run `echo v >file` at once? Then each replaces the whole content."""
         opens = [self.history.opens[call.description] for call in (one, other)]
-        return (one.process is not other.process and opens[0].process is not opens[1].process
+        return (one.caller != other.caller and opens[0].caller != opens[1].caller
                 and all("trunc" in c.flags and "append" not in c.flags for c in opens)
                 and all(c in first_writes(self.history, c.description) and c.words[2] == "0"
                         for c in (one, other)))
@@ -60,7 +60,7 @@ class Truncation:
                   if r.process is opening.process]
         if closes and not self.is_refused and not any(call.error for call in closes):
             last = max(closes, key=lambda call: call.end)
-            if not (last.is_last and history.during("outage", opening.begin, last.end)):
+            if not (last.verb != "close" and history.during("outage", opening.begin, last.end)):
                 ends.append(last.end)
         return min(ends + [history.quiet, max(opening.end, self.fenced_since)])
 

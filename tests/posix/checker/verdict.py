@@ -5,6 +5,7 @@ V1  One order of the calls respects real time, and explains their results and th
 V2  No two conflicting locks are held, and nothing lands from a process that has lost one.
 V3  Each error and each signal has a cause that excuses.py names.
 V4  When the faults are over, each call ends and each lock can be taken.
+V5  A record that is stored into a current page, with no rival, lands whole.
 """
 from collections import Counter
 from dataclasses import replace
@@ -20,7 +21,7 @@ from plan import DATABASES
 from tree import Tree, TreeModel
 
 SETTINGS = {"outage", "lapse", "takeover", "snapshot", "disk", "directory", "soft",
-            "O_TRUNC", "store", "lock", "unlink", "rename", "fork", "signal", *DATABASES}
+            "O_TRUNC", "store", "lock", "unlink", "rename", "fork", "exec", "signal", *DATABASES}
 
 
 def is_ordinary(call: Call) -> bool:
@@ -77,11 +78,14 @@ class Verdict:
         """The parts come first, because their searches are small and name a fault best."""
         history = self.history
         names = list(name_events(self.excuses))
-        files = {inode: list(FileModel(inode, self.excuses).events())
-                 for inode in sorted({call.inode for call in history.calls} - {0})}
+        models = [FileModel(inode, self.excuses)
+                  for inode in sorted({call.inode for call in history.calls} - {0})]
+        files = {model.inode: list(model.events()) for model in models}
         findings = list(self.judge(names, Directory()))
         for events in files.values():
             findings += self.judge(events, File())
+        findings += [Finding("a record is torn", store)
+                     for model in models for store in model.torn_records()[:1]]
         # Stores can land so late that their orders would multiply beyond any search.
         tree = TreeModel(history, names, {inode: [self.fenced(event) for event in events]
                                           for inode, events in files.items()
@@ -133,6 +137,10 @@ class Verdict:
         for i, event, fault in suspects:
             if event != events[i] and helps({i: event}):
                 return Finding(f"{what(event.call)} {fault}", event.call)
+        late = {i: free[i] for i, event in latest_first if event is not free[i]}
+        if late and helps(late):
+            call = min(late.items(), key=lambda e: (bool(e[1].call.error), -e[0]))[1].call
+            return Finding("several changes land after their lock has gone", call)
         stores = {i: replace(event, is_optional=True) for i, event in latest_first
                   if event.call.verb == "store"}
         if stores and helps(stores):

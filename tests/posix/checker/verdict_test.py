@@ -3,7 +3,8 @@
 
 A history is written as calls that follow each other, with their results after "=". A line that
 begins with "*" starts an episode with these facts on n1, or without facts ends it. A call takes
-0.02 s, or until the end if it has "&". The line "+ 9" lets nine seconds pass.
+0.02 s, or until the end if it has "&". The line "+ 9" lets nine seconds pass. The child of a
+fork is k1. A read finds intact records, unless it has the word "torn".
 """
 import json
 import sys
@@ -13,6 +14,7 @@ from pathlib import Path
 from excuses import EXCUSES
 from history import Call, Episode, History, Process
 from nodes import SLOW
+from plan import THREADS
 from verdict import judge
 
 END = 100 * SLOW
@@ -28,6 +30,14 @@ CUT = FILE + "* outage old;"
 REPLACED = CUT + REPLACE
 EMPTIED = FILE + "b1 open 0 f w,trunc = 7;"
 REFUSED = EMPTIED + "* full; b1 write 0 0 1 = ENOSPC; *;"
+TAKE = "* outage lapse; a2 lock 0 flock ex all try; *;"
+BESIDE = FILE + "b1 open 1 g rw,creat = 8; b1 write 1 0 2; b1 map 1 = 2; a2 open 1 g rw = 8;"
+OUTDATED = BESIDE + "b1 open 0 f rw = 7; a2 lock 0 flock ex all try; a2 write 1 0 1;"  # to [3, 2]
+PASSED_ON = "a2 lock 0 flock un all try; b1 lock 0 flock ex all wait;"
+TORN = "b1 store 1 0 whole; b1 msync 1; a2 read 1 torn = [4,2]"
+FORKED = LOCK + "a1 open 1 g w,creat = 8; a1 fork;"
+SHARED = "b1 lock 0 flock sh all try; * outage lapse;" + REPLACE + "*; b1 unlink f = EIO"
+RESTART = "+ 9; c1 open 0 f rw = 7; c1 map 0 = 3; c1 load 0 0 = SIGBUS"
 CASES = [  # the common part, the right end, the wrong end, and its finding
     (FILE + "a2 write 0 0 1; z3 open 0 f r = 7;", "z3 read 0 = [1,1,2]", "z3 read 0 = [1,1]",
      "read has a wrong result"),
@@ -106,6 +116,8 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
      "unlink gets ESTALE without a cause"),
     (FILE + "* outage lapse;", "a2 unlink f; a1 read 0 = ESTALE",
      "a2 rename f g; a1 read 0 = ESTALE", "read gets ESTALE without a cause"),
+    (CUT, "* death; b1 open 0 f w = 7; *; b1 write 0 0 1 = ESTALE",
+     "b1 open 0 f w = 7; * death; *; b1 write 0 0 1 = ESTALE", "write gets ESTALE without a cause"),
 
     # Names and files have one order.
     (CUT + "a2 write 0 0 1; a2 rename f g;", "a1 stat g = [7,3]", "a1 stat g = [7,2]",
@@ -143,6 +155,51 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
     (EMPTIED, "a1 read 0 = []; b1 write 0 0 1", "a1 read 0 = [1,1]; b1 write 0 0 1",
      "read has a wrong result"),
 
+    # Threads are rivals like processes, and an exec closes what it does not keep.
+    (EMPTIED + "b1 worker open 1 f w,trunc = 7; b1 write 0 0 2;",
+     "b1 worker write 1 0 1; a2 read 0 = [3]", "b1 write 1 0 1; a2 read 0 = [3]",
+     "read has a wrong result"),
+    (LOCK, "a1 exec; a2 lock 0 flock ex all try", "a1 exec 0; a2 lock 0 flock ex all try",
+     "two conflicting locks are held"),
+
+    # A new grant refreshes the maps of all files.
+    (OUTDATED, "b1 load 1 0 = 2", PASSED_ON + "b1 load 1 0 = 2", "load has a wrong result"),
+    (OUTDATED, TORN, PASSED_ON + TORN, "a record is torn"),
+
+    # After any loss of a lock, a page needs a file that no other node has changed.
+    (BESIDE + "a1 lock 0 flock ex all try; b1 store 1 0;" + TAKE,
+     "a2 write 1 1 1; b1 msync 1 = EIO", "b1 msync 1 = EIO", "msync gets EIO without a cause"),
+    (BESIDE + "a1 lock 0 flock ex all try; b1 store 1 0; a2 write 1 1 1;",
+     TAKE + "b1 msync 1 = EIO", "* outage lapse; *; b1 msync 1 = EIO",
+     "msync gets EIO without a cause"),
+    (BESIDE + "a1 lock 0 flock ex all try; b1 fork; b1 exit;", TAKE + "k1 load 1 0 = SIGBUS",
+     "* outage lapse; *; k1 load 1 0 = SIGBUS", "load gets SIGBUS without a cause"),
+
+    # Once the opener has exited, those that have its descriptor are fenced, and no others.
+    (FORKED + TAKE, "k1 write 1 0 1", "a1 exit; k1 write 1 0 1",
+     "write lands after its lock has gone"),
+    (FORKED + TAKE, "a1 exit; k1 write 1 0 1 = EIO", "k1 exec 1; k1 write 1 0 1 = EIO",
+     "write gets EIO without a cause"),
+    (FORKED + TAKE + "a1 exit;", "k1 close 0; k1 write 1 0 1; k1 write 1 0 1",
+     "k1 write 1 0 1; k1 write 1 0 1", "several changes land after their lock has gone"),
+    (FORKED + TAKE + "a1 exit; b1 open 0 f rw = 7;", "b1 dup 0 1; b1 unlink g = EIO",
+     "b1 unlink g = EIO", "unlink gets EIO without a cause"),
+
+    # A shared lock of a read-only descriptor outlives the replacement of its file.
+    (FILE, "b1 open 0 f rw = 7;" + SHARED, "b1 open 0 f r = 7;" + SHARED,
+     "unlink gets EIO without a cause"),
+
+    # After a takeover, a page neither undoes a write of its own node nor fails because of it.
+    (MAP + "* outage takeover; *;", "a2 write 0 1 1; a1 msync 0 = EIO",
+     "a1 write 0 1 1; a1 msync 0 = EIO", "msync gets EIO without a cause"),
+    (MAP + "* outage takeover; a1 write 0 1 1; *; a1 msync 0;", "a2 read 0 = [2,3]",
+     "a2 read 0 = [2,1]", "read has a wrong result"),
+
+    # The mark of a failed write-back ends with the last handle that could store.
+    (FILE + "a1 truncate 0 3; a1 map 0 = 3; * full; a1 store 0 2; a1 msync 0 = ENOSPC; *;",
+     "b1 open 0 f rw = 7; a1 exit;" + RESTART, "b1 open 0 f r = 7; a1 exit;" + RESTART,
+     "load gets SIGBUS without a cause"),
+
     # EINTR needs a signal, and means that nothing happened.
     (FILE + "a1 unlink f & = EINTR;", "a1 signal", "a2 signal",
      "unlink gets EINTR without a cause"),
@@ -153,7 +210,10 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
 
 def make_call(number: int, now: float, process: Process, line: str, earlier: list[Call]) -> Call:
     text, _, result = line.partition(" = ")
-    call = Call(number, process, tuple(text.rstrip("&").split()), begin=now,
+    words = text.rstrip("&").split()
+    thread = words.pop(0) if words[0] in THREADS else ""
+    call = Call(number, process, tuple(words), begin=now, thread=thread,
+                records=[] if "torn" in words else [0],
                 end=END - 1 if "&" in text else now + 0.02)
     call.value = 1 + sum(c.verb in ("write", "store", "commit") for c in earlier)
     if result[:1].isalpha():
@@ -164,7 +224,7 @@ def make_call(number: int, now: float, process: Process, line: str, earlier: lis
         call.description, call.inode = number, call.result
     for other in earlier:
         slot = {"open": other.words[1:2], "dup": other.words[2:3]}.get(other.verb)
-        if other.process is process and slot == call.words[1:2]:
+        if other.process in (process, process.parent) and slot == call.words[1:2]:
             call.description, call.inode = other.description, other.inode
     return call
 
@@ -185,6 +245,8 @@ def findings_of(story: str) -> list[str]:
         elif name != "*":
             process = processes.setdefault(name, Process(name, int(name[1])))
             calls.append(make_call(number, now, process, rest, calls))
+            if rest == "fork":
+                calls[-1].result = processes["k1"] = Process("k1", 1, process)
         elif rest:
             episodes.append(Episode(now, facts={(fact, 1) for fact in rest.split()}))
         else:
