@@ -30,6 +30,8 @@ CAUSES = {
     "full": "A change that does not fit fails with ENOSPC and has no effect",
     "signal": "A signal interrupted the call, and the change was definitely not made.",
     "old path": "changes and locks through that descriptor fail with ESTALE.",
+    "unknown path": "If the daemon crashes while it records such a path, the path counts as",
+    "like an heir": "The daemon recognizes the descriptor by its file and access mode",
     "conflict": "the truncation may fail and leave the content in place.",
     "deleted": "a deleted file that is still open then returns ESTALE",
     "one node": "Until that node closes the database, other nodes are refused",
@@ -103,9 +105,9 @@ class Excuses:
     def has_unknown_path(self, call: Call) -> bool:
         """The daemon died while it saved the old names of a thread, so they count as changed."""
         history, opening = self.history, self.history.opens[call.description]
-        return self.has_old_path(call) and any(
+        return self.has_old_path(call) and self.grant("unknown path", any(
             c.begin <= opening.begin and history.during("death", c.begin, c.end, c.node)
-            for c in history.where("open", "stat", "unlink", "rename", caller=opening.caller))
+            for c in history.where("open", "stat", "unlink", "rename", caller=opening.caller)))
 
     def may_be_freed(self, call: Call) -> bool:
         """names.py checks that the file of its descriptor has really been deleted."""
@@ -291,7 +293,7 @@ class Excuses:
             if h.call.node == call.node and (opening := history.opens.get(h.call.description)))
 
     def may_have_lost_lock(self, call: Call, begin: float, end: float) -> bool:
-        return self.resembles_heir(call, begin, end) or (
+        return self.grant("like an heir", self.resembles_heir(call, begin, end)) or (
             self.may_family_have_lost(call, begin, end)
             and not (call.is_change and self.locks.is_spared(call)))
 
