@@ -5,7 +5,7 @@
  * At 1 Mbit/s, the largest write needs 8 s to reach the leader, and 16 s more to reach both
  * followers. Every later change waits behind it, and so may a read.
  *
- *   PG1  Progress is that of entries that are overdue: a part of a large one has crossed a
+ *   PG1  Progress is that of entries that are overdue: a part of them has crossed a
  *        slow link, or a backlog has shrunk. Heartbeats are none, and neither is the ordinary
  *        work of a busy cluster, which would keep a lost call waiting for ever.
  *   PG2  A follower may have an entry and wait for slower ones. So the leader reports its own

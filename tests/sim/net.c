@@ -403,6 +403,21 @@ static void report_sent(const struct end *from, const struct packet *p)
 	emit_event(SIM_EV_SENT, from->node, from->other->node, p->number, text);
 }
 
+void __real_bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
+			    raft_ms now);
+void __wrap_bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
+			    raft_ms now);
+
+/* On the wire, a small frame does not show that it had to wait for its link. */
+void __wrap_bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
+			    raft_ms now)
+{
+	uint64_t before = q->sent;
+
+	__real_bulk_queue_fill(q, to, now);
+	net.parts_sent += q->sent != before;
+}
+
 uint64_t sim_parts_sent(void)
 {
 	return net.parts_sent;
@@ -416,8 +431,6 @@ static void send_frame(struct end *from, struct bytes bytes)
 
 	p->is_frame = true;
 	p->kind = bytes.data[5];
-	net.parts_sent +=
-		p->kind == BULK_QUEUE_PART || p->kind == BULK_QUEUE_LAST;
 	p->sealed = from->out_number++;
 	report_sent(from, p);
 	if (from->sent == from->acknowledged) {

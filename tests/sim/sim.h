@@ -287,7 +287,7 @@ uint64_t sim_clock_ms(int node); /* the node's CLOCK_BOOTTIME */
 uint64_t sim_time_of(int node, uint64_t clock_ms);
 /* The node's disk is stalled until sim_now() reaches this time. */
 uint64_t sim_stalled_until(int node);
-uint64_t sim_parts_sent(void); /* of large frames, on all links */
+uint64_t sim_parts_sent(void); /* of data that had to wait, on all links */
 /* Return the open batch, which the hook applied() may read. Return NULL if
  * there is none, or if the state is not in memory (plan.rocksdb). */
 struct kv_reader *sim_batch(int node);
