@@ -21,6 +21,7 @@ struct round {
 	uint64_t settled_count, reported_count;
 	size_t losers_size;
 	struct clue *losers, *ancestors, *programs;
+	struct clue *images; /* by image_key() */
 	struct clue *
 		sources; /* the openers and the latest fillers of handles with pages */
 };
@@ -42,6 +43,11 @@ static void add(struct clue **clues, long key, pid_t loser)
 		c->loser = loser;
 		HASH_ADD(hh, *clues, key, sizeof key, c);
 	}
+}
+
+static long image_key(long program, uint32_t image)
+{
+	return (long)((uint64_t)program << 32 | image);
 }
 
 static void free_clues(struct clue *clues)
@@ -87,6 +93,9 @@ static void examine_processes(struct round *r)
 
 		if (program != 0) {
 			add(&r->programs, program, c->loser);
+			add(&r->images,
+			    image_key(program, caller_image(c->loser)),
+			    c->loser);
 		}
 		for (int i = 0; i < FORKS_MAX && parent != 0; i++) {
 			add(&r->ancestors, parent, c->loser);
@@ -138,6 +147,22 @@ static bool may_have_unknown_sharers(const struct round *r,
 	       (handle->sharers != NULL && handle->sharers->is_incomplete);
 }
 
+/* What is not known of the handle or of a loser matches anything. */
+static const struct clue *find_by_program(const struct round *r,
+					  const struct handle *handle)
+{
+	const struct clue *c;
+
+	if (handle->program <= 0) {
+		return r->programs;
+	}
+	if (handle->image == 0) {
+		return find(r->programs, handle->program);
+	}
+	c = find(r->images, image_key(handle->program, handle->image));
+	return c != NULL ? c : find(r->images, image_key(handle->program, 0));
+}
+
 /* Return the clue to a fenced process that may store through the handle, or NULL. */
 static const struct clue *find_loser(const struct round *r,
 				     const struct handle *handle)
@@ -151,8 +176,7 @@ static const struct clue *find_loser(const struct round *r,
 	if (c != NULL || !may_have_unknown_sharers(r, handle)) {
 		return c;
 	}
-	return handle->program > 0 ? find(r->programs, handle->program)
-				   : r->programs;
+	return find_by_program(r, handle);
 }
 
 /* The lock is held. */
@@ -187,6 +211,7 @@ static void end_round(struct lost_mappers *l, struct round *r)
 	free_clues(r->losers);
 	free_clues(r->ancestors);
 	free_clues(r->programs);
+	free_clues(r->images);
 	free_clues(r->sources);
 }
 

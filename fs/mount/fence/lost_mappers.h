@@ -11,7 +11,8 @@
  *   LM3  A child that stores only into pages that others have filled is never seen. So a
  *        handle with pages is also marked if the process may have inherited a map: from a
  *        sharer that has forked it without an exec, or, in the same program, from one that
- *        has exited or is not listed.
+ *        has exited or is not listed. Another start of that program is spared if
+ *        caller_image() can tell.
  *
  * Any thread. The lock of the handles protects the struct. */
 #ifndef FS_MOUNT_FENCE_LOST_MAPPERS_H

@@ -4,7 +4,7 @@
  * Each field of a handle is saved, or is restored to its most cautious value:
  *
  *   uid, deferred.origin    No user is charged or named for it.
- *   program                 Without a list of sharers: any may have inherited its maps.
+ *   program, image          Without a list of sharers: any may have inherited its maps.
  *   was_flushed             Yes, so its opener is not known to have it (fence/lock_heirs.h, LH3).
  *   deferred.error          EIO.
  *   deferred.first_closer   None, so a hidden writer counts as the opener too.

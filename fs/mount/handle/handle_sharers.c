@@ -63,7 +63,8 @@ static void add(struct handles *h, struct handle *handle, pid_t process)
 	if (!handle_has_sharer(handle, process)) {
 		s->processes[find_place(handle)] = process;
 	}
-	s->program = handle->program;
+	s->program = (int32_t)handle->program;
+	s->image = handle->image;
 	takeover_state_put_if_room(h->takeover_state, TAKEOVER_STATE_SHARERS,
 				   &handle->sharers_slot,
 				   bytes_of(s, sizeof *s));
@@ -178,6 +179,7 @@ void handle_sharers_restore(struct handles *h)
 			*handle->sharers = *record;
 			handle->sharers_slot = slot;
 			handle->program = record->program;
+			handle->image = record->image;
 		} else {
 			takeover_state_remove(h->takeover_state,
 					      TAKEOVER_STATE_SHARERS, slot);

@@ -19,7 +19,8 @@ enum { SHARERS_MAX = 57, PROGRAM_ANY = -1 };
 /* This is its record in the takeover state, too. */
 struct handle_sharers {
 	uint64_t id;
-	int64_t program; /* of the handle */
+	int32_t program; /* these two are the handle's */
+	uint32_t image;
 	uint16_t count;
 	bool is_incomplete;
 	pid_t processes[SHARERS_MAX];

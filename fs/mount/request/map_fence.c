@@ -8,6 +8,29 @@
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/fences.h"
 
+/* Only a hard mount needs this (fence/lost_mappers.h, LM3). Processes that have shared the handle
+ * before, as on a soft mount, may have had any image. */
+static void note_program(struct mount *m, struct handle *handle, pid_t filler)
+{
+	bool is_known, is_shared;
+
+	if (handle->program == 0 ? !hard_is_on(m) : filler == handle->process) {
+		return;
+	}
+	pthread_mutex_lock(&m->handles.lock);
+	is_known = handle_has_sharer(handle, filler) &&
+		   filler != handle_sharer(handle, 0);
+	is_shared = handle->is_shared;
+	handles_unlock(&m->handles);
+	if (handle->program == 0) {
+		handle->image = is_shared ? 0 : caller_image(filler);
+		handle->program = caller_program(filler);
+	} else if (!is_known && handle->image != 0 &&
+		   handle->image != caller_image(filler)) {
+		handle->image = 0;
+	}
+}
+
 void map_fence_note_filler(struct request *r)
 {
 	struct handle *handle = r->handle;
@@ -16,11 +39,9 @@ void map_fence_note_filler(struct request *r)
 	if (!handle->may_map) {
 		return;
 	}
-	if (handle->program == 0 && hard_is_on(r->mount)) {
-		handle->program = caller_program(caller);
-	}
 	r->read.filler =
 		caller == handle->process ? caller : caller_process(caller);
+	note_program(r->mount, handle, r->read.filler);
 	handle_add_sharer(&r->mount->handles, handle, r->read.filler, true);
 }
 

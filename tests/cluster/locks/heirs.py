@@ -5,6 +5,8 @@ import os
 import re
 import resource
 import socket
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from multiprocessing import Pipe
@@ -252,6 +254,34 @@ def bystander_keeps_its_map_over_a_crash(directory: Path) -> None:
     expect_data(directory, b"own")
 
 
+def map_of_a_service_depends_on_its_own_locks(directory: Path, is_own: bool) -> None:
+    """The service is never seen to fill a page. Another Python script has nothing to do with it."""
+    (HERE / directory / "data").write_bytes(b"old")
+    script = "import fcntl, sys; f = open(input(), 'w'); fcntl.flock(f, 2); print(); input()"
+    with Program() as service, Program() as reader, subprocess.Popen(
+            [sys.executable, "-uc", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            text=True) as other:
+        assert other.stdout
+        try:
+            for program in reader, service:
+                program.does(map_data, directory)
+            service.does(load)
+            service.daemonizes()
+            if is_own:
+                service.does(lock, directory)
+            else:
+                print(HERE / directory / "lock", file=other.stdin, flush=True)
+                other.stdout.readline()
+            with outage(directory):
+                pass
+            reader.does(load)
+            results = service.does(store), service.does(sync)
+        finally:
+            other.kill()
+    expect("the store succeeds", results == (None, None), not is_own)
+    expect_data(directory, b"old" if is_own else b"own")
+
+
 def no_old_page_overwrites_the_new_owner(directory: Path) -> None:
     """The worker of a service has no lock of its own. Its store precedes the new owner's write."""
     (HERE / directory / "data").write_bytes(b"old")
@@ -289,6 +319,7 @@ play_all([
     (service_in_the_background_is_fenced, os.O_RDONLY, True),
     child_is_fenced_only_once_the_opener_has_exited, map_of_an_heir_is_fenced,
     *((each_filler_is_remembered, crashes) for crashes in (False, True)),
+    *((map_of_a_service_depends_on_its_own_locks, is_own) for is_own in (False, True)),
     bystander_keeps_its_map_over_a_crash, no_old_page_overwrites_the_new_owner,
     reader_of_a_replaced_file_is_not_fenced, other_users_of_the_lock_file_are_spared,
 ])

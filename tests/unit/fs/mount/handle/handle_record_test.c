@@ -38,6 +38,7 @@ static const struct field fields[] = {
 	FIELD(kind, SAVED),
 	FIELD(process, SAVED),
 	FIELD(is_shared, SAVED),
+	FIELD(image, SAVED),
 	FIELD(program, SAVED),
 	FIELD(fenced.is_set, SAVED),
 	FIELD(fenced.process, SAVED),
@@ -177,6 +178,7 @@ static void the_fields_of_a_file_meet_their_fates(void **state)
 	f->is_closed = f->was_emptied = f->opening.has_quorum = true;
 	f->is_for_exec = f->has_written = f->is_loss_logged = true;
 	f->is_fence_source = f->is_shut_out = f->refused.awaits_undo = true;
+	f->image = 1;
 	f->program = 2;
 	handle_add_sharer(h, f, GONE, true);
 	handle_fence_stores(h, f, 3);
