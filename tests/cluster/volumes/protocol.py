@@ -353,7 +353,8 @@ def an_ended_use_is_not_registered_again(directory):
 
 
 def status_of(name):
-    return works(TWO, "Get", Name=name)["Volume"].get("Status")
+    """The node of TWO reads its own copy, which may lag."""
+    return works(ONE, "Get", Name=name)["Volume"].get("Status")
 
 
 def a_volume_has_its_size_and_its_share_of_inodes(directory):
