@@ -207,6 +207,8 @@ struct host {
 	bool is_repairing;     /* the repair is not known to have ended */
 	bool is_refused;       /* cannot be repaired and must be replaced */
 	unsigned damaged_life; /* the life in which it was damaged */
+	uint64_t
+		turn_until; /* a snapshot has repaired it, but its turn may follow */
 	char last_line[256];
 	uint64_t warnings;		 /* log lines of that level */
 	const struct verifier *verifier; /* of this life; NULL: not known yet */

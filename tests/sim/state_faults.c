@@ -151,11 +151,22 @@ int __wrap_node_want_repair(struct node *n, const char *what,
 	bool by_verdict = strstr(what, "that of the majority") != NULL;
 	int was = sim_enter(SIM_WORLD);
 
-	if (by_verdict || sim_is_faulty(node) || disk_has_damaged_state(node)) {
+	if (by_verdict || sim_is_faulty(node) || disk_has_damaged_state(node) ||
+	    sim_now() < sim.hosts[node].turn_until) {
 		note_discard(node, by_verdict);
 	}
 	sim_leave(was);
 	return __real_node_want_repair(n, what, problem);
+}
+
+void __real_repair_turn_on_replaced(struct kv *kv);
+void __wrap_repair_turn_on_replaced(struct kv *kv);
+
+/* If the node's turn comes at the same moment, it takes that turn although it needs none. */
+void __wrap_repair_turn_on_replaced(struct kv *kv)
+{
+	sim.hosts[task_current()->node].turn_until = sim_now() + SIM_S;
+	__real_repair_turn_on_replaced(kv);
 }
 
 bool __real_repair_turn_mark(struct kv *kv, const char *what);
