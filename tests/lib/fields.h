@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fields.h - compares a struct before and after a takeover, field by field.
- *
- * Include it after the header of cmocka. */
+/* fields.h - compares a struct before and after a takeover, field by field. */
 #ifndef TESTS_LIB_FIELDS_H
 #define TESTS_LIB_FIELDS_H
 
+#include <setjmp.h>
+#include <stdarg.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <string.h>
+
+#include <cmocka.h>
 
 enum field_fate {
 	SAVED,	  /* it has its old value */

@@ -53,7 +53,7 @@ static void free_if_empty(struct holder_group **groups, struct key key)
 {
 	struct holder_group *g = find(*groups, key);
 
-	CHECK(g != NULL);
+	CHECK(*groups != NULL && g != NULL);
 	if (LIST_EMPTY(&g->holders)) {
 		HASH_DEL(*groups, g);
 		mem_free(g);

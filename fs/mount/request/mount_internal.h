@@ -62,7 +62,7 @@ struct mount {
 	struct locker *locker;
 	struct work locker_work; /* its next tick */
 	struct lost_mappers lost_mappers;
-	struct work grant_work;	 /* maps/grant_delay.h */
+	struct work grant_work; /* maps/grant_delay.h */
 	atomic_bool is_grant_work_due;
 	struct hard hard;
 	struct background_slots slots;
