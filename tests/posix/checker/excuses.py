@@ -278,12 +278,15 @@ class Excuses:
     def resembles_heir(self, call: Call, begin: float, end: float) -> bool:
         """Can /proc not tell a descriptor of its process from that of a lost lock without opener?
 
-        It shows only the file and the access mode. That suffices if a descriptor was never copied.
+        It shows only the file and the access mode. That suffices if a descriptor was never copied,
+        which a daemon knows only of those that it has opened itself.
         """
         history = self.history
         copied = {(r.origin.inode, r.origin.flags[0]) for r in history.references
                   if r.process is call.process and r.kind == "close" and r.made.begin <= end
-                  and begin <= r.ended.end and len(history.descriptors(r.origin.number)) > 1}
+                  and begin <= r.ended.end and (len(history.descriptors(r.origin.number)) > 1
+                                                or history.during("takeover", r.made.begin, end,
+                                                                  call.node))}
         return history.is_hard and any(
             (opening.inode, opening.flags[0]) in copied and self.lost_since(h) <= end
             and any(c.is_last and c.begin <= end for c in history.where(process=opening.process))
