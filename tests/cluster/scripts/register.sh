@@ -146,15 +146,20 @@ removed_file_comes_back() {
 	must is_absent "$there/d/f"
 }
 
-taken_name_is_left_alone_until_it_is_free() {
+# Attempts are at most a second apart. The clean-up after earlier cases commits too, but it ends.
+attempts_commit_nothing() {
 	local commit
+	commit=$(status_of 3 commit)
+	sleep 2
+	[ "$(status_of 3 commit)" = "$commit" ]
+}
+
+taken_name_is_left_alone_until_it_is_free() {
 	serve "$here/f"
 	echo theirs >"$there/new"
 	must mv "$there/new" "$there/f"
 	await_lines 1 'taken the name'
-	commit=$(status_of 3 commit)
-	sleep 2 # three further attempts
-	(($(status_of 3 commit) < commit + 3)) || fail "each attempt costs a commit"
+	wait_for attempts_commit_nothing || fail "each attempt costs a commit"
 	await_lines 1 .
 	must rm "$there/f"
 	comes_back "$there/f"
