@@ -71,6 +71,8 @@ bool ops_awaits_lock(struct request *r, request_next again)
 static void call_begin(struct request *r,
 		       void (*done)(struct locker_call *call))
 {
+	/* An unlock may end a loss (lost_mappers.h, LM4). */
+	lost_mappers_settle(&r->mount->lost_mappers);
 	r->call.ino = r->ino;
 	r->call.done = done;
 	r->call.is_read_only = !r->handle->is_writable && !r->handle->may_map;
@@ -365,6 +367,8 @@ void ops_unlock_at_close(struct request *r, int error)
 {
 	struct locker *locker = r->mount->locker;
 
+	/* A successor replays the RELEASE before it reports losses (lost_mappers.h, LM4). */
+	lost_mappers_settle(&r->mount->lost_mappers);
 	if (!locker_closing(locker, r->ino, r->handle->id, r->fi.lock_owner)) {
 		request_reply_error(r, error);
 		return;

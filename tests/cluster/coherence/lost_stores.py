@@ -162,6 +162,7 @@ def only_a_possible_mapper_keeps_a_file_unusable(directory: Path) -> None:
 
 def fenced_stores_never_land(directory: Path, order: str) -> None:
     """The program closes its lost lock before its stores are written back."""
+    daemon = HERE.daemon()
     (HERE / directory / "data").write_bytes(b"old")
     with Program() as program:
         program.does(lock, HERE / directory / "lock")
@@ -172,8 +173,7 @@ def fenced_stores_never_land(directory: Path, order: str) -> None:
             program.does(map_file, HERE / directory / "data")
         program.does(close_lock)
         if order == "crashes":
-            with HERE.killed():
-                pass
+            os.kill(daemon, signal.SIGKILL)  # at once, before its next tick
         wait_for("its other changes work again", lambda: program.does(
             error_of, os.utime, HERE / directory / "back") is None)
         program.does(store, b"BAD")
