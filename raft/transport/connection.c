@@ -83,14 +83,19 @@ static void note_part(struct conn *c, raft_ms frame_begun, raft_ms now)
 	}
 }
 
+/* The last part may have no mark of its own. One that follows later data does not tell when
+ * that part arrived. */
 static void on_echo(struct conn *c, struct bytes body)
 {
-	if (c->bulk_queue.arrived < c->bulk_queue.parts_end) {
-		note_part(c, c->bulk_queue.begun, clock_ms());
-	}
-	if (!bulk_queue_echo(&c->bulk_queue, body, clock_ms())) {
+	struct bulk_queue *q = &c->bulk_queue;
+	bool awaits_parts = q->arrived < q->parts_end;
+
+	if (!bulk_queue_echo(q, body, clock_ms())) {
 		conn_close(c, STATUS_MALFORMED, "an echo without a mark");
 		return;
+	}
+	if (awaits_parts && q->arrived <= q->parts_end) {
+		note_part(c, q->begun, clock_ms());
 	}
 	conn_flush(c);
 	if (!c->closing && c->drained != NULL) {
