@@ -59,8 +59,9 @@ static void on_large_block(size_t size)
 {
 	int saved_errno = errno;
 
-	if (atomic_fetch_add(&unmeasured_bytes, size) + size >= MEASURE_BYTES &&
-	    pthread_mutex_trylock(&measure_lock) == 0) {
+	if (atomic_fetch_add(&unmeasured_bytes, size) + size >= MEASURE_BYTES) {
+		/* Wait for a trim in progress, or the heap could outgrow it. */
+		pthread_mutex_lock(&measure_lock);
 		atomic_store(&unmeasured_bytes, 0);
 		trim_if_grown();
 		pthread_mutex_unlock(&measure_lock);

@@ -22,8 +22,8 @@ enum {
 		5, /* of one core; below it, a period is idle */
 	HEAP_TRIM_BUSY_PERIODS_MAX = 6,
 	/* Users allow 256 MiB, which includes the shared memory for a takeover. */
-	HEAP_TRIM_RESIDENT_BYTES = 200 << 20,
-	HEAP_TRIM_GROWTH_PERCENT = 20,
+	HEAP_TRIM_RESIDENT_BYTES = 184 << 20,
+	HEAP_TRIM_GROWTH_PERCENT = 15,
 };
 
 /* It begins as all zeros. */

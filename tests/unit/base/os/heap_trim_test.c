@@ -92,8 +92,8 @@ static void only_a_large_process_that_has_grown_is_trimmed(void **state)
 	heap_trim_limit_growth();
 	for (int round = 0; round < 2; round++) {
 		assert_false(is_trimmed_on_the_way_to(150));
-		assert_true(is_trimmed_on_the_way_to(210));
-		assert_false(is_trimmed_on_the_way_to(220));
+		assert_true(is_trimmed_on_the_way_to(193));
+		assert_false(is_trimmed_on_the_way_to(202));
 		assert_true(is_trimmed_on_the_way_to(280));
 		while (block_count > 0) {
 			mem_free(blocks[--block_count]);
