@@ -34,6 +34,7 @@
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/paths/old_paths.h"
+#include "fs/mount/paths/rename_race.h"
 #include "fs/mount/request/fences.h"
 #include "fs/mount/request/reply_cache.h"
 #include "fs/mount/serve/fuse_threads.h"
@@ -191,6 +192,7 @@ static struct mount *mount_new(const struct mount_config *config)
 	handles_init(&m->handles, m->kv, config->takeover_state);
 	m->closes = close_queue_new(&m->common, &m->handles);
 	m->paths = old_paths_new(&m->common);
+	m->renames = rename_race_new(m->kv, &m->inodes);
 	m->drafts = drafts_new();
 	m->copies = page_copies_new();
 	kernel_inodes_init(&m->inodes, config->inherited_device != 0);
@@ -207,6 +209,7 @@ static void mount_free(struct mount *m)
 	repair_wait_free(m->repair_wait);
 	close_queue_free(m->closes);
 	old_paths_free(m->paths);
+	rename_race_free(m->renames);
 	drafts_free(m->drafts);
 	lost_mappers_deinit(&m->lost_mappers);
 	page_copies_free(m->copies);

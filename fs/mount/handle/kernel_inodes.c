@@ -25,6 +25,7 @@ struct kernel_inode {
 	uint64_t next_size_max; /* of the sizes since the last refresh began */
 	uint64_t last_dir;	/* of its newest name, even if that is gone */
 	TAILQ_HEAD(dentry_list, kernel_dentry) names; /* newest first */
+	uint64_t name_cached_ms;
 	uint32_t name_count;
 	enum database_file kind;
 	bool is_dir;
@@ -351,6 +352,31 @@ uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino)
 	dir = inode != NULL ? inode->last_dir : 0;
 	pthread_mutex_unlock(&k->lock);
 	return dir;
+}
+
+void kernel_inodes_cache_name(struct kernel_inodes *k, uint64_t ino,
+			      uint64_t now_ms)
+{
+	struct kernel_inode *inode;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	if (inode != NULL) {
+		inode->name_cached_ms = now_ms;
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+uint64_t kernel_inodes_name_cached_ms(struct kernel_inodes *k, uint64_t ino)
+{
+	const struct kernel_inode *inode;
+	uint64_t cached_ms;
+
+	pthread_mutex_lock(&k->lock);
+	inode = find(k, ino);
+	cached_ms = inode != NULL ? inode->name_cached_ms : 0;
+	pthread_mutex_unlock(&k->lock);
+	return cached_ms;
 }
 
 /* --- Sizes ---------------------------------------------------------------- */

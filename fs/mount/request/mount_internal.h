@@ -50,6 +50,7 @@ struct mount {
 	struct dentry_cache *names;
 	struct old_paths *paths;
 	atomic_uint path_wait_count; /* of the requests in path_check.h */
+	struct rename_race *renames;
 	struct read_ahead *read_ahead;
 	struct close_queue *closes;
 	struct drafts *drafts;

@@ -9,6 +9,7 @@
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/kernel/caller.h"
+#include "fs/mount/paths/rename_race.h"
 #include "fs/tree/cache_key.h"
 
 static bool is_disconnected(const struct mount *m)
@@ -106,10 +107,12 @@ static uint32_t attr_timeout_of(const struct request *r,
 	timeout_ms = attr_cache_timeout(m->attrs, &reply);
 	/* These are checked after the timeout is recorded. Whatever makes one
 	 * of them true later then finds it, and revokes the attributes. */
-	if (timeout_ms != 0 && (dentry_cache_is_closed(m->names, attr) ||
-				inotify_is_pending(m->inotify, attr->ino) ||
-				m->may_keep_bytes(m, attr->ino) ||
-				handles_may_truncate(&m->handles, attr->ino))) {
+	if (timeout_ms != 0 &&
+	    (dentry_cache_is_closed(m->names, attr) ||
+	     (S_ISDIR(attr->mode) && rename_race_awaits_getattr(m->renames)) ||
+	     inotify_is_pending(m->inotify, attr->ino) ||
+	     m->may_keep_bytes(m, attr->ino) ||
+	     handles_may_truncate(&m->handles, attr->ino))) {
 		return 0;
 	}
 	return timeout_ms;
@@ -142,6 +145,13 @@ static bool is_guarded(const struct request *r, const struct fs_attr *attr)
 
 	return (S_ISDIR(attr->mode) || attr->nlink == 1) &&
 	       kv_read_lease(r->mount->kv, &rights, r->since) != 0;
+}
+
+static void cache_name(struct mount *m, struct fuse_entry_param *e,
+		       uint32_t timeout_ms)
+{
+	e->entry_timeout = seconds_of(timeout_ms);
+	kernel_inodes_cache_name(&m->inodes, e->ino, clock_ms());
 }
 
 /* Return whether the attributes have a timeout. */
@@ -183,7 +193,7 @@ static void send_entry(struct request *r, struct fuse_entry_param *e)
 	reply.is_directory = S_ISDIR(e->attr.st_mode);
 	timeout_ms = name_timeout_of(r, &reply);
 	if (timeout_ms != 0 && (e->ino == 0 || is_guarded(r, &r->attr))) {
-		e->entry_timeout = seconds_of(timeout_ms);
+		cache_name(r->mount, e, timeout_ms);
 	}
 	if (e->ino == 0 && timeout_ms == 0) {
 		fuse_reply_err(r->req, ENOENT);
@@ -252,7 +262,7 @@ void reply_cache_add(struct request *r, struct reply_cache_listing *l,
 		buffer_append(&l->cached, &attr.ino, sizeof attr.ino);
 	}
 	if (is_guarded(r, &attr)) {
-		e->entry_timeout = seconds_of(l->timeout_ms);
+		cache_name(m, e, l->timeout_ms);
 	}
 }
 

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/mount/paths/rename_race.h"
+
+#include <stdatomic.h>
+#include <sys/queue.h>
+#include <uthash.h>
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "fs/mount/cache/dentry_cache.h"
+#include "fs/mount/kernel/caller.h"
+
+/* The threads that are remembered. The one that has been silent longest makes room. */
+enum { WALKS_MAX = 1024 };
+
+/* What is known of the path walk of one thread. */
+struct walk {
+	pid_t thread;
+	/* Its last LOOKUP. The inode is 0 if that has failed, or a GETATTR has followed. */
+	struct kernel_name name;
+	uint64_t ino;
+	bool is_refused;
+	uint64_t refused_ms; /* the last time; 0: never */
+	TAILQ_ENTRY(walk) link;
+	UT_hash_handle hh;
+};
+
+struct rename_race {
+	struct kv *kv;
+	struct kernel_inodes *inodes;
+	pthread_mutex_t lock;
+	struct walk *by_thread;
+	TAILQ_HEAD(, walk) by_age;
+	atomic_uint refused_count;
+	_Atomic uint64_t refused_ms; /* the latest of all walks */
+};
+
+/* --- With the lock held --------------------------------------------------- */
+
+static struct walk *find(const struct rename_race *r, pid_t thread)
+{
+	struct walk *w;
+
+	HASH_FIND(hh, r->by_thread, &thread, sizeof thread, w);
+	return w;
+}
+
+static void end_walk(struct rename_race *r, struct walk *w)
+{
+	if (w->is_refused) {
+		r->refused_count--;
+	}
+	w->is_refused = false;
+	w->ino = 0;
+}
+
+static void discard(struct rename_race *r, struct walk *w)
+{
+	end_walk(r, w);
+	TAILQ_REMOVE(&r->by_age, w, link);
+	HASH_DEL(r->by_thread, w);
+	mem_free(w);
+}
+
+static struct walk *use(struct rename_race *r, pid_t thread)
+{
+	struct walk *w = find(r, thread);
+
+	if (w != NULL) {
+		TAILQ_REMOVE(&r->by_age, w, link);
+	} else {
+		w = mem_zalloc(sizeof *w);
+		w->thread = thread;
+		HASH_ADD(hh, r->by_thread, thread, sizeof w->thread, w);
+	}
+	if (HASH_COUNT(r->by_thread) > WALKS_MAX) {
+		discard(r, TAILQ_FIRST(&r->by_age));
+	}
+	TAILQ_INSERT_TAIL(&r->by_age, w, link);
+	return w;
+}
+
+/* --- The judgement -------------------------------------------------------- */
+
+static bool repeats(const struct walk *w, const struct answered_lookup *l)
+{
+	return w->ino == l->ino && w->name.dir == l->dir &&
+	       bytes_equal(bytes_of_text(w->name.text), l->name);
+}
+
+/* Record the LOOKUP, and return the walk as it was before. */
+static struct walk advance(struct rename_race *r,
+			   const struct answered_lookup *l)
+{
+	struct walk before, *w;
+
+	pthread_mutex_lock(&r->lock);
+	w = use(r, l->thread);
+	before = *w;
+	if (!repeats(w, l)) {
+		end_walk(r, w);
+		w->ino = l->ino;
+		(void)kernel_name_take(&w->name, l->dir, l->name);
+	}
+	pthread_mutex_unlock(&r->lock);
+	return before;
+}
+
+static bool has_lost_name(const struct rename_race *r, const struct walk *w)
+{
+	struct fs_attr attr;
+
+	return fs_lookup(kv_newest(r->kv), w->name.dir,
+			 bytes_of_text(w->name.text), &attr) != 0 ||
+	       attr.ino != w->ino;
+}
+
+/* A call that begins again does not use the names that were cached before (RR2). */
+static bool may_have_used_cached_name(const struct rename_race *r,
+				      const struct walk *w,
+				      const struct answered_lookup *l)
+{
+	uint64_t cached_ms = kernel_inodes_name_cached_ms(r->inodes, l->ino);
+
+	return cached_ms > w->refused_ms &&
+	       l->arrived_ms < cached_ms + NAME_RUN_MS &&
+	       kernel_inodes_at(r->inodes, l->dir, l->name).ino != l->ino;
+}
+
+/* RR1 */
+static bool is_suspect(const struct rename_race *r, const struct walk *before,
+		       const struct answered_lookup *l)
+{
+	return before->ino == l->ino ? has_lost_name(r, before)
+				     : may_have_used_cached_name(r, before, l);
+}
+
+static void refuse(struct rename_race *r, pid_t thread)
+{
+	struct walk *w;
+
+	pthread_mutex_lock(&r->lock);
+	w = use(r, thread);
+	if (!w->is_refused) {
+		r->refused_count++;
+	}
+	w->is_refused = true;
+	w->refused_ms = clock_ms();
+	r->refused_ms = w->refused_ms;
+	pthread_mutex_unlock(&r->lock);
+}
+
+/* --- The interface -------------------------------------------------------- */
+
+bool rename_race_refuses(struct rename_race *r, const struct answered_lookup *l)
+{
+	struct walk before = advance(r, l);
+
+	if (l->ino == 0 ||
+	    !(repeats(&before, l) ? before.is_refused
+				  : is_suspect(r, &before, l)) ||
+	    !caller_renames(l->thread)) {
+		return false;
+	}
+	refuse(r, l->thread);
+	return true;
+}
+
+void rename_race_on_getattr(struct rename_race *r, pid_t thread)
+{
+	struct walk *w;
+
+	pthread_mutex_lock(&r->lock);
+	w = find(r, thread);
+	if (w != NULL) {
+		end_walk(r, w);
+	}
+	pthread_mutex_unlock(&r->lock);
+}
+
+/* A thread that was killed never begins again. */
+bool rename_race_awaits_getattr(const struct rename_race *r)
+{
+	return r->refused_count > 0 && clock_ms() < r->refused_ms + NAME_RUN_MS;
+}
+
+struct rename_race *rename_race_new(struct kv *kv, struct kernel_inodes *inodes)
+{
+	struct rename_race *r = mem_zalloc(sizeof *r);
+
+	r->kv = kv;
+	r->inodes = inodes;
+	pthread_mutex_init(&r->lock, NULL);
+	TAILQ_INIT(&r->by_age);
+	return r;
+}
+
+void rename_race_free(struct rename_race *r)
+{
+	while (r->by_thread != NULL) {
+		discard(r, r->by_thread);
+	}
+	pthread_mutex_destroy(&r->lock);
+	mem_free(r);
+}
