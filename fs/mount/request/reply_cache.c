@@ -7,9 +7,9 @@
 
 #include "base/mem.h"
 #include "fs/mount/cache/invalidate.h"
+#include "fs/mount/cache/rename_race.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/kernel/caller.h"
-#include "fs/mount/paths/rename_race.h"
 #include "fs/tree/cache_key.h"
 
 static bool is_disconnected(const struct mount *m)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/mount/paths/rename_race.h"
+#include "fs/mount/cache/rename_race.h"
 
 #include <stdatomic.h>
 #include <sys/queue.h>

@@ -15,8 +15,8 @@
  *
  * Only callers that are known to be in rename(2) are refused, because other calls may need their
  * one repetition. Any thread. No mutex may be held, because /proc may be read. */
-#ifndef FS_MOUNT_PATHS_RENAME_RACE_H
-#define FS_MOUNT_PATHS_RENAME_RACE_H
+#ifndef FS_MOUNT_CACHE_RENAME_RACE_H
+#define FS_MOUNT_CACHE_RENAME_RACE_H
 
 #include "fs/mount/handle/kernel_inodes.h"
 #include "kv/kv.h"
