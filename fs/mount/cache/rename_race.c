@@ -12,6 +12,8 @@
 
 /* The threads that are remembered. The one that has been silent longest makes room. */
 enum { WALKS_MAX = 1024 };
+/* A thread that was killed never begins again, so it is awaited only for so long. */
+enum { RESTART_MS = 30000 };
 
 /* What is known of the path walk of one thread. */
 struct walk {
@@ -120,11 +122,11 @@ static bool may_have_used_cached_name(const struct rename_race *r,
 				      const struct walk *w,
 				      const struct answered_lookup *l)
 {
-	uint64_t cached_ms = kernel_inodes_name_cached_ms(r->inodes, l->ino);
+	uint64_t cached_ms = kernel_inodes_other_name_cached_ms(
+		r->inodes, l->ino, l->dir, l->name);
 
 	return cached_ms > w->refused_ms &&
-	       l->arrived_ms < cached_ms + NAME_RUN_MS &&
-	       kernel_inodes_at(r->inodes, l->dir, l->name).ino != l->ino;
+	       l->arrived_ms < cached_ms + NAME_RUN_MS;
 }
 
 /* RR1 */
@@ -140,6 +142,11 @@ static void refuse(struct rename_race *r, pid_t thread)
 	struct walk *w;
 
 	pthread_mutex_lock(&r->lock);
+	TAILQ_FOREACH (w, &r->by_age, link) {
+		if (w->is_refused && clock_ms() >= w->refused_ms + RESTART_MS) {
+			end_walk(r, w);
+		}
+	}
 	w = use(r, thread);
 	if (!w->is_refused) {
 		r->refused_count++;
@@ -178,10 +185,9 @@ void rename_race_on_getattr(struct rename_race *r, pid_t thread)
 	pthread_mutex_unlock(&r->lock);
 }
 
-/* A thread that was killed never begins again. */
 bool rename_race_awaits_getattr(const struct rename_race *r)
 {
-	return r->refused_count > 0 && clock_ms() < r->refused_ms + NAME_RUN_MS;
+	return r->refused_count > 0 && clock_ms() < r->refused_ms + RESTART_MS;
 }
 
 struct rename_race *rename_race_new(struct kv *kv, struct kernel_inodes *inodes)

@@ -6,15 +6,17 @@
  * request. So the second LOOKUP is refused with ESTALE, and the kernel begins the call again.
  *
  *   RR1  A LOOKUP is suspect if the last one of its thread has found the same inode under a name
- *        that is now gone. It is also suspect if it finds a new name of an inode whose old one
- *        was cached, because that needs no LOOKUP.
+ *        that is now gone. It is also suspect if it finds an inode that was just cached under
+ *        another name, because that needs no LOOKUP.
  *   RR2  The kernel repeats a LOOKUP that fails for a name that it has, but it repeats the call
  *        only once. So a thread is refused until it is seen to begin again, and then no more.
  *   RR3  It is seen to do so by a GETATTR or by the LOOKUP of another name. To make sure of the
  *        GETATTR, the attributes of the directory are revoked, and not cached meanwhile.
  *
- * Only callers that are known to be in rename(2) are refused, because other calls may need their
- * one repetition. Any thread. No mutex may be held, because /proc may be read. */
+ * Only callers in rename(2) are refused (caller_renames()), because other calls may need their one
+ * repetition. Nothing here is saved, so a takeover between the two LOOKUPs defeats it.
+ *
+ * Any thread. No mutex may be held, because /proc may be read. */
 #ifndef FS_MOUNT_CACHE_RENAME_RACE_H
 #define FS_MOUNT_CACHE_RENAME_RACE_H
 

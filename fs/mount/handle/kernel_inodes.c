@@ -25,7 +25,7 @@ struct kernel_inode {
 	uint64_t next_size_max; /* of the sizes since the last refresh began */
 	uint64_t last_dir;	/* of its newest name, even if that is gone */
 	TAILQ_HEAD(dentry_list, kernel_dentry) names; /* newest first */
-	uint64_t name_cached_ms;
+	uint64_t cached_key, cached_ms; /* of the last name with a timeout */
 	uint32_t name_count;
 	enum database_file kind;
 	bool is_dir;
@@ -108,6 +108,14 @@ static void add_name(struct kernel_inodes *k, struct kernel_inode *inode,
 	inode->last_dir = dir;
 	kind = database_file_of(name);
 	inode->kind = kind != DATABASE_NONE ? kind : inode->kind;
+}
+
+/* The kernel's entry keeps its timeout in a rename. */
+static void move_name(struct kernel_inodes *k, struct kernel_inode *inode,
+		      uint64_t dir, struct bytes name)
+{
+	add_name(k, inode, dir, name);
+	inode->cached_key = fs_cache_key_of_name(dir, name);
 }
 
 /* --- Inodes --------------------------------------------------------------- */
@@ -298,10 +306,10 @@ void kernel_inodes_rename(struct kernel_inodes *k, const struct fs_op *op)
 	moved = remove_name(k, find_name(k, op->dir, op->name));
 	other = remove_name(k, find_name(k, op->new_dir, op->new_name));
 	if (moved != NULL) {
-		add_name(k, moved, op->new_dir, op->new_name);
+		move_name(k, moved, op->new_dir, op->new_name);
 	}
 	if (other != NULL && (op->flags & FS_EXCHANGE)) {
-		add_name(k, other, op->dir, op->name);
+		move_name(k, other, op->dir, op->name);
 	}
 	pthread_mutex_unlock(&k->lock);
 }
@@ -354,27 +362,33 @@ uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino)
 	return dir;
 }
 
-void kernel_inodes_cache_name(struct kernel_inodes *k, uint64_t ino,
-			      uint64_t now_ms)
+void kernel_inodes_cache_name(struct kernel_inodes *k, uint64_t dir,
+			      struct bytes name, uint64_t now_ms)
 {
-	struct kernel_inode *inode;
+	struct kernel_dentry *d;
 
 	pthread_mutex_lock(&k->lock);
-	inode = find(k, ino);
-	if (inode != NULL) {
-		inode->name_cached_ms = now_ms;
+	d = find_name(k, dir, name);
+	if (d != NULL) {
+		d->inode->cached_key = d->cache_key;
+		d->inode->cached_ms = now_ms;
 	}
 	pthread_mutex_unlock(&k->lock);
 }
 
-uint64_t kernel_inodes_name_cached_ms(struct kernel_inodes *k, uint64_t ino)
+uint64_t kernel_inodes_other_name_cached_ms(struct kernel_inodes *k,
+					    uint64_t ino, uint64_t dir,
+					    struct bytes name)
 {
+	uint64_t cache_key = fs_cache_key_of_name(dir, name);
 	const struct kernel_inode *inode;
 	uint64_t cached_ms;
 
 	pthread_mutex_lock(&k->lock);
 	inode = find(k, ino);
-	cached_ms = inode != NULL ? inode->name_cached_ms : 0;
+	cached_ms = inode != NULL && inode->cached_key != cache_key
+			    ? inode->cached_ms
+			    : 0;
 	pthread_mutex_unlock(&k->lock);
 	return cached_ms;
 }

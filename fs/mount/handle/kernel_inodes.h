@@ -99,11 +99,13 @@ bool kernel_inodes_name(struct kernel_inodes *k, uint64_t ino, size_t i,
 			struct kernel_name *name);
 /* Return the directory of its newest name, even if that is gone; 0: unknown. */
 uint64_t kernel_inodes_last_dir(struct kernel_inodes *k, uint64_t ino);
-/* A reply is about to let the kernel use a name of the inode without a LOOKUP. */
-void kernel_inodes_cache_name(struct kernel_inodes *k, uint64_t ino,
-			      uint64_t now_ms);
-/* Return when that last happened; 0: never. */
-uint64_t kernel_inodes_name_cached_ms(struct kernel_inodes *k, uint64_t ino);
+/* A reply is about to let the kernel use this listed name without a LOOKUP. */
+void kernel_inodes_cache_name(struct kernel_inodes *k, uint64_t dir,
+			      struct bytes name, uint64_t now_ms);
+/* Return when that last happened for the inode; 0: never, or it was for this name. */
+uint64_t kernel_inodes_other_name_cached_ms(struct kernel_inodes *k,
+					    uint64_t ino, uint64_t dir,
+					    struct bytes name);
 
 /* --- Sizes (KI3, KI4) ----------------------------------------------------- */
 

@@ -147,11 +147,11 @@ static bool is_guarded(const struct request *r, const struct fs_attr *attr)
 	       kv_read_lease(r->mount->kv, &rights, r->since) != 0;
 }
 
-static void cache_name(struct mount *m, struct fuse_entry_param *e,
-		       uint32_t timeout_ms)
+static void cache_name(const struct request *r, struct bytes name,
+		       struct fuse_entry_param *e, uint32_t timeout_ms)
 {
 	e->entry_timeout = seconds_of(timeout_ms);
-	kernel_inodes_cache_name(&m->inodes, e->ino, clock_ms());
+	kernel_inodes_cache_name(&r->mount->inodes, r->ino, name, clock_ms());
 }
 
 /* Return whether the attributes have a timeout. */
@@ -193,7 +193,7 @@ static void send_entry(struct request *r, struct fuse_entry_param *e)
 	reply.is_directory = S_ISDIR(e->attr.st_mode);
 	timeout_ms = name_timeout_of(r, &reply);
 	if (timeout_ms != 0 && (e->ino == 0 || is_guarded(r, &r->attr))) {
-		cache_name(r->mount, e, timeout_ms);
+		cache_name(r, buffer_bytes(&r->text), e, timeout_ms);
 	}
 	if (e->ino == 0 && timeout_ms == 0) {
 		fuse_reply_err(r->req, ENOENT);
@@ -262,7 +262,7 @@ void reply_cache_add(struct request *r, struct reply_cache_listing *l,
 		buffer_append(&l->cached, &attr.ino, sizeof attr.ino);
 	}
 	if (is_guarded(r, &attr)) {
-		cache_name(m, e, l->timeout_ms);
+		cache_name(r, name, e, l->timeout_ms);
 	}
 }
 
