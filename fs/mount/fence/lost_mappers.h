@@ -14,7 +14,7 @@
  *        has exited or is not listed. Another start of that program is spared if
  *        caller_image() can tell.
  *   LM4  Reports are not saved. After a crash, the locker repeats those of the locks that
- *        are still open. So reports are also settled before an unlock, a close or a release.
+ *        are still open. So reports are also settled before an unlock or a release.
  *
  * Any thread. The lock of the handles protects the struct. */
 #ifndef FS_MOUNT_FENCE_LOST_MAPPERS_H

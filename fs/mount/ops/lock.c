@@ -367,8 +367,6 @@ void ops_unlock_at_close(struct request *r, int error)
 {
 	struct locker *locker = r->mount->locker;
 
-	/* A successor replays the RELEASE before it reports losses (lost_mappers.h, LM4). */
-	lost_mappers_settle(&r->mount->lost_mappers);
 	if (!locker_closing(locker, r->ino, r->handle->id, r->fi.lock_owner)) {
 		request_reply_error(r, error);
 		return;
