@@ -16,13 +16,14 @@
 
 enum {
 	SECTOR_BYTES = 512,
+	LARGE_BYTES_MIN = 64 << 10,
 	FILE_BYTES = 16 << 20,
 	FOLLOWERS = 2,
 	SILENCE_MS_MAX = 60000,
 };
 
 /* The replica in this process. */
-static int log_fd;
+static int log_fd, large_fd;
 static off_t log_pos;
 static struct {
 	uint32_t size; /* in whole sectors, with these fields */
@@ -56,21 +57,34 @@ static void log_open(const char *directory, int number)
 		die(path);
 	}
 	log_pos = 0;
+	snprintf(path, sizeof path, "%s/floor-large.%d", directory, number);
+	large_fd = open(path, O_WRONLY | O_CREAT | O_APPEND, 0600);
+	if (large_fd < 0) {
+		die(path);
+	}
+}
+
+static ssize_t write_in_circle(void)
+{
+	off_t pos = log_pos + record.size > FILE_BYTES ? 0 : log_pos;
+
+	log_pos = pos + record.size;
+	return pwrite(log_fd, &record, record.size, pos);
 }
 
 static void log_append(void)
 {
+	bool is_large = record.size >= LARGE_BYTES_MIN;
+
 	for (uint32_t i = 0; i < record.copy_count; i++) {
-		if (log_pos + record.size > FILE_BYTES) {
-			log_pos = 0;
-		}
-		if (pwrite(log_fd, &record, record.size, log_pos) !=
-		    record.size) {
+		ssize_t n = is_large ? write(large_fd, &record, record.size)
+				     : write_in_circle();
+
+		if (n != record.size) {
 			die("the log");
 		}
-		log_pos += record.size;
 	}
-	if (fdatasync(log_fd) != 0) {
+	if (fdatasync(is_large ? large_fd : log_fd) != 0) {
 		die("the log");
 	}
 }
@@ -150,6 +164,7 @@ void bare_commit_stop(void)
 		waitpid(followers[i].pid, NULL, 0);
 	}
 	close(log_fd);
+	close(large_fd);
 }
 
 static void take_replies(void)

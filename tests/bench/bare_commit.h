@@ -6,8 +6,10 @@
  * and one follower have it. The followers are processes of their own, reached
  * over TCP on loopback.
  *
- * Each replica overwrites a file in a circle, so that a sync writes no
- * metadata. The files stay in their directory for the next program.
+ * Small records overwrite a file in a circle, so that a sync writes no metadata.
+ * Records of 64 KiB or more are appended to a second file, because a filesystem
+ * must keep what a large write brings, and new blocks cost more than old ones.
+ * The files stay in their directory for the next program.
  *
  * One thread. Each function ends the program if it fails. */
 #ifndef TESTS_BENCH_BARE_COMMIT_H

@@ -5,7 +5,7 @@
  *
  *   fdatasync      one sector, in a file that was written before
  *   commit         a bare commit of one sector (bare_commit.h)
- *   commit-large   a bare commit of 1 MiB
+ *   commit-large   a bare commit of 1 MiB, to new blocks
  *   commit-twice   the same with two copies on each replica */
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,9 @@
  *   large dsync FILE MIB    the same with O_DSYNC
  *   large read FILE MIB     reads it
  *
- * The content is random, so that a filesystem gains nothing by compression. */
+ * The content is random, so that a filesystem gains nothing by compression.
+ * The buffers are aligned, because a FUSE request holds at most 256 pages, and
+ * the kernel would split each call in two. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +28,7 @@ static void print_speed(const char *name, size_t size_mib, int64_t start_ns)
 static void write_file(const char *name, const char *path, size_t size_mib,
 		       int flags)
 {
-	char *data = malloc(size_mib * MIB);
+	char *data = aligned_alloc(MIB, size_mib * MIB);
 	int64_t start;
 	int fd;
 
@@ -51,7 +53,7 @@ static void write_file(const char *name, const char *path, size_t size_mib,
 
 static void read_file(const char *path, size_t size_mib)
 {
-	static char data[MIB];
+	char *data = allocated(aligned_alloc(MIB, MIB));
 	int64_t start = clock_ns();
 	int fd = open(path, O_RDONLY);
 
@@ -62,6 +64,7 @@ static void read_file(const char *path, size_t size_mib)
 	}
 	close(fd);
 	print_speed("large-read", size_mib, start);
+	free(data);
 }
 
 int main(int argc, char **argv)

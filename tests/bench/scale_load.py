@@ -4,6 +4,7 @@
 Grows a tree in steps, and prints its costs after each: "size TAB figure TAB
 value". PID is the daemon of the mount.
 """
+import mmap
 import os
 import random
 import sys
@@ -59,7 +60,8 @@ def read_somewhere(size_mib: int) -> None:
 
 
 def state() -> None:
-    content = os.urandom(FILE_MIB * MIB)
+    content = mmap.mmap(-1, FILE_MIB * MIB)  # aligned, for the reason in large.c
+    content.write(os.urandom(FILE_MIB * MIB))
     for before, size in steps():
         written, added = field("io", "write_bytes"), size - before
         took = sum(duration_us(Path(str(at)).write_bytes, content)
