@@ -258,7 +258,8 @@ static struct fuse_lowlevel_ops operations = {
 
 int main(int argc, char **argv)
 {
-	char *words[] = {argv[0], "-o", "default_permissions", NULL};
+	char *words[] = {argv[0], "-o", "default_permissions,allow_other",
+			 NULL};
 	struct fuse_args args = FUSE_ARGS_INIT(3, words);
 	struct fuse_session *session;
 	int rc;

@@ -11,6 +11,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # which rows have run before.
 : "${LIST_FILES:=1000}" "${WALK_FILES:=300}" "${APPLY_FILES:=100}"
 : "${TURNS:=2}" "${TREE_FILES:=30}" "${WAL_STATEMENTS:=30}" "${PACED_SECONDS:=1}" "${ECHOES:=3}"
+: "${NAMES:=2000}" "${LINK_MIB:=8}"
 export SYSTEMS=${SYSTEMS:-leader follower}
 . tests/bench/rounds.sh
 # A sync by the caller costs raftfs nothing, and "wear" counts the other cluster, too.

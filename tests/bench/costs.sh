@@ -9,9 +9,18 @@ out=${BENCH_OUT:-${BUILD:-build}/bench}
 disk=${BENCH_DIR:-${BUILD:-build}}
 mkdir -p "$out" "$disk" || exit 1
 
+# These nodes have no guard, because it would restart the killed leader.
+failover() {
+	rm -f "$out/secret"
+	"${RAFTFSCTL:-${BUILD:-build}/raftfsctl}" secret "$out/secret" &&
+		NODE_OPTIONS="--secret $out/secret ${NODE_OPTIONS:-}" \
+			tests/cluster/faults/failover.sh
+	rm -f "$out/secret"
+}
+
 for part in ${PARTS:-failover memory encryption inotify verify}; do
 	case $part in
-	failover) command=(tests/cluster/faults/failover.sh) ;;
+	failover) command=(failover) ;;
 	memory | verify) command=("tests/bench/$part.sh") ;;
 	encryption | inotify) command=(tests/bench/overhead.sh "$part") ;;
 	*) echo "PARTS cannot have '$part'; see tests/bench/README.md" >&2 && exit 1 ;;

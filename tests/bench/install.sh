@@ -15,6 +15,7 @@ CLUSTER_BASE=${BENCH_DIR:-${BUILD:-build}}
 mkdir -p "$CLUSTER_BASE"
 CLUSTER_BASE=$(cd "$CLUSTER_BASE" && pwd) || exit 1
 . tests/lib/sh/cluster.sh
+. tests/bench/installed.sh
 
 small=$BUILD/tests/bench/small
 
@@ -24,9 +25,9 @@ caught_up() {
 		[ "$(status_of "$away" applied)" -ge "$goal" ]
 }
 peak_of() { # N: in KiB, since its start or the last forget_peak
-	sed -n 's/^VmHWM:[[:space:]]*\([0-9]*\) kB/\1/p' "/proc/${PID[$1]}/status"
+	sed -n 's/^VmHWM:[[:space:]]*\([0-9]*\) kB/\1/p' "/proc/$(daemon_of "$1")/status"
 }
-forget_peak() { echo 5 >"/proc/${PID[$1]}/clear_refs"; }
+forget_peak() { echo 5 >"/proc/$(daemon_of "$1")/clear_refs"; }
 writes() { # NAME: starts writing in the background until $CLUSTER_DIR/NAME.stop exists
 	must mkdir "${MNT[lead]}/$1"
 	"$small" overwrite "${MNT[lead]}/$1" "$THREADS" "$CLUSTER_DIR/$1.stop" \
@@ -42,7 +43,7 @@ figure() { # NAME FIGURE
 	sed -n "s/^overwrite.$2 \([0-9.]*\) .*/\1/p" "$CLUSTER_DIR/$1"
 }
 
-cluster_begin 3
+installed_begin 3
 cluster_start
 lead=$(the_leader) && away=$(follower "$lead") || exit 1
 must node_stop "$away"

@@ -10,6 +10,7 @@ cd "$(dirname "$0")/../.." || exit 1
 line=$1 job=$2 system=$3 results=$4
 CLUSTER_NET=netns
 . tests/lib/sh/cluster.sh
+. tests/bench/installed.sh
 . tests/bench/line_systems.sh
 
 BLOCK_BYTES=$((1020 << 10)) MTU=1420 PATIENCE_SECONDS=600
@@ -177,7 +178,7 @@ plain_tcp() {
 	record sent "$(sent_by_all)"
 }
 
-cluster_begin 3
+installed_begin 3
 namespaces=("$(namespace_of 1)" "$(namespace_of 2)" "$(namespace_of 3)")
 route_through eth0
 if [ "$system" = tcp ]; then

@@ -40,11 +40,11 @@ etcd_status() { # N FIELD
 }
 etcd_launch() {
 	nsenter --net="$(namespace_of "$1")" etcd --name "n$1" --data-dir "${DATA[$1]}" \
-		--logger zap --snapshot-count "$ETCD_LOG_ENTRIES" \
+		--logger zap --peer-auto-tls --snapshot-count "$ETCD_LOG_ENTRIES" \
 		--listen-client-urls "$ETCD_URL" --advertise-client-urls "$ETCD_URL" \
-		--listen-peer-urls "http://${ADDR[$1]}" \
-		--initial-advertise-peer-urls "http://${ADDR[$1]}" \
-		--initial-cluster "${PEERS//=/=http://}" >>"${LOG[$1]}" 2>&1 &
+		--listen-peer-urls "https://${ADDR[$1]}" \
+		--initial-advertise-peer-urls "https://${ADDR[$1]}" \
+		--initial-cluster "${PEERS//=/=https://}" >>"${LOG[$1]}" 2>&1 &
 	# shellcheck disable=SC2034 # for cluster.sh
 	PID[$1]=$!
 	cluster_state "pid $! ${DATA[$1]}"

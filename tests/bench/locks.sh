@@ -9,21 +9,24 @@ CLUSTER_BASE=${BENCH_DIR:-${BUILD:-build}}
 mkdir -p "$CLUSTER_BASE" "$out"
 CLUSTER_BASE=$(cd "$CLUSTER_BASE" && pwd) || exit 1
 . tests/lib/sh/cluster.sh
+. tests/bench/installed.sh
 . tests/bench/machine.sh
 
 # A file can have 4,096 locks, and the daemon examines 1,024 descriptors of a caller.
 declare -A COUNTS=([flocks]=1000 [shared]=400 [records]=400 [truncations]=100 [losses]=100)
 
 measure() { # ROW COUNT
+	local pids
 	if [ "$1" = losses ]; then
-		cluster_begin 3
+		installed_begin 3
 		cluster_start --hard --session-timeout 3
 		make_leader 3 >/dev/null
 	else
-		cluster_begin 1
+		installed_begin 1
 		cluster_start --timeout 60 # One call waits for thousands of releases.
 	fi
-	must at_length python3 -B tests/bench/lock_load.py "$1" "$2" "$CLUSTER_DIR" "${PID[@]}" \
+	mapfile -t pids < <(daemons)
+	must at_length python3 -B tests/bench/lock_load.py "$1" "$2" "$CLUSTER_DIR" "${pids[@]}" \
 		>>"$out/locks"
 }
 

@@ -10,15 +10,16 @@ cd "$(dirname "$0")/../.." || exit 1
 REST_SECONDS=${REST_SECONDS:-75}
 CLUSTER_BASE=$(realpath "${BENCH_DIR:-${BUILD:-build}}") || exit 1
 . tests/lib/sh/cluster.sh
+. tests/bench/installed.sh
 
 print_range() { # WHEN KEY: KEY is one of /proc/PID/status
 	local pid
-	for pid in "${PID[@]:1:3}"; do
+	for pid in $(daemons); do
 		awk -v key="$2:" '$1 == key { printf "%.0f\n", $2 / 1024 }' "/proc/$pid/status"
 	done | sort -n | xargs | awk -v when="$1" '{ print when ": " $1 " to " $NF " MiB" }'
 }
 
-cluster_begin 3
+installed_begin 3
 cluster_start
 print_range "after the start" VmRSS
 must dd if=/dev/urandom of="$CLUSTER_DIR/source" bs=1M count="${FILE_MIB:-48}" status=none

@@ -24,8 +24,6 @@ start_network() {
 
 n1_leads() { [ "$(metric_of 1 is_leader)" = 1 ] || { ctl 1 transfer n1 >&2 && false; }; }
 lead_from_n1() { wait_for n1_leads || fail "n1 does not become the leader"; }
-n3_has_no_lease() { [[ $(ctl 3 status) == *'read-lease-ms: 0'* ]]; }
-await_idle_n3() { wait_for n3_has_no_lease || fail "n3 keeps its read lease"; }
 
 # Prints the measured round trip between n1 and the node that is farthest from it.
 set_delays() { # TAG MICROSECONDS_TO_N1 TO_N2 TO_N3
@@ -47,7 +45,7 @@ overwrite_at() { # MS FACTOR_OF_SECONDS
 	local column n=0
 	use_node 1
 	program small load "$HERE" 1 0 overwrite >/dev/null # makes the files
-	await_idle_n3
+	await_no_lease 3
 	set_round_trip "$1"
 	for column in leader follower; do
 		use_node $((++n))
@@ -70,7 +68,7 @@ row_reader() {
 	use_node 1
 	bounded mkdir "$HERE/watched"
 	program small load "$HERE/watched" 1 0 stat >/dev/null
-	await_idle_n3
+	await_no_lease 3
 	set_delays 20ms 0 0 20000
 	"${paced[@]}" | in_column leader || exit 1
 	rm -f "$CLUSTER_DIR/stop"

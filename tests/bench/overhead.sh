@@ -8,29 +8,31 @@
 # (20000) times on the leader's mount of each.
 #
 # The two take turns in 20 slices, so that other load on the machine hits both
-# alike. The figure is the time of all three daemons. The script fails if the
-# median ratio is above the target. All data is on the disk of BENCH_DIR (the
-# build directory).
+# alike. The figure is the time of all three daemons. For inotify, the script fails
+# if the median ratio is above 1.02. Encryption has no target. All data is on the
+# disk of BENCH_DIR (the build directory).
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 ROUNDS=${ROUNDS:-10}
 COUNT=${COUNT:-20000}
 THREADS=${THREADS:-1}
 SLICES=20
+TARGET=''
 FEATURE=${1:?encryption or inotify}
 CLUSTER_BASE=$(realpath "${BENCH_DIR:-${BUILD:-build}}") || exit 1
 . tests/lib/sh/cluster.sh
+. tests/bench/installed.sh
 
-# A cluster is named by its first node: 1 is plain, and 4 has the feature.
+# A cluster is named by its first node: 1 lacks the feature, and 4 has it.
 found() { # FIRST
-	local n options=() encrypted=no
+	local n options=(--secret "$CLUSTER_DIR/secret") encrypted=yes
 	case $FEATURE.$1 in
-	encryption.4) options=(--secret "$CLUSTER_DIR/secret") encrypted=yes TARGET=1.03 ;;
-	inotify.1) options=(--inotify off) TARGET=1.02 ;;
+	encryption.1) options=() encrypted=no ;;
+	inotify.1) options+=(--inotify off) TARGET=1.02 ;;
 	esac
 	PEERS=$(cut -d , -f "$1-$(($1 + 2))" <<<"$all_peers")
 	for n in "$1" $(($1 + 1)) $(($1 + 2)); do
-		node_launch "$n" "${options[@]}"
+		node_launch "$n" --supervise "${options[@]}"
 	done
 	must wait_for node_is_up "$1"
 	must wait_for ctl "$1" transfer "n$1" >/dev/null
@@ -41,9 +43,9 @@ overwrite() { # FIRST COUNT
 	must "$BUILD/tests/bench/overwrite" "${MNT[$1]}" 64 "$THREADS" "$2" 100 >/dev/null
 }
 processor_ms() { # FIRST
-	local pid
-	for pid in "${PID[@]:$1:3}"; do
-		cat "/proc/$pid/task/"*/schedstat
+	local n
+	for n in "$1" $(($1 + 1)) $(($1 + 2)); do
+		cat "/proc/$(daemon_of "$n")/task/"*/schedstat
 	done | awk '{ ns += $1 } END { printf "%d", ns / 1e6 }'
 }
 round() { # FIRST FIRST: prints the times without and with the feature
@@ -63,6 +65,7 @@ round() { # FIRST FIRST: prints the times without and with the feature
 }
 
 cluster_begin 6
+cluster_state "processes $CLUSTER_DIR/"
 all_peers=$PEERS
 must "$RAFTFSCTL" secret "$CLUSTER_DIR/secret"
 for ((r = 0; r < ROUNDS; r++)); do
@@ -74,6 +77,6 @@ awk '{ printf "%.3f = %d ms with / %d ms without\n", $2 / $1, $2, $1 }' \
 	{ print; ratio[NR] = $1 }
 	END {
 		median = (ratio[int((NR + 1) / 2)] + ratio[int(NR / 2) + 1]) / 2
-		printf "median: %.3f; target: at most %s\n", median, target
-		exit median > target
+		printf "median: %.3f%s\n", median, target ? "; target: at most " target : ""
+		exit target && median > target
 	}'

@@ -39,45 +39,49 @@ etcd_leader_port() {
 	done
 	return 1
 }
+# As in raftfs, the members encrypt, and a client on the same machine does not.
 start_etcd() {
-	local i url=http://127.0.0.1
+	local i url=http://127.0.0.1 tls=https://127.0.0.1
 	note_version etcd etcd --version
 	for i in 1 2 3; do
 		etcd --name "m$i" --data-dir "$CLUSTER_DIR/m$i" --logger zap --log-level error \
 			--listen-client-urls "$url:237$i" --advertise-client-urls "$url:237$i" \
-			--listen-peer-urls "$url:238$i" --initial-advertise-peer-urls "$url:238$i" \
-			--initial-cluster "m1=$url:2381,m2=$url:2382,m3=$url:2383" &
+			--listen-peer-urls "$tls:238$i" --initial-advertise-peer-urls "$tls:238$i" \
+			--peer-auto-tls \
+			--initial-cluster "m1=$tls:2381,m2=$tls:2382,m3=$tls:2383" &
 		cluster_state "pid $! $CLUSTER_DIR/m$i"
 	done
 	wait_for etcd_leader_port || fail "etcd has no leader"
 }
 
-moosefs_server() { # PROGRAM DIRECTORY SETTING...
+moosefs_server() { # MACHINE PROGRAM DIRECTORY SETTING...
 	printf '%s\n' 'WORKING_USER = root' 'WORKING_GROUP = root' 'NICE_LEVEL = 0' \
-		"DATA_PATH = $2" "${@:3}" >"$2/config"
-	bounded "$1" -c "$2/config" start
+		"DATA_PATH = $3" "${@:4}" >"$3/config"
+	on_machine "$1" "$2" -c "$3/config" start
 }
 moosefs_has_three_copies() {
-	in_time sh -c 'rm -f "$1" && echo x >"$1" && mfsfileinfo "$1"' _ "$MOUNT/probe" |
-		grep 'copy 3'
+	in_time sh -c 'rm -f "$1" && echo x >"$1"' _ "$MOUNT/probe" &&
+		on_machine 2 mfsfileinfo "$MOUNT/probe" | grep 'copy 3'
 }
 start_moosefs() {
-	local i mount dir=$CLUSTER_DIR
+	local i mount dir=$CLUSTER_DIR master=$PEER_HOST client=$PEER_HOST
+	[ -z "$CLUSTER_NET" ] || master=${ADDR[1]%:*} client=${ADDR[2]%:*}
 	note_version MooseFS mfsmaster -v
 	must mkdir -p "$dir/master" "$dir"/server{1,2,3}/chunks
-	echo "$PEER_HOST / rw,alldirs,admin,maproot=0" >"$dir/exports"
+	echo "$client / rw,alldirs,admin,maproot=0" >"$dir/exports"
 	printf 'MFSM NEW' >"$dir/master/metadata.mfs"
-	moosefs_server mfsmaster "$dir/master" "EXPORTS_FILENAME = $dir/exports" \
+	moosefs_server 1 mfsmaster "$dir/master" "EXPORTS_FILENAME = $dir/exports" \
 		'TOPOLOGY_FILENAME = /dev/null'
 	for i in 1 2 3; do
 		echo "$dir/server$i/chunks" >"$dir/disks$i"
-		moosefs_server mfschunkserver "$dir/server$i" "HDD_CONF_FILENAME = $dir/disks$i" \
-			"MASTER_HOST = $PEER_HOST" "CSSERV_LISTEN_PORT = 952$i"
+		moosefs_server "$i" mfschunkserver "$dir/server$i" \
+			"HDD_CONF_FILENAME = $dir/disks$i" \
+			"MASTER_HOST = $master" "CSSERV_LISTEN_PORT = 952$i"
 	done
 	for mount in "$MOUNT" "$OTHER_MOUNT"; do
-		bounded mfsmount "$mount" -H "$PEER_HOST" -o mfsnice=0
+		on_machine 2 mfsmount "$mount" -H "$master" -o mfsnice=0
 	done
-	bounded mfssetgoal 3 "$MOUNT"
+	on_machine 2 mfssetgoal 3 "$MOUNT"
 	wait_for moosefs_has_three_copies || fail "MooseFS does not make three copies"
 }
 

@@ -6,24 +6,26 @@
 . tests/bench/machine.sh
 export LC_ALL=C PATH=$PATH:/usr/sbin BUILD=${BUILD:-build}
 # The rows run in this order. What leaves a system busy comes late.
-LOOPBACK_ROWS='idle overwrite create append wear read stat absent flock threads synced parallel'
-LOOPBACK_ROWS+=' seen walk tree sqlite wal gitea apply list cp large dsync'
+LOOPBACK_ROWS='idle overwrite create append wear read stat absent user flock threads synced'
+LOOPBACK_ROWS+=' parallel seen walk tree sqlite wal apply list cp large dsync names'
 NETWORK_ROWS='rtt1 rtt20 bulk reader far'
+ALL_ROWS="$LOOPBACK_ROWS gitea messages link $NETWORK_ROWS"
 declare -A ROWS_OF_DISK=(
-	[slow]='overwrite create read flock threads synced tree sqlite wal gitea large'
-	[real]="${LOOPBACK_ROWS/ gitea/} $NETWORK_ROWS"
+	[slow]='overwrite messages create read flock threads synced tree sqlite wal gitea large'
+	[real]="$LOOPBACK_ROWS link $NETWORK_ROWS"
 )
 SLOW_SYNC_MICROSECONDS=2000
-SINGLE_TURN_ROWS='idle gitea apply list dsync bulk reader far'
+SINGLE_TURN_ROWS='idle gitea apply list dsync link bulk reader far'
 # To save time in a whole run, only these have several turns, and only on the real disk.
 REPEATED_ROWS='overwrite create append read'
 CHOSEN_ROWS=${ROWS:-}
 SIZES=(SECONDS_EACH LARGE_MIB LIST_FILES WALK_FILES TREE_FILES APPLY_FILES TRANSACTIONS
-	WAL_STATEMENTS ISSUES PACED_SECONDS ECHOES IDLE_SECONDS)
-: "${ROUNDS:=5}" "${TURNS:=3}" "${ROWS:=$LOOPBACK_ROWS $NETWORK_ROWS}" "${DISKS:=slow real}"
+	WAL_STATEMENTS ISSUES PACED_SECONDS ECHOES IDLE_SECONDS NAMES LINK_MIB)
+: "${ROUNDS:=5}" "${TURNS:=3}" "${ROWS:=$ALL_ROWS}" "${DISKS:=slow real}"
 : "${SECONDS_EACH:=0.1}" "${LARGE_MIB:=64}" "${LIST_FILES:=2000}" "${WALK_FILES:=1000}"
 : "${TREE_FILES:=60}" "${APPLY_FILES:=1000}" "${TRANSACTIONS:=10}" "${WAL_STATEMENTS:=50}"
 : "${ISSUES:=10}" "${PACED_SECONDS:=2}" "${ECHOES:=5}" "${IDLE_SECONDS:=10}"
+: "${NAMES:=5000}" "${LINK_MIB:=16}"
 : "${GITEA=$(command -v gitea)}"
 [ -n "$GITEA$CHOSEN_ROWS" ] || ROWS=${ROWS/ gitea/}
 : "${BENCH_DIR:=$BUILD}" "${BENCH_OUT:=$BUILD/bench}"
@@ -52,7 +54,7 @@ check_words() { # VARIABLE ALLOWED
 }
 check_settings() {
 	local name
-	check_words ROWS "$LOOPBACK_ROWS $NETWORK_ROWS"
+	check_words ROWS "$ALL_ROWS"
 	check_words DISKS 'slow real'
 	[ -n "$(rows_on slow)$(rows_on real)" ] ||
 		refuse "none of these rows is measured on that disk; set DISKS='slow real'"
@@ -65,7 +67,7 @@ check_settings() {
 			[[ ${!name} =~ ^[1-9][0-9]*$ ]]
 		fi || refuse "$name cannot be '${!name}'; give a number above 0"
 	done
-	for name in tree:git sqlite:sqlite3; do
+	for name in tree:git sqlite:sqlite3 messages:ss link:tc; do
 		! has "$ROWS" "${name%:*}" || command -v "${name#*:}" >/dev/null ||
 			refuse "${name#*:} is missing; install it, or set ROWS without ${name%:*}"
 	done
@@ -88,7 +90,14 @@ make_archive() {
 	}' && tar -C "$BENCH_SCRATCH" --sort=name -cf "$BENCH_SCRATCH/tree.tar" tree
 }
 
+# apply takes at most 1,024 names directly in its directory, so these are one level below.
+make_names() {
+	mkdir -p "$BENCH_SCRATCH/names/all" &&
+		seq -f 'file%.0f' "$NAMES" | env -C "$BENCH_SCRATCH/names/all" xargs touch
+}
+
 make_input() {
+	! has "$ROWS" names || make_names || return
 	make_archive && mkdir "$BENCH_SCRATCH/small" &&
 		"$BUILD/tests/bench/small" spread "$BENCH_SCRATCH/small" "$APPLY_FILES" &&
 		tar -C "$BENCH_SCRATCH/small" -cf "$BENCH_SCRATCH/small.tar" . &&
@@ -126,7 +135,8 @@ describe_run() { # [COMMIT]: the first lines of a file of results
 # the file in $BENCH_OUT that gets its figures. That file is described in
 # report/results.py. A system on the slow disk is a second instance, because even
 # a sync that is not delayed would cost more under slow_sync. Its name and those
-# of its figures begin with "slow-".
+# of its figures begin with "slow-". The row "link" has a third instance, whose name
+# begins with "link-".
 
 declare -A system_pid=() orders_fd=() answers_fd=()
 started=() running=()
@@ -135,7 +145,9 @@ started=() running=()
 systems_of_raftfs() {
 	local row
 	for row in $(rows_on real); do
-		if has "$NETWORK_ROWS" "$row"; then echo network; else echo raftfs; fi
+		! has "$LOOPBACK_ROWS" "$row" || echo raftfs
+		! has "$NETWORK_ROWS" "$row" || echo network
+		[ "$row" != link ] || echo link-raftfs
 	done | sort -ru
 	[ -z "$(rows_on slow)" ] || echo slow-raftfs
 }
@@ -143,14 +155,18 @@ systems_of_raftfs() {
 disk_of() { if [[ $1 == *.slow-* ]]; then echo slow; else echo real; fi; } # RESULTS.SYSTEM
 
 system_start() { # RESULTS.SYSTEM
-	local base=$BENCH_SCRATCH/$1 orders answers disk run=()
+	local base=$BENCH_SCRATCH/$1 orders answers disk run=() is_on_link=''
 	disk=$(disk_of "$1")
 	[ -n "$(rows_on "$disk")" ] || return 0
+	if [[ $1 == *.link-* ]]; then
+		has "$ROWS" link || return 0
+		is_on_link=yes
+	fi
 	[ "$disk" = real ] ||
 		run=("$BUILD/tests/bench/slow_sync" "$SLOW_SYNC_MICROSECONDS" "$base.figures")
 	rm -f "$base".* && mkfifo "$base".{orders,answers} && : >"$base.figures" || exit 1
 	# A system that ends removes all that its state lists, so it must not share one.
-	CLUSTER_STATE='' DISK=$disk FIGURES=$base.figures \
+	CLUSTER_STATE='' DISK=$disk IS_ON_LINK=$is_on_link FIGURES=$base.figures \
 		"${run[@]}" tests/bench/system.sh "${1##*[.-]}" \
 		3<"$base.orders" 4>"$base.answers" >"$base.log" 2>&1 </dev/null &
 	system_pid[$1]=$!

@@ -29,8 +29,8 @@ describe_run >"$BENCH_OUT/results"
 for ((number = 1; number <= ROUNDS; number++)); do
 	# raftfs has its turn between the systems that its targets refer to.
 	for system in floor raftfs etcd fuse local moosefs glusterfs network \
-		slow-{floor,etcd,raftfs,local,moosefs,glusterfs}; do
-		has "$SYSTEMS" "$system" || has "$SYSTEMS" "${system#slow-}" || continue
+		link-{moosefs,raftfs,glusterfs} slow-{floor,etcd,raftfs,local,moosefs,glusterfs}; do
+		has "$SYSTEMS" "$system" || has "$SYSTEMS" "${system#*-}" || continue
 		system_start "results.$system"
 	done
 	measure_round "$number"

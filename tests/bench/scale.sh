@@ -9,15 +9,17 @@ CLUSTER_BASE=${BENCH_DIR:-${BUILD:-build}}
 mkdir -p "$CLUSTER_BASE" "$out"
 CLUSTER_BASE=$(cd "$CLUSTER_BASE" && pwd) || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/encrypted.sh
+. tests/bench/installed.sh
 . tests/bench/machine.sh
 
 measure() { # N SERIES SIZE: on the mount of node N
 	must run_with_deadline $((2 * WORK_DEADLINE)) python3 -B tests/bench/scale_load.py \
-		"$2" "$3" "${MNT[$1]}" "${PID[$1]}" >>"$out/scale-$2"
+		"$2" "$3" "${MNT[$1]}" "$(daemon_of "$1")" >>"$out/scale-$2"
 }
 
 series_alone() { # SERIES SIZE
-	cluster_begin 1
+	installed_begin 1
 	cluster_start
 	must ctl 1 limits --bytes 64G --inodes 16000000 >/dev/null
 	measure 1 "$@"
@@ -25,13 +27,13 @@ series_alone() { # SERIES SIZE
 
 series_learners() { # COUNT
 	local n l
-	cluster_begin $((3 + $1))
+	installed_begin $((3 + $1))
 	PEERS=$(cut -d , -f 1-3 <<<"$PEERS")
 	NODES=3
 	cluster_start
 	for ((n = 4; n <= 3 + $1; n++)); do
-		NODES=$n JOIN[n]=${ADDR[1]}
-		must ctl 1 member add "n$n" "${ADDR[n]}" --learner >/dev/null
+		NODES=$n
+		invite 1 "$n" "${ADDR[n]}" --learner
 		node_start "$n" --listen "${ADDR[n]}"
 		wait_for touch "${MNT[n]}/joined" || fail "n$n does not join"
 		if ((n - 3 == $1 || ((n - 3) & (n - 4)) == 0)); then # 1, 2, 4, ...

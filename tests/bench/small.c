@@ -5,6 +5,8 @@
  *       runs each named workload for SECONDS
  *   small synced DIRECTORY THREADS SECONDS NAME...
  *       the same, with an fsync(2) before a written file is closed
+ *   small nobody DIRECTORY SECONDS
+ *       runs stat and read as the user nobody, on files that the caller owns
  *   small overwrite|watch DIRECTORY THREADS STOP
  *       runs that workload until there is a file STOP, an absolute path
  *   small seen DIRECTORY OTHER SECONDS
@@ -18,6 +20,7 @@
  * DIRECTORY, so that they are equally long on every filesystem. */
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdbool.h>
@@ -36,6 +39,7 @@ enum {
 	NAME_BYTES = 64,
 	HOT_FILES = 4, /* per thread, to overwrite and read */
 	LEAF_DIRECTORIES = 20,
+	NOBODY = 65534,
 	SAMPLES_MAX = 1 << 18,
 	SEEN_LIMIT_SECONDS = 30,
 };
@@ -353,6 +357,17 @@ static void enter(const char *directory)
 	}
 }
 
+static void read_as_nobody(double seconds)
+{
+	make_files(&(struct client){.id = 0});
+	if (setgroups(0, NULL) != 0 || setgid(NOBODY) != 0 ||
+	    setuid(NOBODY) != 0) {
+		die("become nobody");
+	}
+	clients_run(workload_named(workloads, "stat"), 1, seconds, NULL);
+	clients_run(workload_named(workloads, "read"), 1, seconds, NULL);
+}
+
 int main(int argc, char **argv)
 {
 	memset(content, 'x', sizeof content);
@@ -371,6 +386,9 @@ int main(int argc, char **argv)
 	} else if (argc == 5 && strcmp(argv[1], "seen") == 0) {
 		seen(argv[2], argv[3], atof(argv[4]) / 2, true);
 		seen(argv[2], argv[3], atof(argv[4]) / 2, false);
+	} else if (argc == 4 && strcmp(argv[1], "nobody") == 0) {
+		enter(argv[2]);
+		read_as_nobody(atof(argv[3]));
 	} else if (argc == 4 && strcmp(argv[1], "spread") == 0) {
 		enter(argv[2]);
 		spread((size_t)atoi(argv[3]));

@@ -11,10 +11,13 @@
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/bench/installed.sh
 . tests/bench/workloads.sh
 . tests/bench/network.sh
+. tests/bench/link.sh
 . tests/bench/peers.sh
 
+umask 022 # for the row "user"
 SYSTEM=$1
 directory_count=0
 declare -A prepared # the directory of a row that has the same one in all its turns
@@ -27,9 +30,10 @@ applies() { # COLUMN ROW TURN
 	[[ $2 != @(wal|gitea) ]] || kernel_is_at_least 6 6 || return 1 # for shared maps
 	[ "$DISK:$2" != slow:large ] || [ "$3" = 0 ] || return 1       # the turns only read
 	case $1:$2 in
-	leader:list | glusterfs:list | glusterfs:walk) return 1 ;;
+	leader:list | leader:names | glusterfs:list | glusterfs:walk) return 1 ;;
 	leader:* | follower:* | local:gitea) ;;
-	*:idle | *:gitea | local:seen | floor:threads | floor:parallel) return 1 ;;
+	*:idle | *:gitea | *:names | *:messages) return 1 ;;
+	local:seen | floor:threads | floor:parallel) return 1 ;;
 	floor:* | fuse:*) [[ $2 != @(wear|flock|synced|seen|tree|sqlite|wal|apply|dsync) ]] ;;
 	esac
 }
@@ -81,7 +85,7 @@ usage_of() { # N: the time, its processor seconds, KiB written and MiB resident
 		$1 == "write_bytes:" { written = $2 / 1024 }
 		$1 == "VmRSS:" { resident = $2 / 1024 }
 		END { printf "%s %f %f %f\n", now, busy, written, resident }
-	' "/proc/${PID[$1]}"/{stat,io,status} || fail "the usage of n$1 cannot be read"
+	' "/proc/$(daemon_of "$1")"/{stat,io,status} || fail "the usage of n$1 cannot be read"
 }
 
 # A new cluster writes to its log once more after about ten seconds. Its rest
@@ -171,15 +175,16 @@ turn_of_floor() { # ROW TURN
 
 # etcd syncs every put, so its rows "with fsync" are the same puts.
 turn_of_etcd() { # ROW TURN
-	local port
+	local port load
 	[[ $2 != 0 && $1 == @(overwrite|wear|read|threads|parallel) ]] || return 0
 	port=$(wait_for etcd_leader_port) || fail "etcd has no leader"
+	load=(program etcd_load "$port")
 	case $1 in
-	overwrite) program etcd_load "$port" 1 "$SECONDS_EACH" put ;;
-	wear) disk_wear program etcd_load "$port" 1 "$(times_each 4)" put ;;
-	read) program etcd_load "$port" 1 "$SECONDS_EACH" get ;;
-	threads) program etcd_load "$port" 64 "$(times_each 4)" put | tagged many ;;
-	parallel) program etcd_load "$port" 64 "$SECONDS_EACH" get | tagged many ;;
+	overwrite) "${load[@]}" 1 "$SECONDS_EACH" put ;;
+	wear) disk_wear "${load[@]}" 1 "$(times_each 4)" put ;;
+	read) "${load[@]}" 1 "$SECONDS_EACH" get ;;
+	threads) with_many_clients "$(times_each 4)" put "${load[@]}" ;;
+	parallel) with_many_clients "$(times_each 6)" get "${load[@]}" ;;
 	esac | sed '/^overwrite/ { p; s/\./-synced./; }' | record etcd || exit 1
 }
 
@@ -194,10 +199,16 @@ start_system() {
 		cluster_state "mount $mount"
 	done
 	"start_$SYSTEM"
+	[[ $SYSTEM != @(raftfs|network) ]] || check_installed
+	[ -z "$IS_ON_LINK" ] || limit_links
 } 3<&- 4>&-
 
 take_turn() { # ROW TURN
-	if [[ " $NETWORK_ROWS " == *" $1 "* ]]; then
+	if [ -n "$IS_ON_LINK" ]; then
+		turn_on_link "$@"
+	elif [ "$1" = link ]; then
+		return
+	elif [[ " $NETWORK_ROWS " == *" $1 "* ]]; then
 		[ "$SYSTEM" != network ] || turn_of_network "$@"
 	elif is_function "turn_of_$SYSTEM"; then
 		[ "$SYSTEM" = network ] || "turn_of_$SYSTEM" "$@"
@@ -207,7 +218,16 @@ take_turn() { # ROW TURN
 } 3<&- 4>&-
 
 [[ " $PEER_NAMES " != *" $SYSTEM "* ]] || enter_namespaces tests/bench/system.sh "$@"
-if [[ $SYSTEM == @(raftfs|network) ]]; then cluster_begin 3; else cluster_begin 0; fi
+[[ -z $IS_ON_LINK || $SYSTEM == glusterfs ]] || CLUSTER_NET=netns
+if [[ $SYSTEM == @(raftfs|network) ]]; then
+	installed_begin 3
+elif [ -n "${CLUSTER_NET:-}" ]; then
+	# Network namespaces are named by the process ID, which is 1 for every peer.
+	must mount --no-mtab --mkdir -t tmpfs bench /run/netns
+	cluster_begin 3
+else
+	cluster_begin 0
+fi
 start_system
 while echo >&4 && read -r -u 3 row turn && [ "$row" != end ]; do
 	take_turn "$row" "$turn"

@@ -14,15 +14,16 @@ CLUSTER_BASE=${BENCH_DIR:-${BUILD:-build}}
 mkdir -p "$CLUSTER_BASE"
 CLUSTER_BASE=$(cd "$CLUSTER_BASE" && pwd) || exit 1
 . tests/lib/sh/cluster.sh
+. tests/bench/installed.sh
 
 ask() { timeout 900 "$RAFTFSCTL" --data "${DATA[lead]}" "$@" >/dev/null || fail "$* failed"; }
-kib_of() { awk -v key="$1:" '$1 == key { print $2 }' "/proc/${PID[lead]}/status"; }
+kib_of() { awk -v key="$1:" '$1 == key { print $2 }' "/proc/$(daemon_of "$lead")/status"; }
 
 # The first round waits for whatever the writes have left to do.
 measure_round() { # LABEL
 	local before began
 	ask verify
-	echo 5 >"/proc/${PID[lead]}/clear_refs"
+	echo 5 >"/proc/$(daemon_of "$lead")/clear_refs"
 	before=$(kib_of VmRSS) began=$(milliseconds)
 	ask verify
 	round_ms=$(($(milliseconds) - began))
@@ -46,7 +47,7 @@ median_write_during() { # COMMAND...: prints microseconds
 
 measure_bytes() {
 	local file=0 mib i without with
-	cluster_begin 3
+	installed_begin 3
 	cluster_start
 	lead=$(the_leader) || exit 1
 	for mib in "$@"; do
@@ -66,7 +67,7 @@ measure_bytes() {
 
 measure_files() {
 	local made=0 files
-	cluster_begin 1
+	installed_begin 1
 	cluster_start
 	lead=1
 	must mkdir -p "$CLUSTER_DIR"/source/{0..9}

@@ -18,6 +18,12 @@ one_thread() { program small load "$HERE" 1 "$SECONDS_EACH" "$@"; }
 many_threads() { # SECONDS NAME...
 	program small load "$HERE" 32 "$@" | tagged many || exit 1
 }
+with_many_clients() { # SECONDS NAME COMMAND...: the same numbers for all systems
+	"${@:3}" 32 "$1" "$2" | tagged many && "${@:3}" 64 "$1" "$2" | tagged 64 || exit 1
+}
+has_no_lease() { [[ $(ctl "$1" status) == *'read-lease-ms: 0'* ]]; } # N
+await_no_lease() { wait_for has_no_lease "$1" || fail "n$1 keeps its read lease"; } # N
+third_node() { echo $((1 + 2 + 3 - NODE - OTHER_NODE)); }
 await_there() { wait_for in_time test -d "$THERE" || fail "$THERE does not appear"; }
 
 # --- Times and counts ---------------------------------------------------------
@@ -85,7 +91,7 @@ disk_wear() { # COMMAND...
 
 ticks_of_nodes() {
 	local pid
-	for pid in "${PID[@]}"; do cat "/proc/$pid/stat"; done |
+	for pid in $(daemons); do cat "/proc/$pid/stat"; done |
 		awk '{ sub(/.*\) /, ""); ticks += $12 + $13 } END { print ticks }'
 }
 nodes_rest() {
@@ -112,16 +118,37 @@ row_append() { one_thread append; }
 row_read() { one_thread read; }
 row_stat() { one_thread stat; }
 row_absent() { one_thread absent; }
-row_threads() { many_threads "$(times_each 4)" overwrite; }
+row_threads() { with_many_clients "$(times_each 4)" overwrite program small load "$HERE"; }
 row_seen() {
 	await_there
 	program small seen "$THERE" "$HERE" "$SECONDS_EACH"
 }
 
+# The paths begin in the root of the mount, whose ACL the kernel may not cache.
+row_user() { program small nobody "${HERE%/*}" "$SECONDS_EACH" | tagged user || exit 1; }
+
+# No metric counts messages, so the kernel is asked for the TCP segments that carry data.
+segments_sent() {
+	local nodes=${ADDR[1]%.*}.0/24
+	bounded ss --tcp --info --numeric "src $nodes or dst $nodes" |
+		grep -oE 'data_segs_out:[0-9]+' | awk -F : '{ sum += $2 } END { print sum }' ||
+		fail "ss shows no connection between the nodes"
+}
+prepare_messages() { program small load "$HERE" 1 0 overwrite >/dev/null; }
+row_messages() {
+	local before after lines
+	await_no_lease "$(third_node)"
+	[ "$(metric_of "$NODE" is_leader)" = 0 ] || await_no_lease "$OTHER_NODE"
+	before=$(segments_sent) &&
+		lines=$(program small load "$HERE" 1 "$(times_each 10)" overwrite) &&
+		after=$(segments_sent) || exit 1
+	echo "overwrite.messages $(((after - before) * 1000 / ${lines##* }))e-3"
+}
+
 row_synced() {
 	{
 		program small synced "$HERE" 1 "$SECONDS_EACH" overwrite create
-		program small synced "$HERE" 32 "$(times_each 4)" overwrite | tagged many
+		with_many_clients "$(times_each 4)" overwrite program small synced "$HERE"
 	} | tagged synced || exit 1
 }
 
@@ -131,7 +158,8 @@ row_wear() { disk_wear program small synced "$HERE" 1 "$(times_each 4)" overwrit
 # raftfs needs about 0.15 s to see that all these names are in constant use, and a
 # shorter turn would measure only that.
 row_parallel() {
-	many_threads "$(times_each 6)" stat read
+	many_threads "$(times_each 6)" stat
+	with_many_clients "$(times_each 6)" read program small load "$HERE"
 	many_threads "$SECONDS_EACH" create create-shared
 }
 
@@ -167,6 +195,25 @@ row_list() {
 		[ "$(grep -c '^-' "$CLUSTER_DIR/output")" = "$LIST_FILES" ] ||
 			fail "ls does not list $LIST_FILES files"
 	done
+}
+
+# Creates in one directory share no commit, but those of apply do.
+prepare_names() {
+	must ctl "$NODE" limits --inodes $((NAMES + 1000000)) >/dev/null
+	WORK_DEADLINE=$((WORK_DEADLINE + NAMES / 100)) bounded "$RAFTFSCTL" \
+		--data "${DATA[OTHER_NODE]}" apply "$BENCH_SCRATCH/names" "/${HERE##*/}" >/dev/null
+	settle
+}
+list_names() { # FIGURE N OPTION
+	timed "$1" "$NAMES" env -C "${MNT[$2]}/${HERE##*/}/all" ls "$3"
+	[ "$(grep -c file "$CLUSTER_DIR/output")" = "$NAMES" ] ||
+		fail "ls does not list $NAMES files"
+	settle
+}
+# Each has a follower of its own, so that neither finds what the other has cached.
+row_names() {
+	list_names names-plain "$NODE" -f
+	list_names names-long "$(third_node)" -l
 }
 
 read_large() { program large read "$HERE/file" "$LARGE_MIB" | sed "s/-read/-$1/" || exit 1; }

@@ -61,7 +61,7 @@ report_has '| ≤ 1.03 requests | 5 | not judged |'
 report_has '| tar x, a file (µs) | leader | 13 | bare commits |'
 report_has '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
 report_has '| ≤ 60 round trips | 60 | perhaps held |'
-report_has 'Targets: 1 held, 2 missed, 1 not judged, 16 not measured,'\
+report_has 'Targets: 1 held, 2 missed, 1 not judged, 19 not measured,'\
 ' 2 perhaps held, 1 perhaps missed.'
 
 given results <<'END'
@@ -70,11 +70,23 @@ glusterfs large-dsync 50
 floor commit-twice.rate 80
 leader flock.p50 900
 glusterfs flock.p50 1000
+follower link-write 10
+glusterfs link-write 5
+leader slow-overwrite.messages 7.8
+leader slow-overwrite.p50 1040
+etcd slow-overwrite.p50 1000
+leader slow-overwrite-many.rate 940
+etcd slow-overwrite-many.rate 1000
 END
 output=$(report show "$scratch/results" >/dev/null && tr -s ' ' <"$scratch/report.md")
 report_has '| 40 | 50 | flushes and compactions compete with the log for the disk |'
 report_has '| 900 | 1,000 | |'
-report_has '| ≥ 0.85 x floor of two copies | 0.5 | perhaps missed |'
+report_has '| ≥ 0.7 x floor of two copies | 0.5 | perhaps missed |'
+report_has '| 16 MiB write + fsync (MiB/s) | 10 | 5 |'
+report_has '| 100 Mbit/s: 16 MiB write + fsync (MiB/s) | follower | 2 | x GlusterFS |'
+report_has '| ≤ 5 messages | 7.8 | perhaps missed |'
+report_has '| ≤ 1.05 x etcd | 1.04 | perhaps held |'
+report_has '| ≥ 0.95 x etcd | 0.94 | perhaps missed |'
 
 given old <<'END'
 leader overwrite.p50 100 100 100 100
@@ -95,7 +107,7 @@ END
 output=$(report compare "$scratch/old" "$scratch/new")
 report_has 'slower: overwrite (µs), leader: from 100 ±0% to 120 ±0%'
 report_has 'slower: overwrites, 32 threads (/s), follower'
-report_has 'Of the 14 figures under "Ratios": 3 compared, 1 slower.'
+report_has 'Of the 19 figures under "Ratios": 3 compared, 1 slower.'
 report_has 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'
 
 costs() { python3 -B tests/bench/report/cost_report.py "$scratch" "$scratch/page.md" 2>&1; }

@@ -7,9 +7,12 @@ REASONS = {
     "a file needs eight FUSE requests and a synced commit": (
         "overwrite.p50", "overwrite-synced.p50"),
     "the FUSE requests of each file use up the CPU": (
-        "overwrite-many.rate", "overwrite-many-synced.rate"),
+        "overwrite-many.rate", "overwrite-many-synced.rate",
+        "overwrite-64.rate", "overwrite-64-synced.rate"),
     "the create and the write are each synced": ("create.p50", "create-synced.p50"),
-    "each read asks the daemon, so that none is stale": ("read.p50", "read-many.rate", "large-hot"),
+    "each read asks the daemon, so that none is stale": (
+        "read.p50", "read-user.p50", "read-many.rate", "read-64.rate", "large-hot"),
+    "the kernel asks for the ACL of the mount's root": ("stat-user.p50",),
     "a lock is synced on a majority": ("flock.p50",),
     "each of four calls is synced": ("tar",),
     "each lock and each write is synced": ("sqlite",),

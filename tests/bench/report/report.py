@@ -15,14 +15,17 @@ from textwrap import fill
 
 from chart import chart
 from losses import reason
-from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LOOPBACK, RAFTFS, SLOW_DISK, SLOW_PREFIX,
-                     SYSTEMS, WORST_COUNTS, Results, is_speed, number, round_trip, summary, unit)
+from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LINK, LINK_PREFIX, LOOPBACK, RAFTFS,
+                     SLOW_DISK, SLOW_PREFIX, SYSTEMS, WORST_COUNTS, Results, is_speed, number,
+                     round_trip, summary, unit)
 from targets import RATIOS, TARGETS
 
 BEGIN, END = "<!-- begin of what make bench-docs writes -->", "<!-- end of it -->"
 MAIN_FIGURES = """overwrite.p50 overwrite-synced.p50 create.p50 create-synced.p50 read.p50
+    read-user.p50 stat.p50 stat-user.p50
     walk-stat.p50 flock.p50 seen-again-total.p50 overwrite-many.rate overwrite-many-synced.rate
-    read-many.rate tar apply sqlite wal-query wal-insert large-write large-dsync large-hot wear
+    overwrite-64.rate overwrite-64-synced.rate read-many.rate read-64.rate
+    tar apply sqlite wal-query wal-insert large-write large-dsync large-hot wear
     idle-memory idle-written""".split()
 COMMITS = [figure for figure in COUNTS if unit(figure) == "commits"]
 NETWORK_ON_PAGE = """overwrite-1ms.p50 overwrite-20ms.p50 apply-20ms cp-20ms paced.p50
@@ -32,7 +35,7 @@ ON_PAGE = [system for system in SYSTEMS if system not in ("floor", "fuse")]
 NOT_IN_REPORT = ["stat.p99", "absent.p99"]
 IN_README = {
     "slow-overwrite-synced.p50": "overwrite and fsync a small file",
-    "slow-overwrite-many-synced.rate": "the same, 32 threads (etcd: 64 clients)",
+    "slow-overwrite-many-synced.rate": "the same, 32 clients",
     "slow-read.p50": "open, read and close it",
     "slow-tar": "`tar x`, for each file",
     "slow-wal-query": "SQLite in WAL mode, a query",
@@ -40,7 +43,8 @@ IN_README = {
     "slow-gitea-issue": "Gitea, a new issue",
 }
 # Cells that get a star, because the cache that answers may be stale.
-STALE_READS = {("glusterfs", f) for f in ("read.p50", "slow-read.p50", "read-many.rate")}
+STALE_READS = {("glusterfs", f) for f in ("read.p50", "slow-read.p50", "read-user.p50",
+                                          "read-many.rate", "read-64.rate")}
 EMPTY = "Not measured."
 NOTABLE_RATIO = 1.1
 ROUNDS_MIN = 4  # with fewer, two ranges are too often apart by chance
@@ -146,6 +150,7 @@ def page_text(results: Results, picture: Path) -> str:
         figure_table(results, MAIN_FIGURES, among=ON_PAGE), *footnote(results),
         introduction(results), f"![A chart of the main figures]({picture.name})",
         "### With a sync of 2 ms", figure_table(results, SLOW_DISK, SLOW_PREFIX, ON_PAGE),
+        "### With links of 100 Mbit/s", figure_table(results, LINK, LINK_PREFIX),
         "### With a network", figure_table(results, NETWORK_ON_PAGE),
         "### Commits", figure_table(results, COMMITS, among=["leader"])])
 
@@ -156,6 +161,7 @@ def report_text(results: Results, picture: Path) -> str:
         figure_table(results, MAIN_FIGURES), *footnote(results), introduction(results),
         f"![A chart of the main figures]({picture.name})",
         "### With a sync of 2 ms", figure_table(results, SLOW_DISK, SLOW_PREFIX),
+        "### With links of 100 Mbit/s", figure_table(results, LINK, LINK_PREFIX),
         "### With a network", network_table(results),
         "### Targets", target_table(results),
         "### Ratios", ratio_table(results),
@@ -177,7 +183,8 @@ def readme_text(results: Results) -> str:
     head = ["medians of `make bench-docs`", *columns.values()]
     rows = {figure: [title, *(starred(s, figure, amount(results, s, figure)) for s in columns)]
             for figure, title in IN_README.items()}
-    words = [f"Three nodes share one machine with {cores}."]
+    words = [f"Three nodes share one machine with {cores}.",
+             "The nodes of raftfs and etcd encrypt their traffic."]
     if sync := amount(results, "floor", "slow-fdatasync.p50"):
         words.append(f"For every system a sync is slowed to {sync}, as on a consumer SSD.")
     if "moosefs" in peers:
@@ -203,8 +210,8 @@ def write_chart(page: Path, results: Results) -> Path:
 def show(path: Path, page: Path | None = None, readme: Path | None = None) -> None:
     results = Results(path)
     tables = (figure_table(results, LOOPBACK), figure_table(results, SLOW_DISK), *footnote(results),
-              figure_table(results, COUNTS), network_table(results), ratio_table(results),
-              target_table(results))
+              figure_table(results, LINK), figure_table(results, COUNTS), network_table(results),
+              ratio_table(results), target_table(results))
     print(introduction(results), *(t for t in tables if t != EMPTY), sep="\n\n")
     report = path.with_name("report.md")
     report.write_text(report_text(results, write_chart(report, results)) + "\n", encoding="utf-8")

@@ -35,6 +35,8 @@ GITEA = {"gitea-page": "Gitea, the page of issues", "gitea-issue": "Gitea, a new
 LISTINGS = {
     "list-first": "ls -l of {LIST_FILES} files, first, a file",
     "list-second": "ls -l of {LIST_FILES} files, second, a file",
+    "names-plain": "ls -f of {NAMES} names, a name",
+    "names-long": "ls -l of {NAMES} names, a name",
 }
 WALKS = {"walk-stat": "stat over {WALK_FILES} files", "walk-cat": "cat over {WALK_FILES} files"}
 CHANGING = {**JOBS, "cp": "cp of 8 MiB"}
@@ -58,6 +60,8 @@ LOOPBACK: Figures = {
     **latency("append", "append on an open file"),
     **latency("read", "open + read + close, hot"),
     **latency("stat", "stat, hot"),
+    "read-user.p50": ("open + read + close, hot, not the owner", "µs"),
+    "stat-user.p50": ("stat, hot, not the owner", "µs"),
     **latency("absent", "absent name, hot"),
     **{f"{name}.p50": (title, "µs") for name, title in WALKS.items()},
     **latency("write", "write to an open file"),
@@ -69,6 +73,9 @@ LOOPBACK: Figures = {
     "overwrite-many.rate": ("overwrites, 32 threads", "/s"),
     "overwrite-many-synced.rate": ("overwrites + fsync, 32 threads", "/s"),
     "read-many.rate": ("reads, 32 threads", "/s"),
+    "overwrite-64.rate": ("overwrites, 64 threads", "/s"),
+    "overwrite-64-synced.rate": ("overwrites + fsync, 64 threads", "/s"),
+    "read-64.rate": ("reads, 64 threads", "/s"),
     "stat-many.rate": ("stats, 32 threads", "/s"),
     **latency("seen-new-total", "create elsewhere + read"),
     "seen-new-after.p50": ("read after a create elsewhere", "µs"),
@@ -93,10 +100,18 @@ SLOW_DISK: Figures = {
     **{f"slow-{name}": (SLOW_PREFIX + LOOPBACK[name][0], LOOPBACK[name][1])
        for name in """fdatasync.p50 commit.p50 overwrite.p50 overwrite-synced.p50 create.p50
            create-synced.p50 read.p50 flock.p50 overwrite-many.rate overwrite-many-synced.rate
+           overwrite-64.rate overwrite-64-synced.rate
            tar sqlite wal-query wal-insert large-write""".split()},
     **{f"slow-{name}": (SLOW_PREFIX + title, "ms") for name, title in GITEA.items()},
 }
+LINK_PREFIX = "100 Mbit/s: "
+LINK: Figures = {
+    "link-write": (LINK_PREFIX + "{LINK_MIB} MiB write + fsync", "MiB/s"),
+    "link-dsync": (LINK_PREFIX + "{LINK_MIB} MiB write with O_DSYNC", "MiB/s"),
+    "link-traffic": (LINK_PREFIX + "on the writer's link, for a byte", "bytes"),
+}
 COUNTS: Figures = {
+    "slow-overwrite.messages": (SLOW_PREFIX + "overwrite", "messages"),
     **{f"{name}.commits": (title, "commits") for name, title in {**CHANGING, **WAL}.items()},
     **{f"slow-{name}.commits": (title, "commits") for name, title in GITEA.items()},
     **{f"{name}.requests": (title, "requests") for name, title in {**WALKS, **CHANGING}.items()},
@@ -125,7 +140,7 @@ NETWORK: Figures = {
     for ms, titles in AT_ROUND_TRIP.items()
     for figure, title in {f"round-trip-{ms}ms.p50": "round trip", **titles}.items()
 }
-FIGURES = {**LOOPBACK, **SLOW_DISK, **COUNTS, **NETWORK}
+FIGURES = {**LOOPBACK, **SLOW_DISK, **LINK, **COUNTS, **NETWORK}
 # A median would hide what these are about.
 WORST_COUNTS = {"seen-new-stale", "seen-again-stale", "idle-written", "echo-150ms.worst"}
 

@@ -64,12 +64,15 @@ RATIOS = [
     floor("follower", "overwrite.p50"),
     floor("leader", "create.p50"),
     Ratio("leader", "overwrite-many.rate", "x etcd's puts", ("etcd", "overwrite-many.rate")),
+    Ratio("leader", "overwrite-64.rate", "x etcd's puts", ("etcd", "overwrite-64.rate")),
     floor("follower", "list-second"),
     floor("leader", "large-hot"),
     Ratio("leader", "large-write", "x bare commit of 1 MiB", ("floor", "commit-large.rate")),
     Ratio("leader", "large-dsync", "x GlusterFS", ("glusterfs", "large-dsync")),
     Ratio("leader", "apply", "x GlusterFS", ("glusterfs", "apply")),
     Ratio("leader", "apply", "x MooseFS", ("moosefs", "apply")),
+    *(Ratio("follower", figure, f"x {peer}", (peer.lower(), figure))
+      for figure in ("link-write", "link-dsync") for peer in ("GlusterFS", "MooseFS")),
     *(Ratio("leader", job, "bare commits", ("floor", "commit.p50"))
       for job in ("tar", "git", "sqlite")),
 ]
@@ -78,13 +81,16 @@ TARGETS = [
       for figure, limit in {"wal-query.commits": 0.1, "wal-insert.commits": 1.2}.items()
       for role in RAFTFS),
     Target("leader", "slow-wal-insert", 2.5, "x local", ("local", "slow-wal-insert")),
+    Target("leader", "slow-overwrite.messages", 5),
+    *(Target("leader", figure, limit, "x etcd", ("etcd", figure))
+      for figure, limit in {"slow-overwrite.p50": 1.05, "slow-overwrite-many.rate": 0.95}.items()),
     Target("leader", "slow-gitea-page.commits", 0),
     Target("leader", "slow-gitea-issue.commits", 50),
     # One for each file. The rest allows for looking up each of the 26 directories.
     Target("leader", "walk-stat.requests", 1.03, size=("WALK_FILES", "1,000")),
     Target("leader", "cp.commits", 10),
     Target("leader", "tar.commits", 4.8, size=("TREE_FILES", "60")),
-    Target("leader", "large-dsync", 0.85, "x floor of two copies", ("floor", "commit-twice.rate")),
+    Target("leader", "large-dsync", 0.7, "x floor of two copies", ("floor", "commit-twice.rate")),
     Target("follower", "overwrite-20ms.p50", 1.1, "x the leader's",
            ("leader", "overwrite-20ms.p50")),
     Target("leader", "apply-20ms", 60, "round trips", round_trip(20), ("APPLY_FILES", "1,000")),

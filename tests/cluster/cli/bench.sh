@@ -10,13 +10,15 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 [ "$(id -u)" = 0 ] && [ -c /dev/fuse ] || skip "needs root and /dev/fuse"
 hash git sqlite3 python3 || skip "needs git, sqlite3 and python3"
+unshare --net tc qdisc add dev lo root htb || skip "needs tc with htb"
 [ -e /proc/self/io ] || skip "needs a kernel that counts the writes of a process"
 out=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf --one-file-system "$out"' EXIT
 [ -z "${CLUSTER_STATE:-}" ] || cluster_state "processes $out/data/"
 export BENCH_DIR=$out/data BENCH_OUT=$out BENCH_NO_SYNC=1 ROUNDS=1 TURNS=1 SECONDS_EACH=0.01 \
 	LARGE_MIB=1 LIST_FILES=40 WALK_FILES=10 TREE_FILES=3 APPLY_FILES=3 TRANSACTIONS=2 \
-	PACED_SECONDS=0.05 ECHOES=1 IDLE_SECONDS=0.05 WAL_STATEMENTS=2 GITEA=''
+	PACED_SECONDS=0.05 ECHOES=1 IDLE_SECONDS=0.05 WAL_STATEMENTS=2 \
+	NAMES=20 LINK_MIB=1 GITEA=''
 
 is_between() { # COLUMN FIGURE LEAST MOST
 	awk -v name="$1 $2" -v least="$3" -v most="$4" '
@@ -28,9 +30,9 @@ is_between() { # COLUMN FIGURE LEAST MOST
 must cp docs/performance.md README.md "$out"/
 must mv "$out/performance.md" "$out/page.md"
 SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out/page.md" "$out/README.md"
-# Some targets are judged only at their full sizes. Two need Gitea, and five more WAL mode.
-unmeasured=2
-kernel_allows 6 6 "the rows in WAL mode" || unmeasured=7
+# Some targets are judged only at their full sizes. Two need Gitea, two etcd, and five WAL mode.
+unmeasured=4
+kernel_allows 6 6 "the rows in WAL mode" || unmeasured=9
 must grep -q "^Targets: 3 not judged, $unmeasured not measured," "$out/report.md"
 must grep -q '^### Further figures' "$out/report.md"
 must grep -q '^| tar x, a file (commits) ' "$out/page.md"
@@ -51,6 +53,18 @@ is_between follower echo-150ms 150000 1e9
 is_between floor slow-fdatasync.p50 2000 1e9
 is_between local slow-overwrite-synced.p50 2000 1e9
 is_between leader slow-overwrite.p50 2000 1e9
+# 100 Mbit/s are 11.9 MiB/s, and a commit needs at least an append and its reply.
+is_between follower link-write 0 13
+is_between follower link-traffic 1 1e9
+is_between leader slow-overwrite.messages 2 1e9
+for figure in {stat,read}-user.p50 {overwrite,read}-64.rate names-{plain,long}; do
+	is_between follower "$figure" 0 1e9
+done
+# The floor keeps both copies of each large record.
+for _ in 1 2; do
+	must "$BUILD/tests/bench/floor" "$out" 0 commit-twice >/dev/null
+done
+must test "$(stat -c %s "$out/floor-large.0")" -ge $((4 << 20))
 
 AGAINST=$RAFTFS SYSTEMS=leader ROWS=append must tests/bench/compare.sh >"$out/compared"
 must grep '^| append on an open file .*| leader' "$out/compared"
