@@ -241,6 +241,15 @@ static struct name *count_use(struct dentry_cache *c, uint64_t cache_key,
 	return n->uses == NAME_USES ? n : NULL;
 }
 
+/* The same for a part of a listing, which can only prolong a constant use. */
+static struct name *count_listing(struct dentry_cache *c, uint64_t dir)
+{
+	const struct name *n = find(c, dir);
+
+	return n != NULL && n->uses == NAME_USES ? count_use(c, dir, false)
+						 : NULL;
+}
+
 /* --- Granting timeouts ---------------------------------------------------- */
 
 static uint32_t timeout_of(const struct dentry_cache *c, const struct name *n)
@@ -301,7 +310,9 @@ uint32_t dentry_cache_timeout(struct dentry_cache *c, struct dentry_reply *r)
 	}
 	if (r->caller > 0) {
 		try_to_free_slot(c, r->caller);
-		n = count_use(c, r->cache_key, r->is_directory);
+		n = r->cache_key == r->dir
+			    ? count_listing(c, r->dir)
+			    : count_use(c, r->cache_key, r->is_directory);
 	}
 	/* kv_read_lease() shows that the notification of any newer change is
 	 * yet to come. */

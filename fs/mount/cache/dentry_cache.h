@@ -35,8 +35,9 @@
  *   NC6  After a takeover any name may be stale. So all directories are closed
  *        until the timeouts of the last daemon are over.
  *
- * The timeout of a listing covers all names of its directory. Each look-up in
- * the directory counts as a use of the listing.
+ * The timeout of a listing covers all names of its directory. Only look-ups in
+ * the directory bring it into constant use, because a listing with a timeout makes
+ * an inode in the kernel for each name. A plain ls(1) needs none.
  *
  * Any thread. Nothing here depends on FUSE, so the simulator runs it, too. */
 #ifndef FS_MOUNT_CACHE_DENTRY_CACHE_H

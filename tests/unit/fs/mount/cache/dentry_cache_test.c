@@ -185,12 +185,25 @@ static void a_snapshot_closes_every_directory(void **state)
 	assert_true(is_closed(OTHER_INO, 1));
 }
 
+static void look_up_many_names(void)
+{
+	for (uint64_t i = 0; i < NAME_USES; i++) {
+		assert_false(use(name + i, 1));
+	}
+}
+
+static void a_plain_listing_caches_nothing(void **state)
+{
+	(void)state;
+
+	assert_false(use(DIR_INO, 10 * NAME_USES));
+}
+
 static void a_listing_caches_every_name(void **state)
 {
 	(void)state;
 
-	assert_false(use(DIR_INO, 1));
-	assert_false(use(name, NAME_USES - 1));
+	look_up_many_names();
 	assert_int_equal(use(DIR_INO, 1), NAME_LISTING_MS);
 	change("g");
 	assert_int_equal(closed_ms(), NAME_LISTING_MS + NAME_TICKS_MS);
@@ -334,7 +347,8 @@ static void new_rights_make_a_listing_stale(void **state)
 {
 	(void)state;
 
-	assert_true(use(DIR_INO, NAME_USES));
+	look_up_many_names();
+	assert_true(use(DIR_INO, 1));
 	assert_true(
 		dentry_cache_rights_change(cache, DIR_INO, bytes_of_text("g")));
 	assert_int_equal(closed_ms(), NAME_LISTING_MS + NAME_TICKS_MS);
@@ -418,6 +432,7 @@ int main(void)
 		TEST(a_stale_name_closes_what_has_changed_since),
 		TEST(an_expired_name_closes_nothing),
 		TEST(a_snapshot_closes_every_directory),
+		TEST(a_plain_listing_caches_nothing),
 		TEST(a_listing_caches_every_name),
 		TEST(the_timeout_does_not_count_before_the_reply),
 		TEST(an_earlier_reply_is_not_taken_for_the_next),
