@@ -75,6 +75,7 @@ struct mount {
 	struct registrar *registrar;
 	struct work registrar_work; /* its next tick */
 	pthread_t fuse_threads[FUSE_THREADS];
+	struct lone_reader *lone_reader;
 	atomic_size_t inboxes_taken;
 	/* When each FUSE thread took the request whose handler it runs; 0:
 	 * none. */

@@ -2,6 +2,7 @@
 #include "fs/mount/serve/fuse_threads.h"
 
 #include <errno.h>
+#include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <time.h>
@@ -9,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "fs/mount/serve/lone_reader.h"
 #include "fs/mount/serve/request_serve.h"
 
 enum { JOIN_PAUSE_NS = 100000, JOINS_PER_SIGNAL = 50 };
@@ -43,9 +45,12 @@ static void *serve(void *context)
 	sigaddset(&wake_up, SIGUSR1);
 	pthread_sigmask(SIG_UNBLOCK, &wake_up, NULL);
 	do {
+		lone_reader_await_turn(m->lone_reader, own, mount_device(m));
 		rc = fuse_session_receive_buf(m->common.session, &buf);
 		if (rc > 0) {
 			m->serving_ms[own] = clock_ms();
+			lone_reader_count(m->lone_reader, own, buf.mem,
+					  clock_ns());
 			request_serve(
 				m, &buf,
 				pending_begin(takeover_state,
@@ -65,11 +70,24 @@ static void *serve(void *context)
 	return NULL;
 }
 
+static bool has_one_cpu(void)
+{
+	cpu_set_t cpus;
+
+	return sched_getaffinity(0, sizeof cpus, &cpus) == 0 &&
+	       CPU_COUNT(&cpus) == 1;
+}
+
 void fuse_threads_start(struct mount *m)
 {
 	struct sigaction action = {.sa_handler = on_wake_up};
 	size_t i;
 
+	m->lone_reader = lone_reader_new();
+	if (has_one_cpu()) {
+		/* Polling would keep the caller from running. */
+		lone_reader_stop(m->lone_reader);
+	}
 	sigemptyset(&action.sa_mask);
 	sigaction(SIGUSR1, &action, NULL); /* no SA_RESTART */
 	for (i = 0; i < FUSE_THREADS; i++) {
@@ -86,6 +104,7 @@ void fuse_threads_stop(struct mount *m)
 	size_t i;
 
 	atomic_store(&m->fuse_threads_stopping, true);
+	lone_reader_stop(m->lone_reader);
 	for (i = 0; i < FUSE_THREADS; i++) {
 		for (unsigned tries = 0;
 		     pthread_tryjoin_np(m->fuse_threads[i], NULL) != 0;
@@ -96,4 +115,5 @@ void fuse_threads_stop(struct mount *m)
 			nanosleep(&(struct timespec){0, JOIN_PAUSE_NS}, NULL);
 		}
 	}
+	lone_reader_free(m->lone_reader);
 }

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: one thread serves a program that reads alone, and nothing else waits for that thread. */
+#include <linux/fuse.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "fs/mount/serve/lone_reader.h"
+
+enum { THREAD = 2, OTHER_THREAD = 0, READER = 100 };
+
+static struct lone_reader *lone;
+static uint64_t now_ns;
+
+/* Return whether THREAD is chosen after it has taken so many requests. */
+static bool take(int count, uint32_t opcode, uint32_t caller)
+{
+	struct fuse_in_header request = {.opcode = opcode, .pid = caller};
+
+	for (int i = 0; i < count; i++) {
+		now_ns += 10000;
+		lone_reader_count(lone, THREAD, &request, now_ns);
+	}
+	return lone_reader_has_chosen(lone, THREAD);
+}
+
+static int begin_streak(void **state)
+{
+	(void)state;
+	lone = lone_reader_new();
+	assert_false(take(32, FUSE_READ, READER));
+	assert_true(take(1, FUSE_READ, READER));
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	lone_reader_free(lone);
+	return 0;
+}
+
+static void a_streak_lasts_over_many_files(void **state)
+{
+	(void)state;
+	assert_true(take(1, FUSE_RELEASE, 0));
+	assert_true(take(1, FUSE_OPEN, READER));
+}
+
+static void another_caller_gets_all_threads(void **state)
+{
+	(void)state;
+	assert_false(take(1, FUSE_READ, READER + 1));
+	assert_false(take(100, FUSE_READ, 0));
+}
+
+static void a_writer_gets_all_threads(void **state)
+{
+	(void)state;
+	assert_false(take(100, FUSE_WRITE, READER));
+}
+
+static void slow_requests_get_all_threads(void **state)
+{
+	(void)state;
+	now_ns += 1000000;
+	assert_false(take(1, FUSE_READ, READER));
+}
+
+static void a_stuck_thread_is_relieved(void **state)
+{
+	(void)state;
+	lone_reader_await_turn(lone, OTHER_THREAD, -1);
+	assert_false(lone_reader_has_chosen(lone, THREAD));
+	assert_true(take(32, FUSE_READ, READER));
+}
+
+static void no_thread_is_chosen_after_the_stop(void **state)
+{
+	(void)state;
+	lone_reader_stop(lone);
+	assert_false(take(100, FUSE_READ, READER));
+}
+
+#define TEST(name)                                                             \
+	cmocka_unit_test_setup_teardown(name, begin_streak, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(a_streak_lasts_over_many_files),
+		TEST(another_caller_gets_all_threads),
+		TEST(a_writer_gets_all_threads),
+		TEST(slow_requests_get_all_threads),
+		TEST(a_stuck_thread_is_relieved),
+		TEST(no_thread_is_chosen_after_the_stop),
+	};
+
+	return cmocka_run_group_tests_name("fs/mount/serve/lone_reader", tests,
+					   NULL, NULL);
+}
