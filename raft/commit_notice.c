@@ -8,6 +8,9 @@
  * a stream of writes in batches. A member that was offered the index needs no
  * notice (early_commit.c).
  *
+ * While the leader's saves are slow, appends are too rare to meet that millisecond,
+ * and there is little to batch. So each append then carries the commit index.
+ *
  * A linearizable read waits for a read index, and the request for one brings
  * the notice. Whatever only follows the applied state, such as a local read or
  * a memory map, sees a change up to notice_ms later. */
@@ -40,7 +43,7 @@ bool commit_notice_is_due(struct raft *r, struct raft_progress *p,
 
 raft_index commit_notice_take(const struct raft *r, struct raft_progress *p)
 {
-	if (!p->wanted && r->now + 1 < p->notice_due) {
+	if (!p->wanted && !r->saves.was_slow && r->now + 1 < p->notice_due) {
 		return p->told;
 	}
 	p->notice_due = 0;

@@ -41,6 +41,7 @@ struct saves {
 	raft_seq durable; /* this save and all before it are durable */
 	raft_seq hard;	  /* the first save with the present term and vote */
 	raft_index index; /* the log is durable up to here */
+	bool was_slow;	  /* the last one took at least slow_save_ms */
 	uint32_t head;
 	uint32_t count;
 	struct save ring[SAVES_MAX];

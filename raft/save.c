@@ -109,6 +109,12 @@ static void credit_progress(struct raft *r, raft_index saved_before)
 	}
 }
 
+static bool is_slow(const struct raft *r, const struct save *save)
+{
+	return r->config.slow_save_ms != 0 &&
+	       r->now >= save->since + r->config.slow_save_ms;
+}
+
 void save_done(struct raft *r, raft_seq seq)
 {
 	struct saves *s = &r->saves;
@@ -120,6 +126,7 @@ void save_done(struct raft *r, raft_seq seq)
 	}
 	s->durable = seq;
 	while (s->count > 0 && s->ring[s->head].seq <= seq) {
+		s->was_slow = is_slow(r, &s->ring[s->head]);
 		s->index = s->ring[s->head].last;
 		s->head = (s->head + 1) % SAVES_MAX;
 		s->count--;

@@ -159,6 +159,7 @@ struct node_config {
 	uint32_t commit_sync_ms;      /* for simulations; 0: as in pipeline.h */
 	bool serves_learners_at_once; /* for simulations */
 	bool drops_acked_indexes;     /* for simulations (raft_config) */
+	bool ignores_slow_saves;      /* for simulations */
 	/* Size of the log that is kept for absent members. */
 	uint32_t log_bytes;
 	/* Bytes a second that are sent of snapshots; 0: as in limits.h. */

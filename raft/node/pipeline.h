@@ -21,7 +21,8 @@ enum {
 	FORWARD_BYTES_MAX = 8 << 20,
 	GATHER_MS = 5, /* propose.c, NP6 */
 	GATHER_BYTES = 64 << 10,
-	NOTICE_MS = 3, /* raft/commit_notice.c */
+	NOTICE_MS = 3,	  /* raft/commit_notice.c */
+	SLOW_SAVE_MS = 2, /* even a fast save can span one tick of the clock */
 	/* raft/idle_learner.c. With the sync of a batch, a watch lags by up to 20 ms. */
 	LEARNER_BATCH_MS = 15,
 	REOPEN_FULL_MS = 20,

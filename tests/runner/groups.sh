@@ -141,7 +141,7 @@ group_tsan() {
 
 # Whole clusters in one process, each decided by a seed. tests/sim/sim.h has the ranges.
 declare -A FIRST_SEED=([combined]=1000001 [quotas]=2000001 [takeovers]=3000001
-	[clocks]=4000001 [rollbacks]=5000001 [slow-lines]=6000001)
+	[clocks]=4000001 [rollbacks]=5000001 [slow-lines]=6000001 [mixed]=7000001)
 queue_range() { # RANGE COUNT
 	queue "$CORE" "sim/$1" "$MAKE" --no-print-directory \
 		KEPT=/dev/null FROM="${FIRST_SEED[$1]}" COUNT="$2" WORKERS=1 sim
@@ -174,6 +174,7 @@ group_sim() {
 		queue_range quotas 30
 		queue_range rollbacks 30
 		queue_range slow-lines 8
+		queue_range mixed 7
 	fi
 }
 

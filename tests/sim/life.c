@@ -334,6 +334,7 @@ static struct node_config tuning_of(const struct sim_plan *p)
 		/* The lower seeds keep their runs. */
 		.serves_learners_at_once = p->seed < SIM_SEED_CLOCKS,
 		.drops_acked_indexes = p->seed < SIM_SEED_ROLLBACKS,
+		.ignores_slow_saves = p->seed < SIM_SEED_MIXED,
 		.segment_bytes = p->segment_bytes,
 		.message_bytes = p->message_bytes,
 		.cut_tail_entries = p->cut_tail_entries,

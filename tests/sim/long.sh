@@ -9,7 +9,7 @@
 set -u -o pipefail
 cd "$(dirname "$0")/../.." || exit 1
 
-RANGES=7 RANGE_SIZE=1000000 PART_MAX=1000
+RANGES=8 RANGE_SIZE=1000000 PART_MAX=1000
 FAILED=$BUILD/failed-seeds
 left=${COUNT:-10000}
 [[ $left =~ ^[1-9][0-9]*$ ]] || { echo "long.sh: COUNT must be a positive number" >&2; exit 2; }

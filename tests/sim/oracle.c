@@ -375,7 +375,6 @@ static const struct sim_oracle oracle = {
 
 const struct sim_oracle *oracle_of(uint64_t seed)
 {
-	return seed >= SIM_SEED_ROLLBACKS && seed < SIM_SEED_SLOW_LINES
-		       ? &rollback_oracle
-		       : &oracle;
+	return sim_range_of(seed) == SIM_SEED_ROLLBACKS ? &rollback_oracle
+							: &oracle;
 }

@@ -14,6 +14,21 @@
  * tests/sim/mutants/TABLE. */
 enum { LEVEL_OF_LOW_SEEDS = 5, LEVEL_OF_COMBINED_SEEDS = 6 };
 
+uint64_t sim_range_of(uint64_t seed)
+{
+	/* No other choice depends on the remainder by seven. */
+	static const uint64_t turns[7] = {
+		SIM_SEED_SLOW_LINES, SIM_SEED_CLOCKS,	 SIM_SEED_ROLLBACKS,
+		SIM_SEED_CLOCKS,     SIM_SEED_TAKEOVERS, SIM_SEED_CLOCKS,
+		SIM_SEED_ROLLBACKS,
+	};
+
+	if (seed >= SIM_SEED_MIXED) {
+		return turns[seed % COUNT_OF(turns)];
+	}
+	return seed == 0 ? 1 : seed - (seed - 1) % 1000000;
+}
+
 static struct sim_random *r(void)
 {
 	return &sim.plan_random;
@@ -133,7 +148,7 @@ static void draw_network(struct sim_rates *s, const struct sim_plan *p)
  * not change. */
 static bool has_slow_links(uint64_t seed)
 {
-	return seed < SIM_SEED_ROLLBACKS &&
+	return sim_range_of(seed) < SIM_SEED_ROLLBACKS &&
 	       (seed % 20 == 3 || seed % 20 == 4 || seed % 20 >= 18);
 }
 
@@ -403,7 +418,7 @@ static void draw_rates_of_features(struct sim_plan *p)
 	if (p->has_rollbacks) {
 		draw_rollbacks(&sim.rates, p);
 	}
-	if (p->seed >= SIM_SEED_CLOCKS) {
+	if (sim_range_of(p->seed) >= SIM_SEED_CLOCKS) {
 		sim.rates.jump_ms = (uint32_t)scaled(200, 2000);
 	}
 }
@@ -412,11 +427,11 @@ static void draw_run_with_faults(struct sim_plan *p)
 {
 	p->nodes = draw_nodes();
 	p->lossless = maybe(70);
-	if (p->seed >= SIM_SEED_TAKEOVERS && p->seed < SIM_SEED_CLOCKS) {
+	if (sim_range_of(p->seed) == SIM_SEED_TAKEOVERS) {
 		p->level_newest = LEVEL_NEWEST;
 		p->has_takeovers = true;
 		p->nodes = 3 + (p->nodes > 5);
-	} else if (p->seed >= SIM_SEED_ROLLBACKS) {
+	} else if (sim_range_of(p->seed) == SIM_SEED_ROLLBACKS) {
 		p->level_newest = LEVEL_NEWEST;
 		p->has_rollbacks = true;
 		p->nodes = 3 + (p->nodes > 4);
@@ -469,7 +484,7 @@ static void draw_run_with_faults(struct sim_plan *p)
 
 void plan_draw(void)
 {
-	if (sim.plan.seed >= SIM_SEED_SLOW_LINES) {
+	if (sim_range_of(sim.plan.seed) == SIM_SEED_SLOW_LINES) {
 		draw_schedule(&sim.rates);
 		draw_clocks();
 		slow_lines_draw();

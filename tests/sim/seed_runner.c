@@ -500,10 +500,17 @@ static const struct oracle_floor rollback_floors[] = {
 	{ORACLE_CONDITIONAL_SETS, 70000},
 };
 
-/* The only ones from SIM_SEED_SLOW_LINES on. */
+/* The only ones from SIM_SEED_SLOW_LINES to SIM_SEED_MIXED. */
 static const struct oracle_floor slow_line_floors[] = {
 	{ORACLE_LARGE_WRITES, 3000},
 	{ORACLE_LARGE_WRITES_LATE, 1000},
+};
+
+/* The only ones from SIM_SEED_MIXED on. */
+static const struct oracle_floor mixed_floors[] = {
+	{ORACLE_TAKEOVERS, 150},
+	{ORACLE_ROLLBACKS, 130},
+	{ORACLE_LARGE_WRITES, 400},
 };
 
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,
@@ -535,6 +542,9 @@ bool seeds_floors(const struct seeds_totals *t)
 {
 	bool enough = true;
 
+	if (t->next > SIM_SEED_MIXED) {
+		return are_enough(t, mixed_floors, COUNT_OF(mixed_floors));
+	}
 	if (t->next > SIM_SEED_SLOW_LINES) {
 		return are_enough(t, slow_line_floors,
 				  COUNT_OF(slow_line_floors));

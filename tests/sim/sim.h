@@ -147,6 +147,12 @@ enum { SIM_SEED_CLOCKS = 4000001 };
 enum { SIM_SEED_ROLLBACKS = 5000001 };
 /* From this seed on, lines and disks are slow, and nothing fails. */
 enum { SIM_SEED_SLOW_LINES = 6000001 };
+/* From this seed on, the runs of the last four ranges take turns, and nodes save traffic in
+ * the ways that would change the runs of lower seeds. */
+enum { SIM_SEED_MIXED = 7000001 };
+
+/* Return the first seed of the range that defines the kind of this seed's run. */
+uint64_t sim_range_of(uint64_t seed);
 
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 

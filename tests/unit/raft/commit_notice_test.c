@@ -18,6 +18,7 @@ static int set_up(void **state)
 	(void)state;
 	single_core_init_leader(&s);
 	s.core->config.notice_ms = 3;
+	s.core->config.slow_save_ms = 2;
 	return 0;
 }
 
@@ -73,6 +74,24 @@ static void a_late_append_replaces_the_notice(void **state)
 	assert_int_equal(told(), 0);
 }
 
+static void each_append_tells_while_saves_are_slow(void **state)
+{
+	(void)state;
+	assert_int_equal(single_core_propose(&s), 0);
+	s.now += 2;
+	commit_entry_3();
+	assert_int_equal(told(), 0);
+	assert_int_equal(single_core_propose(&s), 0);
+	assert_int_equal(told(), 3);
+
+	s.now += 1;
+	single_core_save_newest(&s);
+	single_core_acknowledge(&s, 2, 4);
+	assert_int_equal(single_core_status(&s).commit, 4);
+	assert_int_equal(single_core_propose(&s), 0);
+	assert_int_equal(told(), 3);
+}
+
 static void a_read_brings_the_notice(void **state)
 {
 	(void)state;
@@ -117,6 +136,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(an_idle_member_is_told_after_the_delay),
 		TEST(a_late_append_replaces_the_notice),
+		TEST(each_append_tells_while_saves_are_slow),
 		TEST(a_read_brings_the_notice),
 		TEST(the_proposer_is_told_at_once),
 		TEST(a_configuration_is_told_at_once),
