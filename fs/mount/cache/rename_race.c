@@ -15,12 +15,17 @@ enum { WALKS_MAX = 1024 };
 /* A thread that was killed never begins again, so it is awaited only for so long. */
 enum { RESTART_MS = 30000 };
 
+struct step {
+	struct kernel_name name;
+	uint64_t ino; /* 0: the LOOKUP has failed, or a GETATTR has followed */
+};
+
 /* What is known of the path walk of one thread. */
 struct walk {
 	pid_t thread;
-	/* Its last LOOKUP. The inode is 0 if that has failed, or a GETATTR has followed. */
-	struct kernel_name name;
-	uint64_t ino;
+	/* Its last two names. The kernel asks twice for one that has changed, and the other node's
+	 * rename may come between those requests. */
+	struct step earlier, last;
 	bool is_refused;
 	uint64_t refused_ms; /* the last time; 0: never */
 	TAILQ_ENTRY(walk) link;
@@ -53,7 +58,8 @@ static void end_walk(struct rename_race *r, struct walk *w)
 		r->refused_count--;
 	}
 	w->is_refused = false;
-	w->ino = 0;
+	w->earlier.ino = 0;
+	w->last.ino = 0;
 }
 
 static void discard(struct rename_race *r, struct walk *w)
@@ -84,10 +90,21 @@ static struct walk *use(struct rename_race *r, pid_t thread)
 
 /* --- The judgement -------------------------------------------------------- */
 
+static bool has_name(const struct step *s, const struct answered_lookup *l)
+{
+	return s->name.dir == l->dir &&
+	       bytes_equal(bytes_of_text(s->name.text), l->name);
+}
+
 static bool repeats(const struct walk *w, const struct answered_lookup *l)
 {
-	return w->ino == l->ino && w->name.dir == l->dir &&
-	       bytes_equal(bytes_of_text(w->name.text), l->name);
+	return w->last.ino == l->ino && has_name(&w->last, l);
+}
+
+static const struct step *step_before(const struct walk *w,
+				      const struct answered_lookup *l)
+{
+	return has_name(&w->last, l) ? &w->earlier : &w->last;
 }
 
 /* Record the LOOKUP, and return the walk as it was before. */
@@ -101,20 +118,21 @@ static struct walk advance(struct rename_race *r,
 	before = *w;
 	if (!repeats(w, l)) {
 		end_walk(r, w);
-		w->ino = l->ino;
-		(void)kernel_name_take(&w->name, l->dir, l->name);
+		w->earlier = *step_before(&before, l);
+		w->last.ino = l->ino;
+		(void)kernel_name_take(&w->last.name, l->dir, l->name);
 	}
 	pthread_mutex_unlock(&r->lock);
 	return before;
 }
 
-static bool has_lost_name(const struct rename_race *r, const struct walk *w)
+static bool has_lost_name(const struct rename_race *r, const struct step *s)
 {
 	struct fs_attr attr;
 
-	return fs_lookup(kv_newest(r->kv), w->name.dir,
-			 bytes_of_text(w->name.text), &attr) != 0 ||
-	       attr.ino != w->ino;
+	return fs_lookup(kv_newest(r->kv), s->name.dir,
+			 bytes_of_text(s->name.text), &attr) != 0 ||
+	       attr.ino != s->ino;
 }
 
 /* A call that begins again does not use the names that were cached before (RR2). */
@@ -133,8 +151,10 @@ static bool may_have_used_cached_name(const struct rename_race *r,
 static bool is_suspect(const struct rename_race *r, const struct walk *before,
 		       const struct answered_lookup *l)
 {
-	return before->ino == l->ino ? has_lost_name(r, before)
-				     : may_have_used_cached_name(r, before, l);
+	const struct step *s = step_before(before, l);
+
+	return s->ino == l->ino ? has_lost_name(r, s)
+				: may_have_used_cached_name(r, before, l);
 }
 
 static void refuse(struct rename_race *r, pid_t thread)

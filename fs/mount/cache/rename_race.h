@@ -5,8 +5,8 @@
  * between, both have the same inode. The kernel takes them for hard links, and returns 0 without a
  * request. So the second LOOKUP is refused with ESTALE, and the kernel begins the call again.
  *
- *   RR1  A LOOKUP is suspect if the last one of its thread has found the same inode under a name
- *        that is now gone. It is also suspect if it finds an inode that was just cached under
+ *   RR1  A LOOKUP is suspect if the previous name in the walk of its thread had the same inode,
+ *        and is now gone. It is also suspect if it finds an inode that was just cached under
  *        another name, because that needs no LOOKUP.
  *   RR2  The kernel repeats a LOOKUP that fails for a name that it has, but it repeats the call
  *        only once. So a thread is refused until it is seen to begin again, and then no more.
