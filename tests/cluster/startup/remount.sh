@@ -12,6 +12,8 @@ boot() { # starts n1 in the background, until it serves; sets $out to its output
 	cluster_state "mount ${MNT[1]}"
 	out=$(in_time "$RAFTFS" --id n1 --data "${DATA[1]}" "${MNT[1]}" 2>&1 \
 		</dev/null) || fail "exit code $?, it said: $out"
+	# On a busy disk, the last daemon may take long enough for this message.
+	out=$(grep -v '^raftfs: waiting for the previous daemon' <<<"$out")
 	PID[1]=$(pgrep --full --newest -- "--data ${DATA[1]} ") ||
 		fail "it does not run"
 	cluster_state "pid ${PID[1]} ${MNT[1]}"
