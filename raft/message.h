@@ -128,6 +128,9 @@ struct raft_msg {
 	 * (early_commit.c). Release 0.2.0 never does. */
 	bool takes_offers;
 	bool has_slow_link; /* not sent: the receiver's driver sets it */
+	/* Likewise: the sender has lately got entries without their payload
+	 * (raft/transport/references.h). */
+	bool gets_references;
 	/* APPEND without entries: pos is an entry that the receiver is known to
 	 * have, so this message may overtake entries that are still on their
 	 * way. The flag is for the sender's driver and is not sent. */

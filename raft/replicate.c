@@ -76,11 +76,16 @@ static uint64_t bound_of(const struct raft *r, const struct raft_progress *p)
 }
 
 /* Would an empty append wait for long behind the entries in flight? It never
- * does behind a probe, see is_probed_first(). */
+ * does behind a probe, see is_probed_first().
+ *
+ * References count with the size of their payload, so they make a link look faster than it
+ * is. The limit may grow with them, because the bulk queue paces the real bytes. But it then
+ * does not tell how long other entries take. */
 static bool is_long(const struct raft *r, const struct raft_progress *p)
 {
 	return is_measured(r, p) &&
-	       flight_is_long(&p->flight, p->window.bytes, r->now);
+	       (flight_is_long(&p->flight, p->window.bytes, r->now) ||
+		(p->gets_references && p->window.bytes > FLIGHT_LEAST_BYTES));
 }
 
 static uint32_t slack_ms(const struct raft *r)
@@ -96,6 +101,7 @@ static void measure(struct raft *r, struct raft_progress *p,
 	if (!r->config.adapts) {
 		return;
 	}
+	p->gets_references = m->gets_references;
 	if (!m->reject && m->last >= p->mark_index) {
 		flight_arrived(&p->flight, slack_ms(r), r->now);
 	}

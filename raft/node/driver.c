@@ -151,6 +151,24 @@ static bool is_other_entry(struct node *n, const struct raft_msg *msg)
 	return own_ns != 0 && own_ns != msg->pos_time_ns;
 }
 
+/* Return the digests that p gets in place of payloads. */
+static const uint8_t *const *take_references(struct node *n, struct peer *p,
+					     struct entry *const *entries,
+					     size_t count)
+{
+	if (!p->knows_references) {
+		return NULL;
+	}
+	for (size_t i = 0; i < count; i++) {
+		n->scratch.digests[i] = references_take(
+			&n->references, entries[i], p->member.id);
+		if (n->scratch.digests[i] != NULL) {
+			p->referred_until = n->now + REFERRED_MS;
+		}
+	}
+	return n->scratch.digests;
+}
+
 static void transmit(struct node *n, const struct raft_msg *msg,
 		     struct entry *const *entries, size_t count)
 {
@@ -173,7 +191,8 @@ static void transmit(struct node *n, const struct raft_msg *msg,
 		sent.takes_offers = false; /* raft/early_commit.c, EC5 */
 	}
 	out = conn_frame(conn, &start);
-	wire_encode_core(out, &sent, entries, count);
+	wire_encode_core(out, &sent, entries, count,
+			 take_references(n, p, entries, count));
 	if (msg->kind == RAFT_APPEND && !msg->ahead) {
 		conn_send_data(conn, start, WIRE_CORE);
 	} else {
@@ -418,6 +437,13 @@ static void update_repairing(struct peer *p, const struct raft_msg *msg)
 	}
 }
 
+/* On a slow link, a reference may have waited behind data for any time. */
+static bool gets_references(const struct node *n, const struct peer *p)
+{
+	return n->now < p->referred_until ||
+	       (p->referred_until != 0 && slow_link_leads_to(n, p));
+}
+
 /* n->scratch.message is a message of p's core that has arrived over c. It is
  * decoded and checked. */
 void driver_receive(struct node *n, struct conn *c, struct peer *p)
@@ -441,6 +467,7 @@ void driver_receive(struct node *n, struct conn *c, struct peer *p)
 	}
 	update_repairing(p, &m->core);
 	ev.recv.msg.has_slow_link = slow_link_leads_to(n, p);
+	ev.recv.msg.gets_references = gets_references(n, p);
 	if (!log_configurations_receive(n, &ev)) {
 		conn_close(c, STATUS_MALFORMED, "an invalid configuration");
 		return;

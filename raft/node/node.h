@@ -160,6 +160,8 @@ struct node_config {
 	bool serves_learners_at_once; /* for simulations */
 	bool drops_acked_indexes;     /* for simulations (raft_config) */
 	bool ignores_slow_saves;      /* for simulations */
+	/* For simulations: references.bytes_min. 0: REFERENCE_BYTES_MIN. */
+	uint32_t reference_bytes_min;
 	/* Size of the log that is kept for absent members. */
 	uint32_t log_bytes;
 	/* Bytes a second that are sent of snapshots; 0: as in limits.h. */

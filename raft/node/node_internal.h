@@ -49,6 +49,7 @@
 #include "raft/node/pipeline.h"
 #include "raft/snapshot/snap_work.h"
 #include "raft/transport/connection.h"
+#include "raft/transport/references.h"
 #include "raft/transport/wire.h"
 
 enum {
@@ -138,6 +139,7 @@ struct node_scratch {
 	struct raft_run runs[LIMIT_MESSAGE_ENTRIES];
 	uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
 	struct entry *gathered[LIMIT_MESSAGE_ENTRIES];
+	const uint8_t *digests[LIMIT_MESSAGE_ENTRIES]; /* to be sent */
 	struct raft_change changes[CHANGES_MAX];
 	struct wire_config parsed;
 	struct wire_config draft; /* of the next configuration */
@@ -197,6 +199,7 @@ struct node {
 	/* The path of an entry, from its proposal until it is dropped. */
 	struct route route;
 	struct proposal_batch batch;
+	struct references references;
 	struct stamper stamper;
 	struct tail tail;
 	struct saver *saver;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/address.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/os/descriptors.h"
 
@@ -195,6 +196,10 @@ int options_take(struct node *n, const struct node_config *config,
 		.learner_batch_ms =
 			config->serves_learners_at_once ? 0 : LEARNER_BATCH_MS,
 	};
+	n->references.clock_ns = clock_ns;
+	n->references.bytes_min = config->reference_bytes_min != 0
+					  ? config->reference_bytes_min
+					  : REFERENCE_BYTES_MIN;
 	n->options.only_loopback = config->only_loopback;
 	marks_init(n, config);
 	n->options.snapshot_rate = config->snapshot_rate != 0

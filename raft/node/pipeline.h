@@ -27,6 +27,8 @@ enum {
 	LEARNER_BATCH_MS = 15,
 	REOPEN_FULL_MS = 20,
 	REOPEN_REFUSED_MS = 500,
+	/* A limit that references have inflated is long gone by then (raft/flight.h, FL3). */
+	REFERRED_MS = 30 * FLIGHT_KEPT_MS,
 };
 
 /* --- The route for proposals ---------------------------------------------- */

@@ -21,6 +21,7 @@
  *        group anyway. */
 #include <sys/param.h>
 
+#include "base/address.h"
 #include "base/clock.h"
 #include "raft/node/node_internal.h"
 
@@ -253,6 +254,8 @@ void propose_receive(struct node *n, struct peer *p)
 			entry_new(ENTRY_COMMAND, m->entries[i].data.data,
 				  m->entries[i].data.size);
 
+		references_note(&n->references, e, p->member.id,
+				m->entries[i].digest);
 		batch->sizes[batch->count] = e->size;
 		batch->entries[batch->count++] = e;
 	}
@@ -336,6 +339,21 @@ static void lead(struct node *n)
 
 /* --- Following ------------------------------------------------------------ */
 
+/* Return the digests to send with the batch. They never pay on loopback, even if the machine
+ * is too busy for a measurement to show that (references.h, RF4). */
+static const uint8_t *const *offer_references(struct node *n,
+					      const struct peer *leader)
+{
+	if (!leader->knows_references ||
+	    n->batch.bytes < n->references.bytes_min ||
+	    address_is_loopback(leader->dialed)) {
+		return NULL;
+	}
+	references_offer(&n->references, n->batch.entries, n->batch.count,
+			 n->scratch.digests);
+	return n->scratch.digests;
+}
+
 static void forward(struct node *n)
 {
 	struct proposal_batch *batch = &n->batch;
@@ -354,7 +372,8 @@ static void forward(struct node *n)
 		}
 		atomic_store(&n->inbox.proposals, true);
 		wire_encode_propose(conn_frame(conn, &start), n->raft.term,
-				    batch->entries, batch->count);
+				    batch->entries, batch->count,
+				    offer_references(n, conn->peer));
 		n->route.ahead += batch->bytes;
 		reset_batch(n);
 		conn_send_data(conn, start, WIRE_PROPOSE);
@@ -388,6 +407,7 @@ void propose_iterate(struct node *n)
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		send_refusal(n->links.peers[i]);
 	}
+	references_sweep(&n->references);
 	n->route.is_gathering = false;
 	update_route(n);
 	if (node_leads(n)) {
@@ -404,5 +424,6 @@ void propose_iterate(struct node *n)
 
 void propose_deinit(struct node *n)
 {
+	references_deinit(&n->references);
 	reset_batch(n);
 }

@@ -16,6 +16,7 @@ struct entries {
 	struct entry *const *at;
 	size_t count;
 	bool with_term; /* for an append; proposals have no term and no time */
+	const uint8_t *const *digests;
 };
 
 static void encode(struct buffer *out, const pb_msgdesc_t *fields,
@@ -32,12 +33,20 @@ static bool encode_entries(pb_ostream_t *stream, const pb_field_t *field,
 	for (size_t i = 0; i < entries->count; i++) {
 		struct entry *e = entries->at[i];
 		struct bytes data = entry_bytes(e);
+		struct bytes digest = {0};
 		raft_Entry message = raft_Entry_init_zero;
 
-		message.kind = (uint32_t)e->kind;
+		if (entries->digests != NULL && entries->digests[i] != NULL) {
+			digest = bytes_of(entries->digests[i],
+					  WIRE_DIGEST_BYTES);
+		}
+		if (digest.size == 0 || !entries->with_term) {
+			message.kind = (uint32_t)e->kind;
+			codec_give(&message.data, &data);
+		}
 		message.term = entries->with_term ? e->term : 0;
 		message.time_ns = entries->with_term ? e->time_ns : 0;
-		codec_give(&message.data, &data);
+		codec_give(&message.digest, &digest);
 		if (!pb_encode_tag_for_field(stream, field) ||
 		    !pb_encode_submessage(stream, raft_Entry_fields,
 					  &message)) {
@@ -159,6 +168,7 @@ void wire_encode_hello(struct buffer *out, const struct wire_hello *hello)
 	message.repairing = hello->repairing;
 	message.diverged = hello->has_diverged;
 	message.asks_for_mark = hello->asks_for_mark;
+	message.knows_references = hello->knows_references;
 	fill_greeting(&message, &hello->greeting);
 	fill_credentials(&message, hello);
 	message.process_nonce = hello->process_nonce;
@@ -187,9 +197,10 @@ void wire_encode_config(struct buffer *out, const struct wire_config *config)
 }
 
 void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
-		      struct entry *const *entries, size_t count)
+		      struct entry *const *entries, size_t count,
+		      const uint8_t *const *digests)
 {
-	struct entries list = {entries, count, true};
+	struct entries list = {entries, count, true, digests};
 	raft_Core message = raft_Core_init_zero;
 
 	CHECK(count <= LIMIT_MESSAGE_ENTRIES);
@@ -225,9 +236,10 @@ void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
 }
 
 void wire_encode_propose(struct buffer *out, raft_term term,
-			 struct entry *const *entries, size_t count)
+			 struct entry *const *entries, size_t count,
+			 const uint8_t *const *digests)
 {
-	struct entries list = {entries, count, false};
+	struct entries list = {entries, count, false, digests};
 	raft_Propose message = raft_Propose_init_zero;
 
 	CHECK(count > 0 && count <= LIMIT_MESSAGE_ENTRIES);

@@ -13,6 +13,8 @@
  *   W4  Names pass name_valid() and addresses pass address_valid()
  *       (base/address.h); optional ones may be "". Other texts are printable.
  *   W5  A configuration is one that a cluster can have (struct wire_config).
+ *   W6  Only a command has a digest. In an append it then lacks its data, until
+ *       references_resolve() has found them.
  *
  * raft/node/peers/outbound.c and raft/node/peers/inbound.c decide which node
  * may send which message. bulk_queue.h has four more kinds of frames, with
@@ -47,6 +49,7 @@ enum {
 	WIRE_TEXT_BYTES = 255,	     /* a text for the user */
 	WIRE_HELLO_BYTES_MAX = 8192, /* nothing larger before the HELLO */
 	WIRE_OPAQUE_BYTES_MAX = 65536,
+	WIRE_DIGEST_BYTES = 32,
 };
 #define WIRE_NUMBER_MAX (1ULL << 62)
 
@@ -86,6 +89,7 @@ struct wire_hello {
 	bool repairing;
 	bool has_diverged;	       /* raft/node/datadir/diverged.h, DG3 */
 	bool asks_for_mark;	       /* node_config.avoids_leading */
+	bool knows_references;	       /* references.h */
 	struct raft_greeting greeting; /* acked_index is the target's */
 	/* Random number of the sender's process; 0: not told. */
 	uint64_t process_nonce;
@@ -159,7 +163,8 @@ struct wire_entry {
 	enum entry_kind kind;
 	raft_term term; /* PROPOSE: 0 */
 	uint64_t time_ns;
-	struct bytes data; /* points into the body */
+	struct bytes data;     /* points into the body */
+	const uint8_t *digest; /* the same; NULL: none (W6) */
 };
 
 /* What a PING on a link says about its sender. Two followers exchange nothing
@@ -204,11 +209,14 @@ bool wire_change_valid(const struct wire_change *change);
 
 void wire_encode_hello(struct buffer *out, const struct wire_hello *hello);
 void wire_encode_config(struct buffer *out, const struct wire_config *config);
-/* entries are those of (pos.index, last], borrowed. */
+/* entries are those of (pos.index, last], borrowed. digests is NULL, or has a digest or NULL
+ * for each entry. An append has the digest in place of the data, and a proposal has both. */
 void wire_encode_core(struct buffer *out, const struct raft_msg *msg,
-		      struct entry *const *entries, size_t count);
+		      struct entry *const *entries, size_t count,
+		      const uint8_t *const *digests);
 void wire_encode_propose(struct buffer *out, raft_term term,
-			 struct entry *const *entries, size_t count);
+			 struct entry *const *entries, size_t count,
+			 const uint8_t *const *digests);
 void wire_encode_refused(struct buffer *out,
 			 const struct wire_refused *refused);
 void wire_encode_denied(struct buffer *out, const struct wire_denied *denied);

@@ -2,7 +2,7 @@
 /* wire_decode.c - the decoders, and every bound of what comes from a peer.
  *
  * nanopb accepts most corrupted bytes as some message. So nothing is used here
- * before it is checked (wire.h, W1 to W5). Payloads are not copied: the stream
+ * before it is checked (wire.h, W1 to W6). Payloads are not copied: the stream
  * reads from the body itself. */
 #include <string.h>
 
@@ -31,7 +31,7 @@ static bool decode_entry(pb_istream_t *stream, const pb_field_t *field,
 {
 	struct wire_message *out = *arg;
 	raft_Entry message = raft_Entry_init_zero;
-	struct codec_slice data;
+	struct codec_slice data, digest;
 	struct wire_entry *e;
 
 	(void)field;
@@ -40,8 +40,18 @@ static bool decode_entry(pb_istream_t *stream, const pb_field_t *field,
 	}
 	e = &out->entries[out->count];
 	codec_take(&message.data, &data, out->body);
+	codec_take(&message.digest, &digest, out->body);
 	if (!pb_decode(stream, raft_Entry_fields, &message) ||
-	    message.kind < ENTRY_NOOP || message.kind > ENTRY_COMMAND ||
+	    (digest.seen > 0 && digest.found.size != WIRE_DIGEST_BYTES)) {
+		return false;
+	}
+	if (digest.seen > 0 && out->kind == WIRE_CORE) {
+		if (message.kind != 0 || data.seen > 0) {
+			return false;
+		}
+		message.kind = ENTRY_COMMAND;
+	}
+	if (message.kind < ENTRY_NOOP || message.kind > ENTRY_COMMAND ||
 	    data.found.size > LIMIT_ENTRY_BYTES ||
 	    !number_valid(message.term)) {
 		return false;
@@ -54,6 +64,7 @@ static bool decode_entry(pb_istream_t *stream, const pb_field_t *field,
 		.term = message.term,
 		.time_ns = message.time_ns,
 		.data = data.found,
+		.digest = digest.found.data,
 	};
 	out->payload_bytes += e->data.size;
 	out->count++;
@@ -270,6 +281,7 @@ static bool decode_hello(pb_istream_t *stream, struct wire_hello *out)
 	out->repairing = message.repairing;
 	out->has_diverged = message.diverged;
 	out->asks_for_mark = message.asks_for_mark;
+	out->knows_references = message.knows_references;
 	out->greeting = (struct raft_greeting){
 		.term = message.term,
 		.last = {message.last_term, message.last_index},

@@ -13,6 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static struct wire_message first, again;
 static struct entry *entries[LIMIT_MESSAGE_ENTRIES];
+static const uint8_t *digests[LIMIT_MESSAGE_ENTRIES];
 
 static void check_entries(const struct wire_message *m, struct bytes body)
 {
@@ -67,6 +68,7 @@ static void make_entries(const struct wire_message *m)
 				  m->entries[i].data.size);
 		entries[i]->term = m->entries[i].term;
 		entries[i]->time_ns = m->entries[i].time_ns;
+		digests[i] = m->entries[i].digest;
 	}
 }
 
@@ -91,10 +93,11 @@ static void encode(const struct wire_message *m, struct buffer *out)
 		wire_encode_changed(out, &m->changed);
 		break;
 	case WIRE_CORE:
-		wire_encode_core(out, &m->core, entries, m->count);
+		wire_encode_core(out, &m->core, entries, m->count, digests);
 		break;
 	case WIRE_PROPOSE:
-		wire_encode_propose(out, m->propose, entries, m->count);
+		wire_encode_propose(out, m->propose, entries, m->count,
+				    digests);
 		break;
 	case WIRE_REFUSED:
 		wire_encode_refused(out, &m->refused);

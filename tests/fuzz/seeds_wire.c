@@ -116,6 +116,8 @@ static void seed_changes(const char *directory, struct buffer *body)
 
 static void seed_core(const char *directory, struct buffer *body)
 {
+	static const uint8_t digest[WIRE_DIGEST_BYTES] = {1};
+	const uint8_t *digests[] = {digest, NULL};
 	struct entry *entries[] = {entry_new(ENTRY_COMMAND, "set a", 5),
 				   entry_new(ENTRY_NOOP, NULL, 0)};
 	struct raft_msg msg = {
@@ -131,13 +133,15 @@ static void seed_core(const char *directory, struct buffer *body)
 
 	entries[0]->term = 2;
 	entries[1]->term = 3;
-	wire_encode_core(body, &msg, entries, 2);
+	wire_encode_core(body, &msg, entries, 2, NULL);
 	seed(directory, "append", WIRE_CORE, body);
+	wire_encode_core(body, &msg, entries, 2, digests);
+	seed(directory, "reference", WIRE_CORE, body);
 	msg.kind = RAFT_APPEND_REPLY;
 	msg.reject = true;
-	wire_encode_core(body, &msg, NULL, 0);
+	wire_encode_core(body, &msg, NULL, 0, NULL);
 	seed(directory, "reply", WIRE_CORE, body);
-	wire_encode_propose(body, 3, entries, 1);
+	wire_encode_propose(body, 3, entries, 1, NULL);
 	seed(directory, "propose", WIRE_PROPOSE, body);
 	entry_unref(entries[0]);
 	entry_unref(entries[1]);

@@ -13,10 +13,12 @@
 #include <string.h>
 
 #include "fs/tree/tree.h"
+#include "raft/transport/references.h"
 #include "raft/transport/wire.h"
 #include "tests/sim/leader_contact.h"
 #include "tests/sim/machine_image.h"
 #include "tests/sim/old_disks.h"
+#include "tests/sim/oracle.h"
 #include "tests/sim/quorums.h"
 
 static struct {
@@ -260,21 +262,44 @@ int __wrap_raft_step(struct raft *r, const struct raft_event *ev,
 }
 
 void __real_wire_encode_core(struct buffer *out, const struct raft_msg *msg,
-			     struct entry *const *entries, size_t count);
+			     struct entry *const *entries, size_t count,
+			     const uint8_t *const *digests);
 void __wrap_wire_encode_core(struct buffer *out, const struct raft_msg *msg,
-			     struct entry *const *entries, size_t count);
+			     struct entry *const *entries, size_t count,
+			     const uint8_t *const *digests);
 
 void __wrap_wire_encode_core(struct buffer *out, const struct raft_msg *msg,
-			     struct entry *const *entries, size_t count)
+			     struct entry *const *entries, size_t count,
+			     const uint8_t *const *digests)
 {
 	int was;
 
-	__real_wire_encode_core(out, msg, entries, count);
+	__real_wire_encode_core(out, msg, entries, count, digests);
 	was = sim_enter(SIM_WORLD);
 	if (life_oracle()->sent != NULL) {
 		life_oracle()->sent(task_current()->node, msg);
 	}
 	sim_leave(was);
+}
+
+void __real_references_resolve(struct references *r, struct wire_message *m);
+void __wrap_references_resolve(struct references *r, struct wire_message *m);
+
+void __wrap_references_resolve(struct references *r, struct wire_message *m)
+{
+	size_t count = m->count;
+
+	__real_references_resolve(r, m);
+	if (m->count < count) {
+		CHECK(r->bytes_min !=
+		      UINT32_MAX); /* its HELLO has ruled them out */
+		oracle_count(ORACLE_REFERENCES_MISSED);
+	}
+	for (size_t i = 0; i < m->count; i++) {
+		if (m->entries[i].digest != NULL) {
+			oracle_count(ORACLE_REFERENCES);
+		}
+	}
 }
 
 /* --- Start ---------------------------------------------------------------- */
@@ -324,7 +349,22 @@ static void list_founders(struct kv_peer *peers)
 	}
 }
 
-static struct node_config tuning_of(const struct sim_plan *p)
+/* Runs with faults have only small entries, so nearly all of them become references. Every
+ * fifth start is that of a release without references. */
+static uint32_t reference_bytes_min(const struct sim_plan *p, int node)
+{
+	if (p->seed < SIM_SEED_MIXED) {
+		return UINT32_MAX;
+	}
+	if (p->has_slow_lines) {
+		return REFERENCE_BYTES_MIN;
+	}
+	return (p->seed + (unsigned)node + sim.hosts[node].life) % 5 == 0
+		       ? UINT32_MAX
+		       : 32;
+}
+
+static struct node_config tuning_of(const struct sim_plan *p, int node)
 {
 	return (struct node_config){
 		.heartbeat_ms = p->heartbeat_ms,
@@ -335,6 +375,7 @@ static struct node_config tuning_of(const struct sim_plan *p)
 		.serves_learners_at_once = p->seed < SIM_SEED_CLOCKS,
 		.drops_acked_indexes = p->seed < SIM_SEED_ROLLBACKS,
 		.ignores_slow_saves = p->seed < SIM_SEED_MIXED,
+		.reference_bytes_min = reference_bytes_min(p, node),
 		.segment_bytes = p->segment_bytes,
 		.message_bytes = p->message_bytes,
 		.cut_tail_entries = p->cut_tail_entries,
@@ -367,7 +408,7 @@ static int open_kv(int node, struct buffer *problem)
 		.usage_scan = on_usage_scan,
 	};
 	const struct sim_plan *p = &sim.plan;
-	struct node_config tuning = tuning_of(p);
+	struct node_config tuning = tuning_of(p, node);
 	struct kv_backend below = {
 		.store_open = state_open,
 		.store_peek = state_peek,

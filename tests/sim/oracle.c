@@ -113,6 +113,8 @@ static const char *const names[ORACLE_COUNTS] = {
 	[ORACLE_CONDITIONAL_SETS] = "conditional sets",
 	[ORACLE_LARGE_WRITES] = "large writes on slow lines",
 	[ORACLE_LARGE_WRITES_LATE] = "soft writes beyond the timeout",
+	[ORACLE_REFERENCES] = "references resolved",
+	[ORACLE_REFERENCES_MISSED] = "references without a payload",
 	[ORACLE_EXCUSED] = "answers excused by a state fault",
 };
 

@@ -508,9 +508,9 @@ static const struct oracle_floor slow_line_floors[] = {
 
 /* The only ones from SIM_SEED_MIXED on. */
 static const struct oracle_floor mixed_floors[] = {
-	{ORACLE_TAKEOVERS, 150},
-	{ORACLE_ROLLBACKS, 130},
-	{ORACLE_LARGE_WRITES, 400},
+	{ORACLE_TAKEOVERS, 150},	 {ORACLE_ROLLBACKS, 130},
+	{ORACLE_LARGE_WRITES, 400},	 {ORACLE_REFERENCES, 50000},
+	{ORACLE_REFERENCES_MISSED, 500},
 };
 
 static bool is_enough(const char *name, uint64_t count, uint64_t floor,

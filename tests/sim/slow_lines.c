@@ -228,8 +228,9 @@ static void check_bytes(int from, int to)
 	uint64_t sent = lines.sent_bytes[from][to];
 	uint64_t payload = payload_of(from, to);
 	uint64_t known = from == lines.leader ? lines.written_bytes[to] : 0;
+	uint64_t spared = sim.plan.seed >= SIM_SEED_MIXED ? known : 0;
 
-	if (sent > payload * 12 / 10 + SMALL_CALLS_BYTES ||
+	if (sent > (payload - spared) * 12 / 10 + SMALL_CALLS_BYTES ||
 	    sent < (payload - known) * 9 / 10) {
 		sim_fail("SL3 %s has sent %" PRIu64 " KiB to %s, for a payload "
 			 "of %" PRIu64 " KiB",

@@ -233,6 +233,7 @@ static void on_core(struct node *n, struct conn *c, struct peer *p)
 		conn_close(c, STATUS_MALFORMED, "a message of someone else");
 		return;
 	}
+	references_resolve(&n->references, &n->scratch.message);
 	ping_hear_leader(p, msg);
 	driver_receive(n, c, p);
 }

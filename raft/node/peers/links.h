@@ -101,11 +101,13 @@ struct peer {
 	bool up_logged; /* the log has a line that this link is up */
 	/* When a problem was last logged since the link was proven; 0: none. */
 	raft_ms problem_logged_at;
-	bool batched;	    /* the current batch has entries of this peer */
-	bool repairing;	    /* as it last reported */
-	bool has_diverged;  /* as it last reported */
-	bool asks_for_mark; /* as it last reported */
-	bool offers_tls;    /* as it has just answered without TLS */
+	bool batched;		/* the current batch has entries of this peer */
+	bool repairing;		/* as it last reported */
+	bool has_diverged;	/* as it last reported */
+	bool asks_for_mark;	/* as it last reported */
+	bool offers_tls;	/* as it has just answered without TLS */
+	bool knows_references;	/* as it has answered on `out` */
+	raft_ms referred_until; /* for raft_msg.gets_references */
 	/* Of the dialed connections, and of those that send it a snapshot. */
 	struct black_hole path, snapshot_path;
 	/* From its last ping, unless it has been silent for long. */

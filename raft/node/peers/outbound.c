@@ -291,6 +291,7 @@ static void greeted(struct peer *p, const struct wire_hello *hello)
 	p->proven = false;
 	p->up_logged = false;
 	p->empty = !hello->founded;
+	p->knows_references = hello->knows_references;
 	p->foreign = false;
 	p->is_denied = false;
 	peer_store_hello(p, hello);

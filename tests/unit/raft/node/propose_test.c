@@ -49,7 +49,7 @@ static void GIVEN_PROPOSE_AND_NOISE(struct buffer *out)
 	uint8_t noise[FRAME_HEADER_BYTES];
 	size_t start = frame_begin(out);
 
-	wire_encode_propose(out, 2, &e, 1);
+	wire_encode_propose(out, 2, &e, 1, NULL);
 	frame_seal(out, start, WIRE_PROPOSE, 1);
 	entry_unref(e);
 	for (size_t i = 0; i < sizeof noise; i++) {

@@ -47,7 +47,7 @@ static int through(const struct raft_msg *msg, struct entry **entries,
 	int rc;
 
 	buffer_reset(&body);
-	wire_encode_core(&body, msg, entries, count);
+	wire_encode_core(&body, msg, entries, count, NULL);
 	rc = wire_decode(buffer_bytes(&body), WIRE_CORE, &message);
 	for (size_t i = 0; i < count; i++) {
 		entry_unref(entries[i]);
@@ -338,7 +338,7 @@ static void too_many_entries_are_refused(void **state)
 	(void)state;
 
 	msg.pos.term = 1;
-	wire_encode_core(&body, &msg, NULL, 0);
+	wire_encode_core(&body, &msg, NULL, 0, NULL);
 	for (size_t i = 0; i < LIMIT_MESSAGE_ENTRIES + 1; i++) {
 		buffer_append(&body, entry, sizeof entry);
 	}
@@ -354,7 +354,7 @@ static void proposals_come_through_without_term_and_time(void **state)
 	struct buffer body = {0};
 	(void)state;
 
-	wire_encode_propose(&body, 8, &e, 1);
+	wire_encode_propose(&body, 8, &e, 1, NULL);
 
 	assert_int_equal(
 		wire_decode(buffer_bytes(&body), WIRE_PROPOSE, &message), 0);
@@ -367,13 +367,82 @@ static void proposals_come_through_without_term_and_time(void **state)
 	entry_unref(e);
 }
 
+#define DIGEST "the thirty-two bytes of a digest"
+
+static void a_digest_replaces_the_data_only_in_an_append(void **state)
+{
+	struct raft_msg msg = append_message(10, 12);
+	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one");
+	struct entry *entries[] = {e, e};
+	const uint8_t *digests[] = {(const uint8_t *)DIGEST, NULL};
+	struct buffer body = {0};
+	(void)state;
+
+	wire_encode_propose(&body, 8, entries, 2, digests);
+	assert_int_equal(
+		wire_decode(buffer_bytes(&body), WIRE_PROPOSE, &message), 0);
+	assert_memory_equal(message.entries[0].digest, DIGEST, 32);
+	assert_int_equal(message.entries[0].data.size, 3);
+
+	buffer_reset(&body);
+	wire_encode_core(&body, &msg, entries, 2, digests);
+	assert_int_equal(wire_decode(buffer_bytes(&body), WIRE_CORE, &message),
+			 0);
+	assert_memory_equal(message.entries[0].digest, DIGEST, 32);
+	assert_int_equal(message.entries[0].kind, ENTRY_COMMAND);
+	assert_int_equal(message.entries[0].time_ns, 1011);
+	assert_int_equal(message.entries[0].data.size, 0);
+	assert_null(message.entries[1].digest);
+	assert_int_equal(message.entries[1].data.size, 3);
+	buffer_deinit(&body);
+	entry_unref(e);
+}
+
+/* Is a message accepted whose only entry has term 5 and these further fields? */
+static bool accepts(enum wire_kind kind, const char *fields)
+{
+	struct raft_msg msg = append_message(10, 11);
+	uint8_t head[] = {kind == WIRE_CORE ? 0x72 : 0x12,
+			  (uint8_t)(2 + strlen(fields)), 0x10, 5};
+	struct buffer body = {0};
+	int rc;
+
+	if (kind == WIRE_CORE) {
+		wire_encode_core(&body, &msg, NULL, 0, NULL);
+	}
+	buffer_append(&body, head, sizeof head);
+	buffer_append(&body, fields, strlen(fields));
+	rc = wire_decode(buffer_bytes(&body), (uint8_t)kind, &message);
+	buffer_deinit(&body);
+	return rc == 0;
+}
+
+/* The tags are 0x08 for the kind, 0x22 for the data and 0x2a for the digest. */
+static void malformed_digests_are_refused(void **state)
+{
+	(void)state;
+	assert_true(accepts(WIRE_CORE, "\x2a\x20" DIGEST));
+	assert_false(accepts(WIRE_CORE, ""));
+	assert_false(accepts(WIRE_CORE, "\x2a\x05short"));
+	assert_false(accepts(WIRE_CORE, "\x2a\x21" DIGEST "!"));
+	assert_false(accepts(WIRE_CORE, "\x2a\x20truncated"));
+	assert_false(accepts(WIRE_CORE, "\x28\x20")); /* a number */
+	assert_false(accepts(WIRE_CORE, "\x22\x03one\x2a\x20" DIGEST));
+	assert_false(accepts(WIRE_CORE, "\x08\x02\x2a\x20" DIGEST));
+
+	assert_true(
+		accepts(WIRE_PROPOSE, "\x08\x03\x22\x03one\x2a\x20" DIGEST));
+	assert_false(accepts(WIRE_PROPOSE, "\x08\x03\x22\x03one\x2a\x05short"));
+	assert_false(accepts(WIRE_PROPOSE, "\x2a\x20" DIGEST));
+}
+
 static void only_commands_may_be_proposed(void **state)
 {
 	struct entry *e = GIVEN_ENTRY(ENTRY_MEMBERS, 1, 1, "all mine");
 	struct buffer body = {0};
 	(void)state;
 
-	wire_encode_propose(&body, 8, &e, 1);
+	wire_encode_propose(&body, 8, &e, 1, NULL);
 
 	assert_int_equal(wire_decode(buffer_bytes(&body), WIRE_PROPOSE,
 				     &message),
@@ -473,6 +542,8 @@ int main(void)
 		cmocka_unit_test(number_that_could_overflow_is_refused),
 		cmocka_unit_test(too_many_entries_are_refused),
 		cmocka_unit_test(proposals_come_through_without_term_and_time),
+		cmocka_unit_test(a_digest_replaces_the_data_only_in_an_append),
+		cmocka_unit_test(malformed_digests_are_refused),
 		cmocka_unit_test(only_commands_may_be_proposed),
 		cmocka_unit_test(refusal_comes_through),
 		cmocka_unit_test(refusal_for_no_reason_is_refused),

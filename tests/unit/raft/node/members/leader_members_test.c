@@ -393,7 +393,7 @@ static void say_core(struct stalled *s)
 		reply.last = m->last;
 		reply.round = m->round;
 	}
-	wire_encode_core(&body, &reply, NULL, 0);
+	wire_encode_core(&body, &reply, NULL, 0, NULL);
 	caller_say_frame(s->fd, &s->number, WIRE_CORE, &body);
 }
 

@@ -493,7 +493,7 @@ static void a_message_in_the_name_of_another_is_refused(void **state)
 	msg.to = fixture->nodes[0].id;
 	GIVEN_HELLO_OF_N2(fixture, &out);
 	start = frame_begin(&out);
-	wire_encode_core(&out, &msg, NULL, 0);
+	wire_encode_core(&out, &msg, NULL, 0, NULL);
 	frame_seal(&out, start, WIRE_CORE, 1);
 	fd = caller_dial(&fixture->nodes[0]);
 	caller_say(fd, buffer_bytes(&out));
@@ -586,7 +586,7 @@ static int append_as_n2(struct fixture *fixture, raft_term term,
 	for (size_t i = 0; i < count; i++) {
 		entries[i] = e;
 	}
-	wire_encode_core(&body, &msg, entries, count);
+	wire_encode_core(&body, &msg, entries, count, NULL);
 	entry_unref(e);
 	return say_as_n2(fixture, WIRE_CORE, &body);
 }

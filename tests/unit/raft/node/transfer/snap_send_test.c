@@ -161,7 +161,7 @@ static void reject(struct stand_in *s, const struct raft_msg *append)
 	};
 	struct buffer out = {0};
 
-	wire_encode_core(&out, &msg, NULL, 0);
+	wire_encode_core(&out, &msg, NULL, 0, NULL);
 	caller_say_frame(s->in, &s->in_number, WIRE_CORE, &out);
 }
 

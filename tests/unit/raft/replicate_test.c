@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a heartbeat waits behind entries only on a link that is known to be fast. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "raft/raft_internal.h"
+#include "tests/unit/raft/single_core.h"
+
+static void propose(struct single_core *s, uint32_t size)
+{
+	struct raft_event ev = {.kind = RAFT_EV_PROPOSE,
+				.propose = {.sizes = &size, .count = 1}};
+
+	assert_int_equal(single_core_step(s, ev), 0);
+	single_core_save_newest(s);
+}
+
+/* Node 2 acknowledges 1 MiB at once. Then it is sent what takes a second at 1 Mbit/s. */
+static bool heartbeat_overtakes(bool gets_references)
+{
+	struct single_core s;
+	bool is_ahead;
+
+	single_core_init_leader(&s);
+	s.core->config.adapts = true;
+	propose(&s, 1 << 20);
+	single_core_recv(&s,
+			 (struct raft_msg){.kind = RAFT_APPEND_REPLY,
+					   .from = 2,
+					   .term = 2,
+					   .pos.index = 3,
+					   .last = 3,
+					   .round = 1,
+					   .gets_references = gets_references});
+	propose(&s, 125000);
+	single_core_clock(&s, s.config.heartbeat_ms);
+	is_ahead = single_core_sent(&s, RAFT_APPEND, 2, 0)->send.ahead;
+	single_core_deinit(&s);
+	return is_ahead;
+}
+
+static void a_reference_does_not_show_that_a_link_is_fast(void **state)
+{
+	(void)state;
+	assert_false(heartbeat_overtakes(false));
+	assert_true(heartbeat_overtakes(true));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_reference_does_not_show_that_a_link_is_fast),
+	};
+
+	return cmocka_run_group_tests_name("raft/replicate", tests, NULL, NULL);
+}
