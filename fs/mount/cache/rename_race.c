@@ -9,11 +9,15 @@
 #include "base/mem.h"
 #include "fs/mount/cache/dentry_cache.h"
 #include "fs/mount/kernel/caller.h"
+#include "fs/tree/history/journal.h"
 
 /* The threads that are remembered. The one that has been silent longest makes room. */
 enum { WALKS_MAX = 1024 };
 /* A thread that was killed never begins again, so it is awaited only for so long. */
 enum { RESTART_MS = 30000 };
+/* RR4: the last daemon may have applied so many events between the two LOOKUPs. */
+enum { INHERITED_EVENTS = 1024 };
+#define UNKNOWN_INO UINT64_MAX
 
 struct step {
 	struct kernel_name name;
@@ -35,6 +39,8 @@ struct walk {
 struct rename_race {
 	struct kv *kv;
 	struct kernel_inodes *inodes;
+	/* RR4. A request that arrives later is not part of a walk that the last daemon saw. */
+	uint64_t inherited_index, inherits_until_ms;
 	pthread_mutex_t lock;
 	struct walk *by_thread;
 	TAILQ_HEAD(, walk) by_age;
@@ -79,6 +85,7 @@ static struct walk *use(struct rename_race *r, pid_t thread)
 	} else {
 		w = mem_zalloc(sizeof *w);
 		w->thread = thread;
+		w->last.ino = UNKNOWN_INO;
 		HASH_ADD(hh, r->by_thread, thread, sizeof w->thread, w);
 	}
 	if (HASH_COUNT(r->by_thread) > WALKS_MAX) {
@@ -147,12 +154,44 @@ static bool may_have_used_cached_name(const struct rename_race *r,
 	       l->arrived_ms < cached_ms + NAME_RUN_MS;
 }
 
-/* RR1 */
+static bool moves(const struct fs_event *e, uint64_t ino)
+{
+	return (e->kind == FS_EVENT_RENAME || e->kind == FS_EVENT_EXCHANGE) &&
+	       (e->ino == ino || e->replaced == ino);
+}
+
+static bool was_renamed_in_takeover(const struct rename_race *r, uint64_t ino)
+{
+	struct kv_reader *state = kv_newest(r->kv);
+	struct fs_journal_span span;
+	struct buffer memory = {0};
+	struct fs_event e;
+	size_t inherited = 0;
+	bool is_found = false;
+
+	if (fs_journal_span(state, &span) != 0) {
+		return false;
+	}
+	while (!is_found && inherited < INHERITED_EVENTS &&
+	       span.next > span.first &&
+	       fs_journal_get(state, --span.next, &memory, &e) == 0) {
+		inherited += e.index <= r->inherited_index;
+		is_found = moves(&e, ino);
+	}
+	buffer_deinit(&memory);
+	return is_found;
+}
+
+/* RR1 and RR4 */
 static bool is_suspect(const struct rename_race *r, const struct walk *before,
 		       const struct answered_lookup *l)
 {
 	const struct step *s = step_before(before, l);
 
+	if (s->ino == UNKNOWN_INO && rename_race_follows_takeover(r, l) &&
+	    caller_renames(l->thread) && was_renamed_in_takeover(r, l->ino)) {
+		return true;
+	}
 	return s->ino == l->ino ? has_lost_name(r, s)
 				: may_have_used_cached_name(r, before, l);
 }
@@ -193,12 +232,19 @@ bool rename_race_refuses(struct rename_race *r, const struct answered_lookup *l)
 	return true;
 }
 
+bool rename_race_follows_takeover(const struct rename_race *r,
+				  const struct answered_lookup *l)
+{
+	return l->arrived_ms < r->inherits_until_ms;
+}
+
 void rename_race_on_getattr(struct rename_race *r, pid_t thread)
 {
 	struct walk *w;
 
 	pthread_mutex_lock(&r->lock);
-	w = find(r, thread);
+	w = clock_ms() < r->inherits_until_ms ? use(r, thread)
+					      : find(r, thread);
 	if (w != NULL) {
 		end_walk(r, w);
 	}
@@ -219,6 +265,12 @@ struct rename_race *rename_race_new(struct kv *kv, struct kernel_inodes *inodes)
 	pthread_mutex_init(&r->lock, NULL);
 	TAILQ_INIT(&r->by_age);
 	return r;
+}
+
+void rename_race_inherit(struct rename_race *r, uint64_t index)
+{
+	r->inherited_index = index;
+	r->inherits_until_ms = clock_ms() + RESTART_MS;
 }
 
 void rename_race_free(struct rename_race *r)

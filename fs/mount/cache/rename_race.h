@@ -12,9 +12,11 @@
  *        only once. So a thread is refused until it is seen to begin again, and then no more.
  *   RR3  It is seen to do so by a GETATTR or by the LOOKUP of another name. To make sure of the
  *        GETATTR, the attributes of the directory are revoked, and not cached meanwhile.
+ *   RR4  After a takeover, the previous name of a thread is unknown until its first request. That
+ *        LOOKUP is suspect if the journal shows a recent rename of its inode.
  *
  * Only callers in rename(2) are refused (caller_renames()), because other calls may need their one
- * repetition. Nothing here is saved, so a takeover between the two LOOKUPs defeats it.
+ * repetition.
  *
  * Any thread. No mutex may be held, because /proc may be read. */
 #ifndef FS_MOUNT_CACHE_RENAME_RACE_H
@@ -37,10 +39,16 @@ struct answered_lookup {
 struct rename_race *rename_race_new(struct kv *kv,
 				    struct kernel_inodes *inodes);
 void rename_race_free(struct rename_race *r);
+/* The mount was taken over from a daemon that had applied this index (RR4). Call this before any
+ * request is served. */
+void rename_race_inherit(struct rename_race *r, uint64_t index);
 
 /* Call this before the reply. If it is true, revoke the attributes of l->dir and reply ESTALE. */
 bool rename_race_refuses(struct rename_race *r,
 			 const struct answered_lookup *l);
+/* May its call have begun under the last daemon (RR4)? */
+bool rename_race_follows_takeover(const struct rename_race *r,
+				  const struct answered_lookup *l);
 void rename_race_on_getattr(struct rename_race *r, pid_t thread);
 /* Must the attributes of directories go without a timeout (RR3)? */
 bool rename_race_awaits_getattr(const struct rename_race *r);

@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "fs/mount/cache/rename_race.h"
 #include "fs/mount/database/wal_transaction.h"
 #include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/inotify/close_queue.h"
@@ -388,6 +389,7 @@ void takeover_resume(struct mount *m)
 	kernel_requests_reconcile(state, mount_device(m));
 	attr_cache_inherit(m->attrs);
 	dentry_cache_inherit(m->names);
+	rename_race_inherit(m->renames, m->inherited_index);
 	restore_handles(m);
 	all = list_replays(m, &count);
 	resume_locks_and_truncations(m);

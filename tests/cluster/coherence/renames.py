@@ -4,12 +4,13 @@ import os
 import random
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from threading import Event
 from typing import Optional
 
 from cases import LONG, NODES, error_of, play_all
-from takeover_client import expect
+from takeover_client import expect, wait_for
 
 HERE, THERE, _ = NODES
 RACES = 200
@@ -51,6 +52,31 @@ def one_rename_of_a_cached_name_wins(directory: Path) -> None:
         race(directory / f"job{i}", directory / f"done{i}")
 
 
+def one_rename_wins_over_a_takeover(directory: Path) -> None:
+    """The kernel fails these calls itself, so most of them wait in the look-up of the target."""
+    def rename_when_possible(place: Path) -> Optional[str]:
+        fd = os.open(HERE / place, os.O_PATH)
+        rename = partial(os.rename, "job", "done", src_dir_fd=fd, dst_dir_fd=fd)
+        while (error := error_of(rename)) == "ENOTDIR":
+            attempts[place] += 1
+        os.close(fd)
+        return error
+
+    attempts = {directory / str(i): 0 for i in range(8)}
+    for place in attempts:
+        (THERE / place / "job").mkdir(parents=True)
+        (THERE / place / "done").touch()
+        os.link(THERE / place / "done", THERE / place / "link")  # dentry_cache.h, NC4
+    with ThreadPoolExecutor(len(attempts)) as pool:
+        results = pool.map(rename_when_possible, attempts)
+        wait_for("all are trying", lambda: min(attempts.values()) > 100)
+        with HERE.killed():
+            for place in attempts:
+                (THERE / place / "done").unlink()
+                os.rename(THERE / place / "job", THERE / place / "done")
+    expect("the results", set(results), {"ENOENT"})
+
+
 def a_rename_that_follows_another_succeeds(directory: Path) -> None:
     """To the daemon, this looks like the race. A bystander keeps the directory cached."""
     def watch() -> None:
@@ -85,6 +111,7 @@ random.seed(1)
 THERE.lead()
 play_all([
     *((one_rename_wins, kind) for kind in ("file", "directory", "replacing", "moving")),
+    one_rename_wins_over_a_takeover,
     a_rename_that_follows_another_succeeds, renaming_a_file_to_its_hard_link_does_nothing,
     *[one_rename_of_a_cached_name_wins] * LONG,
 ])
