@@ -487,6 +487,10 @@ size_t raft_acked_indexes(const struct raft *r,
 /* The term of the entry at index. 0: neither the log nor its base has it. */
 raft_term raft_term_at(const struct raft *r, raft_index index);
 const struct raft_members *raft_members(const struct raft *r);
+/* Does a member other than `except` answer this leader, but lack over `bytes` of the entries
+ * before index? */
+bool raft_has_lagging_member(const struct raft *r, raft_id except,
+			     raft_index index, uint64_t bytes);
 
 /* CHECK the invariants of the state, which check.c lists. The driver and every
  * test call this after each step, in every build. */

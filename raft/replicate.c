@@ -19,6 +19,9 @@
  * (flight.h). */
 #include "raft/raft_internal.h"
 
+/* A member on a full link may not reply for some election timeouts. */
+enum { SILENT_TIMEOUTS = 4 };
+
 static void send_append(struct raft *r, struct raft_progress *p,
 			raft_index before, raft_index last, bool ahead)
 {
@@ -108,6 +111,26 @@ static void measure(struct raft *r, struct raft_progress *p,
 	if (is_first && p->window.bytes == 0 && p->round_sent != 0) {
 		flight_trip(&p->flight, r->now - p->round_sent);
 	}
+}
+
+bool raft_has_lagging_member(const struct raft *r, raft_id except,
+			     raft_index index, uint64_t bytes)
+{
+	if (r->role != RAFT_LEADER) {
+		return false;
+	}
+	for (const struct raft_progress *p = r->peer;
+	     p < r->peer + r->peer_count; p++) {
+		if (p->id != except && !members_is_self(r, p) &&
+		    p->state != PROGRESS_PROBE &&
+		    r->now < p->replied +
+				     SILENT_TIMEOUTS *
+					     (raft_ms)r->config.election_ms &&
+		    sizes_sum(&r->sizes, p->match, index - 1) > bytes) {
+			return true;
+		}
+	}
+	return false;
 }
 
 /* --- Messages ------------------------------------------------------------- */

@@ -153,6 +153,7 @@ static bool is_other_entry(struct node *n, const struct raft_msg *msg)
 
 /* Return the digests that p gets in place of payloads. */
 static const uint8_t *const *take_references(struct node *n, struct peer *p,
+					     raft_index first,
 					     struct entry *const *entries,
 					     size_t count)
 {
@@ -160,9 +161,14 @@ static const uint8_t *const *take_references(struct node *n, struct peer *p,
 		return NULL;
 	}
 	for (size_t i = 0; i < count; i++) {
-		n->scratch.digests[i] = references_take(
+		const uint8_t *digest = references_take(
 			&n->references, entries[i], p->member.id);
-		if (n->scratch.digests[i] != NULL) {
+
+		n->scratch.digests[i] = NULL;
+		if (digest != NULL &&
+		    !raft_has_lagging_member(n->core, p->member.id, first + i,
+					     REFERENCE_LAG_BYTES)) { /* RF5 */
+			n->scratch.digests[i] = digest;
 			p->referred_until = n->now + REFERRED_MS;
 		}
 	}
@@ -192,7 +198,8 @@ static void transmit(struct node *n, const struct raft_msg *msg,
 	}
 	out = conn_frame(conn, &start);
 	wire_encode_core(out, &sent, entries, count,
-			 take_references(n, p, entries, count));
+			 take_references(n, p, msg->pos.index + 1, entries,
+					 count));
 	if (msg->kind == RAFT_APPEND && !msg->ahead) {
 		conn_send_data(conn, start, WIRE_CORE);
 	} else {

@@ -98,6 +98,7 @@ static void update_route(struct node *n)
 		route->term = n->raft.term;
 		route->leader = leader;
 		route->link = link;
+		references_on_new_route(&n->references);
 		open_route(n, false);
 		if (link != 0) {
 			open_route(n, true);

@@ -21,8 +21,9 @@ static bool is_shared(const struct entry *e)
 static struct reference *add(struct references *r, struct entry *e,
 			     raft_id proposer)
 {
-	r->at[r->count] =
-		(struct reference){.entry = entry_ref(e), .proposer = proposer};
+	r->at[r->count] = (struct reference){.entry = entry_ref(e),
+					     .proposer = proposer,
+					     .is_expected = proposer == 0};
 	return &r->at[r->count++];
 }
 
@@ -86,6 +87,16 @@ static bool resolve(struct references *r, struct wire_entry *e)
 	return true;
 }
 
+static void returned_in_full(struct references *r, struct bytes payload)
+{
+	for (struct reference *at = r->at; at < r->at + r->count; at++) {
+		if (at->is_expected &&
+		    bytes_equal(entry_bytes(at->entry), payload)) {
+			at->is_expected = false;
+		}
+	}
+}
+
 void references_resolve(struct references *r, struct wire_message *m)
 {
 	m->payload_bytes = 0;
@@ -98,7 +109,17 @@ void references_resolve(struct references *r, struct wire_message *m)
 			m->core.last = m->core.pos.index + i;
 			return;
 		}
+		if (e->digest == NULL && e->data.size >= r->bytes_min) {
+			returned_in_full(r, e->data);
+		}
 		m->payload_bytes += e->data.size;
+	}
+}
+
+void references_on_new_route(struct references *r)
+{
+	for (size_t i = 0; i < r->count; i++) {
+		r->at[i].is_expected = false;
 	}
 }
 
@@ -126,12 +147,29 @@ const uint8_t *references_take(struct references *r, const struct entry *e,
 
 /* --- Both sides ----------------------------------------------------------- */
 
+/* The oldest go first, because the leader may have refused them. */
+static void limit_given_up(struct references *r)
+{
+	size_t bytes = 0;
+
+	for (size_t i = r->count; i-- > 0;) {
+		struct reference *at = &r->at[i];
+
+		if (at->is_expected && !is_shared(at->entry)) {
+			bytes += at->entry->size;
+			at->is_expected = bytes <= REFERENCES_KEPT_BYTES;
+		}
+	}
+}
+
 void references_sweep(struct references *r)
 {
 	size_t kept = 0;
 
+	limit_given_up(r);
 	for (size_t i = 0; i < r->count; i++) {
-		if (r->at[i].is_used || !is_shared(r->at[i].entry)) {
+		if (r->at[i].is_used ||
+		    !(r->at[i].is_expected || is_shared(r->at[i].entry))) {
 			entry_unref(r->at[i].entry);
 		} else {
 			r->at[kept++] = r->at[i];

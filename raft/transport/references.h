@@ -11,12 +11,17 @@
  *   RF2  The leader refers to an entry at most once. A follower that lacks the payload takes
  *        the append only up to that entry. Raft repairs the gap as it does after a lost
  *        message, and the entry then comes with its payload.
- *   RF3  An entry stays here only while something else holds it too: on the follower the
- *        client that awaits its result, on the leader the tail of the log. So payloads need no
- *        further memory. A copy that the client offers again gets no digest.
+ *   RF3  An entry stays here while something else holds it too: on the follower the client that
+ *        awaits its result, on the leader the tail of the log. Its reference may also come after
+ *        the client has given up, and RF2 is costly on a slow link. So REFERENCES_KEPT_BYTES of
+ *        such entries stay until they return or the route changes. A copy that the client offers
+ *        again gets no digest.
  *   RF4  Without help from the CPU, a digest takes half as long as the transfer at 1 Gbit/s.
  *        If a reference returns sooner than such a link allows, the follower computes no
  *        digests for a while. A busy machine cannot make a link look faster than it is.
+ *   RF5  References let the leader commit faster than its uplink can serve the other members,
+ *        whose reads would wait ever longer. So it sends none while one of them lacks
+ *        REFERENCE_LAG_BYTES of the earlier entries.
  *
  * A node sends digests only if the HELLO on that connection has `knows_references`.
  * Event loop only. */
@@ -29,12 +34,15 @@ enum {
 	REFERENCE_BYTES_MIN = 64 << 10, /* of a payload */
 	/* Further entries travel with their payload. */
 	REFERENCES_MAX = LIMIT_WINDOW_BYTES / REFERENCE_BYTES_MIN,
+	REFERENCES_KEPT_BYTES = 8 << 20,
+	REFERENCE_LAG_BYTES = 2 * LIMIT_ENTRY_BYTES,
 };
 
 struct reference {
 	struct entry *entry;
 	raft_id proposer; /* 0: this node */
 	bool is_used;
+	bool is_expected;	/* it was forwarded on the present route */
 	uint64_t fast_until_ns; /* RF4 */
 	uint8_t digest[WIRE_DIGEST_BYTES];
 };
@@ -56,6 +64,7 @@ void references_offer(struct references *r, struct entry *const *entries,
 /* Give the references of a decoded CORE their payloads. Shorten the append if one is missing
  * (RF2), or if they exceed the size of a message. */
 void references_resolve(struct references *r, struct wire_message *m);
+void references_on_new_route(struct references *r);
 
 /* The leader has received e with this digest, which is copied. NULL: it had none. */
 void references_note(struct references *r, struct entry *e, raft_id proposer,
@@ -64,7 +73,7 @@ void references_note(struct references *r, struct entry *e, raft_id proposer,
 const uint8_t *references_take(struct references *r, const struct entry *e,
 			       raft_id to);
 
-/* Drop the entries that were used, or that nothing else holds (RF3). */
+/* Drop the entries that were used, or that RF3 does not keep. */
 void references_sweep(struct references *r);
 void references_deinit(struct references *r);
 

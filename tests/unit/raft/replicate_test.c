@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a heartbeat waits behind entries only on a link that is known to be fast. */
+/* Promise: a heartbeat waits behind entries only on a link that is known to be fast. A leader
+ * knows whether a member lags. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -50,10 +51,27 @@ static void a_reference_does_not_show_that_a_link_is_fast(void **state)
 	assert_true(heartbeat_overtakes(true));
 }
 
+static void only_a_member_that_answers_can_lag(void **state)
+{
+	struct single_core s;
+
+	(void)state;
+	single_core_init_leader(&s);
+	propose(&s, 1000); /* entry 3 */
+	propose(&s, 1000);
+	assert_true(raft_has_lagging_member(s.core, 3, 4, 999));
+	assert_false(raft_has_lagging_member(s.core, 3, 4, 1000));
+	single_core_step(&s, (struct raft_event){.kind = RAFT_EV_LINK,
+						 .link = {.peer = 2}});
+	assert_false(raft_has_lagging_member(s.core, 3, 4, 999));
+	single_core_deinit(&s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_reference_does_not_show_that_a_link_is_fast),
+		cmocka_unit_test(only_a_member_that_answers_can_lag),
 	};
 
 	return cmocka_run_group_tests_name("raft/replicate", tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Promise: a reference leads to the payload that was proposed, or to none. It keeps no payload
+/* Promise: a reference leads to the payload that was proposed, or to none. It keeps few payloads
  * in memory, and a fast link is spared the digests. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -135,9 +135,28 @@ static void a_payload_goes_when_it_is_used_or_given_up(void **state)
 	assert_non_null(forward('c', LARGE));
 	references_resolve(&r, &append);
 	entry_unref(held[--held_count]);
+	references_on_new_route(&r);
 	references_sweep(&r);
 	assert_int_equal(r.count, 1);
 	assert_ptr_equal(r.at[0].entry, held[1]);
+}
+
+static void the_newest_given_up_payloads_stay_until_they_return(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 10; i++) {
+		assert_non_null(forward((char)('a' + i), LARGE));
+		entry_unref(held[--held_count]);
+	}
+	references_sweep(&r);
+	assert_int_equal(r.count, 8);
+	append.entries[append.count++] = (struct wire_entry){
+		.data = entry_bytes(GIVEN_ENTRY('c', LARGE))};
+	refer_to(r.at[1].digest);
+	references_resolve(&r, &append);
+	assert_int_equal(append.entries[1].data.data[0], 'd');
+	references_sweep(&r);
+	assert_int_equal(r.count, 6);
 }
 
 static void small_entries_and_copies_get_no_digest(void **state)
@@ -190,6 +209,7 @@ int main(void)
 		TEST(references_do_not_exceed_a_message),
 		TEST(only_the_proposer_gets_a_reference_and_only_once),
 		TEST(a_payload_goes_when_it_is_used_or_given_up),
+		TEST(the_newest_given_up_payloads_stay_until_they_return),
 		TEST(small_entries_and_copies_get_no_digest),
 		TEST(the_number_of_references_is_bounded),
 		TEST(digests_pause_on_a_link_beyond_a_gigabit),
