@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/serve/lone_reader.h"
 
+#include <fcntl.h>
 #include <linux/fuse.h>
 #include <poll.h>
 #include <stdatomic.h>
@@ -61,6 +62,15 @@ static bool is_cleanup(uint32_t opcode)
 	       opcode == FUSE_FORGET || opcode == FUSE_BATCH_FORGET;
 }
 
+/* With O_DIRECT, one thread can have many asynchronous reads in flight. */
+static bool needs_all_threads(const struct fuse_in_header *request)
+{
+	const struct fuse_read_in *in = (const void *)(request + 1);
+
+	return request->opcode == FUSE_WRITE ||
+	       (request->opcode == FUSE_READ && (in->flags & O_DIRECT) != 0);
+}
+
 /* The callers outside the PID namespace all have the number 0. */
 void lone_reader_count(struct lone_reader *l, size_t thread,
 		       const struct fuse_in_header *request, uint64_t now_ns)
@@ -72,7 +82,7 @@ void lone_reader_count(struct lone_reader *l, size_t thread,
 	}
 	last_ns = atomic_exchange(&l->last_ns, now_ns);
 	if (atomic_exchange(&l->caller, request->pid) != request->pid ||
-	    request->pid == 0 || request->opcode == FUSE_WRITE ||
+	    request->pid == 0 || needs_all_threads(request) ||
 	    now_ns > last_ns + LONE_GAP_NS) {
 		end_streak(l);
 	} else if (++l->streak == LONE_STREAK) {

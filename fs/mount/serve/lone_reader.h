@@ -6,8 +6,8 @@
  *
  *   LR1  After a streak of requests by one caller, each right after the last, one thread is chosen.
  *        It polls the device briefly before it sleeps, and the others do not read.
- *   LR2  Another caller, a write or a pause ends the streak. So work that is slow or parallel has
- *        all threads, and an idle node neither polls nor has a timer.
+ *   LR2  Another caller, a write, a direct read or a pause ends the streak. So work that is slow or
+ *        parallel has all threads, and an idle node neither polls nor has a timer.
  *   LR3  The chosen thread may get stuck in a request. So one of the others ends a streak that has
  *        not grown for LONE_WATCH_MS.
  *
@@ -35,7 +35,7 @@ void lone_reader_free(struct lone_reader *l);
 /* From now on, all threads read. */
 void lone_reader_stop(struct lone_reader *l);
 
-/* The thread has taken this request. */
+/* The thread has taken this request, whose body follows the header. */
 void lone_reader_count(struct lone_reader *l, size_t thread,
 		       const struct fuse_in_header *request, uint64_t now_ns);
 bool lone_reader_has_chosen(const struct lone_reader *l, size_t thread);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: one thread serves a program that reads alone, and nothing else waits for that thread. */
+#include <fcntl.h>
 #include <linux/fuse.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,15 +14,19 @@ enum { THREAD = 2, OTHER_THREAD = 0, READER = 100 };
 
 static struct lone_reader *lone;
 static uint64_t now_ns;
+static uint32_t open_flags;
 
 /* Return whether THREAD is chosen after it has taken so many requests. */
 static bool take(int count, uint32_t opcode, uint32_t caller)
 {
-	struct fuse_in_header request = {.opcode = opcode, .pid = caller};
+	struct {
+		struct fuse_in_header header;
+		struct fuse_read_in body;
+	} request = {{.opcode = opcode, .pid = caller}, {.flags = open_flags}};
 
 	for (int i = 0; i < count; i++) {
 		now_ns += 10000;
-		lone_reader_count(lone, THREAD, &request, now_ns);
+		lone_reader_count(lone, THREAD, &request.header, now_ns);
 	}
 	return lone_reader_has_chosen(lone, THREAD);
 }
@@ -29,6 +34,7 @@ static bool take(int count, uint32_t opcode, uint32_t caller)
 static int begin_streak(void **state)
 {
 	(void)state;
+	open_flags = O_RDONLY;
 	lone = lone_reader_new();
 	assert_false(take(32, FUSE_READ, READER));
 	assert_true(take(1, FUSE_READ, READER));
@@ -62,6 +68,13 @@ static void a_writer_gets_all_threads(void **state)
 	assert_false(take(100, FUSE_WRITE, READER));
 }
 
+static void direct_reads_get_all_threads(void **state)
+{
+	(void)state;
+	open_flags = O_DIRECT;
+	assert_false(take(100, FUSE_READ, READER));
+}
+
 static void slow_requests_get_all_threads(void **state)
 {
 	(void)state;
@@ -93,6 +106,7 @@ int main(void)
 		TEST(a_streak_lasts_over_many_files),
 		TEST(another_caller_gets_all_threads),
 		TEST(a_writer_gets_all_threads),
+		TEST(direct_reads_get_all_threads),
 		TEST(slow_requests_get_all_threads),
 		TEST(a_stuck_thread_is_relieved),
 		TEST(no_thread_is_chosen_after_the_stop),
