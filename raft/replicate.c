@@ -113,6 +113,18 @@ static void measure(struct raft *r, struct raft_progress *p,
 	}
 }
 
+/* sizes_sum() would visit the whole backlog. */
+static bool lacks_more_than(const struct raft *r, const struct raft_progress *p,
+			    raft_index index, uint64_t bytes)
+{
+	uint64_t lacked = 0;
+
+	while (--index > p->match && lacked <= bytes) {
+		lacked += sizes_at(&r->sizes, index);
+	}
+	return lacked > bytes;
+}
+
 bool raft_has_lagging_member(const struct raft *r, raft_id except,
 			     raft_index index, uint64_t bytes)
 {
@@ -126,7 +138,7 @@ bool raft_has_lagging_member(const struct raft *r, raft_id except,
 		    r->now < p->replied +
 				     SILENT_TIMEOUTS *
 					     (raft_ms)r->config.election_ms &&
-		    sizes_sum(&r->sizes, p->match, index - 1) > bytes) {
+		    lacks_more_than(r, p, index, bytes)) {
 			return true;
 		}
 	}

@@ -71,6 +71,14 @@ static struct reference *find_own(struct references *r, const uint8_t *digest)
 	return NULL;
 }
 
+static void on_return(struct references *r, struct reference *own)
+{
+	own->is_expected = false;
+	if (r->clock_ns() < own->fast_until_ns) {
+		r->paused_until_ns = r->clock_ns() + PAUSE_NS;
+	}
+}
+
 /* Return false if the payload is missing. */
 static bool resolve(struct references *r, struct wire_entry *e)
 {
@@ -81,9 +89,7 @@ static bool resolve(struct references *r, struct wire_entry *e)
 	}
 	own->is_used = true;
 	e->data = entry_bytes(own->entry);
-	if (r->clock_ns() < own->fast_until_ns) {
-		r->paused_until_ns = r->clock_ns() + PAUSE_NS;
-	}
+	on_return(r, own);
 	return true;
 }
 
@@ -92,7 +98,7 @@ static void returned_in_full(struct references *r, struct bytes payload)
 	for (struct reference *at = r->at; at < r->at + r->count; at++) {
 		if (at->is_expected &&
 		    bytes_equal(entry_bytes(at->entry), payload)) {
-			at->is_expected = false;
+			on_return(r, at);
 		}
 	}
 }

@@ -17,7 +17,7 @@
  *        such entries stay until they return or the route changes. A copy that the client offers
  *        again gets no digest.
  *   RF4  Without help from the CPU, a digest takes half as long as the transfer at 1 Gbit/s.
- *        If a reference returns sooner than such a link allows, the follower computes no
+ *        If an entry returns sooner than such a link allows, the follower computes no
  *        digests for a while. A busy machine cannot make a link look faster than it is.
  *   RF5  References let the leader commit faster than its uplink can serve the other members,
  *        whose reads would wait ever longer. So it sends none while one of them lacks
