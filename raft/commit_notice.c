@@ -16,6 +16,9 @@
  * a memory map, sees a change up to notice_ms later. */
 #include "raft/raft_internal.h"
 
+/* Fewer slow saves in a row also occur on a fast disk, in a burst of work. */
+enum { SLOW_SAVES = 16 };
+
 void commit_notice_hurry(struct raft *r, raft_id id)
 {
 	struct raft_progress *p = members_find(r, id);
@@ -43,7 +46,8 @@ bool commit_notice_is_due(struct raft *r, struct raft_progress *p,
 
 raft_index commit_notice_take(const struct raft *r, struct raft_progress *p)
 {
-	if (!p->wanted && !r->saves.was_slow && r->now + 1 < p->notice_due) {
+	if (!p->wanted && r->saves.slow_count < SLOW_SAVES &&
+	    r->now + 1 < p->notice_due) {
 		return p->told;
 	}
 	p->notice_due = 0;

@@ -37,11 +37,11 @@ struct save {
 };
 
 struct saves {
-	raft_seq newest;  /* the last number given out */
-	raft_seq durable; /* this save and all before it are durable */
-	raft_seq hard;	  /* the first save with the present term and vote */
-	raft_index index; /* the log is durable up to here */
-	bool was_slow;	  /* the last one took at least slow_save_ms */
+	raft_seq newest;     /* the last number given out */
+	raft_seq durable;    /* this save and all before it are durable */
+	raft_seq hard;	     /* the first save with the present term and vote */
+	raft_index index;    /* the log is durable up to here */
+	uint64_t slow_count; /* so many in a row took at least slow_save_ms */
 	uint32_t head;
 	uint32_t count;
 	struct save ring[SAVES_MAX];

@@ -126,7 +126,8 @@ void save_done(struct raft *r, raft_seq seq)
 	}
 	s->durable = seq;
 	while (s->count > 0 && s->ring[s->head].seq <= seq) {
-		s->was_slow = is_slow(r, &s->ring[s->head]);
+		s->slow_count =
+			is_slow(r, &s->ring[s->head]) ? s->slow_count + 1 : 0;
 		s->index = s->ring[s->head].last;
 		s->head = (s->head + 1) % SAVES_MAX;
 		s->count--;

@@ -74,9 +74,20 @@ static void a_late_append_replaces_the_notice(void **state)
 	assert_int_equal(told(), 0);
 }
 
+static void one_slow_save_changes_nothing(void **state)
+{
+	(void)state;
+	assert_int_equal(single_core_propose(&s), 0);
+	s.now += 2;
+	commit_entry_3();
+	assert_int_equal(single_core_propose(&s), 0);
+	assert_int_equal(told(), 2);
+}
+
 static void each_append_tells_while_saves_are_slow(void **state)
 {
 	(void)state;
+	s.core->saves.slow_count = 15;
 	assert_int_equal(single_core_propose(&s), 0);
 	s.now += 2;
 	commit_entry_3();
@@ -136,6 +147,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(an_idle_member_is_told_after_the_delay),
 		TEST(a_late_append_replaces_the_notice),
+		TEST(one_slow_save_changes_nothing),
 		TEST(each_append_tells_while_saves_are_slow),
 		TEST(a_read_brings_the_notice),
 		TEST(the_proposer_is_told_at_once),
