@@ -67,6 +67,7 @@ write_on_follower() {
 turn_on_link() { # ROW TURN
 	[ "$1" = link ] && [ "$2" != 0 ] || return 0
 	if [ "$SYSTEM" = raftfs ]; then
+		lead_from_n1 >/dev/null # this election interrupts nothing
 		without_election link write_on_follower
 		record follower <"$CLUSTER_DIR/row"
 	else

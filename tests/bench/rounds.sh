@@ -15,7 +15,7 @@ declare -A ROWS_OF_DISK=(
 	[real]="$LOOPBACK_ROWS link $NETWORK_ROWS"
 )
 SLOW_SYNC_MICROSECONDS=2000
-SINGLE_TURN_ROWS='idle gitea apply list dsync link bulk reader far'
+SINGLE_TURN_ROWS='idle gitea list dsync link bulk reader far'
 # To save time in a whole run, only these have several turns, and only on the real disk.
 REPEATED_ROWS='overwrite create append read'
 CHOSEN_ROWS=${ROWS:-}
