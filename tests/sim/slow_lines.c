@@ -62,6 +62,7 @@ static struct {
 	unsigned files, writing;
 	struct standing standings[SIM_NODES_MAX];
 	uint64_t written_bytes[SIM_NODES_MAX], total_bytes;
+	uint64_t returned_bytes[SIM_NODES_MAX]; /* at most, because of RF5 */
 	uint64_t sent_bytes[SIM_NODES_MAX][SIM_NODES_MAX];
 } lines;
 
@@ -221,6 +222,24 @@ void slow_lines_sent(int from, int to, uint8_t kind, size_t size)
 	}
 }
 
+bool __real_raft_has_lagging_member(const struct raft *r, raft_id except,
+				    raft_index index, uint64_t bytes);
+bool __wrap_raft_has_lagging_member(const struct raft *r, raft_id except,
+				    raft_index index, uint64_t bytes);
+
+bool __wrap_raft_has_lagging_member(const struct raft *r, raft_id except,
+				    raft_index index, uint64_t bytes)
+{
+	bool has = __real_raft_has_lagging_member(r, except, index, bytes);
+
+	for (int node = 0; has && node < SIM_NODES_MAX; node++) {
+		if (sim.hosts[node].id == except) {
+			lines.returned_bytes[node] += WRITE_BYTES_MAX;
+		}
+	}
+	return has;
+}
+
 /* The lower bound shows that the count misses no payload. A follower need not get its own
  * writes back. */
 static void check_bytes(int from, int to)
@@ -228,7 +247,9 @@ static void check_bytes(int from, int to)
 	uint64_t sent = lines.sent_bytes[from][to];
 	uint64_t payload = payload_of(from, to);
 	uint64_t known = from == lines.leader ? lines.written_bytes[to] : 0;
-	uint64_t spared = sim.plan.seed >= SIM_SEED_MIXED ? known : 0;
+	uint64_t spared = sim.plan.seed >= SIM_SEED_MIXED
+				  ? known - MIN(known, lines.returned_bytes[to])
+				  : 0;
 
 	if (sent > (payload - spared) * 12 / 10 + SMALL_CALLS_BYTES ||
 	    sent < (payload - known) * 9 / 10) {
