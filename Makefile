@@ -18,7 +18,7 @@ ALL_CFLAGS = -std=c11 $(WARNINGS) -fno-strict-aliasing -pthread -MMD -MP $(CFLAG
 FUSE_CFLAGS := $(patsubst -I%,-isystem %,$(shell pkg-config --cflags fuse3 2>/dev/null))
 LIBS = -lfuse3 -lsystemd -lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash \
 	-ljansson -linih
-CLI_LIBS = -lprotobuf-nanopb -lxxhash -ljansson -lncurses -ltinfo -linih
+CLI_LIBS = -lprotobuf-nanopb -lxxhash -ljansson -lncursesw -ltinfo -linih
 VOLUMES_LIBS = -lmicrohttpd -lsystemd -lxxhash -ljansson -linih
 
 ifneq ($(filter-out clean deps fmt help uninstall,$(or $(MAKECMDGOALS),all)),)
