@@ -103,6 +103,28 @@ Dry run: 2 to add, 2 to change, 1 to remove.'
 	mentions 1 'next/fifo: only files' ctl 1 apply --dry-run next /app
 }
 
+poke() { # MEBIBYTE TEXT: writes into the sparse file
+	printf %b "$2" | dd of=sparse/image bs=1M seek="$1" conv=notrunc status=none
+}
+changes() { mentions 0 " $1 to change" ctl 1 apply --dry-run sparse /sparse; } # COUNT
+
+# Reading these holes would outlast the deadline.
+a_comparison_skips_holes() {
+	local at
+	mkdir sparse && must truncate -s 1T sparse/{image,empty}
+	poke 500000 x
+	must ctl 1 apply sparse /sparse
+	changes 0
+	mentions 0 Replaced typed '' apply sparse /sparse
+	for at in 0 500001 1048575; do
+		poke "$at" '\0x' && changes 1
+		poke "$at" '\0\0' && changes 0
+	done
+	truncate -s 0 sparse/image && truncate -s 1T sparse/image
+	changes 1
+	must in_time rm -r "$M/sparse"
+}
+
 the_undo_names_what_it_lacks() {
 	replies 0 'Replaced /app, *@+([0-9])' ctl 1 apply full /app
 	mentions 0 'cannot bring back 1 file: /app/sub/large' ctl 1 apply edited /app
@@ -146,6 +168,7 @@ cp -a full edited && echo edited | dd of=edited/sub/large bs=1K seek=2047 conv=n
 for promise in restore_asks_if_the_old_directory_is_incomplete \
 	a_person_is_asked_before_a_loss a_script_is_not_asked_with_or_without_sudo \
 	restore_asks_too a_dry_run_lists_the_differences the_undo_names_what_it_lacks \
+	a_comparison_skips_holes \
 	two_applies_share_the_history a_directory_that_cannot_be_applied_twice_gets_a_warning; do
 	note "$promise"
 	fill
