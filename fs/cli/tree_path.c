@@ -108,6 +108,36 @@ int tree_path_take(struct run *run, const char *path, unsigned use)
 	return exit_code;
 }
 
+/* The daemon follows no links, so ".." is the preceding name's parent if that exists. */
+void tree_path_remove_dots(struct run *run)
+{
+	struct message_request dotted = {.command = "ls"};
+	struct message_response response = {0};
+	char *path = run->request.path;
+	struct buffer plain = {0};
+
+	for (const char *at = path + strspn(path, "/"); *at != '\0';) {
+		size_t size = strcspn(at, "/");
+
+		if (size > 2 || strncmp(at, "..", size) != 0) {
+			buffer_printf(&plain, "/%.*s", (int)size, at);
+		} else {
+			memcpy(dotted.path, path, (size_t)(at - path) + size);
+			while (size == 2 && plain.size > 0 &&
+			       plain.data[--plain.size] != '/') {
+			}
+		}
+		at += size + strspn(at + size, "/");
+	}
+	if (dotted.path[0] != '\0' &&
+	    client_ask(run->socket, run->timeout_s, &dotted, &response, NULL) ==
+		    0 &&
+	    response.error == 0) {
+		strcpy(path, plain.size > 0 ? buffer_text(&plain) : "/");
+	}
+	buffer_deinit(&plain);
+}
+
 bool tree_path_may_mean_mount(const struct run *run)
 {
 	const char *path = run->request.path;

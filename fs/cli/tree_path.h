@@ -38,6 +38,10 @@ enum tree_path_use {
 /* Check the path, find the socket, and put the path into the request. It is lent as
  * long as the run. NULL: the user has given none. */
 MUST_USE int tree_path_take(struct run *run, const char *path, unsigned use);
+/* Rewrite the path of the request without "." and "..", so that it is still valid after an
+ * apply to "/d/x/.." has removed x. If the dots follow a name that is no directory, the path
+ * stays, so that the command fails. */
+void tree_path_remove_dots(struct run *run);
 /* Does the path of the request lead into a mount of raftfs, although the tree is not
  * known to have its first name? Then the user has probably not meant it as a path in
  * the tree, and its absence proves nothing. */

@@ -411,6 +411,9 @@ static int run_apply(const struct arguments *a)
 	run_init(&run, a);
 	exit_code = tree_path_take(&run, a->args[1], TREE_PATH_CHANGED);
 	run.outcome = RUN_UNCHANGED;
+	if (exit_code == EXIT_SUCCESS) {
+		tree_path_remove_dots(&run);
+	}
 	if (exit_code == EXIT_SUCCESS &&
 	    arguments_option(a, "--dry-run") != NULL) {
 		return preview_list(&run, a->args[0]);

@@ -125,6 +125,23 @@ a_comparison_skips_holes() {
 	must in_time rm -r "$M/sparse"
 }
 
+the_undo_works_for_any_spelling_of_the_path() {
+	local path said
+	mkdir -p nested/x && echo old >nested/file && ln -s x nested/link
+	must ctl 1 apply nested /d
+	for path in /d/x/.. /d/. /../d/x/../../d/ //d// "$M/d/./"; do
+		said=$(ctl 1 apply small "$path") || fail "no apply to $path"
+		must in_time diff -r small "$M/d"
+		must ctl 1 restore "${said##* }"
+		must in_time diff -r nested "$M/d"
+	done
+	for path in /d/{missing,file,link}/..; do
+		mentions 1 'nothing was changed' ctl 1 apply small "$path"
+	done
+	replies 0 'Created /d/....' ctl 1 apply small /d/x/../...
+	replies 0 'Replaced /app, *@+([0-9])' ctl 1 apply full /app/sub/..
+}
+
 the_undo_names_what_it_lacks() {
 	replies 0 'Replaced /app, *@+([0-9])' ctl 1 apply full /app
 	mentions 0 'cannot bring back 1 file: /app/sub/large' ctl 1 apply edited /app
@@ -168,7 +185,7 @@ cp -a full edited && echo edited | dd of=edited/sub/large bs=1K seek=2047 conv=n
 for promise in restore_asks_if_the_old_directory_is_incomplete \
 	a_person_is_asked_before_a_loss a_script_is_not_asked_with_or_without_sudo \
 	restore_asks_too a_dry_run_lists_the_differences the_undo_names_what_it_lacks \
-	a_comparison_skips_holes \
+	a_comparison_skips_holes the_undo_works_for_any_spelling_of_the_path \
 	two_applies_share_the_history a_directory_that_cannot_be_applied_twice_gets_a_warning; do
 	note "$promise"
 	fill
