@@ -29,6 +29,26 @@ bool ip_typo_in_address(const char *text)
 	       inet_aton(address.host, &four) == 0;
 }
 
+bool ip_typo_warn(const char *text, struct buffer *warning)
+{
+	char usual[INET_ADDRSTRLEN];
+	struct address address;
+	struct in_addr four;
+
+	if (text == NULL || address_parse(text, &address) != 0 ||
+	    strcmp(address.host, "0") == 0 ||
+	    inet_aton(address.host, &four) == 0 ||
+	    inet_ntop(AF_INET, &four, usual, sizeof usual) == NULL ||
+	    strcmp(address.host, usual) == 0) {
+		return false;
+	}
+	buffer_printf(warning,
+		      "the address %s is read as %s; write four decimal "
+		      "numbers without leading zeros",
+		      address.host, usual);
+	return true;
+}
+
 bool ip_typo_in_name(const char *text)
 {
 	return is_dotted_number(text) || strchr(text, ':') != NULL;

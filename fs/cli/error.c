@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text/ip_typo.h"
 #include "fs/control/names.h"
 
 static const char *usage_advice;
@@ -52,6 +53,16 @@ int error_usage(const char *format, ...)
 	va_end(arguments);
 	buffer_deinit(&suffix);
 	return EXIT_USAGE;
+}
+
+void error_warn_of_address(const char *address)
+{
+	struct buffer warning = {0};
+
+	if (ip_typo_warn(address, &warning)) {
+		error_print("warning: %s", buffer_text(&warning));
+	}
+	buffer_deinit(&warning);
 }
 
 int error_check_stdout(void)

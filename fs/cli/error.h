@@ -17,6 +17,9 @@ void error_print(const char *format, ...) PRINTF_LIKE(1, 2);
 int error_usage(const char *format, ...) PRINTF_LIKE(1, 2);
 /* Have error_usage() add this text, which is lent for good; NULL: none. */
 void error_set_usage_advice(const char *advice);
+/* Print a warning if HOST:PORT may not mean what it seems to (base/text/ip_typo.h). The
+ * address may be NULL. */
+void error_warn_of_address(const char *address);
 /* Flush stdout. Return EXIT_SUCCESS, or EXIT_FAILURE after a message if not
  * everything was written. */
 MUST_USE int error_check_stdout(void);

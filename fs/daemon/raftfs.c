@@ -177,6 +177,7 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 	} else if (d->options.action != OPTIONS_RUN) {
 		struct kv_config config = daemon_kv_config(d);
 
+		print_warnings(&d->options);
 		rc = recover_run(&d->options, &config);
 	} else if (d->options.holds) {
 		print_warnings(&d->options);

@@ -60,6 +60,7 @@ static int check_change(const struct message_request *request)
 			"bad address '%s': that is not a valid IP address",
 			change.address);
 	}
+	error_warn_of_address(change.address);
 	return EXIT_SUCCESS;
 }
 

@@ -333,13 +333,27 @@ static int lock_directory(struct setup *s)
 	return take_lock(s);
 }
 
+/* The warnings come even if the plan has failed, because they may explain why. */
+static int make_plan(struct setup *s)
+{
+	int rc = plan_make(&s->plan, s->request, s->directory, &s->problem);
+	const char *listen = config_file_value(&s->plan.given, "listen", "");
+	const char *address = s->request->invitation != NULL
+				      ? s->request->invitation->address
+				      : buffer_text(&s->plan.address);
+
+	error_warn_of_address(address);
+	if (strcmp(listen, address) != 0) {
+		error_warn_of_address(listen);
+	}
+	return rc;
+}
+
 int setup_run(const struct arguments *a, const struct plan_request *request)
 {
 	struct setup s = {.a = a, .request = request};
-	bool is_done =
-		lock_directory(&s) == 0 &&
-		plan_make(&s.plan, request, s.directory, &s.problem) == 0 &&
-		carry_out(&s) == 0;
+	bool is_done = lock_directory(&s) == 0 && make_plan(&s) == 0 &&
+		       carry_out(&s) == 0;
 
 	if (is_done) {
 		print_outcome(&s);

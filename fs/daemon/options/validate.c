@@ -215,6 +215,13 @@ static int check_listen(struct options *o, struct buffer *problem)
 	return secret_check_address(o, "listening on", at, problem);
 }
 
+static void warn_of_ip(struct options *o, const char *address)
+{
+	if (ip_typo_warn(address, &o->warnings)) {
+		buffer_append(&o->warnings, "", 1);
+	}
+}
+
 /* A recovery needs no id, because the data directory has it, and no --insecure,
  * because nothing listens yet. */
 static int check_recovery(struct options *o, struct buffer *problem)
@@ -236,6 +243,7 @@ static int check_recovery(struct options *o, struct buffer *problem)
 			"give --listen the address of this machine",
 			o->listen);
 	}
+	warn_of_ip(o, o->listen);
 	if (rc == 0 && (o->peer_count > 0 || o->join != NULL)) {
 		rc = status_invalid(
 			problem, "--recover makes a cluster of this node alone "
@@ -380,6 +388,7 @@ static int check_ip(struct options *o, const char *key, const char *address,
 {
 	bool has_run;
 
+	warn_of_ip(o, address);
 	if (address == NULL || !ip_typo_in_address(address)) {
 		return 0;
 	}

@@ -70,3 +70,15 @@ for setting in 'listen = 10.0.0.256:1' 'join = 10.0.0.1.2:1' 'join = [fd00:::1]:
 done
 replies 0 'conf: ok*' check "$PWD/new" 'peers = n1=[fe80::1%lo]:1,n2=10.0.0.256.example:1'
 mentions 0 'not a valid IP address' check "${DATA[1]}" "peers = $PEERS,n2=10.0.0.256:1"
+
+note "an address in an unusual form is accepted with a warning"
+for host in 10.0.0.010 10.0.8 10.8 0xa.0.0.8 167772168; do
+	mentions 0 "warning: *$host is read as 10.0.0.8;" \
+		check "$PWD/new" "peers = n1=10.0.0.1:1,n2=$host:1"
+done
+mentions 0 'read as 10.0.0.2;' check "${DATA[1]}" 'listen = 10.0.2:1'
+mentions 0 'read as 10.0.0.2;' check "$PWD/new" $'join = 10.0.2:1\nlisten = 10.0.0.1:1'
+replies 0 'conf: ok*' check "$PWD/new" $'listen = 0:1\npeers = n1=10.0.0.10:1,n2=010.example:1'
+mentions 1 'warning: *read as 127.0.0.8;' ctl 1 member address absent 127.0.0.010:1
+must node_stop 1
+mentions 1 'warning: *read as 127.0.0.2;' ctl 1 recover --listen 127.0.2:1

@@ -79,6 +79,7 @@ invite() { # NAME COMMAND: sets INVITATION
 part_cluster() {
 	machine_boot n1 n2 n3
 	install_config n1
+	gives n1 'raftfsctl init 10.0.0.010' '*warning: *read as 10.0.0.8;*cannot listen*'
 	gives n1 'raftfsctl init' '*encrypted*10.0.0.1:7000*OK*raftfsctl invite*'
 	type_on n1 'raftfsctl invite n2 >/usr/local/line'
 	gives n2 'raftfsctl join - reads=local </usr/local/line' '*as n2, and votes*'
