@@ -101,6 +101,7 @@ struct arguments {
 	const struct cli_command *command;
 	bool wants_help;
 	bool json;		      /* --json was given */
+	bool keeps_letters;	      /* the JSON of health is for a terminal */
 	struct given_option *options; /* owned; in the order given */
 	size_t option_count;
 	const char **args; /* owned; a NULL follows the last */

@@ -82,7 +82,9 @@ enum health_severity health_fetch_failed(const struct arguments *a, int error,
 			   advice.size > 0 ? buffer_text(&advice) : action,
 			   "%s", problem);
 	}
-	if (a->json) {
+	if (a->keeps_letters) {
+		health_json_with_letters(h, out);
+	} else if (a->json) {
 		health_json(h, out);
 	} else {
 		add_line(h, out);
@@ -122,8 +124,11 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 				  struct buffer *out)
 {
 	unsigned timeout_s = a->command->timeout_s;
-	const struct message_request request = {.command = "health",
-						.json = a->json};
+	const struct message_request request = {
+		.command = "health",
+		.json = a->json,
+		.keeps_letters = a->keeps_letters,
+	};
 	struct message_response response = {.error = 0};
 	struct buffer text = {0};
 	enum health_severity severity;

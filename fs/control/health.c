@@ -160,61 +160,80 @@ void health_text(const struct health *h, struct buffer *out)
 	for_each_problem(h, add_line, out);
 }
 
-/* All texts are ASCII, except for local paths. Their other bytes become
- * question marks, which the tables of `raftfsctl top` rely on. */
-static void put_ascii(struct json_writer *w, const char *key, const char *text)
-{
-	struct buffer ascii = {0};
+struct json_report {
+	struct json_writer writer;
+	bool keeps_letters;
+};
 
-	escape_append(&ascii, bytes_of_text(text),
-		      ESCAPE_NON_ASCII | ESCAPE_KEEP_BACKSLASHES |
-			      ESCAPE_QUESTION_MARKS);
-	json_put_text(w, key, buffer_text(&ascii));
-	buffer_deinit(&ascii);
+/* All texts are ASCII, except for local paths. Their other bytes normally become
+ * question marks, which scripts and the `raftfsctl top` of 0.5.0 rely on. */
+static void put_text(struct json_report *r, const char *key, const char *text)
+{
+	struct buffer safe = {0};
+
+	escape_append(&safe, bytes_of_text(text),
+		      (r->keeps_letters ? 0 : ESCAPE_NON_ASCII) |
+			      ESCAPE_KEEP_BACKSLASHES | ESCAPE_QUESTION_MARKS);
+	json_put_text(&r->writer, key, buffer_text(&safe));
+	buffer_deinit(&safe);
 }
 
 static void put_problem(void *context, const struct health_problem *p)
 {
 	enum { INDENT = 5 }; /* aligns the keys with the first one */
-	struct json_writer *w = context;
+	struct json_report *r = context;
+	struct json_writer *w = &r->writer;
 
 	json_begin_object(w, NULL, JSON_ONE_LINE);
 	json_put_text(w, "severity", lower[p->severity]);
 	json_put_text(w, "about", p->about);
 	json_break_line(w, INDENT);
-	put_ascii(w, "what", p->what);
+	put_text(r, "what", p->what);
 	json_break_line(w, INDENT);
-	put_ascii(w, "action", p->action);
+	put_text(r, "action", p->action);
 	json_end(w);
 }
 
-static void put_notes(const struct health *h, struct json_writer *w)
+static void put_notes(const struct health *h, struct json_report *r)
 {
+	struct json_writer *w = &r->writer;
+
 	json_begin_array(w, "notes", JSON_INDENTED);
 	for (size_t i = 0; i < h->note_count; i++) {
 		json_begin_object(w, NULL, JSON_ONE_LINE);
 		json_put_text(w, "about", h->notes[i].about);
-		put_ascii(w, "what", h->notes[i].what);
+		put_text(r, "what", h->notes[i].what);
 		json_end(w);
+	}
+	json_end(w);
+}
+
+static void put_health(const struct health *h, struct json_report *r)
+{
+	enum health_severity severity = health_severity(h);
+	struct json_writer *w = &r->writer;
+
+	json_begin_object(w, NULL, JSON_INDENTED);
+	json_put_text(w, "health", lower[severity]);
+	json_put_int(w, "exit_code", severity);
+	json_begin_array(w, "problems", JSON_INDENTED);
+	for_each_problem(h, put_problem, r);
+	json_end(w);
+	put_notes(h, r);
+	if (h->verdict != NULL && h->verdict_age_ms != UINT64_MAX) {
+		json_put_text(w, "verified", h->verdict);
+		json_put_uint(w, "verified_ms", h->verdict_age_ms);
 	}
 	json_end(w);
 }
 
 void health_json(const struct health *h, struct buffer *out)
 {
-	enum health_severity severity = health_severity(h);
-	struct json_writer w = {.out = out};
+	put_health(h, &(struct json_report){.writer.out = out});
+}
 
-	json_begin_object(&w, NULL, JSON_INDENTED);
-	json_put_text(&w, "health", lower[severity]);
-	json_put_int(&w, "exit_code", severity);
-	json_begin_array(&w, "problems", JSON_INDENTED);
-	for_each_problem(h, put_problem, &w);
-	json_end(&w);
-	put_notes(h, &w);
-	if (h->verdict != NULL && h->verdict_age_ms != UINT64_MAX) {
-		json_put_text(&w, "verified", h->verdict);
-		json_put_uint(&w, "verified_ms", h->verdict_age_ms);
-	}
-	json_end(&w);
+void health_json_with_letters(const struct health *h, struct buffer *out)
+{
+	put_health(h, &(struct json_report){.writer.out = out,
+					    .keeps_letters = true});
 }

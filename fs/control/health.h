@@ -95,5 +95,7 @@ void health_text(const struct health *h, struct buffer *out);
 enum health_severity health_severity_of_text(const char *text);
 /* Append one JSON object and a newline. */
 void health_json(const struct health *h, struct buffer *out);
+/* The same, but local paths keep their letters beyond ASCII, for a terminal. */
+void health_json_with_letters(const struct health *h, struct buffer *out);
 
 #endif

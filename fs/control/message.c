@@ -38,6 +38,7 @@ void message_encode_request(const struct message_request *request,
 	m.makes_parents = request->makes_parents;
 	m.may_defer = request->may_defer;
 	m.skips_holes = request->skips_holes;
+	m.keeps_letters = request->keeps_letters;
 	CHECK(request->arg_count <= MESSAGE_ARGS);
 	m.args_count = (pb_size_t)request->arg_count;
 	memcpy(m.args, request->args, sizeof m.args);
@@ -97,6 +98,7 @@ int message_decode_request(struct bytes body, struct message_request *request)
 	request->makes_parents = m.makes_parents;
 	request->may_defer = m.may_defer;
 	request->skips_holes = m.skips_holes;
+	request->keeps_letters = m.keeps_letters;
 	request->arg_count = m.args_count;
 	memcpy(request->args, m.args, sizeof request->args);
 	return 0;

@@ -39,6 +39,7 @@ struct message_request {
 	bool makes_parents; /* mkdir */
 	bool may_defer;	    /* apply (copy_step.h); restore: send progress */
 	bool skips_holes;   /* get: responses may have hole_bytes */
+	bool keeps_letters; /* health (health.h) */
 };
 
 struct message_progress {

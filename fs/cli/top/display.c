@@ -7,6 +7,7 @@
 
 #include "base/os/progress_bar.h"
 #include "fs/cli/error.h"
+#include "fs/cli/top/letters.h"
 #include "fs/cli/top/screen.h"
 #include "fs/cli/top/tables.h"
 
@@ -26,6 +27,7 @@ enum health_severity display_health(const struct arguments *a,
 	enum health_severity severity;
 	struct sample s;
 
+	letters_enable();
 	sample_take(&s, a, socket);
 	severity = s.severity;
 	tables_health(&page, &s);
@@ -72,6 +74,9 @@ bool display_top(const struct arguments *a, const char *socket)
 	struct screen_source source = {FRAME_MS, advance, lay_out, &t};
 	bool answers;
 
+	if (isatty(STDOUT_FILENO)) {
+		letters_enable();
+	}
 	advance(&t);
 	answers = !sample_has_problem(&t.now, "daemon");
 	if (!answers) {

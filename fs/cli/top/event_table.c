@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "base/mem.h"
-#include "base/text/escape.h"
+#include "fs/cli/top/letters.h"
 #include "fs/cli/top/tables.h"
 
 enum {
@@ -68,16 +68,12 @@ static void add_cluster_event(struct event_list *list, const json_t *event)
 	struct event *e = begin_event(list, sample_number(event, "time_ms"),
 				      RANK_CLUSTER);
 	size_t indent = e->lines.text.size;
-	struct buffer text = {0};
 
 	e->is_election = strcmp(sample_text(event, "kind"), "election") == 0;
-	escape_append(&text, bytes_of_text(sample_text(event, "text")),
-		      ESCAPE_NON_ASCII | ESCAPE_KEEP_BACKSLASHES);
 	buffer_printf(&e->lines.text, "%c",
 		      e->is_election ? TONE_HEADING : TONE_WARNING);
-	page_wrap(&e->lines, indent, buffer_text(&text));
+	page_wrap(&e->lines, indent, sample_text(event, "text"));
 	buffer_printf(&e->lines.text, "%c", TONE_PLAIN);
-	buffer_deinit(&text);
 }
 
 /* --- Changes of files ----------------------------------------------------- */
@@ -115,18 +111,24 @@ static const char *verb_of(const json_t *change)
  * than fill further lines that could pass for events. */
 static void add_name(struct buffer *out, const char *name, long columns)
 {
-	size_t size_max = (size_t)MAX(columns, NAME_COLUMNS_MIN);
+	size_t width_max = (size_t)MAX(columns, NAME_COLUMNS_MIN), width;
 	struct buffer text = {0};
+	struct bytes rest;
 
-	escape_append(&text, bytes_of_text(name[0] != '\0' ? name : "?"),
-		      ESCAPE_NON_ASCII | ESCAPE_KEEP_BACKSLASHES);
-	if (text.size > size_max) {
-		buffer_printf(out, "...%s",
-			      buffer_text(&text) + text.size - size_max +
-				      strlen("..."));
-	} else {
-		buffer_printf(out, "%s", buffer_text(&text));
+	letters_escape(&text, bytes_of_text(name[0] != '\0' ? name : "?"));
+	rest = buffer_bytes(&text);
+	width = letters_columns(rest);
+	if (width > width_max) {
+		buffer_printf(out, "...");
+		width += strlen("...");
 	}
+	while (width > width_max) {
+		struct letter l = letters_first(rest);
+
+		width -= l.columns;
+		rest = bytes_of(rest.data + l.size, rest.size - l.size);
+	}
+	buffer_append_bytes(out, rest);
 	buffer_deinit(&text);
 }
 
@@ -148,7 +150,8 @@ static void add_change(struct event_list *list, const json_t *change,
 		add_name(out, old_path, (end - (long)out->size) / 2 - 2);
 		buffer_printf(out, " -> ");
 	}
-	add_name(out, sample_text(change, "path"), end - (long)out->size);
+	add_name(out, sample_text(change, "path"),
+		 end - (long)letters_columns(buffer_bytes(out)));
 	buffer_append_bytes(out, buffer_bytes(&index));
 	buffer_deinit(&index);
 }

@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fs/cli/top/letters.h"
+
 bool page_is_tone(int byte)
 {
 	return byte >= TONE_PLAIN && byte <= TONE_BAD;
@@ -27,12 +29,16 @@ void page_cell(struct page *p, enum tone tone, int width, const char *text)
 
 void page_wrap(struct page *p, size_t indent, const char *text)
 {
+	struct buffer shown = {0};
 	size_t column = indent;
 
+	letters_restore(&shown, text);
+	text = buffer_text(&shown);
 	while (*text != '\0') {
 		size_t size = strcspn(text, " ");
+		size_t width = letters_columns(bytes_of(text, size));
 
-		if (column > indent && column + 1 + size >= p->columns) {
+		if (column > indent && column + 1 + width >= p->columns) {
 			buffer_printf(&p->text, "\n%*s", (int)indent, "");
 			column = indent;
 		} else if (column > indent) {
@@ -40,10 +46,11 @@ void page_wrap(struct page *p, size_t indent, const char *text)
 			column++;
 		}
 		buffer_append(&p->text, text, size);
-		column += size;
+		column += width;
 		text += size + strspn(text + size, " ");
 	}
 	buffer_append(&p->text, "\n", 1);
+	buffer_deinit(&shown);
 }
 
 bool page_has_terminal(void)

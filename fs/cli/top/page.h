@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* page.h - lines of ASCII text with colors, for a terminal or for ncurses.
+/* page.h - lines of text with colors, for a terminal or for ncurses.
  *
  * A byte of enum tone sets the color of the text that follows it. */
 #ifndef FS_CLI_TOP_PAGE_H
@@ -20,7 +20,8 @@ size_t page_line_count(const struct page *p);
 /* Append the text, padded to `width` columns. */
 void page_cell(struct page *p, enum tone tone, int width, const char *text);
 /* Append the text and a newline. The cursor is at the column `indent`, where each
- * further line begins as well. Lines are broken at spaces. */
+ * further line begins as well. Lines are broken at spaces. The text passes through
+ * letters_restore(), so it may have any bytes. */
 void page_wrap(struct page *p, size_t indent, const char *text);
 
 /* Is stdout a terminal that knows escape sequences? */

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "fs/cli/client.h"
 #include "fs/cli/health_fetch.h"
+#include "fs/cli/top/letters.h"
 #include "fs/cli/top/recent_changes.h"
 
 /* The pauses while members answer. They double, and add up to half a second. */
@@ -29,6 +30,7 @@ void sample_take(struct sample *s, const struct arguments *a,
 	struct buffer text = {0};
 
 	as_json.json = true;
+	as_json.keeps_letters = letters_are_enabled();
 	*s = (struct sample){.severity = health_fetch(&as_json, socket, &text)};
 	s->health = consume_json(&text);
 	if (!sample_has_problem(s, "daemon") &&

@@ -3,9 +3,13 @@
 
 #include <curses.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "fs/cli/error.h"
+#include "fs/cli/top/letters.h"
 
 /* Each tone is the number of its color pair. */
 static bool start_colors(void)
@@ -40,23 +44,27 @@ static int limit_scrolling(const struct page *p, int first_row)
 
 static void draw(const struct page *p, int first_row, bool is_colored)
 {
-	chtype attribute = A_NORMAL;
 	int row = -first_row, column = 0;
 
 	erase();
-	for (size_t i = 0; i < p->text.size && row < LINES - 1; i++) {
-		uint8_t byte = p->text.data[i];
+	for (size_t i = 0; i < p->text.size && row < LINES - 1;) {
+		const char *at = (const char *)p->text.data + i;
+		struct letter l = letters_first(bytes_of(at, p->text.size - i));
 
-		if (page_is_tone(byte)) {
-			attribute = attribute_of(byte, is_colored);
-		} else if (byte == '\n') {
+		if (page_is_tone(*at)) {
+			attrset((int)attribute_of(*at, is_colored));
+		} else if (*at == '\n') {
 			row++;
 			column = 0;
-		} else if (row >= 0 && column < COLS) {
-			mvaddch(row, column, byte | attribute);
-			column++;
+		} else {
+			if (row >= 0 && column + (int)l.columns <= COLS) {
+				mvaddnstr(row, column, at, (int)l.size);
+			}
+			column += (int)l.columns;
 		}
+		i += l.size;
 	}
+	attrset(A_NORMAL);
 	mvaddnstr(LINES - 1, 0,
 		  "q: quit   up, down: scroll to problems, addresses and rates",
 		  COLS);
@@ -109,10 +117,28 @@ static void show(const struct screen_source *source, bool is_colored)
 	}
 }
 
+/* A terminal that terminfo lacks is most likely a new one, and those emulate xterm. The
+ * type "unknown" is different: like "dumb", it says that there may be no screen. */
+static bool open_terminal(const char *type)
+{
+	return type != NULL && page_has_terminal() &&
+	       strcmp(type, "unknown") != 0 &&
+	       (newterm(type, stdout, stdin) != NULL ||
+		newterm("xterm", stdout, stdin) != NULL);
+}
+
 bool screen_run(const struct screen_source *source)
 {
-	if (!page_has_terminal() || !isatty(STDIN_FILENO) ||
-	    newterm(NULL, stdout, stdin) == NULL) {
+	const char *type = getenv("TERM");
+
+	if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)) {
+		return false;
+	}
+	if (!open_terminal(type)) {
+		error_print("top: cannot draw on a terminal of type '%s', so "
+			    "only one frame follows; set TERM to a type that "
+			    "this machine's terminfo has",
+			    type != NULL ? type : "");
 		return false;
 	}
 	cbreak();

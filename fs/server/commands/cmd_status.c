@@ -38,7 +38,9 @@ static enum call_progress start_health(struct command_call *call)
 	health_of_daemon(call->kv, status, view, health);
 	usage_report_health(view, call->env->census, health);
 	call_close_view(call);
-	if (call->request.json) {
+	if (call->request.keeps_letters) {
+		health_json_with_letters(health, &call->out);
+	} else if (call->request.json) {
 		health_json(health, &call->out);
 	} else {
 		health_text(health, &call->out);

@@ -8,9 +8,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/monitoring.sh
 command -v tmux >/dev/null || skip "needs tmux"
 
-window() { SHELL=$BASH tmux -f /dev/null -S "$CLUSTER_DIR/tmux" "$@"; }
-window_has() { window capture-pane -p >"$CLUSTER_DIR/shown" && has_shown "$1"; }
-await_window() { wait_for window_has "$1" || shows "$1"; }
 write_files() { for i in {1..10}; do must ctl 1 set "/$i" value; done; }
 
 cluster_begin 3

@@ -19,6 +19,10 @@ has_shown() { grep -qE -- "$1" "$CLUSTER_DIR/shown"; } # PATTERN
 shows() { has_shown "$1" || fail "no $1 in: $(cat -v "$CLUSTER_DIR/shown")"; }
 lacks() { ! has_shown "$1" || fail "$1 in: $(cat -v "$CLUSTER_DIR/shown")"; }
 
+window() { SHELL=$BASH tmux -f /dev/null -S "$CLUSTER_DIR/tmux" "$@"; }
+window_has() { window capture-pane -p >"$CLUSTER_DIR/shown" && has_shown "$1"; }
+await_window() { wait_for window_has "$1" || shows "$1"; }
+
 top_has() { # N PATTERN...: one frame of `raftfsctl top` has them all
 	local pattern
 	ctl "$1" top >"$CLUSTER_DIR/shown" || return

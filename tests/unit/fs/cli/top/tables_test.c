@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: what the daemon counts arrives in the metrics, and from there in the
  * rates, latencies and bars of `raftfsctl top`. Its logs and events fit 80 by 24. */
+#include <locale.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -56,6 +57,7 @@ static int teardown(void **state)
 	(void)state;
 	sample_deinit(&before);
 	sample_deinit(&now);
+	(void)setlocale(LC_CTYPE, "C");
 	buffer_deinit(&frame);
 	return 0;
 }
@@ -251,6 +253,31 @@ static void names_are_escaped_and_keep_to_one_line(void **state)
 	assert_has(buffer_text(&frame), "xxx -> ...xxx");
 }
 
+static void letters_are_wrapped_by_their_width(void **state)
+{
+	struct page page = {.columns = 9};
+
+	(void)state;
+	assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
+	page_wrap(&page, 0, "\\303\\244e\u0301\u00fc \u65e5\u672c a");
+	frame = page.text;
+	assert_string_equal(buffer_text(&frame),
+			    "\u00e4e\u0301\u00fc \u65e5\u672c\na\n");
+}
+
+static void only_visible_letters_are_restored(void **state)
+{
+	static const char text[] = "\\033\\302\\233\\342\\200\\256\\342\\200"
+				   "\\213\\377\\134303\\244\\303\\30\\";
+	struct page page = {.columns = 80};
+
+	(void)state;
+	assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
+	page_wrap(&page, 0, text);
+	frame = page.text;
+	assert_has(buffer_text(&frame), text);
+}
+
 static void advice_wraps_under_its_column(void **state)
 {
 	struct page page = {.columns = 15};
@@ -317,6 +344,8 @@ int main(void)
 		TEST(a_coarse_bar_hides_no_lag),
 		TEST(no_flood_of_events_hides_the_last_election),
 		TEST(names_are_escaped_and_keep_to_one_line),
+		TEST(letters_are_wrapped_by_their_width),
+		TEST(only_visible_letters_are_restored),
 		TEST(advice_wraps_under_its_column),
 	};
 

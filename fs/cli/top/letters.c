@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/cli/top/letters.h"
+
+#include <langinfo.h>
+#include <locale.h>
+#include <stdlib.h>
+#include <string.h>
+#include <wchar.h>
+#include <wctype.h>
+
+#include "base/text/escape.h"
+
+static bool is_set(const char *variable)
+{
+	const char *value = getenv(variable);
+
+	return value != NULL && value[0] != '\0';
+}
+
+/* `docker exec` passes no locale, and ssh may pass one that this machine lacks. Such
+ * terminals get UTF-8, as they do from the other commands. */
+void letters_enable(void)
+{
+	if (!(is_set("LC_ALL") || is_set("LC_CTYPE") || is_set("LANG")) ||
+	    setlocale(LC_CTYPE, "") == NULL) {
+		(void)setlocale(LC_CTYPE, "C.UTF-8");
+	}
+	if (!letters_are_enabled()) {
+		(void)setlocale(LC_CTYPE, "C");
+	}
+}
+
+bool letters_are_enabled(void)
+{
+	return strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
+}
+
+struct letter letters_first(struct bytes text)
+{
+	mbstate_t state = {0};
+	wchar_t code = 0;
+	size_t size =
+		mbrtowc(&code, (const char *)text.data, text.size, &state);
+	int width = wcwidth(code);
+
+	if (size == 0 || size > text.size || width < 0) {
+		return (struct letter){.size = 1, .columns = 1};
+	}
+	return (struct letter){
+		.size = size,
+		.columns = (size_t)width,
+		.is_visible = width > 0 ||
+			      iswctype((wint_t)code, wctype("combining")),
+	};
+}
+
+size_t letters_columns(struct bytes text)
+{
+	size_t columns = 0;
+
+	while (text.size > 0) {
+		struct letter l = letters_first(text);
+
+		columns += l.columns;
+		text = bytes_of(text.data + l.size, text.size - l.size);
+	}
+	return columns;
+}
+
+void letters_escape(struct buffer *out, struct bytes text)
+{
+	while (text.size > 0) {
+		struct letter l = letters_first(text);
+
+		escape_append(out, bytes_of(text.data, l.size),
+			      ESCAPE_KEEP_BACKSLASHES |
+				      (l.is_visible ? 0 : ESCAPE_NON_ASCII));
+		text = bytes_of(text.data + l.size, text.size - l.size);
+	}
+}
+
+/* Only \200 to \377 are decoded, so an escaped backslash or separator stays as it is. */
+void letters_restore(struct buffer *out, const char *message)
+{
+	struct buffer raw = {0};
+
+	for (const char *at = message; *at != '\0'; at++) {
+		uint8_t byte = (uint8_t)*at;
+
+		if (byte == '\\' && (at[1] == '2' || at[1] == '3') &&
+		    strspn(at + 2, "01234567") >= 2) {
+			byte = (uint8_t)((at[1] - '0') << 6 |
+					 (at[2] - '0') << 3 | (at[3] - '0'));
+			at += 3;
+		}
+		buffer_append(&raw, &byte, 1);
+	}
+	letters_escape(out, buffer_bytes(&raw));
+	buffer_deinit(&raw);
+}
