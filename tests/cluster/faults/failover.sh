@@ -4,7 +4,7 @@
 # long
 # failover.sh - after the leader is killed or stopped, writes on the other nodes
 # succeed soon. For RUNS (10) failures of each kind, the median time until the
-# first write returns is at most LIMIT_MS (2000). docs/operations.md promises about 1 s.
+# first write returns is at most LIMIT_MS (2000). docs/sites.md promises about 1 s.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

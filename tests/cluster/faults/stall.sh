@@ -4,7 +4,7 @@
 # stall.sh - while the leader's disk stalls, its reads and heartbeats go on, and
 # the followers commit without it. If the stall lasts, another node takes over.
 # The disk is a filesystem in a process (tests/tools/lossy_fs.c) that is stopped.
-# No heartbeat may be later than the election timeout of 0.6 s (docs/operations.md).
+# No heartbeat may be later than the election timeout of 0.6 s (docs/sites.md).
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # moved_first.sh - machines get new addresses before their cluster is told: first one, then
-# all. The steps of the operations guide bring them together again, founders and joined nodes.
+# all. The steps of docs/members.md bring them together again, founders and joined nodes.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 CLUSTER_NET=netns

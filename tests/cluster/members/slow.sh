@@ -4,7 +4,7 @@
 # slow.sh - much data is written while each node can send only RATE kbit/s.
 # The leader stays, every node can read, and small writes are committed
 # between the large ones. So no heartbeat may be later than the election timeout
-# of 0.6 s (docs/operations.md).
+# of 0.6 s (docs/sites.md).
 #
 # usage: slow.sh [NODES [RATE [MIB]]]
 set -u

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# readme.sh - the commands in README.md and docs/operations.md work as they are
+# readme.sh - the commands in README.md and in the guides of docs/operations.md work as they are
 # written there, and so do the recipes of docs/recipes.md that need no systemd.
 #
 # The machines of this test have no systemd, so that it is quick: small scripts

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# sourced - types the commands of README.md, docs/operations.md and docs/recipes.md
+# sourced - types the commands of README.md, docs/recipes.md and the guides in docs/operations.md
 # on machines with the names and addresses of the text. It adds what the text says
 # around a command, for example that a machine is lost, and checks each result.
 #

@@ -5,7 +5,8 @@
 . tests/lib/sh/machine_checks.sh
 
 INVITATION=''
-DOCUMENTS=(README.md docs/operations.md docs/recipes.md) # a test may name others
+# A test may name other documents.
+DOCUMENTS=(README.md docs/{nodes,members,upgrades,backups,troubleshooting,sites,recipes}.md)
 
 # Prints the commands below the heading, one a line, with their prompts. The lines
 # of a here-document follow its command as they are written.
@@ -65,6 +66,6 @@ type_line() { # NAME COMMAND
 }
 type_section() { note "$1" && type_lines "$(commands_of "$1")"; } # HEADING
 type_founding_by_hand() { # on machines that have no service, but a stand-in for systemctl
-	local DOCUMENTS=(docs/operations.md)
+	local DOCUMENTS=(docs/nodes.md)
 	type_section 'Found a cluster by hand'
 }
