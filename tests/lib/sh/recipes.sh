@@ -107,7 +107,7 @@ recipe_quota() {
 	local teams=/mnt/raftfs/teams full='*No space left on device*'
 	local member='setpriv --reuid 1234 --regid 1234 --groups 3000'
 	local write="$member dd if=/dev/zero bs=1M count=6 status=none of=$teams/design"
-	type_section 'Give a team a quota'
+	type_section 'Give a team a limited directory'
 	gives n3 "$member df -h --output=size,itotal $teams/design | tail -n 1 | xargs" '10M 1000'
 	gives n2 "${member/3000/3001} touch $teams/design/a" '*Permission denied'
 	gives n2 "$member mv $teams/design $teams/away" '*Permission denied'
@@ -124,7 +124,7 @@ recipe_quota() {
 
 	type_on n2 "install -d -m 2770 -g 3000 $teams/sales && $member touch $teams/sales/.plan"
 	gives n1 'raftfsctl limits /teams/sales --bytes 10M' '*empty*'
-	type_section 'Add a quota to a directory that has files'
+	type_section 'Limit a directory that has files'
 	gives n3 "cd $teams/sales && stat -c '%a %g' . && stat -c %u .plan" $'2770 3000\n1234'
 	gives n3 "df -h --output=size,iused $teams/sales | tail -n 1 | xargs" '10M 1'
 }
