@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long half
 # checker.sh - under random faults, random programs on three nodes get results that a local
-# disk could have given, or errors for a cause that raftfs(7) names (checker/verdict.py).
+# disk could have given, or errors for a cause that the manual names (checker/verdict.py).
 #
 #   COUNT=10      so many seeds (3), from SEED on (20)
 #   MINUTES=30    seeds for so long (the long half: 30), from SEED on (a fresh one)

@@ -40,7 +40,7 @@ fi
 # so that TCP delivers afterwards what was sent during a short one.
 cut_off() { must ip -n "$(net_name 0)" link set "to$1" nomaster; } # N
 reconnect() { must ip -n "$(net_name 0)" link set "to$1" master hub; } # N
-# While a change of the root waits, a look-up of .raftfs can block too (raftfs(7)).
+# While a change of the root waits, a look-up of .raftfs can block too (raftfs-outages(7)).
 crash() { daemon_kill9 "$1" && must in_time stat --file-system "${MNT[$1]}" >/dev/null; } # N
 takes_over() { leads "$1" || { ctl "$1" transfer "n$1" &>/dev/null && leads "$1"; }; } # N
 elect() { wait_for takes_over "$1" || fail "n$1 does not become the leader"; } # N

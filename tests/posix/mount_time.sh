@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # alone
-# mount_time.sh - two times that raftfs(7) promises. If no write follows an open with O_TRUNC
+# mount_time.sh - two times that the manual promises. If no write follows an open with O_TRUNC
 # within 0.1 s, the file becomes empty. A handled signal interrupts a blocked call after about 1 s.
 set -u
 cd "$(dirname "$0")/../.." || exit 1

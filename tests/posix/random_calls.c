@@ -147,7 +147,7 @@ static long list_attributes(int fd)
 	return size < 0 ? -1 : bits;
 }
 
-/* A known limit (raftfs(7), DETAILS): within a rename, the kernel cannot
+/* A known limit (raftfs-calls(7)): within a rename, the kernel cannot
  * learn that another node has moved a directory, and fails with ESTALE. Like
  * mv(1), this looks at both names first. */
 static int move(int root, const struct step *s)

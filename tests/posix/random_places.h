@@ -3,7 +3,7 @@
  * and of what each kernel may believe about the places of directories.
  *
  * A kernel learns that the other mount has moved or removed a name only when
- * something looks that name up (raftfs(7), DETAILS). So these rules hold:
+ * something looks that name up (raftfs-calls(7)). So these rules hold:
  *
  *   1. Until a step looks up its new path, a moved directory may be at any place
  *      that it has had since the last look-up. That shows in getcwd and in "..".

@@ -10,7 +10,7 @@
  *
  * Some ways use the kernel's pages or its cached size without asking the daemon, so
  * they see another node's change late. An fstat(2) precedes them, after which they must
- * be right (raftfs(7), MEMORY MAPS). A last part waits until they catch up without it. */
+ * be right (raftfs-mmap(7)). A last part waits until they catch up without it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>

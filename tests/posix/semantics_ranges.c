@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* semantics_ranges.c - fallocate(2), holes, copies and ioctls, as raftfs(7)
+/* semantics_ranges.c - fallocate(2), holes, copies and ioctls, as raftfs-calls(7)
  * describes them. */
 #include <linux/fs.h>
 #include <sys/ioctl.h>

@@ -226,7 +226,7 @@ static bool holds_nothing_back(void *context, uint64_t since_ms)
 	return false;
 }
 
-/* This stands for the restart that raftfs(7) asks for after a rollback. */
+/* This stands for the restart that raftfs(8) asks for after a rollback. */
 static void free_forgotten_locks(struct machine *m)
 {
 	if (sim_phase() == SIM_RECOVERY && !m->has_ended_session &&

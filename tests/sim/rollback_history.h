@@ -12,7 +12,7 @@
  *
  * If not all peers know of the loss, only the session shows it (kv/rollback.h, RB2). The
  * calls in flight are then excused from RH4, and after a snapshot also from RH2 and RH3.
- * After a snapshot, so are later writes under their locks from RH4. raftfs(7) says: "a lock
+ * After a snapshot, so are later writes under their locks from RH4. raftfs(8) says: "a lock
  * that was freed after the image may have two owners". */
 #ifndef TESTS_SIM_ROLLBACK_HISTORY_H
 #define TESTS_SIM_ROLLBACK_HISTORY_H

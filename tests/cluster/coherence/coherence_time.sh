@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # alone
 # long half
-# coherence_time.sh - a deleted file is freed within seconds after its last use, as raftfs(7)
+# coherence_time.sh - a deleted file is freed within seconds after its last use, as raftfs-calls(7)
 # promises. With LONG, a second node is refused a database after about a second, as promised
 # there too, and a short asynchronous append does not wait. ONLY=NAME runs one case.
 set -u

@@ -162,7 +162,7 @@ must at_length python3 tests/cluster/history/apply_readers.py "$RAFTFSCTL" \
 if [ -n "${LONG:-}" ]; then
 	note "all old content is freed"
 	# A reader has looked a name up in one replaced directory. The kernel keeps
-	# that name, and with it the directory's inode (raftfs(7)).
+	# that name, and with it the directory's inode (raftfs-calls(7)).
 	must wait_for inodes_are -le $(($(find "${MNT[f]}" | wc -l) + 1))
 	must trees_are_equal
 fi

@@ -3,7 +3,7 @@
 # long
 # alone
 # hard_stop_time.sh - calls on a hard mount wait two minutes for the next daemon, and then the
-# holder fails them (HARD MOUNTS in raftfs(8)).
+# holder fails them (WITHOUT A DAEMON in raftfs-outages(7)).
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

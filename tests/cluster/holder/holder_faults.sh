@@ -6,7 +6,7 @@
 # random faults of daemons, guards and holders. No acknowledged line or row is lost or
 # doubled, no mount is detached, watches miss nothing, nothing lands on a local disk, and
 # a holder does not grow. No call waits much longer than twice --timeout (WITHOUT A DAEMON
-# in raftfs(7)).
+# in raftfs-outages(7)).
 #
 # SEED=N repeats the draws. The calls on which they fall depend on timing.
 # ONLY="FAULT..." draws from these faults.

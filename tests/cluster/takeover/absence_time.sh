@@ -3,7 +3,7 @@
 # alone
 # absence_time.sh - calls on a soft mount wait about --timeout for the next daemon. Then the guard
 # gives the mount up (CRASHES in raftfs(8)), or the holder fails them, and later ones immediately
-# (WITHOUT A DAEMON in raftfs(7)). PARTS=NAME runs one part.
+# (WITHOUT A DAEMON in raftfs-outages(7)). PARTS=NAME runs one part.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Everything that a local disk would not do and a mount may, with the words of raftfs(7).
+"""Everything that a local disk would not do and a mount may, with the words of the manual.
 
 For files, names and locks, only the closed list of exceptions in docs/guarantees.md excuses a
 result. tests/check/checker_verdict.sh checks that the manual has the words that are cited here.

@@ -263,8 +263,9 @@ def main() -> int:
         for story, expected in ((common + right, []), (common + wrong, [kind])):
             if (found := findings_of(story)) != expected:
                 complaints.append(f"{story}: expected {expected}, got {found}")
-    manual = " ".join((Path(__file__).parents[3] / "man/raftfs.7").read_text().split())
-    complaints += [f'raftfs(7) no longer grants the excuse "{name}": {words}'
+    pages = Path(__file__).parents[3].glob("man/*.7")
+    manual = "\n".join(" ".join(page.read_text().split()) for page in pages)
+    complaints += [f'the manual no longer grants the excuse "{name}": {words}'
                    for name, words in EXCUSES.items() if words not in manual]
     for complaint in complaints:
         print("FAILED:", complaint)

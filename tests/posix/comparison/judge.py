@@ -5,7 +5,7 @@ There is no model. The steps are played in a local directory, without those that
 a permitted cause. Where an exception allows a second outcome, they are played again in that
 variation: for example, an old read is moved before the changes that it has missed.
 
-The numbers are those of the exceptions in docs/guarantees.md, and quotations are from raftfs(7).
+The numbers are those of the exceptions in docs/guarantees.md, and quotations are from the manual.
 """
 import re
 from collections.abc import Iterator

@@ -47,7 +47,7 @@ class Player:
 
     def would_race(self, step: Step, opened: Event) -> bool:
         """An open with O_TRUNC and its first write are one step (exception 2). Other nodes only
-        read during it. raftfs(7) says that "sendfile, copy_file_range and lseek on this node" see
+        read during it. The manual says that "sendfile, copy_file_range and lseek on this node" see
         the old content as well, "if they use a descriptor that was opened earlier"."""
         if step.node == opened.step.node:
             if step.verb == "lseek":
