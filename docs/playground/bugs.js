@@ -5,16 +5,6 @@
 /* exported BUGS */
 "use strict";
 
-/**
- * Makes two nodes candidates of term 1, and delays their vote requests.
- * @param {Director} s @param {number[]} ids
- */
-function standTogether(s, ...ids) {
-	ids.forEach(id => s.act("timeout", id));
-	ids.forEach(id => s.untilSent(m => m.kind === "vote" && m.from === id));
-	s.each("hold", m => m.kind === "vote");
-}
-
 /** @type {Story[]} */
 const BUGS = [{
 	id: "figure-8",
@@ -44,8 +34,9 @@ const BUGS = [{
 		s.elect(1);
 		s.until(() => s.node(3).saved === 2);
 		s.wait(40);
-		s.say(`n1 returns, is elected, and copies x=1 to n3. Three of five nodes have it. The bug
-			commits it now. Correct Raft waits until an entry of the current term has a majority.`);
+		s.say(`n1 returns, is elected, and copies x=1 to n3. Three of five nodes have it. Correct
+			Raft waits until an entry of the current term has a majority. With the bug, n1 commits x=1
+			now.`);
 		s.act("crash", 1);
 		s.each("drop", m => m.from === 1);
 		s.drops = () => false;
@@ -64,7 +55,7 @@ const BUGS = [{
 	size: 5,
 	play(s) {
 		s.say("A network may deliver a message twice. A candidate needs three of these five votes.");
-		standTogether(s, 1, 5);
+		s.standTogether(1, 5);
 		s.each("drop", m => m.kind === "vote" && !(m.from === 1 ? [2] : [3, 4]).includes(m.to));
 		s.say("n1 and n5 become candidates together. n1 reaches only n2, and n5 reaches n3 and n4.");
 		s.each("release", m => m.kind === "vote");
@@ -85,7 +76,7 @@ const BUGS = [{
 	play(s) {
 		s.act("cut", 1, 3);
 		s.say("n1 and n3 cannot reach each other, so the vote of n2 decides the election.");
-		standTogether(s, 1, 3);
+		s.standTogether(1, 3);
 		s.each("release", m => m.kind === "vote" && (m.from === 1 || m.to === 1));
 		s.elect(1);
 		s.say("Both become candidates. The request of n3 is delayed, so n2 votes for n1.");

@@ -6,6 +6,7 @@
 "use strict";
 
 const NODES_MAX = 7, ENTRIES_MAX = 200;
+const MESSAGES_MAX = 200; // more duplicates could overflow the queues of core_cluster.h
 const DISK_MS = 12, NETWORK_MS = 30, SNAPSHOT_MS = 90;
 const BOOT_MS = 1000; // the time at which core_cluster_new() starts the clocks
 
@@ -55,7 +56,7 @@ class Cluster {
 		/** @type {Frame} */
 		this.frame = {
 			command: ["begin"], now: 0, nodes: this.nodes.slice(0, this.size), messages: [],
-			cuts: [], reads: [], broken: {}, isNotable: true,
+			cuts: [], reads: [], committed: [], broken: {}, isRefused: false, isNotable: true,
 			text: `${this.size} nodes start as followers, with empty logs.`,
 		};
 	}
@@ -107,17 +108,43 @@ class Cluster {
 			...frame,
 			...refusal ? { text: refusal, isNotable: true } : narrate(before, frame, role),
 			broken: this.judge.check(frame),
+			committed: this.judge.committed,
+			isRefused: refusal !== "",
 		};
 		return this.frame;
 	}
 
 	/**
-	 * Why the command makes no sense now, or "".
+	 * Why the command makes no sense now, or "". The C code aborts if its caller breaks a
+	 * precondition, so each of those must be checked here.
 	 * @param {Command} command
 	 */
 	refusal([name, id]) {
+		if (["deliver", "drop", "hold", "release", "duplicate"].includes(name)) {
+			return this.messageRefusal(name, id);
+		}
+		return this.nodeRefusal(name, id);
+	}
+
+	/** @param {Command[0]} name @param {number} id */
+	messageRefusal(name, id) {
+		const m = this.messages.find(other => other.id === id);
+		if (!m) {
+			return "That message is no longer in flight.";
+		} else if (name === "duplicate" && m.kind === "snapshot") {
+			return "A snapshot cannot be duplicated.";
+		} else if (name === "duplicate" && this.messages.length >= MESSAGES_MAX) {
+			return `The network has space for ${MESSAGES_MAX} messages. Let some arrive first.`;
+		}
+		return "";
+	}
+
+	/** @param {Command[0]} name @param {number} id */
+	nodeRefusal(name, id) {
 		const n = this.nodes[id - 1];
-		if (!["write", "read", "add", "compact", "timeout"].includes(name)) {
+		if (name === "restart") {
+			return n.role === "down" ? "" : `n${id} is already running.`;
+		} else if (!["write", "read", "add", "compact", "timeout", "crash"].includes(name)) {
 			return "";
 		} else if (!n) {
 			return "There is no leader to take this request. Wait for an election.";
@@ -133,6 +160,8 @@ class Cluster {
 			return `n${id} refuses, because ${REFUSALS[-6]}.`;
 		} else if (name === "add" && !this.newcomer(n)) {
 			return `The playground has space for ${NODES_MAX} nodes.`;
+		} else if (name === "compact" && n.isLoading) {
+			return `n${id} is loading a snapshot, which will replace its whole log.`;
 		} else if (name === "compact" && n.applied <= n.base) {
 			return `n${id} has no applied entries to compact.`;
 		} else if (name === "timeout" && n.deadline === Infinity) {

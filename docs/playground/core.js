@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Loads a WebAssembly module and collects its records (page.h). */
 /* global BUILT */
-/* exported Core */
+/* exported Core, builtBytes */
 "use strict";
 
 /** @type {Record<string, WebAssembly.Module>} */
 const compiled = {};
 
+/** @param {string} name */
+const builtBytes = name => Uint8Array.from(atob(BUILT[name]), c => c.charCodeAt(0));
+
 class Core {
 	/** @param {string} name "correct", or the name of a patch */
 	constructor(name) {
-		compiled[name] = compiled[name] || new WebAssembly.Module(
-			Uint8Array.from(atob(BUILT[`${name}.wasm`]), c => c.charCodeAt(0)));
+		compiled[name] = compiled[name] || new WebAssembly.Module(builtBytes(`${name}.wasm`));
 		/** @type {Map<number, string>} */
 		this.strings = new Map();
 		/** @type {Record<string, object[]>} */

@@ -86,6 +86,16 @@ class Director {
 		this.until(() => this.node(id).role === "leader", m => m.kind === "pre-vote" && m.from !== id);
 	}
 
+	/**
+	 * Makes the nodes candidates of term 1, and delays their vote requests.
+	 * @param {number[]} ids
+	 */
+	standTogether(...ids) {
+		ids.forEach(id => this.act("timeout", id));
+		ids.forEach(id => this.untilSent(m => m.kind === "vote" && m.from === id));
+		this.each("hold", m => m.kind === "vote");
+	}
+
 	/** The usual beginning: n1 leads, and all nodes have applied its no-op. */
 	begin() {
 		this.act("timeout", 1);

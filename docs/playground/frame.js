@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Questions about a frame and its parts. */
-/* exported linkName, isLost, hasEntries, leaderOf, valueAt, entryName, roleName */
+/* exported linkName, isLost, hasEntries, leaderOf, valueAt, isSameEntry, entryName, roleName */
 "use strict";
 
 /** @param {number} a @param {number} b */
@@ -26,6 +26,9 @@ const leaderOf = frame =>
  */
 const valueAt = (log, index) =>
 	log.slice(0, index).reduce((x, entry) => entry.kind === "write" ? entry.value : x, 0);
+
+/** @param {Entry | undefined} a @param {Entry} b */
+const isSameEntry = (a, b) => a !== undefined && a.term === b.term && a.value === b.value;
 
 /** @param {Entry} entry */
 const entryName = entry => entry.kind === "write" ? `x=${entry.value}` : entry.kind;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks the invariants of Raft (Raft paper, figure 3 and section 8) after each event. The judge
  * sees only the state of the nodes. It knows neither the story nor which core is running. */
-/* global entryName, valueAt */
+/* global entryName, isSameEntry, valueAt */
 /* exported Judge, INVARIANTS */
 "use strict";
 
@@ -14,9 +14,6 @@ const INVARIANTS = {
 	"Assertions": "No check within the C code fails.",
 };
 
-/** @param {Entry | undefined} a @param {Entry} b */
-const isSameEntry = (a, b) => a !== undefined && a.term === b.term && a.value === b.value;
-
 /** @param {Entry} entry */
 const entryWithTerm = entry => `${entryName(entry)} of term ${entry.term}`;
 
@@ -28,7 +25,7 @@ class Judge {
 		 */
 		this.leaders = {};
 		/**
-		 * Who first committed each entry.
+		 * Who first committed each entry. Frames share the list, so it is never changed in place.
 		 * @type {(Entry & {by: number, inTerm: number})[]}
 		 */
 		this.committed = [];
@@ -60,7 +57,7 @@ class Judge {
 		n.log.slice(0, n.commit).forEach((entry, i) => {
 			const first = this.committed[i];
 			if (!first) {
-				this.committed[i] = { ...entry, by: n.id, inTerm: n.term };
+				this.committed = [...this.committed, { ...entry, by: n.id, inTerm: n.term }];
 			} else if (!isSameEntry(entry, first)) {
 				this.report("State machine safety", `At index ${i + 1}, n${first.by} committed ` +
 					`${entryWithTerm(first)}, but n${n.id} committed ${entryWithTerm(entry)}.`);

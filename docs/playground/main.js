@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Connects the address, the controls and the display to a player. */
-/* global BUILT, STORIES, BUGS, Player, byId, show, showPanels, networkMarkup */
+/* global BUILT, STORIES, BUGS, Player, byId, show, showPanels, networkMarkup, clientAt,
+	loadGuide, openGuide */
 "use strict";
 
-/** @type {Record<string, Story[]>} */
-const MENU = {
-	"Learn Raft": STORIES,
-	"Famous bugs": BUGS,
-	"Free play": [3, 5].map(size => ({
-		id: `free-${size}`, title: `${size} nodes`, section: "1. States and logging", size, play() {},
-	})),
-};
+/** @type {Story[]} */
+const FREE_PLAY = [3, 5].map(size => ({
+	id: `free-${size}`, title: `${size} nodes`, section: "1. States and logging", size, play() {},
+}));
+const MENU = { "Learn Raft": STORIES, "Famous bugs": BUGS, "Free play": FREE_PLAY };
 const ALL_STORIES = Object.values(MENU).flat();
 const REAL_MS_MAX = 100; // of one animation step: a tab that was hidden does not catch up
 
@@ -26,7 +24,7 @@ let animation = 0;
 function draw(withPanels = true) {
 	const { frame, frames, position } = player.timeline, drawn = performance.now();
 	player.selected = Math.min(player.selected, frame.nodes.length);
-	show("network", networkMarkup(frame, player.now, player.selected));
+	show("network", networkMarkup(frame, clientAt(player.timeline), player.now, player.selected));
 	if (withPanels) {
 		showPanels(player);
 		scrubber.max = String(frames.length - 1);
@@ -50,7 +48,9 @@ function openStory() {
 	show("short-menu", groups.flatMap(([name, stories]) => stories.map(s =>
 		`<option value="${s.id}">${name}: ${s.title}</option>`)).join(""));
 	shortMenu.value = story.id;
-	player = new Player(story, false);
+	show("story", ""); // or else the menu of bugs would keep its choice
+	const bug = FREE_PLAY.includes(story) ? BUGS[0] : BUGS.find(b => b === story);
+	player = new Player(story, bug, false);
 	if (!player.isGuided) {
 		player.toggle();
 	}
@@ -61,10 +61,22 @@ function openStory() {
  * Plays the story again, up to the same chapter.
  * @param {boolean} hasBug
  */
-function replay(hasBug) {
+function replay(hasBug, bug = player.bug) {
 	const { story, chapter } = player;
-	player = new Player(story, hasBug);
+	player = new Player(story, bug, hasBug);
 	player.showChapter(chapter);
+}
+
+/**
+ * In free play, the new cluster runs if the old one did.
+ * @param {boolean} hasBug
+ */
+function switchBug(hasBug, bug = player.bug) {
+	const { isPlaying } = player;
+	replay(hasBug, bug);
+	if (isPlaying && !player.isGuided) {
+		player.toggle();
+	}
 }
 
 /**
@@ -77,7 +89,8 @@ const CONTROLS = {
 	back: () => player.seek(player.timeline.position - 1),
 	chapter: chapter => player.showChapter(chapter),
 	reset: () => replay(player.hasBug),
-	bug: () => replay(!player.hasBug),
+	bug: () => switchBug(!player.hasBug),
+	guide: () => openGuide(player.story.section),
 	next() {
 		player.next();
 		if (player.isPlaying && matchMedia("(prefers-reduced-motion)").matches) {
@@ -121,9 +134,14 @@ if (typeof BUILT !== "undefined") {
 	shortMenu.addEventListener("change", () => {
 		location.hash = shortMenu.value;
 	});
+	byId("story").addEventListener("change", ({ target }) => {
+		switchBug(true, BUGS[/** @type {HTMLSelectElement} */ (target).selectedIndex]);
+		draw();
+	});
 	scrubber.addEventListener("input", () => {
 		player.seek(Number(scrubber.value));
 		draw();
 	});
+	loadGuide();
 	openStory();
 }

@@ -53,8 +53,8 @@ function describeDelivery(before, after, m) {
 		return `${what} is lost, because ` +
 			(n.role === "down" ? `n${n.id} is down.` : `the link to n${n.id} is cut.`);
 	}
-	const reply = after.messages.find(
-		r => r.kind === `${m.kind}-reply` && !before.messages.includes(r));
+	const newestId = before.messages[before.messages.length - 1].id;
+	const reply = after.messages.find(r => r.kind === `${m.kind}-reply` && r.id > newestId);
 	if (reply && reply.reject) {
 		return `n${n.id} rejects ${what}, because ${whyRejected(m, n)}.`;
 	} else if (reply && m.kind === "pre-vote") {
@@ -78,8 +78,8 @@ function describeCommand(before, after) {
 	case "crash": return `n${a} crashes and loses everything that is not on its disk.`;
 	case "restart": return `n${a} restarts as a follower, from what is on its disk.`;
 	case "compact": return `n${a} compacts its log.`;
-	case "write": return b > 1 ? `${b} clients write to n${a}.` : `A client writes to n${a}.`;
-	case "read": return `A client reads on n${a}, which first needs a confirmed read index.`;
+	case "write": return `The client sends ${b > 1 ? `${b} writes` : "a write"} to n${a}.`;
+	case "read": return `The client reads on n${a}, which first needs a confirmed read index.`;
 	case "cut": return `The link between n${a} and n${b} is cut.`;
 	case "mend": return `The link between n${a} and n${b} works again.`;
 	case "isolate": return `n${a} is cut off from all other nodes.`;

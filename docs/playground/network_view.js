@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Draws the nodes, their links and the messages in flight, as SVG. */
+/* Draws the nodes, their links, the client and the messages in flight, as SVG. */
 /* global hasEntries, linkName, roleName, messageName */
 /* exported networkMarkup, messageStyle */
 "use strict";
 
 const NODE_RADIUS = 29, TIMEOUT_MS_MAX = 1200;
+// A connection of the client bends towards the center, and so passes between the nodes.
+const CLIENT_PORT = { x: 139, y: 30 }, CENTER = { x: 190, y: 160 };
 
 /** @param {Frame} frame @param {number} id */
 function placeOf(frame, id) {
@@ -77,11 +79,40 @@ function messageMarkup(frame, m, now) {
 	</g>`;
 }
 
-/** @param {Frame} frame @param {number} now @param {number} selected */
-function networkMarkup(frame, now, selected) {
+/**
+ * The arrow points to the node until that has answered.
+ * @param {Frame} frame @param {ClientRequest} request
+ */
+function requestMarkup(frame, { node, state }) {
+	const q = placeOf(frame, node), bend = node === 1 ? { x: 155, y: 36 } : CENTER;
+	const gap = (NODE_RADIUS + 10) / Math.hypot(bend.x - q.x, bend.y - q.y);
+	const end = { x: q.x + gap * (bend.x - q.x), y: q.y + gap * (bend.y - q.y) };
+	const tip = state === "answered" ? CLIENT_PORT : end;
+	const angle = Math.atan2(tip.y - bend.y, tip.x - bend.x) * 180 / Math.PI;
+	return `<g class="request ${state}">
+		<path d="M${CLIENT_PORT.x} ${CLIENT_PORT.y}Q${bend.x} ${bend.y} ${end.x} ${end.y}"/>
+		<polygon points="2,0 -8,-5 -8,5" transform="translate(${tip.x} ${tip.y}) rotate(${angle})"/>
+	</g>`;
+}
+
+/** @param {Frame} frame @param {Client} client */
+function clientMarkup(frame, { waiting, latest }) {
+	const byNode = new Map([...waiting, ...latest && latest.node ? [latest] : []]
+		.map(request => [request.node, request]));
+	return `<g id="client" class="${latest ? latest.state : "idle"}">
+		<rect class="body" x="1" y="1" width="134" height="39" rx="8"/>
+		<text x="68" y="17">Client${latest ? `: ${latest.name}` : ""}</text>
+		<text x="68" y="33" class="outcome">${latest ? latest.text : "no request yet"}</text>
+		${[...byNode.values()].map(request => requestMarkup(frame, request)).join("")}
+	</g>`;
+}
+
+/** @param {Frame} frame @param {Client} client @param {number} now @param {number} selected */
+function networkMarkup(frame, client, now, selected) {
 	return [
 		...frame.nodes.flatMap(a => frame.nodes.slice(a.id).map(b => linkMarkup(frame, a.id, b.id))),
 		...frame.nodes.map(n => nodeMarkup(frame, n, now, n.id === selected)),
+		clientMarkup(frame, client),
 		...frame.messages.map(m => messageMarkup(frame, m, now)),
 	].join("");
 }

@@ -1,31 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The parts of the page that change from frame to frame. */
-/* global BUILT, INVARIANTS, byId, show, button, escaped, entryName, roleName, valueAt, leaderOf,
-	messageName, messageStyle */
+/* global BUILT, BUGS, INVARIANTS, byId, show, button, escaped, entryName, roleName, valueAt,
+	leaderOf, isSameEntry, messageName, messageStyle */
 /* exported showPanels */
 "use strict";
 
 const TERM_COLORS = ["accent", "violet", "amber", "good", "pink"];
 const HISTORY_LINES = 50;
+const ENTRY_STATES = {
+	unsaved: "in memory",
+	saved: "on disk",
+	unaware: "committed, but this node does not know it",
+	committed: "committed",
+};
 
-/** @param {Player} player */
-function bugMarkup({ story, hasBug }) {
-	const lines = atob(BUILT[`${story.patch}.patch`]).split("\n").map(line => {
+/** @param {Player} player @param {Story} bug */
+function bugMarkup({ story, hasBug }, bug) {
+	const options = BUGS.map(b => `<option value="${b.id}">${b.title}</option>`).join("");
+	const lines = atob(BUILT[`${bug.patch}.patch`]).split("\n").map(line => {
 		const tag = /^\+(?!\+)/.test(line) ? "ins" : /^-(?!-)/.test(line) ? "del" : "span";
 		return `<${tag}>${escaped(line)}</${tag}>`;
 	});
 	return `<div class="bug">
 		<button role="switch" aria-checked="${hasBug}" data-do="bug"><i></i>Put the bug back</button>
-		<details><summary>${story.about} <u>Show the patch</u></summary><pre>${lines.join("")}</pre>
-			<a href="../known-bugs.md">Bug ${Number(story.patch)} in known-bugs.md</a></details>
+		${story === bug ? "" : `<select id="bug-menu" aria-label="Bug">${options}</select>`}
+		<details><summary>${bug.about} <u>Show the patch</u></summary><pre>${lines.join("")}</pre>
+			This is bug ${Number(bug.patch)} of docs/known-bugs.md in the sources of raftfs.</details>
 	</div>`;
 }
 
 /** @param {Player} player */
 function storyMarkup(player) {
 	const { story, chapters, chapter } = player;
-	const anchor = story.section.toLowerCase().replace(".", "").replace(/ /g, "-");
-	let text = "Write, crash nodes and cut links as you like. Can you break an invariant?";
+	let text = `Write, crash nodes and cut links as you like. Can you break an invariant? Switching
+		a bug on or off starts a new cluster.`;
 	let buttons = button("Start over", "reset");
 	if (player.isGuided) {
 		text = chapters[chapter].text;
@@ -38,8 +46,8 @@ function storyMarkup(player) {
 	}
 	const dots = chapters.map((_, i) => `<i class="${i <= chapter ? "done" : ""}"></i>`);
 	return `<div class="head"><h2>${story.title}</h2><span class="dots">${dots.join("")}</span>
-			<a id="guide" href="../learn-raft.md#${anchor}">Guide: ${story.section}</a></div>
-		${story.patch ? bugMarkup(player) : ""}
+			${button(`Guide: ${story.section}`, "guide")}</div>
+		${player.bug ? bugMarkup(player, player.bug) : ""}
 		<div class="tale"><p aria-live="polite">${text}</p><div class="row">${buttons}</div></div>`;
 }
 
@@ -53,13 +61,23 @@ function verdictMarkup(player) {
 		`<p class="holds"><b>All invariants hold.</b> Flip the switch to compare.</p>` : "";
 }
 
-/** @param {RaftNode} n @param {boolean} isSelected */
-function logMarkup(n, isSelected) {
+/** @param {Frame} frame @param {RaftNode} n @param {number} index */
+function entryState(frame, n, index) {
+	if (index <= n.commit) {
+		return "committed";
+	} else if (index > n.saved) {
+		return "unsaved";
+	}
+	return isSameEntry(frame.committed[index - 1], n.log[index - 1]) ? "unaware" : "saved";
+}
+
+/** @param {Frame} frame @param {RaftNode} n @param {boolean} isSelected */
+function logMarkup(frame, n, isSelected) {
 	const cells = n.log.slice(n.base).map((entry, i) => {
 		const index = n.base + i + 1, color = TERM_COLORS[(entry.term - 1) % TERM_COLORS.length];
-		const state = index <= n.commit ? "committed" : index <= n.saved ? "saved" : "unsaved";
+		const state = entryState(frame, n, index);
 		return `<span class="entry ${state}" style="--color: var(--${color})"
-			title="Entry ${index}: ${state}">
+			title="Entry ${index}: ${ENTRY_STATES[state]}">
 			<b>${entryName(entry)}</b><small>term ${entry.term}</small></span>`;
 	});
 	const snapshot = n.base === 0 ? "" : `<span class="entry snapshot" style="--span: ${n.base}">
@@ -80,7 +98,7 @@ function showLogs(frame, selected) {
 	const length = Math.max(1, ...frame.nodes.map(n => n.log.length));
 	const indexes = Array.from({ length }, (_, i) => `<span>${i + 1}</span>`).join("");
 	show("logs", `<div><div class="log indexes"><span class="owner">index</span>${indexes}</div>
-		${frame.nodes.map(n => logMarkup(n, n.id === selected)).join("")}</div>`);
+		${frame.nodes.map(n => logMarkup(frame, n, n.id === selected)).join("")}</div>`);
 	if (isAtEnd) {
 		box.scrollLeft = box.scrollWidth;
 	}

@@ -9,11 +9,19 @@ const IDLE_FACTOR = 5; // so much faster while only timers run
 const CHAPTER_REAL_MS_MAX = 9000;
 
 class Player {
-	/** @param {Story} story @param {boolean} hasBug */
-	constructor(story, hasBug) {
+	/**
+	 * @param {Story} story
+	 * @param {Story | undefined} bug the one that the switch controls
+	 * @param {boolean} hasBug
+	 */
+	constructor(story, bug, hasBug) {
 		this.story = story;
+		this.bug = bug;
 		this.hasBug = hasBug;
-		this.timeline = new Timeline(story, hasBug && story.patch || "correct");
+		// Some bugs do harm only with the small messages of their own story.
+		this.timeline = hasBug && bug && bug.patch ?
+			new Timeline({ ...story, messageEntries: bug.messageEntries }, bug.patch) :
+			new Timeline(story, "correct");
 		const director = new Director(this.timeline);
 		story.play(director);
 		this.chapters = director.chapters;

@@ -15,12 +15,17 @@ WASM_CC = clang --target=wasm32-wasi -std=c11 -D_GNU_SOURCE -I. -Os -mbulk-memor
 WASM_LINK = clang --target=wasm32-wasi -O0 -nostdlib -o $@ \
 	-Wl,--no-entry,--strip-all,--stack-first,-z,stack-size=1048576
 
-playground: ## build docs/playground/index.html, on which the Raft core runs in a browser
+# With cores.js beside it, the page also runs from its sources, to which docs/learn-raft.md links.
+playground: ## build the Raft playground, one HTML file that runs the Raft core in a browser
 	@packaging/deps.sh playground
-	@$(MAKE) --no-print-directory --silent $(PLAYGROUND)/cores.js
+	@$(MAKE) --no-print-directory --silent $(PLAYGROUND)/index.html
 	@install --compare --mode=644 $(PLAYGROUND)/cores.js docs/playground
-	@echo "Open this page in a browser: file://$(CURDIR)/docs/playground/index.html"
-.PHONY: playground
+	@echo "Open this page in a browser: file://$(abspath $(PLAYGROUND))/index.html"
+picture: playground ## photograph the playground for the README, into docs/playground.png
+	@packaging/deps.sh picture
+	$(Q)python3 -B tests/cluster/playground/picture.py $(PLAYGROUND)/index.html $(PLAYGROUND)/picture.png
+	$(Q)pngquant --force --nofs --strip --speed 1 --output docs/playground.png 128 $(PLAYGROUND)/picture.png
+.PHONY: playground picture
 
 $(WASM_OBJECTS): $(PLAYGROUND)/%.o: %.c
 	@mkdir -p $(@D)
@@ -36,9 +41,19 @@ $(PLAYGROUND)/%.wasm: tests/sim/mutants/%.patch $(WASM_OBJECTS)
 	$(Q)$(WASM_CC) -c -o $(@:.wasm=.o) $(@:.wasm=.c)
 	$(Q)$(WASM_LINK) $(@:.wasm=.o) $(filter-out $< $(PLAYGROUND)/$(PATCHED:.c=.o),$^) -lc
 
+$(PLAYGROUND)/guide.html: docs/learn-raft.md
+	@mkdir -p $(@D)
+	$(Q)cmark $< >$@.new
+	@mv $@.new $@
+
 # A page that is opened from a local file can load scripts, but cannot fetch other files.
 $(PLAYGROUND)/cores.js: $(patsubst %,$(PLAYGROUND)/%.wasm,correct $(PLAYGROUND_BUGS)) \
-		$(PLAYGROUND_PATCHES) docs/playground/bugs.js
+		$(PLAYGROUND_PATCHES) $(PLAYGROUND)/guide.html docs/playground/bugs.js
 	$(Q){ echo 'const BUILT = {'; for file in $(filter-out %.js,$^); do \
 		echo "\"$${file##*/}\": \"$$(base64 --wrap=0 $$file)\","; done; echo '};'; } >$@.new
+	@mv $@.new $@
+
+$(PLAYGROUND)/index.html: docs/playground/index.html $(PLAYGROUND)/cores.js \
+		$(filter-out %/cores.js,$(wildcard $(addprefix docs/playground/*.,js css awk)))
+	$(Q)awk -v sources=$(<D) -v built=$(@D) -f $(<D)/inline.awk $< >$@.new
 	@mv $@.new $@

@@ -34,7 +34,8 @@ static void put_entry(const struct core_cluster *w,
 	page_record("entry");
 }
 
-/* A node that is down is described by its disk. */
+/* A node that is down is described by its disk. The commit index there may be
+ * old, so what the node had applied counts as committed too. */
 static void put_node(const struct core_cluster *w,
 		     const struct core_cluster_node *n)
 {
@@ -45,7 +46,7 @@ static void put_node(const struct core_cluster *w,
 		.term = log->hard.term,
 		.vote = log->hard.vote,
 		.saved = log->last,
-		.commit = log->commit,
+		.commit = n->applied > log->commit ? n->applied : log->commit,
 	};
 
 	if (n->up) {
@@ -64,6 +65,7 @@ static void put_node(const struct core_cluster *w,
 	page_number("commit", s.commit);
 	page_number("applied", n->up ? n->applied : log->base.index);
 	page_number("diskJobs", n->save_count + n->load_due);
+	page_number("isLoading", n->loading != NULL);
 	page_number("deadline", n->up ? raft_deadline(n->core) : UINT64_MAX);
 	page_number("membersIndex", s.members_index);
 	put_set("voters", m.voters, m.voter_count);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One story for each stage of docs/learn-raft.md. */
+/* The stories for the stages of docs/learn-raft.md. */
 /* global leaderOf, hasEntries */
 /* exported STORIES */
 "use strict";
@@ -27,6 +27,32 @@ const STORIES = [{
 		s.untilApplied(1);
 		s.say(`The new leader commits an empty entry, the no-op. From now on, its heartbeats reset
 			the timers of the followers.`);
+	},
+}, {
+	id: "split-vote",
+	title: "Split vote",
+	section: "2. Election",
+	size: 5,
+	seed: 3, // only one node times out after the split
+	play(s) {
+		s.act("crash", 3);
+		s.say(`n3 is down, but a leader still needs three votes. What happens if two timers expire
+			at the same moment?`);
+		s.standTogether(1, 5);
+		s.say(`n1 and n5 time out together. A pre-vote is no promise, so both get enough of them.
+			Both become candidates in term 1, and vote for themselves.`);
+		s.each("release", m => m.to === (m.from === 1 ? 2 : 4));
+		s.until(() => s.node(2).vote > 0 && s.node(4).vote > 0);
+		s.each("release", m => m.due === Infinity);
+		s.wait(100);
+		s.say(`n2 hears n1 first, and n4 hears n5 first. Each candidate has two votes, and no node
+			may vote again. The vote is split, so term 1 will never have a leader.`);
+		s.untilSent(m => m.kind === "pre-vote");
+		const id = s.timeline.frame.messages[0].from;
+		s.say(`Each node has drawn a new random timeout, which makes another tie unlikely. This
+			time, n${id} is ahead of the others.`);
+		s.untilApplied(1);
+		s.say(`n${id} wins term 2. The split vote has cost one election timeout, and nothing else.`);
 	},
 }, {
 	id: "replication",
@@ -166,10 +192,11 @@ const STORIES = [{
 		[1, 2, 3].forEach(id => s.act("crash", id));
 		s.wait(60);
 		s.say(`A sixth write arrives, but the power fails everywhere before it is saved. The disks
-			keep the five confirmed writes, although not the newest commit index.`);
+			keep the five confirmed writes.`);
 		[1, 2, 3].forEach(id => s.act("restart", id));
 		s.untilApplied(7);
-		s.say("The nodes restart. A new leader commits its no-op, and with it all five writes.");
+		s.say(`The nodes restart with an old commit index. A new leader commits its no-op, and so they
+			learn again that the five writes are committed.`);
 	},
 }, {
 	id: "membership",

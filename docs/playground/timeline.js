@@ -60,7 +60,7 @@ class Timeline {
 				throw error;
 			}
 			this.frames.push({
-				...this.frame, command, now, isNotable: true,
+				...this.frame, command, now, reads: [], isRefused: true, isNotable: true,
 				text: "An assertion fails, so the program aborts.",
 				broken: { ...this.frame.broken, Assertions: error.message },
 			});

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The data that the scripts share. Times are simulated milliseconds. Nodes count from 1. */
 
-/** The modules and patches in base64, by file name. `make playground` writes them to cores.js. */
+/** The modules, the patches and the guide in base64, by file name. They are in cores.js. */
 declare const BUILT: Record<string, string>;
 
 interface Entry { kind: "write" | "no-op" | "config" | "joint"; term: number; value: number }
@@ -14,6 +14,8 @@ interface RaftNode {
 	log: Entry[];
 	base: number; saved: number; commit: number; applied: number;
 	diskJobs: number;
+	/** The node has accepted a snapshot, and has not installed it yet. */
+	isLoading: number;
 	/** When the next timer expires. */
 	deadline: number;
 	/** The configuration in force. Each set has bit i for node i. */
@@ -50,11 +52,28 @@ interface Frame {
 	cuts: string[];
 	/** The reads that this command has completed. */
 	reads: Read[];
+	/** The entries that any node has committed so far. */
+	committed: Entry[];
+	/** The command had no effect, and `text` says why. */
+	isRefused: boolean;
 	text: string;
 	isNotable: boolean;
 	/** Why each broken invariant is broken, by its name. */
 	broken: Record<string, string>;
 }
+
+interface ClientRequest {
+	kind: "read" | "write";
+	/** The node that was asked, or 0 if there was no leader. */
+	node: number;
+	/** Of the last entry of a write. */
+	index: number; term: number;
+	state: "waiting" | "answered" | "failed";
+	/** The request and its state, in words. */
+	name: string; text: string;
+}
+/** `latest` is the request that has begun or ended last. */
+interface Client { waiting: ClientRequest[]; latest?: ClientRequest }
 
 /** The seed decides the election timeouts. */
 interface Setup { size: number; seed?: number; messageEntries?: number }

@@ -1,21 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """The controls of the playground work, its stories end as they say, and each bug breaks an
-invariant only while it is switched on."""
+invariant only while it is switched on. The argument is the HTML file."""
 import os
 import re
 import shutil
+import sys
 import tempfile
 from pathlib import Path
 
-from browser import Browser
+from page import Page
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
-PAGE = DOCS / "playground/index.html"
-DESKTOP, PHONE = (1366, 900), (375, 812)
+SOURCES = DOCS / "playground"
+DESKTOP, LAPTOP, PHONE = (1366, 900), (1366, 650), (375, 812)
 
 # The number of nodes, what n1 has committed at the end, and a part of the narration.
 STORIES = {
     "election": (3, "no-op", "becomes the leader of term 1"),
+    "split-vote": (5, "no-op", "becomes the leader of term 2"),
     "replication": (3, "no-op x=1 x=2", "n1 commits entry 3, which a majority has saved"),
     "recovery": (3, "no-op x=1 no-op x=3", "drops entry 3 (x=2)"),
     "set-and-get": (3, "no-op x=1", "n3 answers the read with x=1"),
@@ -40,44 +42,6 @@ BUGS = {
 
 def expect(got: object, wanted: object) -> None:
     assert got == wanted, f"expected {wanted!r}, got {got!r}"
-
-
-class Page(Browser):
-    def open(self, story: str) -> None:
-        self.evaluate(f"location.hash = '{story}'")
-        self.wait_for(f"document.querySelector('[aria-current=true]').hash === '#{story}'")
-
-    def open_paused(self, story: str) -> None:
-        self.open(story)
-        self.press("reset")
-
-    def press(self, *actions: str) -> None:
-        for action in actions:
-            self.click(f"[data-do='{action}']")
-
-    def repeat(self, action: str, until: str) -> None:
-        """Presses a button until an element matches the selector."""
-        assert self.evaluate(f"""{{
-            const find = selector => document.querySelector(selector);
-            for (let i = 0; i < 500 && !find(`{until}`); i++)
-                find("[data-do={action}]").click();
-            find(`{until}`) !== null
-        }}"""), f"never saw {until}: {self.texts('#history li')}"
-
-    def commit(self, node: int, index: int) -> None:
-        self.repeat("step", f"#log-{node} [title='Entry {index}: committed']")
-
-    def finish(self, name: str) -> None:
-        self.repeat("next", "[data-do=onward]")
-        if directory := os.environ.get("SCREENSHOTS"):
-            self.screenshot(Path(directory, f"{name}.png"))
-
-    def log(self, node: int, state: str = "entry") -> str:
-        return " ".join(self.texts(f"#log-{node} .{state} b"))
-
-    def has_said(self, words: str) -> None:
-        said = self.texts("#narration, #history li")
-        assert any(words in line for line in said), f"{words!r} is not in {said}"
 
 
 def leader_that_is_cut_off_loses_its_entry(page: Page) -> None:
@@ -195,6 +159,108 @@ def random_clicks_raise_no_false_alarm(page: Page) -> None:
     expect(page.texts(".broken"), [])
 
 
+def node_that_loads_a_snapshot_refuses_to_compact(page: Page) -> None:
+    page.open("replication")
+    page.press("select 3", "isolate 3", "write 1 5")
+    page.commit(1, 6)
+    page.press("select 1", "compact 1", "select 3")
+    page.repeat("step", "#messages:not(:has(.entries))")
+    page.press("heal")
+    page.repeat("step", "#messages [data-do^=duplicate]:disabled")  # the snapshot
+    page.repeat("step", "#messages:not(:has(:disabled))")
+    page.press("compact 3")
+    expect(page.texts(".broken"), [])
+    page.has_said("n3 is loading a snapshot")
+    page.repeat("step", "#log-3 .snapshot")
+
+
+def no_button_breaks_the_page_at_any_moment(page: Page) -> None:
+    page.evaluate(Path(__file__).with_name("visitor.js").read_text())
+    page.evaluate("pressAtRareMoments()")
+    count = 12 if os.environ.get("LONG") else 2
+    for seed in range(1, count + 1):
+        page.evaluate(f"visit({seed}, 'correct')")
+    for seed in range(1, count // 2 + 1):
+        page.evaluate(f"visit({seed}, BUGS[{seed} % BUGS.length].patch)")
+    page.evaluate("floodWithDuplicates()")
+
+
+def vote_is_split(page: Page) -> None:
+    page.open("split-vote")
+    page.skip(2)
+    expect(page.texts(".node.candidate .name, .node.leader .name"), ["n1", "n5"])
+    expect(re.findall(r"term 1 · voted (n.)", " ".join(page.texts(".owner"))),
+           ["n1", "n1", "n5", "n5"])
+    expect(page.texts("#messages li"), ["None."])
+    page.skip(2)
+    winner, = page.texts(".node.leader .name")
+    assert page.texts(".tale p")[0].startswith(f"{winner} wins term 2.")
+
+
+def client_shows_what_it_was_told(page: Page) -> None:
+    page.open("replication")
+    expect(page.client(), "Client, no request yet")
+    page.press("write 1")
+    page.commit(1, 2)
+    expect(page.client(), "Client: write x=1, confirmed by n1")
+    page.press("back")
+    expect(page.client(), "Client: write x=1, waiting for n1")
+    page.press("crash 1")
+    expect(page.client(), "Client: write x=1, outcome unknown")
+    page.press("write 0")
+    expect(page.client(), "Client: write, no leader")
+
+    page.open("set-and-get")
+    page.skip(1)
+    for state in "waiting for n3", "n3 answers x=1", "failed":
+        page.skip(1)
+        expect(page.client(), f"Client: read, {state}")
+        assert page.is_in_sight("#client .request")
+
+
+def committed_entries_are_drawn_so_after_a_crash(page: Page) -> None:
+    page.open("figure-8")
+    page.finish("figure-8-correct")
+    expect(page.log(1, "saved"), "x=1 no-op")
+    page.press("bug")
+    expect(page.log(1, "committed"), "no-op x=1")
+    page.press("chapter 3")
+    expect((page.log(1, "committed"), page.log(3, "saved")), ("no-op x=1", ""))
+
+    page.open("stale-read")
+    page.skip(1)
+    expect((page.log(1, "committed"), page.log(2, "unaware")), ("no-op x=1", "x=1"))
+    page.press("restart 1")
+    expect(page.log(1, "unaware"), "x=1")
+
+
+def free_play_has_a_switch_for_each_bug(page: Page) -> None:
+    page.open_paused("free-3")
+    expect(len(page.texts("#bug-menu option")), len(BUGS))
+    page.choose_bug("forgotten-vote")
+    for vote in "no vote", "voted n1":
+        page.press("timeout 1")
+        page.repeat("step", "#log-1.leader")
+        page.press("select 2", "crash 2")
+        assert vote in page.texts("#log-2 .owner")[0], page.texts(".owner")
+        page.press("bug")
+    page.open("free-5")
+    expect(page.evaluate("document.getElementById('bug-menu').value"), "figure-8")
+    expect(page.texts("[aria-checked=true]"), [])
+
+
+def page_fits_a_laptop(page: Page) -> None:
+    page.resize(*LAPTOP)
+    parts = [".play", ".tale", "#network", "#logs", "nav a:last-child"]
+    for story in "election", "free-5":
+        page.open(story)
+        expect([part for part in [*parts, "#actions"] if not page.is_in_sight(part)], [])
+    page.open("figure-8")
+    page.press("bug")
+    page.finish("laptop-figure-8")
+    expect([part for part in [*parts, "#verdict"] if not page.is_in_sight(part)], [])
+
+
 def page_fits_a_phone(page: Page) -> None:
     page.resize(*PHONE)
     for story in "batching", "figure-8":
@@ -208,21 +274,36 @@ def page_fits_a_phone(page: Page) -> None:
 def guide_and_stories_link_to_each_other(page: Page) -> None:
     links = {}
     for section in (DOCS / "learn-raft.md").read_text().split("\n## "):
-        anchor = section.split("\n")[0].lower().replace(".", "").replace(" ", "-")
         for story in re.findall(r"\(playground/index.html#(.*?)\)", section):
-            links[story] = f"{(DOCS / 'learn-raft.md').as_uri()}#{anchor}"
+            links[story] = section.split("\n")[0]
     menu = page.evaluate("[...document.querySelectorAll('nav a')].map(a => a.hash.slice(1))")
     expect(menu, [*STORIES, *BUGS, "free-3", "free-5"])
     expect(sorted(links), sorted(menu))
-    for story, link in links.items():
+    for story, heading in links.items():
         page.open(story)
-        expect(page.evaluate("document.getElementById('guide').href"), link)
+        expect(page.texts("[data-do=guide]"), [f"Guide: {heading}"])
+
+
+def guide_is_part_of_the_page(page: Page) -> None:
+    page.open("recovery")
+    page.press("guide")
+    position = page.texts("#guide h2").index("4. Consistency and recovery") + 1
+    assert page.is_in_sight(f"#guide h2:nth-of-type({position})")
+    page.click("#guide [href='#figure-8']")
+    page.wait_for("document.querySelector('#story h2').textContent === 'Figure 8'")
+    assert not page.is_in_sight("#guide")
+    expect(page.texts("a:not([href^='#'])"), [])
+
+
+def page_also_runs_from_its_sources(page: Page) -> None:
+    page.load(SOURCES / "index.html")
+    expect(len(page.texts(".node")), 3)
 
 
 def page_that_is_not_built_says_how_to_build_it(page: Page) -> None:
     assert "make playground" not in page.evaluate("document.body.innerText")
     with tempfile.TemporaryDirectory(prefix="raftfs-test.") as scratch:
-        shutil.copytree(PAGE.parent, f"{scratch}/page", ignore=shutil.ignore_patterns("cores.js"))
+        shutil.copytree(SOURCES, f"{scratch}/page", ignore=shutil.ignore_patterns("cores.js"))
         page.load(Path(scratch, "page/index.html"))
         assert "make playground" in page.evaluate("document.body.innerText")
 
@@ -237,8 +318,17 @@ CASES = [
     messages_are_dropped_delayed_and_duplicated,
     cluster_runs_until_it_is_paused,
     random_clicks_raise_no_false_alarm,
+    node_that_loads_a_snapshot_refuses_to_compact,
+    no_button_breaks_the_page_at_any_moment,
+    vote_is_split,
+    client_shows_what_it_was_told,
+    committed_entries_are_drawn_so_after_a_crash,
+    free_play_has_a_switch_for_each_bug,
+    page_fits_a_laptop,
     page_fits_a_phone,
     guide_and_stories_link_to_each_other,
+    guide_is_part_of_the_page,
+    page_also_runs_from_its_sources,
     page_that_is_not_built_says_how_to_build_it,
 ]
 
@@ -247,12 +337,13 @@ def main() -> None:
     cases = [case for case in CASES if os.environ.get("ONLY", "") in ("", case.__name__)]
     assert cases, "ONLY names no case"
     with tempfile.TemporaryDirectory(prefix="raftfs-test.", ignore_cleanup_errors=True) as profile:
+        lone_copy = Path(shutil.copy(sys.argv[1], f"{profile}/raft playground.html"))
         page = Page(profile)
         try:
             for case in cases:
                 print(case.__name__, flush=True)
                 page.resize(*DESKTOP)
-                page.load(PAGE)
+                page.load(lone_copy)
                 case(page)
         finally:
             page.close()
