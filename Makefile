@@ -180,6 +180,16 @@ release: dist-platform ## build those three from the last commit, and sign them 
 	@$(if $(filter file,$(origin VERSION)),,$(error a release has the version of its commit: leave VERSION out))
 	@packaging/release.sh $(BUILD) "$(patsubst ~/%,$(HOME)/%,$(KEY))"
 
+# --- Documentation ----------------------------------------------------------------
+site: ## build the guides, the manuals and the playground as web pages, in build/site
+	@packaging/deps.sh site
+	@$(MAKE) --no-print-directory --silent $(PLAYGROUND)/index.html
+	$(Q)VERSION=$(VERSION) PLAYGROUND=$(PLAYGROUND)/index.html PYTHONPATH=docs/site \
+		PYTHONUTF8=1 PYTHONDONTWRITEBYTECODE=1 mkdocs build $(if $(V),,--quiet) \
+		--config-file docs/site/mkdocs.yml --site-dir "$(abspath $(BUILD))/site"
+	@echo "Open this page in a browser: file://$(abspath $(BUILD))/site/index.html"
+.PHONY: site
+
 # --- Sources ----------------------------------------------------------------------
 help: ## print this list
 	@grep -hE '^[a-z][a-z-]*:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16

@@ -5,7 +5,7 @@
 # to find what is missing. With --or-fail, it fails there instead.
 #
 # usage: packaging/deps.sh [--or-fail] SET... [--optional SET...]
-#        (build run deb dist arm64 playground check lint test more long kubernetes)
+#        (build run deb dist arm64 playground site check lint test more long kubernetes)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If that is impossible or fails, it prints the
@@ -68,6 +68,8 @@ command -v busybox >/dev/null || sets[more]+=' busybox-static'
 sets[more]+=" ${sets[playground]}"
 # Ubuntu has Chromium only as a snap.
 grep -qs '^ID=ubuntu$' /etc/os-release || sets[more]+=' chromium'
+sets[site]="${sets[playground]} mkdocs mandoc python3-bs4 python3-markdown-it"
+sets[long]+=" ${sets[site]}"
 
 packages_of() { # SET...: prints each package once
 	local set
