@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Three nodes of raftfs, each with its own mount at /mnt/raftfs. See docs/tutorial.md.
+# The compose.yaml in the top directory reuses them. Do not name the project here, because
+# existing clusters have their volumes under the default name, "docker".
 #
 #   docker compose up --build --wait
 #   docker compose exec n1 sh -c 'echo v >/mnt/raftfs/key'
@@ -41,6 +43,7 @@ x-node: &node
         flock /secret sh -c "test -s $$secret || raftfsctl secret >$$secret"
       fi
       install -D -m 600 $$secret /run/secrets/raftfs
+      [ -z "$$BIND_AT_MNT" ] || mount --rbind "$$BIND_AT_MNT" /mnt # for host.yaml
       exec raftfs -f --supervise "$$@"
     - raftfs
   healthcheck: # it reads through the mount, so a healthy node is ready for the first write

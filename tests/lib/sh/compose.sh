@@ -4,6 +4,7 @@
 # sourced, after hosts.sh - types the commands of documents that use Docker Compose.
 #
 #   compose_find            before hosts_begin: sets COMPOSES to the commands that exist
+#   compose_find_2          the same, but sets COMPOSE to version 2
 #   compose_type HEADING    types that section, with $COMPOSE in the place of `docker compose`
 #
 # With LONG, micromamba installs version 2 from conda-forge if the machine lacks it.
@@ -31,6 +32,12 @@ compose_find() {
 	fi
 	[ "${#COMPOSES[@]}" -gt 0 ] || skip "needs Docker Compose"
 	COMPOSE=${COMPOSES[0]}
+}
+
+compose_find_2() {
+	LONG=1 compose_find
+	COMPOSE=${COMPOSES[-1]}
+	[ "$COMPOSE" != docker-compose ] || skip "needs Docker Compose 2"
 }
 
 # Each line has a shell of its own, so `cd` sets $HOST_DIRECTORY, for all hosts. There is no
