@@ -88,6 +88,22 @@ report_has '| ≤ 5 messages | 7.8 | perhaps missed |'
 report_has '| ≤ 1.05 x etcd | 1.04 | perhaps held |'
 report_has '| ≥ 0.95 x etcd | 0.94 | perhaps missed |'
 
+given results <<'END'
+leader slow-tar 18000
+local slow-tar 140
+glusterfs slow-tar 15000
+leader slow-overwrite-many-synced.rate 2000
+floor slow-fdatasync.p50 2300
+END
+echo '# peer GlusterFS 10.3' >>"$scratch/results"
+cp README.md docs/performance.md "$scratch"
+report show "$scratch"/{results,performance.md,README.md} >/dev/null
+output=$(tr -s ' ' <"$scratch/README.md")
+report_has '| median | raftfs | local disk | GlusterFS 10.3 |'
+report_has '| `tar x`, for each file | 18,000 µs | 140 µs | 15,000 µs |'
+report_has '| the same, 32 clients | 2,000 a second |'
+report_has 'Each sync is slowed to 2,300 µs'
+
 given old <<'END'
 leader overwrite.p50 100 100 100 100
 leader create.p50 100 100 100 100

@@ -36,11 +36,8 @@ NOT_IN_REPORT = ["stat.p99", "absent.p99"]
 IN_README = {
     "slow-overwrite-synced.p50": "overwrite and fsync a small file",
     "slow-overwrite-many-synced.rate": "the same, 32 clients",
-    "slow-read.p50": "open, read and close it",
-    "slow-tar": "`tar x`, for each file",
-    "slow-wal-query": "SQLite in WAL mode, a query",
     "slow-wal-insert": "SQLite in WAL mode, a transaction",
-    "slow-gitea-issue": "Gitea, a new issue",
+    "slow-tar": "`tar x`, for each file",
 }
 # Cells that get a star, because the cache that answers may be stale.
 STALE_READS = {("glusterfs", f) for f in ("read.p50", "slow-read.p50", "read-user.p50",
@@ -176,21 +173,17 @@ def amount(results: Results, system: str, figure: str) -> str:
 
 
 def readme_text(results: Results) -> str:
-    peers = {peer.split()[0].lower(): peer for peer in results.remarks["peer"]}
+    """GlusterFS is the only other replicated filesystem here whose fsync waits for the disks."""
     columns = {"leader": "raftfs", "local": "local disk",
-               **{s: peers[s] for s in SYSTEMS if s in peers}}
+               **{"glusterfs": p for p in results.remarks["peer"] if p.startswith("GlusterFS")}}
+    rows = [[title, *(amount(results, system, figure) for system in columns)]
+            for figure, title in IN_README.items()]
     cores = results.settings["machine"].partition(" (")[0]
-    head = ["medians of `make bench-docs`", *columns.values()]
-    rows = {figure: [title, *(starred(s, figure, amount(results, s, figure)) for s in columns)]
-            for figure, title in IN_README.items()}
-    words = [f"Three nodes share one machine with {cores}.",
-             "The nodes of raftfs and etcd encrypt their traffic."]
+    setup = f"Three encrypted nodes share {cores}."
     if sync := amount(results, "floor", "slow-fdatasync.p50"):
-        words.append(f"For every system a sync is slowed to {sync}, as on a consumer SSD.")
-    if "moosefs" in peers:
-        words.append("MooseFS does not wait for its disks, even in fsync.")
-    return "\n\n".join([explained_table(results, head, rows), *footnote(results),
-                        fill(" ".join(words), 92)])
+        setup += f" Each sync is slowed to {sync}, as on a consumer SSD."
+    return (f"{table(['median', *columns.values()], rows)}\n\n{setup}\n"
+            "[The full tables](docs/performance.md) add etcd and MooseFS, which lead in some rows.")
 
 
 def replace_results(page: Path, text: str, begin: str = BEGIN, end: str = END) -> None:
