@@ -107,7 +107,7 @@ done
 add_licenses >"$top/licenses/README"
 cp -r --parents ./*.md LICENSE docs man fs/control/ioctl.h packaging/*.{in,conf} \
 	packaging/{install,completion,mount.raftfs,raftfs-backup}.sh "$top"
-rm -r "$top/docs/playground" # it can be built only in the source tree
+rm -r "$top"/docs/{playground,site} # they can be built only in the source tree
 cp packaging/{alerts.yml,dashboard.json} "$top/docs"
 sed "s/@MACHINE@/$(uname -m)/" packaging/install_archive.sh >"$top/install"
 chmod +x "$top/install"
