@@ -4,7 +4,7 @@
 #
 # To mount, a container needs --device /dev/fuse and --cap-add SYS_ADMIN, and
 # with AppArmor also --security-opt apparmor=unconfined. Appends with RWF_APPEND
-# also need --cap-add SYS_PTRACE: see raftfs(7), DETAILS.
+# also need --cap-add SYS_PTRACE: see raftfs-calls(7).
 
 FROM debian:12-slim AS build
 WORKDIR /src

@@ -19,7 +19,7 @@ x-node: &node
     - /dev/fuse
   cap_add:
     - SYS_ADMIN # for mounting
-    - SYS_PTRACE # for some kinds of appends: see raftfs(7), DETAILS
+    - SYS_PTRACE # for some kinds of appends: see raftfs-calls(7)
   security_opt: # the default profiles of AppArmor and SELinux forbid mounting
     - apparmor=unconfined
     - label=disable

@@ -2,7 +2,7 @@
 /* holdings.h - what local users make this daemon hold, counted for each user.
  *
  * This covers what neither the limits of the tree nor a fixed pool bound
- * (raftfs(7), "Resources of a node"). `health` and the metrics report it.
+ * (raftfs-limits(7), "Resources of a node"). `health` and the metrics report it.
  *
  *   HO1  holding_take() grants no user more than user_max.
  *   HO2  It grants all users together at most `max`. Beyond that, a user who

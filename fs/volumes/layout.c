@@ -236,8 +236,8 @@ static const char *cause_of(int rc)
 		return "the tree or a disk is full; delete files through the "
 		       "mount, or see raftfsctl limits and raftfsctl health";
 	case -EDQUOT:
-		return "the tree has too many registered files; see LIMITS in "
-		       "raftfs(7)";
+		return "the tree has too many registered files; see "
+		       "raftfs-limits(7)";
 	default:
 		return strerror(-rc);
 	}
