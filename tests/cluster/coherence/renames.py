@@ -10,7 +10,7 @@ from threading import Event
 from typing import Optional
 
 from cases import LONG, NODES, error_of, play_all
-from takeover_client import expect, wait_for
+from takeover_client import DEADLINE, expect, wait_for
 
 HERE, THERE, _ = NODES
 RACES = 200
@@ -57,11 +57,12 @@ def one_rename_wins_over_a_takeover(directory: Path) -> None:
     def rename_when_possible(place: Path) -> Optional[str]:
         fd = os.open(HERE / place, os.O_PATH)
         rename = partial(os.rename, "job", "done", src_dir_fd=fd, dst_dir_fd=fd)
-        while (error := error_of(rename)) == "ENOTDIR":
+        while (error := error_of(rename)) == "ENOTDIR" and time.monotonic() < end:
             attempts[place] += 1
         os.close(fd)
         return error
 
+    end = time.monotonic() + 2 * DEADLINE
     attempts = {directory / str(i): 0 for i in range(8)}
     for place in attempts:
         (THERE / place / "job").mkdir(parents=True)
