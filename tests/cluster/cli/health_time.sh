@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # alone
+# long
 # health_time.sh - `raftfsctl health` needs no quorum, and takes about three seconds if the
 # daemon hangs, however that is named. raftfsctl(8) promises that time.
 set -u

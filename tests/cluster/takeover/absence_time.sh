@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # alone
+# long
 # absence_time.sh - calls on a soft mount wait about --timeout for the next daemon. Then the guard
 # gives the mount up (CRASHES in raftfs(8)), or the holder fails them, and later ones immediately
 # (WITHOUT A DAEMON in raftfs-outages(7)). PARTS=NAME runs one part.
