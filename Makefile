@@ -159,24 +159,26 @@ install uninstall:
 	@DESTDIR="$(DESTDIR)" PREFIX="$(patsubst ~/%,$(HOME)/%,$(PREFIX))" packaging/install.sh $@ $(BUILD)
 # Other build systems export ARCH, so only the command line counts.
 GIVEN_ARCH = $(if $(findstring command,$(origin ARCH)),$(ARCH))
+-include packaging/cross.mk
 deb: ## build the Debian package into the build directory; ARCH=arm64 into build-arm64
-	@packaging/deb.sh $(BUILD) $(VERSION) $(GIVEN_ARCH)
+	@packaging/deb.sh $(ARCH_BUILD) $(VERSION) $(CROSS_ARCH)
 OS_RELEASE = /etc/os-release
 dist-platform:
-	@$(if $(GIVEN_ARCH),$(error make dist builds only for this machine: leave ARCH out))
 	@grep -qs =bookworm $(OS_RELEASE) || { echo "make dist needs Debian 12, because" \
 		"the libraries of later systems need more than glibc 2.34. To build in a container, type"; \
 		echo '    docker run --rm --security-opt label=disable -v "$$PWD:/src" -w /src debian:12' \
 		"sh -c 'packaging/deps.sh build && make dist BUILD=build-debian12'"; exit 1; } >&2
-dist: dist-platform ## build the archive for any distribution into the build directory, on Debian 12
+dist: dist-platform ## build the archive for any distribution into the build directory, on Debian 12; ARCH=
 	@packaging/deps.sh build dist
-	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,--jobs=$$(nproc)) portable
-	@packaging/dist.sh $(BUILD) $(VERSION)
+	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,--jobs=$$(nproc)) \
+		$(FOR_ARCH) portable
+	@packaging/dist.sh $(ARCH_BUILD) $(VERSION) $(CROSS_ARCH)
 portable: $(PORTABLE)
 	@:
 sbom: dist deb ## build the archive, the package and an SPDX list of their contents
-	@packaging/sbom.py $(BUILD) $(VERSION)
-release: dist-platform ## build those three from the last commit, and sign them with the SSH key KEY=
+	@packaging/sbom.py $(ARCH_BUILD) $(VERSION) $(CROSS_ARCH)
+release: dist-platform ## build those three, also for arm64, and the playground; sign with the SSH key KEY=
+	@$(if $(GIVEN_ARCH),$(error a release is for this machine and for arm64: leave ARCH out))
 	@$(if $(filter file,$(origin VERSION)),,$(error a release has the version of its commit: leave VERSION out))
 	@packaging/release.sh $(BUILD) "$(patsubst ~/%,$(HOME)/%,$(KEY))"
 

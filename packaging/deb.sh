@@ -4,9 +4,8 @@
 #
 # usage: packaging/deb.sh BUILD VERSION [ARCH]
 #
-# It first installs what is missing; only that needs root and a network. If ARCH is
-# arm64 and this machine is not, it builds with a cross compiler and into BUILD-arm64,
-# so that BUILD has only the package that this machine can install.
+# It first installs what is missing; only that needs root and a network. With ARCH, it
+# uses a cross compiler and the libraries in BUILD/sysroot (cross.mk).
 #
 # Debian's tools want debian/ at the top of the sources and write beside them,
 # so they work on a copy in BUILD/deb. The package with the debug symbols stays
@@ -15,25 +14,14 @@ set -euo pipefail
 export LC_ALL=C.UTF-8 TZ=UTC
 umask 022
 
-build=$1 version=$2
-native=$(dpkg --print-architecture)
-arch=${3:-$native}
-arch=${arch/aarch64/arm64} arch=${arch/x86_64/amd64} # as uname -m names them
+build=$1 version=$2 arch=${3:-}
 options=(--build=binary --no-sign --no-pre-clean)
 
-if [ "$arch" = "$native" ]; then
-	packaging/deps.sh build deb
-elif [ "$arch" = arm64 ]; then
-	build=${build%/}-$arch
-	packaging/deps.sh build deb arm64
-	packaging/sysroot.sh "$arch" "$build/sysroot"
-	RAFTFS_SYSROOT=$(realpath "$build/sysroot/root") # for debian/rules
-	export RAFTFS_SYSROOT
+packaging/deps.sh build deb
+if [ -n "$arch" ]; then
+	export RAFTFS_SYSROOT=../../sysroot/root # as seen from the copy
 	options+=(--host-arch "$arch" --no-check-builddeps "--build-profiles=cross,nocheck")
 	export DEB_BUILD_OPTIONS="${DEB_BUILD_OPTIONS:-} nocheck"
-else
-	echo "deb.sh: cannot build for ARCH=$3: give arm64, or leave ARCH out" >&2
-	exit 2
 fi
 source=$build/deb/raftfs
 

@@ -3,16 +3,19 @@
 # dist.sh - packs the programs in BUILD/dist into BUILD/raftfs-VERSION-linux-ARCH.tar.gz, with
 # their shared libraries, what packaging/install.sh installs, and the licenses.
 #
-# usage: packaging/dist.sh BUILD VERSION
+# usage: packaging/dist.sh BUILD VERSION [ARCH]
 #
+# With ARCH, the programs were cross-compiled with the libraries in BUILD/sysroot (cross.mk).
 # It fails if anything in the archive needs more of a system than glibc 2.34 and OpenSSL 3.0.
 set -euo pipefail
 shopt -s inherit_errexit
 export LC_ALL=C
 umask 022
 
-build=$1 name=raftfs-$2-linux-$(dpkg --print-architecture)
+build=$1 name=raftfs-$2-linux-${3:-$(dpkg --print-architecture)}
 top=$build/dist/$name
+root='' machine=$(uname -m)
+[ -z "${3:-}" ] || root=$(realpath "$build/sysroot/root") machine=${3/arm64/aarch64}
 
 OF_SYSTEM='ld-linux.*|lib(c|m|dl|rt|pthread)\.so\..*|lib(ssl|crypto)\.so\.3'
 OF_SYSTEM_VERSIONS='GLIBC_2\.([0-9]|[12][0-9]|3[0-4])(\.[0-9]+)?|OPENSSL_3\.0\.0'
@@ -37,20 +40,30 @@ check_versions() { # FILE
 		"OpenSSL 3.0 have. Avoid the newer function, or see packaging/old_glibc.c."
 }
 
+query() { dpkg-query --admindir "$root/var/lib/dpkg" "$@"; }
+
 # Debian knows a file under /lib or under /usr/lib, although both are one directory.
 package_of() { # FILE
 	local file
 	file=$(realpath "$1")
-	{ dpkg-query --search "$file" 2>/dev/null || dpkg-query --search "${file#/usr}"; } |
-		sed 's/: .*//'
+	file=${file#"$root"}
+	{ query --search "$file" 2>/dev/null || query --search "${file#/usr}"; } | sed 's/: .*//'
 }
 
 declare -A packages=([uthash-dev]=included) # it has only headers
 
+find_library() { # SONAME USER
+	if [ -n "$root" ]; then
+		find "$root"{/usr,}"/lib/$machine-linux-gnu" -name "$1" -print -quit
+	else
+		ldd "$2" | awk -v name="$1" '$1 == name { print $3 }'
+	fi
+}
+
 add_library() { # SONAME USER
 	local file library
 	[ ! -e "$top/lib/raftfs/$1" ] || return 0
-	file=$(ldd "$2" | awk -v name="$1" '$1 == name { print $3 }')
+	file=$(find_library "$1" "$2")
 	check_versions "$file"
 	install "$file" "$top/lib/raftfs/$1"
 	packages[$(package_of "$file")]+=" lib/raftfs/$1"
@@ -70,7 +83,7 @@ add_program() { # FILE
 	done
 	while read -r file; do
 		packages[$(package_of "$file")]=included
-	done < <(sed -En 's#^((/usr)?/lib/.*\.a):$#\1#p' "$1.inputs" | sort -u)
+	done < <(sed -En 's#^((.*/sysroot/root)?(/usr)?/lib/.*\.a):$#\1#p' "$1.inputs" | sort -u)
 }
 
 add_licenses() {
@@ -88,9 +101,9 @@ add_licenses() {
 		SOURCE VERSION WHERE
 	END
 	for package in "${!packages[@]}"; do
-		read -r source version < <(dpkg-query --show \
+		read -r source version < <(query --show \
 			--showformat '${source:Package} ${source:Version}\n' "$package")
-		cp "/usr/share/doc/${package%:*}/copyright" "$top/licenses/$source.copyright"
+		cp "$root/usr/share/doc/${package%:*}/copyright" "$top/licenses/$source.copyright"
 		echo "$source $version ${packages[$package]# }"
 	done | sort -u
 	for text in /usr/share/common-licenses/*; do
@@ -109,7 +122,7 @@ cp -r --parents ./*.md LICENSE docs man fs/control/ioctl.h packaging/*.{in,conf}
 	packaging/{install,completion,mount.raftfs,raftfs-backup}.sh "$top"
 rm -r "$top"/docs/{playground,site} # they can be built only in the source tree
 cp packaging/{alerts.yml,dashboard.json} "$top/docs"
-sed "s/@MACHINE@/$(uname -m)/" packaging/install_archive.sh >"$top/install"
+sed "s/@MACHINE@/$machine/" packaging/install_archive.sh >"$top/install"
 chmod +x "$top/install"
 
 time=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}

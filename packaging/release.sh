@@ -32,18 +32,28 @@ trap 'rm -rf "$work"' EXIT
 touch "$work/probe"
 sign "$work/probe" || fail "cannot sign with $key. KEY must be a private SSH key with mode 0600"
 
-# This comes before the environment is emptied, because apt may need a proxy.
-packaging/deps.sh build deb dist
+cross_arch=arm64
+[ "$(dpkg --print-architecture)" != arm64 ] || cross_arch=''
+
+# Downloads keep the caller's environment, because apt may need a proxy.
+packaging/deps.sh build deb dist playground $cross_arch
 
 # The clone has no ignored files and no old objects, and the caller's flags do not reach it.
 isolated() { env --ignore-environment PATH=/usr/bin:/bin HOME="$work" "$@"; }
 isolated git init --quiet "$work/source"
 git -C "$work/source" fetch --quiet --depth=1 "$PWD" "$commit"
 isolated git -C "$work/source" checkout --quiet "$commit"
-isolated make --no-print-directory -C "$work/source" sbom
+make_in_clone() { isolated make --no-print-directory -C "$work/source" "$@"; }
+make_in_clone sbom playground
+if [ -n "$cross_arch" ]; then
+	packaging/sysroot.sh "$cross_arch" "$work/source/build-$cross_arch/sysroot"
+	make_in_clone sbom ARCH="$cross_arch"
+fi
 
 mkdir "$work/release"
-cp "$work"/source/build/{*.deb,*.tar.gz,*.spdx.json,deb/*.buildinfo} "$work/release"
+version=$(dpkg-deb --field "$work"/source/build/*.deb Version)
+cp "$work/source/build/playground/index.html" "$work/release/raftfs-$version-playground.html"
+cp "$work"/source/build*/{*.deb,*.tar.gz,*.spdx.json,deb/*.buildinfo} "$work/release"
 (cd "$work/release" && sha256sum raftfs* >SHA256SUMS)
 sign "$work/release/SHA256SUMS"
 rm -rf "$build/release"

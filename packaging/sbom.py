@@ -2,10 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lists the contents of the package and the archive in BUILD, as SPDX 2.3 in JSON.
 
-usage: packaging/sbom.py BUILD VERSION
+usage: packaging/sbom.py BUILD VERSION [ARCH]
 
 The libraries are those that the linker has read, and their versions come from dpkg. So this
-must run directly after the build, as it does in `make sbom`.
+must run directly after the build, as it does in `make sbom`. With ARCH, the libraries
+are those of a cross build, in BUILD/sysroot.
 """
 import functools
 import hashlib
@@ -23,7 +24,7 @@ from urllib.parse import quote
 Element = dict[str, Any]
 
 # The linker does not see a library that consists of headers.
-HEADER_LIBRARIES = [Path("/usr/include/uthash.h")]
+HEADER_LIBRARIES = ["usr/include/uthash.h"]
 
 
 def output(*command: str) -> str:
@@ -45,22 +46,25 @@ def regular_files(tar: bytes) -> dict[str, bytes]:
                 if not member.issym() and (file := archive.extractfile(member))}
 
 
-def linker_inputs(listing: Path) -> list[Path]:
+def linker_inputs(listing: Path, root: Path) -> list[Path]:
     """Returns the files of the system that a --dependency-file names."""
-    names = re.findall(r"^((?:/usr(?:/local)?)?/lib.*):$", listing.read_text(), re.MULTILINE)
-    return sorted({Path(name).resolve() for name in names})
+    names = re.findall(r"^(.*/sysroot/root)?/((?:usr/(?:local/)?)?lib.*):$", listing.read_text(),
+                       re.MULTILINE)
+    return sorted({Path(root if sysroot else "/", name).resolve() for sysroot, name in names})
 
 
 @functools.cache
-def library_of(file: Path) -> Element:
+def library_of(file: Path, root: Path) -> Element:
     """Describes the Debian package that has installed the file."""
+    query = ["dpkg-query", f"--admindir={root / 'var/lib/dpkg'}"]
+    path = f"/{file.relative_to(root)}"
     # Debian knows a file under /lib or under /usr/lib, although both are one directory.
-    found = subprocess.run(["dpkg-query", "--search", str(file), str(file).removeprefix("/usr")],
+    found = subprocess.run([*query, "--search", path, path.removeprefix("/usr")],
                            capture_output=True, text=True).stdout
     if not found:
         sys.exit(f"sbom.py: {file} is in no Debian package, so its version is unknown")
     name, version, arch, source, source_version = output(
-        "dpkg-query", "--show", "--showformat",
+        *query, "--show", "--showformat",
         "${Package} ${Version} ${Architecture} ${source:Package} ${source:Version}",
         found.split(": ")[0]).split()
     purl = (f"pkg:deb/debian/{quote(name)}@{quote(version, safe=':')}"
@@ -91,14 +95,15 @@ def origin() -> str:
 class Contents:
     """The packages, files and relationships of an SPDX document."""
 
-    def __init__(self, version: str) -> None:
+    def __init__(self, version: str, root: Path) -> None:
         self.version = version
+        self.root = root
         self.packages: dict[str, Element] = {}
         self.files: list[Element] = []
         self.relationships: set[tuple[str, str, str]] = set()
 
     def add_library(self, artifact: str, file: Path) -> str:
-        library = library_of(file)
+        library = library_of(file, self.root)
         ref: str = library["SPDXID"]
         self.packages[ref] = library
         self.relationships.add((artifact, "CONTAINS", ref))
@@ -133,11 +138,12 @@ class Contents:
         """Adds a file of the release. Each binary in it must be a program or a copied library."""
         files = regular_files(tar)
         artifact = self.add_package(path, files)
-        inputs = {listing.stem: linker_inputs(listing) for listing in listings.glob("*.inputs")}
+        inputs = {listing.stem: linker_inputs(listing, self.root)
+                  for listing in listings.glob("*.inputs")}
         shared = {file.read_bytes(): file
                   for linked in inputs.values() for file in linked if ".so" in file.suffixes}
         for header in HEADER_LIBRARIES:
-            self.add_library(artifact, header)
+            self.add_library(artifact, self.root / header)
         for name, data in sorted(files.items()):
             ref = self.add_file(artifact, name, data)
             if not data.startswith(b"\x7fELF"):
@@ -175,13 +181,13 @@ class Contents:
         }
 
 
-def main(build: Path, version: str) -> None:
-    arch = output("dpkg", "--print-architecture")
+def main(build: Path, version: str, cross_arch: str = "") -> None:
+    arch = cross_arch or output("dpkg", "--print-architecture")
     name = f"raftfs-{version}-linux-{arch}"
     package, archive = build / f"raftfs_{version}_{arch}.deb", build / f"{name}.tar.gz"
     if not (package.exists() and archive.exists()):
         sys.exit(f"sbom.py: {package} or {archive} is missing. Type: make sbom")
-    contents = Contents(version)
+    contents = Contents(version, (build / "sysroot/root").resolve() if cross_arch else Path("/"))
     contents.add_artifact(package, subprocess.check_output(["dpkg-deb", "--fsys-tarfile", package]),
                           build / "deb")
     contents.add_artifact(archive, archive.read_bytes(), build / "dist")
@@ -193,6 +199,6 @@ def main(build: Path, version: str) -> None:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
+    if len(sys.argv) not in (3, 4):
         sys.exit(__doc__)
-    main(Path(sys.argv[1]), sys.argv[2])
+    main(Path(sys.argv[1]), *sys.argv[2:])

@@ -12,29 +12,28 @@ set -euo pipefail
 umask 022
 
 arch=$1 directory=$(realpath --canonicalize-missing "$2")
-root=$directory/root
+root=$directory/root database=$directory/root/var/lib/dpkg
 control=$(dirname "$0")/debian/control
 
 # Debian takes libc6-dev for granted, so the control file does not name it.
 libraries="libc6-dev $(sed -n '/^Build-Depends:/,/^[A-Z]/p' "$control" |
 	grep -oE '[a-z0-9.+-]+-dev\b' | xargs)"
+# The archive, which only Debian 12 builds, includes what RocksDB needs.
+! grep -qs =bookworm /etc/os-release ||
+	libraries+=' libbz2-dev libgflags-dev libsnappy-dev libstdc++-12-dev libzstd-dev zlib1g-dev'
 wanted="$arch $(grep -s '^VERSION_CODENAME=' /etc/os-release || true) $libraries"
 [ "$(cat "$directory/complete" 2>/dev/null)" != "$wanted" ] || exit 0
 
-# With its own empty list of installed packages, apt fetches all dependencies. The
-# hooks of the machine's configuration would clean the machine's cache.
-apt() {
-	apt-get --quiet=2 --config-file <(printf '#clear %s;\n' \
-		APT::Update::{Pre-Invoke,Post-Invoke,Post-Invoke-Success}) \
-		-o "APT::Architecture=$arch" -o "APT::Architectures=$arch" \
-		-o "Dir::State=$directory/apt" -o "Dir::State::status=/dev/null" \
-		-o "Dir::Cache=$directory/apt" -o "APT::Sandbox::User=$(id -un)" "$@"
-}
+apt() { "$(dirname "$0")/private_apt.sh" "$arch" "$directory/apt" get "$@"; }
 
 # dpkg-shlibdeps -S learns from $root/DEBIAN which package has which library.
+# dpkg-query --root learns the versions and the files from $database.
 unpack() { # PACKAGE
 	local file
-	dpkg-deb --extract "$1" "$root"
+	dpkg-deb --vextract "$1" "$root" | sed -n 's|^\.\(.*[^/]\)$|\1|p' \
+		>"$database/info/$(dpkg-deb --field "$1" Package).list"
+	printf '%s\nStatus: install ok unpacked\n\n' "$(dpkg-deb --field "$1" \
+		Package Source Version Architecture Maintainer Description)" >>"$database/status"
 	for file in symbols shlibs; do
 		dpkg-deb --info "$1" "$file" >>"$root/DEBIAN/$file" 2>/dev/null || true
 	done
@@ -42,7 +41,7 @@ unpack() { # PACKAGE
 
 echo "sysroot.sh: fetching the libraries for $arch into $root"
 rm -rf "$directory"/{complete,apt,root}
-mkdir -p "$directory"/apt/{lists,archives}/partial "$root/DEBIAN"
+mkdir -p "$database/info" "$root/DEBIAN"
 # One source may lack the architecture while another has it.
 apt update || true
 # shellcheck disable=SC2086 # a list of words

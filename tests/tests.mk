@@ -4,7 +4,7 @@
 
 # With any goal but those of users, a warning is an error, also in what is built already.
 USER_GOALS = all deps demo install uninstall deb dist portable help fmt clean $(BUILD)/raftfs% \
-	playground sbom release
+	playground sbom release site
 export STRICT ?= $(if $(filter-out $(USER_GOALS),$(MAKECMDGOALS)),yes)
 WARNED := $(basename $(shell find $(BUILD) -name '*.o.warned' 2>/dev/null))
 ifneq ($(STRICT),)
@@ -75,7 +75,7 @@ test-more: ## the rest for a change: sanitizers, earlier releases, Docker, the b
 	@LONG= $(RUN) --more sim ahead docker containers posix cluster asan tsan timed
 LONG_GROUPS = check lint timed sim posix cluster tsan asan fuzz docker containers systemd mutants
 long: ## the long tests, for hours; it resumes; only some with TESTS="posix cluster/faults"
-	@$(INSTALL_FOR) deb dist more lint long kubernetes
+	@$(INSTALL_FOR) deb dist arm64 more lint long kubernetes
 	@LONG=1 $(RUN) --resume $(or $(TESTS),$(LONG_GROUPS))
 asan: ## tests under the address and undefined-behaviour sanitizers
 tsan: ## tests under the thread sanitizer

@@ -5,7 +5,7 @@
 # docs/install.md. The second build has another user, directory, date, umask, locale and time
 # zone. The SBOM lists what the release contains, and verification notices forgeries.
 #
-# It compiles raftfs four times. release_refusals.sh tests when `make release` does not build.
+# It compiles raftfs eight times. release_refusals.sh tests when `make release` does not build.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -16,6 +16,8 @@ DOCUMENTS=("$TOP/docs/install.md")
 release_begin
 COMMIT=$(git rev-parse HEAD)
 RELEASE=$HOME/release OTHER="$HOME/another place"
+ARCHS=(amd64 arm64)
+[ "$(uname -m)" = x86_64 ] || ARCHS=(arm64)
 
 type_here() { bash -ec "$(commands_of "$1")"; } # HEADING
 as_stranger() { # COMMANDS
@@ -23,7 +25,7 @@ as_stranger() { # COMMANDS
 		PATH="$PATH" HOME="$HOME" LOCPATH="$HOME" LC_ALL=et_EE.UTF-8 TZ=XYZ-14 \
 		NO_FAKE_STAT=1 faketime -f +400d bash -ec "umask 077; cd ~/link; $1"
 }
-sbom() { jq --raw-output "$@" "$RELEASE"/*.spdx.json; }
+sbom() { jq --raw-output "$@" "$RELEASE"/*"$arch.spdx.json"; }
 related() { # ID RELATIONSHIP FILTER: applies the filter to each element that is so related
 	# shellcheck disable=SC2016 # variables of jq
 	sbom --arg id "$1" --arg type "$2" 'INDEX(.packages[], .files[]; .SPDXID) as $all |
@@ -42,6 +44,8 @@ note 'Two builds'
 must localedef --inputfile et_EE --charmap UTF-8 "$HOME/et_EE.UTF-8"
 must install -d -m 2700 "$OTHER"
 (umask 077 && git clone --quiet --no-hardlinks . "$OTHER") || fail 'git clone'
+# At the date of the second build, apt would take the lists of packages for expired.
+[ "${ARCHS[0]}" = arm64 ] || must packaging/sysroot.sh arm64 "$OTHER/build-arm64/sysroot"
 must chown -R 65534:65534 "$OTHER"
 must ln -s "$OTHER" "$HOME/link"
 replies 0 'z t +1400' as_stranger '{ printf "t\nz\n" | sort; date +%z; } | xargs'
@@ -61,37 +65,60 @@ replies 0 release ls build
 must cp -r build/release "$RELEASE"
 
 note 'They are equal'
-replies 0 '*.spdx.json: OK*.tar.gz: OK*.deb: OK' as_stranger "LC_ALL=C; ${STEPS##*$'\n'}"
+must test -s "$RELEASE"/raftfs-*-playground.html
+must diff <(grep -v '\.buildinfo$' "$RELEASE/SHA256SUMS") <(as_stranger "${STEPS##*$'\n'}")
 
-note 'The SBOM has the commit and all files'
-replies 0 "built from commit $COMMIT" related SPDXRef-DOCUMENT DESCRIBES .sourceInfo
-must diff <(related SPDXRef-DOCUMENT DESCRIBES "$SHA256 + .packageFileName") \
-	<(grep -E '\.(deb|gz)$' "$RELEASE/SHA256SUMS" | sort)
-must dpkg-deb --extract "$RELEASE"/*.deb "$HOME/deb"
-must mkdir "$HOME/tar.gz"
-must tar xf "$RELEASE"/*.tar.gz -C "$HOME/tar.gz"
-for kind in deb tar.gz; do
-	must diff \
-		<(related "$(id_of ".$kind")" CONTAINS "select(.fileName) | $SHA256 + .fileName") \
-		<(cd "$HOME/$kind" && find . -type f -exec sha256sum {} + | sort)
+has_the_commit_and_all_files() {
+	local kind
+	replies 0 "built from commit $COMMIT" related SPDXRef-DOCUMENT DESCRIBES .sourceInfo
+	must diff <(related SPDXRef-DOCUMENT DESCRIBES "$SHA256 + .packageFileName") \
+		<(grep -E "$arch\.(deb|tar\.gz)\$" "$RELEASE/SHA256SUMS" | sort)
+	for kind in deb tar.gz; do
+		must diff <(related "$(id_of ".$kind")" CONTAINS \
+			"select(.fileName) | $SHA256 + .fileName") \
+			<(cd "$kind" && find . -type f -exec sha256sum {} + | sort)
+	done
+	replies 0 true sbom '[., .packages[], .files[] | .SPDXID] |
+		length == (unique | length) and all(test("^SPDXRef-[A-Za-z0-9.-]+$"))'
+}
+has_all_libraries() {
+	must diff <(related "$(id_of .tar.gz)" CONTAINS "$SOURCE") \
+		<(sed '1,/^SOURCE VERSION/d' tar.gz/*/licenses/README | cut -d ' ' -f 1,2 | sort -u)
+	replies 0 $'libc6-dev\nlibgcc-12-dev\nlibnanopb-dev' \
+		related "$(id_of ./usr/bin/raftfs)" STATIC_LINK .name
+	mentions 0 "/librocksdb-dev@*arch=$arch" \
+		related "$(id_of 64/bin/raftfs)" STATIC_LINK '.externalRefs[].referenceLocator'
+	replies 0 libfuse3-3 related "$(id_of /libfuse3.so.3)" EXPANDED_FROM_ARCHIVE .name
+}
+machines_of() { readelf --file-header "$@" | sed -n 's/^ *Machine:.* //p' | sort -u; } # FILE...
+
+declare -A MACHINE=([amd64]=X86-64 [arm64]=AArch64)
+for arch in "${ARCHS[@]}"; do
+	note "The files for $arch, and their SBOM"
+	must mkdir -p "$HOME/$arch/tar.gz"
+	must cd "$HOME/$arch"
+	must dpkg-deb --extract "$RELEASE"/*"$arch.deb" deb
+	must tar xf "$RELEASE"/*"$arch.tar.gz" -C tar.gz
+	replies 0 "${MACHINE[$arch]}" \
+		machines_of deb/usr/bin/raftfs{,ctl} tar.gz/*/{bin,lib/raftfs}/*
+	mentions 0 'is for Debian GNU/Linux 12 (bookworm).' \
+		dpkg-deb --field "$RELEASE"/*"$arch.deb" Description
+	has_the_commit_and_all_files
+	has_all_libraries
 done
-replies 0 true sbom '[., .packages[], .files[] | .SPDXID] |
-	length == (unique | length) and all(test("^SPDXRef-[A-Za-z0-9.-]+$"))'
 
-note 'It has all libraries, and the .buildinfo file has their versions'
-must diff <(related "$(id_of .tar.gz)" CONTAINS "$SOURCE") \
-	<(sed '1,/^SOURCE VERSION/d' "$HOME"/tar.gz/*/licenses/README | cut -d ' ' -f 1,2 | sort -u)
-replies 0 $'libc6-dev\nlibgcc-12-dev\nlibnanopb-dev' \
-	related "$(id_of ./usr/bin/raftfs)" STATIC_LINK .name
-mentions 0 librocksdb-dev related "$(id_of 64/bin/raftfs)" STATIC_LINK .name
-replies 0 libfuse3-3 related "$(id_of /libfuse3.so.3)" EXPANDED_FROM_ARCHIVE .name
+note 'The .buildinfo file of this machine has the versions of the libraries'
+arch=${ARCHS[0]}
 while read -r library; do
-	must grep -qF " $library" "$RELEASE"/*.buildinfo
+	must grep -qF " $library" "$RELEASE"/*"$arch.buildinfo"
 done < <(sbom '.packages[] | select(.name != "raftfs") | "\(.name) (= \(.versionInfo))"')
 
 note 'The release is verified, and forgeries are not'
 replies 0 'Good "raftfs-release" signature*OK*OK*OK*OK' type_here 'Verify a release'
 must cd "$RELEASE"
+must diff <(printf '%s: OK\n' raftfs*) <(type_here 'Verify a release' | tail -n +2)
+must rm ./*.tar.gz # A user downloads only some of the files.
+mentions 0 '.deb: OK' type_here 'Verify a release'
 must truncate --size +1 ./*.deb
 mentions 1 '.deb: FAILED' type_here 'Verify a release'
 sha256sum raftfs* >SHA256SUMS
