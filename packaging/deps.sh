@@ -54,7 +54,8 @@ declare -A sets=(
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
-		qemu-system-x86 qemu-user kmod pebble redis-server python3-plyvel podman
+		qemu-system-arm qemu-system-x86 qemu-user
+		kmod pebble redis-server python3-plyvel podman
 		resource-agents psmisc openssh-client openssh-server faketime locales gcovr nginx-light'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )

@@ -39,6 +39,10 @@ static void fallocate_extends_punches_and_zeroes(void)
 	EXPECT(0, fallocate(fd, 0, 0, 7));
 	TRUE(ends_with(fd, 0, "abcdef\0", 7));
 	EXPECT(0, fallocate(fd, PUNCH, 1, 1));
+	if (!kernel_allows(5, 14, "FALLOC_FL_ZERO_RANGE")) {
+		close(fd);
+		return;
+	}
 	EXPECT(0, fallocate(fd, ZERO | KEEP, 5, 100));
 	TRUE(ends_with(fd, 0, "a\0cde\0\0", 7));
 	EXPECT(0, fallocate(fd, ZERO, 4, 4));
@@ -55,6 +59,10 @@ static void fallocate_reserves_all_but_large_holes(void)
 	EXPECT(0, fallocate(fd, 0, 0, 3 * MIB));
 	TRUE(stat_of("f").st_blocks == 3 * MIB / 512);
 	TRUE(pwrite(fd, "x", 1, 3 * MIB - 1) == 1);
+	if (!kernel_allows(5, 14, "FALLOC_FL_ZERO_RANGE")) {
+		close(fd);
+		return;
+	}
 	EXPECT(0, fallocate(fd, ZERO, 1, 4 * MIB - 1));
 	TRUE(stat_of("f").st_blocks == 4 * MIB / 512);
 	EXPECT(0, fallocate(fd, 0, 0, 1024 * MIB));

@@ -92,7 +92,8 @@ restores() { # BACKUP
 encrypted_begin 5 2
 note 'The package'
 if [ -z "${ARM64_PACKAGE:-}" ]; then
-	"${MAKE:-make}" BUILD="$BUILD" deb ARCH=arm64 >"$CLUSTER_DIR/deb.out" 2>&1 ||
+	flock "$BUILD/arm64.lock" "${MAKE:-make}" BUILD="$BUILD" deb ARCH=arm64 \
+		>"$CLUSTER_DIR/deb.out" 2>&1 ||
 		fail "make deb: $(tail -n 20 "$CLUSTER_DIR/deb.out")"
 	ARM64_PACKAGE=$(echo "$BUILD"-arm64/raftfs_*_arm64.deb)
 fi

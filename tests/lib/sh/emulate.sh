@@ -1,9 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# emulate.sh - runs a command as root under Linux 6.1, the kernel of Debian 12,
-# in a machine that QEMU emulates.
+# emulate.sh - runs a command as root under another kernel, in a machine that QEMU emulates.
 #
-# usage: tests/lib/sh/emulate.sh COMMAND [ARGUMENT...]
+# usage: tests/lib/sh/emulate.sh GUEST [COMMAND [ARGUMENT...]]
+#
+#   linux-6.1    the kernel of Debian 12
+#   linux-5.10   the kernel of Debian 11
+#   arm64-16k    Debian 13's kernel for arm64 with pages of 16 KiB. Its /usr has only a few
+#                packages of Debian 12, and hides that of this machine.
 #
 # The guest has one processor and no network device. It sees the files of this
 # machine and keeps its own changes in memory. The command starts in the current
@@ -13,47 +17,42 @@
 # The guest's clock advances by a nanosecond for each instruction, so neither
 # the emulation nor a busy host makes a deadline pass in it.
 #
-# The first call downloads the kernel and BusyBox with apt and unpacks them into
-# $CACHE (mirror.sh). Neither is installed.
+# The first call downloads the guest into $CACHE (mirror.sh). Without a command, that is all.
 set -u -o pipefail
 . "$(dirname "$0")/cluster.sh"
 . "$TOP/tests/lib/sh/mirror.sh"
+. "$TOP/tests/lib/sh/guest_files.sh"
 PATH=$PATH:/usr/sbin
 
-GUEST=$CACHE/linux-6.1
+# With a newer processor, libraries choose vector instructions that are slow to emulate.
+GUEST_ARCH=amd64 FLAVOR=amd64 CONSOLE=ttyS0 QEMU=(qemu-system-x86_64 -cpu Nehalem)
+case ${1:-} in
+linux-6.1) CODENAME=bookworm ;;
+linux-5.10) CODENAME=bullseye ;;
+arm64-16k)
+	CODENAME=trixie GUEST_ARCH=arm64 FLAVOR=arm64-16k CONSOLE=ttyAMA0
+	QEMU=(qemu-system-aarch64 -machine 'virt,gic-version=3' -cpu cortex-a76)
+	;;
+*) echo "usage: $0 linux-6.1|linux-5.10|arm64-16k [COMMAND [ARGUMENT...]]" >&2 && exit 2 ;;
+esac
+NAME=$1 GUEST=$CACHE/$1
+shift
 SECONDS_MAX=$((40 * DEADLINE)) # on the host; it only ends a guest that hangs
-
-download() { # into the current directory
-	local image
-	image=$(apt-cache search --names-only '^linux-image-6\.1\.0-[0-9]+-amd64$' |
-		cut -d ' ' -f 1 | sort --version-sort | tail -n 1)
-	[ -n "$image" ] &&
-		apt-get -qq -o APT::Sandbox::User=root download "$image" busybox-static
-}
-
-# Of the drivers, only those of virtual devices are kept.
-unpack() { # into $GUEST
-	rm -rf "$GUEST" && mkdir "$GUEST" && cd "$GUEST" || return
-	download || { apt-get -qq update && download; } || return
-	dpkg-deb --fsys-tarfile linux-image-*.deb | tar -x --wildcards \
-		'./boot/vmlinuz-*' '*/modules.*' '*/kernel/'{crypto,fs,lib,net} \
-		'*/kernel/drivers/'{virtio,block/loop.ko,net/veth.ko} || return
-	dpkg-deb --fsys-tarfile busybox-static_*.deb | tar -x ./bin/busybox || return
-	depmod --basedir . "$(ls lib/modules)" && rm ./*.deb && mv boot/vmlinuz-* vmlinuz
-}
 
 # The first stage mounts the host's files. It has the modules for that; the
 # kernel loads all others from $GUEST when it needs them.
 first_stage() {
-	local module
+	local action module name
 	echo '#!/busybox sh'
 	echo 'set -e'
 	modprobe --config /dev/null --dirname "$GUEST" --set-version "$VERSION" \
 		--show-depends --all virtio_pci 9pnet_virtio 9p overlay |
-		while read -r _ module _; do
-			[ ! -e "$work/initrd/${module##*/}" ] || continue
-			cp "$module" "$work/initrd/" || exit
-			echo "/busybox insmod /${module##*/}"
+		while read -r action module _; do
+			[ "$action" = insmod ] || continue
+			name=$(basename "$module" .xz)
+			[ ! -e "$work/initrd/$name" ] || continue
+			xz --decompress --stdout --force "$module" >"$work/initrd/$name" || exit
+			echo "/busybox insmod /$name"
 		done || return
 	cat <<-'END'
 		/busybox mkdir /lower /scratch /merged
@@ -63,12 +62,13 @@ first_stage() {
 		/busybox mount -t overlay overlay /merged \
 			-o lowerdir=/lower,upperdir=/scratch/upper,workdir=/scratch/work
 		/busybox cp /second-stage /merged/
-		exec /busybox switch_root /merged /bin/bash /second-stage
 	END
+	[ "$GUEST_ARCH" = amd64 ] || echo "/busybox mount -o bind /merged${GUEST@Q}/usr /merged/usr"
+	echo 'exec /busybox switch_root /merged /bin/bash /second-stage'
 }
 
-# The second stage is process 1 while the command runs. It sends the exit code
-# to the second serial port.
+# The second stage is process 1 while the command runs. It leaves the exit code
+# in the only directory of the host that it can write.
 second_stage() { # COMMAND...
 	declare -p GUEST PATH
 	printf 'directory=%q\ncommand=(%s)\n' "$PWD" "${*@Q}"
@@ -96,24 +96,29 @@ second_stage() { # COMMAND...
 		cd "$directory"
 		set +e
 		env -i PATH="$PATH" HOME=/root TMPDIR=/run/tmp "${command[@]}" </dev/null 2>&1 | cat
-		echo -n "${PIPESTATUS[0]}" >/dev/ttyS1
+		code=${PIPESTATUS[0]}
+		mount --mkdir -t 9p -o trans=virtio,msize=262144 result /run/result
+		echo "$code" >/run/result/code
 		stty onlcr # waits until the console has sent everything
 		echo 0 >/proc/sys/kernel/printk
 		"$GUEST/bin/busybox" reboot -nf
 	END
 }
 
-[ $# -gt 0 ] || { echo "usage: $0 COMMAND [ARGUMENT...]" >&2; exit 2; }
 [ "$(id -u)" = 0 ] || skip "needs root, to give the guest all files"
 grep -qs =bookworm /etc/os-release && [ "$(uname -m)" = x86_64 ] ||
 	skip "needs Debian 12 on x86-64, whose programs the guest runs"
-command -v qemu-system-x86_64 >/dev/null || skip "needs qemu-system-x86_64"
-command -v modprobe >/dev/null || skip "needs modprobe"
+command -v "${QEMU[0]}" >/dev/null || skip "needs ${QEMU[0]}"
+for program in busybox modprobe xz; do
+	command -v "$program" >/dev/null || skip "needs $program"
+done
 
 must mkdir -p "${GUEST%/*}"
-(flock 9 && { [ -e "$GUEST/vmlinuz" ] || unpack; }) 9>"$GUEST.lock" ||
-	fail "cannot get the kernel of Debian 12"
+(flock 9 && { [ -e "$GUEST/vmlinuz" ] || fetch_guest "$GUEST" "$CODENAME" "$FLAVOR"; }) \
+	9>"$GUEST.lock" || fail "cannot get the kernel of Debian $CODENAME; see guest_files.sh"
 VERSION=$(ls "$GUEST/lib/modules")
+[[ $VERSION = "${NAME#linux-}".* || $VERSION = *-"$NAME" ]] || fail "$NAME has Linux $VERSION"
+[ $# -gt 0 ] || exit 0
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 if [ -n "${CLUSTER_STATE:-}" ]; then
@@ -123,24 +128,23 @@ fi
 qemu=''
 trap '[ -z "$qemu" ] || kill "$qemu"; rm -rf "$work"' EXIT
 trap 'exit 1' INT TERM HUP
-mkdir "$work/initrd" && cp "$GUEST/bin/busybox" "$work/initrd/" &&
+mkdir "$work"/{initrd,result} && cp "$GUEST/bin/busybox" "$work/initrd/" &&
 	first_stage >"$work/initrd/init" && chmod +x "$work/initrd/init" &&
 	second_stage "$@" >"$work/initrd/second-stage" &&
-	(cd "$work/initrd" && find . | ./busybox cpio -o -H newc) >"$work/cpio" ||
+	(cd "$work/initrd" && find . | busybox cpio -o -H newc) >"$work/cpio" ||
 	fail "cannot make the initial RAM disk"
 
-# With a newer processor, libraries choose vector instructions that are slow to
-# emulate. With random addresses, QEMU would translate a program again each time
-# it runs. A reboot, as after a panic, ends QEMU.
-timeout "$SECONDS_MAX" qemu-system-x86_64 -nodefaults -display none -no-reboot \
-	-accel tcg -icount shift=0 -cpu Nehalem -m 2G \
-	-serial stdio -serial "file:$work/code" \
+# With random addresses, QEMU would translate a program again each time it runs. A reboot, as
+# after a panic, ends QEMU.
+timeout "$SECONDS_MAX" "${QEMU[@]}" -nodefaults -display none -no-reboot \
+	-accel tcg -icount shift=0 -m 2G -serial stdio \
+	-virtfs "local,path=$work/result,mount_tag=result,security_model=none" \
 	-virtfs local,path=/,mount_tag=host,readonly=on,security_model=none,multidevs=remap \
 	-kernel "$GUEST/vmlinuz" -initrd "$work/cpio" \
-	-append 'console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests norandmaps' \
+	-append "console=$CONSOLE quiet panic=-1 mitigations=off cryptomgr.notests norandmaps" \
 	</dev/null &
 qemu=$!
 wait "$qemu"
 qemu=''
-[ -s "$work/code" ] || fail "the guest has ended before the command"
-exit "$(cat "$work/code")"
+[ -s "$work/result/code" ] || fail "the guest has ended before the command"
+exit "$(cat "$work/result/code")"
