@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # alone
-# long
 # verify.sh - `raftfsctl verify` names the member and the file that differ. The
 # minority repairs itself, also unasked. Without a majority nothing is deleted or
 # spread, and the manual's steps decide.
