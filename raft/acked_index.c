@@ -62,7 +62,8 @@
  * answers it would commit entries and confirm reads, although the node's vote
  * has made another one leader. That is the reason for AI5. After that time, a
  * leader that still leads has a majority without this node, and a candidate
- * that had its vote has given up.
+ * that had its vote has given up. On slow links a leader stays longer without a
+ * majority (election.c), so it then ignores the answers over new connections.
  *
  * The only member that knows of a loss may start late, for example after a
  * power cut. So a node that has gone back, or whose disk was old, waits: it

@@ -452,6 +452,17 @@ static void resign(struct raft *r, enum raft_reason reason)
 	election_follow(r, r->hard.term, 0, reason);
 }
 
+static uint64_t answer_of(const struct raft *r, const struct raft_progress *p)
+{
+	return members_is_self(r, p) ? r->now : p->heard;
+}
+
+bool election_is_excused(const struct raft *r)
+{
+	return r->now >= members_agree(r, answer_of) + r->config.election_ms &&
+	       r->now < quorum_lost_at(r);
+}
+
 /* While a snapshot is loaded, the leader must not change. */
 static bool follows(const struct raft *r)
 {

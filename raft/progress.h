@@ -68,6 +68,7 @@ struct raft_progress {
 	raft_index proposed;
 	struct raft_offer offer;
 	bool takes_offers, has_slow_link;
+	bool is_reconnected;  /* and no reply has counted since */
 	bool gets_references; /* as in its last reply */
 	/* When the member last replied. Before its first reply, `heard` is the
 	 * time of progress_init(), for check-quorum, and `replied` is 0. */

@@ -284,6 +284,8 @@ raft_ms election_deadline(const struct raft *r);
 /* Leader: the latest time since which a majority has answered. */
 raft_ms election_quorum_heard(const struct raft *r);
 void election_on_data_arrived(struct raft *r, raft_id peer, raft_ms when);
+/* Does the leader keep its office only because of such data? */
+bool election_is_excused(const struct raft *r);
 /* Must this (pre-)vote request be refused whatever its term is, because of a
  * promise to a leader (Raft thesis, section 6.4.1)? */
 bool election_must_refuse(const struct raft *r, const struct raft_msg *m);

@@ -331,6 +331,11 @@ void replicate_on_reply(struct raft *r, const struct raft_msg *m)
 		r->counters.messages_ignored++;
 		return;
 	}
+	if (p->is_reconnected && election_is_excused(r)) {
+		r->counters.messages_ignored++; /* acked_index.c, AI5 */
+		return;
+	}
+	p->is_reconnected = false;
 	p->heard = r->now;
 	p->replied = r->now;
 	if (m->commit > p->applied && m->commit <= r->commit) {
@@ -373,6 +378,7 @@ void replicate_on_link(struct raft *r, raft_id peer, bool up)
 	/* Send something even if there are no new entries (known bug 29). */
 	p->wanted = up;
 	p->send_due = r->now;
+	p->is_reconnected = true;
 }
 
 static int append_own(struct raft *r, const uint32_t *sizes, size_t count,

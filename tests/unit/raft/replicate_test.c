@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a heartbeat waits behind entries only on a link that is known to be fast. A leader
- * knows whether a member lags. */
+ * knows whether a member lags, and whose answers count. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -67,11 +67,43 @@ static void only_a_member_that_answers_can_lag(void **state)
 	single_core_deinit(&s);
 }
 
+/* Node 3 answers when only the data of node 2 keeps the leader in office. */
+static raft_index commit_after_late_answer(bool is_reconnected)
+{
+	struct single_core s;
+	raft_index commit;
+
+	single_core_init_leader(&s);
+	propose(&s, 1000); /* entry 3 */
+	s.now += s.config.election_ms - 1;
+	single_core_step(&s, (struct raft_event){.kind = RAFT_EV_DATA_ARRIVED,
+						 .data_arrived = {2, s.now}});
+	if (is_reconnected) {
+		single_core_step(&s, (struct raft_event){.kind = RAFT_EV_LINK,
+							 .link = {.peer = 3,
+								  .up = true}});
+	}
+	single_core_clock(&s, 2);
+	single_core_acknowledge(&s, 3, 3);
+	commit = single_core_status(&s).commit;
+	single_core_deinit(&s);
+	return commit;
+}
+
+static void a_restored_node_cannot_revive_a_replaced_leader(void **state)
+{
+	(void)state;
+	assert_int_equal(commit_after_late_answer(false), 3);
+	assert_int_equal(commit_after_late_answer(true), 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_reference_does_not_show_that_a_link_is_fast),
 		cmocka_unit_test(only_a_member_that_answers_can_lag),
+		cmocka_unit_test(
+			a_restored_node_cannot_revive_a_replaced_leader),
 	};
 
 	return cmocka_run_group_tests_name("raft/replicate", tests, NULL, NULL);
