@@ -92,6 +92,7 @@ static void leave_role(struct raft *r, enum raft_reason reason)
 	r->transfer = (struct transfer){0};
 	r->leader_lease_over = false;
 	r->round_heard = 0;
+	r->reads.proving_round = 0;
 	r->offered = 0;
 	r->offer = (struct raft_offer){0};
 	r->reason = reason;
@@ -459,8 +460,10 @@ static uint64_t answer_of(const struct raft *r, const struct raft_progress *p)
 
 bool election_is_excused(const struct raft *r)
 {
-	return r->now >= members_agree(r, answer_of) + r->config.election_ms &&
-	       r->now < quorum_lost_at(r);
+	raft_ms answered = members_agree(r, answer_of);
+
+	return r->now >= answered + r->config.election_ms &&
+	       election_quorum_heard(r) > answered;
 }
 
 /* While a snapshot is loaded, the leader must not change. */

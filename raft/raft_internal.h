@@ -81,6 +81,8 @@ struct reads {
 	 * sent. */
 	uint64_t round;
 	raft_ms sent[ROUNDS_MAX];
+	/* The first round since election_is_excused() was true; 0: it never was. */
+	uint64_t proving_round;
 };
 
 /* --- Leadership transfer (transfer.c) ------------------------------------- */
@@ -425,6 +427,8 @@ int read_local(struct raft *r, uint64_t ticket, bool lease);
 void read_on_read(struct raft *r, const struct raft_msg *m);
 void read_on_reply(struct raft *r, const struct raft_msg *m);
 void read_begin_round(struct raft *r);
+/* Has a majority answered this round? */
+bool read_is_confirmed(const struct raft *r, uint64_t round);
 void read_acknowledged(struct raft *r, struct raft_progress *p, uint64_t round);
 /* The leader is lost, or this node leads no longer: answer all waiting reads
  * with this status. */

@@ -331,7 +331,11 @@ void replicate_on_reply(struct raft *r, const struct raft_msg *m)
 		r->counters.messages_ignored++;
 		return;
 	}
-	if (p->is_reconnected && election_is_excused(r)) {
+	if (election_is_excused(r)) {
+		r->reads.proving_round = r->reads.round + 1;
+	}
+	if (p->is_reconnected &&
+	    !read_is_confirmed(r, r->reads.proving_round)) {
 		r->counters.messages_ignored++; /* acked_index.c, AI5 */
 		return;
 	}

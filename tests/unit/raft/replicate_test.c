@@ -68,7 +68,8 @@ static void only_a_member_that_answers_can_lag(void **state)
 }
 
 /* Node 3 answers when only the data of node 2 keeps the leader in office. */
-static raft_index commit_after_late_answer(bool is_reconnected)
+static raft_index commit_after_late_answer(bool is_reconnected,
+					   raft_ms delay_ms, bool has_old_reply)
 {
 	struct single_core s;
 	raft_index commit;
@@ -83,7 +84,10 @@ static raft_index commit_after_late_answer(bool is_reconnected)
 							 .link = {.peer = 3,
 								  .up = true}});
 	}
-	single_core_clock(&s, 2);
+	s.now += delay_ms;
+	if (has_old_reply) {
+		single_core_acknowledge(&s, 2, 2);
+	}
 	single_core_acknowledge(&s, 3, 3);
 	commit = single_core_status(&s).commit;
 	single_core_deinit(&s);
@@ -93,8 +97,10 @@ static raft_index commit_after_late_answer(bool is_reconnected)
 static void a_restored_node_cannot_revive_a_replaced_leader(void **state)
 {
 	(void)state;
-	assert_int_equal(commit_after_late_answer(false), 3);
-	assert_int_equal(commit_after_late_answer(true), 2);
+	assert_int_equal(commit_after_late_answer(false, 2, false), 3);
+	assert_int_equal(commit_after_late_answer(true, 2, false), 2);
+	assert_int_equal(commit_after_late_answer(true, 2, true), 2);
+	assert_int_equal(commit_after_late_answer(true, 600, false), 2);
 }
 
 int main(void)
