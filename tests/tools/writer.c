@@ -19,8 +19,9 @@
  * s: shared by all writers; o<w>: written by w alone, read by all.
  *
  * Every operation becomes a line of w<WRITER> with the times of its call and
- * its return. Success means that the change is acknowledged. EROFS and ENOTCONN
- * mean that it did not happen. After any other error its outcome is unknown. */
+ * its return. Success means that the change is acknowledged. EROFS means that it did
+ * not happen. After any other error its outcome is unknown. That includes ENOTCONN, with
+ * which a daemon that stops also answers the changes that it has proposed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -79,7 +80,6 @@ static enum outcome outcome_of(int error)
 	case 0:
 		return OUTCOME_OK;
 	case EROFS:
-	case ENOTCONN:
 		return OUTCOME_NO;
 	case ENOENT:
 		return OUTCOME_MISSING;
