@@ -32,15 +32,34 @@ bool rules_is_in_tree(struct inotify *inotify, uint64_t ino)
 	return rc != -ENOENT;
 }
 
+static bool is_deleted(struct inotify *inotify, uint64_t ino)
+{
+	struct fs_attr attr;
+
+	return fs_getattr(kv_newest(inotify->kv), ino, &attr) != 0 ||
+	       attr.nlink == 0;
+}
+
+/* A deleted directory would keep the name that a rename gives it, because no event
+ * follows if it was removed on this node. */
 bool rules_would_move(struct inotify *inotify, const struct script_name *name)
 {
 	struct kernel_name cached;
+	bool has_name;
 
-	return S_ISDIR(name->type) &&
-	       kernel_inodes_name(inotify->inodes, name->ino, 0, &cached) &&
-	       (cached.dir != name->at.dir ||
-		strcmp(cached.text, name->at.text) != 0) &&
-	       rules_is_in_tree(inotify, name->ino);
+	if (!S_ISDIR(name->type) || name->ino == 0 ||
+	    name->ino >= PLACEHOLDER_INO_MIN) {
+		return false;
+	}
+	has_name = kernel_inodes_name(inotify->inodes, name->ino, 0, &cached);
+	if (has_name && cached.dir == name->at.dir &&
+	    strcmp(cached.text, name->at.text) == 0) {
+		return false;
+	}
+	if (is_deleted(inotify, name->ino)) {
+		return name->is_moved && !name->is_removed;
+	}
+	return has_name && rules_is_in_tree(inotify, name->ino);
 }
 
 /* Return what the kernel has cached under the name. `current` is the inode that
@@ -79,10 +98,7 @@ static bool may_be_mounted(struct inotify *inotify,
 static bool may_lose_name(struct inotify *inotify, const struct script *s,
 			  const struct kernel_entry *entry, const char *name)
 {
-	struct fs_attr attr;
-
-	if (fs_getattr(kv_newest(inotify->kv), entry->ino, &attr) != 0 ||
-	    attr.nlink == 0) {
+	if (is_deleted(inotify, entry->ino)) {
 		return true;
 	}
 	if (s->call != INJECT_FOLLOW && rules_is_in_tree(inotify, entry->ino) &&

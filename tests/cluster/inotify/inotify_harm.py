@@ -209,6 +209,18 @@ def a_removed_working_directory_keeps_its_parent_and_gets_no_name(here, there):
     os.chdir("/")
 
 
+def a_late_rename_gives_no_name_to_a_directory_that_was_removed_here(here, there):
+    (there / "old").mkdir()
+    os.chdir(here / "old")
+    watch = Watch(here)
+    with lagging(here):
+        (there / "old").rename(there / "new")
+        (here / "new").rmdir()
+    expect("the rename is raised", "MOVED_TO new/" in watch.rest(there), True)
+    expect("its last name", os.readlink("/proc/self/cwd"), f"{here.resolve()}/new (deleted)")
+    os.chdir("/")
+
+
 def paths_are_right_while_events_are_raised(here, there):
     shell("mkdir p q", there)
     watch = Watch(here, here / "p", here / "q")
@@ -314,6 +326,7 @@ def the_size_is_right_after_a_write_here(here, there):
 run_cases([a_volume_outlives_the_events_of_earlier_changes, a_volume_follows_later_changes,
            a_harmful_event_becomes_attrib_and_is_counted, a_working_directory_outlives_late_events,
            a_removed_working_directory_keeps_its_parent_and_gets_no_name,
+           a_late_rename_gives_no_name_to_a_directory_that_was_removed_here,
            paths_are_right_while_events_are_raised,
            a_watcher_that_lists_and_reads_hears_of_each_file,
            the_size_is_right_after_a_write_elsewhere, the_size_is_right_after_a_write_here,
