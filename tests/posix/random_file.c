@@ -58,11 +58,15 @@ static long allocate(struct file *f, const struct step *s)
 	return 0;
 }
 
-long file_copy(const struct file *from, struct file *to, const struct step *s)
+/* The kernel looks for an overlap up to its own size of the file, which can be that from
+ * before a truncation on the other mount (raftfs-calls(7)). */
+long file_copy(const struct file *from, struct file *to, const struct step *s,
+	       const struct outcome *seen)
 {
 	long size = size_within(from, s);
+	long checked = seen->result == -EINVAL ? s->size : size;
 
-	if (from == to && labs(s->offset - s->to_offset) < size) {
+	if (from == to && labs(s->offset - s->to_offset) < checked) {
 		return -EINVAL;
 	}
 	if (size > 0) {

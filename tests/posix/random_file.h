@@ -22,7 +22,8 @@ struct file {
 void file_resize(struct file *f, long size);
 void file_close(struct file *f, int slot);
 /* These return the result of the call (struct outcome). */
-long file_copy(const struct file *from, struct file *to, const struct step *s);
+long file_copy(const struct file *from, struct file *to, const struct step *s,
+	       const struct outcome *seen);
 long file_apply(struct file *f, const struct step *s,
 		const struct outcome *seen, struct outcome *o);
 

@@ -305,7 +305,7 @@ static long apply_to_descriptor(const struct step *s,
 		inode->mode = S_IFREG | s->flags;
 		return 0;
 	case CALL_COPY:
-		return to != NULL ? file_copy(&inode->file, &to->file, s)
+		return to != NULL ? file_copy(&inode->file, &to->file, s, seen)
 				  : -EBADF;
 	default:
 		return file_apply(&inode->file, s, seen, o);
