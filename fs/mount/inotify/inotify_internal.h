@@ -234,7 +234,7 @@ bool rules_may_be_watched(struct inotify *inotify, const struct fs_event *e);
 /* Can the inode be reached from the root in the current state? */
 bool rules_is_in_tree(struct inotify *inotify, uint64_t ino);
 /* Would this answer make the kernel move a directory that is still in the
- * tree, or give a deleted one a name that lasts? */
+ * tree, or give a name to a deleted one that has lost its own? */
 bool rules_would_move(struct inotify *inotify, const struct script_name *name);
 /* May the injector get this answer now (inotify.h, MI3)? */
 enum script_refusal rules_check(struct inotify *inotify, const struct script *s,

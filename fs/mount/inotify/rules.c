@@ -40,26 +40,30 @@ static bool is_deleted(struct inotify *inotify, uint64_t ino)
 	       attr.nlink == 0;
 }
 
-/* A deleted directory would keep the name that a rename gives it, because no event
- * follows if it was removed on this node. */
+/* A directory that was removed on this node would keep the name that a rename gives
+ * it, because no event follows. While the kernel may have any name for a deleted
+ * directory, that has to move instead: mounts below it may still be in use. */
+static bool would_revive(struct inotify *inotify,
+			 const struct script_name *name)
+{
+	return name->is_moved && !name->is_removed &&
+	       kernel_inodes_last_dir(inotify->inodes, name->ino) != 0 &&
+	       is_deleted(inotify, name->ino);
+}
+
 bool rules_would_move(struct inotify *inotify, const struct script_name *name)
 {
 	struct kernel_name cached;
-	bool has_name;
 
-	if (!S_ISDIR(name->type) || name->ino == 0 ||
-	    name->ino >= PLACEHOLDER_INO_MIN) {
+	if (!S_ISDIR(name->type)) {
 		return false;
 	}
-	has_name = kernel_inodes_name(inotify->inodes, name->ino, 0, &cached);
-	if (has_name && cached.dir == name->at.dir &&
-	    strcmp(cached.text, name->at.text) == 0) {
-		return false;
+	if (!kernel_inodes_name(inotify->inodes, name->ino, 0, &cached)) {
+		return would_revive(inotify, name);
 	}
-	if (is_deleted(inotify, name->ino)) {
-		return name->is_moved && !name->is_removed;
-	}
-	return has_name && rules_is_in_tree(inotify, name->ino);
+	return (cached.dir != name->at.dir ||
+		strcmp(cached.text, name->at.text) != 0) &&
+	       rules_is_in_tree(inotify, name->ino);
 }
 
 /* Return what the kernel has cached under the name. `current` is the inode that

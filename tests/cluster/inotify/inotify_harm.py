@@ -127,6 +127,19 @@ def a_volume_follows_later_changes(here, there):
         compare(here, there, script, before, after, wanted)
 
 
+def a_volume_outlives_a_parent_that_an_earlier_daemon_gave(here, there):
+    furnish(here)
+    watch = Watch(here)
+    watch.rest(there)  # a crash can lose the events of a watch that is not found yet
+    with container() as box:
+        box.mount(here / "dir/sub")
+        with lagging(here):
+            shell("mv dir new; mv new/sub kept; rmdir new", there)
+            os.kill(daemon(), signal.SIGKILL)
+        expect("the rename is raised", "MOVED_TO new/" in watch.rest(there), True)
+        expect("the volume", box.read(here / "kept"), "private")
+
+
 def a_volume_outlives_a_takeover(here, there):
     """The next daemon raises the events, but it does not know which names the kernel has."""
     watch = Watch(here)
@@ -330,6 +343,7 @@ run_cases([a_volume_outlives_the_events_of_earlier_changes, a_volume_follows_lat
            paths_are_right_while_events_are_raised,
            a_watcher_that_lists_and_reads_hears_of_each_file,
            the_size_is_right_after_a_write_elsewhere, the_size_is_right_after_a_write_here,
-           the_size_is_right_after_a_truncation_elsewhere, a_volume_outlives_a_takeover],
+           the_size_is_right_after_a_truncation_elsewhere, a_volume_outlives_a_takeover,
+           a_volume_outlives_a_parent_that_an_earlier_daemon_gave],
           long=[a_recursive_watcher_does_not_disturb_a_reader,
                 a_volume_is_found_right_after_a_search_for_mounts])
