@@ -23,6 +23,7 @@ void file_resize(struct file *f, long size)
 	}
 	f->data = data;
 	f->size = size;
+	f->size_max = MAX(f->size_max, size);
 }
 
 /* Return how many bytes of the step's range the file has. */
@@ -64,7 +65,9 @@ long file_copy(const struct file *from, struct file *to, const struct step *s,
 	       const struct outcome *seen)
 {
 	long size = size_within(from, s);
-	long checked = seen->result == -EINVAL ? s->size : size;
+	long checked = seen->result == -EINVAL
+			       ? MIN(s->size, from->size_max - s->offset)
+			       : size;
 
 	if (from == to && labs(s->offset - s->to_offset) < checked) {
 		return -EINVAL;

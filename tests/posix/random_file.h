@@ -9,6 +9,7 @@
 struct file {
 	uint8_t *data; /* from malloc() */
 	long size;
+	long size_max; /* the largest size that it has had */
 	struct attribute {
 		bool exists;
 		long size;
