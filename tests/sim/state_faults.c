@@ -12,6 +12,8 @@ static struct {
 	struct sim_random random;
 	/* The change that each node's next commit gets; NULL: none. */
 	const struct mutation *due[SIM_NODES_MAX];
+	/* The node has closed a rotten state, and waits for its turn to discard it. */
+	bool has_closed_rot[SIM_NODES_MAX];
 	raft_id *struck;
 	size_t struck_count, struck_capacity;
 } faults;
@@ -129,6 +131,7 @@ static void note_discard(int node, bool by_verdict)
 {
 	const struct sim_oracle *oracle = sim.options.oracle;
 	struct host *h = &sim.hosts[node];
+	bool has_rot = h->is_rotten || faults.has_closed_rot[node];
 
 	if (oracle != NULL && oracle->discards != NULL) {
 		oracle->discards(node, by_verdict);
@@ -138,9 +141,10 @@ static void note_discard(int node, bool by_verdict)
 	}
 	h->is_damaged = true;
 	h->damaged_life = h->life;
-	sim_count(by_verdict	 ? SIM_DISCARDS_BY_VERDICT
-		  : h->is_rotten ? SIM_DISCARDS_OF_ROT
-				 : SIM_DISCARDS_OF_WRONG);
+	faults.has_closed_rot[node] = false;
+	sim_count(by_verdict ? SIM_DISCARDS_BY_VERDICT
+		  : has_rot  ? SIM_DISCARDS_OF_ROT
+			     : SIM_DISCARDS_OF_WRONG);
 }
 
 /* The node counts as damaged before the call, because it may die in it. */
@@ -179,6 +183,7 @@ bool __wrap_repair_turn_mark(struct kv *kv, const char *what)
 	int node = task_current()->node;
 	int was = sim_enter(SIM_WORLD);
 
+	faults.has_closed_rot[node] = sim_has_rot(node);
 	if (sim_is_faulty(node)) {
 		if (!quorums_can_lose_now(node)) {
 			sim.has_damaged_quorum = true;
