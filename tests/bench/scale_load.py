@@ -78,12 +78,18 @@ def name(number: int) -> str:
     return f"{number * 2654435761 % (1 << 32):08x}"
 
 
+def list_all(count: int) -> None:
+    listed = len(os.listdir())
+    if listed != count:
+        sys.exit(f"the listing has {listed} names instead of {count}")
+
+
 def names() -> None:
     for before, size in steps():
         say(size, "create (µs)", p50_us(os.mknod, map(name, range(before, size))))
         drawn = [name(number) for number in random.sample(range(size), min(size, SAMPLES))]
         say(size, "stat, cold (µs)", p50_us(os.stat, drawn))
-        say(size, "listing, for a name (µs)", duration_us(os.listdir) / size)
+        say(size, "listing, for a name (µs)", duration_us(list_all, size) / size)
         say(size, "unlink (µs)", p50_us(os.unlink, drawn))
         for gone in drawn:
             os.mknod(gone)
