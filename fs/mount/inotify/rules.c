@@ -40,9 +40,10 @@ static bool is_deleted(struct inotify *inotify, uint64_t ino)
 	       attr.nlink == 0;
 }
 
-/* A directory that was removed on this node would keep the name that a rename gives
- * it, because no event follows. While the kernel may have any name for a deleted
- * directory, that has to move instead: mounts below it may still be in use. */
+/* Would this rename give a name back to a deleted directory? If the directory was
+ * removed on this node, no later event takes that name away again. This counts only
+ * if the kernel is known to have lost the old name. Otherwise a placeholder would
+ * make it drop that name, and detach the mounts below it. */
 static bool would_revive(struct inotify *inotify,
 			 const struct script_name *name)
 {
