@@ -126,8 +126,10 @@ cluster_end() {
 	trap - EXIT
 	trap '' INT TERM HUP
 	set +e
-	for ((i = 1; i <= NODES; i++)); do
+	for ((i = 1; i <= NODES; i++)); do # first, as the working directory may be in a mount
 		[ -z "${PID[i]:-}" ] || kill -CONT "${PID[i]}" 2>/dev/null
+	done
+	for ((i = 1; i <= NODES; i++)); do
 		node_is_mounted "$i" && umount -l "${MNT[i]}"
 	done
 	for ((i = 1; i <= NODES; i++)); do
