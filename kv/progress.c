@@ -77,6 +77,8 @@ void kv_progress_tick(struct kv *kv, const struct node_status *status,
 		      uint64_t now_ms)
 {
 	struct kv_progress *p = &kv->progress;
+	uint64_t reached_ms =
+		MAX(kv->session.renewed_ms, status->part_delivered);
 	uint64_t confirmed_ms;
 
 	follow_backlogs(kv, status->raft.last, now_ms);
@@ -84,9 +86,9 @@ void kv_progress_tick(struct kv *kv, const struct node_status *status,
 	p->behind_ms = is_overdue(kv, &p->entries, now_ms)
 			       ? now_ms
 			       : MAX(p->behind_ms, p->moved_ms);
-	confirmed_ms = MIN(p->moved_ms, kv->session.renewed_ms);
+	confirmed_ms = MIN(p->moved_ms, reached_ms);
 	if (confirmed_ms > p->confirmed_ms &&
-	    kv->session.renewed_ms >= kv->route.opened_ms + ROUTE_SETTLE_MS) {
+	    reached_ms >= kv->route.opened_ms + ROUTE_SETTLE_MS) {
 		p->confirmed_ms = confirmed_ms;
 		proposals_postpone(&kv->proposals, kv_progress_deadline(kv, 0));
 	}

@@ -382,6 +382,13 @@ static raft_ms part_moved(const struct node *n)
 	return moved;
 }
 
+static raft_ms part_delivered(struct node *n)
+{
+	const struct peer *p = peers_by_id(n, n->raft.leader);
+
+	return p != NULL && p->out != NULL ? p->out->slow_part_moved : 0;
+}
+
 void node_status_publish(struct node *n)
 {
 	struct node_status *s = &n->published.status;
@@ -417,6 +424,7 @@ void node_status_publish(struct node *n)
 	node_status_update_contact(n);
 	s->led = n->contact.led;
 	s->part_moved = part_moved(n);
+	s->part_delivered = part_delivered(n);
 	s->has_slow_link = slow_link_exists(n);
 	s->damage[0] = 0;
 	if (n->raft.repairing) {

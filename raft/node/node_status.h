@@ -94,6 +94,8 @@ struct node_status {
 	raft_ms led;
 	/* When a part of a large entry that this node waits for last crossed a slow link. */
 	raft_ms part_moved;
+	/* When the leader last confirmed a part that this node had sent over such a link. */
+	raft_ms part_delivered;
 	bool has_slow_link; /* peers/slow_link.h */
 	char damage[512];   /* why this node is being repaired; "": it is not */
 	uint64_t log_bytes;

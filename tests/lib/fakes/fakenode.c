@@ -170,6 +170,13 @@ void fakenode_part_moved(struct node *n)
 	pthread_mutex_unlock(&n->lock);
 }
 
+void fakenode_part_delivered(struct node *n)
+{
+	pthread_mutex_lock(&n->lock);
+	n->status.part_moved = n->status.part_delivered = clock_ms();
+	pthread_mutex_unlock(&n->lock);
+}
+
 void fakenode_led(struct node *n)
 {
 	pthread_mutex_lock(&n->lock);

@@ -44,6 +44,8 @@ void fakenode_role(struct node *n, raft_id leader);
 void fakenode_led(struct node *n);
 /* Simulate that a part of a large entry crosses a link now. */
 void fakenode_part_moved(struct node *n);
+/* Simulate that the leader confirms such a part of this node now. */
+void fakenode_part_delivered(struct node *n);
 /* Return the last requested membership change and its ticket.
  * fakenode_changed() answers such a request. */
 uint64_t fakenode_change(const struct node *n, struct member_change *change);

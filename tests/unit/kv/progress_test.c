@@ -19,6 +19,7 @@ enum {
 	APPLIES = 8, /* an entry of another node is applied */
 	LAGS = 16,   /* the answers show that the leader is far ahead */
 	TRAILS = 32, /* they show that it is one entry ahead */
+	SENDS = 64,  /* a part of this node's entry reaches the leader */
 };
 
 static void answer(struct kv_fixture *fixture, unsigned what)
@@ -44,6 +45,9 @@ static void pass(struct kv_fixture *fixture, uint64_t ms, unsigned what)
 		fakenode_led(fixture->node);
 		if (what & PARTS) {
 			fakenode_part_moved(fixture->node);
+		}
+		if (what & SENDS) {
+			fakenode_part_delivered(fixture->node);
 		}
 		if (what & APPLIES) {
 			fakenode_commit_entry(fixture->node,
@@ -98,6 +102,17 @@ static void parts_do_not_count_if_nothing_reaches_the_leader(void **state)
 	GIVEN_SENT(*state);
 	pass(*state, 3000, ANSWERS | PARTS);
 	pass(*state, 5000, PARTS);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
+static void an_upload_counts_while_keep_alives_wait_behind_it(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 1000, ANSWERS | SENDS);
+	pass(*state, 3000, SENDS);
+	pass(*state, 4800, PARTS);
+	assert_told(*state, "");
+	pass(*state, 200, PARTS);
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
@@ -284,6 +299,8 @@ int main(void)
 		KV_FIXTURE_TEST(the_work_of_a_busy_cluster_is_no_progress),
 		KV_FIXTURE_TEST(
 			parts_do_not_count_if_nothing_reaches_the_leader),
+		KV_FIXTURE_TEST(
+			an_upload_counts_while_keep_alives_wait_behind_it),
 		KV_FIXTURE_TEST(parts_that_never_make_an_entry_stop_counting),
 		KV_FIXTURE_TEST(a_proposal_that_keeps_losing_its_route_fails),
 		KV_FIXTURE_TEST(progress_does_not_delay_an_interruption),
