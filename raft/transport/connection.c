@@ -88,13 +88,13 @@ static void note_part(struct conn *c, raft_ms frame_begun, raft_ms now)
 static void on_echo(struct conn *c, struct bytes body)
 {
 	struct bulk_queue *q = &c->bulk_queue;
-	bool awaits_parts = q->arrived < q->parts_end;
+	uint64_t before = q->arrived;
 
 	if (!bulk_queue_echo(q, body, clock_ms())) {
 		conn_close(c, STATUS_MALFORMED, "an echo without a mark");
 		return;
 	}
-	if (awaits_parts && q->arrived <= q->parts_end) {
+	if (before < q->arrived && q->arrived <= q->parts_end) {
 		note_part(c, q->begun, clock_ms());
 	}
 	conn_flush(c);

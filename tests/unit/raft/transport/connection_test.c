@@ -160,6 +160,43 @@ static void only_a_frame_that_takes_long_has_slow_parts(void **state)
 	assert_int_not_equal(way.conn->slow_part_moved, 0);
 }
 
+static void echo_arrives(uint64_t bytes)
+{
+	uint64_t number = way.conn->in_number;
+	uint8_t body[8];
+	size_t start;
+
+	put_le64(body, bytes);
+	buffer_reset(&way.frame);
+	start = frame_begin(&way.frame);
+	buffer_append(&way.frame, body, sizeof body);
+	frame_seal(&way.frame, start, BULK_QUEUE_ECHO, number);
+	assert_int_equal(write(way.sender, way.frame.data, way.frame.size),
+			 way.frame.size);
+	while (way.conn->in_number == number) {
+		uv_run(&way.loop, UV_RUN_ONCE);
+	}
+}
+
+/* The first mark goes ahead of all data, and passes a path that drops large packets. */
+static void only_the_echo_of_data_confirms_a_part(void **state)
+{
+	size_t start;
+
+	(void)state;
+	scaled_clock_set_speed(0);
+	conn_enable_bulk_queue(way.conn, 100);
+	buffer_append_bytes(conn_frame(way.conn, &start),
+			    buffer_bytes(&way.frame));
+	conn_send_data(way.conn, start, KIND);
+	conn_flush(way.conn);
+	scaled_clock_advance(200);
+	echo_arrives(0);
+	assert_int_equal(way.conn->slow_part_moved, 0);
+	echo_arrives(way.conn->bulk_queue.marked);
+	assert_int_not_equal(way.conn->slow_part_moved, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -171,6 +208,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			only_a_frame_that_takes_long_has_slow_parts, setup,
 			teardown),
+		cmocka_unit_test_setup_teardown(
+			only_the_echo_of_data_confirms_a_part, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("node/conn", tests, NULL, NULL);
