@@ -77,8 +77,8 @@ void kv_progress_tick(struct kv *kv, const struct node_status *status,
 		      uint64_t now_ms)
 {
 	struct kv_progress *p = &kv->progress;
-	uint64_t reached_ms =
-		MAX(kv->session.renewed_ms, status->part_delivered);
+	uint64_t delivered_ms = MIN(status->part_delivered, status->led);
+	uint64_t reached_ms = MAX(kv->session.renewed_ms, delivered_ms);
 	uint64_t confirmed_ms;
 
 	follow_backlogs(kv, status->raft.last, now_ms);

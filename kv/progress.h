@@ -14,8 +14,8 @@
  *   PG3  What arrives from the leader does not show that anything gets to it. So for calls that
  *        need that, progress counts only up to the last keep-alive that was answered. It must
  *        have been sent well after the route opened, behind the proposals that were offered
- *        again. A path that drops large packets then stops it too. A part that the leader has
- *        confirmed counts like such a keep-alive, which can wait for seconds behind the parts.
+ *        again. A path that drops large packets then stops it too. A keep-alive can wait for
+ *        seconds behind parts, so a part that arrives while the leader is heard counts as one.
  *   PG4  A link that breaks again and again moves parts, but never a whole entry. So parts
  *        count for at most PROGRESS_ENTRY_MS in which nothing is applied. See also propose.h, P8.
  *

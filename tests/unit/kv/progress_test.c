@@ -20,6 +20,7 @@ enum {
 	LAGS = 16,   /* the answers show that the leader is far ahead */
 	TRAILS = 32, /* they show that it is one entry ahead */
 	SENDS = 64,  /* a part of this node's entry reaches the leader */
+	UNLED = 128, /* no leader with a majority is heard */
 };
 
 static void answer(struct kv_fixture *fixture, unsigned what)
@@ -42,7 +43,9 @@ static void answer(struct kv_fixture *fixture, unsigned what)
 static void pass(struct kv_fixture *fixture, uint64_t ms, unsigned what)
 {
 	for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += KV_TICK_MS) {
-		fakenode_led(fixture->node);
+		if (!(what & UNLED)) {
+			fakenode_led(fixture->node);
+		}
 		if (what & PARTS) {
 			fakenode_part_moved(fixture->node);
 		}
@@ -113,6 +116,14 @@ static void an_upload_counts_while_keep_alives_wait_behind_it(void **state)
 	pass(*state, 4800, PARTS);
 	assert_told(*state, "");
 	pass(*state, 200, PARTS);
+	assert_failed(*state, STATUS_UNKNOWN);
+}
+
+static void an_upload_to_a_leader_that_has_resigned_does_not_count(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 1000, ANSWERS | SENDS);
+	pass(*state, 5000, SENDS | UNLED);
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
@@ -301,6 +312,8 @@ int main(void)
 			parts_do_not_count_if_nothing_reaches_the_leader),
 		KV_FIXTURE_TEST(
 			an_upload_counts_while_keep_alives_wait_behind_it),
+		KV_FIXTURE_TEST(
+			an_upload_to_a_leader_that_has_resigned_does_not_count),
 		KV_FIXTURE_TEST(parts_that_never_make_an_entry_stop_counting),
 		KV_FIXTURE_TEST(a_proposal_that_keeps_losing_its_route_fails),
 		KV_FIXTURE_TEST(progress_does_not_delay_an_interruption),
