@@ -4,6 +4,7 @@
  * exercise snapshot transfers. In some runs it also forgets now and then, which
  * makes the nodes cut their logs at any point and delays snapshots. */
 #include <stdio.h>
+#include <string.h>
 
 #include "fs/tree/tree.h"
 #include "tests/sim/sim_internal.h"
@@ -12,6 +13,7 @@
  * link could then not carry the backlog within the time for the recovery. The
  * lower seeds have none, so that they keep their runs. */
 enum { WRITES_MAX = 2000, SEED_BOUNDED = 200000 };
+static const char PREFIX[] = "bulk"; /* of the files */
 
 static struct {
 	unsigned files;
@@ -31,6 +33,17 @@ static void on_written(void *context, int status, struct bytes result)
 	}
 }
 
+void bulk_committed(struct bytes operation)
+{
+	struct fs_op op;
+
+	if (fs_op_decode(operation, &op) == 0 && op.kind == FS_OP_SET &&
+	    op.name.size > strlen(PREFIX) &&
+	    memcmp(op.name.data, PREFIX, strlen(PREFIX)) == 0) {
+		bulk.written_ns = sim.now;
+	}
+}
+
 uint64_t bulk_written_ns(void)
 {
 	return bulk.written_ns;
@@ -46,7 +59,7 @@ static void write_one(void *context)
 	char name[16];
 
 	(void)context;
-	(void)snprintf(name, sizeof name, "bulk%u",
+	(void)snprintf(name, sizeof name, "%s%u", PREFIX,
 		       (unsigned)sim_below(&bulk.random, bulk.files));
 	while (data.size < size) {
 		uint64_t word = sim_draw(&bulk.random);

@@ -75,6 +75,7 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	if (at->index > sim.commits) {
 		sim.commits = at->index;
 		sim_count(SIM_COMMITS);
+		bulk_committed(operation);
 	}
 	if (rc == 0 && !sim_is_wrong(node) && life_oracle()->applied != NULL) {
 		life_oracle()->applied(node, at, operation,

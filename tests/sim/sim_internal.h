@@ -387,7 +387,9 @@ enum { JUMP_MAX_MS = 30000 }; /* of a wall clock, in either direction */
 
 void plan_draw(void);
 void bulk_begin(void);
-uint64_t bulk_written_ns(void); /* when its last write has succeeded */
+void bulk_committed(struct bytes operation); /* of any client */
+/* When its last write has succeeded, or taken effect although it was given up. */
+uint64_t bulk_written_ns(void);
 void churn_begin(void);
 void round_requests_begin(void);
 void recovery_begin(void);
