@@ -15,7 +15,8 @@
  *        need that, progress counts only up to the last keep-alive that was answered. It must
  *        have been sent well after the route opened, behind the proposals that were offered
  *        again. A path that drops large packets then stops it too. A keep-alive can wait for
- *        seconds behind parts, so a part that arrives while the leader is heard counts as one.
+ *        seconds behind an upload. So a part of that upload which the leader confirms counts
+ *        like an answered keep-alive, for as long as this node hears the leader.
  *   PG4  A link that breaks again and again moves parts, but never a whole entry. So parts
  *        count for at most PROGRESS_ENTRY_MS in which nothing is applied. See also propose.h, P8.
  *
