@@ -89,8 +89,8 @@ struct node_status {
 	 * "". */
 	char advertised_address[LIMIT_ADDRESS_BYTES + 1];
 	char waiting[256]; /* why it is not founded or has no quorum, as text */
-	/* When this node last heard a leader with a majority, or was one; 0:
-	 * never since the start. */
+	/* When this node last heard a leader, or led with a majority; 0: never since the start.
+	 * A leader that has lost its majority is heard until it resigns. */
 	raft_ms led;
 	/* When a part of a large entry that this node waits for last crossed a slow link. */
 	raft_ms part_moved;
