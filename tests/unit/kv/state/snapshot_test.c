@@ -17,6 +17,7 @@
 
 #include "base/directory.h"
 #include "kv/apply/command.h"
+#include "kv/state/snapshot.h"
 #include "kv/store/swappable_store.h"
 #include "tests/lib/fakes/test_machine.h"
 #include "tests/unit/kv/other_node_fixture.h"
@@ -94,6 +95,36 @@ static void rot_in_a_received_table_is_found(void **state)
 	assert_int_equal(kv_client.verify(fixture->kv, directory, count_bytes,
 					  &bytes),
 			 STATUS_CORRUPT);
+}
+
+/* The newest table has only one key, which nothing asks for. */
+static void a_state_with_unnoticed_rot_gives_no_snapshot(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct snap_info info = {.pos = {0}};
+	char directory[128], command[512];
+	struct store *store;
+	struct kv_batch *b;
+
+	GIVEN_FOLLOWER(fixture);
+	store = fixture->kv->store;
+	assert_int_equal(store->ops->flush(store), 0);
+	b = store->ops->begin(store, NULL, NULL);
+	kv_put(b, bytes_of_text("unread"), bytes_of_text("1"));
+	assert_int_equal(store->ops->commit(store, b), 0);
+	assert_int_equal(store->ops->flush(store), 0);
+	snprintf(command, sizeof command,
+		 "cd %s/state-1 && printf rotten 1<>$(ls *.sst | tail -n 1)",
+		 fixture->directory);
+	assert_int_equal(system(command), 0);
+	snprintf(directory, sizeof directory, "%s/snapshot-1",
+		 fixture->directory);
+
+	assert_int_equal(kv_snapshot_make(fixture->kv, directory, &info),
+			 STATUS_CORRUPT);
+
+	assert_false(kv_fixture_has(fixture, "snapshot-1"));
+	buffer_deinit(&info.members);
 }
 
 /* --- The state ------------------------------------------------------------ */
@@ -579,6 +610,10 @@ static void readers_live_through_many_installs(void **state)
 	other_deinit(&o);
 }
 
+#define TEST_OF_TABLES(name)                                                   \
+	cmocka_unit_test_setup_teardown(name, kv_fixture_setup_rocks,          \
+					kv_fixture_teardown)
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -593,7 +628,8 @@ int main(void)
 			watchers_are_told_that_anything_may_have_changed),
 		KV_FIXTURE_TEST(a_read_that_waits_for_it_is_answered),
 		KV_FIXTURE_TEST(an_initial_state_from_a_snapshot_counts),
-		KV_FIXTURE_TEST_ON_ROCKSDB(rot_in_a_received_table_is_found),
+		TEST_OF_TABLES(rot_in_a_received_table_is_found),
+		TEST_OF_TABLES(a_state_with_unnoticed_rot_gives_no_snapshot),
 		KV_FIXTURE_TEST(entries_before_its_end_are_dropped),
 		KV_FIXTURE_TEST(an_install_waits_for_disk_space),
 		KV_FIXTURE_TEST(an_install_stops_waiting_for_space_at_shutdown),
