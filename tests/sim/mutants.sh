@@ -83,17 +83,20 @@ catch_sim() { # FIRST-LAST: one of these seeds
 
 target_story() { printf '%s\n' raftfs raftfsctl; }
 short_story() { echo "$1 strict"; }
+# A story does not decide the timing, so its bug gets three plays to show.
 catch_story() { # NAME [strict]: the finding that the story names, or with strict any failure
-	local out code file=tests/posix/checker/stories/$1.txt
-	out=$(STORY=$(grep -v '^#' "$file" | paste -s -d ';') COUNT=1 \
-		RAFTFS=$PWD/build/raftfs RAFTFSCTL=$PWD/build/raftfsctl \
-		env -u SHRINK -u SLOW timeout "$limit" tests/posix/checker.sh 2>&1)
-	code=$?
-	evidence=$(grep -m 1 -E "^FAILED [0-9]+ times: ($(sed -n 's/^# finding: //p' "$file")) " \
-		<<<"$out")
-	[ -z "$evidence" ] || return 1
-	evidence="exit code $code: $(tail -n 1 <<<"$out")"
-	[ -z "${2:-}" ] || return "$code"
+	local out code file=tests/posix/checker/stories/$1.txt finding
+	finding=$(sed -n 's/^# finding: //p' "$file")
+	for _ in 1 2 3; do
+		out=$(STORY=$(grep -v '^#' "$file" | paste -s -d ';') COUNT=1 \
+			RAFTFS=$PWD/build/raftfs RAFTFSCTL=$PWD/build/raftfsctl \
+			env -u SHRINK -u SLOW timeout "$limit" tests/posix/checker.sh 2>&1)
+		code=$?
+		evidence=$(grep -m 1 -E "^FAILED [0-9]+ times: ($finding) " <<<"$out")
+		[ -z "$evidence" ] || return 1
+		evidence="exit code $code: $(tail -n 1 <<<"$out")"
+		[ -z "${2:-}" ] || return "$code"
+	done
 }
 
 # --- The trees ------------------------------------------------------------------
