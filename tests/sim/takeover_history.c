@@ -578,8 +578,13 @@ static void mark_wanted(struct process *p, struct file *f,
 						 ? FS_EXCLUSIVE
 						 : strength(&l->lock, i, false);
 
-		if (at->ends != history.ends[p->node] && conflicts(type, own)) {
-			p->change.was_wanted = true;
+		if (at->ends == history.ends[p->node]) {
+			continue;
+		}
+		p->change.was_wanted |= conflicts(type, own);
+		/* A downgrade can still be refused. */
+		if (conflicts(type, own) ||
+		    (at->asked == FS_SHARED && conflicts(type, at->before))) {
 			at->wanted = MAX(at->wanted, type);
 		}
 	}
