@@ -311,9 +311,9 @@ def the_size_is_right_after_a_truncation_elsewhere(here, there):
     """The reply to the injector, or to the other process, can make the kernel discard the one that
     lseek waits for."""
     poller = "import os, sys; f = open(sys.argv[1]); print(flush=True)\nwhile 1: os.stat(f.name)"
-    (there / "f").write_bytes(bytes(10 * ROUNDS))
-    with open(there / "f", "r+b", 0) as writer, open(here / "f", "rb", 0) as reader, running(
+    with open(there / "f", "wb", 0) as writer, open(here / "f", "rb", 0) as reader, running(
             sys.executable, "-c", poller, here / "f") as lines:
+        writer.write(bytes(10 * ROUNDS))
         next(lines)
         watch = Watch(here / "f")
         for size in reversed(range(10 * ROUNDS)):
