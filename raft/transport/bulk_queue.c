@@ -176,7 +176,6 @@ static void send_part(struct bulk_queue *q, struct bulk_queue_stream to,
 	frame_seal(to.out, start, is_whole ? f->kind : kind, (*to.number)++);
 	f->sent += size;
 	q->sent += size;
-	q->parts_end = q->sent;
 	q->waiting -= size;
 	if (is_last) {
 		drop_first(q);
@@ -187,6 +186,7 @@ void bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
 		     raft_ms now)
 {
 	size_t most = part_bytes(q, now);
+	uint64_t sent = q->sent;
 	uint64_t marked = q->marked;
 
 	if (q->marked == q->arrived) {
@@ -209,6 +209,9 @@ void bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
 	}
 	if (is_mark_due(q, now)) {
 		send_mark(q, to);
+	}
+	if (q->sent > sent) {
+		q->parts_marked = q->marked;
 	}
 	if (q->marked > marked && q->marked == q->sent) {
 		measure(q, now);

@@ -52,8 +52,8 @@ struct bulk_queue {
 	struct bulk_queue_frame *first, **last; /* waiting frames */
 	size_t waiting;			/* bytes of these still to be sent */
 	uint64_t sent, marked, arrived; /* total bytes of data */
-	uint64_t parts_end; /* `sent` after the last data that had to wait */
-	raft_ms heard;	    /* last echo, or last time that none was awaited */
+	uint64_t parts_marked; /* `marked` when waiting data was last sent */
+	raft_ms heard; /* last echo, or last time that none was awaited */
 	raft_ms begun; /* when the first part of the latest frame was sent */
 	uint64_t measured; /* `sent` at the mark that is being timed */
 	raft_ms tripped;   /* last measurement of the round trip alone */

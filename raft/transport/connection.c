@@ -83,8 +83,8 @@ static void note_part(struct conn *c, raft_ms frame_begun, raft_ms now)
 	}
 }
 
-/* The last part may have no mark of its own. One that follows later data does not tell when
- * that part arrived. */
+/* The last part may have no mark of its own. One that is sent later does not tell when that
+ * part arrived. */
 static void on_echo(struct conn *c, struct bytes body)
 {
 	struct bulk_queue *q = &c->bulk_queue;
@@ -94,7 +94,7 @@ static void on_echo(struct conn *c, struct bytes body)
 		conn_close(c, STATUS_MALFORMED, "an echo without a mark");
 		return;
 	}
-	if (before < q->arrived && q->arrived <= q->parts_end) {
+	if (before < q->arrived && q->arrived <= q->parts_marked) {
 		note_part(c, q->begun, clock_ms());
 	}
 	conn_flush(c);

@@ -178,23 +178,52 @@ static void echo_arrives(uint64_t bytes)
 	}
 }
 
+static void send_data(size_t size)
+{
+	size_t start;
+	struct buffer *out = conn_frame(way.conn, &start);
+
+	memset(buffer_reserve(out, size), 'x', size);
+	buffer_grow(out, size);
+	conn_send_data(way.conn, start, KIND);
+	conn_flush(way.conn);
+}
+
 /* The first mark goes ahead of all data, and passes a path that drops large packets. */
 static void only_the_echo_of_data_confirms_a_part(void **state)
 {
-	size_t start;
-
 	(void)state;
 	scaled_clock_set_speed(0);
 	conn_enable_bulk_queue(way.conn, 100);
-	buffer_append_bytes(conn_frame(way.conn, &start),
-			    buffer_bytes(&way.frame));
-	conn_send_data(way.conn, start, KIND);
-	conn_flush(way.conn);
+	send_data(BODY_BYTES);
 	scaled_clock_advance(200);
 	echo_arrives(0);
 	assert_int_equal(way.conn->slow_part_moved, 0);
 	echo_arrives(way.conn->bulk_queue.marked);
 	assert_int_not_equal(way.conn->slow_part_moved, 0);
+}
+
+/* The limit shrinks on an idle link, until a mark for the last part is due. */
+static void a_late_mark_confirms_no_part(void **state)
+{
+	const struct bulk_queue *q = &way.conn->bulk_queue;
+
+	(void)state;
+	scaled_clock_set_speed(0);
+	conn_enable_bulk_queue(way.conn, 100);
+	/* After three flights, the rest is smaller than a part. */
+	send_data(4 * FLIGHT_FIRST_BYTES + FLIGHT_FIRST_BYTES * 3 / 4);
+	echo_arrives(0);
+	while (q->arrived < q->marked) {
+		echo_arrives(q->marked);
+	}
+	assert_true(q->first == NULL && q->marked < q->sent);
+
+	scaled_clock_advance(5 * FLIGHT_KEPT_MS);
+	conn_flush(way.conn);
+	assert_int_equal(q->marked, q->sent);
+	echo_arrives(q->marked);
+	assert_int_equal(way.conn->slow_part_moved, 0);
 }
 
 int main(void)
@@ -210,6 +239,8 @@ int main(void)
 			teardown),
 		cmocka_unit_test_setup_teardown(
 			only_the_echo_of_data_confirms_a_part, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_late_mark_confirms_no_part,
+						setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("node/conn", tests, NULL, NULL);
