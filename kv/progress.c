@@ -60,14 +60,16 @@ static void follow_parts(struct kv *kv, const struct node_status *status)
 {
 	struct kv_progress *p = &kv->progress;
 	uint64_t part_ms = MAX(status->part_moved, p->reported_ms);
+	uint64_t pause_ms = (uint64_t)kv->barriers.timeout_ms + KV_TICK_MS;
 
 	if (part_ms <= MAX(p->moved_ms, p->applied_ms) ||
 	    p->entries.done < status->raft.commit) {
 		return;
 	}
-	if (p->parts_since_ms == 0) {
+	if (p->parts_since_ms == 0 || part_ms > p->part_ms + pause_ms) {
 		p->parts_since_ms = part_ms;
 	}
+	p->part_ms = part_ms;
 	if (part_ms < p->parts_since_ms + PROGRESS_ENTRY_MS) {
 		p->moved_ms = part_ms;
 	}

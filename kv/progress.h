@@ -18,7 +18,8 @@
  *        seconds behind an upload. So a part of that upload which the leader confirms counts
  *        like an answered keep-alive, for as long as this node hears the leader.
  *   PG4  A link that breaks again and again moves parts, but never a whole entry. So parts
- *        count for at most PROGRESS_ENTRY_MS in which nothing is applied. See also propose.h, P8.
+ *        count for at most PROGRESS_ENTRY_MS in which nothing is applied. That time begins
+ *        anew after a pause that no waiting call outlasts. See also propose.h, P8.
  *
  * The transfer of a snapshot is no progress: it can take hours, and its receiver is out of
  * service. Nothing here decides what is committed or read. The lock of kv is held. */
@@ -46,6 +47,7 @@ struct kv_progress {
 	uint64_t applied_ms;	 /* when an entry was last applied */
 	uint64_t reported_ms;	 /* PG2 */
 	uint64_t parts_since_ms; /* PG4; 0: none have moved since applied_ms */
+	uint64_t part_ms;	 /* when the last of them moved */
 	uint64_t moved_ms;	 /* PG1 */
 	uint64_t confirmed_ms;	 /* PG3 */
 	uint64_t

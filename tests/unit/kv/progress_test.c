@@ -138,6 +138,22 @@ static void parts_that_never_make_an_entry_stop_counting(void **state)
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
+/* An entry can be applied in the tick that first sees its last part. */
+static void the_parts_of_an_earlier_write_use_up_no_time(void **state)
+{
+	static struct waiter a;
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_FOLLOWER(fixture);
+	pass(fixture, 100, ANSWERS | APPLIES);
+	pass(fixture, 100, ANSWERS | PARTS);
+	pass(fixture, PROGRESS_ENTRY_MS, ANSWERS);
+	kv_fixture_propose(fixture, &a, "a");
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	pass(fixture, 20000, ANSWERS | PARTS);
+	assert_told(fixture, "");
+}
+
 static void a_proposal_that_keeps_losing_its_route_fails(void **state)
 {
 	struct kv_fixture *fixture = *state;
@@ -315,6 +331,7 @@ int main(void)
 		KV_FIXTURE_TEST(
 			an_upload_to_a_leader_that_has_resigned_does_not_count),
 		KV_FIXTURE_TEST(parts_that_never_make_an_entry_stop_counting),
+		KV_FIXTURE_TEST(the_parts_of_an_earlier_write_use_up_no_time),
 		KV_FIXTURE_TEST(a_proposal_that_keeps_losing_its_route_fails),
 		KV_FIXTURE_TEST(progress_does_not_delay_an_interruption),
 		KV_FIXTURE_TEST(a_proposal_waits_for_those_before_it),
