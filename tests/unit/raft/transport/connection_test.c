@@ -207,19 +207,20 @@ static void only_the_echo_of_data_confirms_a_part(void **state)
 static void a_late_mark_confirms_no_part(void **state)
 {
 	const struct bulk_queue *q = &way.conn->bulk_queue;
+	const size_t flight_bytes = FLIGHT_FIRST_BYTES;
 
 	(void)state;
 	scaled_clock_set_speed(0);
 	conn_enable_bulk_queue(way.conn, 100);
 	/* After three flights, the rest is smaller than a part. */
-	send_data(4 * FLIGHT_FIRST_BYTES + FLIGHT_FIRST_BYTES * 3 / 4);
+	send_data(4 * flight_bytes + flight_bytes * 3 / 4);
 	echo_arrives(0);
 	while (q->arrived < q->marked) {
 		echo_arrives(q->marked);
 	}
 	assert_true(q->first == NULL && q->marked < q->sent);
 
-	scaled_clock_advance(5 * FLIGHT_KEPT_MS);
+	scaled_clock_advance(5 * (uint64_t)FLIGHT_KEPT_MS);
 	conn_flush(way.conn);
 	assert_int_equal(q->marked, q->sent);
 	echo_arrives(q->marked);
