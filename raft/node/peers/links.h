@@ -131,7 +131,8 @@ struct links {
 	size_t accepted_count;
 	struct unauthenticated unauthenticated;
 	bool outdated; /* the links must follow a new configuration */
-	bool seeded;   /* it is known who answers at --join */
+	bool has_config; /* the core knew its members at the last peers_follow() */
+	bool seeded;	 /* it is known who answers at --join */
 	raft_ms denied_logged_at; /* when a refused caller was last logged */
 	uint64_t bad_frames;	  /* counted by refuse_bad_frame() */
 	raft_ms bad_frames_logged_at;

@@ -275,8 +275,8 @@ static void follow_one(struct node *n, const struct wire_member *member)
 		p->member.address[0] = 0;
 		is_new = true;
 	}
-	if (p->is_nonmember || p->member.id == 0) {
-		p->told = 0; /* the core has not been told of this link */
+	if (p->is_nonmember || p->member.id == 0 || !n->links.has_config) {
+		p->told = 0; /* the core keeps the greetings of members only */
 	}
 	p->is_nonmember = false;
 	p->idle = 0;
@@ -341,6 +341,7 @@ void peers_follow(struct node *n)
 			follow_one(n, member);
 		}
 	}
+	n->links.has_config = configs_now(&n->configs) != NULL;
 	for (size_t i = n->links.peer_count; i > 0; i--) {
 		if (n->links.peers[i - 1]->member.id == 0 &&
 		    !n->links.peers[i - 1]->seed) {

@@ -211,6 +211,35 @@ static void a_disk_stays_old_while_its_node_waits(void **state)
 	assert_true(clock_ms() - started_ms >= 60000);
 }
 
+static bool is_whole(const struct node_status *status, uint64_t unused)
+{
+	(void)unused;
+	return status->raft.leader != 0 && !status->raft.repairing &&
+	       !status->raft.awaits_voters;
+}
+
+/* They connect while it has no log, and so knows no members. */
+static void a_repaired_node_has_met_the_connected_voters(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *old = other_than(fixture, GIVEN_CLUSTER(fixture));
+	char *command = mem_printf("rm -r %s/log", old->directory);
+	uint64_t started_ms;
+
+	fixture_propose(old, 0, 1, 8);
+	assert_all_have(fixture, 1);
+	fixture_stop(old);
+	(void)stamp_of(old, LONG_AGO_S);
+	assert_int_equal(system(command), 0);
+	mem_free(command);
+
+	started_ms = clock_ms();
+	fixture_start(old);
+
+	assert_true(fixture_await_status(old, is_whole, 0));
+	assert_true(clock_ms() - started_ms < 60000);
+}
+
 static bool names_the_wait(const struct node_status *status, uint64_t unused)
 {
 	(void)unused;
@@ -264,6 +293,8 @@ int main(void)
 		cmocka_unit_test(only_a_late_refusal_ends_a_copy),
 		cmocka_unit_test(a_suspect_sends_no_leader_into_a_repair),
 		FIXTURE_TEST(GIVEN_FIVE, a_disk_stays_old_while_its_node_waits),
+		FIXTURE_TEST(GIVEN_THREE,
+			     a_repaired_node_has_met_the_connected_voters),
 		FIXTURE_TEST(GIVEN_FIVE, a_node_says_that_it_waits_for_voters),
 		FIXTURE_TEST(GIVEN_FIVE, a_disk_does_not_grow_old_in_an_outage),
 	};
