@@ -65,7 +65,8 @@ void successor_tick(struct kv *kv, const struct node_status *s, uint64_t now_ms)
 			 is_marked(s, kv->leader);
 
 	own->can_lead = is_wanted && !s->raft.repairing &&
-			!would_resign(kv, s) && reaches_majority(s, now_ms);
+			!s->raft.awaits_voters && !would_resign(kv, s) &&
+			reaches_majority(s, now_ms);
 	if (own->can_lead != could_lead) {
 		kv->session.is_alive_urgent = true;
 	}

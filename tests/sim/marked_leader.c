@@ -129,6 +129,21 @@ static bool has_majority(int node, bool (*counts)(int node, int other))
 	return 2 * count > m->voter_count;
 }
 
+/* A node whose disk may be old stands only when it has met all voters. */
+static bool awaits_missing_voter(int node)
+{
+	const struct raft_members *m = raft_members(sim_core(node));
+	bool is_missing = false;
+
+	for (uint32_t i = 0; i < m->voter_count; i++) {
+		int other = node_of(m->voters[i]);
+
+		is_missing |=
+			other != node && (other < 0 || !is_linked(node, other));
+	}
+	return is_missing && status_of(node).awaits_voters;
+}
+
 /* --- ML1, ML3 ------------------------------------------------------------- */
 
 static bool could_take_over(int leader, int voter)
@@ -140,7 +155,8 @@ static bool could_take_over(int leader, int voter)
 	       is_voter(leader, leader, true) &&
 	       is_voter(leader, voter, false) && is_sound(leader) &&
 	       is_sound(voter) && sim_kv(voter)->proposals.usable &&
-	       has_majority(voter, is_sound_link);
+	       has_majority(voter, is_sound_link) &&
+	       !awaits_missing_voter(voter);
 }
 
 /* The commit index alone does not tell, because all followers may lag far behind

@@ -277,6 +277,13 @@ void fakenode_heard(struct node *n, uint32_t voters)
 	pthread_mutex_unlock(&n->lock);
 }
 
+void fakenode_awaits_voters(struct node *n, bool awaits)
+{
+	pthread_mutex_lock(&n->lock);
+	n->status.raft.awaits_voters = awaits;
+	pthread_mutex_unlock(&n->lock);
+}
+
 size_t fakenode_take(struct node *n)
 {
 	size_t unused = IN_FLIGHT - n->in_flight_count;

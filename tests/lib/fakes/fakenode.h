@@ -63,6 +63,9 @@ void fakenode_diverge(struct node *n);
 /* Report that the node had acknowledged the entries up to `lost`, and lacks them. */
 void fakenode_went_back(struct node *n, raft_index lost);
 
+/* Set whether the node waits for missing voters, because its disk may be old. */
+void fakenode_awaits_voters(struct node *n, bool awaits);
+
 /* Set whether the data disk is nearly full. The next tick reports it. */
 void fakenode_low(struct node *n, bool low);
 /* Set whether such a disk has half of its reserve left. At first it has not. */

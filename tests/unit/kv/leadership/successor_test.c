@@ -200,6 +200,19 @@ static void a_voter_without_a_majority_does_not_offer_itself(void **state)
 	assert_false(says_it_can_lead(fixture));
 }
 
+/* It would ignore the leader's request to stand (raft/acked_index.c). */
+static void a_voter_that_waits_for_others_does_not_offer_itself(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_FOLLOWER(fixture);
+	GIVEN_VOTERS(fixture, 3, FAKENODE_OTHER);
+	fakenode_awaits_voters(fixture->node, true);
+	assert_false(says_it_can_lead(fixture));
+	fakenode_awaits_voters(fixture->node, false);
+	assert_true(says_it_can_lead(fixture));
+}
+
 /* --- Other reasons to hand over ------------------------------------------- */
 
 static void a_full_leader_tries_an_unmarked_voter_first(void **state)
@@ -251,6 +264,8 @@ int main(void)
 			a_voter_that_would_resign_does_not_offer_itself),
 		KV_FIXTURE_TEST(
 			a_voter_without_a_majority_does_not_offer_itself),
+		KV_FIXTURE_TEST(
+			a_voter_that_waits_for_others_does_not_offer_itself),
 		KV_FIXTURE_TEST(a_full_leader_tries_an_unmarked_voter_first),
 		KV_FIXTURE_TEST(a_wrong_leader_tries_an_unmarked_voter_first),
 	};
