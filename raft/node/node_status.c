@@ -425,7 +425,7 @@ void node_status_publish(struct node *n)
 	s->led = n->contact.led;
 	s->part_moved = part_moved(n);
 	s->part_delivered = part_delivered(n);
-	s->has_slow_link = slow_link_exists(n);
+	s->has_slow_link = slow_link_may_exist(n);
 	s->damage[0] = 0;
 	if (n->raft.repairing) {
 		pthread_mutex_lock(&n->repair.mutex);

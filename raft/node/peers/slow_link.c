@@ -17,10 +17,18 @@ bool slow_link_leads_to(const struct node *n, const struct peer *p)
 	return moved != 0 && n->now < moved + REMEMBERED_MS;
 }
 
-bool slow_link_exists(const struct node *n)
+/* The first large frame can overflow the sender's modem before it has taken long. A fast link
+ * is rarely in the middle of a frame, because its limit soon lets frames pass as a whole. */
+static bool may_be_slow(const struct node *n, const struct peer *p)
+{
+	return slow_link_leads_to(n, p) ||
+	       (peer_link(p) != 0 && p->in->whole.size > 0);
+}
+
+bool slow_link_may_exist(const struct node *n)
 {
 	for (size_t i = 0; i < n->links.peer_count; i++) {
-		if (slow_link_leads_to(n, n->links.peers[i])) {
+		if (may_be_slow(n, n->links.peers[i])) {
 			return true;
 		}
 	}
@@ -47,8 +55,7 @@ void slow_link_iterate(struct node *n)
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		const struct peer *p = n->links.peers[i];
 
-		if (slow_link_leads_to(n, p) &&
-		    is_briefly_silent(n, p->member.id)) {
+		if (may_be_slow(n, p) && is_briefly_silent(n, p->member.id)) {
 			struct raft_event ev = {.kind = RAFT_EV_DATA_ARRIVED,
 						.data_arrived = {p->member.id,
 								 n->now}};

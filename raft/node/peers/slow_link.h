@@ -5,9 +5,10 @@
  * begin to send at once, the modem's buffer overflows. If the other direction fills, TCP slows
  * down with much data queued. Either can hold heartbeats up for longer than an election timeout.
  *
- * So a link counts as slow for a minute after a large frame has taken long on it. The leader's
- * resignation and the follower's election then come up to two election timeouts later. That
- * extends no lease, and ends when a connection closes. Event loop only. */
+ * So a link counts as slow for a minute after a large frame has taken long on it, and may be slow
+ * while only some parts of a frame have arrived. In both cases, the leader's resignation and the
+ * follower's election come up to two election timeouts later. That extends no lease, and ends
+ * when a connection closes. Event loop only. */
 #ifndef RAFT_NODE_PEERS_SLOW_LINK_H
 #define RAFT_NODE_PEERS_SLOW_LINK_H
 
@@ -17,7 +18,7 @@ struct node;
 struct peer;
 
 bool slow_link_leads_to(const struct node *n, const struct peer *p);
-bool slow_link_exists(const struct node *n);
+bool slow_link_may_exist(const struct node *n);
 /* Call this several times in each election timeout. It may step the core. */
 void slow_link_iterate(struct node *n);
 

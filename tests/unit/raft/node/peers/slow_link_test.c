@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: a node waits longer for a peer only if its line is slow, or may be. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "raft/node/node_internal.h"
+#include "raft/node/peers/slow_link.h"
+
+static struct conn in, out;
+static struct peer peer;
+static struct node node;
+
+static int setup(void **state)
+{
+	(void)state;
+	in = out = (struct conn){0};
+	peer = (struct peer){
+		.state = PEER_UP, .links = 1, .in = &in, .out = &out};
+	node.now = 1000;
+	node.links.peers[0] = &peer;
+	node.links.peer_count = 1;
+	return 0;
+}
+
+static void a_slow_frame_is_remembered_for_a_minute(void **state)
+{
+	(void)state;
+	assert_false(slow_link_may_exist(&node));
+	in.slow_part_moved = node.now;
+	node.now += 59999;
+	assert_true(slow_link_leads_to(&node, &peer));
+	assert_true(slow_link_may_exist(&node));
+	node.now++;
+	assert_false(slow_link_may_exist(&node));
+}
+
+static void a_link_may_be_slow_until_a_frame_is_complete(void **state)
+{
+	(void)state;
+	in.whole.size = FLIGHT_FIRST_BYTES;
+	assert_true(slow_link_may_exist(&node));
+	assert_false(slow_link_leads_to(&node, &peer));
+	in.whole.size = 0;
+	assert_false(slow_link_may_exist(&node));
+}
+
+/* So the failover after a kill takes no longer. */
+static void a_closed_connection_ends_the_doubt(void **state)
+{
+	(void)state;
+	in.whole.size = FLIGHT_FIRST_BYTES;
+	in.slow_part_moved = node.now;
+	peer.in = NULL;
+	assert_false(slow_link_may_exist(&node));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(a_slow_frame_is_remembered_for_a_minute,
+				       setup),
+		cmocka_unit_test_setup(
+			a_link_may_be_slow_until_a_frame_is_complete, setup),
+		cmocka_unit_test_setup(a_closed_connection_ends_the_doubt,
+				       setup),
+	};
+
+	return cmocka_run_group_tests_name("node/slow_link", tests, NULL, NULL);
+}
