@@ -33,7 +33,7 @@
  * quorum was heard in that time, the node counts as cut off. Fresh barriers
  * then fall back at once, and strict ones fail at once. This ends when a leader
  * is heard or a ticket is answered; a node that is cut off keeps asking for
- * one. Behind a slow link, the leader may be silent for a quarter of the timeout longer.
+ * one. If a link may be slow, the leader may be silent for a quarter of the timeout longer.
  *
  * An unanswered ticket may have been lost, so after a while another one is
  * issued beside it. Time in which the process did not run does not count as

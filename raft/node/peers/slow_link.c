@@ -17,8 +17,8 @@ bool slow_link_leads_to(const struct node *n, const struct peer *p)
 	return moved != 0 && n->now < moved + REMEMBERED_MS;
 }
 
-/* The first large frame can overflow the sender's modem before it has taken long. A fast link
- * is rarely in the middle of a frame, because its limit soon lets frames pass as a whole. */
+/* The first large frame can overflow the sender's modem before it has taken long. On a fast
+ * link, a frame is incomplete for a few round trips only. */
 static bool may_be_slow(const struct node *n, const struct peer *p)
 {
 	return slow_link_leads_to(n, p) ||
