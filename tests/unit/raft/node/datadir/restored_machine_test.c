@@ -211,7 +211,7 @@ static void a_disk_stays_old_while_its_node_waits(void **state)
 	assert_true(clock_ms() - started_ms >= 60000);
 }
 
-static bool is_whole(const struct node_status *status, uint64_t unused)
+static bool may_stand(const struct node_status *status, uint64_t unused)
 {
 	(void)unused;
 	return status->raft.leader != 0 && !status->raft.repairing &&
@@ -236,7 +236,7 @@ static void a_repaired_node_has_met_the_connected_voters(void **state)
 	started_ms = clock_ms();
 	fixture_start(old);
 
-	assert_true(fixture_await_status(old, is_whole, 0));
+	assert_true(fixture_await_status(old, may_stand, 0));
 	assert_true(clock_ms() - started_ms < 60000);
 }
 
