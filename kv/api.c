@@ -210,6 +210,7 @@ static uint64_t begin_barrier(struct kv *kv, enum kv_reads reads,
 		return 0;
 	}
 	pthread_mutex_lock(&kv->lock);
+	barriers_heard(&kv->barriers, node_led(kv->node));
 	if (kv->closing) {
 		status = STATUS_ENDED;
 	} else if (leased && is_served_by_lease(kv, index)) {

@@ -136,7 +136,8 @@ void barriers_know_keys(struct barriers *b, uint64_t through,
  * state instead of failing. */
 uint64_t barriers_leader_wait_ms(const struct barriers *b);
 /* Report when this node last heard a leader with a quorum, or was one; 0:
- * never. Call it before each barriers_expire(). */
+ * never. For B5, call it before each barriers_expire(), and before `cut_off`
+ * decides about a read. */
 void barriers_heard(struct barriers *b, uint64_t heard_ms);
 void barriers_expire(struct barriers *b, uint64_t now_ms,
 		     struct barrier_list *answers);

@@ -12,7 +12,8 @@
  * While `lock` is held, nothing is called that could take another lock or wait:
  * no callback, no node_*() function, not the store and not the machine. What
  * has to be done is decided under the lock and carried out after it. The
- * exceptions are trace points (base/metrics/trace.h, TP2) and node_space_low().
+ * exceptions are trace points (base/metrics/trace.h, TP2), node_space_low(),
+ * node_has_diverged() and node_led(), which take no lock.
  *
  * Here and in the headers of the parts, fields marked (lock) are used only
  * while that is held, and those marked (apply) or (maintenance) only by the

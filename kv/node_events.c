@@ -367,7 +367,7 @@ static void expire_barriers(struct kv *kv, const struct node_status *status,
 	if (has_paused(kv, now)) {
 		barriers_renew(&kv->barriers, now);
 	}
-	barriers_heard(&kv->barriers, status->led);
+	barriers_heard(&kv->barriers, node_led(kv->node));
 	kv->barriers.lacks_space = node_space_low(kv->node);
 	kv->barriers.has_slow_link = status->has_slow_link;
 	barriers_expire(&kv->barriers, now, answers);

@@ -388,11 +388,11 @@ int driver_step(struct node *n, struct raft_event *ev)
 	rc = raft_step(n->core, ev, &n->out);
 	raft_check(n->core);
 	raft_status(n->core, &n->raft);
+	node_status_update_contact(n);
 	driver_fit_size_ring(n, (size_t)(n->raft.last + 1 - n->raft.first));
 	restored_look(n, lead);
 	diverged_look(n);
 	node_status_publish_leases(n); /* node_internal.h, N2 */
-	node_status_update_contact(n);
 	if (n->options.logs_steps) {
 		step_log_write(ev, rc, &n->out);
 	}

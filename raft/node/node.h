@@ -337,6 +337,9 @@ void node_read_index(struct node *node, uint64_t ticket, bool lease);
  * is linearizable once that entry is applied. Otherwise *index is not changed.
  * This needs no message and no lock. */
 bool node_leader_lease(const struct node *node, raft_index *index);
+/* (any) Return `led` of the status (node_status.h). Unlike that copy, it includes the steps of
+ * the current iteration. */
+raft_ms node_led(const struct node *node);
 /* (any) Begin or cease to ask for a read lease. The client may want one only
  * when it has applied LEVEL_READ_LEASES. */
 void node_want_read_lease(struct node *node, bool wanted);

@@ -120,7 +120,7 @@ struct node_ending {
 
 /* When this node was last in contact with a leader (node_status.c). */
 struct node_contact {
-	raft_ms led;	     /* when a leader with a majority was last heard */
+	_Atomic raft_ms led; /* for node_led() */
 	raft_ms reached;     /* when this node could last send to its leader */
 	raft_ms grace_given; /* when slow_link.h last gave a peer more time */
 	/* Since when no leader with a majority is known; 0: there is one. */

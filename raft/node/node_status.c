@@ -336,7 +336,14 @@ void node_status_update_contact(struct node *n)
 	    2 * raft->voters_heard > raft->voters) {
 		led = n->now;
 	}
-	n->contact.led = led > n->contact.led ? led : n->contact.led;
+	if (led > node_led(n)) {
+		atomic_store(&n->contact.led, led);
+	}
+}
+
+raft_ms node_led(const struct node *n)
+{
+	return atomic_load(&n->contact.led);
 }
 
 /* Return when the leader was last heard and could be reached as well. */
@@ -422,7 +429,7 @@ void node_status_publish(struct node *n)
 	name_copy(s->advertised_address, sizeof s->advertised_address,
 		  n->listener.advertised_address);
 	node_status_update_contact(n);
-	s->led = n->contact.led;
+	s->led = node_led(n);
 	s->part_moved = part_moved(n);
 	s->part_delivered = part_delivered(n);
 	s->has_slow_link = slow_link_may_exist(n);

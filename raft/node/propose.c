@@ -80,7 +80,7 @@ static raft_id leader_of_route(struct node *n)
 	    peer_link(p) == 0) {
 		return n->raft.leader;
 	}
-	moved = MIN(MAX(p->in->part_moved, p->out->part_moved), n->contact.led);
+	moved = MIN(MAX(p->in->part_moved, p->out->part_moved), node_led(n));
 	return moved != 0 && n->now < moved + 4 * (raft_ms)n->options.core
 							       .election_ms
 		       ? n->route.leader

@@ -155,7 +155,7 @@ static void on_ready(void *context, int status, bool fell_back)
 	if (status == 0) {
 		leader_contact_served(c->node);
 	}
-	if (fell_back) {
+	if (fell_back && !c->may_fall_back_at_once) {
 		leader_contact_fell_back(c->node);
 	} else if (c->reads == KV_READS_FRESH &&
 		   (status == STATUS_NO_QUORUM || status == STATUS_NO_SPACE)) {
@@ -176,8 +176,11 @@ static void barrier(struct client *c, enum kv_reads reads, bool has_keys)
 	c->reads = reads;
 	c->began_ms = sim_clock_ms(c->node);
 	c->unproven = leader_contact_is_unproven(c->node);
+	/* A leader may be heard between the call's decision and its answer. */
+	c->may_fall_back_at_once = leader_contact_is_lost(c->node);
 	id = has_keys ? kv_barrier_for_keys(kv, reads, on_ready, c)
 		      : kv_barrier(kv, reads, on_ready, c);
+	c->may_fall_back_at_once = false;
 	client_leave(c);
 	if (id != 0 && sim_chance(&c->random, c->habits->signal)) {
 		sim_wait(&c->wait, sim_below(&c->random, 500 * SIM_MS));

@@ -6,27 +6,19 @@
 #include "tests/sim/raft_invariants.h"
 #include "tests/sim/sim_internal.h"
 
-enum {
-	SLACK_MS = 100, /* the interval at which kv checks */
-	GRACE_MS = 500, /* for kv to notice that contact is back */
-};
+enum { SLACK_MS = 100 }; /* the interval at which kv checks */
 
-/* The times are on the node's clock. */
-struct contact {
-	uint64_t heard_ms;    /* the last contact; 0: none in this life */
-	uint64_t regained_ms; /* when the last silence ended */
-};
-
-static struct contact contacts[SIM_NODES_MAX];
+/* The last contact, on the node's clock; 0: none in this life. */
+static uint64_t heard_ms[SIM_NODES_MAX];
 
 void leader_contact_begin(void)
 {
-	memset(contacts, 0, sizeof contacts);
+	memset(heard_ms, 0, sizeof heard_ms);
 }
 
 void leader_contact_died(int node)
 {
-	contacts[node] = (struct contact){0};
+	heard_ms[node] = 0;
 }
 
 static uint64_t silence_ms(void)
@@ -39,7 +31,6 @@ static uint64_t silence_ms(void)
 void leader_contact_stepped(int node)
 {
 	const struct raft_status *s = invariants_status(node);
-	struct contact *c = &contacts[node];
 	uint64_t heard = 0;
 
 	if (s->role == RAFT_LEADER && 2 * s->voters_heard > s->voters) {
@@ -47,11 +38,8 @@ void leader_contact_stepped(int node)
 	} else if (s->role == RAFT_FOLLOWER && s->leader != 0) {
 		heard = s->leader_heard;
 	}
-	if (heard > c->heard_ms) {
-		if (heard - c->heard_ms >= silence_ms()) {
-			c->regained_ms = heard;
-		}
-		c->heard_ms = heard;
+	if (heard > heard_ms[node]) {
+		heard_ms[node] = heard;
 	}
 }
 
@@ -98,17 +86,22 @@ bool leader_contact_is_unproven(int node)
 	return status.applied < h->shown_applied;
 }
 
+static uint64_t unheard_ms(int node)
+{
+	return sim_clock_ms(node) - heard_ms[node];
+}
+
+bool leader_contact_is_lost(int node)
+{
+	return heard_ms[node] == 0 || unheard_ms(node) >= silence_ms();
+}
+
 void leader_contact_fell_back(int node)
 {
-	const struct contact *c = &contacts[node];
-	uint64_t now = sim_clock_ms(node);
-
-	if (now - c->heard_ms < silence_ms() &&
-	    now - c->regained_ms > GRACE_MS) {
+	if (!leader_contact_is_lost(node)) {
 		sim_fail("H6 %s: a read falls back, although a leader with a "
-			 "quorum was heard %lu ms ago, and for %lu ms before",
-			 sim_name(node), (unsigned long)(now - c->heard_ms),
-			 (unsigned long)(c->heard_ms - c->regained_ms));
+			 "quorum was heard %lu ms ago",
+			 sim_name(node), (unsigned long)unheard_ms(node));
 	}
 }
 

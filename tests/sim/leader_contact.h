@@ -27,6 +27,8 @@ void leader_contact_changed(int node); /* one of its proposals was applied */
  * the node has reapplied everything that an earlier life may have shown. */
 bool leader_contact_is_unproven(int node);
 
+/* Does H6 let a read fall back now? */
+bool leader_contact_is_lost(int node);
 /* Check H6 for a fresh read that is answered now. unproven is what
  * leader_contact_is_unproven() returned when the read began. */
 void leader_contact_fell_back(int node);

@@ -657,6 +657,18 @@ raft_ms node_read_lease(const struct node *node)
 	return 0;
 }
 
+raft_ms node_led(const struct node *node)
+{
+	/* Cast away const: the fake node is mutable. */
+	struct node *n = CONTAINER_OF(&node->lock, struct node, lock);
+	raft_ms led;
+
+	pthread_mutex_lock(&n->lock);
+	led = n->status.led;
+	pthread_mutex_unlock(&n->lock);
+	return led;
+}
+
 bool node_leader_lease(const struct node *node, raft_index *index)
 {
 	/* Cast away const: the fake node is mutable. */

@@ -200,6 +200,33 @@ static void reads_wait_again_once_a_leader_is_heard(void **state)
 	assert_told(fixture, "b=fresh ");
 }
 
+/* Its role does not change, and no tick comes before the read. */
+static void reads_wait_again_once_the_same_leader_is_heard(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct waiter a;
+	struct waiter b;
+	bool lease;
+	uint64_t ticket;
+
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_barrier(fixture, &a, "a", KV_READS_FRESH);
+	fakenode_sleep(fixture->node, LIMIT_BARRIER_MS);
+	assert_told(fixture, "a=fell back ");
+	fakenode_answer(fixture->node, fakenode_ticket(fixture->node, &lease),
+			0, STATUS_NOT_LEADER);
+
+	fakenode_led(fixture->node);
+	kv_fixture_barrier(fixture, &b, "b", KV_READS_FRESH);
+	assert_told(fixture, "");
+	fakenode_sleep(fixture->node, LIMIT_BARRIER_MS / 2);
+	while ((ticket = fakenode_ticket(fixture->node, &lease)) != 0) {
+		fakenode_answer(fixture->node, ticket, fixture->log.commit, 0);
+	}
+
+	assert_told(fixture, "b=fresh ");
+}
+
 /* Reads must not return long replaced data while the status shows a quorum. */
 static void a_node_that_catches_up_serves_no_stale_read(void **state)
 {
@@ -667,6 +694,7 @@ int main(void)
 			with_a_short_timeout_a_short_pause_counts_as_one),
 		KV_FIXTURE_TEST(a_barrier_and_a_proposal_share_one_timeout),
 		KV_FIXTURE_TEST(reads_wait_again_once_a_leader_is_heard),
+		KV_FIXTURE_TEST(reads_wait_again_once_the_same_leader_is_heard),
 		KV_FIXTURE_TEST(the_status_names_the_lack_of_a_quorum),
 		KV_FIXTURE_TEST(a_cut_off_node_reports_no_quorum),
 		KV_FIXTURE_TEST(while_founding_nobody_leads),
