@@ -62,8 +62,9 @@ void election_init(struct raft *r, const struct raft_boot *boot)
 	election_delay(r);
 	/* A promise from before the restart is kept (known bug 63). Even the
 	 * only member may have granted a read lease: to its own last start,
-	 * whose kernel still answers (read_lease.h, RL3 and RL4). */
-	if (!boot->fresh && (!lone || boot->read_leases)) {
+	 * whose kernel still answers (read_lease.h, RL3 and RL4). An old disk
+	 * may only seem fresh. */
+	if ((!boot->fresh || boot->old) && (!lone || boot->read_leases)) {
 		r->quiet_until = boot->now + r->config.election_ms;
 	}
 	if (lone) {

@@ -407,9 +407,9 @@ size_t raft_actions_max(void);
  *
  * A restarted voter grants no (pre-)vote for election_ms, because a leader
  * lease may still rely on an answer that it gave before it stopped. There are
- * two exceptions: a fresh node, and a node that has been the only voter since
- * the founding, or since before it last won an election, unless it may have
- * granted read leases.
+ * two exceptions: a fresh node whose disk is not old, and a node that has been
+ * the only voter since the founding, or since before it last won an election,
+ * unless it may have granted read leases.
  *
  * A contradiction in `boot`, such as commit > last, is a bug: the driver has
  * verified the log. */

@@ -545,6 +545,32 @@ static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **state)
 	single_core_deinit(&s);
 }
 
+/* It may have voted after the image was made. */
+static void an_old_disk_does_not_count_as_fresh(void **state)
+{
+	static const struct raft_run run = {1, 1};
+	static const uint32_t size = 10;
+	struct raft_boot boot = {
+		.hard = {.term = 1},
+		.members = {.voter_count = 3, .voters = {1, 2, 3}},
+		.runs = &run,
+		.run_count = 1,
+		.sizes = &size,
+		.size_count = 1,
+		.fresh = true,
+		.old = true,
+	};
+	(void)state;
+
+	single_core_init(&s, 3, 1, 0, LOG(1));
+	boot.now = s.now;
+	s.core = raft_init(s.core, &s.config, &boot);
+	assert_false(is_answered(3));
+	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
+	assert_true(is_answered(3));
+	single_core_deinit(&s);
+}
+
 static bool is_transfer_granted(void)
 {
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_VOTE,
@@ -706,6 +732,7 @@ int main(void)
 			a_rolled_back_node_does_not_answer_a_deposed_leader),
 		cmocka_unit_test(
 			an_old_disk_answers_a_leader_with_a_quorum_without_it),
+		cmocka_unit_test(an_old_disk_does_not_count_as_fresh),
 		cmocka_unit_test(a_normal_restart_answers_at_once),
 		cmocka_unit_test(the_only_voter_leads_at_once),
 		cmocka_unit_test(
