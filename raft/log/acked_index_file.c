@@ -95,7 +95,7 @@ void acked_index_file_write(struct acked_index_file *f,
 	f->writes++;
 	f->written_s = now_s;
 	f->count = count;
-	memcpy(f->acked_indexes, acked_indexes, count * sizeof *acked_indexes);
+	memmove(f->acked_indexes, acked_indexes, count * sizeof *acked_indexes);
 }
 
 void acked_index_file_sync(struct acked_index_file *f)

@@ -9,13 +9,13 @@
  *   NF1  The file is written in place and seldom synced. A power cut can lose
  *        the newest acked indexes. That is safe, because a missing acked index
  *        restricts no node (raft/acked_index.c). The file is synced when an
- *        acked index shows that this node itself has lost entries. Other writes
- *        wait while a snapshot is made or loaded, so a crash in that time loses
- *        acked indexes, too.
+ *        acked index shows that this node itself has lost entries, and when an
+ *        old disk gets its first date. Other writes wait while a snapshot is
+ *        made or loaded, so a crash in that time loses acked indexes, too.
  *   NF2  Writes alternate between two slots, so an incomplete write leaves the
  *        previous one intact.
  *   NF3  If the file is missing or its checksum fails, it counts as empty:
- *        there are no acked indexes, and the disk is not known to be old.
+ *        there are no acked indexes, and there is no date.
  *
  * The acked indexes have a file of their own because release 0.1.0 drops
  * unknown fields when it rewrites one of its files. Used by one thread at a

@@ -22,7 +22,6 @@
  * because it would change the runs of the lower seeds in tests/sim/SEEDS. */
 #include <string.h>
 
-#include "raft/node/node_internal.h"
 #include "tests/sim/files.h"
 #include "tests/sim/old_disks.h"
 #include "tests/sim/quorums.h"
@@ -31,9 +30,8 @@
 enum {
 	STREAM_REWIND = 50,
 	SEED_FIRST = 220001,
-	/* From this seed on, the second variant is used too. Only images that
-	 * the node can recognize as old are restored. Runs whose links are too
-	 * slow for elections are left out. */
+	/* From this seed on, the second variant is used too. Runs whose links are
+	 * too slow for elections are left out. */
 	SEED_AT_ONCE = 500000,
 	DISKS_MAX = 256,
 	AWAY_S = 600,	     /* the downtime, on the node's wall clock */
@@ -48,7 +46,6 @@ struct database {
 
 struct image {
 	raft_id id;	 /* the node's incarnation; 0: no image */
-	bool is_dated;	 /* the node can tell that the image is old */
 	bool is_damaged; /* the node needs a repair after it is restored */
 	struct raft_members members;
 	struct files *files;
@@ -121,8 +118,6 @@ static void take_image(int node)
 
 	*image = (struct image){
 		.id = sim_id(node),
-		.is_dated =
-			sim.hosts[node].kv->node->restored.file.written_s != 0,
 		.is_damaged = sim.hosts[node].is_damaged,
 		.members = *raft_members(sim_core(node)),
 		.files = copy_files(sim.hosts[node].files),
@@ -203,10 +198,9 @@ static bool may_restore(int node)
 	const struct host *h = &sim.hosts[node];
 	struct raft_status status;
 
-	if (image->id == 0 || image->id != h->id ||
-	    (sim.plan.seed >= SEED_AT_ONCE && !image->is_dated) ||
-	    h->state != SIM_UP || h->is_damaged || h->may_end ||
-	    sim_core(node) == NULL || !quorums_can_lose(node)) {
+	if (image->id == 0 || image->id != h->id || h->state != SIM_UP ||
+	    h->is_damaged || h->may_end || sim_core(node) == NULL ||
+	    !quorums_can_lose(node)) {
 		return false;
 	}
 	raft_status(sim_core(node), &status);

@@ -300,6 +300,7 @@ static int begin_sound_log(struct node *n, bool is_new, struct buffer *problem)
 int open_data(struct node *n, const char *name, struct buffer *problem)
 {
 	bool is_new;
+	uint64_t now_ms;
 	int rc = identity_lock(n->files.path, &n->files.lock_fd, problem);
 
 	if (rc == 0) {
@@ -326,7 +327,9 @@ int open_data(struct node *n, const char *name, struct buffer *problem)
 	found_alone(n);
 	reserve_open(&n->files.reserve, n->files.disk, false);
 	reserve_begin(&n->files.reserve, START_BYTES);
-	identity_start(&n->identity, clock_wall_ns() / 1000000);
+	now_ms = clock_wall_ns() / 1000000;
+	restored_date_disk(n, now_ms);
+	identity_start(&n->identity, now_ms);
 	if (is_new) { /* first, because a log without it counts as damage */
 		rc = identity_save(n->files.disk, &n->identity, problem);
 	}

@@ -16,13 +16,35 @@ static uint64_t wall_s(void)
 	return clock_wall_ns() / 1000000000;
 }
 
+/* A date of 0 is unknown. */
+static bool is_long_ago(uint64_t date_s, uint64_t now_s)
+{
+	uint64_t away = now_s > date_s ? now_s - date_s : date_s - now_s;
+
+	return date_s != 0 && away > OLD_DISK_S;
+}
+
 static bool is_old(const struct acked_index_file *f)
 {
-	uint64_t now = wall_s();
-	uint64_t away =
-		now > f->written_s ? now - f->written_s : f->written_s - now;
+	return is_long_ago(f->written_s, wall_s());
+}
 
-	return f->written_s != 0 && away > OLD_DISK_S;
+/* The number of a start is its time in ms (identity.h, I2). Release 0.1.0 only
+ * counted its starts, which gives no date. */
+void restored_date_disk(struct node *n, uint64_t now_ms)
+{
+	uint64_t started_s = n->identity.boot / 1000;
+	struct acked_index_file f;
+
+	if (!is_long_ago(started_s, now_ms / 1000) ||
+	    acked_index_file_open(&f, n->files.disk) != 0) {
+		return;
+	}
+	if (f.written_s == 0) {
+		acked_index_file_write(&f, f.acked_indexes, f.count, started_s);
+		acked_index_file_sync(&f);
+	}
+	acked_index_file_close(&f);
 }
 
 void restored_open(struct node *n, struct raft_boot *boot)
@@ -46,8 +68,8 @@ void restored_close(struct node *n)
 	CHECK(pthread_mutex_destroy(&n->restored.file_mutex) == 0);
 }
 
-/* A disk does not grow old while its node runs, even without a leader. Otherwise
- * a restart in a long outage would begin the wait for all voters. */
+/* A dated disk does not grow old while its node runs, even without a leader.
+ * Otherwise a restart in a long outage would begin the wait for all voters. */
 static bool is_aging(const struct acked_index_file *f)
 {
 	return f->written_s != 0 && !is_old(f) &&

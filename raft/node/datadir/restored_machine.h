@@ -52,7 +52,7 @@
  * A node of release 0.1.0 sends no process nonce (RS1). Its newest connection
  * counts.
  *
- * All functions except restored_open() are for the loop. */
+ * All functions except restored_date_disk() and restored_open() are for the loop. */
 #ifndef RAFT_NODE_DATADIR_RESTORED_MACHINE_H
 #define RAFT_NODE_DATADIR_RESTORED_MACHINE_H
 
@@ -120,6 +120,9 @@ struct peer;
 struct conn;
 struct raft_event;
 
+/* The file `notes` has no date until the node has known a leader. If the previous
+ * start was long ago, give the file that date. Call it before identity_start(). */
+void restored_date_disk(struct node *n, uint64_t now_ms);
 /* Before the core starts: read the acked indexes of earlier runs into boot. */
 void restored_open(struct node *n, struct raft_boot *boot);
 void restored_close(struct node *n);

@@ -270,6 +270,40 @@ static void a_node_says_that_it_waits_for_voters(void **state)
 		fixture_await_status(&fixture->nodes[2], names_the_wait, 0));
 }
 
+/* As in an image that was made before the node had known a leader. */
+static void GIVEN_OLD_WITHOUT_A_DATE(const struct fixture_node *k)
+{
+	char *notes = mem_printf("%s/notes", k->directory);
+	struct buffer problem = {0};
+	struct identity id;
+	struct disk *disk;
+
+	assert_int_equal(remove(notes), 0);
+	mem_free(notes);
+	assert_int_equal(disk_system(k->directory, &disk), 0);
+	assert_int_equal(identity_load(disk, LEVEL_NEWEST, &id, &problem), 0);
+	id.boot = (uint64_t)LONG_AGO_S * 1000;
+	assert_int_equal(identity_save(disk, &id, &problem), 0);
+	disk->ops->free(disk);
+}
+
+static void a_disk_without_a_date_is_as_old_as_its_last_start(void **state)
+{
+	struct fixture *fixture = *state;
+	struct fixture_node *old = &fixture->nodes[2];
+
+	GIVEN_ALL_STOPPED(fixture);
+	GIVEN_OLD_WITHOUT_A_DATE(old);
+	fixture_start(old);
+	fixture_stop(old);
+	assert_int_equal(stamp_of(old, 0), LONG_AGO_S);
+
+	for (size_t i = 0; i < 3; i++) {
+		fixture_start(&fixture->nodes[i]);
+	}
+	assert_true(fixture_await_status(old, names_the_wait, 0));
+}
+
 static bool is_stamp_recent(void *context)
 {
 	return stamp_of(context, 0) + 100 > clock_wall_ns() / 1000000000;
@@ -296,6 +330,8 @@ int main(void)
 		FIXTURE_TEST(GIVEN_THREE,
 			     a_repaired_node_has_met_the_connected_voters),
 		FIXTURE_TEST(GIVEN_FIVE, a_node_says_that_it_waits_for_voters),
+		FIXTURE_TEST(GIVEN_FIVE,
+			     a_disk_without_a_date_is_as_old_as_its_last_start),
 		FIXTURE_TEST(GIVEN_FIVE, a_disk_does_not_grow_old_in_an_outage),
 	};
 
