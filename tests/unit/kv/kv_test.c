@@ -173,6 +173,16 @@ static void a_repaired_node_does_not_fall_back_to_local_reads(void **state)
 	assert_told(fixture, "d=fresh ");
 }
 
+static void answer_all_tickets(struct kv_fixture *fixture)
+{
+	bool lease;
+	uint64_t ticket;
+
+	while ((ticket = fakenode_ticket(fixture->node, &lease)) != 0) {
+		fakenode_answer(fixture->node, ticket, fixture->log.commit, 0);
+	}
+}
+
 /* Once the status shows a leader, no read may return older data. */
 static void reads_wait_again_once_a_leader_is_heard(void **state)
 {
@@ -180,7 +190,6 @@ static void reads_wait_again_once_a_leader_is_heard(void **state)
 	struct waiter a;
 	struct waiter b;
 	bool lease;
-	uint64_t ticket;
 
 	GIVEN_FOLLOWER(fixture);
 	fakenode_role(fixture->node, 0);
@@ -193,9 +202,7 @@ static void reads_wait_again_once_a_leader_is_heard(void **state)
 	fakenode_role(fixture->node, FAKENODE_OTHER);
 	kv_fixture_barrier(fixture, &b, "b", KV_READS_FRESH);
 	assert_told(fixture, "");
-	while ((ticket = fakenode_ticket(fixture->node, &lease)) != 0) {
-		fakenode_answer(fixture->node, ticket, fixture->log.commit, 0);
-	}
+	answer_all_tickets(fixture);
 
 	assert_told(fixture, "b=fresh ");
 }
@@ -207,7 +214,6 @@ static void reads_wait_again_once_the_same_leader_is_heard(void **state)
 	struct waiter a;
 	struct waiter b;
 	bool lease;
-	uint64_t ticket;
 
 	GIVEN_FOLLOWER(fixture);
 	kv_fixture_barrier(fixture, &a, "a", KV_READS_FRESH);
@@ -220,9 +226,7 @@ static void reads_wait_again_once_the_same_leader_is_heard(void **state)
 	kv_fixture_barrier(fixture, &b, "b", KV_READS_FRESH);
 	assert_told(fixture, "");
 	fakenode_sleep(fixture->node, LIMIT_BARRIER_MS / 2);
-	while ((ticket = fakenode_ticket(fixture->node, &lease)) != 0) {
-		fakenode_answer(fixture->node, ticket, fixture->log.commit, 0);
-	}
+	answer_all_tickets(fixture);
 
 	assert_told(fixture, "b=fresh ");
 }
@@ -282,8 +286,6 @@ static void a_process_pause_does_not_cut_the_node_off(void **state)
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
 	struct waiter s;
-	bool lease;
-	uint64_t ticket;
 
 	GIVEN_FOLLOWER(fixture);
 	kv_fixture_barrier(fixture, &a, "a", KV_READS_FRESH);
@@ -293,9 +295,7 @@ static void a_process_pause_does_not_cut_the_node_off(void **state)
 	fakenode_sleep(fixture->node, LIMIT_BARRIER_MS - 1);
 	assert_told(fixture, "");
 
-	while ((ticket = fakenode_ticket(fixture->node, &lease)) != 0) {
-		fakenode_answer(fixture->node, ticket, fixture->log.commit, 0);
-	}
+	answer_all_tickets(fixture);
 
 	assert_told(fixture, "a=fresh s=fresh ");
 }
