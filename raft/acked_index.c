@@ -100,7 +100,10 @@
  *     no open offer, and only the wait for all voters protects the entry.
  *   - The disk has gone back by so little that the driver does not notice
  *     (raft_boot.old). Until the node learns that its log does not reach its
- *     own acked index, it votes and answers leaders as after any restart.
+ *     own acked index, it votes and answers leaders as after any restart. If
+ *     it seems fresh (raft_boot.fresh), AI5 does not hold it back even then.
+ *   - The driver finds no date on the disk and cannot give it one: the image is
+ *     of release 0.1.0, or it predates the first leader and the disk is full.
  *   - The node saves a later term and restarts while it knows of no loss, because
  *     the members that know have not connected yet. It then cannot tell the loss
  *     from a truncation, and only the wait for all voters protects the entries.

@@ -377,8 +377,8 @@ struct raft_boot {
 	 * outdated acked indexes do no harm to a node that has lost nothing. */
 	const struct raft_acked_index *acked_indexes;
 	size_t acked_index_count; /* at most LIMIT_PEERS */
-	/* The disk was last written long ago. It may have been restored from an
-	 * image, and the members that know this may not have connected yet. */
+	/* The disk was last known to be current long ago. It may have been restored
+	 * from an image, and the members that know this may not have connected yet. */
 	bool old;
 	/* Not 0: the node is under repair. It has lost its log or its state to
 	 * damage, and does not vote until it has everything again (repair.c).

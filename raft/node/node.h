@@ -337,8 +337,8 @@ void node_read_index(struct node *node, uint64_t ticket, bool lease);
  * is linearizable once that entry is applied. Otherwise *index is not changed.
  * This needs no message and no lock. */
 bool node_leader_lease(const struct node *node, raft_index *index);
-/* (any) Return `led` of the status (node_status.h). Unlike that copy, it includes the steps of
- * the current iteration. */
+/* (any) Return when this node last heard a leader with a majority, or was one; 0: never.
+ * Unlike `led` in the status, this is current after each step of the core. */
 raft_ms node_led(const struct node *node);
 /* (any) Begin or cease to ask for a read lease. The client may want one only
  * when it has applied LEVEL_READ_LEASES. */

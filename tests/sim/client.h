@@ -54,7 +54,7 @@ struct client {
 	enum kv_reads reads; /* the mode of the pending read */
 	uint64_t began_ms;
 	bool unproven; /* the node could not fall back when the read began */
-	bool may_fall_back_at_once;
+	bool may_fall_back_at_once; /* no leader was heard before the call */
 };
 
 void client_begin(void);
