@@ -6,6 +6,7 @@
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/disks.sh
 
 DISK_MIB=300
 FILE_MIB=128 # of zeros, which the database compresses to almost nothing
@@ -29,18 +30,12 @@ expect_lost_stores() { # FILE MIB
 		fail "stores into $1 ended with exit code $code: $(cat "$CLUSTER_DIR/error")"
 }
 
-leave_free() { # N MIB
-	local mib
-	mib=$(($(df --output=avail "${DATA[$1]}" | tail -n 1) / 1024 - $2))
-	((mib <= 0)) || must fallocate -l "${mib}M" "$(mktemp "${DATA[$1]}/filler.XXXXXX")"
-}
 writes() { echo x 2>"$CLUSTER_DIR/error" >>"${MNT[$1]}/probe"; }
 # A node first frees space by dropping its log, up to two segments.
 is_filled() { # N
 	local log_mib
 	log_mib=$(du -sm "${DATA[$1]}/log" 2>/dev/null | cut -f 1)
-	leave_free "$1" 8
-	((log_mib <= 33)) && [[ $(status_of "$1" disk) == *"nearly full"* ]]
+	leave_free "$1" 8 && ((log_mib <= 33)) && [[ $(status_of "$1" disk) == *"nearly full"* ]]
 }
 is_refused() { ! writes "$1" && lacked_space; }
 

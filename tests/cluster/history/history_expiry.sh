@@ -7,6 +7,7 @@
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/disks.sh
 . tests/lib/sh/history.sh
 NODE_OPTIONS="--session-timeout $((2 * SLOW))"
 level_6=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$level_6"; exit "$rc"; }
@@ -18,9 +19,8 @@ restart_40_days_later() { # N
 }
 has_expired() { ctl 1 show "/f@$old" 2>&1 | grep -q "history reaches from"; }
 history_is_small() { [ "$(history_bytes)" -le $((4 << 20)) ]; }
-free_mib() { df --output=avail -m "${DATA[3]}" | tail -n 1; }
 takes_writes() { ctl 3 set /again yes 2>/dev/null; }
-has_room() { [ "$(free_mib)" -ge 30 ]; }
+has_room() { [ "$(mib_free 3)" -ge 30 ]; }
 
 cluster_begin 3
 must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongclock.c
@@ -53,7 +53,7 @@ end_version >/dev/null
 must rm "${MNT[1]}"/part*
 must test "$(history_bytes)" -gt $((60 << 20))
 must wait_for cluster_is_one
-must fallocate -l "$(($(free_mib) - 2))M" "${DATA[3]}/filler"
+must wait_for leave_free 3 2
 must wait_for history_is_small
 must wait_for has_room
 must wait_for takes_writes

@@ -97,13 +97,15 @@ outrun_log() { # N: a node that is not away
 }
 snapshots_installed() { ctl_status_of "$1" snapshots-installed; }
 
-resize_disk() { must mount -o "remount,size=$2k" "${DATA[$1]}"; } # N KIB
+resize_disk() { mount -o "remount,size=$2k" "${DATA[$1]}"; } # N KIB
 disk_is_low() { [[ $(ctl_status_of "$1" disk) = *full* ]]; }
+# False if the node has taken more than the 16 MiB since the disk was measured.
+shrink_disk() { resize_disk "$1" $(($(df --output=used "${DATA[$1]}" | tail -n 1) + 16 * 1024)); }
 fill_disk() {
-	resize_disk "$1" $(($(df --output=used "${DATA[$1]}" | tail -n 1) + 16 * 1024))
+	must wait_for shrink_disk "$1"
 	try_for 2 disk_is_low "$1"
 }
-free_disk() { resize_disk "$1" $((DISK_MIB * 1024)); }
+free_disk() { must resize_disk "$1" $((DISK_MIB * 1024)); }
 limit_directory() { ctl "$1" limits --bytes "$2" "/$LIMITED" >/dev/null; } # N SIZE
 fill_directory() { # It may fail in an outage, but not for its arguments.
 	limit_directory "$1" 4K || [ $? != 2 ] || fail "the lowest limit is refused"
