@@ -15,6 +15,9 @@ from process import Process, started
 from story import (COPIES, FAILURES, MARKS, NODES, READS, READY, TIMEOUT_SECONDS, WRITES, Event,
                    Step, Story)
 
+# These calls take the size of their source from the kernel's cache.
+CACHED = ("sendfile", "splice", *COPIES)
+
 
 class Record(NamedTuple):
     events: list[Event]
@@ -34,14 +37,16 @@ class Player:
         self.events: list[Event] = []
         self.truncations: list[Event] = []
 
+    def stat(self, opened: Step) -> None:
+        process = self.processes[opened.process]
+        with suppress(OSError):
+            os.stat(f"/proc/{process.pid}/fd/{process.descriptors[opened.descriptors[0]]}")
+
     def await_truncations(self, opens: list[Event]) -> None:
         """A stat waits for a truncation, but only with a quorum. So a second one follows."""
         for event in opens:
-            process = self.processes[event.step.process]
-            path = f"/proc/{process.pid}/fd/{process.descriptors[event.step.descriptors[0]]}"
             for _ in range(2):
-                with suppress(OSError):
-                    os.stat(path)
+                self.stat(event.step)
                 catch_up(event.step.node)
         self.truncations = [event for event in self.truncations if event not in opens]
 
@@ -52,14 +57,27 @@ class Player:
         if step.node == opened.step.node:
             if step.verb == "lseek":
                 return step.process != opened.step.process
-            return (step.verb in ("sendfile", "splice", *COPIES)
-                    and step.descriptors[-1:] != opened.step.descriptors)
+            return step.verb in CACHED and step.descriptors[-1:] != opened.step.descriptors
         since = [event.step for event in self.events if event.begin > opened.begin]
         return any(each.verb not in READS for each in (*since, step))
+
+    def refresh_source(self, step: Step) -> None:
+        """The kernel's cache can be stale "for a moment after a write on another node has
+        returned, unless fstat is called first"."""
+        source = step.descriptors[-1]
+        if source not in self.processes[step.process].descriptors:
+            return
+        has_changed = False
+        for each in (event.step for event in reversed(self.events)):
+            has_changed |= each.node != step.node and each.verb not in READS
+            if has_changed and each.verb == "open" and each.descriptors == [source]:
+                self.stat(each)
 
     def run(self, step: Step) -> None:
         self.await_truncations([each for each in self.truncations if self.would_race(step, each)])
         begin = time.monotonic()
+        if step.verb in CACHED:
+            self.refresh_source(step)
         result = self.processes[step.process].run(step, step.is_signalled)
         failures = {name for name, text in FAILURES.items()
                     if name == result.error or re.search(text, result.message, re.I)}
