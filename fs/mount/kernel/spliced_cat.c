@@ -11,12 +11,15 @@
 
 enum { BUSYBOX_BYTES = 16 << 20 };
 
+/* Without a link of that name, the cat of uutils is started as `coreutils cat`. */
 static bool is_cat(pid_t pid)
 {
 	char name[FS_PROCESS_BYTES + 1];
 
 	caller_name(pid, name, sizeof name);
-	return strcmp(name, "cat") == 0;
+	return strcmp(name, "cat") == 0 ||
+	       (strcmp(name, "coreutils") == 0 &&
+		caller_has_first_argument(pid, "cat"));
 }
 
 static bool is_busybox(pid_t pid)

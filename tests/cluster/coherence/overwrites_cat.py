@@ -17,12 +17,14 @@ PLAIN, OTHER, _ = NODES
 SHORT, LONGER = b"on\n", b"off, until further notice\n"
 
 
-def cat_of(directory: Path, program: str) -> Path:
-    """Both programs choose their command by the name of a link."""
+def cat_of(directory: Path, program: str) -> list[str]:
+    """Both programs choose their command by the name of a link, or by their first argument."""
+    if " " in program:
+        return program.split()
     cat: Path = CLUSTER / directory / "cat"
     cat.parent.mkdir()
     cat.symlink_to(shutil.which(program) or program)
-    return cat
+    return [str(cat)]
 
 
 def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
@@ -37,7 +39,7 @@ def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
     (OTHER / directory / "f").write_bytes(SHORT)
     writer = fork(keep_replacing)
     try:
-        seen = {subprocess.check_output([cat, PLAIN / directory / "f"])
+        seen = {subprocess.check_output([*cat, PLAIN / directory / "f"])
                 for _ in range(400)}
     finally:
         os.kill(writer, signal.SIGKILL)
@@ -50,7 +52,7 @@ def cat_follows_the_events(directory: Path, program: str) -> None:
         (OTHER / directory / "f").write_bytes(SHORT)
         return bool(select.select([cat.stdout], [], [], 0)[0])
 
-    with subprocess.Popen([cat_of(directory, program), PLAIN / ".raftfs/events"],
+    with subprocess.Popen([*cat_of(directory, program), PLAIN / ".raftfs/events"],
                           stdout=subprocess.PIPE, text=True) as cat:
         try:
             wait_for("cat prints or ends", has_output)
@@ -67,5 +69,6 @@ def other_programs_may_call_what_busybox_calls(directory: Path) -> None:
 
 
 play_all([other_programs_may_call_what_busybox_calls,
-          *[(case, program) for program in ("busybox", "coreutils")
+          *[(case, program)
+            for program in ("busybox", "coreutils", "busybox cat", "coreutils cat")
             for case in (cat_prints_the_old_or_the_new_value, cat_follows_the_events)]])
