@@ -19,6 +19,7 @@ from tree import Tree, differing
 
 MOMENT_SECONDS = SLOW  # how late a busy machine may do what it should do at once
 ONE_STEP_SECONDS = 0.1 + MOMENT_SECONDS
+MISSED_TRUNCATION = "truncation in an outage"
 
 Order = list[Step]
 Outcomes = dict[Step, local.Outcome]
@@ -202,7 +203,7 @@ class Judge:
                         and not any(event.end < cut.end for cut in self.during("cut", event))):
                     return "partly old read"
                 if self.may_miss_truncation(event):
-                    return "truncation in an outage"
+                    return MISSED_TRUNCATION
         for each in self.events[:agreed + 1]:
             if each.step.derives and (self.missed_by(each) or self.may_miss_truncation(each)):
                 return "derived from an old read"  # 1
@@ -282,7 +283,11 @@ class Judge:
     def decide(self) -> Verdict:
         order = [event.step for event in self.events
                  if not event.failures or event.step.verb == "close" or is_half_done(event)]
-        verdict = self.search(order, self.compare(order))
+        first = self.compare(order)
+        verdict = self.search(order, first)
+        # A variation can give the old content too, by putting the truncation before earlier writes.
+        if verdict.difference and self.reason_to_stop(order, first.agreed) == MISSED_TRUNCATION:
+            verdict = first
         if verdict.difference and (reason := self.reason_to_stop(order, verdict.agreed)):
             return Verdict(verdict.agreed, "", (*verdict.exceptions, f"{reason} (rest not judged)"))
         return verdict
