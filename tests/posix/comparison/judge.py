@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 import local
 from cluster import MOUNTS, Trouble
+from draw import DIRECTORIES
 from mounted import Record, is_half_done
 from story import COPIES, READS, SLOW, TIMEOUT_SECONDS, WRITES, Event, Step
 from tree import Tree, differing
@@ -84,13 +85,18 @@ class Judge:
                                         for outage in self.during("outage", event))
 
     def has_old_path(self, event: Event, outcomes: Outcomes) -> bool:
-        """The event came in an outage, during which another node changed one of its paths."""
+        """The event came in an outage, during which another node changed one of its paths.
+        "That includes directories and links that the thread has looked up just before the open"."""
+        walks = [each for each in self.before(event) if each.step.process == event.step.process
+                 and not (each.step.is_program or event.step.is_program)
+                 and self.during("outage", each)][-1:]
         others = [each for each in self.events for outage in self.during("outage", event)
                   if each.step.node != event.step.node and each.step in outcomes
                   and outage.begin - MOMENT_SECONDS < each.end and each.begin < outage.end]
         return any(route != outcomes[each.step].after.routes[path] for each in others
                    for path, route in outcomes[each.step].before.routes.items()
-                   if event.step.names(path))
+                   if event.step.names(path)
+                   or (path in DIRECTORIES and any(walk.step.names(path) for walk in walks)))
 
     def lockers(self, event: Event) -> list[Event]:
         return [each for each in (*self.before(event), event) if each.step.locks]
