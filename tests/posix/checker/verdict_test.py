@@ -41,6 +41,9 @@ RESTART = "+ 9; c1 open 0 f rw = 7; c1 map 0 = 3; c1 load 0 0 = SIGBUS"
 CASES = [  # the common part, the right end, the wrong end, and its finding
     (FILE + "a2 write 0 0 1; z3 open 0 f r = 7;", "z3 read 0 = [1,1,2]", "z3 read 0 = [1,1]",
      "read has a wrong result"),
+    # Each read begins at offset 0, so none may finish a value that an earlier one has begun.
+    (FILE + "a3 open 0 f r = 7; a3 read 0 = [1,1]; b1 open 0 f w,trunc = 7; b1 write 0 0 1;",
+     "a3 read 0 = [2]", "a3 read 0 = [1,1]", "read has a wrong result"),
     (FILE + "a1 unlink f;", "a2 stat f = ENOENT", "a2 stat f = [7,2]", "stat has a wrong result"),
     (FILE + "a2 write 0 0 1;", "* outage old; a1 read 0 = [1,1]", "a1 read 0 = [1,1]",
      "read has a wrong result"),

@@ -15,11 +15,13 @@ import local
 from cluster import MOUNTS, Trouble
 from draw import DIRECTORIES
 from mounted import Record, is_half_done
-from story import COPIES, READS, SLOW, TIMEOUT_SECONDS, WRITES, Event, Step
-from tree import Tree, differing
+from sources import BEGUN_BYTES_MAX
+from story import COPIES, READS, SLOW, TIMEOUT_SECONDS, WRITES, Event, Result, Step
+from tree import Tree, differing, show_bytes
 
 MOMENT_SECONDS = SLOW  # how late a busy machine may do what it should do at once
 ONE_STEP_SECONDS = 0.1 + MOMENT_SECONDS
+BEGUN_PAUSE_SECONDS = 0.1
 MISSED_TRUNCATION = "truncation in an outage"
 
 Order = list[Step]
@@ -36,6 +38,8 @@ class Judge:
     def __init__(self, record: Record, troubles: list[Trouble]) -> None:
         self.events, self.trees = record
         self.troubles = troubles
+        # For a read that may have finished a begun value, the step that corrects its position.
+        self.seeks: dict[Step, Step] = {}
 
     # What is known about an event
 
@@ -105,6 +109,13 @@ class Judge:
         return [each for each in self.lockers(event)
                 if self.during("expiry", event, each.step.node)]
 
+    def has_paused(self, last: Event, event: Event) -> bool:
+        """raftfs may have been waiting in an outage, and during any step that has used it."""
+        between = self.before(event)[self.events.index(last) + 1:]
+        waited = sum(each.end - each.begin for each in between if each.step.verb != "pause")
+        return event.begin - last.end - waited > BEGUN_PAUSE_SECONDS and not any(
+            self.during("outage", each) for each in (last, *between, event))
+
     # The exceptions
 
     def permitted_failures(self, event: Event, outcomes: Outcomes) -> Iterator[str]:
@@ -147,6 +158,44 @@ class Judge:
             and (each.step.process != event.step.process or each.step.is_program)
             for opened in event.truncations for each in self.before(event))
 
+    def read_of_begun_value(self, event: Event, outcomes: Outcomes) -> bytes:
+        """2: return what this read gives if its descriptor "finishes the value that it has begun".
+        Wherever that rule does not hold, this is what a local disk gives."""
+        is_read_only = all("RDONLY" in opened.step.line for opened in self.opens_of(event))
+        begun, data, is_replaced, sequel, last = b"", b"", False, range(0), event
+        for each in (*self.before(event), event):
+            step = each.step
+            if step.descriptors != event.step.descriptors or step not in outcomes:
+                continue
+            if step.locks and "UN" not in step.arguments and not each.result.error:
+                sequel = range(0)
+            if not (source := outcomes[step].source):
+                continue
+            offset, content, size = source.offset, source.content, int(step.arguments[1])
+            goes_on = offset in sequel and not self.has_paused(last, each)
+            is_spliced = not content.startswith(begun[:offset])
+            is_replaced = goes_on and is_spliced and (is_replaced or source.was_emptied)
+            if not (is_replaced and content):
+                begun = content
+            data = begun[offset:offset + size]
+            holds = (is_read_only and len(begun) <= BEGUN_BYTES_MAX
+                     and (offset == 0 or is_replaced or (goes_on and not is_spliced))
+                     and each.result.value == show_bytes(data))
+            sequel, last = range(offset + 1, offset + 1 + len(data) * holds), each
+        return data
+
+    def begun_values(self, order: Order, event: Event) -> Iterator[Order]:
+        step = event.step
+        if step.verb not in ("read", "pread") or step not in order:
+            return
+        outcomes, _ = local.play(order)
+        source, data = outcomes[step].source, self.read_of_begun_value(event, outcomes)
+        if source and event.result.value == show_bytes(data):
+            position = f"{source.offset + len(data)} SET" if step.verb == "read" else "0 CUR"
+            self.seeks[step] = Step(f"{step.process} lseek {step.arguments[0]} {position}")
+            at = order.index(step) + 1
+            yield order[:at] + [self.seeks[step]] + order[at:]
+
     def may_meet_released_lock(self, event: Event) -> bool:
         """4: a release is late after a close, and in an outage of the node that held the lock."""
         return event.step.locks and event.result.error in ("EAGAIN", "exit 1") and any(
@@ -164,7 +213,7 @@ class Judge:
         for opened in self.opens_of(event):
             inode = outcomes[opened.step].after.inode(opened.step.arguments[1])
             for each in (each for each in self.before(event) if each.step in outcomes):
-                _, before, after = outcomes[each.step]
+                _, before, after, _ = outcomes[each.step]
                 if each.step.node != event.step.node:
                     is_stale |= before.owners.get(inode) != after.owners.get(inode)
                 elif each.step.verb in ("open", "stat") and not self.during("outage", each):
@@ -179,6 +228,7 @@ class Judge:
                 yield "cached owner", [step for step in order if step is not event.step]
             for each in (event, *self.opens_of(event)):
                 yield from (("old read", varied) for varied in self.old_reads(order, each))
+            yield from (("begun value", varied) for varied in self.begun_values(order, event))
         for event in self.events[:agreed]:
             step = event.step
             earlier = {each.step for each in self.before(event)}
@@ -229,7 +279,7 @@ class Judge:
                          and each.step in order[order.index(moved.step):]]
             if not overtaken:
                 continue
-            _, before, after = outcomes[moved.step]
+            _, before, after, _ = outcomes[moved.step]
             if before != after:
                 return True
             if moved is not event and not self.may_be_old(event):
@@ -244,6 +294,8 @@ class Judge:
                 return f"mount: {event.result}\nlocal: no such failure, and it has no cause"
         elif event.step in outcomes:
             result = outcomes[event.step].result
+            if self.seeks.get(event.step) in outcomes:
+                result = Result(show_bytes(self.read_of_begun_value(event, outcomes)))
             if result[:2] != event.result[:2]:
                 return f"mount: {event.result}\nlocal: {result}"
             if self.changes_the_past(event, outcomes):

@@ -19,6 +19,17 @@ OLD_OPEN = "2r rename a b EXCHANGE; 1r open d1 a/f RDWR => 1r open d1 b/f RDWR; 
 OLD_TOUCH = ("2r unlink a/f; 1r open d1 a/f RDWR|CREAT => 1r open d1 b/f RDWR; "
              "1r access a/f => 1r access b/f")
 OPEN = "1r open d1 a/f RDWR|APPEND"
+
+
+def begun(between: str, read: str = "read d1 99", flags: str = "RDONLY", first: str = "read d1 4",
+          before: str = "") -> str:
+    """a/f has 20 bytes. The mounts read them through d1 from a file that nobody changes."""
+    return (f"1r changes cp a/f old; {before}1r open d1 a/f {flags} => 1r open d1 old {flags}; "
+            f"1r {first}; {between}; 1r {read}")
+
+
+SET = "2r changes echo some-value-that-is-longer >a/f"
+GROW = "1r truncate a/f {0}; 1r truncate old {0}; "
 CASES: list[tuple[bool, list[Trouble], str]] = [
     (True, CUT, OLD_READ),
     (False, [], OLD_READ),
@@ -43,6 +54,29 @@ CASES: list[tuple[bool, list[Trouble], str]] = [
     (MOUNTS == "soft", CUT, "1r stat a; 1r stat a; 1r mkdir c => 1r mkdir c, ETIMEDOUT"),
     (False, CUT, "1r stat a; 1r stat a; 1r mkdir c => 1r mkdir c, EROFS"),
     (False, [], "1r stat a; 1r stat a; 1r mkdir c => EROFS"),
+    (True, [], f"1r open d1 a/f RDONLY; 1r read d1 4; {SET}; 1r read d1 99"),
+    (True, [], begun(SET) + "; 1r lseek d1 0 CUR; 1r read d1 9"),
+    (False, [], begun(SET) + "; 1r read d1 9; 1r read d1 9"),  # after the end of the file
+    (False, [], begun(SET, "read d1 99 => 1r read d1 9")),
+    (False, [], begun(SET, flags="RDWR")),
+    (True, [], begun(SET, before=GROW.format(65536))),
+    (False, [], begun(SET, before=GROW.format(65537))),
+    (True, [], begun(SET, "pread d1 9 4", first="pread d1 4 0")),
+    (False, [], begun(SET, "pread d1 9 4", first="pread d1 3 1")),
+    (False, [], begun(SET, "pread d1 9 5")),
+    (False, [], begun(SET, "pread d1 9 0")),
+    (True, [], begun(f"1r lseek d1 1 SET; {SET}")),
+    (True, [], begun("2r open d2 a/f WRONLY|TRUNC; 2r write d2 x 30")),
+    (False, [], begun("2r open d2 a/f WRONLY; 2r write d2 x 30")),
+    (False, [], begun("2r changes echo some-value-that-is-longer 1<>a/f")),
+    (False, [], begun("2r truncate a/f 2")),
+    (False, [], begun("2r truncate a/f 0")),
+    (True, [], begun("2r changes printf 'a/fx%30s' >a/f")),
+    (False, [], begun(r"2r changes printf 'a/f\n%30s' >a/f")),  # It begins with what was read.
+    (True, [], begun(f"{SET}; 1r open d2 a/g RDONLY; 1r flock d2 SH")),
+    (False, [], begun(f"{SET}; 1r flock d1 SH")),
+    (False, [], begun(f"{SET}; 1r pause 150")),
+    (True, [Trouble("outage", 1, 0)], begun(f"{SET}; 1r mkdir c; 1r pause 150")),
 ]
 
 

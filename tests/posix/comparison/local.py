@@ -10,6 +10,7 @@ from typing import NamedTuple
 import tree
 from draw import DIRECTORIES, FILES
 from process import started
+from sources import Source, Sources
 from story import READS, Result, Step
 
 
@@ -27,6 +28,7 @@ class Outcome(NamedTuple):
     result: Result
     before: State
     after: State
+    source: Source | None  # of a read or a pread
 
     def touched(self, step: Step) -> set[str]:
         """Return the names of the files that the step has changed, or that its paths lead to."""
@@ -67,12 +69,14 @@ def play(steps: list[Step]) -> tuple[dict[Step, Outcome], tree.Tree]:
     tree.create(top)
     outcomes = {}
     pins: dict[int, int] = {}
+    sources = Sources()
     with started(steps, lambda _: top) as processes:
         state = observe(top, pins)
         for step in steps:
+            source = sources.look(processes[step.process], step)
             result = Result() if step.verb == "pause" else processes[step.process].run(step)
             before, state = state, state if step.verb in READS else observe(top, pins)
-            outcomes[step] = Outcome(result, before, state)
+            outcomes[step] = Outcome(result, before, state, source)
     for fd in pins.values():
         os.close(fd)
     shutil.rmtree(top)
