@@ -25,7 +25,8 @@ void revision_walk_free(struct revision_walk *w);
 /* Get the next step, which is lent until the next call; the last is COMMIT. 0, or
  * a negative errno. -ENODATA: a lost name is that of a directory now, which
  * cannot be linked. -ENAMETOOLONG: a name lies too deep, and to leave it out would
- * delete what has its path now. -ENOLINK: a lost file is across such a boundary. */
+ * delete what has its path now. -ENOLINK: a lost file is across such a boundary.
+ * -ENOTRECOVERABLE: the files of a database would get two states (database_state.h). */
 MUST_USE int revision_walk_next(struct revision_walk *w,
 				struct copy_step *step);
 /* Append the path of the step that has failed, below that of the walk. */
@@ -40,7 +41,8 @@ MUST_USE int revision_walk_check(const struct revision_walk *w,
 void revision_walk_review(struct revision_walk *w, struct kv_reader *r,
 			  uint64_t retired);
 /* Continue a warning with those, and with the lost files that were left out or
- * left unchanged, if there are any. It counts all and names the first few. */
+ * left unchanged, if there are any. It counts all and names the first few.
+ * It also says if a single file's database stays as it is. */
 void revision_walk_describe_lost(struct revision_walk *w, struct buffer *out);
 /* The same for the directories that keep their present rights. */
 void revision_walk_describe_closed(struct revision_walk *w, struct buffer *out);

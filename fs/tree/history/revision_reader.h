@@ -82,6 +82,8 @@ struct fs_version {
 	uint64_t until;	     /* it is the same at least up to this revision */
 	/* It counts as lost only because a directory on the way has unknown names. */
 	bool may_be_absent;
+	/* It is lost, but the history still knows that the name existed. */
+	bool has_lost_only_inode;
 };
 /* Find what an absolute path named in a revision. -ERANGE, -ENAMETOOLONG;
  * -EINVAL: the path has "." or "..". */

@@ -11,6 +11,22 @@ export LC_ALL=C
 
 is_after() { [ "$EPOCHSECONDS" -gt "$1" ]; }
 
+# killed_sqlite FILE STATEMENTS - runs them, and exits without closing the database.
+killed_sqlite() {
+	in_time python3 -c 'import os, sqlite3, sys
+db = sqlite3.connect(sys.argv[1])
+db.executescript(sys.argv[2])
+os._exit(0)' "$@"
+}
+
+# rows_of FILE - prints the result of SQLite's check, and the number of rows.
+rows_of() {
+	in_time python3 -c 'import sqlite3, sys
+db = sqlite3.connect(sys.argv[1])
+print(*db.execute("select *, (select count(*) from t) from pragma_integrity_check").fetchone())
+db.close()' "$1"
+}
+
 guard_begin 1
 cluster_start
 must in_time cp -a "${MNT[1]}/.raftfs" "$CLUSTER_DIR/copy"
@@ -136,6 +152,28 @@ mentions 0 new ctl 1 get /odd/plain
 must in_time mv "$M/odd/deep" "$M/away"
 mentions 3 'left out 1 file where directories nest too deeply: deep/d/d' ctl 1 restore "/odd@$old"
 mentions 0 old ctl 1 get /odd/plain
+
+note "restore brings back a database with its WAL or journal, or not at all"
+add='insert into t values (randomblob(50000))'
+must in_time mkdir "$M/wal" "$M/journal" "$M/long"
+must killed_sqlite "$M/wal/db" "pragma journal_mode = wal; create table t(v); $add"
+must killed_sqlite "$M/journal/db" "create table t(v); $add; pragma cache_size = 1;
+	begin; update t set v = randomblob(90000); $add"
+must killed_sqlite "$M/long/db" "pragma journal_mode = wal; create table t(v);
+	insert into t values (randomblob(1100000)); delete from t; vacuum; $add"
+old=$(end_version) || exit 1
+for dir in wal journal long; do
+	must killed_sqlite "$M/$dir/db" "$add"
+	mentions 0 'ok 2' rows_of "$M/$dir/db"
+	mentions 1 'restore their directory, or use a backup); nothing was changed' \
+		ctl 1 restore "/$dir/db@$old"
+done
+for dir in wal journal; do
+	must ctl 1 restore "/$dir@$old"
+	mentions 0 'ok 1' rows_of "$M/$dir/db"
+done
+mentions 1 'db-wal: a database *use a backup*; nothing was changed' ctl 1 restore "/long@$old"
+mentions 0 'ok 2' rows_of "$M/long/db"
 
 note "restore names a file that the limits do not allow"
 must in_time mkdir "$M/full"

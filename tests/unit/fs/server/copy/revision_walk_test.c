@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A restore links a large file unless its content or its rights have changed,
  * keeps holes, names the files that it cannot bring back, and lets no more users
- * read these. */
+ * read these. It never brings the files of a database to two states. */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <setjmp.h>
@@ -9,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -354,6 +356,176 @@ static void a_lost_file_is_kept_only_within_its_boundary(void **state)
 	fixture_close(k);
 }
 
+/* --- Databases ------------------------------------------------------------ */
+
+static const char *const database_names[] = {"db", "db-wal", "db-journal"};
+static const char *const database_magics[] = {
+	"SQLite format 3", "\x37\x7f\x06\x82",
+	"\xd9\xd5\x05\xf9\x20\xa1\x63\xd7"};
+
+/* Give the three files their states, one letter each. '-': absent; '=': untouched;
+ * '0': empty. 'a', 'b': two contents with SQLite's header; 'x', 'y': two without.
+ * A capital letter makes the file too large for the history. */
+static void given_database(uint64_t dir, const char *states)
+{
+	for (int i = 0; i < 3; i++) {
+		const char *name = database_names[i];
+		uint64_t ino;
+
+		if (states[i] != '=' && fixture_lookup(k, dir, name) > 0) {
+			assert_int_equal(fixture_unlink(k, dir, name), 0);
+		}
+		if (states[i] == '=' || states[i] == '-') {
+			continue;
+		}
+		ino = isupper(states[i]) ? given_large(dir, name)
+					 : GIVEN_FILE(k, dir, name);
+		if (states[i] != '0') {
+			assert_int_equal(
+				fixture_fill(k, ino, 100, 1, states[i], 0), 0);
+		}
+		if (strchr("abAB", states[i]) != NULL) {
+			assert_int_equal(fixture_write(k, ino, 0,
+						       database_magics[i], 0),
+					 0);
+		}
+	}
+}
+
+/* The files are in /app/sub, and have these states in given.revision. */
+static void given_an_old_database(const char *states)
+{
+	struct fs_revisions revisions;
+
+	fixture_open(k);
+	k->level = FS_LEVEL_HISTORY;
+	given.app = GIVEN_DIR(k, FS_ROOT, "app");
+	given.sub = GIVEN_DIR(k, given.app, "sub");
+	given_database(given.sub, states);
+	assert_int_equal(fs_revisions(fixture_reader(k), &revisions), 0);
+	given.revision = revisions.present;
+	k->time_ns += 60 * 1000000000ULL;
+}
+
+static const char *outcome_of(const char *path)
+{
+	struct revision_walk *w = walk_of(path, given.revision);
+	struct buffer warning = {0};
+	struct copy_step step;
+	bool warns;
+	int rc;
+
+	do {
+		rc = revision_walk_next(w, &step);
+	} while (rc == 0 && step.kind != COPY_COMMIT);
+	revision_walk_describe_lost(w, &warning);
+	warns = warning.size > 0;
+	revision_walk_free(w);
+	buffer_deinit(&warning);
+	if (rc != 0) {
+		return rc == -ENOTRECOVERABLE ? "refused" : strerror(-rc);
+	}
+	return warns ? "warning" : "restored";
+}
+
+static void a_database_never_gets_two_states(void **state)
+{
+	static const struct {
+		const char *then, *now, *path, *outcome;
+	} rows[] = {
+		/* The history has all files. */
+		{"aa-", "bb-", "/app", "restored"},
+		{"a-a", "b--", "/app", "restored"},
+		{"a--", "bB-", "/app", "restored"},
+		{"Aa-", "=b-", "/app", "restored"},
+		{"aA-", "b=-", "/app", "restored"},
+		{"---", "BB-", "/app", "restored"},
+		/* It lacks the WAL or the journal. */
+		{"aA-", "bB-", "/app", "refused"},
+		{"aA-", "b--", "/", "refused"},
+		{"aA-", "---", "/app/", "refused"},
+		{"a-A", "b--", "/app/sub", "refused"},
+		{"xA-", "yB-", "/app", "refused"}, /* encrypted */
+		{"aA-", "=B-", "/app", "warning"},
+		{"aA-", "aB-", "/app", "warning"},
+		/* It lacks the database. */
+		{"Aa-", "Bb-", "/app", "refused"},
+		{"Aa-", "B--", "/app", "refused"},
+		{"Aa-", "---", "/app", "refused"},
+		{"A--", "Bb-", "/app", "refused"},
+		{"A--", "B-b", "/app", "refused"},
+		{"A--", "B--", "/app", "warning"},
+		{"A--", "---", "/app", "warning"},
+		{"AA-", "BB-", "/app", "warning"},
+		{"Aa-", "Ba-", "/app", "warning"},
+		{"A--", "B0-", "/app", "warning"},
+		{"A-x", "B-y", "/app", "warning"}, /* journal_mode PERSIST */
+		/* One file is restored. */
+		{"a--", "b--", "/app/sub/db", "restored"},
+		{"a-x", "b-0", "/app/sub/db", "restored"},
+		{"aa-", "b=-", "/app/sub/db", "restored"},
+		{"aa-", "=b-", "/app/sub/db-wal", "restored"},
+		{"aa-", "=b-", "/app/sub/db", "warning"},
+		{"aa-", "b--", "/app/sub/db", "refused"},
+		{"a--", "bb-", "/app/sub/db", "refused"},
+		{"aa-", "bb-", "/app/sub/db-wal", "refused"},
+		{"a-a", "b--", "/app/sub/db-journal", "refused"},
+		/* The files only have such names. */
+		{"xX-", "yY-", "/app", "warning"},
+		{"x-X", "---", "/app", "warning"},
+		{"xxx", "yyy", "/app/sub/db", "restored"},
+		{"xxx", "yyy", "/app/sub/db-journal", "restored"},
+	};
+	int wrong_count = 0;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT_OF(rows); i++) {
+		const char *outcome;
+
+		given_an_old_database(rows[i].then);
+		given_database(given.sub, rows[i].now);
+		outcome = outcome_of(rows[i].path);
+		if (strcmp(outcome, rows[i].outcome) != 0) {
+			print_error("%s, then %s and now %s: %s, not %s\n",
+				    rows[i].path, rows[i].then, rows[i].now,
+				    outcome, rows[i].outcome);
+			wrong_count++;
+		}
+		fixture_close(k);
+	}
+	assert_int_equal(wrong_count, 0);
+}
+
+static void a_wal_with_too_many_versions_is_lost(void **state)
+{
+	(void)state;
+	given_an_old_database("aa-");
+	given.file = (uint64_t)fixture_lookup(k, given.sub, "db-wal");
+	for (int minute = 0; minute < 101; minute++) {
+		assert_int_equal(fixture_fill(k, given.file, 100, 1, 'c', 0),
+				 0);
+		k->time_ns += 60 * 1000000000ULL;
+	}
+	given_database(given.sub, "b--");
+	assert_string_equal(outcome_of("/app"), "refused");
+	fixture_close(k);
+}
+
+static void a_database_that_was_opened_often_is_restored(void **state)
+{
+	(void)state;
+	given_an_old_database("a--");
+	for (int minute = 0; minute < 102; minute++) {
+		given_database(given.sub, minute % 2 == 0 ? "=0-" : "=--");
+		k->time_ns += 60 * 1000000000ULL;
+	}
+	given_database(given.sub, "b--");
+	assert_string_equal(outcome_of("/app/sub/db"), "restored");
+	given_database(given.sub, "=b-");
+	assert_string_equal(outcome_of("/app"), "refused");
+	fixture_close(k);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -364,6 +536,9 @@ int main(void)
 		cmocka_unit_test(directories_stay_closed_only_for_a_newer_file),
 		cmocka_unit_test(a_change_during_the_restore_opens_nothing),
 		cmocka_unit_test(a_lost_file_is_kept_only_within_its_boundary),
+		cmocka_unit_test(a_database_never_gets_two_states),
+		cmocka_unit_test(a_wal_with_too_many_versions_is_lost),
+		cmocka_unit_test(a_database_that_was_opened_often_is_restored),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/server/copy/database_state.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+
+enum part { PART_DATABASE, PART_WAL, PART_JOURNAL, PARTS };
+
+/* See "Database File Format" in SQLite's manual. The fourth byte of a WAL varies. */
+static const struct {
+	const char *suffix;
+	const char *magic;
+} parts[PARTS] = {
+	[PART_DATABASE] = {"", "SQLite format 3"},
+	[PART_WAL] = {"-wal", "\x37\x7f\x06"},
+	[PART_JOURNAL] = {"-journal", "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7"},
+};
+
+struct survey {
+	struct fs_revision_reader *old;
+	unsigned state;
+	bool has_magic;
+	int rc; /* the first failure of the store */
+};
+
+/* Any other error means that the path names no file. */
+static bool succeeds(struct survey *s, int rc)
+{
+	if (s->rc == 0 && (rc == -EIO || rc == -EUCLEAN)) {
+		s->rc = rc;
+	}
+	return rc == 0;
+}
+
+/* Would SQLite use the file? An encrypted database has no magic, but its WAL has. */
+static bool is_used(struct survey *s, enum part part, struct kv_reader *r,
+		    const struct fs_attr *file)
+{
+	struct bytes magic = bytes_of_text(parts[part].magic);
+	struct buffer head = {0};
+	bool has_magic;
+
+	if (!S_ISREG(file->mode)) {
+		return false;
+	}
+	has_magic = succeeds(s, fs_read(r, file->ino, 0, magic.size, &head,
+					NULL)) &&
+		    bytes_equal(buffer_bytes(&head), magic);
+	buffer_deinit(&head);
+	s->has_magic |= has_magic;
+	return has_magic || part == PART_DATABASE;
+}
+
+/* After an apply or a restore, another inode may have the same content. */
+static bool is_unchanged(struct survey *s, const struct fs_attr *then,
+			 const struct fs_attr *now)
+{
+	struct buffer x = {0}, y = {0};
+	bool are_equal;
+
+	if (then->ino == now->ino && then->version == now->version) {
+		return true;
+	}
+	if (then->size != now->size || now->size > LIMIT_HISTORY_FILE_BYTES) {
+		return false;
+	}
+	are_equal = succeeds(s, fs_read(&s->old->reader, then->ino, 0,
+					then->size, &x, NULL)) &&
+		    succeeds(s, fs_read(s->old->present, now->ino, 0, now->size,
+					&y, NULL)) &&
+		    bytes_equal(buffer_bytes(&x), buffer_bytes(&y));
+	buffer_deinit(&x);
+	buffer_deinit(&y);
+	return are_equal;
+}
+
+/* A name that has outlived its versions counts as absent then. That happens to the WAL
+ * of a database that is opened often and seldom changed, which must stay restorable. */
+static void examine(struct survey *s, enum part part, const char *path,
+		    bool is_covered)
+{
+	struct fs_revision_reader *old = s->old;
+	struct fs_version then;
+	struct fs_attr now;
+	bool was_used, is_used_now, is_lost;
+
+	if (!succeeds(s, fs_version_at(old->present, path, old->revision,
+				       &then))) {
+		return;
+	}
+	is_lost = then.state == FS_VERSION_LOST && !then.may_be_absent;
+	was_used = then.state == FS_VERSION_KEPT
+			   ? is_used(s, part, &old->reader, &then.attr)
+			   : then.has_lost_only_inode;
+	is_used_now = succeeds(s, fs_resolve(old->present, path, &now)) &&
+		      is_used(s, part, old->present, &now);
+	if (was_used != is_used_now ||
+	    (was_used && (is_lost || !is_unchanged(s, &then.attr, &now)))) {
+		s->state |= is_covered && !is_lost ? DATABASE_STATE_RESTORED
+						   : DATABASE_STATE_LEFT;
+	}
+}
+
+/* Examine the database of which the path is this part, if its name allows that. */
+static void examine_all(struct survey *s, enum part given, const char *path,
+			bool is_alone)
+{
+	int size = (int)strlen(path) - (int)strlen(parts[given].suffix);
+
+	if (size <= 0 || strcmp(path + size, parts[given].suffix) != 0) {
+		return;
+	}
+	for (enum part part = 0; part < PARTS; part++) {
+		char *other =
+			mem_printf("%.*s%s", size, path, parts[part].suffix);
+
+		examine(s, part, other, !is_alone || part == given);
+		mem_free(other);
+	}
+}
+
+/* A database may itself have a name such as "travel-journal", so each part is tried. */
+int database_state_after(struct fs_revision_reader *old, const char *path,
+			 bool is_alone, unsigned *state)
+{
+	*state = 0;
+	for (enum part part = is_alone ? PART_DATABASE : PART_WAL; part < PARTS;
+	     part++) {
+		struct survey s = {.old = old};
+
+		examine_all(&s, part, path, is_alone);
+		if (s.rc != 0) {
+			return s.rc;
+		}
+		*state |= s.has_magic ? s.state : 0;
+	}
+	return 0;
+}
