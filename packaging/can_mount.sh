@@ -63,9 +63,11 @@ check_user() {
 		lacks 'AppArmor forbids mounts' 'use a profile that allows them'
 }
 
-# No daemon serves this mount. The kernel aborts it as soon as mount(8) exits.
+# No daemon serves this mount. The kernel aborts it as soon as mount(8) exits. With the new
+# mount API, mount(8) calls statx(2) on it first, and Linux 6.1 then waits for a daemon.
 try_to_mount() {
 	local error
+	local -x LIBMOUNT_FORCE_MOUNT2=always
 	directory=$(mktemp -d 2>/dev/null) ||
 		refuse "no directory can be created in ${TMPDIR:-/tmp}: set TMPDIR to another place"
 	error=$(LC_ALL=C mount --internal-only --no-mtab --no-canonicalize --types fuse.probe \

@@ -82,7 +82,9 @@ a_cancelled_backup_that_hangs_affects_no_other() {
 	must wait_for eval '! is_saving'
 	mkdir dead && exec 4<>/dev/fuse
 	cluster_state "mount $PWD/dead"
-	must mount -i -t fuse -o fd=4,rootmode=40000,user_id=0,group_id=0 dead dead
+	# packaging/can_mount.sh says why mount(8) needs this variable.
+	LIBMOUNT_FORCE_MOUNT2=always must mount -i -t fuse \
+		-o fd=4,rootmode=40000,user_id=0,group_id=0 dead dead
 	"${CTL[@]}" snapshot save dead/backup 4<&- &
 	saver=$!
 	must wait_for is_saving
