@@ -66,7 +66,7 @@ static void on_failed(void *context, const char *line)
 	abort();
 }
 
-static void start(struct member *m)
+static void start_member(struct member *m)
 {
 	struct kv_config config = {
 		.name = m->name,
@@ -88,7 +88,7 @@ static void start(struct member *m)
 	buffer_deinit(&problem);
 }
 
-static void stop(struct member *m)
+static void stop_member(struct member *m)
 {
 	kv_close(m->kv);
 	m->kv = NULL;
@@ -124,7 +124,7 @@ static int teardown(void **state)
 
 	for (int i = 0; i < NODES; i++) {
 		if (c->members[i].kv != NULL) {
-			stop(&c->members[i]);
+			stop_member(&c->members[i]);
 		}
 		mem_free(c->members[i].name);
 		mem_free(c->members[i].directory);
@@ -273,7 +273,7 @@ static bool is_led(void *context)
 static void GIVEN_CLUSTER(struct cluster *c)
 {
 	for (int i = 0; i < NODES; i++) {
-		start(&c->members[i]);
+		start_member(&c->members[i]);
 	}
 	for (int i = 0; i < NODES; i++) {
 		struct operation *o;
@@ -434,10 +434,10 @@ static void leaders_come_and_go_and_everything_happens_once(void **state)
 		grant(c, 150);
 		await_acknowledged(c, 150);
 		stop_writing(m);
-		stop(m);
+		stop_member(m);
 		grant(c, 50);
 		await_acknowledged(c, 80);
-		start(m);
+		start_member(m);
 		start_writing(m);
 		grant(c, 20);
 		await_acknowledged(c, 20);
@@ -461,7 +461,7 @@ static void a_whole_cluster_restarts_with_what_it_had(void **state)
 		await_answers(&c->members[i], 0);
 	}
 	for (int i = 0; i < NODES; i++) {
-		stop(&c->members[i]);
+		stop_member(&c->members[i]);
 	}
 
 	GIVEN_CLUSTER(c);
@@ -516,14 +516,14 @@ static void a_corrupt_state_is_repaired(void **state)
 
 	GIVEN_CLUSTER(c);
 	write_some(c, NULL);
-	stop(m);
+	stop_member(m);
 	write_some(c, m);
 	shell(m, "for f in $D/state-*/*.sst; do printf '\\377\\377\\377' |"
 		 " dd of=$f bs=1 seek=20 conv=notrunc 2>/dev/null; done");
-	start(m);
+	start_member(m);
 	assert_repaired(c, m);
-	stop(m);
-	start(m); /* it is a normal member again */
+	stop_member(m);
+	start_member(m); /* it is a normal member again */
 	assert_repaired(c, m);
 }
 
@@ -534,13 +534,13 @@ static void a_rolled_back_state_is_repaired(void **state)
 
 	GIVEN_CLUSTER(c);
 	write_some(c, NULL);
-	stop(m);
+	stop_member(m);
 	shell(m, "cp -r $D/state-1 $D/old");
-	start(m);
+	start_member(m);
 	write_some(c, NULL);
-	stop(m);
+	stop_member(m);
 	shell(m, "rm -r $D/state-1 && mv $D/old $D/state-1");
-	start(m);
+	start_member(m);
 	assert_repaired(c, m);
 }
 

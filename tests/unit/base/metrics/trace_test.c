@@ -21,7 +21,7 @@ uint64_t clock_ns(void)
 	return now_us * 1000;
 }
 
-static struct trace_summary stop(void)
+static struct trace_summary stop_trace(void)
 {
 	struct trace_summary summary;
 
@@ -39,7 +39,7 @@ static void a_point_reads_no_clock_while_it_is_off(void **state)
 {
 	(void)state;
 	trace_start(1);
-	(void)stop();
+	(void)stop_trace();
 	clock_reads = 0;
 
 	trace_change(TRACE_REQUESTED, keys);
@@ -70,7 +70,7 @@ static void a_step_counts_from_what_the_point_waited_for(void **state)
 	trace_answered(keys, 7);
 	now_us += 8;
 	trace_change(TRACE_REPLIED, keys);
-	s = stop();
+	s = stop_trace();
 
 	assert_int_equal(s.changes, 1);
 	assert_int_equal(s.entries, 2);
@@ -95,7 +95,7 @@ static void reads_and_overwritten_entries_leave_no_times(void **state)
 	pass_after(100, TRACE_DURABLE, 3);
 	trace_appended(0, 1);
 	pass_after(9, TRACE_APPLIED, 1);
-	s = stop();
+	s = stop_trace();
 
 	assert_int_equal(s.own[TRACE_REQUESTED].count, 0);
 	assert_int_equal(s.other[TRACE_APPENDED].count, 1);
@@ -112,7 +112,7 @@ static void percentiles_cover_more_entries_than_there_are_slots(void **state)
 		trace_appended(i - 1, 1);
 		pass_after(i < 10000 ? i : 1ULL << 40, TRACE_APPLIED, i);
 	}
-	row = stop().other[TRACE_APPLIED];
+	row = stop_trace().other[TRACE_APPLIED];
 
 	assert_int_equal(row.count, 10000);
 	assert_in_range(row.total_p50_us, 4950, 5000);
@@ -143,7 +143,7 @@ static void counts_stay_right_when_threads_overfill_the_tables(void **state)
 	change_all_at_once(NULL);
 	pthread_join(thread, NULL);
 
-	assert_int_equal(stop().changes, 40000);
+	assert_int_equal(stop_trace().changes, 40000);
 }
 
 static void a_trace_may_be_replaced_while_points_are_passed(void **state)

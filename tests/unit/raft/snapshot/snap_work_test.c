@@ -110,7 +110,7 @@ static void jobs_run_and_are_told_in_order(void **state)
 	assert_int_equal(told_count, JOBS);
 }
 
-static void *stop(void *w)
+static void *stop_work(void *w)
 {
 	snap_work_stop(w);
 	return NULL;
@@ -131,7 +131,7 @@ static void a_stop_waits_only_for_the_running_job(void **state)
 		pthread_cond_wait(&changed, &mutex);
 	}
 	pthread_mutex_unlock(&mutex);
-	assert_int_equal(pthread_create(&thread, NULL, stop, w), 0);
+	assert_int_equal(pthread_create(&thread, NULL, stop_work, w), 0);
 	while (!snap_work_stopping(w)) {
 	}
 	pthread_mutex_lock(&mutex);

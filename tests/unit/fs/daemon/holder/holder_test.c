@@ -140,7 +140,7 @@ static void *run(void *context)
 	return NULL;
 }
 
-static void start(struct running *r, bool is_stand_in)
+static void start_holder(struct running *r, bool is_stand_in)
 {
 	assert_int_equal(
 		holder_open(&options, is_stand_in, &r->holder, &problem), 0);
@@ -148,7 +148,7 @@ static void start(struct running *r, bool is_stand_in)
 	assert_int_equal(pthread_create(&r->thread, NULL, run, r), 0);
 }
 
-static void stop(struct running *r)
+static void stop_holder(struct running *r)
 {
 	assert_int_equal(eventfd_write(r->stop_fd, 1), 0);
 	pthread_join(r->thread, NULL);
@@ -267,7 +267,7 @@ static void it_answers_until_the_daemon_serves(void **state)
 	int daemon;
 
 	(void)state;
-	start(&r, false);
+	start_holder(&r, false);
 	daemon = client();
 	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
 	kernel_sends();
@@ -280,7 +280,7 @@ static void it_answers_until_the_daemon_serves(void **state)
 
 	close(daemon);
 	assert_holder_answers();
-	stop(&r);
+	stop_holder(&r);
 	assert_int_equal(removed_count, 1);
 }
 
@@ -290,7 +290,7 @@ static void a_second_daemon_waits_for_the_first(void **state)
 	int first;
 
 	(void)state;
-	start(&r, false);
+	start_holder(&r, false);
 	first = client();
 	assert_int_equal(ask(first, "S1", 0), HOLDER_DONE);
 	kernel_sends();
@@ -303,7 +303,7 @@ static void a_second_daemon_waits_for_the_first(void **state)
 
 	close(first);
 	assert_int_equal(ask_once("C1", 0), HOLDER_DONE);
-	stop(&r);
+	stop_holder(&r);
 	assert_int_equal(made_count, 1);
 }
 
@@ -316,7 +316,7 @@ static void bad_messages_end_no_claim(void **state)
 	int daemon;
 
 	(void)state;
-	start(&r, false);
+	start_holder(&r, false);
 	assert_int_equal(ask_once("C1", 1), HOLDER_REFUSED);
 	assert_int_equal(ask_once("C1", 2), HOLDER_REFUSED); /* another mount */
 	daemon = client();
@@ -331,7 +331,7 @@ static void bad_messages_end_no_claim(void **state)
 	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
 
 	assert_request_is_unread();
-	stop(&r);
+	stop_holder(&r);
 	close(daemon);
 	mem_free(huge);
 }
@@ -342,12 +342,12 @@ static void silent_clients_keep_no_daemon_out(void **state)
 	int silent[12];
 
 	(void)state;
-	start(&r, false);
+	start_holder(&r, false);
 	for (size_t i = 0; i < COUNT_OF(silent); i++) {
 		silent[i] = client();
 	}
 	assert_int_equal(ask_once("C1", 0), HOLDER_DONE);
-	stop(&r);
+	stop_holder(&r);
 	for (size_t i = 0; i < COUNT_OF(silent); i++) {
 		close(silent[i]);
 	}
@@ -360,7 +360,7 @@ static void other_users_are_refused_both_ways(void **state)
 	int rc;
 
 	(void)state;
-	start(&r, false);
+	start_holder(&r, false);
 	uid_offset = 1;
 	rc = holder_socket_connect(options.holder, &fd, &problem);
 	uid_offset = 0;
@@ -368,7 +368,7 @@ static void other_users_are_refused_both_ways(void **state)
 
 	holder_uid_offset = 1;
 	assert_int_equal(ask_once("C1", 0), CLOSED);
-	stop(&r);
+	stop_holder(&r);
 }
 
 static void a_second_holder_is_refused(void **state)
@@ -377,13 +377,13 @@ static void a_second_holder_is_refused(void **state)
 	struct running r;
 
 	(void)state;
-	start(&r, false);
+	start_holder(&r, false);
 	assert_int_equal(holder_open(&options, false, &second, &problem),
 			 STATUS_BUSY);
 	assert_int_equal(holder_open(&options, true, &second, &problem),
 			 STATUS_BUSY);
 	assert_int_equal(ask_once("C1", 0), HOLDER_DONE);
-	stop(&r);
+	stop_holder(&r);
 	assert_int_equal(made_count, 1);
 }
 
@@ -392,15 +392,15 @@ static void a_stand_in_passes_its_mount_on(void **state)
 	struct running stand_in, r;
 
 	(void)state;
-	start(&stand_in, true);
-	start(&r, false);
-	stop(&stand_in);
+	start_holder(&stand_in, true);
+	start_holder(&r, false);
+	stop_holder(&stand_in);
 
 	kernel_sends();
 	assert_holder_answers();
 	assert_int_equal(made_count, 1);
 	assert_int_equal(removed_count, 0);
-	stop(&r);
+	stop_holder(&r);
 }
 
 static void a_stand_in_leaves_that_to_its_daemon(void **state)
@@ -409,14 +409,14 @@ static void a_stand_in_leaves_that_to_its_daemon(void **state)
 	int daemon;
 
 	(void)state;
-	start(&stand_in, true);
+	start_holder(&stand_in, true);
 	daemon = client();
 	assert_int_equal(ask(daemon, "S1", 0), HOLDER_DONE);
 
 	assert_int_equal(ask_once("P", 0), HOLDER_LEAVING);
 
 	assert_int_equal(next_letter(daemon), HOLDER_LEAVING);
-	stop(&stand_in);
+	stop_holder(&stand_in);
 	assert_int_equal(removed_count, 0);
 	close(daemon);
 }
@@ -427,11 +427,11 @@ static void it_never_unmounts_under_a_daemon(void **state)
 	int daemon;
 
 	(void)state;
-	start(&r, false);
+	start_holder(&r, false);
 	daemon = client();
 	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
 
-	stop(&r);
+	stop_holder(&r);
 
 	assert_int_equal(next_letter(daemon), HOLDER_LEAVING);
 	assert_int_equal(next_letter(daemon), CLOSED);

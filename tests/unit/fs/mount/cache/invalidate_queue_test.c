@@ -124,7 +124,7 @@ static int setup(void **state)
 	return 0;
 }
 
-static void stop(struct mount *m)
+static void stop_mount(struct mount *m)
 {
 	invalidate_queue_stop(&m->invalidations);
 }
@@ -162,7 +162,7 @@ static void a_request_goes_on_after_its_drop(void **state)
 	struct drop_waiter *r = mem_zalloc(sizeof *r);
 
 	add_request(m, 7, 11, r);
-	stop(m);
+	stop_mount(m);
 
 	assert_int_equal(kernel.count, 1);
 	assert_int_equal(kernel.went_on, 1);
@@ -201,7 +201,7 @@ static void requests_share_a_drop_that_has_not_begun(void **state)
 	add_request(m, 7, 3, &r[3]);
 	add_request(m, 7, 2, &r[4]);
 	hold(false);
-	stop(m);
+	stop_mount(m);
 
 	assert_int_equal(kernel.count, 3);
 	assert_int_equal(kernel.went_on, 5);
@@ -221,7 +221,7 @@ static void refreshes_leave_a_thread_for_drops(void **state)
 	add_request(m, 7, 1, &r[2]);
 	await_calls(2);
 	hold(false);
-	stop(m);
+	stop_mount(m);
 
 	assert_int_equal(kernel.inos[1], 7);
 	assert_int_equal(kernel.inos[2], 8);
@@ -240,7 +240,7 @@ static void a_pause_lets_a_running_refresh_have_its_drop(void **state)
 	add_request(m, 7, 1, &r[1]);
 	await_calls(2);
 	hold(false);
-	stop(m);
+	stop_mount(m);
 
 	assert_int_equal(kernel.went_on, 2);
 }
@@ -257,7 +257,7 @@ static void a_replaced_state_drops_every_open_file(void **state)
 					 bytes_of("note", 4));
 	assert_int_equal(kernel.count, 0);
 	invalidate_queue_on_notification(&m->invalidations, 5, bytes_of("", 0));
-	stop(m);
+	stop_mount(m);
 
 	assert_int_equal(kernel.count, 2);
 	assert_true(was_invalidated(7));
@@ -286,7 +286,7 @@ static void a_change_invalidates_only_open_files(void **state)
 	invalidate_queue_on_notification(&m->invalidations, 7,
 					 bytes_of(notification,
 						  sizeof notification));
-	stop(m);
+	stop_mount(m);
 
 	assert_int_equal(kernel.count, 1);
 	assert_true(was_invalidated(7));
@@ -314,7 +314,7 @@ static void pages_are_behind_even_while_their_file_is_written(void **state)
 
 	assert_false(invalidate_queue_is_behind(q, 4, any_file, NULL));
 	assert_true(invalidate_queue_is_behind(q, 6, any_file, NULL));
-	stop(m);
+	stop_mount(m);
 	assert_false(invalidate_queue_is_behind(q, 9, any_file, NULL));
 }
 
@@ -330,7 +330,7 @@ static void pages_expire_in_their_time(void **state)
 	await_calls(2);
 	assert_true(was_invalidated(7));
 	invalidate_queue_add_delayed(&m->invalidations, 9, 5);
-	stop(m);
+	stop_mount(m);
 
 	/* Inode 9 is skipped because the mount is ending. */
 	assert_int_equal(kernel.count, 2);
@@ -351,14 +351,14 @@ static void an_expiry_can_be_brought_forward(void **state)
 	await_calls(3);
 	alarm(0);
 	assert_true(was_invalidated(7));
-	stop(m);
+	stop_mount(m);
 }
 
 static void a_request_after_the_stop_goes_on_at_once(void **state)
 {
 	struct drop_waiter r = {0};
 
-	stop(*state);
+	stop_mount(*state);
 	add_request(*state, 7, 1, &r);
 
 	assert_int_equal(kernel.count, 0);

@@ -90,7 +90,7 @@ static bool is_open(void *context, uint64_t handle)
 	return !node.is_closed[handle];
 }
 
-static void start(void)
+static void start_registrar(void)
 {
 	node.registrar = registrar_new(&(struct registrar_config){
 		.node = "n1", .wake = on_wake, .is_open = is_open});
@@ -105,7 +105,7 @@ static void tick(void)
 	}
 }
 
-static void stop(void)
+static void stop_registrar(void)
 {
 	registrar_stop(node.registrar);
 	tick();
@@ -208,14 +208,14 @@ static int set_up(void **state)
 	k->level = FS_LEVEL_CONDITIONS;
 	k->session = SESSION;
 	node.dir = GIVEN_DIR(k, GIVEN_DIR(k, FS_ROOT, "services"), "web");
-	start();
+	start_registrar();
 	return 0;
 }
 
 static int tear_down(void **state)
 {
 	(void)state;
-	stop();
+	stop_registrar();
 	answer_all(STATUS_ENDED);
 	fixture_close(k);
 	return 0;
@@ -287,10 +287,10 @@ static void the_next_daemon_ends_what_the_last_has_left(void **state)
 	for (uint64_t handle = 2; handle < HANDLES; handle++) {
 		release(handle);
 	}
-	stop();
+	stop_registrar();
 	answer_all(STATUS_ENDED);
 
-	start();
+	start_registrar();
 	answer_all(0);
 
 	assert_int_equal(file_count(), 1);
@@ -372,9 +372,9 @@ static void a_signal_or_a_stop_ends_a_wait(void **state)
 	assert_int_equal(node.answer, EINTR);
 
 	assert_int_equal(wait_for(1), UNANSWERED);
-	stop();
+	stop_registrar();
 	assert_int_equal(node.answer, ENOTCONN);
-	start();
+	start_registrar();
 }
 
 /* --- Failed reads --------------------------------------------------------- */
