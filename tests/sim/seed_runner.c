@@ -309,7 +309,7 @@ static bool run_once(struct runner *f)
 	for (nfds_t i = 0; i < count; i++) {
 		listen_to(f, of[i], fds[i].revents);
 	}
-	if (now() - f->said >= PROGRESS_S) {
+	if (now() - f->said >= (double)PROGRESS_S) {
 		f->said = now();
 		printf("%lu seeds after %.0f s\n",
 		       (unsigned long)f->totals->played, f->said - f->start);

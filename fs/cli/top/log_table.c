@@ -139,7 +139,7 @@ static struct layout layout_of(const struct page *p, const struct sample *s,
 
 	/* A follower that is behind has been told the leader's commit index. */
 	l.commit = sample_number(s->status, "commit");
-	if (lag >= PROGRESS_LAG_ENTRIES) {
+	if (lag >= (double)PROGRESS_LAG_ENTRIES) {
 		l.commit = sample_number(s->status, "applied") + (long long)lag;
 	}
 	for (const struct log_row *r = rows; r < rows + count; r++) {

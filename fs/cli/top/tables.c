@@ -47,7 +47,8 @@ static void add_bars(struct page *p, const struct sample *s, uint64_t *lag_max)
 	struct progress backup = {.task = PROGRESS_BACKUP};
 	struct progress snapshot = {.task = PROGRESS_SNAPSHOT};
 	double value = metrics_value(s->metrics, "lag_entries");
-	uint64_t lag = value >= PROGRESS_LAG_ENTRIES ? (uint64_t)value : 0;
+	uint64_t lag =
+		value >= (double)PROGRESS_LAG_ENTRIES ? (uint64_t)value : 0;
 
 	if (lag == 0 || lag > *lag_max) {
 		*lag_max = lag;

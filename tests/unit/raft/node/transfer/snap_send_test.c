@@ -448,7 +448,7 @@ static void a_refused_offer_is_repeated_later(void **state)
 	close_accepted_call(&s->snap);
 
 	GIVEN_OFFER(s);
-	assert_true(seconds() - began > SNAP_AGAIN_MS / 1000.0 - 0.1);
+	assert_true(seconds() - began > (double)SNAP_AGAIN_MS / 1000.0 - 0.1);
 }
 
 static void nonsense_ends_the_transfer(void **state)

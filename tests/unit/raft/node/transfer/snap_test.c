@@ -154,7 +154,7 @@ static void the_rate_is_kept(void **state)
 	fixture_start(away);
 	assert_all_have(fixture, 100 + LONG);
 
-	assert_true(seconds() - began > 0.9 * BALLAST / 4);
+	assert_true(seconds() - began > 0.9 * (double)BALLAST / 4);
 }
 
 static void a_suspect_leader_sends_none_and_keeps_its_quorum(void **state)
