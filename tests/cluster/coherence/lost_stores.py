@@ -303,25 +303,27 @@ def waiting_calls() -> int:
     return int(HERE.ctl("metrics").split("\nraftfs_waiting_calls ")[1].split()[0])
 
 
-def write_record() -> int:
+def write_record(call: str) -> int:
+    if call == "copy":
+        return os.copy_file_range(kept["data"], kept["data"], 3, PAGE, 3)
     return os.pwrite(kept["data"], b"new", 3)
 
 
-def crash_keeps_a_store_and_the_write_beside_it(directory: Path) -> None:
+def crash_keeps_a_store_and_the_write_beside_it(directory: Path, call: str) -> None:
     """The page is read while the write waits, and the next daemon has no copy of it."""
-    (HERE / directory / "data").write_bytes(b"oldold")
+    (HERE / directory / "data").write_bytes(b"oldold".ljust(PAGE) + b"new")
     with Program() as writer, Program() as mapper, ExitStack() as outage:
         for program in writer, mapper:
             program.does(map_file, HERE / directory / "data")
         outage.enter_context(cut_off())
-        written = writer.submit(write_record)
+        written = writer.submit(write_record, call)
         wait_for("the write waits", lambda: waiting_calls() > 0)
         mapper.does(store, b"own")
         with HERE.killed():
             outage.close()
         expect("the write", written.result(DEADLINE), 3)
         expect("msync", mapper.does(sync), None)
-    expect("the content", (THERE / directory / "data").read_bytes(), b"ownnew")
+    expect("the content", (THERE / directory / "data").read_bytes()[:6], b"ownnew")
 
 
 def map_without_copies(path: Path, size: int) -> None:
@@ -376,7 +378,8 @@ play_all([
     *((fenced_stores_never_land, order) for order in ("maps-early", "maps-late", "crashes")),
     *((freed_lock_lets_no_old_store_overwrite, is_written) for is_written in (False, True)),
     *((map_of_an_exited_parent, has_the_lock) for has_the_lock in (True, False)),
-    inherited_map_is_fenced, bystander_is_told, crash_keeps_a_store_and_the_write_beside_it,
+    inherited_map_is_fenced, bystander_is_told,
+    *((crash_keeps_a_store_and_the_write_beside_it, call) for call in ("write", "copy")),
     (soft_mount_fences_all_maps_of_the_file, "flock", True),
     (soft_mount_fences_all_maps_of_the_file, "lockf", True),
     (soft_mount_fences_all_maps_of_the_file, "flock", False),
