@@ -4,6 +4,7 @@
 # compose_released.sh - a cluster that the programs and the docker/compose.yaml of release 0.5.0
 # have created comes up with its data, in both ways of docs/docker.md, "The Compose files".
 # The compose.yaml in the top directory is a project of its own, and leaves that cluster alone.
+# A cluster that the last release has created with that file comes up with its data, too.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/hosts.sh
@@ -12,7 +13,8 @@ cd "$(dirname "$0")/../.." || exit 1
 compose_find_2
 if [ ! -e /run/sandbox.groups ]; then
 	OLD=$(tests/lib/sh/released.sh 0.5.0) || { rc=$?; echo "$OLD"; exit "$rc"; }
-	export OLD
+	LAST=$(tests/lib/sh/released.sh 0.6.0) || { rc=$?; echo "$LAST"; exit "$rc"; }
+	export OLD LAST
 fi
 hosts_begin "$@"
 
@@ -21,6 +23,7 @@ INNER="$COMPOSE -f docker/compose.yaml"
 host_boot n1
 host_start_docker n1
 RAFTFS_BUILD=$OLD image_of_raftfs "$SANDBOX/old.tar" raftfs:latest flock install
+RAFTFS_BUILD=$LAST image_of_raftfs "$SANDBOX/last.tar" raftfs:latest flock install
 image_of_raftfs "$SANDBOX/new.tar" raftfs:latest flock install
 image_of_tools "$SANDBOX/busybox.tar" busybox:latest
 HOST_DIRECTORY=$SANDBOX/clone
@@ -52,4 +55,17 @@ type_on n1 "$(grep -o 'echo COMPOSE_PROJECT_NAME[^`]*' docs/docker.md)"
 type_on n1 "docker load --input $SANDBOX/busybox.tar && cp docker/host.yaml compose.override.yaml"
 type_on n1 "$COMPOSE up --wait"
 gives n1 'cat /mnt/raftfs-nodes/n3/key' $'old\nnew'
+type_on n1 "$COMPOSE down --volumes"
+
+note 'a clone of the last release is updated'
+HOST_DIRECTORY=$SANDBOX/last
+must install -D -t "$HOST_DIRECTORY/docker" "$LAST/source/docker/compose.yaml"
+must cp "$LAST/source/compose.yaml" "$HOST_DIRECTORY"
+type_on n1 "docker load --input $SANDBOX/last.tar && $COMPOSE up --wait"
+gives n1 "$COMPOSE exec -T n1 raftfs --version" '*0.6.0*'
+type_on n1 "$COMPOSE exec -T n1 sh -c 'echo last >/mnt/raftfs/key'"
+must cp --parents compose.yaml docker/compose.yaml "$HOST_DIRECTORY"
+type_on n1 "docker load --input $SANDBOX/new.tar && $COMPOSE up --wait"
+gives n1 "$COMPOSE exec -T n3 raftfs --version" "$("$RAFTFS" --version)"
+gives n1 "$COMPOSE exec -T n3 cat /mnt/raftfs/key" last
 type_on n1 "$COMPOSE down --volumes"

@@ -96,7 +96,7 @@ session() { # RELEASE DAEMON CLIENT
 cluster_begin 1
 must mkdir "$CLUSTER_DIR/local"
 echo one >"$CLUSTER_DIR/local/f"
-for release in 0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0} 0.5.0; do
+for release in 0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0 0.5.0} 0.6.0; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	session "$release" "$old/raftfs" "$old/raftfsctl" >"$CLUSTER_DIR/alone"
 	grep -q 'n2=' "$CLUSTER_DIR/alone" || fail "$release: $(cat "$CLUSTER_DIR/alone")"

@@ -204,7 +204,7 @@ only_in() { comm -23 "$CLUSTER_DIR/$1" "$CLUSTER_DIR/$2"; } # NAME OTHER
 
 cluster_begin 1
 describe new "$RAFTFS_BUILD" man
-for release in ${1:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0} 0.5.0}; do
+for release in ${1:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0 0.5.0} 0.6.0}; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	describe "$release" "$old" "$old/man"
 	only_in "$release" new | label missing | grep . &&

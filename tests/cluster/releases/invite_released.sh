@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 builds=()
-for release in 0.4.0 0.5.0; do
+for release in 0.4.0 0.6.0; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	builds+=("$old")
 done

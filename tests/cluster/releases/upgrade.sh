@@ -21,7 +21,8 @@ COUNT=${COUNT:-1}
 SEED=${SEED:-$((SRANDOM % 1000000))}
 RANDOM=$((SEED % 32768))
 new=$RAFTFS
-declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5 [0.4.0]=6 [0.5.0]=7) REFUSAL_OF=(
+declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5 [0.4.0]=6 [0.5.0]=7 [0.6.0]=7)
+declare -A REFUSAL_OF=(
 	[0.1.0]="cannot read the file identity: unknown version"
 	[0.2.0]="this raftfs, 0.2.0, is too old"
 	[0.3.0]="this raftfs, 0.3.0, is too old"
@@ -108,7 +109,7 @@ way_back_stays_open() {
 
 cluster_begin 3
 echo "seed $SEED"
-for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0} 0.5.0}; do
+for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0 0.5.0} 0.6.0}; do
 	note "release $release"
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	old=$old/raftfs
