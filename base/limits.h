@@ -172,6 +172,11 @@ enum {
 	LIMIT_SESSION_MS_MIN = 2000,
 	LIMIT_KEPT_SESSION_MS = 24 * 3600 * 1000, /* kv/apply/session.h, SE5 */
 	LIMIT_TRUNCATE_MS = 100, /* an O_TRUNC waits this long for a write */
+	/* A reader finishes a replaced content of up to this size, unless it pauses
+	 * for so long. All such copies share the total (fs/mount/cache/begun_value.h). */
+	LIMIT_BEGUN_BYTES = 64 << 10,
+	LIMIT_BEGUN_PAUSE_MS = 100,
+	LIMIT_BEGUN_TOTAL_BYTES = 8 << 20,
 	/* The end of a run waits this long for the next write-back of a mapped
 	 * file that is still open. */
 	LIMIT_WRITE_BACK_MS = 1000,

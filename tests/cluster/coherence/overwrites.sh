@@ -22,6 +22,7 @@ unequal_cluster_start --timeout "$DEADLINE" --session-timeout 1h
 ! wanted emptying || run_cases tests/cluster/coherence/overwrites_emptying.py
 ! wanted signals || run_cases tests/cluster/coherence/overwrites_signals.py
 ! wanted cat || run_cases tests/cluster/coherence/overwrites_cat.py
+! wanted readers || run_cases tests/cluster/coherence/overwrites_readers.py
 ! wanted growth || run_cases tests/cluster/coherence/overwrites_growth.py
 ! wanted memory || run_cases tests/cluster/coherence/overwrites_memory.py
 if wanted maps && kernel_allows 6 6 "shared maps of ordinary files"; then

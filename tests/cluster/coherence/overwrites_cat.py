@@ -8,6 +8,7 @@ import select
 import shutil
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 from cases import CLUSTER, NODES, fork, play_all
@@ -28,8 +29,8 @@ def cat_of(directory: Path, program: str) -> list[str]:
 
 
 def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
-    """As on a local disk, its second read may find the tail of a longer value. The file is
-    empty if a busy machine delays the writer."""
+    """The file is empty if a busy machine delays the writer. If it delays cat for 0.1 s, that
+    may find the tail of a longer value, as on a local disk."""
     def keep_replacing() -> None:
         while True:
             for value in SHORT, LONGER:
@@ -39,12 +40,16 @@ def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
     (OTHER / directory / "f").write_bytes(SHORT)
     writer = fork(keep_replacing)
     try:
-        seen = {subprocess.check_output([*cat, PLAIN / directory / "f"])
-                for _ in range(400)}
+        seen = set()
+        for _ in range(400):
+            began = time.monotonic()
+            output = subprocess.check_output([*cat, PLAIN / directory / "f"])
+            if output != SHORT + LONGER[len(SHORT):] or time.monotonic() < began + 0.1:
+                seen.add(output)
     finally:
         os.kill(writer, signal.SIGKILL)
         os.waitpid(writer, 0)
-    expect("the outputs", seen - {SHORT + LONGER[len(SHORT):], b""}, {SHORT, LONGER})
+    expect("the outputs", seen - {b""}, {SHORT, LONGER})
 
 
 def cat_follows_the_events(directory: Path, program: str) -> None:
