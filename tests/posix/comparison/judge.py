@@ -178,8 +178,7 @@ class Judge:
             if not (is_replaced and content):
                 begun = content
             data = begun[offset:offset + size]
-            holds = (is_read_only and len(begun) <= BEGUN_BYTES_MAX
-                     and (offset == 0 or is_replaced or (goes_on and not is_spliced))
+            holds = (is_read_only and len(begun) <= BEGUN_BYTES_MAX and (offset == 0 or goes_on)
                      and each.result.value == show_bytes(data))
             sequel, last = range(offset + 1, offset + 1 + len(data) * holds), each
         return data

@@ -69,6 +69,7 @@ CASES: list[tuple[bool, list[Trouble], str]] = [
     (True, [], begun("2r open d2 a/f WRONLY|TRUNC; 2r write d2 x 30")),
     (False, [], begun("2r open d2 a/f WRONLY; 2r write d2 x 30")),
     (False, [], begun("2r changes echo some-value-that-is-longer 1<>a/f")),
+    (True, [], begun(f"2r changes echo x 1<>a/f; 1r read d1 4; {SET}")),
     (False, [], begun("2r truncate a/f 2")),
     (False, [], begun("2r truncate a/f 0")),
     (True, [], begun("2r changes printf 'a/fx%30s' >a/f")),
