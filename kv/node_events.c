@@ -404,6 +404,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	}
 	kv_progress_tick(kv, status, now);
 	proposals_expire(&kv->proposals, now, &answers);
+	kv_progress_on_expired(kv, &answers);
 	was_cut_off = kv->tick.was_cut_off;
 	expire_barriers(kv, status, now, &barriers);
 	is_cut_off = kv->barriers.cut_off;

@@ -75,6 +75,14 @@ static void follow_parts(struct kv *kv, const struct node_status *status)
 	}
 }
 
+/* PG5 */
+static bool lacks_something(const struct kv *kv, uint64_t now_ms)
+{
+	return !kv->route.is_open || !kv->proposals.usable ||
+	       kv->proposals.count > 0 ||
+	       is_overdue(kv, &kv->progress.entries, now_ms);
+}
+
 void kv_progress_tick(struct kv *kv, const struct node_status *status,
 		      uint64_t now_ms)
 {
@@ -85,6 +93,9 @@ void kv_progress_tick(struct kv *kv, const struct node_status *status,
 
 	follow_backlogs(kv, status->raft.last, now_ms);
 	follow_parts(kv, status);
+	if (p->served_ms == 0 || !lacks_something(kv, now_ms)) {
+		p->served_ms = now_ms;
+	}
 	p->behind_ms = is_overdue(kv, &p->entries, now_ms)
 			       ? now_ms
 			       : MAX(p->behind_ms, p->moved_ms);
@@ -123,4 +134,36 @@ uint64_t kv_progress_deadline(const struct kv *kv, uint64_t deadline_ms)
 				  kv->progress.confirmed_ms + kv->timeout_ms);
 	}
 	return MIN(deadline_ms, limit_ms);
+}
+
+void kv_progress_on_result(struct kv *kv)
+{
+	kv->progress.served_ms = kv->progress.ticked_ms;
+	kv->progress.timed_out_ms = 0;
+}
+
+/* The lack of a route or a session counts by itself, and no longer than it lasts. */
+void kv_progress_on_expired(struct kv *kv, const struct proposal_list *expired)
+{
+	const struct proposal *at;
+
+	TAILQ_FOREACH (at, expired, link) {
+		if (!at->interrupted && kv->route.is_open &&
+		    kv->proposals.usable) {
+			kv->progress.timed_out_ms = kv->progress.ticked_ms;
+		}
+	}
+}
+
+/* While no call waits, progress is confirmed only ten times in a session timeout. */
+bool kv_progress_is_stalled(const struct kv *kv)
+{
+	const struct kv_progress *p = &kv->progress;
+	uint64_t patience_ms = MAX(kv->timeout_ms, kv->session_ms / 5);
+
+	if (p->timed_out_ms != 0 &&
+	    p->ticked_ms < p->timed_out_ms + 2 * (uint64_t)kv->timeout_ms) {
+		return true;
+	}
+	return p->ticked_ms >= MAX(p->served_ms, p->confirmed_ms) + patience_ms;
 }

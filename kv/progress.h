@@ -20,6 +20,10 @@
  *   PG4  A link that breaks again and again moves parts, but never a whole entry. So parts
  *        count for at most PROGRESS_ENTRY_MS in which nothing is applied. That time begins
  *        anew after a pause that no waiting call outlasts. See also propose.h, P8.
+ *   PG5  The node is stalled if a change would time out: it has lacked a route, a session, a
+ *        result or overdue entries for a whole timeout without progress. That needs no caller,
+ *        and ends with its cause. A proposal that was lost leaves no such trace, so its timeout
+ *        counts until the next result, for at most two timeouts. Only the status uses this.
  *
  * The transfer of a snapshot is no progress: it can take hours, and its receiver is out of
  * service. Nothing here decides what is committed or read. The lock of kv is held. */
@@ -29,6 +33,7 @@
 #include "raft/node/node.h"
 
 struct kv;
+struct proposal_list;
 
 /* The largest message, to eight followers at 1 Mbit/s. */
 enum { PROGRESS_ENTRY_MS = 300000 };
@@ -52,6 +57,9 @@ struct kv_progress {
 	uint64_t confirmed_ms;	 /* PG3 */
 	uint64_t
 		behind_ms; /* when entries were last overdue, even without progress */
+	/* PG5: when the node last lacked nothing, or got a result. */
+	uint64_t served_ms;
+	uint64_t timed_out_ms; /* PG5; 0: a result has come since */
 };
 
 /* Look for progress, and postpone the deadlines of proposals and barriers. */
@@ -66,5 +74,11 @@ uint64_t kv_progress_interval_ms(const struct kv *kv);
 /* Return deadline_ms, or a later time because of progress, or an earlier one because there is
  * no leader. */
 uint64_t kv_progress_deadline(const struct kv *kv, uint64_t deadline_ms);
+
+/* PG5: an entry of this node's session was applied, even if nobody waits for it any more. */
+void kv_progress_on_result(struct kv *kv);
+/* PG5: these proposals have reached their deadline in this tick. */
+void kv_progress_on_expired(struct kv *kv, const struct proposal_list *expired);
+bool kv_progress_is_stalled(const struct kv *kv);
 
 #endif

@@ -10,6 +10,7 @@
 
 const struct health_check health_checks[] = {
 	{"quorum", "a leader with a majority answers", false},
+	{"writes", NULL, true}, /* only if nothing else is critical */
 	{"member", "all members answer", true},
 	{"progress", "no member is known to be stalled", true},
 	{"session", "this node has a session for its writes", true},

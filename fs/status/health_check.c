@@ -142,6 +142,19 @@ static void check_disk(const struct kv_status *s, struct health *h)
 	}
 }
 
+/* This covers the causes that no other check finds, or that are only warnings by themselves. */
+static void check_writes(const struct kv_status *s, struct health *h)
+{
+	if (s->is_stalled && health_severity(h) != HEALTH_CRITICAL) {
+		health_add(h, HEALTH_CRITICAL, "writes",
+			   "resolve the warnings, and run raftfsctl health on "
+			   "the other voters",
+			   "writes %s: a leader answers, but the changes of "
+			   "this node make no progress",
+			   hard_report_is_in_effect(s) ? "wait" : "time out");
+	}
+}
+
 static void check_lag(const struct kv_status *s, struct health *h)
 {
 	if (s->quorum && s->behind_ms >= HEALTH_SLOW_MS) {
@@ -285,6 +298,7 @@ void health_check_status(const struct kv_status *status, struct health *h)
 	check_disk(status, h);
 	check_repair(status, h);
 	verify_report_health(status, h);
+	check_writes(status, h);
 	check_lag(status, h);
 	check_address(status, h);
 	check_listener(status, h);

@@ -174,6 +174,7 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	status->full = kv->space.is_full;
 	status->session = kv->proposals.usable ? kv->proposals.session : 0;
 	status->proposals = kv->proposals.count;
+	status->is_stalled = kv_progress_is_stalled(kv);
 	set_clocks(status, kv);
 	set_repair_turns(status, kv);
 	eraser_status(&kv->eraser, status);

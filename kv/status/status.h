@@ -54,6 +54,7 @@ struct kv_status {
 	uint64_t behind_ms;
 	uint64_t session;   /* 0: none yet */
 	uint64_t proposals; /* waiting or in progress */
+	bool is_stalled;    /* changes time out (kv/progress.h, PG5) */
 	/* How far the wall clock of node.members[i] is off; 0: it is right, or
 	 * that is not known. */
 	int64_t clock_ahead_ms[LIMIT_PEERS];

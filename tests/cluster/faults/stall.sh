@@ -3,6 +3,7 @@
 # alone
 # stall.sh - while the leader's disk stalls, its reads and heartbeats go on, and
 # the followers commit without it. If the stall lasts, another node takes over.
+# If a majority needs the stalled disk, the leader's health is critical for that long.
 # The disk is a filesystem in a process (tests/tools/lossy_fs.c) that is stopped.
 # No heartbeat may be later than the election timeout of 0.6 s (docs/sites.md).
 set -u
@@ -13,6 +14,7 @@ declare -a DISK
 has_lease() { cat "${MNT[l]}/old" >/dev/null && [ "$(status_of "$l" read-lease-ms)" -gt 0 ]; }
 has_lost_office() { [ "$(status_of "$f" term)" -gt "$term" ]; }
 write() { echo "$2" | in_time tee "${MNT[$1]}/new" >/dev/null; }
+only_warns() { [[ $(ctl "$1" health) = WARNING* ]]; } # N
 thaw_disks() { # CODE, which is returned
 	kill -CONT "${DISK[@]}" 2>/dev/null
 	return "$1"
@@ -54,6 +56,19 @@ must write "$f" 3
 must kill -CONT "${DISK[l]}"
 must wait_for cluster_is_one
 trees_are_equal || fail "the trees differ"
+
+note "a stall of a follower that the majority needs"
+must node_stop "$l"
+node_start "$l" --timeout 2
+make_leader "$l"
+await_serving "$l"
+must node_stop $((6 - l - f))
+freeze "${DISK[f]}"
+! write "$l" 4 2>/dev/null || fail "a write succeeds without a majority of disks"
+mentions 2 'CRITICAL: writes time out' ctl "$l" health
+must kill -CONT "${DISK[f]}"
+wait_for only_warns "$l" || fail "without further writes: $(ctl "$l" health)"
+node_start $((6 - l - f))
 for i in 1 2 3; do
 	must node_stop "$i"
 	must umount "${DATA[i]}"

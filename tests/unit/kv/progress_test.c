@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a call waits for as long as the entries that it needs make progress, and fails
- * within the timeout otherwise. A proposal is not sent again while it may be on its way. */
+ * within the timeout otherwise. A proposal is not sent again while it may be on its way.
+ * The status shows a stall for as long as changes time out. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,6 +10,7 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "kv/status/status.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* What happens at each tick. */
@@ -318,9 +320,99 @@ static void a_read_waits_for_its_index_while_the_leader_advances(void **state)
 	assert_failed(*state, STATUS_NO_QUORUM);
 }
 
+static bool is_stalled(struct kv_fixture *fixture)
+{
+	static struct kv_status status;
+
+	kv_status(fixture->kv, &status);
+	return status.is_stalled;
+}
+
+static void a_timeout_stalls_the_node_until_its_late_result(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_SENT(fixture);
+	pass(fixture, 4800, ANSWERS);
+	assert_false(is_stalled(fixture));
+	pass(fixture, 6000, ANSWERS);
+	assert_true(is_stalled(fixture));
+	fakenode_commit(fixture->node, 0);
+	assert_false(is_stalled(fixture));
+}
+
+static void a_lost_proposal_stalls_an_idle_node_for_two_timeouts(void **state)
+{
+	GIVEN_SENT(*state);
+	pass(*state, 14800, ANSWERS | APPLIES);
+	assert_true(is_stalled(*state));
+	pass(*state, 400, ANSWERS);
+	assert_false(is_stalled(*state));
+}
+
+static void a_wait_without_a_deadline_stalls_only_without_progress(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	static struct waiter a;
+
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_propose_in(fixture, &a, "a", KV_FIXTURE_FIRST_SESSION, NULL);
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	pass(fixture, 20000, ANSWERS | PARTS);
+	assert_false(is_stalled(fixture));
+	pass(fixture, 5200, ANSWERS);
+	assert_true(is_stalled(fixture));
+	pass(fixture, 1200, ANSWERS | PARTS);
+	assert_false(is_stalled(fixture));
+}
+
+static void overdue_entries_stall_a_node_without_callers(void **state)
+{
+	GIVEN_FOLLOWER(*state);
+	pass(*state, 20000, ANSWERS);
+	assert_false(is_stalled(*state));
+	pass(*state, 20000, ANSWERS | APPLIES | LAGS);
+	assert_false(is_stalled(*state));
+	pass(*state, 5200, ANSWERS | LAGS);
+	assert_true(is_stalled(*state));
+}
+
+static void a_session_that_does_not_open_stalls_the_node(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_OPEN(fixture);
+	fakenode_role(fixture->node, FAKENODE_OTHER);
+	fakenode_route(fixture->node, true);
+	pass(fixture, 4800, ANSWERS);
+	assert_false(is_stalled(fixture));
+	pass(fixture, 400, ANSWERS);
+	assert_true(is_stalled(fixture));
+}
+
+static void an_interrupted_proposal_is_no_stall(void **state)
+{
+	struct kv_fixture *fixture = *state;
+
+	GIVEN_SENT(fixture);
+	kv_interrupt(fixture->kv, fixture->kv->proposals.last_id);
+	pass(fixture, 2000, ANSWERS);
+	assert_failed(fixture, STATUS_UNKNOWN);
+	assert_false(is_stalled(fixture));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		KV_FIXTURE_TEST(
+			a_timeout_stalls_the_node_until_its_late_result),
+		KV_FIXTURE_TEST(
+			a_lost_proposal_stalls_an_idle_node_for_two_timeouts),
+		KV_FIXTURE_TEST(
+			a_wait_without_a_deadline_stalls_only_without_progress),
+		KV_FIXTURE_TEST(overdue_entries_stall_a_node_without_callers),
+		KV_FIXTURE_TEST(a_session_that_does_not_open_stalls_the_node),
+		KV_FIXTURE_TEST(an_interrupted_proposal_is_no_stall),
 		KV_FIXTURE_TEST(
 			a_proposal_fails_one_timeout_after_its_progress),
 		KV_FIXTURE_TEST(the_work_of_a_busy_cluster_is_no_progress),

@@ -678,6 +678,19 @@ static void a_note_is_no_problem(void **state)
 	assert_string_equal(buffer_text(&text), "WARNING: slow: wait\n");
 }
 
+static void changes_that_time_out_are_critical_despite_a_quorum(void **state)
+{
+	(void)state;
+
+	status.is_stalled = true;
+	n3->progress = NODE_STALLED_DISK;
+	THEN_IT_SAYS(HEALTH_CRITICAL, "CRITICAL: writes time out: ");
+	THEN_IT_SAYS(HEALTH_CRITICAL, "WARNING: n3 answers, but makes no");
+	GIVEN_NO_QUORUM();
+	THEN_IT_SAYS(HEALTH_CRITICAL, "writes fail");
+	THEN_IT_LACKS("a leader answers");
+}
+
 #define HEALTH_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -710,6 +723,8 @@ int main(void)
 			a_member_that_awaits_its_repair_has_no_stalled_disk),
 		HEALTH_TEST(a_wrong_mtu_is_not_taken_for_a_firewall),
 		HEALTH_TEST(slow_members_are_only_noted),
+		HEALTH_TEST(
+			changes_that_time_out_are_critical_despite_a_quorum),
 		HEALTH_TEST(a_full_disk_is_critical),
 		HEALTH_TEST(little_free_space_is_a_warning),
 		HEALTH_TEST(a_diverged_member_is_named),
