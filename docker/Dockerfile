@@ -24,8 +24,9 @@ RUN apt-get update && \
     mkdir -p /mnt/raftfs
 EXPOSE 7000
 VOLUME /var/lib/raftfs
-# The container is healthy when its daemon answers and has a quorum.
-HEALTHCHECK --interval=5s --timeout=5s --start-period=30s --retries=3 \
+# The container is healthy when its daemon answers and has a quorum. After a long stop,
+# a node may first wait a minute for missing voters.
+HEALTHCHECK --interval=5s --timeout=5s --start-period=2m --retries=3 \
     CMD raftfsctl status | grep -q '^quorum: yes$'
 # Process 1 is the guard, which keeps the mount and restarts a daemon that has
 # crashed. SIGTERM unmounts.

@@ -50,7 +50,7 @@ x-node: &node
     test: "grep -qx 'quorum: yes' /mnt/raftfs/.raftfs/status"
     interval: 2s
     retries: 8
-    start_period: 60s
+    start_period: 2m # after a long stop, a node may wait a minute for missing voters
   # Docker asks the Internet for the name of a stopped node. Offline, that would take 10 s.
   dns_opt: ['timeout:1', 'attempts:1']
   networks:

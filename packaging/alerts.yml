@@ -5,7 +5,7 @@ groups:
     rules:
       - alert: RaftfsNoLeader
         expr: raftfs_has_leader == 0
-        for: 1m
+        for: 2m # after a long stop, a node may wait a minute for missing voters
         labels: {severity: critical}
         annotations:
           summary: >-

@@ -46,7 +46,7 @@ x-node: &node
   healthcheck:
     test: "raftfsctl status | grep -qx 'quorum: yes'"
     interval: 2s
-    start_period: 60s
+    start_period: 2m # after a long stop, a node may wait a minute for missing voters
 
 x-application: &application
   image: debian:12-slim

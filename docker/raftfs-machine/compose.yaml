@@ -45,7 +45,7 @@ services:
     healthcheck:
       test: "raftfsctl status | grep -qx 'quorum: yes'"
       interval: 2s
-      start_period: 60s
+      start_period: 2m # after a long stop, a node may wait a minute for missing voters
     depends_on:
       holder: {condition: service_healthy}
 

@@ -410,6 +410,10 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 			"directory away, and run there: raftfsctl %s %s%s; "
 			"otherwise keep this node's data, and stop %s",
 			m->name, add, s->name, address, m->name);
+	} else if (strstr(s->why, NODE_AWAITS_VOTERS_TEXT) != NULL) {
+		buffer_printf(out,
+			      "wait, because writes resume by themselves, or "
+			      "start those voters to end the wait sooner");
 	} else if (cause_of(s, m) == CAUSE_SILENT) {
 		advise_on_silence(s, m, out);
 		offer_recovery(s, out);

@@ -96,3 +96,8 @@ tests:
         eval_time: 390m
         exp_samples:
           - {labels: '{instance="stuck"}', value: 1}
+  - interval: 15s # the wait for missing voters and an election take a little over a minute
+    input_series:
+      - {series: 'raftfs_has_leader{instance="waits"}', values: '0x5 1x5'}
+    alert_rule_test:
+      - {alertname: RaftfsNoLeader, eval_time: 80s, exp_alerts: []}

@@ -691,6 +691,17 @@ static void changes_that_time_out_are_critical_despite_a_quorum(void **state)
 	THEN_IT_LACKS("a leader answers");
 }
 
+static void the_wait_for_missing_voters_needs_no_action(void **state)
+{
+	(void)state;
+
+	GIVEN_NO_QUORUM();
+	GIVEN_SILENT(n3);
+	strcpy(status.why, "no quorum: " NODE_AWAITS_VOTERS_TEXT);
+	THEN_IT_SAYS(HEALTH_CRITICAL, "60 s for the missing voters: wait, "
+				      "because writes resume by themselves");
+}
+
 #define HEALTH_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -714,6 +725,7 @@ int main(void)
 		HEALTH_TEST(a_node_that_nobody_can_call_names_its_own_firewall),
 		HEALTH_TEST(a_member_that_keeps_its_connection_is_not_replaced),
 		HEALTH_TEST(silence_may_be_a_stop_or_a_firewall),
+		HEALTH_TEST(the_wait_for_missing_voters_needs_no_action),
 		HEALTH_TEST(an_election_is_waited_for),
 		HEALTH_TEST(a_host_name_on_loopback_is_named),
 		HEALTH_TEST(a_failed_call_is_explained),

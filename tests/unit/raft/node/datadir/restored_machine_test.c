@@ -243,8 +243,9 @@ static void a_repaired_node_has_met_the_connected_voters(void **state)
 static bool names_the_wait(const struct node_status *status, uint64_t unused)
 {
 	(void)unused;
-	return strstr(status->waiting, "may be old, so it waits up to 60 s for "
-				       "the missing voters; n4: ") != NULL;
+	return strstr(status->waiting,
+		      "as a precaution after its start, this node waits up to "
+		      "60 s for the missing voters; n4: ") != NULL;
 }
 
 static void GIVEN_ALL_STOPPED(struct fixture *fixture)
