@@ -4,7 +4,10 @@
 #include <poll.h>
 #include <stdatomic.h>
 
+#include "base/clock.h"
 #include "base/log.h"
+
+enum { HIDDEN_NOTE_MS = 3600 * 1000 };
 
 static const struct {
 	enum health_severity severity;
@@ -57,6 +60,17 @@ static const struct {
 		 "files, or stop what kills that process"},
 };
 
+static const struct {
+	const char *who, *remedy;
+} hidings[MOUNT_HEALTH_HIDINGS] = {
+	[MOUNT_HEALTH_OTHER_NAMESPACE] =
+		{"callers in another PID namespace",
+		 "run raftfs in the PID namespace of the host (pid: host)"},
+	[MOUNT_HEALTH_NO_PTRACE] = {"the system calls of some callers",
+				    "give raftfs CAP_SYS_PTRACE"},
+};
+
+static _Atomic uint64_t noted_until_ms[MOUNT_HEALTH_HIDINGS];
 static atomic_bool present[MOUNT_HEALTH_PROBLEMS];
 static atomic_int sockets[MOUNT_HEALTH_PROBLEMS];
 static atomic_bool kept;
@@ -97,12 +111,31 @@ void mount_health_warn(enum mount_health_problem problem)
 	log_warn("%s; %s", problems[problem].what, problems[problem].action);
 }
 
+void mount_health_note_hidden(enum mount_health_hiding hiding)
+{
+	noted_until_ms[hiding] = clock_ms() + HIDDEN_NOTE_MS;
+}
+
+const char *mount_health_hiding_remedy(enum mount_health_hiding hiding)
+{
+	return hidings[hiding].remedy;
+}
+
 void mount_health_report(struct health *h)
 {
 	for (enum mount_health_problem i = 0; i < MOUNT_HEALTH_PROBLEMS; i++) {
 		if (mount_health_has(i)) {
 			health_add(h, problems[i].severity, problems[i].about,
 				   problems[i].action, "%s", problems[i].what);
+		}
+	}
+	for (enum mount_health_hiding i = 0; i < MOUNT_HEALTH_HIDINGS; i++) {
+		if (clock_ms() < noted_until_ms[i]) {
+			health_note(
+				h, "callers",
+				"%s are hidden from this daemon, so the limits "
+				"in raftfs-calls(7) apply to them: %s",
+				hidings[i].who, hidings[i].remedy);
 		}
 	}
 }

@@ -25,7 +25,19 @@ void mount_health_warn(enum mount_health_problem problem);
  * is not above 0. The socket must stay open. */
 void mount_health_watch(enum mount_health_problem problem, int socket);
 bool mount_health_has(enum mount_health_problem problem);
-/* Add the problems that are present. */
+
+/* Why the daemon cannot examine a caller (fs/mount/kernel/caller.h). */
+enum mount_health_hiding {
+	MOUNT_HEALTH_OTHER_NAMESPACE,
+	MOUNT_HEALTH_NO_PTRACE,
+	MOUNT_HEALTH_HIDINGS,
+};
+
+/* A caller was hidden. That is noted for an hour. */
+void mount_health_note_hidden(enum mount_health_hiding hiding);
+const char *mount_health_hiding_remedy(enum mount_health_hiding hiding);
+
+/* Add the problems that are present, and the notes. */
 void mount_health_report(struct health *h);
 
 /* Does the daemon run with --keep-mount? The status shows this. */

@@ -10,6 +10,14 @@
 #include "fs/mount/request/shares.h"
 #include "fs/mount/saved/kernel_request.h"
 #include "fs/mount/serve/repair_wait.h"
+#include "fs/status/mount_health.h"
+
+/* Some other requests have no process ID because the kernel makes them by itself. */
+static bool is_from_other_namespace(const struct fuse_in_header *in)
+{
+	return in->pid == 0 &&
+	       (in->opcode == FUSE_LOOKUP || in->opcode == FUSE_OPEN);
+}
 
 void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending)
@@ -18,6 +26,8 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 
 	if (m->config.has_foreign_pids) {
 		((struct fuse_in_header *)buf->mem)->pid = 0;
+	} else if (is_from_other_namespace(buf->mem)) {
+		mount_health_note_hidden(MOUNT_HEALTH_OTHER_NAMESPACE);
 	}
 	if (inotify_serve(m->inotify, request) ||
 	    repair_wait_takes(m->repair_wait, request, &pending)) {

@@ -3,11 +3,13 @@
 # notes.sh - the notes of `raftfsctl health`. Leader, followers and learners say how
 # many failures the cluster tolerates, also of a voter that only the leader knows to
 # be of no use. Files below the mount point are noted for as long as they are there,
-# also after a takeover and with a holder, and without their names.
+# also after a takeover and with a holder, and without their names. Hidden callers are
+# noted and logged with the remedy that fits the cause.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/guard.sh
+. tests/lib/sh/cases.sh
 
 line_is() { # N PATTERN: and the exit code is 0
 	LINE=$(ctl "$1" health) && [[ $LINE =~ ^OK:\ .*$2$ ]]
@@ -20,6 +22,9 @@ notes() { # PATTERN N...
 }
 has_in_json() { # N ABOUT WHAT
 	ctl "$1" health --json | grep -qF "{\"about\": \"$2\", \"what\": \"$3\"}"
+}
+has_noted_callers() { # N REMEDY
+	ctl "$1" health --json | grep -F '"about": "callers"' | grep -qF "$2"
 }
 
 guard_begin 4
@@ -87,3 +92,20 @@ must node_stop 4
 node_start 4 --keep-mount --holder "$CLUSTER_DIR/holder"
 notes "; 1 local file is $hidden" 4
 must umount "${MNT[4]}"
+
+note 'A daemon that lacks a capability'
+must node_stop 3
+RAFTFS=without_ptrace node_start 3
+await_serving 3
+must in_time dd if=/dev/zero of="${MNT[3]}/file" count=1 status=none
+must has_noted_callers 3 'give raftfs CAP_SYS_PTRACE'
+must has_logged 3 'give raftfs CAP_SYS_PTRACE'
+
+note 'A daemon in a PID namespace of its own'
+must node_stop 1
+RAFTFS=in_pid_namespace NODE_OPTIONS=${NODE_OPTIONS/--supervise/} node_start 1
+await_serving 1
+must has_noted_callers 1 '(pid: host)'
+must in_time dd if=/dev/zero of="${MNT[1]}/other" count=1 status=none
+must has_logged 1 '(pid: host)'
+! has_logged 1 CAP_SYS_PTRACE || fail "the log advises a capability that does not help"
