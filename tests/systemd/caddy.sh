@@ -95,7 +95,8 @@ machine_boot n1
 serve_the_same n1 n2 n3
 
 note 'Caddy waits for a late tree'
-type_on n1 'systemctl mask --runtime --now raftfs && ! systemctl restart caddy'
+type_on n1 'systemctl mask --runtime --now raftfs && systemctl stop raftfs-holder'
+type_on n1 '! systemctl restart caddy'
 type_on n1 'systemctl unmask --runtime raftfs && systemctl start raftfs'
 serve_the_same n1 n2 n3
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# invite_released.sh - `invite` prints the same for a script and for a terminal, whether
+# invite_released.sh - `invite` prints the same command for a script and for a terminal, whether
 # the daemon and raftfsctl are current, of the last release or of 0.4.0, whose daemon
 # sends the invitation only within a line of text.
 set -u
@@ -12,7 +12,7 @@ for release in 0.4.0 0.6.0; do
 	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
 	builds+=("$old")
 done
-hide_secret() { sed -E 's/\r//; s/-[0-9a-f]{32}@/-SECRET@/'; }
+hide_secret() { sed -E 's/\r//; /^This node has /d; s/-[0-9a-f]{32}@/-SECRET@/'; }
 invites() { # RAFTFSCTL
 	local command="$1 --data ${DATA[1]} invite n2"
 	in_time sh -c "$command" | hide_secret

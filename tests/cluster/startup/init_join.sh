@@ -80,10 +80,13 @@ part_cluster() {
 	machine_boot n1 n2 n3
 	install_config n1
 	gives n1 'raftfsctl init 10.0.0.010' '*warning: *read as 10.0.0.8;*cannot listen*'
-	gives n1 'raftfsctl init' '*encrypted*10.0.0.1:7000*OK*raftfsctl invite*'
+	gives n1 'raftfsctl init' \
+		'*encrypted*10.0.0.1:7000*set hard=yes and keep-mount=yes*OK*raftfsctl invite*'
 	type_on n1 'raftfsctl invite n2 >/usr/local/line'
-	gives n2 'raftfsctl join - reads=local </usr/local/line' '*as n2, and votes*'
-	gives n1 'script -qec "raftfsctl invite n3" /dev/null' '*    raftfsctl join n3-*'
+	gives n2 'raftfsctl join - reads=local hard=yes </usr/local/line' \
+		'*as n2, and votes*Services will lose the mount*set keep-mount=yes*'
+	gives n2 'script -qec "raftfsctl invite n3" /dev/null' \
+		'This node has hard=yes keep-mount=no;*    raftfsctl join n3-*'
 	INVITATION=$(grep -oP 'join \K\S+' <<<"$SAID")
 	gives n3 "$(tail -n 1 <<<"${SAID//$'\r'/}")" '*as n3, and votes*'
 	type_on n3 'echo v >/mnt/raftfs/key'

@@ -39,7 +39,7 @@ add_stand_ins() {
 			fi
 		}
 		stop() {
-			! mountpoint -q /mnt/raftfs || umount /mnt/raftfs
+			! daemon=$(pgrep --oldest --exact 'raftfs(-guard)?') || kill "$daemon"
 			flock /var/lib/raftfs/lock true
 		}
 		case $* in

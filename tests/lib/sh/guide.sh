@@ -45,6 +45,7 @@ add_node() { # NAME MEMBER: "Add a node" with other names
 guide_found() {
 	machine_boot n1 n2 n3
 	type_section 'Run a cluster'
+	[[ $SAID != *'Services will'* ]] || fail "the README lacks a setting for services: $SAID"
 	are_the_cluster n1 n2 n3
 }
 
@@ -159,7 +160,7 @@ guide_two_servers() {
 	is_up_to_date n2
 	tolerates 0 n1 n2
 	machine_crash n1
-	gives n2 'touch /mnt/raftfs/probe 2>/dev/null || tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"
+	gives n2 'raftfsctl set /probe x 2>/dev/null || tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"
 	type_section 'Recover from one node'
 	are_the_cluster n2
 }

@@ -146,10 +146,10 @@ recipe_validation() {
 	gives n3 'raftfsctl log /haproxy | wc -l' "$changes"
 
 	lines=$(commands_of "Check raftfs's own configuration" | sed 's/^n3# //')
-	gives n3 "${lines/hard =/hrad =}; echo \$?" $'*/etc/raftfs/draft:[0-9]*hrad*\n2'
-	gives n3 'grep -c hrad /etc/raftfs/raftfs.conf' 0
+	gives n3 "${lines/reads =/raeds =}; echo \$?" $'*/etc/raftfs/draft:[0-9]*raeds*\n2'
+	gives n3 'grep -c raeds /etc/raftfs/raftfs.conf' 0
 	type_section "Check raftfs's own configuration"
-	eventually n3 'raftfsctl status | grep -x "hard: yes"'
+	eventually n3 'raftfsctl status | grep -x "reads: strict"'
 }
 
 # The volume "uploads" must exist, with a size of 100 MiB.
