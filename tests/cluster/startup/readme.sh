@@ -39,13 +39,17 @@ add_stand_ins() {
 			fi
 		}
 		stop() {
-			! daemon=$(pgrep --oldest --exact 'raftfs(-guard)?') || kill "$daemon"
+			# A node that was removed exits by itself.
+			kill "$(pgrep --oldest --exact 'raftfs(-guard)?')" 2>/dev/null || true
 			flock /var/lib/raftfs/lock true
 		}
 		case $* in
 		'start raftfs' | 'enable --now raftfs') start ;;
 		'enable raftfs' | 'reset-failed raftfs') ;;
 		'stop raftfs' | 'disable --now raftfs') stop ;;
+		'stop raftfs-holder')
+			! grep -q fuse.raftfs /proc/mounts || umount --no-canonicalize /mnt/raftfs
+			;;
 		'restart raftfs') stop && start ;;
 		'reload raftfs') raftfsctl --config $conf upgrade ;;
 		'try-reload-or-restart haproxy')
@@ -194,7 +198,7 @@ part_by_hand() {
 	try_a_single_node
 	found_without_systemd
 }
-part_members() { guide_found && guide_change_members && guide_operate; }
+part_members() { guide_found && guide_change_members && guide_operate && guide_shrink; }
 part_diverged() { guide_found && guide_diverge && renumber; }
 part_recovery() { guide_found && guide_restore_and_recover; }
 part_sites() { guide_found && guide_tie_breaker && guide_sites && guide_two_servers; }

@@ -40,7 +40,7 @@ add_node() { # NAME MEMBER: "Add a node" with other names
 	type_lines "$(commands_of 'Add a node' | sed "s/^n1#/$2#/; s/n4/$1/")"
 }
 
-# --- The guide, in parts. All but the last two leave n1, n2 and n3 as the cluster ----
+# --- The guide, in parts. All but the last three leave n1, n2 and n3 as the cluster --
 
 guide_found() {
 	machine_boot n1 n2 n3
@@ -149,6 +149,15 @@ guide_sites() {
 	is_listed n4 learner
 	type_section 'Remove a node'
 	are_the_cluster n1 n2 n3
+}
+
+guide_shrink() {
+	local name
+	for name in n3 n2; do
+		type_lines "$(commands_of 'Remove a node' | sed "s/n4/$name/")"
+		gives "$name" 'grep -c fuse.raftfs /proc/mounts' 0
+	done
+	are_the_cluster n1
 }
 
 guide_two_servers() {
