@@ -170,6 +170,8 @@ for name in "status", "status.json":
 EOF
 cp .raftfs/status copy
 [ -s copy ] || fail "a copy of the status is empty"
+tar --sparse -cf - .raftfs/status | tar -xOf - | grep -q '^quorum: ' ||
+	fail "tar takes the status for a hole"
 solo_stop
 
 note "before the cluster is founded"

@@ -44,6 +44,16 @@ def a_signal_ends_a_read():
         os.read(fd, 1000)
 
 
+def cp_follows_the_events():
+    """It would seek in a file that has fewer blocks than its size needs."""
+    with subprocess.Popen(["cp", ".raftfs/events", "/dev/stdout"], stdout=subprocess.PIPE) as cp:
+        while not is_ready(cp.stdout, 0.05):
+            os.utime("one")
+        line = cp.stdout.readline()
+        cp.kill()
+    assert line.endswith(b" attrib /one\n"), line
+
+
 def kill():
     daemon = subprocess.check_output(["pgrep", "--oldest", "--parent", guard, "-x", "raftfs"])
     os.kill(int(daemon), signal.SIGKILL)
@@ -79,6 +89,7 @@ def a_slow_reader_is_told_of_its_loss():
 
 poll_tells_whether_a_read_would_wait()
 a_signal_ends_a_read()
+cp_follows_the_events()
 readers_outlive_the_daemon(b"upgraded", lambda: subprocess.run(upgrade, check=True))
 readers_outlive_the_daemon(b"killed", kill)
 a_slow_reader_is_told_of_its_loss()
