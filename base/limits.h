@@ -225,12 +225,14 @@ enum {
 	LIMIT_USER_LISTINGS = 192,
 	LIMIT_RESERVE_LISTINGS = 8,
 	/* The same for names that were looked up in an outage
-	 * (fs/mount/paths/old_paths.h). Then those of one thread or open file, and
-	 * those of all callers outside the daemon's PID namespace. */
+	 * (fs/mount/paths/old_paths.h). Then those of one thread or open file, the
+	 * same while one path may need them all, and those of all callers outside
+	 * the daemon's PID namespace. */
 	LIMIT_OLD_NAMES = 1 << 16,
 	LIMIT_USER_OLD_NAMES = 3 << 14,
 	LIMIT_RESERVE_OLD_NAMES = 2048,
 	LIMIT_THREAD_OLD_NAMES = 64,
+	LIMIT_WALK_OLD_NAMES = 1024,
 	LIMIT_HIDDEN_OLD_NAMES = 2048,
 	/* The same for processes that are enrolled with the lock of a run. Each
 	 * takes a descriptor of the daemon. */

@@ -11,7 +11,8 @@
 enum { SWEEP_COUNT_MIN = 64 };
 
 static_assert(sizeof(struct name_list_record) == 40, "takeover_state.h, LE3");
-static_assert(LIMIT_HIDDEN_OLD_NAMES * sizeof(struct old_name) <=
+static_assert(MAX(LIMIT_HIDDEN_OLD_NAMES, LIMIT_WALK_OLD_NAMES) *
+			      sizeof(struct old_name) <=
 		      LIMIT_WRITE_BYTES,
 	      "the longest list fits into the content of a record");
 
@@ -180,17 +181,29 @@ void name_lists_restore(struct name_lists *all)
 
 /* --- Names ---------------------------------------------------------------- */
 
+/* A thread that has examined many links in a row cannot do without any of them (old_names.h).
+ * Such long lists leave most of the room to the others. */
+static bool may_grow(const struct name_list *list)
+{
+	size_t count = list->record.count;
+
+	if (list->record.owner == OWNER_HIDDEN) {
+		return count < LIMIT_HIDDEN_OLD_NAMES;
+	}
+	return count < LIMIT_THREAD_OLD_NAMES ||
+	       (count < LIMIT_WALK_OLD_NAMES &&
+		old_names_are_one_walk(&list->names) &&
+		holding_use(HOLDING_OLD_NAMES).total < LIMIT_OLD_NAMES / 4);
+}
+
 void name_lists_put(struct name_lists *all, struct name_list *list,
 		    const struct old_name *name)
 {
 	struct name_list_record *record = &list->record;
-	size_t count_max = record->owner == OWNER_HIDDEN
-				   ? LIMIT_HIDDEN_OLD_NAMES
-				   : LIMIT_THREAD_OLD_NAMES;
 	size_t i = old_names_find(&list->names, name);
 
 	record->last_number = MAX(record->last_number, name->number);
-	if (i == record->count && i < count_max &&
+	if (i == record->count && may_grow(list) &&
 	    holding_take(HOLDING_OLD_NAMES, record->uid, 1)) {
 		buffer_append(&list->names, name, sizeof *name);
 		record->count++;

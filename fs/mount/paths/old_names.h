@@ -63,6 +63,8 @@ size_t old_names_find(const struct buffer *names, const struct old_name *name);
 size_t old_names_oldest(const struct buffer *names); /* 0 if it is empty */
 bool old_names_have_changed(const struct buffer *names);
 
+/* Is even the oldest name needed to tell what the last walk has passed? The list is not empty. */
+bool old_names_are_one_walk(const struct buffer *names);
 /* Append the names that may have led to ino to the empty list `path`. is_last_walk: the names
  * are those of one thread, which has looked up nothing since it found ino. */
 void old_names_trace(const struct buffer *names, uint64_t ino,

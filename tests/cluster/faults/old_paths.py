@@ -157,7 +157,7 @@ def only_a_lost_permission_stops_a_user(directory: Path) -> None:
 
 
 def long_paths_and_many_names_fail_safely(directory: Path) -> None:
-    """A thread keeps only its last 64 names. An earlier descriptor depends on none of them."""
+    """A thread keeps all names of a long path. An earlier descriptor depends on none of them."""
     deep = directory / "top" / ("d/" * 70)
     fill(SOFT / deep, "old")
     fill(SOFT / directory, "old")
@@ -172,6 +172,36 @@ def long_paths_and_many_names_fail_safely(directory: Path) -> None:
         os.fchmod(earlier, 0o600)
         os.write(unchanged, b"new")
         expect("a write", error_of(os.write, moved, b"x"), "ESTALE")
+
+
+def examined_links_cost_no_descriptor(directory: Path) -> None:
+    """Any of them may have led to the file, so the thread keeps up to 1,024 names. Otherwise it
+    keeps 64. Calls that need none of the lost names still work."""
+    def open_after(count: int, name: str) -> int:
+        for link in links[:count]:
+            os.lstat(HARD / link)
+        return stack.enter_context(opened(HARD / directory / name))
+
+    links = [directory / f"links/{i}/link" for i in range(520)]
+    (CLUSTER / directory / "0").mkdir(parents=True)
+    (CLUSTER / directory / "0/link").symlink_to("target")
+    for i in range(1, len(links)):
+        shutil.copytree(CLUSTER / directory / "0", CLUSTER / directory / str(i), symlinks=True)
+    for name in "few", "many", "more":
+        (SOFT / directory / name).touch()
+    SOFT.ctl("apply", CLUSTER / directory, f"/{directory}/links")
+    with opened(HARD / directory / "g") as earlier, ExitStack() as stack:
+        with cut_off(HARD):
+            for i in range(300):
+                error_of(os.stat, HARD / directory / f"absent{i}")
+            expect("the names", metric(HARD, 'raftfs_resource_used{resource="old_names"}') < 200,
+                   True)
+            fds = [open_after(70, "few"), open_after(400, "many"), open_after(520, "more")]
+            crash(HARD)
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.bind(str(HARD / directory / "s"))
+        os.fchmod(earlier, 0o600)
+        expect("the writes", [error_of(os.write, fd, b"x") for fd in fds], [None, None, "ESTALE"])
 
 
 def link_counts_by_its_target(directory: Path) -> None:
@@ -252,7 +282,7 @@ play_all([
     *[(case, *where) for case in (waiting_changes_act_as_on_a_local_disk, descriptor_is_judged_once)
       for where in [(HARD, True), (CONTAINED, False)] + [(HARD, False)] * LONG],
     only_a_lost_permission_stops_a_user, long_paths_and_many_names_fail_safely,
-    link_counts_by_its_target,
+    examined_links_cost_no_descriptor, link_counts_by_its_target,
     *[soft_change_fails_and_never_lands, unsaved_names_fail_safely,
       hidden_callers_get_no_dead_descriptor_afterwards,
       (nginx_starts_and_serves, HARD), (nginx_starts_and_serves, SOFT)] * LONG,
