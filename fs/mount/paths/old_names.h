@@ -69,6 +69,10 @@ bool old_names_are_one_walk(const struct buffer *names);
  * are those of one thread, which has looked up nothing since it found ino. */
 void old_names_trace(const struct buffer *names, uint64_t ino,
 		     bool is_last_walk, struct buffer *path);
+/* Append the path of ino for people to read. The state supplies the names that the list lacks,
+ * and "?" stands for those that are gone. */
+void old_names_print(const struct buffer *path, uint64_t ino,
+		     struct kv_reader *state, struct buffer *out);
 /* Does the path lead elsewhere now, or may the user have lost a permission that it needs?
  * access: R_OK or W_OK, for ino. */
 bool old_names_mislead(const struct buffer *path, uint64_t ino, uint32_t uid,

@@ -7,6 +7,7 @@ These are the cases of old_paths.sh. A site is a directory with release/f, and w
 import fcntl
 import itertools
 import os
+import re
 import resource
 import shutil
 import signal
@@ -43,6 +44,13 @@ def crash(node: Node) -> None:
 
 def metric(node: Node, name: str) -> int:
     return int((node / ".raftfs/metrics").read_text().partition(f"\n{name} ")[2].split()[0])
+
+
+def stale_lines(node: Node, directory: Path) -> list[str]:
+    """What the node has logged about stale files in that directory."""
+    return [line.partition("an open file is stale, because ")[2]
+            for line in (CLUSTER / f"{node}.log").read_text().splitlines()
+            if f" path=/{directory}/" in line]
 
 
 def fill(release: Path, text: str) -> None:
@@ -202,6 +210,43 @@ def examined_links_cost_no_descriptor(directory: Path) -> None:
             listener.bind(str(HARD / directory / "s"))
         os.fchmod(earlier, 0o600)
         expect("the writes", [error_of(os.write, fd, b"x") for fd in fds], [None, None, "ESTALE"])
+    wait_for("it is logged", lambda: stale_lines(HARD, directory))
+    expect("the log", [(line.partition(";")[0], line.partition(" path=")[2])
+                       for line in stale_lines(HARD, directory)],
+           [("the node could not remember its path in an outage", f"/{directory}/more")])
+
+
+def stale_descriptors_are_logged_once(directory: Path) -> None:
+    """The line has the path that was opened, and the process whose call has failed."""
+    def fail_twice(name: str) -> None:
+        for _ in range(2):
+            expect(name, error_of(calls[name], fds[name]), "ESTALE")
+
+    calls: dict[str, Callable[[int], Any]] = {
+        "write": lambda fd: os.write(fd, b"x"), "lock": lambda fd: fcntl.flock(fd, fcntl.LOCK_EX),
+        "mode": lambda fd: os.fchmod(fd, 0o600), "two\nlines": lambda fd: os.ftruncate(fd, 1)}
+    for name in calls:
+        fill(SOFT / directory / "top" / name, "old")
+    HARD.upgrade()  # the new daemon has logged no such line
+    with ExitStack() as stack:
+        with cut_off(HARD):
+            shutil.rmtree(SOFT / directory / "top")
+            fds = {name: stack.enter_context(opened(HARD / directory / "top" / name / "f"))
+                   for name in calls}
+            flood = [stack.enter_context(opened(HARD / directory / "top/write/f"))
+                     for _ in range(40)]
+        for count, name in enumerate(calls, 1):
+            pid = fork(fail_twice, name)
+            join(name, pid)
+            wait_for(f"{name!r} is logged", lambda: len(stale_lines(HARD, directory)) == count)
+            shown = name.replace("\n", "\\012")
+            expect("the line", re.sub(r"inode=\d+", "inode=N", stale_lines(HARD, directory)[-1]),
+                   "its path or a link before it changed in an outage; its changes fail with "
+                   f"ESTALE until the program opens it again: pid={pid} process=python3 inode=N "
+                   f"path=/{directory}/top/{shown}/f")
+        expect("the flood", {error_of(os.write, fd, b"x") for fd in flood}, {"ESTALE"})
+    HARD.upgrade()  # the old daemon writes its last lines
+    expect("10 lines in each period", len(stale_lines(HARD, directory)) <= 20, True)
 
 
 def link_counts_by_its_target(directory: Path) -> None:
@@ -282,7 +327,7 @@ play_all([
     *[(case, *where) for case in (waiting_changes_act_as_on_a_local_disk, descriptor_is_judged_once)
       for where in [(HARD, True), (CONTAINED, False)] + [(HARD, False)] * LONG],
     only_a_lost_permission_stops_a_user, long_paths_and_many_names_fail_safely,
-    examined_links_cost_no_descriptor, link_counts_by_its_target,
+    examined_links_cost_no_descriptor, stale_descriptors_are_logged_once, link_counts_by_its_target,
     *[soft_change_fails_and_never_lands, unsaved_names_fail_safely,
       hidden_callers_get_no_dead_descriptor_afterwards,
       (nginx_starts_and_serves, HARD), (nginx_starts_and_serves, SOFT)] * LONG,

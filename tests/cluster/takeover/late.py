@@ -114,6 +114,9 @@ def deleted_file_is_whole_or_stale(here, there):
         allowed = ["ESTALE"] if "expiry" in TRAITS else [b"old"] + ["ESTALE"] * (not KEEPS_SESSION)
         expect(f"{found} is among {allowed}", found in allowed, True)
         expect("a write", outcome(os.write, fd, b"x"), "ESTALE" if found == "ESTALE" else 1)
+        if found == "ESTALE":
+            ending = f" inode={(HERE / 'deleted').read_text().split()[0]} path=?\n"
+            wait_for("it is logged", lambda: ending in Path(f"{HERE.parent}.log").read_text())
         expect("the new file", (here / "f").read_bytes(), b"another")
     refusal = outcome(partial(os.mkdir, "x", dir_fd=directory))
     expect(f"{refusal} is allowed", refusal in ("ENOENT", "ESTALE"), True)
