@@ -3,7 +3,8 @@
 # long half
 # run.sh - the image and the compose file work for a user: three containers
 # have one tree. The leader's container is killed while clients write, and
-# returns. All containers are stopped and started. No acknowledged change is
+# returns. Meanwhile, cat prints only values that an echo has written.
+# All containers are stopped and started. No acknowledged change is
 # lost. In the long half, one container is cut off from the network, and one
 # that lost its volume is replaced, and docker/raftfs-example builds and runs
 # the real image. That half runs alone, because it asserts how soon a node without
@@ -219,15 +220,46 @@ wrote_well() { # NODE: no write was refused or timed out
 	[ -z "${LONG:-}" ] || [ "$gap" -le "$TIMEOUT_MS" ]
 }
 
+# Keeps setting a key to a short and a long value. Error messages go to $WORK/sets.NODE.
+setter_begin() { # NODE
+	at_length docker exec "$(container "$1")" bash -c '
+		until [ -e /tmp/over ]; do
+			echo "$1" >/mnt/raftfs/value
+			echo "$1 has a longer value" >/mnt/raftfs/value
+		done' _ "$1" &>"$WORK/sets.$1" &
+}
+# Keeps getting that key. The output of each cat becomes one line of $WORK/gets.
+getter_begin() { # NODE
+	: >"$WORK/gets"
+	at_length docker exec "$(container "$1")" bash -c '
+		until [ -e /tmp/over ]; do
+			printf "%s\n" "$(cat /mnt/raftfs/value 2>&1 | tr "\n" "|")"
+		done' >>"$WORK/gets" 2>&1 &
+}
+changes_seen() { uniq "$WORK/gets" | wc -l; }
+has_seen() { [ "$(changes_seen)" -ge "$1" ]; } # COUNT
+getter_sees() { wait_for has_seen $(($(changes_seen) + $1)); } # COUNT: so many more changes
+gets_were_written() {
+	echo "  $B: $(wc -l <"$WORK/gets") gets, $(changes_seen) changes"
+	! grep '' "$WORK/sets.$A" &&
+		diff <(printf '%s|\n' {"$LOST","$A"}{,' has a longer value'} | sort) \
+			<(sort -u "$WORK/gets")
+}
+
 survivors_go_on() {
 	local writer rc=0
 	read -r A B <<<"$(others "$LOST")"
-	gives "$A" 'mkdir /mnt/raftfs/load' '' || return 1
+	gives "$A" "mkdir /mnt/raftfs/load && echo $A >/mnt/raftfs/value" '' || return 1
+	setter_begin "$LOST" # It ends with its container.
+	setter_begin "$A"
+	WRITERS+=($!)
+	getter_begin "$B"
+	WRITERS+=($!)
 	writer_begin "$A"
 	writer_begin "$B"
-	both_write 50 || rc=1
+	both_write 50 && getter_sees 100 || rc=1
 	docker kill --signal KILL "$(container "$LOST")" >/dev/null || rc=1
-	both_write 200 || rc=1
+	both_write 200 && getter_sees 100 || rc=1
 	in_node "$A" 'touch /tmp/over' || rc=1
 	in_node "$B" 'touch /tmp/over' || rc=1
 	for writer in "${WRITERS[@]}"; do
@@ -375,6 +407,7 @@ check 'the cluster is encrypted' gives n1 'raftfsctl status | grep ^encrypted:' 
 check 'what one container writes the others read' writes_are_replicated
 check 'a leader is known' wait_for leader_is_found
 check "under load, the leader's container ($LOST) is killed: no write fails" survivors_go_on
+check 'meanwhile, cat has printed only the values that two nodes were setting' gets_were_written
 check 'the killed container returns with everything' killed_one_returns
 check 'what was acknowledged is on every node, once' load_is_everywhere
 check 'an open file outlives a crash of the daemon' mount_outlives_daemon
