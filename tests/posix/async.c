@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <linux/io_uring.h>
 #include <stdint.h>
@@ -149,6 +150,17 @@ int async_ring_truncate(int fd, off_t size)
 	enum { FTRUNCATE = 55 }; /* IORING_OP_FTRUNCATE; headers may lack it */
 	struct io_uring_sqe entry = {
 		.opcode = FTRUNCATE, .fd = fd, .off = (uint64_t)size};
+
+	return (int)ring_run(&entry, 0);
+}
+
+int async_ring_rename(const char *from, const char *to)
+{
+	struct io_uring_sqe entry = {.opcode = IORING_OP_RENAMEAT,
+				     .fd = AT_FDCWD,
+				     .addr = (uintptr_t)from,
+				     .len = (uint32_t)AT_FDCWD,
+				     .addr2 = (uintptr_t)to};
 
 	return (int)ring_run(&entry, 0);
 }

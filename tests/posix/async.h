@@ -28,5 +28,7 @@ ssize_t async_ring_by_worker(const struct transfer *t);
 ssize_t async_ring_polled(const struct transfer *t);
 /* Like ftruncate(2), with io_uring(7). Fails with EINVAL before Linux 6.9. */
 int async_ring_truncate(int fd, off_t size);
+/* The same for rename(2), since Linux 5.11. */
+int async_ring_rename(const char *from, const char *to);
 
 #endif

@@ -2,40 +2,92 @@
 """The cases of renames.sh."""
 import os
 import random
+import subprocess
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 from threading import Event
 from typing import Optional
 
-from cases import LONG, NODES, error_of, play_all
+from cases import BUILD, LONG, NODES, Node, error_of, play_all
+from kernel import kernel_allows
 from takeover_client import DEADLINE, expect, wait_for
 
-HERE, THERE, _ = NODES
+HERE, THERE, HIDING = NODES
 RACES = 200
+Rename = Callable[[Path, Path], None]
 
 
-def rename_after(seconds: float, old: Path, new: Path) -> Optional[str]:
+def rename_after(seconds: float, rename: Rename, old: Path, new: Path) -> Optional[str]:
     time.sleep(seconds)
-    return error_of(os.rename, old, new)
+    return error_of(rename, old, new)
 
 
-def race(old: Path, new: Path) -> None:
-    """The other node's change must arrive between the two look-ups of the call."""
-    with ThreadPoolExecutor(2) as pool:
-        calls = (pool.submit(rename_after, 0, THERE / old, THERE / new),
-                 pool.submit(rename_after, random.random() / 1000, HERE / old, HERE / new))
-    expect(f"the results for {old}", {call.result() for call in calls}, {None, "ENOENT"})
+def race(old: Path, new: Path, node: Node = HERE, rename: Rename = os.rename,
+         rivals: int = 1) -> None:
+    """The other node's change must arrive between the two look-ups of a call."""
+    with ThreadPoolExecutor(1 + rivals) as pool:
+        calls = [pool.submit(rename_after, 0, os.rename, THERE / old, THERE / new),
+                 *(pool.submit(rename_after, random.random() / 1000, rename, node / old, node / new)
+                   for _ in range(rivals))]
+    expect(f"the results for {old}", sorted(call.result() or "none" for call in calls),
+           ["ENOENT"] * rivals + ["none"])
 
 
-def one_rename_wins(directory: Path, kind: str) -> None:
+def one_rename_wins(directory: Path, kind: str, node: Node = HERE,
+                    rename: Rename = os.rename) -> None:
     (THERE / directory / "done").mkdir()
     for i in range(RACES):
         old = directory / f"job{i}"
         new = directory / {"replacing": "last", "moving": f"done/job{i}"}.get(kind, f"done{i}")
         (Path.mkdir if kind == "directory" else Path.touch)(THERE / old)
-        race(old, new)
+        race(old, new, node, rename)
+
+
+def one_rename_wins_against_io_uring(directory: Path) -> None:
+    def rename(old: Path, new: Path) -> None:
+        print(old, new, sep="\n", file=renamer.stdin, flush=True)
+        if error := int(renamer.stdout.readline()):
+            raise OSError(error, os.strerror(error))
+
+    with subprocess.Popen([BUILD / "tests/posix/async_renamer"], text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as renamer:
+        one_rename_wins(directory, "moving", HERE, rename)
+
+
+def a_loser_gets_enoent_in_each_stage(directory: Path, node: Node) -> None:
+    """The kernel knows each job under an earlier name, which must not cost the call its one
+    repetition. A hidden worker has listed the stage, as it must to find the job."""
+    for stage in "new", "ready", "done":
+        (THERE / directory / stage).mkdir()
+    for i in range(RACES):
+        (node / directory / f"new/{i}").touch()
+        os.rename(THERE / directory / f"new/{i}", THERE / directory / f"ready/{i}")
+        if node is HIDING:
+            os.listdir(node / directory / "ready")
+        race(directory / f"ready/{i}", directory / f"done/{i}", node)
+
+
+def nodes_take_turns_in_rotating_a_log(directory: Path) -> None:
+    """Each kernel knows both the source and the target under names that they have lost."""
+    names = [directory / f"log.{age}" for age in range(4)]
+    for name in names:
+        (THERE / name).touch()
+    for node in NODES * 3:
+        for older, newer in zip(names[:0:-1], names[-2::-1]):
+            os.rename(node / newer, node / older)
+        (node / names[0]).touch()
+
+
+def both_files_may_have_been_moved(directory: Path) -> None:
+    for place in "abcd":
+        (THERE / directory / place).mkdir()
+    for old, new in "ab", "cd":
+        (HERE / directory / old / "f").touch()
+        os.rename(THERE / directory / old / "f", THERE / directory / new / "f")
+    os.rename(HERE / directory / "b/f", HERE / directory / "d/f")
 
 
 def keep_using(path: Path) -> None:
@@ -49,7 +101,7 @@ def one_rename_of_a_cached_name_wins(directory: Path) -> None:
         (THERE / directory / f"job{i}").touch()
         time.sleep(1.1)  # NAME_PAUSE_MS
         keep_using(HERE / directory / f"job{i}")
-        race(directory / f"job{i}", directory / f"done{i}")
+        race(directory / f"job{i}", directory / f"done{i}", rivals=3)
 
 
 def one_rename_wins_over_a_takeover(directory: Path) -> None:
@@ -112,6 +164,10 @@ random.seed(1)
 THERE.lead()
 play_all([
     *((one_rename_wins, kind) for kind in ("file", "directory", "replacing", "moving")),
+    *((one_rename_wins, kind, HIDING) for kind in ("file", "replacing", "moving")),
+    *[one_rename_wins_against_io_uring] * kernel_allows(5, 11, "renames by io_uring"),
+    *((a_loser_gets_enoent_in_each_stage, node) for node in (HERE, HIDING)),
+    nodes_take_turns_in_rotating_a_log, both_files_may_have_been_moved,
     one_rename_wins_over_a_takeover,
     a_rename_that_follows_another_succeeds, renaming_a_file_to_its_hard_link_does_nothing,
     *[one_rename_of_a_cached_name_wins] * LONG,

@@ -11,12 +11,5 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 [ "$EUID" = 0 ] || skip "only a daemon of root can examine its callers everywhere"
 guard_begin 3
-NODE_OPTIONS+=" --timeout $((DEADLINE / 2))"
-for n in 1 2 3; do
-	node_launch "$n"
-done
-for n in 1 2 3; do
-	must wait_for node_is_up "$n"
-done
-must wait_for cluster_is_one
+unequal_cluster_start --timeout $((DEADLINE / 2))
 run_cases tests/cluster/coherence/renames.py

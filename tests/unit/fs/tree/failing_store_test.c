@@ -91,6 +91,7 @@ static void read_inode(struct kv_reader *tree, uint64_t ino)
 	ASSERT_EIO(fs_lookup(tree, ino, bytes_of_text("a"), &attr));
 	ASSERT_EIO(fs_read(tree, ino, 0, 100000, &out, NULL));
 	ASSERT_EIO(fs_readlink(tree, ino, &out));
+	ASSERT_EIO(fs_file_change_index(tree, ino, &number));
 	ASSERT_EIO(fs_seek(tree, ino, FS_SEEK_HOLE, &(uint64_t){0}));
 	ASSERT_EIO(fs_seek(tree, ino, FS_SEEK_DATA, &(uint64_t){8 << 20}));
 	ASSERT_EIO(fs_getxattr(tree, ino, bytes_of_text("user.a"), &out));
