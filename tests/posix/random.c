@@ -7,12 +7,11 @@
  * from SEED on, gives one run in a new subdirectory. The first run that differs
  * from the model is shrunk and printed. `omissions` lists the features.
  *
- * Several processes share the seeds, so that their pauses overlap. They take
- * turns for all else: a rename in one run could make a look-up in another one
- * fail with ESTALE, because the kernel has one lock for moving directories. */
+ * Several processes share the seeds, so that their calls and pauses overlap. */
 #include <err.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,41 +54,16 @@ struct run {
 
 static char **directories;
 static unsigned features = ~0U;
-static int turn;	  /* a file; the player that has locked it may play */
 static time_t shrink_end; /* 0: no run is being shrunk */
 /* All players share this. */
 static struct {
-	bool has_failed;
+	atomic_bool has_failed;
 	struct player {
 		pid_t pid;
 		unsigned long seed;
 	} players[PLAYERS];
-	long successes[CALL_COUNT];
+	atomic_long successes[CALL_COUNT];
 } * score;
-
-static void take_turn(void)
-{
-	if (lockf(turn, F_LOCK, 0) != 0) {
-		err(2, "lockf");
-	}
-}
-
-static void give_turn(void)
-{
-	if (lockf(turn, F_ULOCK, 0) != 0) {
-		err(2, "lockf");
-	}
-}
-
-/* No state shows that something will not be freed, so this waits for a time. */
-static void pause_run(void)
-{
-	if (shrink_end == 0) {
-		give_turn();
-	}
-	sleep(PAUSE_SECONDS);
-	take_turn();
-}
 
 static void start_run(void)
 {
@@ -116,7 +90,8 @@ static bool differs(struct run *r)
 	start_run();
 	for (i = 0; i < r->count && !is_different; i++) {
 		if (r->steps[i].call == CALL_PAUSE) {
-			pause_run();
+			/* No state shows that something will not be freed. */
+			sleep(PAUSE_SECONDS);
 		}
 		alarm((unsigned)deadline_seconds()); /* ends it with EINTR */
 		r->seen[i] = calls_apply(&r->steps[i]);
@@ -206,10 +181,9 @@ static bool seed_passes(unsigned long seed)
 
 	run.count = STEPS_MAX;
 	plan_generate(seed, features, run.steps);
-	if (!differs(&run) || score->has_failed) {
+	if (!differs(&run) || atomic_exchange(&score->has_failed, true)) {
 		return !score->has_failed; /* one story is enough */
 	}
-	score->has_failed = true;
 	printf("seed %lu failed at step %zu:\n", seed, run.count);
 	print_from(&run, run.count - 1);
 	shrink(&run);
@@ -229,11 +203,9 @@ static void play(struct player *p, unsigned long first, unsigned long end)
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	p->pid = getpid();
 	for (p->seed = first; p->seed < end; p->seed += PLAYERS) {
-		take_turn();
 		if (score->has_failed || !seed_passes(p->seed)) {
 			return;
 		}
-		give_turn();
 	}
 }
 
@@ -255,10 +227,9 @@ static void wait_for_players(void)
 
 static bool seeds_pass(unsigned long first, unsigned long count)
 {
-	turn = memfd_create("turn", 0);
 	score = mmap(NULL, sizeof *score, PROT_READ | PROT_WRITE,
 		     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (turn < 0 || score == MAP_FAILED) {
+	if (score == MAP_FAILED) {
 		err(2, "shared memory");
 	}
 	for (unsigned long i = 0; i < PLAYERS && i < count; i++) {

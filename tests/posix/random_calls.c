@@ -147,18 +147,6 @@ static long list_attributes(int fd)
 	return size < 0 ? -1 : bits;
 }
 
-/* A known limit (raftfs-calls(7)): within a rename, the kernel cannot
- * learn that another node has moved a directory, and fails with ESTALE. Like
- * mv(1), this looks at both names first. */
-static int move(int root, const struct step *s)
-{
-	struct stat st;
-
-	(void)fstatat(root, s->path, &st, AT_SYMLINK_NOFOLLOW);
-	(void)fstatat(root, s->to_path, &st, AT_SYMLINK_NOFOLLOW);
-	return renameat2(root, s->path, root, s->to_path, (unsigned)s->flags);
-}
-
 /* The kernel ends a copy at the size that it has cached for the source, without
  * asking the daemon. Like cp(1), this calls fstat first, which renews that. */
 static long copy(int fd, const struct step *s)
@@ -238,7 +226,8 @@ static long call_with_path(const struct step *s, struct outcome *o)
 	case CALL_RMDIR:
 		return unlinkat(root, path, AT_REMOVEDIR);
 	case CALL_RENAME:
-		return move(root, s);
+		return renameat2(root, s->path, root, s->to_path,
+				 (unsigned)s->flags);
 	case CALL_LSTAT:
 	case CALL_PARENT:
 		return get_status(root, path, o);

@@ -76,6 +76,12 @@ void inotify_add_unknown_outcome(struct inotify *inotify, uint64_t event_key,
  * should learn of that change from the injector's call, and not earlier. */
 bool inotify_is_pending(struct inotify *inotify, uint64_t dir);
 
+/* A LOOKUP in dir has found the directory ino. Must it fail with ESTALE, because the
+ * injector is yet to move that here (moved_directory.c)? The kernel then repeats the
+ * call, whose GETATTR waits for up to a second. */
+bool inotify_restarts_lookup(struct inotify *inotify, uint64_t dir,
+			     uint64_t ino, pid_t thread);
+
 /* If one of the following functions returns true, the request has to wait. Ask
  * again after WORKERS_SOON_MS. */
 
@@ -84,9 +90,9 @@ struct inotify_getattr { /* all zeros at first */
 	unsigned blocked_polls;
 };
 
-/* Must a GETATTR wait for a pending event of its directory? It waits for at
- * most 50 ms, and not at all while the injector lags by more than that. */
-bool inotify_delays_getattr(struct inotify *inotify, uint64_t dir,
+/* Must a GETATTR wait for a pending event of its directory? Except in a repeated
+ * call, it waits for at most 50 ms, and not at all while the injector lags by more. */
+bool inotify_delays_getattr(struct inotify *inotify, uint64_t dir, pid_t thread,
 			    uint64_t arrived_ms, struct inotify_getattr *wait);
 /* May the injector have the file open for writing? execve(2) would fail then.
  * The caller's handle must have is_for_exec already. */

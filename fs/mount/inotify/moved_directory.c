@@ -3,8 +3,13 @@
  * has moved.
  *
  * getcwd(3) and ".." send no request. They use the kernel's entry of the directory,
- * which moves only when its new name is looked up. So the injector looks that up.
- * This waits until the change is decided, because afterwards the rename could no
+ * which moves only when its new name is looked up. Between two parents, that needs two
+ * locks for which the kernel does not wait, so on a busy mount or within a rename it
+ * fails with ESTALE. A rename does wait for them. So the injector replays each move at
+ * once, whether or not anybody watches, and other callers wait for that (delay.c).
+ *
+ * Where that is not possible, or with `--inotify off`, the injector looks the new name
+ * up. This waits until the change is decided, because afterwards the rename could no
  * longer be replayed for a watcher (inotify.h, MI3). */
 #include "fs/mount/inotify/inotify_internal.h"
 #include "fs/tree/records/backlink.h"
@@ -19,13 +24,14 @@ struct move {
 	uint64_t number; /* of the change in the journal */
 	uint64_t ino;
 	struct kernel_name to;
+	bool is_replayed;
 };
 
 static void add_move(struct inotify *inotify, uint64_t number,
 		     struct script_name name)
 {
 	struct moved_directories *m = &inotify->moved;
-	struct move move = {number, name.ino, name.at};
+	struct move move = {.number = number, .ino = name.ino, .to = name.at};
 	struct fs_attr attr;
 
 	if (!rules_kernel_has(inotify, name.ino) ||
@@ -41,9 +47,10 @@ static void add_move(struct inotify *inotify, uint64_t number,
 	}
 }
 
-void moved_directories_collect(struct inotify *inotify, uint64_t first,
+bool moved_directories_collect(struct inotify *inotify, uint64_t first,
 			       uint64_t end)
 {
+	size_t before = inotify->moved.moves.size;
 	struct buffer memory = {0};
 	struct fs_event e;
 
@@ -63,6 +70,7 @@ void moved_directories_collect(struct inotify *inotify, uint64_t first,
 		}
 	}
 	buffer_deinit(&memory);
+	return inotify->moved.moves.size > before;
 }
 
 static bool is_same(const struct kernel_name *a, const struct kernel_name *b)
@@ -83,6 +91,43 @@ static bool is_misplaced(struct inotify *inotify, uint64_t ino,
 	       !(kernel_inodes_name(inotify->inodes, ino, 0, &cached) &&
 		 is_same(&cached, current)) &&
 	       rules_kernel_has(inotify, ino) && rules_is_in_tree(inotify, ino);
+}
+
+/* Does the kernel have the directory where this change has found it? Its name may be unknown,
+ * but then an earlier daemon must not have shown the change. */
+static bool can_replay(struct inotify *inotify, const struct fs_event *e,
+		       uint64_t ino)
+{
+	struct script_name from =
+		ino == e->ino
+			? event_name_in(e->old_dir, e->old_path, ino, S_IFDIR)
+			: event_name_in(e->dir, e->path, ino, S_IFDIR);
+
+	return inotify->common->config->inotify != MOUNT_INOTIFY_OFF && e->index > inotify->inherited_index &&
+	       rules_is_in_tree(inotify, ino) &&
+	       !rules_would_move(inotify, &from);
+}
+
+enum replay moved_directories_replay(struct inotify *inotify, uint64_t number,
+				     const struct fs_event *e)
+{
+	struct move *moves = (void *)inotify->moved.moves.data;
+	size_t count = inotify->moved.moves.size / sizeof *moves;
+
+	for (size_t i = 0; e->old_dir != 0 && i < count; i++) {
+		if (moves[i].number != number) {
+			continue;
+		}
+		if (moves[i].is_replayed) {
+			return REPLAY_DONE;
+		}
+		if (number >= inotify->seen.event &&
+		    can_replay(inotify, e, moves[i].ino)) {
+			moves[i].is_replayed = true;
+			return REPLAY_NOW;
+		}
+	}
+	return REPLAY_IF_WATCHED;
 }
 
 /* If the directory has moved again, a later change leads to its name. */

@@ -6,9 +6,13 @@ import signal
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from threading import Event, Timer
 
-from inotify_client import Watch, child_of, daemon, exchange, lagging, run, run_cases, stopped
+from inotify_client import (Watch, child_of, daemon, error_of, exchange, injector, lagging, run,
+                            run_cases, stopped)
 from takeover_client import expect, wait_for
 
 UNWATCHED, UNWATCHED_GUARD = Path(sys.argv[4]), int(sys.argv[5])
@@ -92,6 +96,80 @@ def a_new_watch_still_hears_the_rename(here, there):
     os.close(fd)
 
 
+def a_new_watch_hears_earlier_changes_first(here, there):
+    for name in "a", "b":
+        (here / name).mkdir()
+    watch = Watch(here)
+    (there / "b").rmdir()
+    (there / "a").rename(there / "b")
+    expect("events", watch.rest(there), ["DELETE b/", "MOVED_FROM a/", "MOVED_TO b/"])
+
+
+@contextmanager
+def sorting_mail(top):
+    """These renames keep the kernel's one lock for moves between directories."""
+    def sort():
+        while not is_over.is_set():
+            (top / "new/mail").rename(top / "cur/mail")
+            (top / "cur/mail").rename(top / "new/mail")
+
+    is_over = Event()
+    shell("mkdir new cur; touch new/mail", top)
+    with ThreadPoolExecutor(1) as pool:
+        sorter = pool.submit(sort)
+        try:
+            yield
+        finally:
+            is_over.set()
+    sorter.result()
+
+
+def use_moved_directories(here, there, rounds=10):
+    """Every other directory is held open, so the kernel cannot just drop its old entry."""
+    uses = {"rename": lambda job: job.rename(job.parent.parent / "done" / job.name),
+            "stat": Path.stat, "list": os.listdir, "read": lambda job: (job / "f").read_text(),
+            "create": lambda job: (job / "g").touch(), "unlink": lambda job: (job / "f").unlink()}
+    top = Path(tempfile.mkdtemp(dir=there)).name
+    shell("mkdir staging live done", there / top)
+    for name, use in uses.items():
+        for i in range(rounds):
+            job = f"{name}{i}"
+            (here / top / "staging/draft").mkdir()
+            (here / top / "staging/draft/f").touch()
+            fd = os.open(here / top / ("staging/draft" if i % 2 else "."), os.O_PATH)
+            (there / top / "staging/draft").rename(there / top / "staging" / job)
+            (there / top / "staging" / job).rename(there / top / "live" / job)
+            expect(f"the error for {job}", error_of(use, here / top / "live" / job), "none")
+            os.close(fd)
+
+
+def a_moved_directory_can_be_used_at_once(here, there):
+    use_moved_directories(here, there)
+    with sorting_mail(here):
+        use_moved_directories(here, there)
+
+
+def a_call_waits_for_a_late_replay(here, there):
+    shell("mkdir -p staging/x live done", here)
+    with ExitStack() as delay:
+        delay.enter_context(stopped(injector()))
+        (there / "staging/x").rename(there / "live/x")
+        Timer(0.2, delay.close).start()
+        (here / "live/x").rename(here / "done/x")
+
+
+def a_directory_of_an_earlier_daemon_can_be_used_at_once(here, there):
+    shell("mkdir -p live done staging; cd staging; mkdir $(seq 10)", here)
+    held, before = {job.name: os.open(job, os.O_PATH) for job in here.glob("staging/*")}, daemon()
+    os.kill(before, signal.SIGKILL)
+    here.stat()
+    expect("a new daemon serves", daemon() != before, True)
+    for job, fd in held.items():
+        (there / "staging" / job).rename(there / "live" / job)
+        (here / "live" / job).rename(here / "done" / job)
+        os.close(fd)
+
+
 def a_path_that_is_too_long_holds_up_no_other_change(here, there):
     """The journal has no such path, so the renames raise no events."""
     (here / "a").mkdir()
@@ -122,5 +200,7 @@ def it_follows_after_a_takeover(here, there):
 run_cases([a_working_directory_follows_a_move, it_follows_after_its_old_name_was_used,
            both_sides_of_an_exchange_follow, a_parent_follows_into_its_child,
            a_removed_directory_has_no_path, a_new_watch_still_hears_the_rename,
+           a_new_watch_hears_earlier_changes_first, a_moved_directory_can_be_used_at_once,
+           a_call_waits_for_a_late_replay, a_directory_of_an_earlier_daemon_can_be_used_at_once,
            a_path_that_is_too_long_holds_up_no_other_change,
            it_follows_after_a_takeover], long=[a_directory_that_apply_has_replaced_has_no_path])

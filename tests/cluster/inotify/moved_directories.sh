@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# moved_directories.sh - a working directory gets its new path when another node has moved it, also
-# if nobody looks the new name up. n1 has the default options, n2 makes the changes, and n3 raises
-# no events. The cases are in moved_directories.py.
+# moved_directories.sh - a directory that another node has moved can be used at once, and a working
+# directory gets its new path even if nobody looks that up. n1 has the default options, n2 makes the
+# changes, and n3 raises no events. The cases are in moved_directories.py.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
