@@ -65,7 +65,7 @@ sets[test]+=" ${sets[check]}"
 command -v dockerd >/dev/null || sets[more]+=' docker.io'
 command -v docker-compose >/dev/null || docker compose version >/dev/null 2>&1 ||
 	sets[more]+=' docker-compose'
-command -v busybox >/dev/null || sets[more]+=' busybox-static'
+command -v busybox >/dev/null || sets[test]+=' busybox-static'
 sets[more]+=" ${sets[playground]}"
 # Ubuntu has Chromium only as a snap.
 grep -qs '^ID=ubuntu$' /etc/os-release || sets[more]+=' chromium'

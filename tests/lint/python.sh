@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # python.sh - flake8 finds nothing in the Python code, and the type annotations
-# of the benchmark, the checker, the comparison, the packaging and the site are complete and right.
+# of the benchmark, the checker, the comparison, the idioms, the packaging and the site are
+# complete and right.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -11,7 +12,8 @@ done
 export MYPYPATH=tests/lib/python
 status=0
 flake8 --isolated --max-line-length=100 tests packaging docs/site || status=1
-for directory in tests/bench tests/posix/{checker,comparison} tests/cluster/playground packaging; do
+for directory in tests/bench tests/posix/{checker,comparison,idioms} tests/cluster/playground \
+	packaging; do
 	mypy --config-file= --cache-dir=/dev/null --strict "$directory" || status=1
 done
 # The libraries of the site need not be installed.
