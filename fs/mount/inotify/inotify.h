@@ -77,8 +77,8 @@ void inotify_add_unknown_outcome(struct inotify *inotify, uint64_t event_key,
 bool inotify_is_pending(struct inotify *inotify, uint64_t dir);
 
 /* A LOOKUP in dir has found the directory ino. Must it fail with ESTALE, because the
- * injector is yet to move that here (moved_directory.c)? The kernel then repeats the
- * call, whose GETATTR waits for up to a second. */
+ * injector is yet to move that here (restarted_call.c)? The kernel then repeats the
+ * call, whose GETATTR waits for up to 5 s. */
 bool inotify_restarts_lookup(struct inotify *inotify, uint64_t dir,
 			     uint64_t ino, pid_t thread);
 

@@ -9,8 +9,8 @@
  * once, whether or not anybody watches, and other callers wait for that (delay.c).
  *
  * Where that is not possible, or with `--inotify off`, the injector looks the new name
- * up. This waits until the change is decided, because afterwards the rename could no
- * longer be replayed for a watcher (inotify.h, MI3). */
+ * up. Unless a call needs it sooner (restarted_call.c), this waits until the change is
+ * decided, because the rename could then no longer be replayed for a watcher (MI3). */
 #include "fs/mount/inotify/inotify_internal.h"
 #include "fs/tree/records/backlink.h"
 
@@ -103,7 +103,8 @@ static bool can_replay(struct inotify *inotify, const struct fs_event *e,
 			? event_name_in(e->old_dir, e->old_path, ino, S_IFDIR)
 			: event_name_in(e->dir, e->path, ino, S_IFDIR);
 
-	return inotify->common->config->inotify != MOUNT_INOTIFY_OFF && e->index > inotify->inherited_index &&
+	return inotify->common->config->inotify != MOUNT_INOTIFY_OFF &&
+	       e->index > inotify->inherited_index &&
 	       rules_is_in_tree(inotify, ino) &&
 	       !rules_would_move(inotify, &from);
 }
@@ -162,6 +163,14 @@ static void follow_all(struct inotify *inotify)
 		all.size = kept * sizeof *inos;
 	} while (all.size < before);
 	buffer_deinit(&all);
+}
+
+bool moved_directories_follow_one(struct inotify *inotify, uint64_t ino)
+{
+	struct kernel_name current;
+
+	return !is_misplaced(inotify, ino, &current) ||
+	       event_follow(inotify, ino, &current) == 0;
 }
 
 void moved_directories_follow(struct inotify *inotify)

@@ -20,7 +20,7 @@ LIMITS = {
 # A limit applies only to a command that took longer than its timer. But most slow commands have
 # just waited for a commit, so a limit excuses only this share of an idiom's steps. In a short run,
 # it may also excuse one stall, which can hit a step of each node.
-EXCUSED_SHARE_MAX = {"slow Set": 0.002, "slow Get": 0.002, "late move": 0.03}
+EXCUSED_SHARE_MAX = {"slow Set": 0.002, "slow Get": 0.002, "late move": 0.002}
 EXCUSED_BY_STALL = 3
 EXAMPLES_MAX = 3
 
