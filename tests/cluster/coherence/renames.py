@@ -81,13 +81,14 @@ def nodes_take_turns_in_rotating_a_log(directory: Path) -> None:
         (node / names[0]).touch()
 
 
-def both_files_may_have_been_moved(directory: Path) -> None:
+def both_files_may_have_been_moved(directory: Path, node: Node) -> None:
     for place in "abcd":
         (THERE / directory / place).mkdir()
     for old, new in "ab", "cd":
-        (HERE / directory / old / "f").touch()
+        (node / directory / old / "f").touch()
         os.rename(THERE / directory / old / "f", THERE / directory / new / "f")
-    os.rename(HERE / directory / "b/f", HERE / directory / "d/f")
+    time.sleep(0.2 if node is HIDING else 0)  # HIDDEN_GAP_MS
+    os.rename(node / directory / "b/f", node / directory / "d/f")
 
 
 def keep_using(path: Path) -> None:
@@ -167,7 +168,7 @@ play_all([
     *((one_rename_wins, kind, HIDING) for kind in ("file", "replacing", "moving")),
     *[one_rename_wins_against_io_uring] * kernel_allows(5, 11, "renames by io_uring"),
     *((a_loser_gets_enoent_in_each_stage, node) for node in (HERE, HIDING)),
-    nodes_take_turns_in_rotating_a_log, both_files_may_have_been_moved,
+    *((both_files_may_have_been_moved, node) for node in NODES), nodes_take_turns_in_rotating_a_log,
     one_rename_wins_over_a_takeover,
     a_rename_that_follows_another_succeeds, renaming_a_file_to_its_hard_link_does_nothing,
     *[one_rename_of_a_cached_name_wins] * LONG,
