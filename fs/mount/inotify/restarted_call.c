@@ -5,6 +5,7 @@
  * needs. So it fails with ESTALE, and the kernel begins the call again. That call holds no lock
  * when it checks the permissions of the directory, so its GETATTR can wait. */
 #include "fs/mount/inotify/inotify_internal.h"
+#include "fs/mount/kernel/caller.h"
 
 enum {
 	/* On an overloaded machine, one round of the thread can take a second. */
@@ -31,15 +32,16 @@ static struct restarted_call *find(struct restarted_calls *all, pid_t thread)
 	return unused;
 }
 
-/* If the injector has failed for this call, the kernel may try by itself. */
+/* The kernel tries by itself if the injector has failed for this call, and in calls such as
+ * mkdir(2), which it does not repeat for their last name. */
 bool inotify_restarts_lookup(struct inotify *inotify, uint64_t dir,
 			     uint64_t ino, pid_t thread)
 {
 	uint64_t last_dir = kernel_inodes_last_dir(inotify->inodes, ino);
 	uint64_t index = kv_applied(inotify->kv);
 	struct restarted_calls *all = &inotify->restarted;
-	bool restarts =
-		last_dir != 0 && last_dir != dir && injector_is_wanted();
+	bool restarts = last_dir != 0 && last_dir != dir &&
+			injector_is_wanted() && !caller_makes_name(thread);
 	struct restarted_call *call;
 
 	pthread_mutex_lock(&inotify->lock);

@@ -162,6 +162,13 @@ def a_call_waits_for_a_late_replay(here, there):
         (here / "live/x").rename(here / "done/x")
 
 
+def mkdir_finds_it_before_the_replay(here, there):
+    shell("mkdir -p staging/x live", here)
+    with lagging(here):
+        (there / "staging/x").rename(there / "live/x")
+        expect("mkdir", error_of(os.mkdir, here / "live/x"), "EEXIST")
+
+
 def a_directory_of_an_earlier_daemon_is_replayed_too(here, there):
     """Its calls wait only for 50 ms, which a busy machine may miss."""
     shell("mkdir -p live done staging; cd staging; mkdir $(seq 20)", here)
@@ -209,6 +216,7 @@ run_cases([a_working_directory_follows_a_move, it_follows_after_its_old_name_was
            a_removed_directory_has_no_path, a_new_watch_still_hears_the_rename,
            a_new_watch_hears_earlier_changes_first, a_moved_directory_can_be_used_at_once,
            so_it_can_without_events, a_call_waits_for_a_late_replay,
+           mkdir_finds_it_before_the_replay,
            a_directory_of_an_earlier_daemon_is_replayed_too,
            a_path_that_is_too_long_holds_up_no_other_change,
            it_follows_after_a_takeover], long=[a_directory_that_apply_has_replaced_has_no_path])
