@@ -153,8 +153,7 @@ def so_it_can_without_events(here, there):
     use_moved_directories(UNWATCHED / here.name, there, rounds=2)
 
 
-def a_call_waits_for_a_late_replay(here, there):
-    shell("mkdir -p staging/x live done", here)
+def move_on_before_the_replay(here, there):
     with ExitStack() as delay:
         delay.enter_context(stopped(injector()))
         (there / "staging/x").rename(there / "live/x")
@@ -162,26 +161,27 @@ def a_call_waits_for_a_late_replay(here, there):
         (here / "live/x").rename(here / "done/x")
 
 
+def a_call_waits_for_a_late_replay(here, there):
+    shell("mkdir -p staging/x live done", here)
+    move_on_before_the_replay(here, there)
+
+
+def so_it_does_after_a_takeover(here, there):
+    """Only the earlier daemon has seen the directory."""
+    shell("mkdir -p staging/x live done", here)
+    held, before = os.open(here / "staging/x", os.O_PATH), daemon()
+    os.kill(before, signal.SIGKILL)
+    here.stat()
+    expect("a new daemon serves", daemon() != before, True)
+    move_on_before_the_replay(here, there)
+    os.close(held)
+
+
 def mkdir_finds_it_before_the_replay(here, there):
     shell("mkdir -p staging/x live", here)
     with lagging(here):
         (there / "staging/x").rename(there / "live/x")
         expect("mkdir", error_of(os.mkdir, here / "live/x"), "EEXIST")
-
-
-def a_directory_of_an_earlier_daemon_is_replayed_too(here, there):
-    """Its calls wait only for 50 ms, which a busy machine may miss."""
-    shell("mkdir -p live done staging; cd staging; mkdir $(seq 20)", here)
-    held, before = {job.name: os.open(job, os.O_PATH) for job in here.glob("staging/*")}, daemon()
-    os.kill(before, signal.SIGKILL)
-    here.stat()
-    expect("a new daemon serves", daemon() != before, True)
-    errors = []
-    for job, fd in held.items():
-        (there / "staging" / job).rename(there / "live" / job)
-        errors.append(error_of(os.rename, here / "live" / job, here / "done" / job))
-        os.close(fd)
-    expect(f"most calls succeed: {errors}", errors.count("none") > 10, True)
 
 
 def a_path_that_is_too_long_holds_up_no_other_change(here, there):
@@ -217,6 +217,6 @@ run_cases([a_working_directory_follows_a_move, it_follows_after_its_old_name_was
            a_new_watch_hears_earlier_changes_first, a_moved_directory_can_be_used_at_once,
            so_it_can_without_events, a_call_waits_for_a_late_replay,
            mkdir_finds_it_before_the_replay,
-           a_directory_of_an_earlier_daemon_is_replayed_too,
+           so_it_does_after_a_takeover,
            a_path_that_is_too_long_holds_up_no_other_change,
            it_follows_after_a_takeover], long=[a_directory_that_apply_has_replaced_has_no_path])
