@@ -8,8 +8,9 @@
  *   was_flushed             Yes, so its opener is not known to have it (fence/lock_heirs.h, LH3).
  *   deferred.error          EIO.
  *   deferred.first_closer   None, so a hidden writer counts as the opener too.
- *   is_loss_logged, run, opening.has_quorum, listing.has_passed_barrier, listing.head
- *                           Nothing is known, so the work is repeated.
+ *   begun                   None, so the next read gets the present content.
+ *   is_loss_logged, is_stale_logged, run, opening.has_quorum, listing.has_passed_barrier,
+ *   listing.head            Nothing is known, so the work is repeated.
  *
  * Timers and counts begin again, and the locker reports its lost locks again. None of these
  * values makes a call fail unless a lock is lost. */

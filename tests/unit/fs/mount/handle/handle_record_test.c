@@ -63,6 +63,9 @@ static const struct field fields[] = {
 	FIELD(opening.has_quorum, CAUTIOUS),
 	FIELD(was_flushed, CAUTIOUS),
 	FIELD(is_loss_logged, CAUTIOUS),
+	FIELD(is_stale_logged, CAUTIOUS),
+	FIELD(begun.value, CAUTIOUS),
+	FIELD(begun.turn, CAUTIOUS),
 	FIELD(run, CAUTIOUS),
 	FIELD(deferred.origin, CAUTIOUS),
 	FIELD(deferred.first_closer, CAUTIOUS),
@@ -174,7 +177,6 @@ static void the_fields_of_a_file_meet_their_fates(void **state)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 
-	(void)state;
 	f->is_closed = f->was_emptied = f->opening.has_quorum = true;
 	f->is_for_exec = f->has_written = f->is_loss_logged = true;
 	f->is_fence_source = f->is_shut_out = f->refused.awaits_undo = true;
@@ -185,6 +187,8 @@ static void the_fields_of_a_file_meet_their_fates(void **state)
 	f->role = MEMORY_BUILDER;
 	f->memory_locks = 4;
 	f->refused.end = 5;
+	f->is_stale_logged = true;
+	f->begun = (struct handle_begun){(void *)state, 1};
 	f->run.version = 6;
 	f->trunc = (struct truncation){TRUNC_PENDING, 1};
 	f->deferred = (struct handle_deferred){.origin.uid = 7,
