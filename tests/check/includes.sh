@@ -30,22 +30,22 @@ log ^raft/log/
 configuration ^raft/configuration/
 	project ^raft/configuration/ ^raft/raft\.h$ ^base/
 transport ^raft/transport/
-	project ^raft/(transport|configuration)/ ^raft/log/entry\.h$ ^raft/(raft|flight)\.h$
-	project ^(proto|base)/
+	project ^raft/(transport|configuration)/ ^raft/log/entry\.h$ ^raft/raft\.h$
+	project ^raft/extensions/flight\.h$ ^(proto|base)/
 	library uv pb openssl xxhash
 membership ^raft/membership/
 	project ^raft/(membership|transport|configuration)/ ^raft/log/disk\.h$ ^raft/raft\.h$
 	project ^(proto|base)/
 	library pb
 snapshot ^raft/snapshot/
-	project ^raft/snapshot/ ^raft/log/disk\.h$ ^raft/transport/wire\.h$ ^raft/(raft|flight)\.h$
-	project ^(proto|base)/
+	project ^raft/snapshot/ ^raft/log/disk\.h$ ^raft/transport/wire\.h$ ^raft/raft\.h$
+	project ^raft/extensions/flight\.h$ ^(proto|base)/
 	library pb xxhash
 node ^raft/node/
 	project ^(raft|proto|base)/
 	library uv pb uthash xxhash
 core ^raft/
-	project ^raft/[^/]*$ ^base/(bytes|check|limits|status)\.h$
+	project ^raft/(extensions/)?[^/]*$ ^base/(bytes|check|limits|status)\.h$
 	system ^(time|stdio|stdlib|pthread|unistd|errno|fcntl|threads)\.h$
 	system ^(signal|poll|sys/.*|arpa/.*|netinet/.*|uv|rocksdb.*)
 store ^kv/store/

@@ -64,7 +64,7 @@ struct bounds {
 	 * expired. */
 	bool promises;
 	/* If true, all messages carry their sender's acked indexes
-	 * (raft/acked_index.c). Otherwise only the greetings of rewind.h do. */
+	 * (raft/extensions/acked_index.c). Otherwise only the greetings of rewind.h do. */
 	bool acked_indexes;
 	/* The number of disks that go back in time (rewind.h). */
 	uint32_t rewinds;
@@ -74,14 +74,14 @@ struct bounds {
 	/* If true, acked indexes survive a crash. Otherwise they are lost, as in
 	 * a power cut (restart.h). */
 	bool notes;
-	/* How often a node loses its log and is repaired (raft/repair.c). It
+	/* How often a node loses its log and is repaired (raft/extensions/repair.c). It
 	 * cannot be combined with rewinds, because the two together can destroy
 	 * all copies of an entry unnoticed. */
 	uint32_t repairs;
 	/* If false, a node stands only in a term that no node has reached. */
 	bool rivals;
 	/* If true, every proposal comes from all followers, which then commit
-	 * early (raft/early_commit.c). */
+	 * early (raft/extensions/early_commit.c). */
 	bool offers;
 	bool symmetry; /* permuting the nodes gives no new state */
 };

@@ -6,7 +6,7 @@
  * given up, unless a majority without the node can still answer in its term.
  * With `quick`, the node may be restored before they have given up. They must
  * have done so only when it has run for two election timeouts, which is a choice
- * of its own. Until then, safety depends on raft/acked_index.c, AI5.
+ * of its own. Until then, safety depends on raft/extensions/acked_index.c, AI5.
  *
  * The node then reconnects and exchanges a greeting with each other node. A
  * greeting has the sender's term, log end and acked index. The greetings of the
@@ -15,7 +15,7 @@
  *
  * By default the driver notices that the disk is old, and the node's wait for
  * the others never runs out. That wait hides the other rules of
- * raft/acked_index.c, so two variants take it away. Each leaves out the cases
+ * raft/extensions/acked_index.c, so two variants take it away. Each leaves out the cases
  * that this file lists as not covered.
  *
  *   expiry  The wait may run out once all nodes have greeted, so that only AI3

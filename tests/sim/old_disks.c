@@ -7,7 +7,7 @@
  * wall clock minutes ahead. It has forgotten what it acknowledged in between.
  * So it counts as lost (quorums.h) until its log has reached its former end.
  *
- * raft/acked_index.c guarantees that no data is lost, provided that the node reaches
+ * raft/extensions/acked_index.c guarantees that no data is lost, provided that the node reaches
  * the other members. So they are all healed when it starts, and no fault is
  * injected until it has caught up and the other voters have connected to it.
  * Nor may the frames of its dead connections block a slow link meanwhile.
@@ -323,7 +323,7 @@ static void await_voters(int node, raft_id id)
 }
 
 /* Heal all links after a drawn delay. The node may have begun to answer by then
- * (raft/acked_index.c, AI5). */
+ * (raft/extensions/acked_index.c, AI5). */
 static void meet_all(void)
 {
 	if (rewind_state.replaced >= 0) {

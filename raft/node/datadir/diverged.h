@@ -3,7 +3,7 @@
  * cluster.
  *
  * The core finds out that the node's committed entries contradict those of the
- * majority (raft/divergence.c). The node may then have the only copy of
+ * majority (raft/extensions/divergence.c). The node may then have the only copy of
  * acknowledged writes.
  *
  *   DG1  The file `diverged` records it. Only its existence counts; its text is

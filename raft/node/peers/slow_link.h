@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* slow_link.h - gives a peer behind a slow line more time before it counts as silent.
  *
- * The limit of raft/flight.h follows a line only after a round trip. If several connections
- * begin to send at once, the modem's buffer overflows. If the other direction fills, TCP slows
- * down with much data queued. Either can hold heartbeats up for longer than an election timeout.
+ * The limit of raft/extensions/flight.h follows a line only after a round trip. If several
+ * connections begin to send at once, the modem's buffer overflows. If the other direction
+ * fills, TCP slows down with much data queued. Either can hold heartbeats up for longer
+ * than an election timeout.
  *
  * So a link counts as slow for a minute after a large frame has taken long on it, and may be slow
  * while only some parts of a frame have arrived. In both cases, the leader's resignation and the

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an offer costs no message, and a member that cannot use one is told
- * of the commit as before (raft/early_commit.c). Node 2 is the proposer. The
+ * of the commit as before (raft/extensions/early_commit.c). Node 2 is the proposer. The
  * scenarios 95 to 103 show the conditions of safety. */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "raft/flight.h"
+#include "raft/extensions/flight.h"
 
 enum { SLACK_MS = 150, MBIT = 125 /* bytes a millisecond */ };
 

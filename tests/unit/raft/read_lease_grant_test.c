@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a leader commits nothing that the holder of a read lease has not
- * revoked, and no lease outlasts its own (raft/read_lease.h). Node 3 is the
+ * revoked, and no lease outlasts its own (raft/extensions/read_lease.h). Node 3 is the
  * holder. The leader's own lease has 500 ms left when a test begins. */
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a follower asks for a read lease only while it wants one, accepts
- * only its own, and reports what it has revoked (raft/read_lease.h). */
+ * only its own, and reports what it has revoked (raft/extensions/read_lease.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: read leases delay the writes of other nodes only for a small share of
- * the time, and a node that does little harm keeps its lease (raft/read_lease.h,
+ * the time, and a node that does little harm keeps its lease (raft/extensions/read_lease.h,
  * RL5 and RL6).
  *
  * The cores of core_cluster.h run in exact time. The three voters are near each

@@ -209,7 +209,7 @@ static bool has_saved(const struct node_status *status, uint64_t index)
 }
 
 /* An offer that the follower never takes would keep all reads waiting
- * (raft/early_commit.c, EC5). */
+ * (raft/extensions/early_commit.c, EC5). */
 static void a_change_on_a_full_follower_holds_up_no_read(void **state)
 {
 	struct fixture *fixture = *state;

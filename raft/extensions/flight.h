@@ -24,8 +24,8 @@
  *        were with twice the bytes. A full link can look the same, so this adds
  *        at most one slack. A rise beyond two slacks is learned only slowly,
  *        in pauses. */
-#ifndef RAFT_FLIGHT_H
-#define RAFT_FLIGHT_H
+#ifndef RAFT_EXTENSIONS_FLIGHT_H
+#define RAFT_EXTENSIONS_FLIGHT_H
 
 #include "raft/raft.h"
 

@@ -38,8 +38,8 @@
  * The leader asks itself, by the same rules.
  *
  * Source: Moraru, Andersen and Kaminsky, "Paxos Quorum Leases", SoCC 2014. */
-#ifndef RAFT_READ_LEASE_H
-#define RAFT_READ_LEASE_H
+#ifndef RAFT_EXTENSIONS_READ_LEASE_H
+#define RAFT_EXTENSIONS_READ_LEASE_H
 
 #include "raft/raft.h"
 

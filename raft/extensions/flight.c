@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "raft/flight.h"
+#include "raft/extensions/flight.h"
 
 enum { SLOWEST_BYTES_PER_MS = 125 }; /* 1 Mbit/s */
 
