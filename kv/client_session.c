@@ -40,7 +40,6 @@ struct entry *client_session_take_open(struct kv *kv, uint64_t now)
 bool client_session_is_late(const struct kv *kv, uint64_t now)
 {
 	return kv->session.awaited_ms != 0 && !kv->closing &&
-	       !kv->backend.awaits_opening_silently &&
 	       now >= kv->session.awaited_ms + kv_progress_interval_ms(kv);
 }
 

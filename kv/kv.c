@@ -45,7 +45,6 @@ static int peek_rocksdb(void *context, const char *path, struct store **store,
 const struct kv_backend kv_backend_rocksdb = {
 	.store_open = open_rocksdb,
 	.store_peek = peek_rocksdb,
-	.trims_heap = true,
 };
 
 int kv_open(const struct kv_config *config, struct kv **kv,
@@ -158,7 +157,7 @@ static void *maintenance_main(void *context)
 			heap_trim_request(&trim); /* for the write buffers */
 		}
 		(void)swappable_sweep(kv->store);
-		if (kv->backend.trims_heap && !stopping) {
+		if (!stopping) {
 			(void)heap_trim_watch(&trim, clock_ms(),
 					      heap_trim_processor_ms());
 		}

@@ -72,8 +72,6 @@ struct kv_backend {
 	uint64_t flush_entries, flush_ms; /* 0: FLUSHER_ENTRIES, FLUSHER_MS */
 	uint64_t usage_scan_ms;		  /* 0: USAGE_SCAN_MS */
 	uint64_t verify_rate;		  /* a fixed one; 0: as for users */
-	bool awaits_opening_silently; /* for simulations (client_session.h) */
-	bool trims_heap; /* see base/os/heap_trim.h; not in a simulation */
 };
 
 struct kv {

@@ -106,9 +106,6 @@ int node_open(const struct node_config *config, struct node **node,
 	n->options.level_rest_ms = config->level_rest_ms != 0
 					   ? config->level_rest_ms
 					   : LIMIT_LEVEL_REST_MS;
-	n->options.commit_sync_ms = config->commit_sync_ms != 0
-					    ? config->commit_sync_ms
-					    : COMMIT_SYNC_MS;
 	n->files.path = mem_strdup(config->data);
 
 	rc = options_take(n, config, problem);

@@ -156,11 +156,7 @@ struct node_config {
 	 * how long all members must have known a level before it comes into
 	 * force. 0: as in level.h and limits.h. */
 	uint32_t level_newest, level_rest_ms;
-	uint32_t commit_sync_ms;      /* for simulations; 0: as in pipeline.h */
-	bool serves_learners_at_once; /* for simulations */
-	bool drops_acked_indexes;     /* for simulations (raft_config) */
-	bool ignores_slow_saves;      /* for simulations */
-	/* For simulations: references.bytes_min. 0: REFERENCE_BYTES_MIN. */
+	/* The smallest payload that becomes a reference. 0: REFERENCE_BYTES_MIN. */
 	uint32_t reference_bytes_min;
 	/* Size of the log that is kept for absent members. */
 	uint32_t log_bytes;

@@ -76,7 +76,7 @@ struct node_options {
 	uint64_t log_bytes;
 	uint64_t snapshot_rate;
 	struct levels levels; /* that this node knows */
-	raft_ms level_rest_ms, commit_sync_ms;
+	raft_ms level_rest_ms;
 	bool logs_steps; /* RAFTFS_TRACE is set (step_log.h) */
 };
 

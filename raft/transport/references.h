@@ -51,7 +51,7 @@ struct reference {
  * functions give out are lent until references_sweep(). */
 struct references {
 	uint64_t (*clock_ns)(void);
-	uint32_t bytes_min;	  /* UINT32_MAX: references are off */
+	uint32_t bytes_min;	  /* of a payload */
 	uint64_t paused_until_ns; /* RF4 */
 	size_t count;
 	struct reference at[REFERENCES_MAX];

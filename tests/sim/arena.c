@@ -342,3 +342,12 @@ XXH_errorcode __wrap_XXH3_freeState(XXH3_state_t *state)
 	arena_free(block);
 	return XXH_OK;
 }
+
+int __wrap_malloc_trim(size_t pad);
+
+/* A node's memory is in its arena, so the heap has nothing of it to return. */
+int __wrap_malloc_trim(size_t pad)
+{
+	(void)pad;
+	return 0;
+}

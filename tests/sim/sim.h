@@ -165,8 +165,9 @@ struct sim_plan {
 	uint32_t session_ms;
 	uint32_t heartbeat_ms;
 	uint32_t election_ms;
-	uint32_t disk_stall_ms, commit_sync_ms;
-	uint32_t entry_bytes_max; /* an operation must not be larger */
+	uint32_t disk_stall_ms;
+	uint32_t reference_bytes_min; /* 0: as shipped */
+	uint32_t entry_bytes_max;     /* an operation must not be larger */
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
 	uint32_t level_newest; /* of the current release (upgrade.c) */

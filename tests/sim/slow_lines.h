@@ -15,7 +15,7 @@
  *   SL2  The leader under which all nodes first were in good standing keeps its office.
  *   SL3  A link carries its payload at most 1.2 times. That is all large writes from the leader
  *        to a follower, the follower's own on the way back, and none between followers.
- *        From SIM_SEED_MIXED on, a follower's own writes return to it only while another member
+ *        A follower's own writes return to it only while another member
  *        lags (raft/transport/references.h, RF5).
  *   SL4  The copies and the snapshot end within a few times what the lines need.
  *

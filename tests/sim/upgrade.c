@@ -9,7 +9,11 @@
  *
  * The recovery phase completes a partial upgrade. Otherwise the cluster would
  * reject a node that was away while the level rose and came back with an old
- * release. */
+ * release.
+ *
+ * Whatever its level, every fifth start in a run with faults greets like a release
+ * that knows no references (raft/transport/references.h). */
+#include "raft/transport/wire.h"
 #include "tests/sim/old_disks.h"
 #include "tests/sim/sim_internal.h"
 
@@ -21,6 +25,7 @@ static struct {
 	uint32_t rest_ms;
 	uint32_t newest[SIM_NODES_MAX]; /* highest level each node knows */
 	uint32_t level;			/* the highest seen in force; 0: none */
+	bool knows_references[SIM_NODES_MAX];
 } upgrade;
 
 void upgrade_begin(void)
@@ -67,6 +72,29 @@ void upgrade_start(int node, struct node_config *tuning)
 	upgrade.newest[node] = old ? draw_old_level() : sim.plan.level_newest;
 	tuning->level_newest = upgrade.newest[node];
 	tuning->level_rest_ms = upgrade.rest_ms;
+	upgrade.knows_references[node] =
+		sim.plan.has_slow_lines || sim_below(&upgrade.random, 5) != 0;
+}
+
+bool upgrade_knows_references(int node)
+{
+	return upgrade.knows_references[node];
+}
+
+void __real_wire_encode_hello(struct buffer *out,
+			      const struct wire_hello *hello);
+void __wrap_wire_encode_hello(struct buffer *out,
+			      const struct wire_hello *hello);
+
+void __wrap_wire_encode_hello(struct buffer *out,
+			      const struct wire_hello *hello)
+{
+	struct wire_hello sent = *hello;
+
+	if (!upgrade_knows_references(task_current()->node)) {
+		sent.knows_references = false;
+	}
+	__real_wire_encode_hello(out, &sent);
 }
 
 bool upgrade_needed(int node, struct node_config *tuning)

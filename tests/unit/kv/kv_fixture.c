@@ -104,7 +104,6 @@ int kv_fixture_open(struct kv_fixture *fixture, struct buffer *problem)
 		.store_open = open_memory,
 		.store_peek = peek_memory,
 		.context = fixture,
-		.trims_heap = fixture->trims_heap,
 		.usage_scan_ms =
 			(uint64_t)3600 * 1000, /* tests call usage_scan_run() */
 	};

@@ -27,7 +27,6 @@ struct kv_fixture {
 	struct memdisk *disk;			 /* of state-1 */
 	bool rocks;				 /* use RocksDB instead */
 	bool (*is_shutting_down)(void *context); /* for the next open */
-	bool trims_heap;			 /* for the next open */
 	atomic_uint full; /* this many opens of a store find the disk full */
 	unsigned filled;  /* so do this many commits to a new store */
 	struct {

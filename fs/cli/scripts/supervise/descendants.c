@@ -301,8 +301,7 @@ static void walk(struct pass *p)
 /* A walk looks only at the descendants, but it needs CONFIG_PROC_CHILDREN. */
 static void visit_all(struct pass *p)
 {
-	FILE *children =
-		p->d->must_scan ? NULL : open_children(p->d->root, p->d->root);
+	FILE *children = open_children(p->d->root, p->d->root);
 
 	if (children != NULL) {
 		(void)fclose(children);

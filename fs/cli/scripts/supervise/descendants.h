@@ -25,7 +25,6 @@ void pid_set_deinit(struct pid_set *set);
 struct descendants {
 	pid_t root;
 	struct pid_set spared; /* these and their descendants do not count */
-	bool must_scan; /* for tests: as if the kernel had no lists of children */
 };
 
 struct descendants_found {

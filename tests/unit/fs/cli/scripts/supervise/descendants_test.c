@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: every process below a subreaper is found and killed, however it was
  * started, and no other process is. */
+#include <errno.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -24,6 +27,22 @@ static struct descendants d;
 static int
 	ready[2]; /* a pipe: each process writes a byte when it is in place */
 
+static bool lacks_lists; /* as on a kernel without CONFIG_PROC_CHILDREN */
+static bool has_missed_a_list;
+
+FILE *__real_fopen(const char *path, const char *mode);
+FILE *__wrap_fopen(const char *path, const char *mode);
+
+FILE *__wrap_fopen(const char *path, const char *mode)
+{
+	if (lacks_lists && strstr(path, "/children") != NULL) {
+		has_missed_a_list = true;
+		errno = ENOENT;
+		return NULL;
+	}
+	return __real_fopen(path, mode);
+}
+
 static int setup(void **state)
 {
 	(void)state;
@@ -34,7 +53,7 @@ static int setup(void **state)
 static int setup_scan(void **state)
 {
 	(void)state;
-	d.must_scan = true;
+	lacks_lists = true;
 	return 0;
 }
 
@@ -173,5 +192,6 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests(tests, setup, NULL) +
-	       cmocka_run_group_tests(tests, setup_scan, NULL);
+		       cmocka_run_group_tests(tests, setup_scan, NULL) ||
+	       !has_missed_a_list;
 }
