@@ -187,7 +187,7 @@ enum {
 	LIMIT_STAMP_SKEW_MS = 10000,
 };
 
-/* What local users make one daemon hold (fs/status/holdings.h). */
+/* What local users make one daemon hold (fs/status/local/holdings.h). */
 enum {
 	LIMIT_WATCHES = 4096,
 	LIMIT_COMMANDS =

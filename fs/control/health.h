@@ -6,7 +6,7 @@
  * the list of problems.
  *
  * A struct health begins as all zeros. The daemon fills it in
- * (fs/status/health_check.h). If no daemon answers, raftfsctl does that
+ * (fs/status/health/health_check.h). If no daemon answers, raftfsctl does that
  * itself. */
 #ifndef FS_CONTROL_HEALTH_H
 #define FS_CONTROL_HEALTH_H

@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "base/os/reclaim.h"
 #include "base/os/trusted_links.h"
-#include "fs/status/health_check.h"
+#include "fs/status/health/health_check.h"
 #include "fs/tree/tree.h"
 #include "raft/node/datadir/data_directory.h"
 

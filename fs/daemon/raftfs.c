@@ -32,8 +32,8 @@
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/inotify/injector.h"
 #include "fs/mount/mountpoint/auto_unmount.h"
-#include "fs/status/advice.h"
-#include "fs/status/health_check.h"
+#include "fs/status/health/health_check.h"
+#include "fs/status/node/advice.h"
 
 enum { EXIT_USAGE = 2 };
 

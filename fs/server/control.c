@@ -43,7 +43,7 @@
 #include "fs/server/dispatch.h"
 #include "fs/server/socket.h"
 #include "fs/status/files.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 enum {
 	SPARE_CONNECTIONS = 64, /* CS5 */

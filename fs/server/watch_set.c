@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "fs/status/event_text.h"
+#include "fs/status/history/event_text.h"
 
 enum {
 	/* With this beside its paths, an event counts against both limits of the

@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
-#include "fs/status/health_check.h"
+#include "fs/status/health/health_check.h"
 #include "fs/status/metrics.h"
-#include "fs/status/status.h"
+#include "fs/status/node/status.h"
 
 /* Global, because the callback for a text gets only the kv, which knows no
  * sockets. A process serves at most one. */

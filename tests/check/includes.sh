@@ -77,6 +77,18 @@ cli ^fs/cli/
 volumes ^fs/volumes/
 	project ^(fs/volumes|fs/control/client|base)/ ^fs/control/(ioctl|config_file)\.h$
 	library microhttpd jansson uthash systemd
+status/history ^fs/status/history/
+	project ^fs/status/history/ ^(fs/control|proto|base)/ '"$of_tree $of_kv"'
+	library pb jansson uthash
+status/local ^fs/status/local/
+	project ^fs/status/local/ ^(fs/control|proto|base)/ '"$of_tree $of_kv"'
+	library pb jansson uthash
+status/node ^fs/status/node/
+	project ^fs/status/(node|local)/ ^(fs/control|proto|base)/ '"$of_tree $of_kv"'
+	library pb jansson uthash
+status/health ^fs/status/health/
+	project ^fs/status/(health|node|local)/ ^(fs/control|proto|base)/ '"$of_tree $of_kv"'
+	library pb jansson uthash
 status ^fs/status/
 	project ^(fs/status|fs/control|proto|base)/ '"$of_tree $of_kv"'
 	library pb jansson uthash
@@ -241,14 +253,18 @@ planted fs/mount/mount.c '#include "raft/raft.h"'
 planted fs/server/socket.c '#include <fuse_lowlevel.h>'
 planted kv/store/batch.c '#include "kv/kv.h"'
 planted kv/apply/feed.c '#include "kv/kv.h"'
-planted fs/control/command.c '#include "fs/status/status.h"'
-planted fs/status/status.c '#include "fs/server/control.h"'
+planted fs/control/command.c '#include "fs/status/node/status.h"'
+planted fs/status/node/status.c '#include "fs/server/control.h"'
+planted fs/status/history/revision.c '#include "fs/status/node/status.h"'
+planted fs/status/local/holdings.c '#include "fs/status/node/status.h"'
+planted fs/status/node/status.c '#include "fs/status/health/health_check.h"'
+planted fs/status/health/health_check.c '#include "fs/status/metrics.h"'
 planted fs/mount/mount.c '#include "fs/server/control.h"'
 planted fs/mount/cache/invalidate.c '#include "fs/mount/request/mount_internal.h"'
 planted fs/mount/hard/hard.c '#include "fs/mount/mount.h"'
 planted fs/mount/database/databases.c '#include "fs/mount/truncate/truncate_order.h"'
 planted fs/mount/attic/loose.c '#include "base/bytes.h"'
-planted fs/cli/run.c '#include "fs/status/status.h"'
+planted fs/cli/run.c '#include "fs/status/node/status.h"'
 planted fs/cli/run.c '#include "fs/server/control.h"'
 planted fs/cli/run.c '#include <microhttpd.h>'
 planted fs/volumes/driver.c '#include "fs/control/message.h"'

@@ -26,7 +26,7 @@
 #include "fs/mount/cache/invalidate_process.h"
 #include "fs/mount/hard/absence.h"
 #include "fs/mount/serve/takeover.h"
-#include "fs/status/mount_health.h"
+#include "fs/status/local/mount_health.h"
 
 #define DEVICE_IS_BUSY "the process that answers its calls is frozen"
 

@@ -14,7 +14,7 @@
 #include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/serve/takeover.h"
-#include "fs/status/mount_health.h"
+#include "fs/status/local/mount_health.h"
 
 static void record_holder(const struct fd_store *s, const char *path)
 {

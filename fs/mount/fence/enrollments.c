@@ -12,7 +12,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/fence/ancestry.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 enum {
 	BUCKETS = 256,

@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "fs/mount/kernel/kernel_format.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 enum {
 	PAGES = DATABASE_MEMORY_BYTES / PAGE_BYTES,

@@ -14,7 +14,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 #define TOKEN_PREFIX ".raftfs-draft-"
 

@@ -13,7 +13,7 @@
  *        user can use the permit.
  *   DR2  A permit is used once, and within LIMIT_PERMIT_MS. So it does not
  *        outlast the rights that the kernel has checked.
- *   DR3  Drafts count as HOLDING_DRAFT_BYTES (fs/status/holdings.h).
+ *   DR3  Drafts count as HOLDING_DRAFT_BYTES (fs/status/local/holdings.h).
  *
  * Drafts are not in the takeover state. Functions return 0 or a positive errno.
  * ENODATA: there is no such draft. Any thread. */

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/mem.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 enum { COST_BYTES_MIN = 4096 }; /* the smallest size of a page */
 static_assert(2 * (LIMIT_STATUS_BYTES + LIMIT_STATUS_USER_BYTES) /

@@ -9,7 +9,7 @@
  * A file that nobody has open is kept for a while, because its node may still
  * be opened or looked at. If it is gone by then, it is made again.
  *
- * The texts of open files count against their users (fs/status/holdings.h).
+ * The texts of open files count against their users (fs/status/local/holdings.h).
  *
  * Any thread; one lock, never held while content is generated. */
 #ifndef FS_MOUNT_HANDLE_GENERATED_FILE_H

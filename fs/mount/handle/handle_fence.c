@@ -2,7 +2,7 @@
 #include "fs/mount/handle/handle_fence.h"
 
 #include "base/mem.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 static_assert(2 * LIMIT_FILE_FENCES + 2 * LIMIT_USER_FILE_FENCES <=
 		      TAKEOVER_STATE_HANDLE_FENCES_MAX,

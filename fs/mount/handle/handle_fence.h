@@ -9,7 +9,7 @@
  *        mapped. So a write-back has the fences of all handles of its file that
  *        may be mapped, until their runs end.
  *   HF3  Each lock of each use counts as a holding of the user who adds it
- *        (fs/status/holdings.h). So the takeover state has room for all.
+ *        (fs/status/local/holdings.h). So the takeover state has room for all.
  *   HF4  Before Linux 6.16, a process can exit while its pages are still on their
  *        way to the daemon. The kernel releases a handle only after the
  *        write-backs through it. So the stores of a run are settled once it has no

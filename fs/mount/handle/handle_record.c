@@ -20,7 +20,7 @@
 #include "fs/mount/handle/handle_invariants.h"
 #include "fs/mount/handle/handle_sharers.h"
 #include "fs/mount/saved/pending.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 /* The record has no space for more fields, and release 0.2.0 must be able to
  * read it. So these share one byte. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 /* In listing_head.entries, the name follows. */
 struct record {

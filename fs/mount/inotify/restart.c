@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "fs/mount/inotify/inotify_internal.h"
-#include "fs/status/mount_health.h"
+#include "fs/status/local/mount_health.h"
 
 enum { RESTART_MS = 100, LOG_MS = 60000, LOSSES_MAX = 10 };
 

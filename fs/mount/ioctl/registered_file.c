@@ -5,7 +5,7 @@
 
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/mount/request/caller_fence.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 #include "fs/tree/ops/registration.h"
 
 /* How long a refused registration expects that the registrant of the name has just

@@ -2,7 +2,7 @@
 #include "fs/mount/maps/grant_delay.h"
 
 #include "fs/mount/handle/handle_invariants.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 /* A service may open its files as root, and then become another user. */
 static bool is_of_stranger(const struct request *r, const struct handle *handle)

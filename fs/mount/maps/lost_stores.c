@@ -8,7 +8,7 @@
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/map_fence.h"
-#include "fs/status/loss_report.h"
+#include "fs/status/health/loss_report.h"
 
 static bool has_mapper_lost(struct mount *m, const struct handle *handle,
 			    pid_t *process)

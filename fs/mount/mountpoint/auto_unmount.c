@@ -6,7 +6,7 @@
 
 #include "base/os/subprocess.h"
 #include "fs/mount/mountpoint/mount_point.h"
-#include "fs/status/mount_health.h"
+#include "fs/status/local/mount_health.h"
 
 /* The new session lets this process survive a SIGKILL for the daemon's process
  * group. */

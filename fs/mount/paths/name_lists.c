@@ -6,7 +6,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 enum { SWEEP_COUNT_MIN = 64 };
 

@@ -7,7 +7,7 @@
 #include "fs/mount/fence/enrollments.h"
 #include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/request/fences.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 /* --- Runs ----------------------------------------------------------------- */
 

@@ -2,7 +2,7 @@
 #include "fs/mount/request/shares.h"
 
 #include "fs/mount/saved/kernel_request.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 static_assert(LIMIT_USER_WAITING_BYTES / LIMIT_WAITING_BYTES_MIN +
 			      LIMIT_USER_WAITING_READS + LIMIT_USER_LOCK_WAITS <

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* shares.h - counts the requests that wait for the cluster against the share of their
- * user (fs/status/holdings.h).
+ * user (fs/status/local/holdings.h).
  *
  * The queues of kv and the takeover state do not know users. These shares are reached
  * first, so a user who makes too many calls is refused, and nobody else is.

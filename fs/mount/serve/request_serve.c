@@ -10,7 +10,7 @@
 #include "fs/mount/request/shares.h"
 #include "fs/mount/saved/kernel_request.h"
 #include "fs/mount/serve/repair_wait.h"
-#include "fs/status/mount_health.h"
+#include "fs/status/local/mount_health.h"
 
 /* Some other requests have no process ID because the kernel makes them by itself. */
 static bool is_from_other_namespace(const struct fuse_in_header *in)

@@ -7,7 +7,7 @@
 #include "fs/server/answer.h"
 #include "fs/server/commands/lock_text.h"
 #include "fs/server/commands/table.h"
-#include "fs/status/local_locks.h"
+#include "fs/status/local/local_locks.h"
 #include "fs/tree/records/backlink.h"
 
 struct locks_state {

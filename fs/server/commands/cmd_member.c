@@ -9,8 +9,8 @@
 #include "fs/control/member_args.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
-#include "fs/status/level.h"
-#include "fs/status/status.h"
+#include "fs/status/node/level.h"
+#include "fs/status/node/status.h"
 #include "kv/members.h"
 #include "kv/status/status.h"
 

@@ -3,10 +3,10 @@
 #include "base/mem.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
-#include "fs/status/health_check.h"
+#include "fs/status/health/health_check.h"
+#include "fs/status/health/usage_report.h"
 #include "fs/status/metrics.h"
-#include "fs/status/status.h"
-#include "fs/status/usage_report.h"
+#include "fs/status/node/status.h"
 #include "kv/status/status.h"
 
 static enum call_progress start_status(struct command_call *call)

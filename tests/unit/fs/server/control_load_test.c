@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "fs/control/watch_protocol.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 #include "tests/lib/deadline.h"
 #include "tests/unit/fs/server/server_fixture.h"
 

@@ -5,7 +5,7 @@
 
 #include "fs/cli/client.h"
 #include "fs/server/control.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 #include "fs/tree/tree.h"
 #include "tests/lib/fakes/fake_kv.h"
 

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "fs/cli/top/tables.h"
 #include "fs/status/metrics.h"
-#include "fs/status/status.h"
+#include "fs/status/node/status.h"
 #include "kv/status/status.h"
 
 enum { NOW_MS = 100000 };

@@ -19,7 +19,7 @@
 
 #include "fs/mount/fence/ancestry.h"
 #include "fs/mount/fence/enrollments.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 #include "tests/lib/deadline.h"
 
 #define OK(call) assert_int_equal(call, 0)

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fs/mount/handle/drafts.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 static const struct draft_caller caller = {.handle = 7, .uid = 1000};
 

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fs/mount/handle/generated_file.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 
 /* In the place of libc's, as on some kernels for arm64. */
 int getpagesize(void)

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "fs/mount/handle/handle_sharers.h"
-#include "fs/status/holdings.h"
+#include "fs/status/local/holdings.h"
 #include "tests/lib/fields.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: health names a shared resource that is nearly used up, and who has
+ * most of it. A full history is no problem. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "fs/status/health/tree_report.h"
+
+static void assert_report(const struct fs_resources *all, const char *what)
+{
+	struct health h = {0};
+
+	tree_report_health(all, &h);
+	assert_int_equal(h.count, what[0] != '\0');
+	assert_string_equal(h.count > 0 ? h.problems[0].what : "", what);
+	health_deinit(&h);
+}
+
+static void assert_note(const struct fs_resources *all, const char *what)
+{
+	struct health h = {0};
+
+	tree_report_health(all, &h);
+	assert_int_equal(h.count, 0);
+	assert_string_equal(h.note_count > 0 ? h.notes[0].what : "", what);
+	health_deinit(&h);
+}
+
+static void locks_are_reported_above_90_percent(void **state)
+{
+	(void)state;
+	assert_report(&(struct fs_resources){.locks = {90, 100, 7, 80}}, "");
+	assert_report(&(struct fs_resources){.locks = {91, 100, 7, 80}},
+		      "the tree has 91 of 100 locks, and further requests may "
+		      "fail; 80 of them belong to uid 7");
+	assert_report(
+		&(struct fs_resources){.contended_files = {99, 100, 0, 0}},
+		"the tree has 99 of 100 files with waiting lock requests, "
+		"and further requests may fail");
+}
+
+static void registered_files_are_reported_above_90_percent(void **state)
+{
+	(void)state;
+	assert_report(&(struct fs_resources){.registrations = {90, 100, 7, 80}},
+		      "");
+	assert_report(
+		&(struct fs_resources){.registrations = {91, 100, 7, 80}},
+		"the tree has 91 of 100 registered files, and further ones "
+		"may fail; 80 of them belong to uid 7");
+}
+
+static void deleted_files_are_named_in_a_full_tree(void **state)
+{
+	(void)state;
+	assert_report(&(struct fs_resources){.usage.inodes_used = 16,
+					     .deleted_inodes = {9, 16, 7, 8}},
+		      "the tree uses 16 of 16 inodes, and cannot grow beyond "
+		      "them; deleted files that are still in use take 9; 8 of "
+		      "these belong to uid 7");
+}
+
+static void a_full_history_is_noted_only_for_a_user(void **state)
+{
+	struct fs_resources all = {.history_bytes = {99, 100, 7, 60},
+				   .history_owner_count = 2};
+
+	(void)state;
+	assert_note(&all, "the history uses 99 of 100 bytes, most of them for "
+			  "uid 7, whose old versions are dropped first");
+	all.tree_uid = 7;
+	assert_note(&all, "");
+	all.history_bytes.top_uid = 0;
+	assert_note(&all, "");
+	all.tree_uid = 0;
+	all.history_bytes = (struct fs_resource){99, 100, 7, 40};
+	assert_note(&all, "");
+}
+
+static void the_only_owner_of_versions_may_fill_the_history(void **state)
+{
+	(void)state;
+	assert_note(&(struct fs_resources){.history_bytes = {99, 100, 7, 98},
+					   .history_owner_count = 1},
+		    "");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(locks_are_reported_above_90_percent),
+		cmocka_unit_test(
+			registered_files_are_reported_above_90_percent),
+		cmocka_unit_test(deleted_files_are_named_in_a_full_tree),
+		cmocka_unit_test(a_full_history_is_noted_only_for_a_user),
+		cmocka_unit_test(
+			the_only_owner_of_versions_may_fill_the_history),
+	};
+
+	return cmocka_run_group_tests_name("fs/status/health/tree_report",
+					   tests, NULL, NULL);
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Times are read as raftfsctl-history(8) says, and nothing else is a time. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "base/text/format.h"
+#include "fs/status/history/revision.h"
+
+static const char *in_utc(const char *text)
+{
+	static char result[FORMAT_TIME_BYTES];
+	int64_t time_s;
+
+	if (!revision_parse_time(text, 1000000000, &time_s)) {
+		return "refused";
+	}
+	format_time(result, time_s);
+	return result;
+}
+
+static void a_date_is_local_unless_it_names_a_zone(void **state)
+{
+	(void)state;
+	assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
+	assert_string_equal(in_utc("2026-03-01"), "2026-02-28T23:00:00Z");
+	assert_string_equal(in_utc("2026-07-01 14:05"), "2026-07-01T12:05:00Z");
+	assert_string_equal(in_utc("2026-07-01T14:05:30Z"),
+			    "2026-07-01T14:05:30Z");
+	assert_string_equal(in_utc("2026-07-01T14:05:30.987Z"),
+			    "2026-07-01T14:05:30Z");
+	assert_string_equal(in_utc("2026-07-01T23:05-02:30"),
+			    "2026-07-02T01:35:00Z");
+}
+
+static void an_age_counts_back_from_now(void **state)
+{
+	(void)state;
+	assert_string_equal(in_utc("40s"), "2001-09-09T01:46:00Z");
+	assert_string_equal(in_utc("2h"), "2001-09-08T23:46:40Z");
+	assert_string_equal(in_utc("yesterday"), "2001-09-08T01:46:40Z");
+}
+
+static void anything_else_is_refused(void **state)
+{
+	static const char *const texts[] = {"",
+					    "h",
+					    "17",
+					    "-2h",
+					    "2hours",
+					    "99999999999999999999w",
+					    "2026-02-30",
+					    "2026-03-01T25:00",
+					    "2026-03-01x",
+					    NULL};
+
+	(void)state;
+	for (size_t i = 0; texts[i] != NULL; i++) {
+		assert_string_equal(in_utc(texts[i]), "refused");
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_date_is_local_unless_it_names_a_zone),
+		cmocka_unit_test(an_age_counts_back_from_now),
+		cmocka_unit_test(anything_else_is_refused),
+	};
+
+	return cmocka_run_group_tests_name("fs/status/history/revision", tests,
+					   NULL, NULL);
+}
