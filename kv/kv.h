@@ -3,7 +3,29 @@
  *
  * A proposal is an operation of the state machine (machine.h). It is replicated
  * by Raft and applied on every node in the same order, exactly once. Its result
- * is returned to the node that proposed it. The rest of the interface is in
+ * is returned to the node that proposed it.
+ *
+ * There are no functions named Set and Get. The keys that users see are files, and
+ * the machine (fs/tree/tree.h) stores each file under several keys of this map.
+ *
+ *   Set  kv_propose() or kv_enqueue() proposes the operation. Once it is committed,
+ *        every node has the machine apply it to a batch, and commits that to its
+ *        store (kv/apply/apply.c, applier_apply()). The store collects batches in
+ *        memory and writes them to RocksDB together (kv/store/write_back.c,
+ *        write_table()). Until then, the Raft log is what makes them durable.
+ *   Get  kv_barrier() calls back when this node has applied every write that was
+ *        acknowledged before. A read of the local state after that is linearizable,
+ *        within the limits of enum kv_reads: kv_view_open(), then
+ *        kv/store/batch.h, kv_get(). A read lease saves the barrier (kv_is_fresh()).
+ *
+ * Users enter here:
+ *
+ *   echo v >key     fs/mount/ops/write.c, ops_write()
+ *   cat key         fs/mount/ops/read.c, ops_read()
+ *   raftfsctl set   fs/server/commands/cmd_tree.c, start_set()
+ *   raftfsctl get   fs/server/commands/cmd_tree.c, start_get(), after the barrier
+ *
+ * ARCHITECTURE.md follows the first two step by step. The rest of the interface is in
  * kv/members.h, kv/backup/backup.h, kv/status/status.h and kv/status/trace.h.
  *
  * Unless a function says otherwise, it may be called on any thread and does not
