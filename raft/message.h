@@ -19,7 +19,7 @@ struct raft_pos {
 };
 
 /* The furthest log position that a member is known to have acknowledged, and
- * the term in which it acknowledged it (acked_index.c). id 0: nothing is
+ * the term in which it acknowledged it (acked_index.h). id 0: nothing is
  * known. */
 struct raft_acked_index {
 	raft_id id;
@@ -80,7 +80,8 @@ enum raft_refusal {
  * (known bug 25).
  *
  * Every APPEND carries the leader's newest read round, and the reply echoes it.
- * A reply acknowledges the leadership for all rounds up to that one. */
+ * A reply acknowledges the leadership for all rounds up to that one. Rounds begin
+ * at 1, so a reply with round 0 acknowledges none (voter_wait.h, VW3). */
 struct raft_msg {
 	enum raft_msg_kind kind;
 	raft_id from;

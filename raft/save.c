@@ -175,6 +175,12 @@ void save_reset(struct raft *r)
 	r->saves.index = runs_last(&r->runs);
 }
 
+struct raft_pos save_durable_end(const struct raft *r)
+{
+	return (struct raft_pos){runs_term(&r->runs, r->saves.index),
+				 r->saves.index};
+}
+
 raft_ms save_overdue_at(const struct raft *r)
 {
 	const struct saves *s = &r->saves;

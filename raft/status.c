@@ -91,8 +91,8 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->repairing = repair_is_on(r);
 	status->repair_target = r->repair_target;
 	status->lost = acked_index_lost(r);
-	status->is_disk_current = acked_index_is_disk_current(r);
-	status->awaits_voters = acked_index_awaits_voters(r);
+	status->is_disk_current = voter_wait_is_disk_current(r);
+	status->awaits_voters = voter_wait_awaits_voters(r);
 	status->suspect = r->divergence.suspect;
 	status->has_diverged = r->divergence.is_certain;
 	status->counters = r->counters;

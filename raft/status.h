@@ -34,7 +34,7 @@ enum raft_reason {
 	 * elected. Only a new term gives the leader its leader lease again. */
 	RAFT_BECAUSE_TRANSFER_FAILED,
 	/* This node was a candidate or the leader, and lacks entries that it
-	 * had acknowledged (acked_index.c). */
+	 * had acknowledged (acked_index.h). */
 	RAFT_BECAUSE_WENT_BACK,
 	/* The leader's committed entries contradict this node's
 	 * (divergence.c). */
@@ -99,7 +99,7 @@ struct raft_status {
 	 * here. 0: not known yet. */
 	raft_index repair_target;
 	/* The node's disk has gone back in time: the node had acknowledged the
-	 * log up to here and no longer has it (acked_index.c). index 0: no. */
+	 * log up to here and no longer has it (acked_index.h). index 0: no. */
 	struct raft_pos lost;
 	/* The driver may record that the disk is in use, so that the next start
 	 * does not take it for old (raft_boot.old). */

@@ -3,7 +3,7 @@
  * (docs/known-bugs.md, 78).
  *
  * Raft rules that out (Raft paper, section 5.4.3) unless a voter forgets what
- * it has acknowledged, and acked_index.c cannot always make up for that. Then
+ * it has acknowledged, and acked_index.h cannot always make up for that. Then
  * there are two histories, each with acknowledged writes. The one that a
  * majority follows goes on. A node with the other one has diverged: it keeps
  * its log and its state, and takes part in nothing any more.

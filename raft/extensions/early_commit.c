@@ -50,7 +50,7 @@
  * still be truncated. Until then the read waits as long as a write would.
  *
  * An early commit is known only to the member until its acknowledgment arrives.
- * acked_index.c, AI1 and AI6, protect it from a disk that goes back in time.
+ * acked_index.h, AI1, and voter_wait.h, VW5, protect it from a disk that goes back in time.
  *
  * A joint configuration lasts one round trip and needs two majorities, so it
  * gets no offers. An uncommitted one gets none, so that the leader is always the

@@ -63,7 +63,7 @@ struct node_client {
 	/* The role, the term or the leader has changed. */
 	void (*role)(void *context, const struct raft_status *status);
 	/* This node had acknowledged the entries up to `lost`, and lacks them
-	 * (raft/extensions/acked_index.c). It is called before they are delivered, and again if a
+	 * (raft/extensions/acked_index.h). It is called before they are delivered, and again if a
 	 * peer knows of later ones. The process may exit right after it. NULL: not wanted. */
 	void (*went_back)(void *context, raft_index lost);
 	/* Answers node_change(). text is a line for the user. If a node has been invited,

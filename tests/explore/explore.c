@@ -7,7 +7,7 @@
  *   NODES=3 HEARTBEATS=1 ENTRIES=1 LAG=0 PREVOTES=0 PROMISES=0 SYMMETRY=1
  *                                    what can happen: struct bounds, model.h
  *   ACKED_INDEXES=0 REWINDS=0        disks that go back in time
- *   EXPIRY=0 RECENT=0 QUICK=0        variants of that (rewind.h)
+ *   EXPIRY=0 RECENT=0 JOINED=0       variants of that (rewind.h)
  *   REPAIRS=0                        logs that are lost and repaired
  *   NOTES=1                          0: a crash loses the acked indexes
  *   RIVALS=1                         0: one candidate in each term
@@ -72,7 +72,7 @@ static bool set(struct options *o, const char *name, size_t length,
 		{"REPAIRS", &o->bounds.repairs, NULL},
 		{"EXPIRY", NULL, &o->bounds.expiry},
 		{"RECENT", NULL, &o->bounds.recent},
-		{"QUICK", NULL, &o->bounds.quick},
+		{"JOINED", NULL, &o->bounds.joined},
 		{"NOTES", NULL, &o->bounds.notes},
 		{"RIVALS", NULL, &o->bounds.rivals},
 		{"ACKED_INDEXES", NULL, &o->bounds.acked_indexes},

@@ -21,7 +21,10 @@ static void find_orders(struct model *m)
 	};
 
 	memcpy(m->order, all, sizeof(all));
-	m->order_count = m->bounds.symmetry && m->bounds.nodes == 3 ? 6 : 1;
+	m->order_count =
+		m->bounds.symmetry && !m->bounds.joined && m->bounds.nodes == 3
+			? 6
+			: 1;
 }
 
 struct model *model_new(const struct bounds *bounds)
@@ -254,7 +257,7 @@ const struct site *site_open(struct model *m, uint32_t site)
 		CHOICE_TIMEOUT, CHOICE_HEARTBEAT, CHOICE_RESIGN,
 		CHOICE_PROPOSE, CHOICE_SAVE,	  CHOICE_CRASH,
 		CHOICE_PASS,	CHOICE_BACK,	  CHOICE_EXPIRE,
-		CHOICE_DAMAGE,	CHOICE_RELAPSE,	  CHOICE_OUTLAST,
+		CHOICE_DAMAGE,	CHOICE_RELAPSE,
 	};
 	struct site *s = site_at(m, site);
 	const struct sight *sight = node_sight(m, s->node);

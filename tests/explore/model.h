@@ -64,13 +64,13 @@ struct bounds {
 	 * expired. */
 	bool promises;
 	/* If true, all messages carry their sender's acked indexes
-	 * (raft/extensions/acked_index.c). Otherwise only the greetings of rewind.h do. */
+	 * (raft/extensions/acked_index.h). Otherwise only the greetings of rewind.h do. */
 	bool acked_indexes;
 	/* The number of disks that go back in time (rewind.h). */
 	uint32_t rewinds;
 	bool expiry; /* the wait of a restored node may run out (rewind.h) */
 	bool recent; /* the driver does not notice the restore (rewind.h) */
-	bool quick;  /* the restore takes no time (rewind.h) */
+	bool joined; /* the last node has joined since the copy (rewind.h) */
 	/* If true, acked indexes survive a crash. Otherwise they are lost, as in
 	 * a power cut (restart.h). */
 	bool notes;
@@ -97,9 +97,8 @@ struct disk {
 	uint32_t is_repairing;
 	uint32_t repair; /* the number of its last start under repair */
 	/* The rest is history, which the node does not know. */
-	uint16_t is_restored;
-	uint16_t is_just_restored; /* less than two election timeouts ago */
-	uint32_t led;		   /* a bit for each term that it led (RP1) */
+	uint32_t is_restored;
+	uint32_t led; /* a bit for each term that it led (RP1) */
 	/* Since the copy was made, it has committed an entry ... */
 	uint16_t has_counted;	  /* as a leader */
 	uint16_t has_taken_offer; /* early */
@@ -178,7 +177,6 @@ enum choice_kind {
 	CHOICE_EXPIRE,	/* its wait after a restore runs out */
 	CHOICE_DAMAGE,	/* it restarts without its log, under repair */
 	CHOICE_RELAPSE, /* it crashes before the end of its repair is durable */
-	CHOICE_OUTLAST, /* two election timeouts have passed since its restore */
 };
 
 /* A choice is kind << CHOICE_SHIFT | packet, plus these flags. */

@@ -38,7 +38,7 @@ void node_boot(struct model *m, raft_id self, bool fresh)
 	struct raft_boot boot = {
 		.now = m->now,
 		.hard = d->hard,
-		.members.voter_count = m->bounds.nodes,
+		.members.voter_count = rewind_known_voters(m),
 		.runs = runs,
 		.sizes = sizes,
 		.size_count = d->last,
@@ -52,7 +52,7 @@ void node_boot(struct model *m, raft_id self, bool fresh)
 	};
 	raft_index i;
 
-	for (i = 1; i <= m->bounds.nodes; i++) {
+	for (i = 1; i <= boot.members.voter_count; i++) {
 		boot.members.voters[i - 1] = i;
 	}
 	for (i = 1; i <= d->last; i++) {
@@ -122,7 +122,9 @@ static void see_refusals(const struct raft *r, struct sight *s)
 		for (raft_index index = 0; index <= LOG_MAX; index++) {
 			vote.pos = (struct raft_pos){term, index};
 			if (election_must_refuse(r, &told) ||
-			    !acked_index_may_grant(r, &vote)) {
+			    voter_wait_misses_voter(r) ||
+			    !acked_index_accepts_log(r, vote.pos) ||
+			    !voter_wait_accepts_log(r, vote.pos)) {
 				s->refuses[term] |= (uint16_t)(1u << index);
 			}
 		}

@@ -125,6 +125,22 @@ static const char *const replaced_target[] = {
 	NULL,
 };
 
+/* A has added C with entry 1. B elects C, and goes back to a disk without that entry. */
+static const char *const forgotten_voter[] = {
+	"A has heard no leader",
+	"B hears A: vote T1",
+	"A hears B: vote-reply T1 yes",
+	"B's disk is copied; B hears A: append T1 after (0,0)",
+	"C hears A: append T1 after (0,0)",
+	"A hears C: append-reply T1 saved 1",
+	"C hears A: append T1 after (1,1) commit 1",
+	"C has heard no leader",
+	"B hears C: vote T2",
+	"C hears B: vote-reply T2 yes",
+	"B starts again from the copy",
+	NULL,
+};
+
 const char *const *opening_steps(uint32_t number)
 {
 	static const char *const *const all[] = {
@@ -135,6 +151,7 @@ const char *const *opening_steps(uint32_t number)
 		[4] = partly_known_loss,
 		[5] = unknown_loss,
 		[6] = replaced_target,
+		[7] = forgotten_voter,
 	};
 
 	return number < COUNT_OF(all) ? all[number] : NULL;

@@ -3,6 +3,7 @@
 
 #include "tests/explore/node.h"
 #include "tests/explore/packet.h"
+#include "tests/explore/step.h"
 
 /* A state of the whole cluster. */
 struct view {
@@ -244,6 +245,76 @@ static const char *check_match(const struct view *v)
 	return NULL;
 }
 
+/* --- Replaced leaders ----------------------------------------------------- */
+
+static bool has_confirmation(const struct model *m, uint32_t bundle,
+			     raft_term term)
+{
+	size_t count = 0;
+	const uint16_t *packets =
+		bundle != 0 ? bundle_at(m, bundle, &count) : NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct raft_msg *msg = &packet_at(m, packets[i])->msg;
+
+		if (msg->kind == RAFT_APPEND_REPLY && msg->term == term &&
+		    msg->round != 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Would this open site confirm a round of the leader in `slot`, if it got one of that
+ * leader's appends now? */
+static bool would_confirm(const struct model *m, const struct site *s,
+			  uint32_t slot, raft_term term)
+{
+	CHECK(s->edge_count != UNOPENED);
+	for (uint32_t i = 0; i < s->edge_count; i++) {
+		const struct outcome *o = step_outcome(m, s->edges[i].outcome);
+
+		if (choice_kind(s->edges[i].choice) == CHOICE_DELIVER &&
+		    o->node != BROKEN &&
+		    has_confirmation(m, o->sent[slot], term)) {
+			return true;
+		}
+	}
+	return has_confirmation(m, s->sent[slot], term);
+}
+
+static bool is_replaced(const struct view *v, const struct sight *leader)
+{
+	for (uint32_t i = 0; i < v->count; i++) {
+		if (v->node[i]->is_leader && v->node[i]->term > leader->term) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static const char *check_rounds(const struct model *m, const uint32_t *sites,
+				const struct view *v)
+{
+	for (uint32_t i = 0; i < v->count; i++) {
+		uint32_t confirmations = 1; /* its own */
+
+		if (!v->node[i]->is_leader || !is_replaced(v, v->node[i])) {
+			continue;
+		}
+		for (uint32_t j = 0; j < v->count; j++) {
+			confirmations += would_confirm(m, site_at(m, sites[j]),
+						       i, v->node[i]->term);
+		}
+		if (confirmations >= v->quorum) {
+			return "E2: a majority would confirm a replaced leader";
+		}
+	}
+	return NULL;
+}
+
+/* --- All invariants ------------------------------------------------------- */
+
 static bool had_loss(const struct sight *s)
 {
 	return s->is_restored || s->was_damaged;
@@ -304,6 +375,9 @@ const char *oracle_check(const struct model *m, const uint32_t *sites,
 	}
 	if (broken == NULL && !v.has_old) {
 		broken = check_match(&v);
+	}
+	if (broken == NULL) {
+		broken = check_rounds(m, sites, &v);
 	}
 	return broken;
 }

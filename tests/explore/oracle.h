@@ -4,12 +4,16 @@
  * They are RP1 to RP9 of tests/lib/models/raft_properties.h, for the logs in
  * memory and on disk. No node reads, so RP8 is checked for the read index that
  * the newest leader would choose. One more invariant detects a violation of RP4
- * earlier:
+ * earlier, and two stand in for reads and for time:
  *
  *   E1  Any node that could win an election has all committed entries. This
  *       holds for the current logs, and for those that a crash of all nodes
  *       would leave. If a node has lost entries, its core is asked for which logs
  *       it would vote, and only the current logs are checked.
+ *   E2  Once a later leader is elected, no majority would confirm a read round of an
+ *       earlier one.
+ *   E3  Only a member that confirms rounds keeps a leader in office. So by E2, a replaced
+ *       leader steps down.
  *
  * Each step also checks the invariants of its own node. raft_check() must pass.
  * The term, the durable vote and the commit index never go back. An entry is

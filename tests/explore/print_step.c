@@ -80,9 +80,6 @@ void print_choice(const struct model *m, raft_id node, uint32_t choice)
 		fprintf(m->say, "%c no longer waits for the other voters\n",
 			who);
 		break;
-	case CHOICE_OUTLAST:
-		fprintf(m->say, "%c has run for two election timeouts\n", who);
-		break;
 	case CHOICE_DAMAGE:
 		fprintf(m->say, "%c loses its log and starts under repair\n",
 			who);

@@ -8,7 +8,7 @@ void restart_on_event(struct model *m)
 	struct disk *d = &m->rest.disk;
 
 	d->is_repairing = repair_is_on(m->core);
-	if (acked_index_is_disk_current(m->core)) {
+	if (voter_wait_is_disk_current(m->core)) {
 		d->is_old = 0;
 	}
 }

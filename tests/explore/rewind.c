@@ -43,7 +43,6 @@ bool rewind_begin(struct model *m)
 	d->last = copy->last;
 	d->commit = copy->commit;
 	d->is_restored = 1;
-	d->is_just_restored = m->bounds.quick;
 	d->is_old = !m->bounds.recent;
 	rest->has_copy = 0;
 	memset(&rest->copy, 0, sizeof(rest->copy));
@@ -77,17 +76,35 @@ bool rewind_expire(struct model *m)
 	    d->has_taken_offer != 0) {
 		return false;
 	}
-	m->core->acked_indexes.until = 0;
+	m->core->voter_wait.is_over = true;
 	return true;
 }
 
-bool rewind_outlast(struct model *m)
+uint32_t rewind_known_voters(const struct model *m)
 {
-	if (m->rest.disk.is_just_restored == 0) {
-		return false;
+	const struct disk *d = &m->rest.disk;
+
+	return m->bounds.nodes -
+	       (m->bounds.joined && d->is_restored != 0 && d->last == 0);
+}
+
+void rewind_add_change(const struct model *m, struct raft_event *ev,
+		       struct raft_change *change)
+{
+	const struct raft_msg *msg = &ev->recv.msg;
+
+	if (m->core->peer_count == m->bounds.nodes ||
+	    ev->kind != RAFT_EV_RECV || msg->kind != RAFT_APPEND ||
+	    msg->pos.index != 0 || msg->last == 0) {
+		return;
 	}
-	m->rest.disk.is_just_restored = 0;
-	return true;
+	memset(change, 0, sizeof(*change));
+	change->index = 1;
+	for (raft_id id = 1; id <= m->bounds.nodes; id++) {
+		change->members.voters[change->members.voter_count++] = id;
+	}
+	ev->recv.changes = change;
+	ev->recv.change_count = 1;
 }
 
 bool rewind_is_connecting(const struct model *m)
@@ -131,33 +148,6 @@ bool rewind_accepts(struct model *m, const struct raft_msg *msg)
 }
 
 /* --- The cluster ---------------------------------------------------------- */
-
-static const struct sight *sight_of(const struct model *m, uint32_t site)
-{
-	return node_sight(m, site_at(m, site)->node);
-}
-
-bool rewind_may(const struct model *m, const uint32_t *sites, uint32_t slot)
-{
-	uint32_t i, j;
-
-	for (i = 0; i < m->bounds.nodes; i++) {
-		const struct sight *a = sight_of(m, sites[i]);
-		uint32_t count = 0;
-
-		if (i == slot || (!a->is_leader && !a->is_candidate)) {
-			continue;
-		}
-		for (j = 0; j < m->bounds.nodes; j++) {
-			count += j != slot &&
-				 sight_of(m, sites[j])->term <= a->term;
-		}
-		if (count <= m->bounds.nodes / 2) {
-			return false;
-		}
-	}
-	return true;
-}
 
 /* The greetings of a node, as bundles. */
 static const struct outcome *greetings(struct model *m, uint32_t site)

@@ -122,7 +122,7 @@ static void on_send(struct model *m, const struct raft_action *action)
 		return;
 	}
 	/* Real heartbeats carry the acked index of each member in turn
-	 * (acked_index.c, AI2). Any of them may be lost, so the model sends one
+	 * (acked_index.h, AI2). Any of them may be lost, so the model sends one
 	 * for every member. */
 	for (i = 0; i < r->peer_count; i++) {
 		msg.acked_index = raft_acked_index_of(r, r->peer[i].id);
@@ -227,11 +227,23 @@ static raft_ms promised_until(const struct raft *r)
 	return until > r->quiet_until ? until : r->quiet_until;
 }
 
+/* oracle.h, E3. A stored leader has just heard all members, and knows no round of theirs
+ * (image.c). So the sender is first made a millisecond older. */
+static void deliver_reply(struct model *m, struct raft_event ev)
+{
+	struct raft_progress *sender = members_find(m->core, ev.recv.msg.from);
+
+	sender->heard--;
+	event(m, ev);
+	CHECK(sender->heard < m->now || sender->round > 0); /* E3 */
+}
+
 static bool deliver(struct model *m, uint32_t choice)
 {
 	const struct packet *p = packet_at(m, choice & CHOICE_PACKET);
 	struct raft_event ev;
 	struct raft_run runs[LOG_MAX];
+	struct raft_change change;
 	static const uint32_t sizes[LOG_MAX];
 	bool is_late = (choice & CHOICE_LATE) != 0;
 	bool asks = p->msg.kind == RAFT_VOTE || p->msg.kind == RAFT_PREVOTE;
@@ -253,8 +265,14 @@ static bool deliver(struct model *m, uint32_t choice)
 	memset(&ev, 0, sizeof(ev)); /* RAFT_EV_CLOCK */
 	if (rewind_accepts(m, &p->msg)) {
 		packet_event(p, &ev, runs, sizes);
+		rewind_add_change(m, &ev, &change);
 	}
-	event(m, ev);
+	if (ev.kind == RAFT_EV_RECV && p->msg.kind == RAFT_APPEND_REPLY &&
+	    m->core->role == RAFT_LEADER) {
+		deliver_reply(m, ev);
+	} else {
+		event(m, ev);
+	}
 	return true;
 }
 
@@ -380,8 +398,6 @@ static bool happen(struct model *m, uint32_t choice)
 		return rewind_begin(m);
 	case CHOICE_EXPIRE:
 		return rewind_expire(m);
-	case CHOICE_OUTLAST:
-		return rewind_outlast(m);
 	case CHOICE_GREET:
 		rewind_greet(m);
 		return true;

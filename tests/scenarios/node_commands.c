@@ -278,12 +278,27 @@ void cmd_read(struct stage *s, const struct words *words)
 					   words->count > 2, &ticket));
 }
 
+/* It names no acked index, so only other messages tell a node what it has lost. */
+static struct raft_greeting greeting_of(const struct core_cluster_node *n)
+{
+	struct raft_status status;
+
+	raft_status(n->core, &status);
+	return (struct raft_greeting){
+		.term = status.term,
+		.last = {raft_term_at(n->core, status.last), status.last},
+	};
+}
+
 void cmd_link(struct stage *s, const struct words *words)
 {
 	struct raft_event ev = {.kind = RAFT_EV_LINK};
 
 	ev.link.peer = node_of(s, words->word[2]);
 	ev.link.up = words->count > 3 && strcmp(words->word[3], "up") == 0;
+	if (ev.link.up && s->w->node[ev.link.peer].up) {
+		ev.link.greeting = greeting_of(&s->w->node[ev.link.peer]);
+	}
 	core_cluster_step(s->w, node_of(s, words->word[1]), ev);
 }
 

@@ -31,7 +31,7 @@
  *   drop A->B [#2]; copy A->B [#2]
  *   cut A B; cut A->B      from now on messages are lost, in one direction
  *   heal                   no link is cut any more
- *   link A B up|down       tell A that its connection to B is up or down
+ *   link A B up|down       tell A that its connection to B is up, with B's greeting, or down
  *   snap A->B [drop|copy]  a snapshot arrives, is lost, will arrive twice
  *
  * Requests:

@@ -522,26 +522,146 @@ static void a_disk_stays_old_while_it_could_vote_twice(void **state)
 	single_core_deinit(&s);
 }
 
-/* --- Leaders that may have been replaced (acked_index.c, AI5) ------------- */
+/* --- Leaders that may have been replaced (voter_wait.h, VW2 and VW3) ------ */
 
-static bool is_answered(raft_term term)
+/* Node 2 leads in T3 and sends entries 4 and 5 with an offer. Return the last reply. */
+static struct raft_msg reply_to_entries(raft_index commit)
 {
-	single_core_append(&s, term, (struct raft_pos){3, 3}, 0,
-			   (const raft_term[]){0});
-	return single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0) != NULL;
+	static const struct raft_run run = {3, 5};
+	static const uint32_t sizes[] = {10, 10};
+	struct raft_event ev = {.kind = RAFT_EV_RECV};
+	const struct raft_action *later;
+
+	ev.recv.msg = (struct raft_msg){.kind = RAFT_APPEND,
+					.from = 2,
+					.to = 1,
+					.term = 3,
+					.pos = {3, 3},
+					.last = 5,
+					.commit = commit,
+					.offer.index = 5,
+					.round = 7};
+	ev.recv.runs = &run;
+	ev.recv.run_count = 1;
+	ev.recv.sizes = sizes;
+	single_core_step(&s, ev);
+	later = single_core_sent(&s, RAFT_APPEND_REPLY, 2, 1);
+	return later != NULL
+		       ? later->send
+		       : single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0)->send;
 }
 
-/* This node may have voted in T4 for node 3, or for a member that joined after
- * the image. Node 2 need not know of that leader. */
+/* Does this node confirm a heartbeat of node 2, which has committed up to `commit`? */
+static bool confirms(raft_index commit)
+{
+	struct raft_status status = single_core_status(&s);
+
+	single_core_recv(
+		&s, (struct raft_msg){.kind = RAFT_APPEND,
+				      .from = 2,
+				      .term = 3,
+				      .pos = {raft_term_at(s.core, status.last),
+					      status.last},
+				      .last = status.last,
+				      .commit = commit,
+				      .round = 7});
+	return single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0)->send.round == 7;
+}
+
+/* This node may have voted in T4 for node 3. Node 2 need not know of that leader. */
 static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **state)
+{
+	struct raft_msg reply;
+	(void)state;
+
+	given_restart(3, true);
+	connect(2, plain);
+	reply = reply_to_entries(4);
+	assert_false(reply.reject);
+	assert_int_equal(reply.last, 5);
+	assert_int_equal(reply.pos.index, 4);
+	assert_int_equal(reply.round, 0);
+	assert_false(reply.takes_offers);
+	single_core_save_newest(&s);
+	assert_int_equal(single_core_status(&s).commit, 4);
+	single_core_deinit(&s);
+}
+
+static void a_normal_restart_counts_at_once(void **state)
+{
+	struct raft_msg reply;
+	(void)state;
+
+	given_restart(3, false);
+	reply = reply_to_entries(4);
+	assert_int_equal(reply.pos.index, 5);
+	assert_int_equal(reply.round, 7);
+	assert_true(reply.takes_offers);
+	single_core_save_newest(&s);
+	assert_int_equal(single_core_status(&s).commit, 5);
+	single_core_deinit(&s);
+}
+
+/* The entries that it lacks may name another voter. */
+static void an_old_disk_counts_with_all_voters_and_the_log(void **state)
 {
 	(void)state;
 
 	given_restart(3, true);
 	connect(2, plain);
-	assert_false(is_answered(3));
+	assert_false(confirms(3));
 	connect(3, plain);
-	assert_false(is_answered(3));
+	assert_false(confirms(4));
+	assert_int_equal(reply_to_entries(4).pos.index, 5);
+	assert_true(confirms(5));
+	single_core_deinit(&s);
+}
+
+static void an_old_disk_counts_after_a_minute_without_a_voter(void **state)
+{
+	(void)state;
+
+	given_restart(3, true);
+	connect(2, plain);
+	single_core_clock(&s, 59999);
+	assert_false(confirms(3));
+	single_core_clock(&s, 1);
+	assert_true(confirms(3));
+	single_core_deinit(&s);
+}
+
+/* Node 3 may lead in T4 with this node's vote. That is so after the wait, too. */
+static void an_old_disk_deposes_the_leader_of_an_earlier_term(void **state)
+{
+	(void)state;
+
+	for (raft_ms waited = 0; waited <= 60000; waited += 60000) {
+		given_restart(3, true);
+		connect(2, plain);
+		connect(3, (struct raft_greeting){.term = 4, .last = {4, 4}});
+		s.now += waited;
+		assert_true(reply_to_entries(3).reject);
+		assert_int_equal(single_core_status(&s).term, 4);
+		assert_int_equal(single_core_status(&s).last, 3);
+		single_core_deinit(&s);
+	}
+}
+
+/* It may have lost a vote together with the entries. */
+static void a_rolled_back_node_still_waits_with_its_entries_back(void **state)
+{
+	(void)state;
+
+	given_restart(3, false);
+	connect(2, (struct raft_greeting){.term = 3,
+					  .last = {3, 5},
+					  .acked_index = {1, 3, {3, 5}}});
+	reply_to_entries(5);
+	single_core_save_newest(&s);
+	assert_int_equal(single_core_status(&s).lost.index, 0);
+	assert_false(confirms(5));
+	connect(3, plain);
+	assert_true(confirms(5));
 	single_core_deinit(&s);
 }
 
@@ -565,9 +685,7 @@ static void an_old_disk_does_not_count_as_fresh(void **state)
 	single_core_init(&s, 3, 1, 0, LOG(1));
 	boot.now = s.now;
 	s.core = raft_init(s.core, &s.config, &boot);
-	assert_false(is_answered(3));
-	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
-	assert_true(is_answered(3));
+	assert_false(confirms(1));
 	single_core_deinit(&s);
 }
 
@@ -582,20 +700,15 @@ static bool is_transfer_granted(void)
 }
 
 /* This node may have voted in T4 for node 3, while the order to stand was on its way to 2. */
-static void an_old_disk_supports_a_transfer_only_after_a_leader(void **state)
+static void an_old_disk_supports_a_transfer_only_with_all_voters(void **state)
 {
 	(void)state;
 
 	given_restart(3, true);
 	connect(2, plain);
+	confirms(3);
 	assert_false(is_transfer_granted());
-	single_core_deinit(&s);
-
-	given_restart(3, true);
-	connect(2, plain);
-	wait_quiet();
-	wait_quiet();
-	assert_true(is_answered(3));
+	connect(3, plain);
 	assert_true(is_transfer_granted());
 	single_core_deinit(&s);
 }
@@ -610,40 +723,9 @@ static void an_old_disk_takes_no_snapshot_of_a_replaced_leader(void **state)
 	(void)state;
 
 	given_restart(3, true);
+	connect(3, (struct raft_greeting){.term = 4});
 	ev.snap_received.change = &change;
 	assert_int_equal(single_core_step(&s, ev), STATUS_NOT_LEADER);
-	single_core_deinit(&s);
-}
-
-static void a_rolled_back_node_does_not_answer_a_deposed_leader(void **state)
-{
-	(void)state;
-
-	given_restart(3, false);
-	given_acked_index();
-	assert_false(is_answered(3));
-	single_core_deinit(&s);
-}
-
-/* If node 2 needed this node's answers, it would have stepped down by then. */
-static void an_old_disk_answers_a_leader_with_a_quorum_without_it(void **state)
-{
-	(void)state;
-
-	given_restart(3, true);
-	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms - 1);
-	assert_false(is_answered(3));
-	single_core_clock(&s, 1);
-	assert_true(is_answered(3));
-	single_core_deinit(&s);
-}
-
-static void a_normal_restart_answers_at_once(void **state)
-{
-	(void)state;
-
-	given_restart(3, false);
-	assert_true(is_answered(3));
 	single_core_deinit(&s);
 }
 
@@ -711,7 +793,7 @@ int main(void)
 		cmocka_unit_test(a_leader_that_compacted_still_knows),
 		cmocka_unit_test(an_old_disk_waits_for_every_voter),
 		cmocka_unit_test(
-			an_old_disk_supports_a_transfer_only_after_a_leader),
+			an_old_disk_supports_a_transfer_only_with_all_voters),
 		cmocka_unit_test(
 			an_old_disk_goes_on_without_those_who_never_come),
 		cmocka_unit_test(a_rolled_back_node_waits_for_every_voter),
@@ -729,11 +811,15 @@ int main(void)
 		cmocka_unit_test(
 			row_64_an_old_disk_does_not_answer_a_replaced_leader),
 		cmocka_unit_test(
-			a_rolled_back_node_does_not_answer_a_deposed_leader),
+			a_rolled_back_node_still_waits_with_its_entries_back),
 		cmocka_unit_test(
-			an_old_disk_answers_a_leader_with_a_quorum_without_it),
+			an_old_disk_counts_with_all_voters_and_the_log),
+		cmocka_unit_test(
+			an_old_disk_counts_after_a_minute_without_a_voter),
+		cmocka_unit_test(
+			an_old_disk_deposes_the_leader_of_an_earlier_term),
 		cmocka_unit_test(an_old_disk_does_not_count_as_fresh),
-		cmocka_unit_test(a_normal_restart_answers_at_once),
+		cmocka_unit_test(a_normal_restart_counts_at_once),
 		cmocka_unit_test(the_only_voter_leads_at_once),
 		cmocka_unit_test(
 			the_only_voter_of_an_old_disk_waits_for_a_call),

@@ -217,7 +217,7 @@ static void what_only_a_diverged_node_has_is_not_waited_for(void **state)
 	assert_int_equal(single_core_status(&s).lost.index, 0);
 }
 
-/* --- After a clone of this node has followed node 2 (acked_index.c, AI7) --- */
+/* --- After a clone of this node has followed node 2 (acked_index.h, AI5) --- */
 
 static void name_loss(raft_id peer, struct raft_pos pos)
 {

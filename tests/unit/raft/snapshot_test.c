@@ -131,7 +131,8 @@ static void a_failed_snapshot_is_repeated_later(void **state)
 						   .from = 2,
 						   .term = 2,
 						   .pos.index = 4,
-						   .last = 4});
+						   .last = 4,
+						   .round = 1});
 		single_core_recv(&s,
 				 (struct raft_msg){.kind = RAFT_APPEND_REPLY,
 						   .from = 3,
@@ -154,7 +155,8 @@ static void no_snapshot_is_sent_to_a_silent_follower(void **state)
 					.from = 2,
 					.term = 2,
 					.pos.index = 4,
-					.last = 4};
+					.last = 4,
+					.round = 1};
 	const struct raft_msg from_3 = {.kind = RAFT_APPEND_REPLY,
 					.from = 3,
 					.term = 2,

@@ -200,7 +200,7 @@ static void a_voter_without_a_majority_does_not_offer_itself(void **state)
 	assert_false(says_it_can_lead(fixture));
 }
 
-/* It would ignore the leader's request to stand (raft/extensions/acked_index.c). */
+/* It would ignore the leader's request to stand (raft/extensions/voter_wait.h). */
 static void a_voter_that_waits_for_others_does_not_offer_itself(void **state)
 {
 	struct kv_fixture *fixture = *state;
