@@ -15,7 +15,7 @@ static void land(struct raft_progress *p)
 {
 	p->probing = false;
 	window_clear(&p->window);
-	flight_forget(&p->flight);
+	flight_forget(&p->pacing.flight);
 }
 
 static void window_free(struct progress_window *w, raft_index match)
@@ -36,7 +36,7 @@ void progress_init(struct raft_progress *p, raft_id id, raft_index last,
 	p->next = last + 1;
 	p->heard = now;
 	p->wanted = true;
-	flight_init(&p->flight, now);
+	flight_init(&p->pacing.flight, now);
 }
 
 void progress_reset(struct raft_progress *p, raft_index last)
@@ -44,7 +44,7 @@ void progress_reset(struct raft_progress *p, raft_index last)
 	p->state = PROGRESS_PROBE;
 	p->next = p->match > 0 ? p->match + 1 : last + 1;
 	p->told = 0;
-	p->offer = (struct raft_offer){0};
+	p->early_commit.offer = (struct raft_offer){0};
 	land(p);
 }
 

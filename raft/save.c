@@ -109,12 +109,6 @@ static void credit_progress(struct raft *r, raft_index saved_before)
 	}
 }
 
-static bool is_slow(const struct raft *r, const struct save *save)
-{
-	return r->config.slow_save_ms != 0 &&
-	       r->now >= save->since + r->config.slow_save_ms;
-}
-
 void save_done(struct raft *r, raft_seq seq)
 {
 	struct saves *s = &r->saves;
@@ -126,8 +120,7 @@ void save_done(struct raft *r, raft_seq seq)
 	}
 	s->durable = seq;
 	while (s->count > 0 && s->ring[s->head].seq <= seq) {
-		s->slow_count =
-			is_slow(r, &s->ring[s->head]) ? s->slow_count + 1 : 0;
+		commit_notice_on_saved(r, s->ring[s->head].since);
 		s->index = s->ring[s->head].last;
 		s->head = (s->head + 1) % SAVES_MAX;
 		s->count--;

@@ -89,7 +89,7 @@ void raft_status(const struct raft *r, struct raft_status *status)
 	status->transfer_target = r->transfer.target;
 	status->loading = snapshot_is_loading(r);
 	status->repairing = repair_is_on(r);
-	status->repair_target = r->repair_target;
+	status->repair_target = r->repair.target;
 	status->lost = acked_index_lost(r);
 	status->is_disk_current = voter_wait_is_disk_current(r);
 	status->awaits_voters = voter_wait_awaits_voters(r);
@@ -131,7 +131,7 @@ int raft_peer(const struct raft *r, raft_id id, struct raft_peer_status *status)
 		status->match = p->match;
 		status->applied = self ? r->applied : p->applied;
 		status->heard = self ? r->now : p->replied;
-		status->repairing = p->repair != 0;
+		status->repairing = p->repair.number != 0;
 		status->state = self ? "replicate" : state_text(p->state);
 		return 0;
 	}

@@ -58,8 +58,9 @@ static bool is_better(const struct raft *r, const struct raft_progress *p,
 	bool heard = r->now < p->heard + r->config.election_ms;
 	bool other = r->now < than->heard + r->config.election_ms;
 
-	if ((p->repair == 0) != (than->repair == 0)) {
-		return p->repair == 0; /* it may not stand (known bug 45) */
+	if ((p->repair.number == 0) != (than->repair.number == 0)) {
+		return p->repair.number ==
+		       0; /* it may not stand (known bug 45) */
 	}
 	return heard != other ? heard : p->match > than->match;
 }
@@ -69,7 +70,8 @@ static bool is_better(const struct raft *r, const struct raft_progress *p,
 static bool is_preferred(const struct raft *r, const struct raft_progress *p)
 {
 	return r->members.marked != 0 && !members_avoids_leading(r, p->id) &&
-	       p->repair == 0 && r->now < p->heard + r->config.election_ms &&
+	       p->repair.number == 0 &&
+	       r->now < p->heard + r->config.election_ms &&
 	       p->state == PROGRESS_REPLICATE && p->next > r->commit;
 }
 
@@ -130,7 +132,7 @@ int transfer_propose(struct raft *r, raft_id target)
 	if (transfer_is_on(r)) {
 		return STATUS_PENDING;
 	}
-	if (!can_lead(r, p) || p->repair != 0) {
+	if (!can_lead(r, p) || p->repair.number != 0) {
 		return STATUS_NOT_FOUND;
 	}
 	begin(r, p->id);

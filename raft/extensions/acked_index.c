@@ -108,8 +108,9 @@ struct raft_pos raft_open_offer(const struct raft *r)
 	struct raft_pos committed = {runs_term(&r->runs, r->commit), r->commit};
 	struct raft_pos offer = r->acked_indexes.open_offer;
 
-	if (r->offered != 0) {
-		offer = (struct raft_pos){r->hard.term, r->offered};
+	if (r->early_commit.offered != 0) {
+		offer = (struct raft_pos){r->hard.term,
+					  r->early_commit.offered};
 	}
 	return is_before(committed, offer) ? offer : (struct raft_pos){0};
 }

@@ -19,12 +19,20 @@
 /* Fewer slow saves in a row also occur on a fast disk, in a burst of work. */
 enum { SLOW_SAVES = 16 };
 
+void commit_notice_on_saved(struct raft *r, raft_ms since)
+{
+	bool is_slow = r->now >= since + r->config.slow_save_ms;
+
+	r->commit_notice.slow_saves =
+		is_slow ? r->commit_notice.slow_saves + 1 : 0;
+}
+
 void commit_notice_hurry(struct raft *r, raft_id id)
 {
 	struct raft_progress *p = members_find(r, id);
 
 	if (p != NULL) {
-		p->active_until = r->now + r->config.election_ms;
+		p->notice.active_until = r->now + r->config.election_ms;
 	}
 }
 
@@ -33,24 +41,24 @@ bool commit_notice_is_due(struct raft *r, struct raft_progress *p,
 {
 	if (p->state != PROGRESS_REPLICATE || p->told >= commit ||
 	    early_commit_replaces_notice(r, p)) {
-		p->notice_due = 0;
+		p->notice.due = 0;
 		return false;
 	}
-	if (p->notice_due == 0) {
-		p->notice_due = r->now + r->config.notice_ms;
+	if (p->notice.due == 0) {
+		p->notice.due = r->now + r->config.notice_ms;
 	}
 	/* A leader that has removed itself cannot send the notice later. */
-	return r->now >= p->notice_due || r->now < p->active_until ||
+	return r->now >= p->notice.due || r->now < p->notice.active_until ||
 	       p->told < r->members_index;
 }
 
 raft_index commit_notice_take(const struct raft *r, struct raft_progress *p)
 {
-	if (!p->wanted && r->saves.slow_count < SLOW_SAVES &&
-	    r->now + 1 < p->notice_due) {
+	if (!p->wanted && r->commit_notice.slow_saves < SLOW_SAVES &&
+	    r->now + 1 < p->notice.due) {
 		return p->told;
 	}
-	p->notice_due = 0;
+	p->notice.due = 0;
 	return r->commit;
 }
 
@@ -59,8 +67,8 @@ raft_ms commit_notice_deadline(const struct raft *r)
 	raft_ms due = RAFT_NEVER;
 
 	for (uint32_t i = 0; r->role == RAFT_LEADER && i < r->peer_count; i++) {
-		if (r->peer[i].notice_due != 0 && r->peer[i].notice_due < due) {
-			due = r->peer[i].notice_due;
+		if (r->peer[i].notice.due != 0 && r->peer[i].notice.due < due) {
+			due = r->peer[i].notice.due;
 		}
 	}
 	return due;

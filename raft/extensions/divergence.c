@@ -153,7 +153,7 @@ static void object(struct raft *r)
 static uint64_t may_accept(const struct raft *r, const struct raft_progress *p)
 {
 	(void)r;
-	return !p->objects;
+	return !p->divergence.objects;
 }
 
 void divergence_on_objection(struct raft *r, raft_id from)
@@ -161,7 +161,7 @@ void divergence_on_objection(struct raft *r, raft_id from)
 	if (r->role != RAFT_LEADER) {
 		return;
 	}
-	members_find(r, from)->objects = true;
+	members_find(r, from)->divergence.objects = true;
 	r->divergence = (struct divergence){.suspect = from};
 	if (members_agree(r, may_accept) == 0) {
 		diverge(r); /* DV4 */

@@ -68,8 +68,14 @@ void early_commit_on_proposal(struct raft *r, raft_id origin)
 	struct raft_progress *p = members_find(r, origin);
 
 	if (p != NULL) {
-		p->proposed = runs_last(&r->runs);
+		p->early_commit.proposed = runs_last(&r->runs);
 	}
+}
+
+void early_commit_on_reply(struct raft_progress *p, const struct raft_msg *m)
+{
+	p->early_commit.takes_offers = m->takes_offers;
+	p->early_commit.has_slow_link = m->has_slow_link;
 }
 
 /* EC6 */
@@ -77,7 +83,7 @@ static bool is_far_behind(const struct raft *r, const struct raft_progress *p)
 {
 	enum { BYTES_MAX = 32 << 10 }; /* a quarter of a second at 1 Mbit/s */
 
-	return p->has_slow_link &&
+	return p->early_commit.has_slow_link &&
 	       (p->match < r->commit ||
 		sizes_sum(&r->sizes, p->match, p->next - 1) > BYTES_MAX);
 }
@@ -85,8 +91,9 @@ static bool is_far_behind(const struct raft *r, const struct raft_progress *p)
 /* Does p wait for an entry of its own that is neither committed nor offered? */
 static bool is_waiting(const struct raft *r, const struct raft_progress *p)
 {
-	return p->takes_offers && p->state == PROGRESS_REPLICATE &&
-	       p->proposed > r->commit && p->proposed > p->offer.index &&
+	return p->early_commit.takes_offers && p->state == PROGRESS_REPLICATE &&
+	       p->early_commit.proposed > r->commit &&
+	       p->early_commit.proposed > p->early_commit.offer.index &&
 	       !is_far_behind(r, p);
 }
 
@@ -123,24 +130,33 @@ bool early_commit_offer(struct raft *r, struct raft_progress *p)
 {
 	raft_index index = is_waiting(r, p) ? offerable(r, p) : 0;
 
-	if (index <= r->commit || index <= p->offer.index) {
+	if (index <= r->commit || index <= p->early_commit.offer.index) {
 		return false;
 	}
-	p->offer.index = index;
-	p->offer.start = read_lease_grant_start_of(r, p->id); /* EC3 */
-	if (index > r->offered) {
-		r->offered = index; /* EC4 */
+	p->early_commit.offer.index = index;
+	p->early_commit.offer.start =
+		read_lease_grant_start_of(r, p->id); /* EC3 */
+	if (index > r->early_commit.offered) {
+		r->early_commit.offered = index; /* EC4 */
 	}
 	return true;
+}
+
+struct raft_offer early_commit_offer_to(const struct raft_progress *p,
+					raft_index commit)
+{
+	return p->early_commit.offer.index > commit ? p->early_commit.offer
+						    : (struct raft_offer){0};
 }
 
 /* If the lease has ended instead, the member may never revoke the entry. */
 bool early_commit_replaces_notice(const struct raft *r,
 				  const struct raft_progress *p)
 {
-	return p->offer.index >= r->commit &&
-	       (p->offer.start == 0 ||
-		p->offer.start == read_lease_grant_start_of(r, p->id));
+	return p->early_commit.offer.index >= r->commit &&
+	       (p->early_commit.offer.start == 0 ||
+		p->early_commit.offer.start ==
+			read_lease_grant_start_of(r, p->id));
 }
 
 /* --- The follower's side -------------------------------------------------- */
@@ -150,18 +166,19 @@ void early_commit_on_append(struct raft *r, const struct raft_msg *m)
 	bool is_for_this_start =
 		m->offer.start == 0 || m->offer.start == r->read_lease.start;
 
-	if (is_for_this_start && m->offer.index > r->offer.index) {
-		r->offer = m->offer;
+	if (is_for_this_start && m->offer.index > r->early_commit.offer.index) {
+		r->early_commit.offer = m->offer;
 	}
 }
 
 void early_commit_flush(struct raft *r)
 {
-	raft_index index = smaller(r->offer.index, r->saves.index); /* EC2 */
+	raft_index index =
+		smaller(r->early_commit.offer.index, r->saves.index); /* EC2 */
 
 	/* EC3. This start has reported to this leader, so what it has revoked is
 	 * of the leader's log. */
-	if (r->offer.start != 0) {
+	if (r->early_commit.offer.start != 0) {
 		index = smaller(index, r->read_lease.revoked.index);
 	}
 	if (index <= r->commit || snapshot_is_loading(r) ||

@@ -14,8 +14,9 @@
 static bool is_idle(const struct raft *r, const struct raft_progress *p)
 {
 	return r->config.learner_batch_ms != 0 && !p->voter && !p->outgoing &&
-	       r->now >= p->active_until && p->state == PROGRESS_REPLICATE &&
-	       p->next > r->runs.base.index && p->told >= r->members_index;
+	       r->now >= p->notice.active_until &&
+	       p->state == PROGRESS_REPLICATE && p->next > r->runs.base.index &&
+	       p->told >= r->members_index;
 }
 
 static bool lacks_entries(const struct raft *r, const struct raft_progress *p)
@@ -29,14 +30,14 @@ bool idle_learner_waits(struct raft *r, struct raft_progress *p,
 	bool lacks_commit = p->told < commit;
 
 	if (!is_idle(r, p) || (!lacks_commit && !lacks_entries(r, p))) {
-		p->batch_due = 0;
+		p->idle.batch_due = 0;
 		return false;
 	}
-	if (p->batch_due == 0) {
-		p->batch_due = r->now + r->config.learner_batch_ms;
+	if (p->idle.batch_due == 0) {
+		p->idle.batch_due = r->now + r->config.learner_batch_ms;
 	}
-	if (r->now < p->batch_due && !p->wanted) {
-		p->notice_due = 0;
+	if (r->now < p->idle.batch_due && !p->wanted) {
+		p->notice.due = 0;
 		return true;
 	}
 	p->wanted = p->wanted || lacks_commit;
@@ -47,7 +48,7 @@ bool idle_learner_waits(struct raft *r, struct raft_progress *p,
 void idle_learner_on_sent(const struct raft *r, struct raft_progress *p)
 {
 	if (!lacks_entries(r, p)) {
-		p->batch_due = 0;
+		p->idle.batch_due = 0;
 	}
 }
 
@@ -57,8 +58,8 @@ raft_ms idle_learner_deadline(const struct raft *r)
 	raft_ms due = RAFT_NEVER;
 
 	for (uint32_t i = 0; r->role == RAFT_LEADER && i < r->peer_count; i++) {
-		if (r->peer[i].batch_due > r->now) {
-			due = smaller(due, r->peer[i].batch_due);
+		if (r->peer[i].idle.batch_due > r->now) {
+			due = smaller(due, r->peer[i].idle.batch_due);
 		}
 	}
 	return due;

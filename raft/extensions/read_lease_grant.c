@@ -323,7 +323,7 @@ static void begin_or_prolong(struct raft *r, struct read_lease_holder *h,
 			     raft_ms until)
 {
 	if (!holds(r, h)) {
-		h->offered = r->offered;
+		h->offered = r->early_commit.offered;
 	}
 	h->until = larger(h->until, until);
 	r->grants.until = larger(r->grants.until, until);

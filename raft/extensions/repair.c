@@ -40,32 +40,32 @@
 
 bool repair_is_on(const struct raft *r)
 {
-	return r->repair != 0;
+	return r->repair.number != 0;
 }
 
 void repair_on_append(struct raft *r, const struct raft_msg *m, raft_index held)
 {
-	if (!repair_is_on(r) || m->repair != r->repair) {
+	if (!repair_is_on(r) || m->repair != r->repair.number) {
 		return;
 	}
-	r->repair_target = m->repair_target;
+	r->repair.target = m->repair_target;
 	if (held < m->repair_target || r->saves.index < m->repair_target) {
 		return;
 	}
-	r->repair = 0;
-	r->repair_target = 0;
+	r->repair.number = 0;
+	r->repair.target = 0;
 	election_delay(r);
 }
 
 void repair_heard(struct raft *r, struct raft_progress *p, uint64_t repair)
 {
-	if (p->repair == repair) {
+	if (p->repair.number == repair) {
 		return;
 	}
-	p->repair = repair;
-	p->repair_target = 0;
+	p->repair.number = repair;
+	p->repair.target = 0;
 	if (repair != 0) {
-		p->repair_target = runs_last(&r->runs);
-		progress_lost(p, p->repair_target);
+		p->repair.target = runs_last(&r->runs);
+		progress_lost(p, p->repair.target);
 	}
 }

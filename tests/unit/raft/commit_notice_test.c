@@ -87,7 +87,7 @@ static void one_slow_save_changes_nothing(void **state)
 static void each_append_tells_while_saves_are_slow(void **state)
 {
 	(void)state;
-	s.core->saves.slow_count = 15;
+	s.core->commit_notice.slow_saves = 15;
 	assert_int_equal(single_core_propose(&s), 0);
 	s.now += 2;
 	commit_entry_3();
