@@ -43,9 +43,9 @@ enum raft_msg_kind {
 	/* term: the one asked for (docs/known-bugs.md, 8). pos.term of a
 	 * rejection: the highest term that the voter knows. */
 	RAFT_PREVOTE_REPLY,
-	RAFT_VOTE, /* pos: the sender's last entry */
+	RAFT_VOTE, /* RequestVote. pos: the sender's last entry */
 	RAFT_VOTE_REPLY,
-	/* pos: the entry before the first one sent. The message has the entries
+	/* AppendEntries. pos: the entry before the first one sent. The message has the entries
 	 * (pos.index, last]. */
 	RAFT_APPEND,
 	RAFT_APPEND_REPLY, /* see struct raft_msg */
@@ -65,6 +65,26 @@ enum raft_refusal {
 	RAFT_REFUSAL_BEHIND, /* it has not revoked all that is committed */
 	RAFT_REFUSAL_LEADER, /* the leader has no lease itself, or hands over */
 	RAFT_REFUSALS,
+};
+
+/* Why a node refuses its vote or pre-vote. election_judge() explains each reason. */
+enum raft_veto {
+	RAFT_VETO_NONE,
+	RAFT_VETO_OLD_TERM,
+	RAFT_VETO_VOTED,
+	RAFT_VETO_LOG_BEHIND,
+	RAFT_VETO_HAS_LEADER,
+	RAFT_VETO_DISK_STALLED,
+	RAFT_VETO_LOADING,
+	RAFT_VETO_REPAIR,
+	RAFT_VETO_LEADS,
+	RAFT_VETO_PROMISED,
+	RAFT_VETO_QUIET,
+	RAFT_VETO_SUSPECT,
+	RAFT_VETO_MISSING_VOTER,
+	RAFT_VETO_FORGOTTEN_TERM,
+	RAFT_VETO_LACKS_ACKED,
+	RAFT_VETO_LACKS_GREETED,
 };
 
 /* One flat struct for all kinds. Fields that a kind does not use are 0.
@@ -116,6 +136,8 @@ struct raft_msg {
 	/* READ_LEASE_GRANT: no lease is granted. `time` is then 0, so release
 	 * 0.2.0, which ignores this field, takes it for a lease that is over. */
 	enum raft_refusal refusal;
+	enum raft_veto
+		veto; /* of a refused (pre-)vote; only for traces, not sent */
 	/* A reply refuses. READ: the sender objects to the leader's log
 	 * (divergence.c, DV3). */
 	bool reject;
@@ -139,5 +161,6 @@ struct raft_msg {
 };
 
 const char *raft_msg_text(enum raft_msg_kind kind);
+const char *raft_veto_text(enum raft_veto veto);
 
 #endif

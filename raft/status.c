@@ -211,6 +211,30 @@ const char *raft_refusal_text(enum raft_refusal refusal)
 	return "";
 }
 
+const char *raft_veto_text(enum raft_veto veto)
+{
+	static const char texts[][20] = {
+		[RAFT_VETO_NONE] = "none",
+		[RAFT_VETO_OLD_TERM] = "old term",
+		[RAFT_VETO_VOTED] = "voted for another",
+		[RAFT_VETO_LOG_BEHIND] = "log is behind",
+		[RAFT_VETO_HAS_LEADER] = "term has a leader",
+		[RAFT_VETO_DISK_STALLED] = "disk stalled",
+		[RAFT_VETO_LOADING] = "loading a snapshot",
+		[RAFT_VETO_REPAIR] = "under repair",
+		[RAFT_VETO_LEADS] = "still the leader",
+		[RAFT_VETO_PROMISED] = "leader heard",
+		[RAFT_VETO_QUIET] = "a lease may last",
+		[RAFT_VETO_SUSPECT] = "other history",
+		[RAFT_VETO_MISSING_VOTER] = "waiting for a voter",
+		[RAFT_VETO_FORGOTTEN_TERM] = "forgotten term",
+		[RAFT_VETO_LACKS_ACKED] = "lacks acked entries",
+		[RAFT_VETO_LACKS_GREETED] = "behind a voter",
+	};
+
+	return texts[veto];
+}
+
 const char *raft_msg_text(enum raft_msg_kind kind)
 {
 	switch (kind) {

@@ -23,6 +23,9 @@ static void trace_msg(struct buffer *out, const struct raft_msg *m)
 	if (m->offer.index != 0) {
 		buffer_printf(out, " offer=%llu", (big)m->offer.index);
 	}
+	if (m->veto != RAFT_VETO_NONE) {
+		buffer_printf(out, " (%s)", raft_veto_text(m->veto));
+	}
 	if (m->refusal != RAFT_REFUSAL_NONE) {
 		buffer_printf(out, " refusal=%s",
 			      raft_refusal_text(m->refusal));

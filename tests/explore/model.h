@@ -138,7 +138,7 @@ struct sight {
 	uint8_t term, disk_term;
 	uint8_t is_leader, is_candidate, is_restored, met, led;
 	uint8_t is_repairing, was_damaged;
-	/* Bit i of refuses[t]: the rules for a node that has lost entries forbid
+	/* Bit i of refuses[t]: a node that has lost entries refuses
 	 * its vote for a log that ends at index i, with term t. */
 	uint16_t refuses[TERMS_MAX + 1];
 	uint16_t rank; /* a measure of progress; most steps raise it */

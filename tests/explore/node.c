@@ -111,20 +111,17 @@ static uint16_t rank_of(const struct model *m)
 	return (uint16_t)rank;
 }
 
-/* Ask the core about each log, for a term that it has not seen. The flag
- * `transfer` skips the promises to a leader, which end by themselves. */
+/* Ask the core about each log, for a term that it has not seen. The flag `transfer` skips
+ * the promises to a leader, which end by themselves. */
 static void see_refusals(const struct raft *r, struct sight *s)
 {
-	const struct raft_msg told = {.kind = RAFT_VOTE, .transfer = true};
-	struct raft_msg vote = {.kind = RAFT_VOTE, .term = TERMS_MAX + 1};
+	struct raft_msg vote = {
+		.kind = RAFT_VOTE, .term = TERMS_MAX + 1, .transfer = true};
 
 	for (raft_term term = 0; term <= TERMS_MAX; term++) {
 		for (raft_index index = 0; index <= LOG_MAX; index++) {
 			vote.pos = (struct raft_pos){term, index};
-			if (election_must_refuse(r, &told) ||
-			    voter_wait_misses_voter(r) ||
-			    !acked_index_accepts_log(r, vote.pos) ||
-			    !voter_wait_accepts_log(r, vote.pos)) {
+			if (election_judge(r, &vote) != RAFT_VETO_NONE) {
 				s->refuses[term] |= (uint16_t)(1u << index);
 			}
 		}
