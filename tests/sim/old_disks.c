@@ -323,7 +323,7 @@ static void await_voters(int node, raft_id id)
 }
 
 /* Heal all links after a drawn delay. The node may have begun to answer by then
- * (raft/extensions/acked_index.c, AI5). */
+ * (raft/extensions/voter_wait.h, VW3). */
 static void meet_all(void)
 {
 	if (rewind_state.replaced >= 0) {
