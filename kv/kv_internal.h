@@ -71,7 +71,7 @@ struct kv_backend {
 	const struct node_config *node;
 	uint64_t flush_entries, flush_ms; /* 0: FLUSHER_ENTRIES, FLUSHER_MS */
 	uint64_t usage_scan_ms;		  /* 0: USAGE_SCAN_MS */
-	uint64_t verify_rate;		  /* a fixed one; 0: as for users */
+	uint64_t verify_rate;		  /* 0: LIMIT_VERIFY_RATE */
 };
 
 struct kv {
