@@ -474,6 +474,7 @@ void node_identity(const struct node *n, struct node_identity *identity)
 	*identity = (struct node_identity){
 		.self = FAKENODE_SELF,
 		.boot = n->log->boot,
+		.process_nonce = n->log->process_nonce,
 	};
 }
 

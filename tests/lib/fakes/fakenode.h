@@ -20,6 +20,7 @@ struct fakelog {
 	raft_term base_term;
 	raft_index commit;
 	uint64_t boot;
+	uint64_t process_nonce; /* of the next start */
 	bool repairs; /* under repair; the damaged data was moved aside */
 };
 

@@ -189,6 +189,28 @@ static void a_session_that_the_state_has_lost_has_unknown_outcomes(void **state)
 	kv_fixture_done(fixture, "b", "b=ok:b; ");
 }
 
+/* After its disk and its clock have gone back, a node counts the same start again. */
+static void the_session_of_a_forgotten_start_is_not_taken_over(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct entry *forgotten;
+
+	fixture->log.process_nonce = 1000;
+	GIVEN_OPEN(fixture);
+	fakenode_role(fixture->node, FAKENODE_OTHER);
+	fakenode_route(fixture->node, true);
+	assert_int_equal(fakenode_take(fixture->node), 1);
+	forgotten = fakenode_in_flight(fixture->node, 0);
+	kv_fixture_close(fixture);
+	fixture->log.boot--;
+	fixture->log.process_nonce = 2000;
+	GIVEN_OPEN(fixture);
+
+	fakenode_commit_entry(fixture->node, forgotten);
+
+	assert_int_equal(kv_session(fixture->kv), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -200,6 +222,8 @@ int main(void)
 		KV_FIXTURE_TEST(a_session_of_a_later_start_is_replaced),
 		KV_FIXTURE_TEST(
 			a_session_that_the_state_has_lost_has_unknown_outcomes),
+		KV_FIXTURE_TEST(
+			the_session_of_a_forgotten_start_is_not_taken_over),
 	};
 
 	return cmocka_run_group_tests_name("kv/client_session", tests, NULL,

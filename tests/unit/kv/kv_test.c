@@ -673,6 +673,24 @@ static void those_who_wait_for_a_verification_are_woken_once(void **state)
 	assert_int_equal(count, 2);
 }
 
+/* Such a read shows that the state has all that the node may have served before. */
+static void a_repaired_node_reads_locally_after_a_leased_read(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	static struct waiter a, b;
+
+	fixture->log.repairs = true;
+	GIVEN_LEADER(fixture);
+	kv_fixture_barrier(fixture, &a, "a", KV_READS_FRESH);
+	assert_told(fixture, "a=fresh ");
+
+	fakenode_lease(fixture->node, false);
+	fakenode_role(fixture->node, 0);
+	kv_fixture_barrier(fixture, &b, "b", KV_READS_LOCAL);
+
+	assert_told(fixture, "b=fresh ");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -711,6 +729,8 @@ int main(void)
 		KV_FIXTURE_TEST(a_canceled_verification_has_a_result_at_once),
 		KV_FIXTURE_TEST(
 			those_who_wait_for_a_verification_are_woken_once),
+		KV_FIXTURE_TEST(
+			a_repaired_node_reads_locally_after_a_leased_read),
 	};
 
 	return cmocka_run_group_tests_name("kv/kv", tests, NULL, NULL);

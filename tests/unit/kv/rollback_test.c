@@ -33,6 +33,8 @@ static void GIVEN_A_IN_FLIGHT(struct kv_fixture *fixture)
 	resume_point = (struct kv_resume_point){0};
 	memset(saved, 0, sizeof saved);
 	fixture->session_resume.resume_point = &resume_point;
+	/* The openings begin far above any log index, as those of a daemon do. */
+	fixture->log.process_nonce = 1ULL << 62;
 	GIVEN_FOLLOWER(fixture);
 	wire_encode_config(&payload, &config);
 	fakenode_commit_entry(fixture->node,

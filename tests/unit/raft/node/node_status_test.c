@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: other threads read at the leader's commit index only while the core
- * allows that. */
+ * allows that. They learn of each contact with a leader. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,8 +8,10 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
+#include "tests/unit/raft/single_core.h"
 
 static void an_open_offer_suspends_reads_by_the_leader_lease(void **state)
 {
@@ -30,11 +32,40 @@ static void an_open_offer_suspends_reads_by_the_leader_lease(void **state)
 	mem_free(n);
 }
 
+/* The status is published only after all steps of an iteration. */
+static void a_leader_counts_as_heard_after_its_term_has_ended(void **state)
+{
+	struct node *n = mem_zalloc(sizeof *n);
+	struct single_core s;
+	(void)state;
+
+	single_core_init(&s, 3, 1, 1, LOG(1));
+	s.now = clock_ms() + 60000; /* so that no timer of the core expires */
+	single_core_append(&s, 1, POS(1, 1), 1, EMPTY);
+	n->core = s.core;
+	n->out = s.out;
+	n->now = s.now;
+	driver_step(n, &(struct raft_event){.kind = RAFT_EV_CLOCK});
+	single_core_recv(&s, (struct raft_msg){.kind = RAFT_VOTE,
+					       .from = 3,
+					       .term = 2,
+					       .pos = POS(1, 1),
+					       .transfer = true});
+	driver_step(n, &(struct raft_event){.kind = RAFT_EV_CLOCK});
+
+	assert_int_equal(n->raft.leader, 0);
+	assert_int_equal(node_led(n), s.now);
+	single_core_deinit(&s);
+	mem_free(n);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(
 			an_open_offer_suspends_reads_by_the_leader_lease),
+		cmocka_unit_test(
+			a_leader_counts_as_heard_after_its_term_has_ended),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/node_status", tests, NULL,

@@ -23,6 +23,8 @@ static uint64_t pending; /* a cache key that the lease does not cover */
 static uint64_t now_ms;
 static uint64_t revoked; /* the last inode */
 static bool kernel_knows;
+static unsigned
+	misses; /* so many revocations come before the kernel has the inode */
 
 uint64_t clock_ms(void)
 {
@@ -58,6 +60,10 @@ static bool on_revoke(void *context, uint64_t ino)
 {
 	(void)context;
 	revoked = ino;
+	if (misses > 0) {
+		misses--;
+		return false;
+	}
 	return kernel_knows;
 }
 
@@ -392,6 +398,17 @@ static void the_end_of_a_session_revokes_what_it_can_change(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* The last reply may still be about to create its inode in the kernel. */
+static void a_stopping_daemon_repeats_a_missed_revocation(void **state)
+{
+	(void)state;
+
+	assert_true(lookup());
+	misses = 3;
+	attr_cache_free(cache);
+	assert_int_equal(misses, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -413,6 +430,7 @@ int main(void)
 		TEST(a_possibly_stale_acl_needs_a_getattr),
 		TEST(new_rights_revoke_the_directory_of_a_cached_name),
 		TEST(no_timeout_outlives_the_cache),
+		TEST(a_stopping_daemon_repeats_a_missed_revocation),
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/attr_cache", tests,

@@ -42,6 +42,8 @@ static enum fault fault;
 static unsigned calls_to_fault; /* 0: there is none, or it has happened */
 static ino_t unwritable;	/* a file on a bad sector; 0: none */
 
+static ino_t misread; /* the file of the last READ_IS_WRONG */
+
 static bool strikes(enum fault kind)
 {
 	if (kind != fault || calls_to_fault == 0 || --calls_to_fault > 0) {
@@ -59,8 +61,10 @@ static bool write_fails(void)
 ssize_t pread(int fd, void *buf, size_t nbytes, off_t offset)
 {
 	ssize_t size = syscall(SYS_pread64, fd, buf, nbytes, offset);
+	struct stat st;
 
-	if (size > 0 && strikes(READ_IS_WRONG)) {
+	if (size > 0 && strikes(READ_IS_WRONG) && fstat(fd, &st) == 0) {
+		misread = st.st_ino;
 		*(uint8_t *)buf ^= 1;
 	}
 	return strikes(READ_FAILS) ? -1 : size;
@@ -419,6 +423,31 @@ static int teardown(void **state)
 	return directory_remove(root);
 }
 
+/* The configurations are read again after the log has been verified. */
+static void damage_in_any_read_of_the_log_begins_a_repair(void **state)
+{
+	unsigned nth = 0, repairs = 0;
+	struct stat segment;
+	int rc;
+	(void)state;
+
+	fault = READ_IS_WRONG;
+	do {
+		GIVEN_VOTER();
+		assert_int_equal(stat(FIRST_SEGMENT, &segment), 0);
+		misread = 0;
+		calls_to_fault = ++nth;
+		rc = reopen_and_clear();
+		calls_to_fault = 0;
+		if (misread == segment.st_ino) {
+			assert_int_equal(rc, 0);
+			assert_true(is_whole_or_has_begun_repair());
+			repairs += has_begun_repair();
+		}
+	} while (misread != 0);
+	assert_true(repairs >= 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -437,6 +466,7 @@ int main(void)
 		cmocka_unit_test(an_empty_log_is_not_taken_for_a_new_one),
 		cmocka_unit_test(
 			an_entry_that_rots_later_ends_the_node_for_a_repair),
+		cmocka_unit_test(damage_in_any_read_of_the_log_begins_a_repair),
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/open_data", tests,

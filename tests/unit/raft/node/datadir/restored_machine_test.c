@@ -143,6 +143,32 @@ static void a_suspect_sends_no_leader_into_a_repair(void **state)
 	single_core_deinit(&s);
 }
 
+/* RS8. RESTORED_LEADS makes the node exit for a repair if that member names a loss. */
+static void a_resigned_leader_gives_up_its_own_entries(void **state)
+{
+	static struct single_core s;
+	static struct node n;
+	static struct peer p = {.member.id = 2};
+	const struct raft_event ev = {.kind = RAFT_EV_LINK, .link.peer = 2};
+	(void)state;
+
+	single_core_init_leader(&s);
+	single_core_propose(&s);
+	single_core_save_newest(&s);
+	for (int i = 0; i < 3; i++) {
+		single_core_clock(&s, s.config.election_ms);
+	}
+	n.core = s.core;
+	n.raft = single_core_status(&s);
+	n.links.peers[n.links.peer_count++] = &p;
+	assert_int_not_equal(n.raft.role, RAFT_LEADER);
+	assert_int_equal(restored_lead(&n, &ev), RESTORED_FOLLOWS);
+
+	p.greeted.followed = 2;
+	assert_int_equal(restored_lead(&n, &ev), RESTORED_LEADS);
+	single_core_deinit(&s);
+}
+
 enum { LONG_AGO_S = 1000 };
 
 /* Return the time in the file `notes` of k. Set it first, unless set_s is 0. */
@@ -327,6 +353,7 @@ int main(void)
 		FIXTURE_TEST(GIVEN_FIVE, one_of_two_copies_goes_on),
 		cmocka_unit_test(only_a_late_refusal_ends_a_copy),
 		cmocka_unit_test(a_suspect_sends_no_leader_into_a_repair),
+		cmocka_unit_test(a_resigned_leader_gives_up_its_own_entries),
 		FIXTURE_TEST(GIVEN_FIVE, a_disk_stays_old_while_its_node_waits),
 		FIXTURE_TEST(GIVEN_THREE,
 			     a_repaired_node_has_met_the_connected_voters),

@@ -13,6 +13,18 @@
 static struct conn in, out;
 static struct peer peer;
 static struct node node;
+static unsigned graces;
+
+int __wrap_driver_step(struct node *n, struct raft_event *ev);
+
+int __wrap_driver_step(struct node *n, struct raft_event *ev)
+{
+	(void)n;
+	assert_int_equal(ev->kind, RAFT_EV_DATA_ARRIVED);
+	assert_int_equal(ev->data_arrived.peer, peer.member.id);
+	graces++;
+	return 0;
+}
 
 static int setup(void **state)
 {
@@ -58,6 +70,28 @@ static void a_closed_connection_ends_the_doubt(void **state)
 	assert_false(slow_link_may_exist(&node));
 }
 
+static bool gets_grace_after(raft_ms silence_ms)
+{
+	graces = 0;
+	node.now += 1000;
+	node.raft.leader_heard = node.now - silence_ms;
+	slow_link_iterate(&node);
+	return graces > 0;
+}
+
+static void a_slow_leader_may_be_silent_for_two_election_timeouts(void **state)
+{
+	(void)state;
+	node.options.core.election_ms = 500;
+	node.raft.leader = peer.member.id = 2;
+	assert_false(gets_grace_after(400));
+
+	in.slow_part_moved = node.now;
+	assert_true(gets_grace_after(400));
+	assert_true(gets_grace_after(1000));
+	assert_false(gets_grace_after(1001));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -67,6 +101,9 @@ int main(void)
 			a_link_may_be_slow_until_a_frame_is_complete, setup),
 		cmocka_unit_test_setup(a_closed_connection_ends_the_doubt,
 				       setup),
+		cmocka_unit_test_setup(
+			a_slow_leader_may_be_silent_for_two_election_timeouts,
+			setup),
 	};
 
 	return cmocka_run_group_tests_name("node/slow_link", tests, NULL, NULL);

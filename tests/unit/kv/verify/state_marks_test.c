@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Promise: the next start knows what a round has found out about the state. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/kv/kv_fixture.h"
+
+static struct state_marks after_restart(struct kv_fixture *fixture,
+					struct state_marks marks)
+{
+	state_marks_save(fixture->kv->data, &fixture->kv->state_file, marks);
+	kv_fixture_close(fixture);
+	GIVEN_OPEN(fixture);
+	return fixture->kv->verifier.marks;
+}
+
+static void a_suspicion_outlasts_a_restart_until_it_is_lifted(void **state)
+{
+	struct kv_fixture *fixture = *state;
+	struct state_marks marks = {.is_suspect = true, .is_outvoted = true};
+
+	GIVEN_OPEN(fixture);
+	marks = after_restart(fixture, marks);
+	assert_true(marks.is_suspect);
+	assert_true(marks.is_outvoted);
+
+	marks = after_restart(fixture, (struct state_marks){0});
+	assert_false(marks.is_suspect);
+	assert_false(marks.is_outvoted);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(
+			a_suspicion_outlasts_a_restart_until_it_is_lifted,
+			kv_fixture_setup_rocks, kv_fixture_teardown),
+	};
+
+	return cmocka_run_group_tests_name("kv/verify/state_marks", tests, NULL,
+					   NULL);
+}
