@@ -19,13 +19,13 @@ named() { # DOCUMENT: print NUMBER KIND TEST for each of its bugs
 		/^  Test: / { print number, $0 }' "$1" |
 		sed -E 's|  Test: `tests/scenarios/(.*)\.txt`|scenario \1|
 			s|  Test: `tests/posix/checker/stories/(.*)\.txt`|story \1|
-			s|  Test: simulator, seeds |sim |
+			s|  Test: simulator, feature `(.*)`|sim \1|
 			s|  Test: `tests/unit/(.*)\.c`, *`(.*)`|unit \1:\2|'
 }
 
 listed() { # TABLE: print the same for each test in it, and the numbers alone
 	sed -nE 's/^([0-9]+)[a-z]? +(watched )?([a-z]+ .*) : .*/\1 \3/p
-		s/^([0-9]+)[a-z]? +[a-z].*/\1/p' "$1"
+		s/^([0-9]+)[a-z]? +[a-z].*/\1/p' "$1" | sed -E 's/^([0-9]+ sim [^ ]+) .*/\1/'
 }
 
 test_exists() { # BUG KIND ARGUMENTS...: print what is wrong
@@ -54,8 +54,12 @@ test_exists() { # BUG KIND ARGUMENTS...: print what is wrong
 			echo "bug $bug: no bounds: $*"
 		;;
 	sim)
-		[[ $* =~ ^[1-9][0-9]*-[1-9][0-9]*$ ]] ||
-			echo "bug $bug: no seeds FIRST-LAST: $*"
+		for name in ${1//,/ }; do
+			grep -qF "{\"$name\", FEATURE_" tests/sim/run_features.c ||
+				echo "bug $bug: no feature $name"
+		done
+		[[ ${*:2} =~ ^[1-9][0-9]*$ ]] && [ "$2" -le 2000 ] ||
+			echo "bug $bug: no budget of at most 2000 seeds: $*"
 		;;
 	*) echo "bug $bug: $kind is no kind of test" ;;
 	esac
@@ -138,7 +142,9 @@ planted "a helper for a test" \
 planted "a watched test that does not exist" \
 	'$a6 watched scenario 06-nothing : x'
 planted "no bounds" 's/^1  *explore .*/1 explore : x/'
-planted "no seeds" 's/^31  *sim .*/31 sim 7 : x/'
+planted "no budget" 's/^31  *sim .*/31 sim members : x/'
+planted "too large a budget" 's/^31  *sim .*/31 sim members 2001 : x/'
+planted "a feature that does not exist" 's/^31  *sim .*/31 sim members,nothing 100 : x/'
 untold "a bug that the document lacks" 's/^- \*\*26\*\* /- /'
 untold "a bug that only the document has" 's/^- \*\*26\*\* /- **999** /'
 untold "a bug without a test in the document" '/07-logs-ordered/d'

@@ -104,19 +104,19 @@ sanitized() { # GROUP SCRIPT...
 		ROUNDS="$rounds" SLOW=$((2 * SLOW)) MINIMUM=150 tests/cluster/faults/rounds.sh
 }
 
-# Without LONG, the simulator plays only four of its kept seeds, and ten others.
+# A resumed run gets the same seeds until a source changes, so that others cannot hide a failure.
+first_fresh_seed() { echo $((${fingerprint:+0x}${fingerprint:-$SRANDOM} & 0xfffffff)); }
+
 asan_sim() {
 	local make=("$MAKE" --no-print-directory "${variables[@]}")
 	if [ -z "$LONG" ]; then
-		grep -E '^[1-4][0-9]{6} ' tests/sim/SEEDS | tail -n 4 >"$LOGS/asan-seeds.list"
-		queue "$CORE" asan/sim "${make[@]}" KEPT="$LOGS/asan-seeds.list" \
-			FROM=20001 COUNT=10 WORKERS=1 sim
+		queue "$CORE" asan/sim "${make[@]}" FROM=20001 COUNT=14 WORKERS=1 sim
 		return
 	fi
-	queue "$CORE" asan/sim "${make[@]}" FROM=20001 COUNT=40 WORKERS=1 sim
+	queue "$CORE" asan/sim "${make[@]}" FROM="$(first_fresh_seed)" COUNT=180 WORKERS=1 sim
 	# Looking for uses after return takes 60 % longer, so only the runs above do.
 	ASAN_OPTIONS=abort_on_error=0:detect_stack_use_after_return=0 queue "$WHOLE" \
-		asan/many "${make[@]}" KEPT=/dev/null FROM=30001 COUNT=2000 sim
+		asan/many "${make[@]}" FROM=$(($(first_fresh_seed) + 180)) COUNT=2000 sim
 }
 
 group_asan() {
@@ -139,42 +139,28 @@ group_tsan() {
 	unset TSAN_OPTIONS
 }
 
-# Whole clusters in one process, each decided by a seed. tests/sim/sim.h has the ranges.
-declare -A FIRST_SEED=([combined]=1000001 [quotas]=2000001 [takeovers]=3000001
-	[clocks]=4000001 [rollbacks]=5000001 [slow-lines]=6000001 [mixed]=7000001)
-queue_range() { # RANGE COUNT
-	queue "$CORE" "sim/$1" "$MAKE" --no-print-directory \
-		KEPT=/dev/null FROM="${FIRST_SEED[$1]}" COUNT="$2" WORKERS=1 sim
-}
-
-# 6,000 seeds must reach given minimums. The 30,000 fresh ones come in parts, so that an
-# interrupted run loses little.
-queue_many_seeds() {
-	local i
-	queue "$WHOLE" sim/floors "$MAKE" --no-print-directory sim
-	queue "$WHOLE" sim/combined-floors "$MAKE" --no-print-directory \
-		KEPT=/dev/null FROM="${FIRST_SEED[quotas]}" sim
-	queue_range combined 285
-	for i in {1..20}; do
-		queue "$CORE" "sim/fresh-$i" env COUNT=1500 WORKERS=1 tests/sim/long.sh
-	done
-}
-
+# Whole clusters in one process, each decided by a seed. Only the long tests take fresh seeds.
 group_sim() {
+	local make=("$MAKE" --no-print-directory sim) first i
 	build sim/build build-sim || return
-	[ -z "$LONG" ] || { queue_many_seeds; return; }
-	if [ "$SUITE" != main ]; then # These begin with the seeds of tests/sim/SEEDS.
-		queue "$CORE" sim/seeds "$MAKE" --no-print-directory FROM=780 COUNT=80 WORKERS=1 sim
+	if [ -n "$LONG" ]; then
+		# Of the 30,000 seeds, most come in parts, so that an interrupted run loses little.
+		first=$(first_fresh_seed)
+		queue "$WHOLE" sim/marks "${make[@]}" FROM="$first" COUNT=6000 MARKS=yes
+		for i in {1..16}; do
+			queue "$CORE" "sim/fresh-$i" "${make[@]}" \
+				FROM=$((first + 4500 + 1500 * i)) COUNT=1500 WORKERS=1
+		done
+		return
+	fi
+	if [ "$SUITE" != main ]; then
+		queue "$CORE" sim/marks "${make[@]}" FROM=1001 COUNT=400 MARKS=yes WORKERS=1
 		queue "$UNIT" sim/starved tests/sim/starved.sh
 	fi
 	if [ "$SUITE" != more ]; then
-		queue_range clocks 50
-		queue_range takeovers 50
-		queue_range combined 30
-		queue_range quotas 30
-		queue_range rollbacks 30
-		queue_range slow-lines 8
-		queue_range mixed 7
+		for i in 1 51 101; do
+			queue "$CORE" "sim/from-$i" "${make[@]}" FROM="$i" COUNT=50 WORKERS=1
+		done
 	fi
 }
 
@@ -197,8 +183,8 @@ group_coverage() {
 	mkdir -p "$dir/test-logs"
 	queue_units coverage "$dir"
 	queue "$SCRIPT" coverage/golden "${make[@]}" golden
-	for from in 2000001 3000001 4000001 5000001; do
-		queue "$CORE" "coverage/sim-$from" "${make[@]}" KEPT=/dev/null FROM="$from" \
+	for from in 1 61 121 181; do
+		queue "$CORE" "coverage/sim-$from" "${make[@]}" FROM="$from" \
 			COUNT=60 WORKERS=1 sim
 	done
 	RAFTFS_BUILD=$dir queue_scripts coverage/posix tests/posix

@@ -264,8 +264,9 @@ static int current_owner(void)
 	if (sim.who >= 0) {
 		return sim.who;
 	}
-	return sim.plan.has_rollbacks && node != SIM_WORLD ? ARENA_DEVICES(node)
-							   : SIM_WORLD;
+	return sim_has_feature(FEATURE_ROLLBACKS) && node != SIM_WORLD
+		       ? ARENA_DEVICES(node)
+		       : SIM_WORLD;
 }
 
 void *__wrap_malloc(size_t size)

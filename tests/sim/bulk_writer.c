@@ -10,9 +10,8 @@
 #include "tests/sim/sim_internal.h"
 
 /* The faults can last many times as long as planned. Without a bound, a slow
- * link could then not carry the backlog within the time for the recovery. The
- * lower seeds have none, so that they keep their runs. */
-enum { WRITES_MAX = 2000, SEED_BOUNDED = 200000 };
+ * link could then not carry the backlog within the time for the recovery. */
+enum { WRITES_MAX = 2000 };
 static const char PREFIX[] = "bulk"; /* of the files */
 
 static struct {
@@ -81,10 +80,9 @@ static void write_one(void *context)
 
 static void run(void *context)
 {
-	uint64_t left = sim.plan.seed >= SEED_BOUNDED ? WRITES_MAX : UINT64_MAX;
-
 	(void)context;
-	for (; left > 0 && sim.phase != SIM_RECOVERY; left--) {
+	for (unsigned left = WRITES_MAX; left > 0 && sim.phase != SIM_RECOVERY;
+	     left--) {
 		sim_sleep(1 + sim_below(&bulk.random, 2 * bulk.gap_ns));
 		bulk.node = (int)sim_below(&bulk.random, sim_nodes());
 		(void)sim_call(bulk.node, write_one, NULL);
@@ -93,14 +91,15 @@ static void run(void *context)
 
 void bulk_begin(void)
 {
-	bulk.random = sim_stream(STREAM_BULK);
+	bulk.random = sim_stream();
 	bulk.count = 0;
 	bulk.written_ns = 0;
 	bulk.files = 1 + (unsigned)sim_below(&bulk.random, 40);
 	bulk.bytes = sim.plan.entry_bytes_max - 1024;
 	bulk.gap_ns = sim.plan.faults_ms * SIM_MS /
 		      (100 + sim_below(&bulk.random, 1400));
-	if (sim_below(&bulk.random, 2) == 0 && !sim.plan.has_slow_lines) {
+	if (sim_below(&bulk.random, 2) == 0 &&
+	    !sim_has_feature(FEATURE_SLOW_LINES)) {
 		sim_spawn(SIM_WORLD, "bulk", run, NULL);
 	}
 }

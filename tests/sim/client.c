@@ -23,22 +23,11 @@ enum {
 static struct {
 	unsigned inside[SIM_NODES_MAX];
 	uint64_t lines;
-	uint64_t counts[CLIENT_COUNTS];
 } clients;
 
 void client_begin(void)
 {
 	memset(&clients, 0, sizeof clients);
-}
-
-static void count(enum client_count c)
-{
-	clients.counts[c]++;
-}
-
-uint64_t client_counted(enum client_count c)
-{
-	return clients.counts[c];
 }
 
 /* --- Calling -------------------------------------------------------------- */
@@ -137,7 +126,7 @@ static struct operation *call(struct client *c, struct operation what)
 	what.node = c->node;
 	what.client = c->slot;
 	d = history_call(&what);
-	sim_count(SIM_OPERATIONS);
+	mark_hit(MARK_OPERATIONS);
 	sim_leave(was);
 	return d;
 }
@@ -185,7 +174,7 @@ static void barrier(struct client *c, enum kv_reads reads, bool has_keys)
 	if (id != 0 && sim_chance(&c->random, c->habits->signal)) {
 		sim_wait(&c->wait, sim_below(&c->random, 500 * SIM_MS));
 		if (!c->answered && client_enter(c)) {
-			count(CLIENT_INTERRUPTS);
+			mark_hit(MARK_INTERRUPTS);
 			kv_barrier_interrupt(kv, id);
 			client_leave(c);
 		}
@@ -223,7 +212,7 @@ static void finish_read(struct client *c, struct operation *d, int rc,
 	enum operation_end how = OPERATION_DONE;
 
 	if (is_read_excused(d, rc)) {
-		oracle_count(ORACLE_EXCUSED);
+		mark_hit(MARK_EXCUSED);
 		rc = -EAGAIN;
 	}
 	if (rc == -ENOENT) {
@@ -236,16 +225,14 @@ static void finish_read(struct client *c, struct operation *d, int rc,
 			 c->slot + 1, sim_name(c->node), -rc);
 	}
 	history_read(d, how, c->fell_back, index, text);
-	sim_count(SIM_READS);
 	if (how == OPERATION_REFUSED) {
-		count(CLIENT_READS_REFUSED);
+		mark_hit(MARK_READS_REFUSED);
 	} else if (c->fell_back) {
-		count(CLIENT_FELL_BACK);
-		sim_count(SIM_FALLBACKS);
+		mark_hit(MARK_FELL_BACK);
 	} else {
-		count(d->reads == KV_READS_STRICT  ? CLIENT_STRICT
-		      : d->reads == KV_READS_FRESH ? CLIENT_FRESH
-						   : CLIENT_LOCAL);
+		mark_hit(d->reads == KV_READS_STRICT  ? MARK_STRICT
+			 : d->reads == KV_READS_FRESH ? MARK_FRESH
+						      : MARK_LOCAL);
 	}
 	note(d);
 	sim_leave(was);
@@ -264,7 +251,7 @@ static int errno_of_barrier(const struct client *c)
 	case STATUS_NO_QUORUM:
 		return -EAGAIN;
 	case STATUS_NO_SPACE:
-		return sim_counted(SIM_FULLS) > 0 ? -EAGAIN : -EIO;
+		return mark_hits(MARK_FULLS) > 0 ? -EAGAIN : -EIO;
 	default:
 		return -EIO;
 	}
@@ -320,11 +307,10 @@ static void finish_leased(struct operation *d, struct name_state *seen,
 	buffer_append_bytes(&kept, text);
 	seen->text = buffer_bytes(&kept);
 	history_read_name(d, seen);
-	sim_count(SIM_READS);
-	count(CLIENT_FRESH);
-	oracle_count(ORACLE_LEASED_READS);
+	mark_hit(MARK_FRESH);
+	mark_hit(MARK_LEASED_READS);
 	if (seen->first < d->floor) {
-		oracle_count(ORACLE_LEASED_READS_BEHIND);
+		mark_hit(MARK_LEASED_READS_BEHIND);
 	}
 	note(d);
 	sim_leave(was);
@@ -426,7 +412,7 @@ static void check_no_space(const struct client *c, enum linear_kind kind)
 	bool adds = kind == LINEAR_SET || kind == LINEAR_APPEND ||
 		    kind == LINEAR_CREATE;
 
-	if (!adds || sim_counted(SIM_FULLS) == 0) {
+	if (!adds || mark_hits(MARK_FULLS) == 0) {
 		sim_fail("C1 client %u of %s: there is no space for what %s",
 			 c->slot + 1, sim_name(c->node),
 			 adds ? "finds disks that never were full" : "frees");
@@ -497,7 +483,7 @@ static void on_done(void *context, int status, struct bytes result)
 	enum operation_end how;
 
 	if (status == 0 && is_result_excused(d, result)) {
-		oracle_count(ORACLE_EXCUSED);
+		mark_hit(MARK_EXCUSED);
 		status = STATUS_UNKNOWN;
 	}
 	c->answered = true;
@@ -511,18 +497,16 @@ static void on_done(void *context, int status, struct bytes result)
 	}
 	how = end_of(c, &decoded, d->kind);
 	if (how == OPERATION_REFUSED && is_refusal_excused(d)) {
-		oracle_count(ORACLE_EXCUSED);
+		mark_hit(MARK_EXCUSED);
 		how = OPERATION_UNKNOWN;
 	}
 	history_changed(d, how, result);
 	if (how == OPERATION_UNKNOWN) {
-		count(CLIENT_CHANGES_UNKNOWN);
-		sim_count(SIM_UNKNOWN);
+		mark_hit(MARK_CHANGES_UNKNOWN);
 	} else if (how == OPERATION_REFUSED) {
-		count(CLIENT_CHANGES_REFUSED);
+		mark_hit(MARK_CHANGES_REFUSED);
 	} else {
-		count(CLIENT_CHANGES);
-		sim_count(SIM_DONE);
+		mark_hit(MARK_CHANGES);
 	}
 	note(d);
 	sim_leave(was);
@@ -557,7 +541,7 @@ static bool propose(struct client *c, struct operation what, struct fs_op *op)
 	if (!c->answered && sim_chance(&c->random, c->habits->signal)) {
 		sim_wait(&c->wait, sim_below(&c->random, SIM_S));
 		if (!c->answered && client_enter(c)) {
-			count(CLIENT_INTERRUPTS);
+			mark_hit(MARK_INTERRUPTS);
 			c->in_interrupt = true;
 			kv_interrupt(sim_kv(c->node), id);
 			c->in_interrupt = false;
@@ -668,8 +652,7 @@ void client_died(int node)
 void client_gone(struct client *c)
 {
 	if (c->operation != NULL) {
-		count(CLIENT_CHANGES_UNKNOWN);
-		sim_count(SIM_UNKNOWN);
+		mark_hit(MARK_CHANGES_UNKNOWN);
 		history_abandoned(c->operation);
 		c->operation = NULL;
 	}

@@ -20,19 +20,6 @@
 
 #include "tests/sim/history.h"
 
-enum client_count {
-	CLIENT_CHANGES, /* acknowledged */
-	CLIENT_CHANGES_REFUSED,
-	CLIENT_CHANGES_UNKNOWN,
-	CLIENT_INTERRUPTS,
-	CLIENT_FRESH, /* fresh reads that did not fall back */
-	CLIENT_STRICT,
-	CLIENT_LOCAL,
-	CLIENT_FELL_BACK,
-	CLIENT_READS_REFUSED,
-	CLIENT_COUNTS,
-};
-
 /* Chances, in parts per million. */
 struct client_habits {
 	unsigned impatient; /* a shorter deadline */
@@ -58,7 +45,6 @@ struct client {
 };
 
 void client_begin(void);
-uint64_t client_counted(enum client_count count);
 
 /* Allow calls of kv until client_leave(). Return false if they are not allowed
  * because the node is stopping. */

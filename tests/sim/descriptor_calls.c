@@ -136,7 +136,7 @@ static int sync_one(int fd)
 		c.host->sync_fails--;
 		c.host->lost_pages = true;
 		c.host->may_end = true;
-		sim_count(SIM_SYNC_FAILS);
+		mark_hit(MARK_SYNC_FAILS);
 		report(SIM_EV_DISK, c.node, "a sync fails");
 		if (d->vnode->inode != NULL) {
 			files_sync_failed(d->vnode, sim_draw(&sim.disk));

@@ -49,7 +49,7 @@ void disk_drain(int node)
 void disk_power_cut(int node)
 {
 	if (files_crash(sim.hosts[node].files, sim_draw(&sim.disk))) {
-		sim_count(SIM_TORN);
+		mark_hit(MARK_TORN);
 	}
 }
 

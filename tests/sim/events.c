@@ -34,7 +34,6 @@ void emit_event(enum sim_event_kind kind, int node, int other, uint64_t number,
 		.number = number,
 		.text = text,
 	};
-	const struct sim_oracle *oracle = sim.options.oracle;
 	int was = sim_enter(SIM_WORLD);
 
 	sim_trace(sim.now);
@@ -46,8 +45,8 @@ void emit_event(enum sim_event_kind kind, int node, int other, uint64_t number,
 	if (kind != SIM_EV_SENT) {
 		hash_text(text);
 	}
-	if (oracle != NULL && oracle->event != NULL) {
-		oracle->event(&event);
+	if (sim.oracle->event != NULL) {
+		sim.oracle->event(&event);
 	}
 	sim_leave(was);
 }

@@ -111,13 +111,13 @@ static void count_death(enum sim_death death)
 {
 	switch (death) {
 	case SIM_KILLED:
-		sim_count(SIM_KILLS);
+		mark_hit(MARK_KILLS);
 		break;
 	case SIM_POWER_CUT:
-		sim_count(SIM_POWER_CUTS);
+		mark_hit(MARK_POWER_CUTS);
 		break;
 	case SIM_STOPPED:
-		sim_count(SIM_STOPS);
+		mark_hit(MARK_STOPS);
 		break;
 	default:
 		break;
@@ -132,7 +132,7 @@ void fault_died(int node, enum sim_death death)
 	count_death(death);
 	if (sim.phase == SIM_FAULTS && sim_chance(r(), sim.rates.outage)) {
 		ns = up_to_ms(sim.rates.outage_ms);
-		sim_count(SIM_OUTAGES);
+		mark_hit(MARK_OUTAGES);
 	}
 	if (death == SIM_NOT_STARTED) {
 		ns += SIM_S / 2; /* back off, as a supervisor would */
@@ -212,7 +212,7 @@ static void do_pause(void)
 		return;
 	}
 	report(SIM_EV_LIFE, node, "is paused");
-	sim_count(SIM_PAUSES);
+	mark_hit(MARK_PAUSES);
 	task_hold(node, true);
 	task_after(up_to_ms(sim_below(r(), 2) == 0 ? 500 : 6000), on_resume, h,
 		   h->life);
@@ -233,7 +233,7 @@ static void do_stall(void)
 	int node = any_node();
 
 	sim.hosts[node].stalled_until = sim.now + up_to_ms(6000);
-	sim_count(SIM_STALLS);
+	mark_hit(MARK_STALLS);
 	report(SIM_EV_DISK, node, "the disk stalls");
 }
 
@@ -263,7 +263,7 @@ static void do_full(void)
 		h->foreign += space - left;
 		h->free_bytes_max = left % 2 * left;
 	}
-	sim_count(SIM_FULLS);
+	mark_hit(MARK_FULLS);
 	report(SIM_EV_DISK, node, "the disk is full but for %llu bytes",
 	       (unsigned long long)(left < space ? left : space));
 	task_after(up_to_ms(6000), on_free_space, h, 0);
@@ -286,7 +286,7 @@ static void do_corrupt(void)
 	    disk_corrupt(node)) {
 		sim.hosts[node].is_damaged = true;
 		sim.hosts[node].damaged_life = sim.hosts[node].life;
-		sim_count(SIM_CORRUPTIONS);
+		mark_hit(MARK_CORRUPTIONS);
 	}
 }
 
@@ -313,7 +313,7 @@ static void do_jump(void)
 		     sim.hosts[node].wall_ns / (int64_t)SIM_MS;
 	}
 	sim.hosts[node].wall_ns += ms * (int64_t)SIM_MS;
-	sim_count(SIM_CLOCK_JUMPS);
+	mark_hit(MARK_CLOCK_JUMPS);
 	report(SIM_EV_CLOCK, node, "the wall clock is set %+ld ms", (long)ms);
 }
 
@@ -430,7 +430,7 @@ static void do_cut(void)
 	name = draw_partition();
 	apply_partition();
 	partition.number++;
-	sim_count(SIM_PARTITIONS);
+	mark_hit(MARK_PARTITIONS);
 	report(SIM_EV_CUT, SIM_WORLD, "%s", name);
 	task_after(sim.plan.election_ms / 4 * SIM_MS +
 			   up_to_ms((uint64_t)sim.plan.election_ms *
@@ -458,7 +458,7 @@ static void on_lapse(void *host, uint64_t number)
 	}
 	apply_partition();
 	partition.number++;
-	sim_count(SIM_PARTITIONS);
+	mark_hit(MARK_PARTITIONS);
 	report(SIM_EV_CUT, SIM_WORLD, "%s is cut off for a session",
 	       sim_name(node));
 	task_after(ns, on_heal, NULL, partition.number);
@@ -543,7 +543,8 @@ static bool all_founded(void)
 
 static void found(void)
 {
-	bool crashes = sim_below(r(), 3) == 0 && !sim.plan.has_slow_lines;
+	bool crashes =
+		sim_below(r(), 3) == 0 && !sim_has_feature(FEATURE_SLOW_LINES);
 	uint64_t limit = sim.now + FOUND_LIMIT_MS * SIM_MS;
 
 	for (unsigned i = 0; i < sim.plan.nodes; i++) {
@@ -577,7 +578,7 @@ static void finish(void)
 void fault_give_up(void)
 {
 	report(SIM_EV_PHASE, SIM_WORLD, "given up");
-	sim_count(SIM_GIVEN_UP);
+	mark_hit(MARK_GIVEN_UP);
 	finish();
 	task_abandon();
 }
@@ -590,7 +591,7 @@ void fault_main(void *context)
 	report(SIM_EV_PHASE, SIM_WORLD, "faults");
 	old_disks_begin();
 	rollbacks_begin();
-	if (sim.plan.has_slow_lines) {
+	if (sim_has_feature(FEATURE_SLOW_LINES)) {
 		slow_lines_run();
 	} else {
 		inject_faults();

@@ -20,7 +20,6 @@ struct proof {
 
 static struct {
 	struct proof of[SIM_NODES_MAX];
-	uint64_t audits;
 } proofs;
 
 void final_checks_begin(void)
@@ -31,11 +30,6 @@ void final_checks_begin(void)
 void final_checks_died(int node)
 {
 	proofs.of[node] = (struct proof){0};
-}
-
-uint64_t final_checks_audits(void)
-{
-	return proofs.audits;
 }
 
 /* --- P1 ------------------------------------------------------------------- */
@@ -114,7 +108,7 @@ static void audit_view(int node, struct kv_reader *r)
 		}
 	}
 	proofs.of[node].audited = agreement_compare(node, r, &compared);
-	proofs.audits++;
+	mark_hit(MARK_AUDITS);
 }
 
 /* Check P3, at most once for each index. The expected content is known only if

@@ -23,6 +23,5 @@ void final_checks_died(int node);
 bool final_checks_is_given(void); /* does P1 hold on all healed nodes? */
 /* Have all checks passed? If not, problem says what is missing. */
 bool final_checks_is_done(struct buffer *problem);
-uint64_t final_checks_audits(void); /* how often P3 was checked */
 
 #endif

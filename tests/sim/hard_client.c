@@ -10,7 +10,6 @@
 #include "tests/sim/run_client.h"
 
 enum {
-	STREAM_HARD = 2003,
 	PROCESSES = 2, /* per node, at a time */
 	PIDS_MAX = 400,
 	LOCK_FILES = 3,
@@ -74,7 +73,7 @@ static void pause_briefly(void)
 void hard_client_begin(void)
 {
 	memset(&hard, 0, sizeof hard);
-	hard.random = sim_stream(STREAM_HARD);
+	hard.random = sim_stream();
 	hard.pause_ns = (50 + below(600)) * SIM_MS;
 	hard.own_file = 30 * below(4);
 	hard.flock = 40 * below(3);
@@ -393,7 +392,7 @@ static const struct process *running_process(const struct hard_node *n)
 /* On a soft node, lock_client.h starts the client of run_client.h. */
 static bool has_runs(int node)
 {
-	return sim_plan()->has_locks && sim_is_hard(node);
+	return sim_has_feature(FEATURE_LOCKS) && sim_is_hard(node);
 }
 
 static void locker_main(void *context)
@@ -434,7 +433,7 @@ static void locker_main(void *context)
 
 void hard_client_up(int node)
 {
-	if (sim_plan()->has_hard_mounts) {
+	if (sim_has_feature(FEATURE_HARD_MOUNTS)) {
 		hard.nodes[node] = (struct hard_node){.is_running = true};
 		run_client_reset(node);
 		sim_spawn(node, "hard locker", locker_main, &hard.nodes[node]);
@@ -463,7 +462,7 @@ bool hard_client_is_done(struct buffer *problem)
 	for (int n = 0; n < (int)sim_nodes() && problem->size == 0; n++) {
 		const struct process *p = running_process(&hard.nodes[n]);
 
-		if (!sim_healed(n) || !sim_plan()->has_hard_mounts) {
+		if (!sim_healed(n) || !sim_has_feature(FEATURE_HARD_MOUNTS)) {
 			continue;
 		}
 		if (p != NULL) {

@@ -241,12 +241,12 @@ static void succeeded(const struct change *c, uint32_t number)
 		sim_fail("HH4 change %u of %s succeeds, but was never applied",
 			 number, sim_name(c->node));
 	}
-	oracle_count(ORACLE_HARD_CHANGES);
+	mark_hit(MARK_HARD_CHANGES);
 	if (sim_now() - c->began_ns > sim_plan()->timeout_ms * SIM_MS) {
-		oracle_count(ORACLE_HARD_CHANGES_LATE);
+		mark_hit(MARK_HARD_CHANGES_LATE);
 	}
 	if (c->installs != hard.installs[c->node]) {
-		oracle_count(ORACLE_HARD_CHANGES_SNAPSHOT);
+		mark_hit(MARK_HARD_CHANGES_SNAPSHOT);
 	}
 }
 
@@ -254,8 +254,7 @@ static void failed(struct change *c, uint32_t number, int error)
 {
 	c->has_failed = true;
 	if (c->applied != 0 ||
-	    (error != EIO &&
-	     (error != ENOSPC || sim_counted(SIM_FULLS) == 0))) {
+	    (error != EIO && (error != ENOSPC || mark_hits(MARK_FULLS) == 0))) {
 		sim_fail(
 			"HH4 change %u of %s fails with '%s', and is%s applied",
 			number, sim_name(c->node), strerror(error),
@@ -267,7 +266,7 @@ static void failed(struct change *c, uint32_t number, int error)
 			 number, c->pid, sim_name(c->node));
 	}
 	if (error == EIO) {
-		oracle_count(ORACLE_HARD_CHANGES_FENCED);
+		mark_hit(MARK_HARD_CHANGES_FENCED);
 	}
 }
 
@@ -318,12 +317,12 @@ static void came_back(struct request *r, const struct kv_at *at,
 			 ", but the lock of request %u is not held",
 			 r->lock.pid, sim_name(r->node), at->index, r->number);
 	}
-	oracle_count(ORACLE_LOCKS_BACK);
+	mark_hit(MARK_LOCKS_BACK);
 	if (++r->returns == 2) {
-		oracle_count(ORACLE_LOCKS_BACK_TWICE);
+		mark_hit(MARK_LOCKS_BACK_TWICE);
 	}
 	if (r->lock.flags & FS_LOCK_ONE_NODE) {
-		oracle_count(ORACLE_LOCKS_BACK_ONE_NODE);
+		mark_hit(MARK_LOCKS_BACK_ONE_NODE);
 	}
 }
 
@@ -340,7 +339,7 @@ static void change_applied(uint32_t number, const struct kv_at *at,
 	}
 	c->applied = at->index;
 	if (c->session != 0 && c->session != at->session) {
-		oracle_count(ORACLE_HARD_CHANGES_RENEWED);
+		mark_hit(MARK_HARD_CHANGES_RENEWED);
 	}
 	for (struct request *r = hard.requests; r < requests_end(); r++) {
 		if (r->lock.pid != c->pid || !is_open(r)) {
@@ -353,7 +352,7 @@ static void change_applied(uint32_t number, const struct kv_at *at,
 		}
 	}
 	if (back > 1) {
-		oracle_count(ORACLE_LOCKS_BACK_TOGETHER);
+		mark_hit(MARK_LOCKS_BACK_TOGETHER);
 	}
 }
 
@@ -388,7 +387,7 @@ void hard_history_applied(int node, const struct kv_at *at,
 	struct fs_lock lock;
 	struct fs_op op;
 
-	if (!sim_plan()->has_hard_mounts || at->index <= hard.newest) {
+	if (!sim_has_feature(FEATURE_HARD_MOUNTS) || at->index <= hard.newest) {
 		return;
 	}
 	hard.newest = at->index;

@@ -21,8 +21,9 @@ static struct sim_random *r(void)
  * all voters answer, so runs with state faults drop none. */
 static void choose_healed(void)
 {
-	bool is_all = sim_below(r(), 3) == 0 || sim.plan.has_state_faults ||
-		      sim.plan.has_slow_lines;
+	bool is_all =
+		sim_below(r(), 3) == 0 ||
+		sim_has_feature(FEATURE_STATE_FAULTS | FEATURE_SLOW_LINES);
 
 	quorums_fit(sim.healed);
 	for (int i = 0; i < (int)sim_nodes(); i++) {
@@ -164,41 +165,9 @@ void recovery_begin(void)
 		}
 	}
 	report(SIM_EV_PHASE, SIM_WORLD, "recovery");
-	if (sim.options.oracle != NULL &&
-	    sim.options.oracle->recovery != NULL) {
-		sim.options.oracle->recovery();
+	if (sim.oracle->recovery != NULL) {
+		sim.oracle->recovery();
 	}
-}
-
-/* The check for a run without an oracle: the healed nodes have the same leader
- * and the same applied index. */
-static bool is_settled(struct buffer *problem)
-{
-	struct raft_status first = {0}, status;
-	bool has_first = false;
-
-	for (int i = 0; i < (int)sim_nodes(); i++) {
-		if (!sim.healed[i]) {
-			continue;
-		}
-		if (sim_core(i) == NULL) {
-			buffer_printf(problem, "%s does not run", sim_name(i));
-			return false;
-		}
-		raft_status(sim_core(i), &status);
-		if (!has_first) {
-			first = status;
-			has_first = true;
-		}
-		if (status.leader == 0 || status.leader != first.leader ||
-		    status.applied != first.applied ||
-		    status.applied != status.last) {
-			buffer_printf(problem, "%s has not settled",
-				      sim_name(i));
-			return false;
-		}
-	}
-	return true;
 }
 
 /* Each new leader may hold back its snapshot for a while (eraser.h, EZ3). */
@@ -217,11 +186,11 @@ static unsigned count_overdue_erasures(void)
  * next finds the wrong replicas, and each repairs one voter at most (verdict_safety.h, VS3). */
 static uint64_t slow_scans_ns(uint64_t earlier_repairs)
 {
-	uint64_t repairs =
-		sim.counts[SIM_DISCARDS_BY_VERDICT] - earlier_repairs;
+	uint64_t repairs = sim.hits[MARK_DISCARDS_BY_VERDICT] - earlier_repairs;
 	uint64_t work = 0;
 
-	if (!sim.plan.has_state_faults || sim.plan.verify_rate == 0) {
+	if (!sim_has_feature(FEATURE_STATE_FAULTS) ||
+	    sim.plan.verify_rate == 0) {
 		return 0;
 	}
 	for (int i = 0; i < (int)sim_nodes(); i++) {
@@ -254,15 +223,15 @@ static bool is_voter_awaited(void)
 
 void recovery_await(void)
 {
-	const struct sim_oracle *oracle = sim.options.oracle;
+	const struct sim_oracle *oracle = sim.oracle;
 	uint64_t limit = sim.now + RECOVERY_LIMIT_MS * SIM_MS;
 	/* Only jumps of a wall clock earn a grace, whatever the product's stamps say,
 	 * and only without the cluster clock. */
 	uint64_t jumps_ns =
 		sim.plan.level_newest < CLUSTER_CLOCK_LEVEL
-			? sim.counts[SIM_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS
+			? sim.hits[MARK_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS
 			: 0;
-	uint64_t earlier_repairs = sim.counts[SIM_DISCARDS_BY_VERDICT];
+	uint64_t earlier_repairs = sim.hits[MARK_DISCARDS_BY_VERDICT];
 	uint64_t grace_ns = 0, waited_ms = 0;
 	struct buffer problem = {0};
 	bool is_done = false;
@@ -275,7 +244,7 @@ void recovery_await(void)
 		if (waited_ms < OLD_DISK_GRACE_MS && is_voter_awaited()) {
 			waited_ms += LOOK_MS;
 		}
-		if (sim.now > limit && grace_ns == 0 && oracle != NULL &&
+		if (sim.now > limit && grace_ns == 0 &&
 		    oracle->grace_ns != NULL) {
 			grace_ns = MIN(oracle->grace_ns(), jumps_ns);
 		}
@@ -291,8 +260,6 @@ void recovery_await(void)
 		fault_start_due();
 		sim_sleep(LOOK_MS * SIM_MS);
 		buffer_reset(&problem);
-		is_done = oracle != NULL && oracle->satisfied != NULL
-				  ? oracle->satisfied(&problem)
-				  : is_settled(&problem);
+		is_done = oracle->satisfied(&problem);
 	}
 }

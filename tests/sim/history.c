@@ -275,7 +275,7 @@ static bool evidence(const struct operation *d, struct linear_op *op)
 	return true;
 }
 
-static void judge_object(unsigned object, unsigned *undecided)
+static void judge_object(unsigned object)
 {
 	struct linear_op *ops = mem_zalloc((history.count + 1) * sizeof *ops);
 	const struct operation **of =
@@ -294,7 +294,9 @@ static void judge_object(unsigned object, unsigned *undecided)
 		break;
 	case LINEAR_UNDECIDED:
 		/* Try the order in which the operations were applied. */
-		*undecided += !linear_holds(ops, count);
+		if (!linear_holds(ops, count)) {
+			mark_hit(MARK_UNDECIDED);
+		}
 		break;
 	case LINEAR_NO:
 		history_text(of[report.stuck], &text);
@@ -308,11 +310,11 @@ static void judge_object(unsigned object, unsigned *undecided)
 	mem_free(of);
 }
 
-void history_judge(unsigned *judged, unsigned *undecided)
+void history_judge(void)
 {
 	for (unsigned i = 0; i < history.object_count; i++) {
-		judge_object(i, undecided);
-		++*judged;
+		judge_object(i);
+		mark_hit(MARK_HISTORIES);
 	}
 }
 

@@ -118,8 +118,8 @@ void history_abandoned(struct operation *d);
 /* Compute the content of a name from the applied changes, for H5. Return false
  * if the name should not exist. */
 bool history_expected(unsigned object, unsigned cell, struct buffer *text);
-/* Check H1 for all objects. *undecided counts those without a verdict. */
-void history_judge(unsigned *judged, unsigned *undecided);
+/* Check H1 for all objects. */
+void history_judge(void);
 
 /* Describe an operation in words, such as "append to r1 'n2.7'". */
 void history_text(const struct operation *d, struct buffer *out);

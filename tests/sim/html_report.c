@@ -194,16 +194,10 @@ static void write_messages(FILE *out)
 static void write_counts(FILE *out, const struct sim_result *result)
 {
 	fputs("\"counts\":[null", out);
-	for (unsigned i = 0; i < SIM_COUNTS; i++) {
+	for (unsigned i = 0; i < MARK_COUNT; i++) {
 		fprintf(out, ",[");
-		put_text(out, sim_count_name((enum sim_count)i));
-		fprintf(out, ",%lu]", (unsigned long)result->counts[i]);
-	}
-	for (unsigned i = 0; i < ORACLE_COUNTS; i++) {
-		fprintf(out, ",[");
-		put_text(out, oracle_count_name((enum oracle_count)i));
-		fprintf(out, ",%lu]",
-			(unsigned long)oracle_counted((enum oracle_count)i));
+		put_text(out, mark_name((enum mark)i));
+		fprintf(out, ",%lu]", (unsigned long)result->hits[i]);
 	}
 	fputs("]", out);
 }

@@ -84,7 +84,7 @@ static void forget(struct kernel *k, uint64_t ino, uint64_t count)
 
 	k->forgets = mem_copy(&f, sizeof f);
 	sim_wake(&k->forgot);
-	oracle_count(ORACLE_FORGETS);
+	mark_hit(MARK_FORGETS);
 }
 
 /* --- Inodes --------------------------------------------------------------- */
@@ -131,7 +131,7 @@ static void keep_attr(struct kernel_caller *c, struct kernel_inode *inode,
 		inode->attr = c->reply.attr;
 		inode->until_ms = end_of(c->kernel, c->reply.attr_ms);
 	} else if (c->reply.attr_ms != 0) {
-		oracle_count(ORACLE_DISCARDS);
+		mark_hit(MARK_DISCARDS);
 	}
 }
 
@@ -158,12 +158,12 @@ bool kernel_revoke(void *context, uint64_t ino)
 	struct kernel_inode *inode = find_inode(k, ino);
 
 	if (inode == NULL) {
-		oracle_count(ORACLE_REVOCATIONS_MISSED);
+		mark_hit(MARK_REVOCATIONS_MISSED);
 		return false;
 	}
 	inode->changed = ++k->changes;
 	inode->until_ms = 0;
-	oracle_count(ORACLE_REVOCATIONS);
+	mark_hit(MARK_REVOCATIONS);
 	return true;
 }
 

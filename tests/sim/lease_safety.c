@@ -68,7 +68,7 @@ static void check_commit(void)
 		check(h);
 	}
 	if (is_leased) {
-		oracle_count(ORACLE_LEASED_COMMITS);
+		mark_hit(MARK_LEASED_COMMITS);
 	}
 }
 
@@ -100,7 +100,7 @@ void lease_safety_stepped(int node, const struct raft *core,
 	if (s->read_lease_until > h->until_ms) {
 		h->until_ms = s->read_lease_until;
 		h->until_ns = sim_time_of(node, h->until_ms);
-		oracle_count(ORACLE_LEASES);
+		mark_hit(MARK_LEASES);
 		check(h);
 	}
 	if (invariants_committed() > leases.checked) {
@@ -126,7 +126,7 @@ void lease_safety_died(int node)
 	if (holds(h)) {
 		h->next = leases.dead;
 		leases.dead = mem_copy(h, sizeof *h);
-		oracle_count(ORACLE_LEASES_OF_DEAD);
+		mark_hit(MARK_LEASES_OF_DEAD);
 	}
 	*h = (struct holder){0};
 }

@@ -9,7 +9,6 @@
 #include "tests/sim/run_client.h"
 
 enum {
-	STREAM_LOCKS = 2001,
 	CLIENTS = 2, /* per node */
 	ROUNDS_MAX = 400,
 	FILE_BYTES = 6,
@@ -62,7 +61,7 @@ static uint64_t draw_pause(void)
 void lock_client_begin(void)
 {
 	memset(&locks, 0, sizeof locks);
-	locks.random = sim_stream(STREAM_LOCKS);
+	locks.random = sim_stream();
 	locks.pause_ns = (100 + below(500)) * SIM_MS;
 	locks.other_file = 50 * below(2);
 	locks.flock = 40 * below(3);
@@ -313,7 +312,7 @@ static void locker_main(void *context)
 
 void lock_client_up(int node)
 {
-	if (sim_plan()->has_locks && !sim_is_hard(node)) {
+	if (sim_has_feature(FEATURE_LOCKS) && !sim_is_hard(node)) {
 		locks.nodes[node] = (struct lock_node){.is_running = true};
 		run_client_reset(node);
 		sim_spawn(node, "locker", locker_main, &locks.nodes[node]);
@@ -351,7 +350,7 @@ bool lock_client_is_done(struct buffer *problem)
 	for (int n = 0; n < (int)sim_nodes() && problem->size == 0; n++) {
 		const struct lock_client *c = running_client(&locks.nodes[n]);
 
-		if (!sim_healed(n) || !sim_plan()->has_locks) {
+		if (!sim_healed(n) || !sim_has_feature(FEATURE_LOCKS)) {
 			continue;
 		}
 		if (c != NULL) {

@@ -79,17 +79,17 @@ static void granted(struct request *r)
 			 r->lock.pid);
 	}
 	r->granted = requests.newest;
-	oracle_count(r->lock.type == FS_SHARED ? ORACLE_LOCKS_SHARED
-					       : ORACLE_LOCKS_EXCLUSIVE);
+	mark_hit(r->lock.type == FS_SHARED ? MARK_LOCKS_SHARED
+					   : MARK_LOCKS_EXCLUSIVE);
 	if (!r->has_waited) {
 		return;
 	}
-	oracle_count(ORACLE_WAITS);
-	if (r->elections != sim_counted(SIM_ELECTIONS)) {
-		oracle_count(ORACLE_WAITS_ELECTION);
+	mark_hit(MARK_WAITS);
+	if (r->elections != mark_hits(MARK_ELECTIONS)) {
+		mark_hit(MARK_WAITS_ELECTION);
 	}
 	if (r->installs != requests.installs[r->node]) {
-		oracle_count(ORACLE_WAITS_SNAPSHOT);
+		mark_hit(MARK_WAITS_SNAPSHOT);
 	}
 }
 
@@ -113,17 +113,17 @@ static bool accept_error(const struct request *r,
 {
 	switch (call->error) {
 	case EAGAIN:
-		oracle_count(ORACLE_LOCKS_REFUSED);
+		mark_hit(MARK_LOCKS_REFUSED);
 		return !call->may_wait;
 	case EINTR:
-		oracle_count(ORACLE_LOCKS_INTERRUPTED);
+		mark_hit(MARK_LOCKS_INTERRUPTED);
 		return call->interrupted_ms != 0;
 	case EDEADLK:
-		oracle_count(ORACLE_DEADLOCKS);
+		mark_hit(MARK_DEADLOCKS);
 		return call->may_wait && (r->lock.flags & FS_LOCK_PROCESS);
 	case EROFS:
 	case ETIMEDOUT:
-		oracle_count(ORACLE_LOCKS_TIMED_OUT);
+		mark_hit(MARK_LOCKS_TIMED_OUT);
 		return true;
 	case EIO:
 		return has_lost_a_lock(r->lock.owner);
@@ -150,7 +150,7 @@ void lock_history_answered(const struct locker_call *call)
 		 call->error == 0 ? "granted" : strerror(call->error));
 	if (is_excused(r, call->error)) {
 		r->is_excused = true;
-		oracle_count(ORACLE_EXCUSED);
+		mark_hit(MARK_EXCUSED);
 	} else if (call->error == 0) {
 		granted(r);
 	} else if (!accept_error(r, call)) {
@@ -181,13 +181,13 @@ void lock_history_freeing(uint64_t owner)
 static void request_applied(struct request *r, uint64_t session, bool waits)
 {
 	if (r->has_waited && r->session != session) {
-		oracle_count(ORACLE_WAITS_RENEWED);
+		mark_hit(MARK_WAITS_RENEWED);
 	}
 	r->session = session;
 	r->session_ended = NEVER;
 	if (waits && !r->has_waited) {
 		r->has_waited = true;
-		r->elections = sim_counted(SIM_ELECTIONS);
+		r->elections = mark_hits(MARK_ELECTIONS);
 		r->installs = requests.installs[r->node];
 	}
 }
@@ -199,9 +199,9 @@ static void write_applied(struct request *r, raft_index index, int error)
 	}
 	if (error == 0) {
 		r->written = index;
-		oracle_count(ORACLE_LOCKED_WRITES);
+		mark_hit(MARK_LOCKED_WRITES);
 	} else if (error == EIO && has_lost_a_lock(r->lock.owner)) {
-		oracle_count(ORACLE_FENCED_WRITES);
+		mark_hit(MARK_FENCED_WRITES);
 	} else {
 		sim_fail("LH3 a write under lock %u of %s fails with '%s'",
 			 r->lock.pid, sim_name(r->node), strerror(error));
@@ -225,11 +225,11 @@ void lock_history_applied(const struct kv_at *at, struct bytes operation,
 		write_applied(request_of((uint64_t)op.atime_ns), at->index,
 			      outcome.error);
 	} else if (op.kind == FS_OP_RELEASE) {
-		oracle_count(ORACLE_RELEASES);
+		mark_hit(MARK_RELEASES);
 	} else if (op.kind == FS_OP_LOCK && outcome.error == 0) {
 		CHECK(lock_decode(&op.data, &lock));
 		if (lock.type == FS_UNLOCKED) {
-			oracle_count(ORACLE_UNLOCKS);
+			mark_hit(MARK_UNLOCKS);
 		} else if (lock.pid != 0 && lock.process[0] == '\0') {
 			/* It is not from run_client.h or hard_client.h. */
 			request_applied(request_of(lock.pid), at->session,
@@ -249,7 +249,7 @@ void lock_history_session_ended(const struct kv_at *at)
 		}
 		r->session_ended = at->index;
 		if (r->granted != NEVER && r->freed == NEVER) {
-			oracle_count(ORACLE_LOCKS_LOST);
+			mark_hit(MARK_LOCKS_LOST);
 			sim_note(r->node, "lock %u: its session ends",
 				 r->lock.pid);
 		}

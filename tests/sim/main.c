@@ -2,23 +2,25 @@
 /* main.c - runs one seed and reports its events, or many seeds and their
  * totals.
  *
- *   sim --seed N [--tell] [--html FILE [--window FROM-TO]]
- *   sim --from N --count N [--workers N] [--seconds N] [--kept FILE]
- *       [--each SECONDS] [--floors]
+ *   sim --seed N [--feature NAMES] [--tell] [--html FILE [--window FROM-TO]]
+ *   sim --count N [--from N] [--feature NAMES | --marks] [--workers N]
+ *       [--each SECONDS] [--until-failure]
  *
- * --each limits the processor time of one seed.
- * The exit code is 0 only if no seed failed. With --floors, the counters must
- * also reach their minimums. */
+ * Without --from, the first seed is chosen by chance. --feature demands features
+ * (run_features.h), and --each limits the processor time of one seed.
+ * The exit code is 1 if a seed failed, or with --marks if a mark was missed
+ * (coverage_marks.h). It is 2 for any other error. */
 #include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tests/sim/html_report.h"
 #include "tests/sim/seed_runner.h"
 #include "tests/sim/text_report.h"
 
-enum { KEPT_MAX = 4096, SEED_SECONDS = 120, AGAIN = 64 };
+enum { SEED_SECONDS = 120, AGAIN = 64 };
 
 struct arguments {
 	bool one;
@@ -27,16 +29,19 @@ struct arguments {
 	const char *html;
 	struct html_report_window window;
 	struct seeds_options runner;
-	bool floors;
+	bool checks_marks;
 };
 
 static void usage(void)
 {
-	fputs("usage: sim --seed N [--tell] [--html FILE [--window MS-MS]]\n"
-	      "       sim --from N --count N [--workers N] [--seconds N]\n"
-	      "           [--each SECONDS]\n"
-	      "           [--kept FILE] [--floors]\n",
+	fputs("usage: sim --seed N [--feature NAMES] [--tell]\n"
+	      "           [--html FILE [--window MS-MS]]\n"
+	      "       sim --count N [--from N] [--feature NAMES | --marks]\n"
+	      "           [--workers N] [--each SECONDS] [--until-failure]\n"
+	      "Not all features fit together. They are: ",
 	      stderr);
+	features_print(stderr, UINT32_MAX);
+	fputs("\n", stderr);
 	exit(2);
 }
 
@@ -46,7 +51,8 @@ static int play_one(const struct arguments *a)
 {
 	static struct sim_result result;
 	struct sim_options options = {.seed = a->seed,
-				      .oracle = oracle_of(a->seed),
+				      .demanded = a->runner.demanded,
+				      .oracle_of = oracle_of,
 				      .has_texts = a->tell || a->html != NULL};
 
 	if (a->html != NULL) {
@@ -57,7 +63,9 @@ static int play_one(const struct arguments *a)
 		oracle_set_watch(text_report_event, text_report_role);
 	}
 	sim_run(&options, &result);
-	printf("seed %lu: %s%s, %.3f s of virtual time, trace %016lx\n",
+	fputs("features: ", stdout);
+	features_print(stdout, result.features);
+	printf("\nseed %lu: %s%s, %.3f s of virtual time, trace %016lx\n",
 	       (unsigned long)a->seed, result.failed ? "FAILED: " : "passed",
 	       result.failure, (double)result.virtual_ns / 1e9,
 	       (unsigned long)result.hash);
@@ -70,24 +78,13 @@ static int play_one(const struct arguments *a)
 
 /* --- Many seeds ----------------------------------------------------------- */
 
-/* Each line has a seed and an optional description. # begins a comment. */
-static size_t load_kept(const char *path, uint64_t *seeds)
+/* Nine digits are easy to copy. */
+static uint64_t seed_by_chance(void)
 {
-	FILE *in = fopen(path, "r");
-	char line[256];
-	size_t count = 0;
-	char *end;
+	uint32_t number;
 
-	if (in == NULL) {
-		perror(path);
-		exit(2);
-	}
-	while (count < KEPT_MAX && fgets(line, sizeof line, in) != NULL) {
-		seeds[count] = strtoull(line, &end, 10);
-		count += end != line;
-	}
-	fclose(in);
-	return count;
+	CHECK(getentropy(&number, sizeof number) == 0);
+	return number % 1000000000;
 }
 
 static int play_many(const struct arguments *a)
@@ -95,10 +92,12 @@ static int play_many(const struct arguments *a)
 	static struct seeds_totals totals;
 	bool enough = true;
 
+	printf("%lu seeds from %lu on\n", (unsigned long)a->runner.count,
+	       (unsigned long)a->runner.first);
 	seeds_run(&a->runner, &totals);
 	seeds_print(&totals);
-	if (a->floors) {
-		enough = seeds_floors(&totals);
+	if (a->checks_marks) {
+		enough = marks_are_reached(&totals.marks);
 	}
 	return totals.failed > 0 || !enough;
 }
@@ -136,10 +135,10 @@ enum {
 	FROM,
 	COUNT,
 	WORKERS,
-	SECONDS,
+	FEATURE,
 	EACH,
-	KEPT,
-	FLOORS
+	UNTIL_FAILURE,
+	MARKS
 };
 
 static const struct option names[] = {
@@ -150,17 +149,15 @@ static const struct option names[] = {
 	[FROM] = {"from", required_argument, NULL, FROM},
 	[COUNT] = {"count", required_argument, NULL, COUNT},
 	[WORKERS] = {"workers", required_argument, NULL, WORKERS},
-	[SECONDS] = {"seconds", required_argument, NULL, SECONDS},
+	[FEATURE] = {"feature", required_argument, NULL, FEATURE},
 	[EACH] = {"each", required_argument, NULL, EACH},
-	[KEPT] = {"kept", required_argument, NULL, KEPT},
-	[FLOORS] = {"floors", no_argument, NULL, FLOORS},
-	[FLOORS + 1] = {NULL, 0, NULL, 0},
+	[UNTIL_FAILURE] = {"until-failure", no_argument, NULL, UNTIL_FAILURE},
+	[MARKS] = {"marks", no_argument, NULL, MARKS},
+	[MARKS + 1] = {NULL, 0, NULL, 0},
 };
 
 static void take(struct arguments *a, int name, const char *value)
 {
-	static uint64_t kept[KEPT_MAX];
-
 	switch (name) {
 	case SEED:
 		a->one = true;
@@ -184,18 +181,20 @@ static void take(struct arguments *a, int name, const char *value)
 	case WORKERS:
 		a->runner.workers = (unsigned)number(value);
 		break;
-	case SECONDS:
-		a->runner.seconds = (unsigned)number(value);
+	case FEATURE:
+		if (!features_parse(value, &a->runner.demanded)) {
+			usage();
+		}
+		a->runner.feature_names = value;
 		break;
 	case EACH:
 		a->runner.seed_seconds = (unsigned)number(value);
 		break;
-	case KEPT:
-		a->runner.kept = kept;
-		a->runner.kept_count = load_kept(value, kept);
+	case UNTIL_FAILURE:
+		a->runner.ends_at_failure = true;
 		break;
-	case FLOORS:
-		a->floors = true;
+	case MARKS:
+		a->checks_marks = true;
 		break;
 	default:
 		usage();
@@ -204,7 +203,8 @@ static void take(struct arguments *a, int name, const char *value)
 
 int main(int argc, char **argv)
 {
-	struct arguments a = {.runner = {.workers = 2,
+	struct arguments a = {.runner = {.first = seed_by_chance(),
+					 .workers = 2,
 					 .seed_seconds = SEED_SECONDS,
 					 .again = AGAIN},
 			      .window.to_ns = UINT64_MAX};
@@ -215,7 +215,8 @@ int main(int argc, char **argv)
 	}
 	if (optind != argc || a.runner.workers < 1 ||
 	    a.runner.workers > RUNNER_WORKERS_MAX ||
-	    (!a.one && a.runner.count == 0 && a.runner.kept_count == 0)) {
+	    (!a.one && a.runner.count == 0) ||
+	    (a.checks_marks && a.runner.demanded != 0)) {
 		usage();
 	}
 	return a.one ? play_one(&a) : play_many(&a);

@@ -264,13 +264,14 @@ static void check_need(int leader, int voter)
 		sim_fail("ML3 %s hands over to %s, which cannot lead",
 			 sim_name(leader), sim_name(voter));
 	}
-	oracle_count(ORACLE_MARKED_ATTEMPTS);
+	mark_hit(MARK_MARKED_ATTEMPTS);
 }
 
 /* The last condition allows for a mark that was removed a moment ago. */
 static bool has_other_reason(int leader)
 {
-	return sim_kv(leader)->space.is_low || sim_plan()->has_state_faults ||
+	return sim_kv(leader)->space.is_low ||
+	       sim_has_feature(FEATURE_STATE_FAULTS) ||
 	       sim.hosts[leader].is_damaged ||
 	       !status_of(leader).members_committed;
 }
@@ -338,7 +339,7 @@ static void check_demoted(int judge)
 void marked_leader_begin(void)
 {
 	memset(&marks, 0, sizeof marks);
-	if (sim_plan()->has_marks) {
+	if (sim_has_feature(FEATURE_MARKED_MEMBERS)) {
 		sim_spawn(SIM_WORLD, "marked leader", watch, NULL);
 	}
 }
@@ -363,20 +364,21 @@ static void on_role(int node, const struct raft_action *action)
 		marks.pairs[node][i].due_ns = 0;
 	}
 	if (was_due) {
-		oracle_count(ORACLE_MARKED_IN_TIME);
+		mark_hit(MARK_MARKED_IN_TIME);
 	}
 	if (leader >= 0) {
 		marks.pairs[node][leader].attempts = 0;
 		marks.pairs[node][leader].pause_until_ns = 0;
 	}
 	if (leader == node && is_voter(node, node, true)) {
-		oracle_count(ORACLE_MARKED_WINS);
+		mark_hit(MARK_MARKED_WINS);
 	}
 }
 
 void marked_leader_stepped(int node, const struct raft_out *out)
 {
-	if (!sim_plan()->has_marks || sim_core(node) == NULL) {
+	if (!sim_has_feature(FEATURE_MARKED_MEMBERS) ||
+	    sim_core(node) == NULL) {
 		return;
 	}
 	check_demoted(node);

@@ -176,7 +176,7 @@ static void add(void)
 	h->may_leave = true;
 	status = ask(&change);
 	if (status == 0) {
-		sim_count(SIM_CHANGES);
+		mark_hit(MARK_MEMBERSHIP_CHANGES);
 	}
 	/* Some nodes try to join before they are invited. */
 	if (may_be_done(status) || draw(4) == 0) {
@@ -201,7 +201,7 @@ static void take_away(void)
 	status = ask(&change);
 	is_open = is_open || demotions[node] != demotions_before;
 	if (status == 0) {
-		sim_count(SIM_CHANGES);
+		mark_hit(MARK_MEMBERSHIP_CHANGES);
 	}
 	if (status == 0 || (status != STATUS_UNKNOWN && !is_open)) {
 		quorums_answered(node, status != 0);
@@ -223,7 +223,7 @@ static void promote(void)
 	status = ask(&change);
 	promotions[node].ended += status != STATUS_UNKNOWN;
 	if (status == 0) {
-		sim_count(SIM_CHANGES);
+		mark_hit(MARK_MEMBERSHIP_CHANGES);
 	}
 }
 
@@ -236,7 +236,7 @@ static void hand_over(void)
 	};
 
 	if (ask(&change) == 0) {
-		sim_count(SIM_TRANSFERS);
+		mark_hit(MARK_TRANSFERS);
 	}
 }
 
@@ -263,7 +263,7 @@ static void change_mark(int node, enum member_change_kind kind)
 	struct member_change change = {.kind = kind, .name = sim_name(node)};
 
 	if (ask(&change) == 0) {
-		sim_count(SIM_MARKS);
+		mark_hit(MARK_MEMBERS_MARKED);
 	}
 }
 
@@ -283,7 +283,7 @@ static void demote(int node)
 	if (ask(&change) != 0) {
 		return;
 	}
-	sim_count(SIM_DEMOTIONS);
+	mark_hit(MARK_DEMOTIONS);
 	if (promotions[node].begun == ended && sim_id(node) == id) {
 		marked_leader_demoted(node);
 	}
@@ -341,7 +341,7 @@ static void lose(void)
 	h->may_leave = true;
 	h->is_lost = true;
 	wipe(node);
-	sim_count(SIM_WIPES);
+	mark_hit(MARK_WIPES);
 	if (h->back_at != 0) {
 		h->back_at = sim.now + 1 + sim_below(&churn_random, SIM_S);
 	}
@@ -366,7 +366,7 @@ static void replace(int node)
 		h->is_lost = true;
 	}
 	if (may_be_done(ask(&change))) {
-		sim_count(SIM_CHANGES);
+		mark_hit(MARK_MEMBERSHIP_CHANGES);
 		h->is_lost = false;
 		start_joining(node);
 	}
@@ -427,10 +427,10 @@ static void run(void *context)
 
 void churn_begin(void)
 {
-	churn_random = sim_stream(STREAM_CHURN);
+	churn_random = sim_stream();
 	memset(promotions, 0, sizeof promotions);
 	memset(demotions, 0, sizeof demotions);
-	if (sim.plan.has_marks) {
+	if (sim_has_feature(FEATURE_MARKED_MEMBERS)) {
 		sim_spawn(SIM_WORLD, "marks", run_marks, NULL);
 	}
 	if (sim.rates.churn_ms != 0) {

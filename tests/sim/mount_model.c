@@ -196,7 +196,7 @@ static bool read_when_open(struct server *s, uint64_t ino)
 		if (!dentry_cache_is_closed(d->names, &s->reply.attr)) {
 			return true;
 		}
-		oracle_count(ORACLE_CLOSED_DIRECTORY_WAITS);
+		mark_hit(MARK_CLOSED_DIRECTORY_WAITS);
 		sim_sleep(TRUNCATE_ORDER_POLL_MS * SIM_MS);
 	}
 }

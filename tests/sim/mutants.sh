@@ -7,11 +7,14 @@
 # The test of each line in mutants/TABLE must pass without the bug. It must then
 # fail in a copy of the tree that has the patch. The script prints one line for
 # each, and exits with 1 if a bug was not caught. KEEP=1 keeps the copies.
+# The simulator begins at the seed FROM, or else at one that chance chooses.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 LONG='' . tests/lib/sh/deadline.sh # some mutants hang
 MAKE=${MAKE:-make}
 JOBS=${JOBS:-$(nproc)}
+FROM=${FROM:-$((SRANDOM % 1000000000))}
+[[ $FROM =~ ^(0|[1-9][0-9]*)$ ]] || { echo "FROM must be a number"; exit 2; }
 
 work=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-mutants.XXXXXX") || exit 1
 [ -n "${KEEP:-}" ] || trap 'rm -rf "$work"' EXIT
@@ -23,6 +26,7 @@ declare -A passes # what is known to pass without a bug
 #   target_KIND  prints the make targets that the test needs.
 #   short_KIND   prints arguments with which the test ends soon without the bug.
 #   catch_KIND   runs the test in the root of a tree, for at most $limit seconds.
+#                The simulator instead limits the processor time of each seed.
 #                If it finds a bug, it fails and describes the bug in $evidence.
 #                It returns 77 if the machine cannot run the test.
 
@@ -67,18 +71,38 @@ catch_unit() { # FILE:TEST: this very test fails, or is the one that never ended
 }
 
 target_sim() { echo tests/sim/sim; }
-short_sim() { echo "$*"; }
-catch_sim() { # FIRST-LAST: one of these seeds
-	local out code=0 from count=$((10 * JOBS)) end=$((${1#*-} + 1))
-	# A few at a time, because the rest is not needed after a failure.
-	for ((from = ${1%-*}; from < end && code == 0; from += count)); do
-		out=$(timeout "$limit" build/tests/sim/sim --workers "$JOBS" --from "$from" \
-			--count $((end - from < count ? end - from : count)) 2>&1)
+short_sim() { echo "$1 1"; }
+# A failure counts only if the same seed passes without the bug. Running out of
+# processor time does not count: the simulator itself ends a run that makes no progress.
+catch_sim() { # FEATURES BUDGET: one of so many seeds
+	local out code seed from=$FROM end=$((FROM + $2))
+	local options=(--feature "$1" --workers "$JOBS" --until-failure)
+	while ((from < end)); do
+		out=$(build/tests/sim/sim "${options[@]}" --from "$from" \
+			--count $((end - from)) 2>&1)
 		code=$?
+		[ "$code" != 0 ] || break
+		evidence=$(grep -a '^seed [0-9]* failed' <<<"$out" | sort -k 2n | head -n 1)
+		read -r _ seed _ <<<"$evidence"
+		if [ "$code" != 1 ] || [ -z "$seed" ]; then
+			echo "the simulator does not run: $out"
+			exit 2
+		fi
+		if [ . -ef "$work/clean" ]; then
+			return 1
+		elif [[ $evidence == *'it takes too long' ]]; then
+			echo "not counted: $evidence"
+		elif "$work/clean/build/tests/sim/sim" --feature "$1" --from "$seed" --count 1 \
+			>/dev/null 2>&1; then
+			evidence="after $((seed - FROM + 1)) seeds, $evidence"
+			return 1
+		else
+			echo "FAILS WITHOUT THE BUG, too: make sim SEED=$seed FEATURE=$1"
+			rc=1
+		fi
+		from=$((seed + 1))
 	done
-	evidence=$(grep -m 1 '^seed [0-9]* failed' <<<"$out")
-	evidence=${evidence:-exit code $code}
-	return "$code"
+	evidence="$2 seeds from $FROM on"
 }
 
 target_story() { printf '%s\n' raftfs raftfsctl; }
@@ -183,6 +207,7 @@ mapfile -t lines < <(
 	done
 )
 [ "${#lines[@]}" -gt 0 ] || { echo "no such bug"; exit 2; }
+echo "FROM=$FROM"
 prepare
 for line in "${lines[@]}"; do
 	# shellcheck disable=SC2086 # the line is words

@@ -64,7 +64,7 @@ void name_record_applied(int node, raft_index index, struct bytes operation)
 	const struct operation *d;
 	const struct object *o;
 
-	if (!sim_plan()->has_kernel || index <= record.index) {
+	if (!sim_has_feature(FEATURE_KERNEL_CACHE) || index <= record.index) {
 		return;
 	}
 	record.index = index;

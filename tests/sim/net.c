@@ -86,7 +86,7 @@ static void fail_end(struct end *e, int error)
 			uplink_abort(e->flow);
 		}
 		e->error = error;
-		sim_count(SIM_BROKEN);
+		mark_hit(MARK_BROKEN);
 		emit_event(SIM_EV_LINK, e->node, e->other->node, e->number,
 			   uv_strerror(error));
 		poke(e);
@@ -201,7 +201,7 @@ static void arrive(struct packet *p)
 		to->has_fin = true;
 	} else {
 		append_frame(p);
-		sim_count(SIM_MESSAGES);
+		mark_hit(MARK_MESSAGES);
 		emit_event(SIM_EV_ARRIVED, from->node, to->node, p->number, "");
 	}
 	poke(to);
@@ -256,7 +256,7 @@ static size_t deliver_piece(struct end *from, size_t size)
 	buffer_append(&p->to->in, p->data + from->in_transit_start, size);
 	from->in_transit_start += size;
 	if (from->in_transit_start == p->size) {
-		sim_count(SIM_MESSAGES);
+		mark_hit(MARK_MESSAGES);
 		emit_event(SIM_EV_ARRIVED, from->node, p->to->node, p->number,
 			   "");
 		from->in_transit.first = p->next;
@@ -438,7 +438,7 @@ static void send_frame(struct end *from, struct bytes bytes)
 	}
 	from->sent += p->size;
 	watch(from);
-	if (sim.plan.has_slow_lines) {
+	if (sim_has_feature(FEATURE_SLOW_LINES)) {
 		put_in_transit(from, p);
 		return;
 	}
@@ -450,7 +450,7 @@ static void send_frame(struct end *from, struct bytes bytes)
 	}
 	if (sim_chance(&sim.net, p->kind == WIRE_CORE ? sim.rates.lose
 						      : sim.rates.lose_other)) {
-		sim_count(SIM_LOST);
+		mark_hit(MARK_LOST);
 		emit_event(SIM_EV_LOST, from->node, from->other->node,
 			   p->number, "");
 		count_arrived(from, p);
@@ -460,13 +460,13 @@ static void send_frame(struct end *from, struct bytes bytes)
 	if (sim_chance(&sim.net, sim.rates.duplicate)) {
 		copy = mem_copy(p, sizeof *p + p->size);
 		copy->is_counted = true;
-		sim_count(SIM_DUPLICATED);
+		mark_hit(MARK_DUPLICATED);
 		emit_event(SIM_EV_DUPLICATED, from->node, from->other->node,
 			   p->number, "");
 		send_late(from, copy);
 	}
 	if (sim_chance(&sim.net, sim.rates.reorder)) {
-		sim_count(SIM_REORDERED);
+		mark_hit(MARK_REORDERED);
 		count_arrived(from, p);
 		send_late(from, p);
 	} else {
@@ -489,7 +489,7 @@ static void send_frames(struct end *from)
 		send_frame(from, bytes_of(at, size));
 		start += size;
 	}
-	if (sim.plan.has_slow_lines) {
+	if (sim_has_feature(FEATURE_SLOW_LINES)) {
 		uplink_send(flow_of(from), start);
 	}
 	from->out.size -= start;
@@ -606,7 +606,7 @@ void net_close(struct end *e, bool silent)
 	if (e->is_open && !silent && e->error == 0) {
 		if (e->in.size > e->in_start) {
 			reset(e->other);
-		} else if (sim.plan.has_slow_lines) {
+		} else if (sim_has_feature(FEATURE_SLOW_LINES)) {
 			uplink_send(flow_of(e), 1); /* FIN counts as a byte */
 		} else {
 			p = new_packet(e, bytes_of("", 0));

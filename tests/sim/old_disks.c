@@ -16,10 +16,7 @@
  * In a second variant the node's leader is paused while a reply from the node
  * is in flight. The node helps to elect a new leader, and is then restarted
  * from the image at once. The old leader resumes and still believes that it
- * leads. For a while these two reach only each other.
- *
- * This fault has its own random stream. It is disabled below SEED_FIRST,
- * because it would change the runs of the lower seeds in tests/sim/SEEDS. */
+ * leads. For a while these two reach only each other. */
 #include <string.h>
 
 #include "tests/sim/files.h"
@@ -28,11 +25,6 @@
 #include "tests/sim/state.h"
 
 enum {
-	STREAM_REWIND = 50,
-	SEED_FIRST = 220001,
-	/* From this seed on, the second variant is used too. Runs whose links are
-	 * too slow for elections are left out. */
-	SEED_AT_ONCE = 500000,
 	DISKS_MAX = 256,
 	AWAY_S = 600,	     /* the downtime, on the node's wall clock */
 	CATCH_UP_MS = 60000, /* the time limit without progress */
@@ -344,11 +336,13 @@ static void restore_old_disk(int node)
 	h->is_damaged = true;
 	h->damaged_life = UINT32_MAX; /* a restart does not clear is_damaged */
 	report(SIM_EV_DISK, node, "the disk goes back in time");
+	mark_hit(MARK_OLD_DISKS);
+	if (rewind_state.replaced >= 0) {
+		mark_hit(MARK_OLD_DISKS_REPLACED_LEADER);
+	}
 	rewind_state.has_ended = true;
 	memset(rewind_state.has_met, 0, sizeof rewind_state.has_met);
-	if (sim.plan.seed >= SIM_SEED_QUOTAS) { /* the others keep their runs */
-		net_drop_backlog(node);
-	}
+	net_drop_backlog(node);
 	heal_links_and_disks();
 	/* Except in the second variant, wait until any candidate that had the
 	 * node's vote has given up. */
@@ -358,10 +352,7 @@ static void restore_old_disk(int node)
 	start_later(node, id);
 	meet_all();
 	await_caught_up(node, id, end);
-	if (sim.plan.seed >=
-	    SIM_SEED_COMBINED) { /* the others keep their runs */
-		await_voters(node, id);
-	}
+	await_voters(node, id);
 	if (is_still(node, id)) {
 		h->is_damaged = h->is_damaged && rewind_state.image.is_damaged;
 		report(SIM_EV_DISK, node, "has caught up");
@@ -435,7 +426,7 @@ static void begin(int node)
 	rewind_state.node = node;
 	rewind_state.replaced = -1;
 	rewind_state.has_ended = false;
-	if (sim.plan.seed >= SEED_AT_ONCE) {
+	if (sim_below(&rewind_state.random, 4) != 0) {
 		replace_leader(node);
 	}
 	if (may_restore(node)) {
@@ -467,12 +458,8 @@ void old_disks_begin(void)
 {
 	memset(&rewind_state, 0, sizeof rewind_state);
 	rewind_state.replaced = -1;
-	rewind_state.random = sim_stream(STREAM_REWIND);
-	if (sim.plan.seed >= SEED_FIRST && !sim.plan.rocksdb &&
-	    !sim.plan.has_state_faults && !sim.plan.has_takeovers &&
-	    !sim.plan.has_rollbacks && !sim.plan.has_slow_lines &&
-	    (sim.plan.seed < SEED_AT_ONCE || !sim.rates.is_slow) &&
-	    sim_below(&rewind_state.random, 3) == 0) {
+	rewind_state.random = sim_stream();
+	if (sim_has_feature(FEATURE_OLD_DISKS)) {
 		sim_spawn(SIM_WORLD, "rewind", run, NULL);
 	}
 }

@@ -27,116 +27,8 @@
 #include "tests/sim/vote_record.h"
 #include "tests/sim/workload.h"
 
-static uint64_t counts[ORACLE_COUNTS];
 static oracle_watch watch_event;
 static oracle_role watch_role;
-
-static const char *const names[ORACLE_COUNTS] = {
-	[ORACLE_CHANGES] = "changes acknowledged",
-	[ORACLE_CHANGES_REFUSED] = "changes refused",
-	[ORACLE_CHANGES_UNKNOWN] = "changes of unknown outcome",
-	[ORACLE_INTERRUPTS] = "interrupts",
-	[ORACLE_FRESH] = "fresh reads",
-	[ORACLE_STRICT] = "strict reads",
-	[ORACLE_LOCAL] = "local reads",
-	[ORACLE_FELL_BACK] = "reads that fell back",
-	[ORACLE_READS_REFUSED] = "reads refused",
-	[ORACLE_STATES] = "states compared",
-	[ORACLE_AUDITS] = "audits",
-	[ORACLE_HISTORIES] = "histories judged",
-	[ORACLE_UNDECIDED] = "histories undecided",
-	[ORACLE_LOCKS_SHARED] = "shared locks",
-	[ORACLE_LOCKS_EXCLUSIVE] = "exclusive locks",
-	[ORACLE_LOCKS_REFUSED] = "locks refused",
-	[ORACLE_LOCKS_INTERRUPTED] = "lock requests interrupted",
-	[ORACLE_LOCKS_TIMED_OUT] = "lock requests timed out",
-	[ORACLE_LOCKS_LOST] = "locks lost with their session",
-	[ORACLE_DEADLOCKS] = "deadlocks",
-	[ORACLE_WAITS] = "waits served",
-	[ORACLE_WAITS_ELECTION] = "waits served after an election",
-	[ORACLE_WAITS_SNAPSHOT] = "waits served after a snapshot",
-	[ORACLE_WAITS_RENEWED] = "waits renewed in a new session",
-	[ORACLE_UNLOCKS] = "unlocks",
-	[ORACLE_RELEASES] = "handles released",
-	[ORACLE_LOCKED_WRITES] = "writes under a lock",
-	[ORACLE_FENCED_WRITES] = "writes fenced",
-	[ORACLE_HARD_CHANGES] = "hard changes",
-	[ORACLE_HARD_CHANGES_LATE] = "hard changes beyond the timeout",
-	[ORACLE_HARD_CHANGES_RENEWED] = "hard changes in a later session",
-	[ORACLE_HARD_CHANGES_SNAPSHOT] = "hard changes over a snapshot",
-	[ORACLE_HARD_CHANGES_FENCED] = "hard changes fenced",
-	[ORACLE_LOCKS_BACK] = "locks that came back",
-	[ORACLE_LOCKS_BACK_TOGETHER] = "returns of several locks",
-	[ORACLE_LOCKS_BACK_TWICE] = "locks that came back twice",
-	[ORACLE_LOCKS_BACK_ONE_NODE] = "locks of one node that came back",
-	[ORACLE_LOCKS_LOCAL] = "locks granted locally",
-	[ORACLE_LOCKS_BACK_LOCAL] = "changes under local locks that came back",
-	[ORACLE_TAKEOVERS] = "takeovers",
-	[ORACLE_RUNS] = "runs",
-	[ORACLE_RUNS_AFTER_LOSS] = "runs after a lost lock",
-	[ORACLE_REGISTRATIONS] = "files registered",
-	[ORACLE_REGISTRATIONS_REFUSED] = "registrations refused",
-	[ORACLE_REGISTRATIONS_LATE] = "registrations after the close",
-	[ORACLE_REGISTRATIONS_LOST] = "registrations lost with a session",
-	[ORACLE_REGISTRATIONS_ELECTION] = "registrations over an election",
-	[ORACLE_REGISTRATIONS_SNAPSHOT] = "registrations over a snapshot",
-	[ORACLE_REGISTRATION_WAITS] = "holders told of their loss",
-	[ORACLE_REGISTRY_READS] = "reads of registered names",
-	[ORACLE_EARLY_COMMITS] = "early commits",
-	[ORACLE_LEASES] = "leases granted or renewed",
-	[ORACLE_LEASES_OF_DEAD] = "leases that outlived their node",
-	[ORACLE_LEASED_COMMITS] = "commits under a lease",
-	[ORACLE_LEASED_READS] = "reads by a lease alone",
-	[ORACLE_LEASED_READS_BEHIND] = "such reads on a node that lags",
-	[ORACLE_STATS] = "stats",
-	[ORACLE_STATS_CACHED] = "stats by the kernel alone",
-	[ORACLE_STATS_PAUSED] = "stats with a paused daemon",
-	[ORACLE_STATS_DEAD] = "stats with a dead daemon",
-	[ORACLE_REVOCATIONS] = "inodes revoked",
-	[ORACLE_REVOCATIONS_MISSED] = "revocations of unknown inodes",
-	[ORACLE_DISCARDS] = "promises discarded",
-	[ORACLE_FORGETS] = "inodes forgotten",
-	[ORACLE_CLOSED_DIRECTORY_WAITS] = "waits at a closed directory",
-	[ORACLE_ROUNDS] = "rounds of verification",
-	[ORACLE_ROUNDS_INCOMPLETE] = "incomplete rounds",
-	[ORACLE_ROUNDS_DIFFERENT] = "rounds that outvoted a member",
-	[ORACLE_ROUNDS_UNDECIDED] = "undecided rounds",
-	[ORACLE_MARKED_WINS] = "elections of marked voters",
-	[ORACLE_MARKED_ATTEMPTS] = "hand-overs begun because of a mark",
-	[ORACLE_MARKED_IN_TIME] = "hand-overs within their limit",
-	[ORACLE_QUOTA_LIMITS] = "limits set on directories",
-	[ORACLE_QUOTA_REFUSALS] = "changes beyond such a limit",
-	[ORACLE_QUOTA_CROSSINGS] = "changes across such a boundary",
-	[ORACLE_ROLLBACKS] = "rollbacks that all peers know of",
-	[ORACLE_ROLLBACKS_UNKNOWN] = "rollbacks that not all peers know of",
-	[ORACLE_ROLLBACKS_OF_LEADERS] = "rollbacks of leaders",
-	[ORACLE_CONDITIONAL_SETS] = "conditional sets",
-	[ORACLE_LARGE_WRITES] = "large writes on slow lines",
-	[ORACLE_LARGE_WRITES_LATE] = "soft writes beyond the timeout",
-	[ORACLE_REFERENCES] = "references resolved",
-	[ORACLE_REFERENCES_MISSED] = "references without a payload",
-	[ORACLE_EXCUSED] = "answers excused by a state fault",
-};
-
-const char *oracle_count_name(enum oracle_count count)
-{
-	return names[count];
-}
-
-void oracle_reset_counts(void)
-{
-	memset(counts, 0, sizeof counts);
-}
-
-void oracle_count(enum oracle_count count)
-{
-	counts[count]++;
-}
-
-uint64_t oracle_counted(enum oracle_count count)
-{
-	return counts[count];
-}
 
 void oracle_set_watch(oracle_watch watch, oracle_role role)
 {
@@ -164,7 +56,6 @@ void oracle_report_roles(int node, const struct raft_out *out)
 
 static void on_begin(void)
 {
-	oracle_reset_counts();
 	invariants_begin();
 	agreement_begin();
 	history_begin();
@@ -326,30 +217,11 @@ static bool on_satisfied(struct buffer *problem)
 	       marked_leader_is_done(problem);
 }
 
-static void take_counts(void)
-{
-	for (unsigned i = 0; i <= ORACLE_READS_REFUSED; i++) {
-		counts[i] = client_counted((enum client_count)i);
-	}
-	counts[ORACLE_STATES] = agreement_compared();
-	counts[ORACLE_AUDITS] = final_checks_audits();
-}
-
-static_assert((int)ORACLE_CHANGES == (int)CLIENT_CHANGES &&
-		      (int)ORACLE_READS_REFUSED == (int)CLIENT_READS_REFUSED,
-	      "the first counts are the clients'");
-
 static void on_end(void)
 {
-	unsigned judged = 0;
-	unsigned undecided = 0;
-
-	take_counts();
 	lock_history_judge();
 	hard_history_judge();
-	history_judge(&judged, &undecided);
-	counts[ORACLE_HISTORIES] = judged;
-	counts[ORACLE_UNDECIDED] = undecided;
+	history_judge();
 }
 
 static const struct sim_oracle oracle = {
@@ -375,8 +247,8 @@ static const struct sim_oracle oracle = {
 	.end = on_end,
 };
 
-const struct sim_oracle *oracle_of(uint64_t seed)
+const struct sim_oracle *oracle_of(const struct sim_plan *plan)
 {
-	return sim_range_of(seed) == SIM_SEED_ROLLBACKS ? &rollback_oracle
-							: &oracle;
+	return (plan->features & FEATURE_ROLLBACKS) != 0 ? &rollback_oracle
+							 : &oracle;
 }

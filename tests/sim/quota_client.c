@@ -11,7 +11,6 @@
 #include "tests/sim/oracle.h"
 
 enum {
-	STREAM_QUOTAS = 7000,
 	OWNER = 7000, /* marks the operations of this client */
 	TOPS = 3,
 	RECENT = 8,
@@ -169,8 +168,8 @@ static void run(void *context)
 void quota_client_begin(void)
 {
 	memset(&q, 0, sizeof q);
-	q.random = sim_stream(STREAM_QUOTAS);
-	if (sim_plan()->has_quotas) {
+	q.random = sim_stream();
+	if (sim_has_feature(FEATURE_QUOTAS)) {
 		sim_spawn(SIM_WORLD, "quotas", run, NULL);
 	}
 }
@@ -230,7 +229,7 @@ static void check_refusal(struct kv_reader *r, const struct fs_op *op)
 			 op->kind == FS_OP_LINK;
 	struct fs_quota quota = {0};
 
-	oracle_count(ORACLE_QUOTA_REFUSALS);
+	mark_hit(MARK_QUOTA_REFUSALS);
 	(void)!fs_quota_of(r, writes ? op->ino : op->dir, &quota);
 	if (!has_overrun(0, bytes > 0 ? quota.used.bytes + bytes : 0,
 			 quota.max.bytes) &&
@@ -264,7 +263,7 @@ static void learn(const struct fs_op *op, const struct fs_result *result)
 			 ? q.dirs
 			 : q.files)[q.made_count++ % RECENT] = ino;
 	} else if (op->kind == FS_OP_QUOTA) {
-		oracle_count(ORACLE_QUOTA_LIMITS);
+		mark_hit(MARK_QUOTA_LIMITS);
 	}
 }
 
@@ -276,7 +275,7 @@ void quota_client_applied(int node, const struct kv_at *at,
 	struct fs_op op;
 	bool is_own;
 
-	if (!sim_plan()->has_quotas || at->index <= q.index) {
+	if (!sim_has_feature(FEATURE_QUOTAS) || at->index <= q.index) {
 		return;
 	}
 	q.index = at->index;
@@ -287,7 +286,7 @@ void quota_client_applied(int node, const struct kv_at *at,
 		learn(&op, &outcome);
 	}
 	if (outcome.error == EXDEV) {
-		oracle_count(ORACLE_QUOTA_CROSSINGS);
+		mark_hit(MARK_QUOTA_CROSSINGS);
 	}
 	for (size_t i = 0; r != NULL && i < TOPS; i++) {
 		check_top(r, i, is_own);

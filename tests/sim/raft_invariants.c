@@ -164,7 +164,7 @@ static void check_early_commit(int node, const struct raft *core,
 			 sim_name(node), (unsigned long)s->commit, broken);
 	}
 	check_durable(node, core, &change->members, s->commit);
-	oracle_count(ORACLE_EARLY_COMMITS);
+	mark_hit(MARK_EARLY_COMMITS);
 }
 
 /* RP8: entries beyond what others have committed are now committed, in this

@@ -10,12 +10,9 @@ static uint64_t mix(uint64_t z)
 	return z ^ z >> 31;
 }
 
-struct sim_random sim_stream(uint64_t name)
+struct sim_random sim_stream(void)
 {
-	return (struct sim_random){
-		.state = mix(mix(sim.plan.seed + 0x9e3779b97f4a7c15u) ^
-			     name * 0xd1342543de82ef95u),
-	};
+	return (struct sim_random){.state = sim_draw(&sim.streams)};
 }
 
 uint64_t sim_draw(struct sim_random *r)

@@ -69,11 +69,11 @@ static void note_state(void)
 static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		    struct bytes operation, struct buffer *result)
 {
-	const struct sim_oracle *oracle = sim.options.oracle;
+	const struct sim_oracle *oracle = sim.oracle;
 	int rc = reference.tree.apply(context, b, at, operation, result);
 
 	reference.batch = b;
-	if (rc == 0 && oracle != NULL && oracle->applied != NULL) {
+	if (rc == 0 && oracle->applied != NULL) {
 		oracle->applied(SIM_WORLD, at, operation, buffer_bytes(result));
 	}
 	return rc;
@@ -82,9 +82,9 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 static int on_end_session(void *context, struct kv_batch *b,
 			  const struct kv_at *at)
 {
-	const struct sim_oracle *oracle = sim.options.oracle;
+	const struct sim_oracle *oracle = sim.oracle;
 
-	if (oracle != NULL && oracle->session_ended != NULL) {
+	if (oracle->session_ended != NULL) {
 		oracle->session_ended(at);
 	}
 	return reference.tree.end_session(context, b, at);
@@ -107,7 +107,8 @@ int __wrap_applier_apply(struct applier *a, struct entry *const *entries,
 {
 	int was = sim_enter(SIM_WORLD);
 
-	for (size_t i = 0; sim.plan.has_state_faults && i < count; i++) {
+	for (size_t i = 0; sim_has_feature(FEATURE_STATE_FAULTS) && i < count;
+	     i++) {
 		follow(entries[i]);
 	}
 	sim_leave(was);
@@ -117,7 +118,7 @@ int __wrap_applier_apply(struct applier *a, struct entry *const *entries,
 void reference_begin(void)
 {
 	memset(&reference, 0, sizeof reference);
-	if (!sim.plan.has_state_faults) {
+	if (!sim_has_feature(FEATURE_STATE_FAULTS)) {
 		return;
 	}
 	fs_machine(0, 0, &reference.tree);

@@ -10,9 +10,7 @@
 #include "tests/sim/registration_history.h"
 
 enum {
-	STREAM_SERVICES = 2002,
-	STREAM_KERNEL = 2000000, /* plus the number of the kernel */
-	SERVICES = 2,		 /* per node */
+	SERVICES = 2, /* per node */
 	TICK_MS = 20,
 	BURST_CALLS = 40,
 	GAP_MS = 24,
@@ -46,7 +44,6 @@ static struct {
 	struct sim_random random;
 	uint64_t pause_ns, life_ns; /* the longest of a service */
 	unsigned meddle, impatient; /* chances, in percent */
-	uint64_t kernels;
 	struct service_node nodes[SIM_NODES_MAX];
 	struct reader *readers[SIM_NODES_MAX]; /* of all its lives */
 } registry;
@@ -59,7 +56,7 @@ static uint64_t below(uint64_t bound)
 void registration_client_begin(void)
 {
 	memset(&registry, 0, sizeof registry);
-	registry.random = sim_stream(STREAM_SERVICES);
+	registry.random = sim_stream();
 	registry.pause_ns = (100 + below(500)) * SIM_MS;
 	registry.life_ns = 250 * SIM_MS << below(6);
 	registry.meddle = 20 * (unsigned)below(3);
@@ -325,9 +322,9 @@ static void reader_main(void *context)
 /* If stat_client.h runs too, it gets all callers but the first. */
 static void start_readers(int node)
 {
-	unsigned count = sim_plan()->has_kernel ? 1 : KERNEL_CALLERS;
-	struct kernel *k = kernel_new(
-		node, sim_stream(STREAM_KERNEL + ++registry.kernels));
+	unsigned count =
+		sim_has_feature(FEATURE_KERNEL_CACHE) ? 1 : KERNEL_CALLERS;
+	struct kernel *k = kernel_new(node, sim_stream());
 
 	mount_model_start(k);
 	for (unsigned i = 0; i < count; i++) {
@@ -344,7 +341,7 @@ static void start_readers(int node)
 
 void registration_client_up(int node)
 {
-	if (sim_plan()->has_registrations) {
+	if (sim_has_feature(FEATURE_REGISTRATION)) {
 		registry.nodes[node] =
 			(struct service_node){.is_running = true};
 		sim_spawn(node, "registrar", registrar_main,
@@ -355,7 +352,7 @@ void registration_client_up(int node)
 
 bool registration_client_busy(int node)
 {
-	return sim_plan()->has_registrations &&
+	return sim_has_feature(FEATURE_REGISTRATION) &&
 	       (!mount_model_stop(node) || registry.nodes[node].is_running);
 }
 

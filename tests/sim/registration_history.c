@@ -97,17 +97,17 @@ static void registered(const struct kv_at *at, const struct fs_op *op,
 			 result->error, expected);
 	}
 	if (result->error != 0) {
-		oracle_count(ORACLE_REGISTRATIONS_REFUSED);
+		mark_hit(MARK_REGISTRATIONS_REFUSED);
 		return;
 	}
 	h->session = at->session;
 	h->name = name;
-	h->elections = sim_counted(SIM_ELECTIONS);
+	h->elections = mark_hits(MARK_ELECTIONS);
 	h->installs = model.installs[h->node];
 	set_name(name, (struct file){result->attr.ino, op->holder});
-	oracle_count(ORACLE_REGISTRATIONS);
+	mark_hit(MARK_REGISTRATIONS);
 	if (!h->is_open) {
-		oracle_count(ORACLE_REGISTRATIONS_LATE);
+		mark_hit(MARK_REGISTRATIONS_LATE);
 	}
 }
 
@@ -121,11 +121,11 @@ static void end_registration(uint64_t handle)
 			set_name(name, (struct file){0});
 		}
 	}
-	if (h->elections != sim_counted(SIM_ELECTIONS)) {
-		oracle_count(ORACLE_REGISTRATIONS_ELECTION);
+	if (h->elections != mark_hits(MARK_ELECTIONS)) {
+		mark_hit(MARK_REGISTRATIONS_ELECTION);
 	}
 	if (h->installs != model.installs[h->node]) {
-		oracle_count(ORACLE_REGISTRATIONS_SNAPSHOT);
+		mark_hit(MARK_REGISTRATIONS_SNAPSHOT);
 	}
 }
 
@@ -178,7 +178,8 @@ static void compare(struct kv_reader *r)
 
 static bool is_new(const struct kv_at *at)
 {
-	if (!sim_plan()->has_registrations || at->index <= model.newest) {
+	if (!sim_has_feature(FEATURE_REGISTRATION) ||
+	    at->index <= model.newest) {
 		return false;
 	}
 	model.newest = at->index;
@@ -215,7 +216,7 @@ void registration_history_session_ended(const struct kv_at *at)
 	for (uint64_t handle = 1; handle <= model.handle_count; handle++) {
 		if (model.handles[handle].session == at->session) {
 			end_registration(handle);
-			oracle_count(ORACLE_REGISTRATIONS_LOST);
+			mark_hit(MARK_REGISTRATIONS_LOST);
 			sim_wake(&model.session_end);
 		}
 	}
@@ -264,7 +265,7 @@ void registration_history_wait_ended(uint64_t handle)
 		sim_fail("RH4 handle %lu is told that its file is gone",
 			 (unsigned long)handle);
 	}
-	oracle_count(ORACLE_REGISTRATION_WAITS);
+	mark_hit(MARK_REGISTRATION_WAITS);
 }
 
 uint64_t registration_history_leftover(void)
@@ -315,7 +316,7 @@ void registration_history_read(int node, unsigned name, uint64_t ino,
 {
 	bool is_any = name == REGISTRATION_NAMES;
 
-	oracle_count(ORACLE_REGISTRY_READS);
+	mark_hit(MARK_REGISTRY_READS);
 	for (unsigned i = 0; i < REGISTRATION_NAMES; i++) {
 		if ((is_any || i == name) && has_led_to(i, ino, floor)) {
 			return;

@@ -26,17 +26,11 @@ static struct {
 	size_t capacity;
 	raft_index last[SIM_NODES_MAX]; /* in this life */
 	raft_index highest;
-	uint64_t compared;
 } agree;
 
 void agreement_begin(void)
 {
 	memset(&agree, 0, sizeof agree);
-}
-
-uint64_t agreement_compared(void)
-{
-	return agree.compared;
 }
 
 raft_index agreement_last(void)
@@ -121,7 +115,9 @@ static void check_same(int node, raft_index index, const struct applied_at *was,
 			 sim_name(node), name_of(was->node),
 			 (unsigned long)index, differs);
 	}
-	agree.compared += was->state != 0 && now->state != 0;
+	if (was->state != 0 && now->state != 0) {
+		mark_hit(MARK_STATES);
+	}
 }
 
 static void check_rises(int node, raft_index index)

@@ -26,8 +26,7 @@ void agreement_died(int node);
  * there to compare with. */
 raft_index agreement_compare(int node, struct kv_reader *r, bool *compared);
 
-raft_index agreement_last(void);   /* the highest applied index of all */
-uint64_t agreement_compared(void); /* states compared so far */
+raft_index agreement_last(void); /* the highest applied index of all */
 
 /* The number of the client's operation (history.h); 0: not a client's. */
 uint64_t agreement_number(struct bytes operation);

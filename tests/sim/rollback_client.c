@@ -10,7 +10,7 @@
 #include "tests/sim/rollback_history.h"
 #include "tests/sim/sim_internal.h"
 
-enum { STREAM_PROCESSES = 2010, PROCESSES = 3, TICK_MS = 20 };
+enum { PROCESSES = 3, TICK_MS = 20 };
 
 struct process {
 	struct machine *machine;
@@ -146,7 +146,7 @@ static void set_if_unchanged(struct process *p)
 			   ? FS_IF_VERSION
 			   : FS_EXCL;
 	if (change(p, op, 0)) {
-		oracle_count(ORACLE_CONDITIONAL_SETS);
+		mark_hit(MARK_CONDITIONAL_SETS);
 	}
 }
 
@@ -279,8 +279,7 @@ bool rollback_client_allows_image(int node)
 
 static void on_begin(void)
 {
-	choices = sim_stream(STREAM_PROCESSES);
-	oracle_reset_counts();
+	choices = sim_stream();
 	rollback_history_begin();
 }
 

@@ -89,9 +89,9 @@ void rollback_history_answered(uint32_t number, int status, struct bytes result)
 	struct call *c = &past.calls[number];
 
 	sim_note(c->node, "call %u ends: %s", number, status_text(status));
-	oracle_count(status == 0		? ORACLE_CHANGES
-		     : status == STATUS_UNKNOWN ? ORACLE_CHANGES_UNKNOWN
-						: ORACLE_CHANGES_REFUSED);
+	mark_hit(status == 0		    ? MARK_CHANGES
+		 : status == STATUS_UNKNOWN ? MARK_CHANGES_UNKNOWN
+					    : MARK_CHANGES_REFUSED);
 	c->has_failed |= status != 0;
 	if (status == 0 && c->result != XXH3_64bits(result.data, result.size) &&
 	    !is_excused(number, true)) {
@@ -118,7 +118,7 @@ static void check_lock(uint32_t number)
 			 past.last_locked);
 	}
 	past.last_locked = number;
-	oracle_count(ORACLE_LOCKED_WRITES);
+	mark_hit(MARK_LOCKED_WRITES);
 }
 
 static void take_effect(uint32_t number, raft_index index, struct bytes encoded)

@@ -9,7 +9,6 @@
 #include "tests/sim/rollback_history.h"
 
 enum {
-	STREAM_ROLLBACKS = 51,
 	CATCH_UP_MS = 120000,
 	LONELY_ENTRIES_MAX = 200, /* that a leader appends before it resigns */
 };
@@ -172,10 +171,9 @@ static void roll_back(const struct machine_image *image)
 	machine_image_restore(image, maybe(70));
 	report(SIM_EV_LIFE, back.node, "goes on from its image");
 	rollback_history_restored(back.node, is_known);
-	oracle_count(back.status.role == RAFT_LEADER
-			     ? ORACLE_ROLLBACKS_OF_LEADERS
-		     : is_known ? ORACLE_ROLLBACKS
-				: ORACLE_ROLLBACKS_UNKNOWN);
+	mark_hit(back.status.role == RAFT_LEADER ? MARK_ROLLBACKS_OF_LEADERS
+		 : is_known			 ? MARK_ROLLBACKS
+						 : MARK_ROLLBACKS_UNKNOWN);
 	h->death_point = 0;
 	h->may_end = true; /* a leader exits for its repair */
 	if (maybe(40)) {
@@ -254,8 +252,8 @@ static void run(void *context)
 void rollbacks_begin(void)
 {
 	memset(&back, 0, sizeof back);
-	back.random = sim_stream(STREAM_ROLLBACKS);
-	if (sim.plan.has_rollbacks && MACHINE_IMAGES_WORK) {
+	back.random = sim_stream();
+	if (sim_has_feature(FEATURE_ROLLBACKS) && MACHINE_IMAGES_WORK) {
 		back.is_on = true;
 		sim_spawn(SIM_WORLD, "rollbacks", run, NULL);
 	}

@@ -48,7 +48,7 @@ static void run(void *context)
 	while (sim.phase != SIM_RECOVERY) {
 		request_after(1 + sim_below(&requests.random, most_ms));
 	}
-	while (sim.plan.has_state_faults) {
+	while (sim_has_feature(FEATURE_STATE_FAULTS)) {
 		request_after(RECOVERY_GAP_MS);
 		sim_sleep(RECOVERY_GAP_MS * SIM_MS);
 		while (is_round_running()) {
@@ -59,8 +59,8 @@ static void run(void *context)
 
 void round_requests_begin(void)
 {
-	requests.random = sim_stream(STREAM_ROUNDS);
-	if (sim.plan.has_rounds) {
+	requests.random = sim_stream();
+	if (sim_has_feature(FEATURE_VERIFICATION)) {
 		sim_spawn(SIM_WORLD, "rounds", run, NULL);
 	}
 }

@@ -9,7 +9,7 @@
 #include "fs/tree/tree.h"
 #include "tests/sim/oracle.h"
 
-enum { STREAM_RUNS = 2084, DELAY_MS_MIN = 200 };
+enum { DELAY_MS_MIN = 200 };
 
 struct run_client {
 	int node;
@@ -57,7 +57,7 @@ static bool maybe(unsigned percent)
 void run_client_begin(void)
 {
 	memset(&runs, 0, sizeof runs);
-	runs.random = sim_stream(STREAM_RUNS);
+	runs.random = sim_stream();
 	runs.delay_ms_max = 500U << below(4);
 	runs.abandon = 10 + below(60);
 }
@@ -97,10 +97,10 @@ static void live(const struct run_client *c, uint64_t called_ms)
 			 c->fence, sim_name(c->node), last->fence);
 	}
 	if (last->until_ns != 0) {
-		oracle_count(ORACLE_RUNS_AFTER_LOSS);
+		mark_hit(MARK_RUNS_AFTER_LOSS);
 	}
 	*last = (struct command){c->node, c->fence, sim_now(), until_ns};
-	oracle_count(ORACLE_RUNS);
+	mark_hit(MARK_RUNS);
 }
 
 static void stop_command(const struct run_client *c)
@@ -354,7 +354,7 @@ bool run_client_busy(int node)
 bool run_client_is_done(struct buffer *problem)
 {
 	for (int n = 0; n < (int)sim_nodes() && problem->size == 0; n++) {
-		if (sim_plan()->has_locks && sim_healed(n) &&
+		if (sim_has_feature(FEATURE_LOCKS) && sim_healed(n) &&
 		    runs.clients[n].is_running && has_runs(n)) {
 			buffer_printf(problem, "RC4 %s still wants to run; ",
 				      sim_name(n));

@@ -13,12 +13,12 @@
 enum { RUNNER_WORKERS_MAX = 64, RUNNER_FAILURES_SHOWN = 50 };
 
 struct seeds_options {
-	const uint64_t *kept; /* seeds played first, whatever the range */
-	size_t kept_count;
 	uint64_t first;
 	uint64_t count;
 	unsigned workers;
-	unsigned seconds;      /* begin no new seed after this; 0: no limit */
+	uint32_t demanded;	   /* features */
+	const char *feature_names; /* as the user has typed them, or NULL */
+	bool ends_at_failure;	   /* begin no further seed after one */
 	unsigned seed_seconds; /* the limit for one seed, in processor time */
 	unsigned again;	       /* one seed in this many runs twice; 0: none */
 };
@@ -29,10 +29,8 @@ struct seeds_totals {
 	uint64_t failed;
 	uint64_t again; /* played a second time */
 	uint64_t virtual_ns;
-	uint64_t sim[SIM_COUNTS];
-	uint64_t oracle[ORACLE_COUNTS];
+	struct mark_totals marks;
 	double seconds;
-	uint64_t failures[RUNNER_FAILURES_SHOWN]; /* seeds */
 };
 
 /* Run the seeds. Each failure is printed at once, with the command that replays
@@ -41,7 +39,5 @@ void seeds_run(const struct seeds_options *options,
 	       struct seeds_totals *totals);
 
 void seeds_print(const struct seeds_totals *totals);
-/* Has every counter reached its minimum? Print those that have not. */
-bool seeds_floors(const struct seeds_totals *totals);
 
 #endif

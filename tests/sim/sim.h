@@ -17,7 +17,8 @@
  * It guarantees:
  *
  *   S1  Every decision outside the code under test is drawn. Equal seeds give
- *       equal traces (sim_hash()) in any process.
+ *       equal traces (sim_hash()) in any process. A seed is valid for one commit:
+ *       any change to the daemon or to the simulator may change its run.
  *   S2  A node's memory, file descriptors, tasks and connections belong to one
  *       life and end with it. A life can end wherever tasks can be switched.
  *       The disk survives.
@@ -43,6 +44,8 @@
 
 #include "kv/kv.h"
 #include "raft/raft.h"
+#include "tests/sim/coverage_marks.h"
+#include "tests/sim/run_features.h"
 
 enum { SIM_NODES_MAX = 9, SIM_WORLD = -1 };
 /* The world, where it plays the disk or the store of the node whose task runs. What it
@@ -55,75 +58,25 @@ enum { SIM_DEVICE = -2 };
 
 struct round;
 struct sim_oracle;
+struct sim_plan;
 struct verdict;
 
 struct sim_options {
 	uint64_t seed;
+	uint32_t demanded; /* features (run_features.h) */
 	/* All events carry a text for the reports, which is slower. */
 	bool has_texts;
-	const struct sim_oracle *oracle; /* may be NULL */
-	/* These override the drawn values unless they are 0. */
-	unsigned nodes;
-	unsigned faults_ms;
+	/* Return the oracle for the plan of the run. */
+	const struct sim_oracle *(*oracle_of)(const struct sim_plan *plan);
 };
-
-/* The counters of a run. sim_count_name() returns their names. */
-enum sim_count {
-	SIM_STEPS,     /* steps of tasks */
-	SIM_ELECTIONS, /* elections that were won */
-	SIM_COMMITS,   /* applied entries, each counted once */
-	SIM_MESSAGES,  /* frames delivered */
-	SIM_LOST,
-	SIM_DUPLICATED,
-	SIM_REORDERED,
-	SIM_BROKEN,	/* broken connections */
-	SIM_PARTITIONS, /* of any kind */
-	SIM_KILLS,	/* killed processes; the disk keeps all writes */
-	SIM_POWER_CUTS,
-	SIM_RESTARTS,
-	SIM_STOPS, /* clean stops */
-	SIM_OUTAGES,
-	SIM_PAUSES,
-	SIM_WIPES,
-	SIM_STALLS,	 /* disk stalls */
-	SIM_SYNC_FAILS,	 /* a failed sync ended a node */
-	SIM_FULLS,	 /* a disk was full for a while */
-	SIM_CORRUPTIONS, /* corrupted bytes in a log or a state */
-	/* See state_faults.h. */
-	SIM_SILENT_CHANGES,
-	SIM_SILENT_CHANGES_OF_LEADERS,
-	SIM_ROTS,
-	SIM_ROTS_OF_LEADERS,
-	SIM_WRONG_SNAPSHOTS, /* that were opened by their receiver */
-	SIM_DISCARDS_BY_VERDICT,
-	SIM_DISCARDS_OF_ROT,
-	SIM_DISCARDS_OF_WRONG, /* the node has noticed the fault itself */
-	SIM_GIVEN_UP,	       /* runs in which too many nodes discarded */
-	SIM_REPAIRS,	       /* completed repairs */
-	SIM_TORN,	       /* power cuts that left a partial write */
-	SIM_CLOCK_JUMPS,       /* jumps of a wall clock */
-	SIM_SNAPSHOTS,
-	SIM_INSTALLS,
-	SIM_CHANGES, /* membership changes */
-	SIM_TRANSFERS,
-	SIM_MARKS, /* members that were marked or unmarked by a command */
-	SIM_DEMOTIONS,
-	SIM_RAISES,	/* raises of the cluster's level */
-	SIM_OPERATIONS, /* operations that clients began */
-	SIM_DONE,	/* changes that were acknowledged */
-	SIM_UNKNOWN,	/* changes with an unknown outcome */
-	SIM_READS,
-	SIM_FALLBACKS, /* reads that fell back */
-	SIM_COUNTS,
-};
-const char *sim_count_name(enum sim_count count);
 
 struct sim_result {
 	bool failed;
 	char failure[512];
+	uint32_t features;
 	uint64_t hash; /* of the whole trace */
 	uint64_t virtual_ns;
-	uint64_t counts[SIM_COUNTS];
+	uint64_t hits[MARK_COUNT];
 };
 
 /* Run one seed, and free everything that the run has used. */
@@ -131,34 +84,12 @@ void sim_run(const struct sim_options *options, struct sim_result *result);
 
 /* --- During a run --------------------------------------------------------- */
 
-/* From this seed on, each feature of a run is drawn independently. A lower seed
- * selects its features by its digits, and its nodes know at most level 5. */
-enum { SIM_SEED_COMBINED = 1000001 };
-/* From this seed on, a run may also have limited directories. */
-enum { SIM_SEED_QUOTAS = 2000001 };
-
-/* From this seed on, processes outlive their daemon, and runs have no other feature. */
-enum { SIM_SEED_TAKEOVERS = 3000001 };
-/* From this seed on, features are combined again, at the newest level and with steps of
- * the wall clocks in every run. */
-enum { SIM_SEED_CLOCKS = 4000001 };
-/* From this seed on, machines are rolled back with their memory, and runs have no other
- * feature. */
-enum { SIM_SEED_ROLLBACKS = 5000001 };
-/* From this seed on, lines and disks are slow, and nothing fails. */
-enum { SIM_SEED_SLOW_LINES = 6000001 };
-/* From this seed on, the runs of the last four ranges take turns, and nodes save traffic in
- * the ways that would change the runs of lower seeds. */
-enum { SIM_SEED_MIXED = 7000001 };
-
-/* Return the first seed of the range that defines the kind of this seed's run. */
-uint64_t sim_range_of(uint64_t seed);
-
 enum sim_phase { SIM_FOUNDING, SIM_FAULTS, SIM_RECOVERY };
 
 /* The drawn settings that oracles may need. */
 struct sim_plan {
 	uint64_t seed;
+	uint32_t features;   /* run_features.h */
 	unsigned nodes;	     /* founders; named n1, n2, ... */
 	unsigned spares;     /* nodes that may join; numbered after those */
 	uint32_t timeout_ms; /* the timeout of kv */
@@ -172,41 +103,28 @@ struct sim_plan {
 	uint32_t flush_entries, flush_ms;
 	uint32_t level_newest; /* of the current release (upgrade.c) */
 	unsigned faults_ms;
-	bool rocksdb;		/* the state is in RocksDB, not in memory */
-	bool lossless;		/* only frames of the Raft core can be lost */
-	bool has_locks;		/* clients take locks (lock_client.h) */
-	bool has_kernel;	/* clients use its cache (stat_client.h) */
-	bool has_registrations; /* registration_client.h */
-	bool has_rounds;	/* users request rounds of verification */
-	bool has_state_faults;	/* state_faults.h */
-	bool has_marks;		/* members are marked and demoted */
-	bool has_hard_mounts;	/* hard_client.h */
-	bool has_quotas;	/* quota_client.h */
-	bool has_takeovers;	/* takeover_client.h */
-	bool has_rollbacks;	/* rollbacks.h */
-	bool has_slow_lines;	/* slow_lines.h */
-	uint32_t hard_nodes;	/* bit i: the mount of node i is hard */
-	uint64_t verify_rate;	/* as in struct kv_backend */
+	bool lossless;	      /* only frames of the Raft core can be lost */
+	uint32_t hard_nodes;  /* bit i: the mount of node i is hard */
+	uint64_t verify_rate; /* as in struct kv_backend */
 };
 const struct sim_plan *sim_plan(void);
+/* Has the run one of these features? */
+bool sim_has_feature(uint32_t features);
 enum sim_phase sim_phase(void);
 uint64_t sim_now(void); /* virtual, ns since the run began */
 uint64_t sim_hash(void);
 /* Add to the trace hash. */
 void sim_trace(uint64_t value);
-void sim_count(enum sim_count count);
-uint64_t sim_counted(enum sim_count count);
 /* Fail the run and end it. Only the first failure is recorded. If a node or any
  * task calls this function, it does not return. */
 void sim_fail(const char *format, ...) PRINTF_LIKE(1, 2);
 bool sim_failed(void);
 
-/* A private stream of random numbers. Each stream needs a unique number as its
- * name. The numbers below 1000 are reserved for the simulator. */
+/* A private stream of random numbers. Each call of sim_stream() begins another one. */
 struct sim_random {
 	uint64_t state;
 };
-struct sim_random sim_stream(uint64_t name);
+struct sim_random sim_stream(void);
 uint64_t sim_draw(struct sim_random *r);		  /* 64 bits */
 uint64_t sim_below(struct sim_random *r, uint64_t bound); /* [0, bound) */
 bool sim_chance(struct sim_random *r, unsigned of_a_million);
@@ -296,7 +214,7 @@ uint64_t sim_time_of(int node, uint64_t clock_ms);
 uint64_t sim_stalled_until(int node);
 uint64_t sim_parts_sent(void); /* of data that had to wait, on all links */
 /* Return the open batch, which the hook applied() may read. Return NULL if
- * there is none, or if the state is not in memory (plan.rocksdb). */
+ * there is none, or if the state is not in memory (FEATURE_ROCKSDB). */
 struct kv_reader *sim_batch(int node);
 /* Can frames pass now? They can if the link is not cut and both machines have
  * power. */
@@ -354,7 +272,7 @@ struct sim_event {
  * and added to the trace hash. */
 void sim_note(int node, const char *format, ...) PRINTF_LIKE(2, 3);
 
-/* All hooks run as the world and may be NULL. */
+/* All hooks run as the world. All but begin() and satisfied() may be NULL. */
 struct sim_oracle {
 	/* The settings are drawn and no node runs yet. Spawn clients here. */
 	void (*begin)(void);

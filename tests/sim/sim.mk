@@ -33,20 +33,19 @@ $(SIM): $(call objects,$(SIM_SOURCES)) $(BUILD)/tests/sim/html_report_html.o \
 
 # SEED=n runs one seed and prints its events. HTML=file writes them as a chart
 # instead, and WINDOW=ms-ms limits the chart's messages to that time.
-# Without SEED, the seeds of tests/sim/SEEDS run, and then COUNT seeds from FROM on.
-# KEPT=/dev/null leaves the former out. Unless COUNT is given, the counters must reach
-# their minimums.
-KEPT = tests/sim/SEEDS
+# Without SEED, COUNT seeds run from FROM on, or else from a seed that chance chooses.
+# FEATURE=a,b demands features (run_features.h). With MARKS=yes, the seeds must reach
+# the marks of coverage_marks.h.
+sim: MARKS ?= $(if $(COUNT)$(FEATURE),,yes)
 build-sim: $(SIM)
-sim: $(SIM) ## play the simulator: 3,000 seeds; SEED=, HTML=, FROM=, COUNT=
+sim: $(SIM) ## play the simulator: 3,000 fresh seeds; SEED=, HTML=, FEATURE=, FROM=, COUNT=
 ifneq ($(SEED),)
-	@$(SIM) --seed $(SEED) $(if $(HTML),--html $(HTML),--tell) $(if $(WINDOW),--window $(WINDOW))
+	@$(SIM) --seed $(SEED) $(FEATURE:%=--feature %) \
+		$(if $(HTML),--html $(HTML),--tell) $(WINDOW:%=--window %)
 else
-	@$(SIM) --kept $(KEPT) --from $(or $(FROM),1) --count $(or $(COUNT),3000) \
-		--workers $(or $(WORKERS),$(shell nproc)) $(if $(COUNT),,--floors)
+	@$(SIM) --count $(or $(COUNT),3000) $(FROM:%=--from %) $(FEATURE:%=--feature %) \
+		--workers $(or $(WORKERS),$(shell nproc)) $(if $(MARKS),--marks)
 endif
-sim-long: $(SIM) ## 10,000 fresh seeds of all ranges; COUNT=
-	@BUILD=$(BUILD) tests/sim/long.sh
 sim-mutants: ## each known bug, put back, is caught; ROWS="1 15"
 	tests/sim/mutants.sh $(ROWS)
-.PHONY: build-sim sim sim-long sim-mutants
+.PHONY: build-sim sim sim-mutants

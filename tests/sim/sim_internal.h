@@ -3,6 +3,8 @@
  *
  *   main.c          the program, which runs one seed or many
  *   run.c           one run
+ *   run_features.c  what a run contains
+ *   coverage_marks.c  what the runs must reach
  *   plan.c          the settings that are drawn before a run
  *   random.c        streams of random numbers, and the trace hash
  *   events.c        log lines, events and failures
@@ -41,24 +43,6 @@
 #include "kv/kv_internal.h"
 #include "raft/configuration/level.h"
 #include "tests/sim/sim.h"
-
-enum sim_stream_name {
-	STREAM_SCHEDULE = 1,
-	STREAM_NET,
-	STREAM_DISK,
-	STREAM_NODE, /* for getrandom() on the nodes */
-	STREAM_PLAN,
-	STREAM_FAULT,
-	STREAM_STATE,
-	STREAM_BULK,
-	STREAM_CHURN,
-	STREAM_UPGRADE,
-	STREAM_RATE,
-	STREAM_STATE_FAULT,
-	STREAM_ROUNDS,
-	STREAM_FEATURES,
-	STREAM_SLOW_LINES,
-};
 
 enum {
 	SIM_STEPS_MAX = 40000000, /* a run with more steps counts as endless */
@@ -245,7 +229,6 @@ struct host {
 	uint64_t back_at;    /* the time of its next start; 0: none */
 };
 
-/* The run's oracle, or one without hooks. */
 const struct sim_oracle *life_oracle(void);
 void life_reset(void);
 void life_start(int node);
@@ -365,9 +348,13 @@ void report(enum sim_event_kind kind, int node, const char *format, ...)
 
 struct sim_run {
 	struct sim_options options;
+	const struct sim_oracle *oracle;
 	struct sim_result *result;
 	struct sim_plan plan;
 	struct sim_rates rates;
+	struct sim_random streams; /* from which the others begin */
+	/* These are separate, so that a small change to the daemon leaves most of the faults
+	 * of a seed as they were. */
 	struct sim_random schedule, net, disk, nodes, plan_random, fault,
 		stores;
 	enum sim_phase phase;
@@ -379,7 +366,7 @@ struct sim_run {
 	bool healed[SIM_NODES_MAX];
 	bool has_damaged_quorum; /* the sound voters have been too few */
 	struct net_links links;
-	uint64_t counts[SIM_COUNTS];
+	uint64_t hits[MARK_COUNT];
 	uint64_t commits; /* the highest index applied anywhere */
 };
 extern struct sim_run sim;

@@ -10,9 +10,8 @@
 #include "tests/sim/oracle.h"
 
 enum {
-	STREAM_KERNEL = 1000000, /* plus the number of the kernel */
-	BURSTS = 32,		 /* in a run, if they took no time */
-	BURST_CALLS = 300,	 /* at most, once the name is in constant use */
+	BURSTS = 32,	   /* in a run, if they took no time */
+	BURST_CALLS = 300, /* at most, once the name is in constant use */
 	GAP_MS = 8,
 };
 
@@ -28,7 +27,6 @@ struct program {
 
 static struct {
 	struct program *of[SIM_NODES_MAX]; /* those of all its lives */
-	uint64_t kernels;
 } programs;
 
 void stat_client_begin(void)
@@ -40,15 +38,15 @@ void stat_client_begin(void)
 
 static void count(const struct kernel_caller *c)
 {
-	oracle_count(ORACLE_STATS);
+	mark_hit(MARK_STATS);
 	if (c->has_asked) {
 		return;
 	}
-	oracle_count(ORACLE_STATS_CACHED);
+	mark_hit(MARK_STATS_CACHED);
 	if (c->kernel->is_aborted) {
-		oracle_count(ORACLE_STATS_DEAD);
+		mark_hit(MARK_STATS_DEAD);
 	} else if (sim_state(c->kernel->node) == SIM_PAUSED) {
-		oracle_count(ORACLE_STATS_PAUSED);
+		mark_hit(MARK_STATS_PAUSED);
 	}
 }
 
@@ -153,15 +151,14 @@ static void program_main(void *context)
  * first caller. */
 void stat_client_up(int node)
 {
-	bool is_shared = sim_plan()->has_registrations;
+	bool is_shared = sim_has_feature(FEATURE_REGISTRATION);
 	struct kernel *k;
 
-	if (!sim_plan()->has_kernel) {
+	if (!sim_has_feature(FEATURE_KERNEL_CACHE)) {
 		return;
 	}
 	if (!is_shared) {
-		mount_model_start(kernel_new(
-			node, sim_stream(STREAM_KERNEL + ++programs.kernels)));
+		mount_model_start(kernel_new(node, sim_stream()));
 	}
 	k = mount_model_kernel(node);
 	for (unsigned i = is_shared ? 1 : 0; i < KERNEL_CALLERS; i++) {
@@ -176,7 +173,7 @@ void stat_client_up(int node)
 
 bool stat_client_busy(int node)
 {
-	return sim_plan()->has_kernel && !mount_model_stop(node);
+	return sim_has_feature(FEATURE_KERNEL_CACHE) && !mount_model_stop(node);
 }
 
 void stat_client_died(int node, enum sim_death why)

@@ -79,7 +79,7 @@ static void sum_up_faults(int node)
 
 static void compare_with_reference(struct front *f)
 {
-	if (sim.plan.has_state_faults) {
+	if (sim_has_feature(FEATURE_STATE_FAULTS)) {
 		f->is_wrong = !reference_agrees(&f->inner->reader);
 		sum_up_faults(f->node);
 	}
@@ -251,7 +251,7 @@ static int scan(const struct front *f, struct kv_reader *inner,
 	int rc;
 
 	s.was = sim_enter(SIM_DEVICE);
-	if (sim.plan.rocksdb) {
+	if (sim_has_feature(FEATURE_ROCKSDB)) {
 		rc = inner->ops->scan(inner, from, prefix, keep, &s);
 		visit_kept(&s);
 	} else {
@@ -391,19 +391,20 @@ static int abort_inner(struct front *f, struct kv_batch *batch)
 /* An in-memory store behaves as if it were on the simulated disk. */
 static bool is_full(const struct front *f)
 {
-	return !sim.plan.rocksdb && disk_free(f->node) < FLUSH_BYTES;
+	return !sim_has_feature(FEATURE_ROCKSDB) &&
+	       disk_free(f->node) < FLUSH_BYTES;
 }
 
 static int drop(struct front *f, struct kv_batch *batch)
 {
-	const struct sim_oracle *oracle = sim.options.oracle;
+	const struct sim_oracle *oracle = sim.oracle;
 	struct applied applied = {0};
 	int was;
 
 	(void)front_end(&f->store, batch, abort_inner);
 	was = sim_enter(SIM_DEVICE);
 	CHECK(applied_load(&f->inner->reader, &applied) == 0);
-	if (oracle != NULL && oracle->dropped != NULL) {
+	if (oracle->dropped != NULL) {
 		oracle->dropped(f->node, applied.index);
 	}
 	sim_leave(was);
@@ -433,7 +434,7 @@ struct kv_reader *sim_batch(int node)
 		return reference_batch();
 	}
 	LIST_FOREACH (f, &state_of(node)->fronts, link) {
-		if (f->batch != NULL && !sim.plan.rocksdb) {
+		if (f->batch != NULL && !sim_has_feature(FEATURE_ROCKSDB)) {
 			return &f->batch->inner->reader;
 		}
 	}
@@ -500,7 +501,7 @@ static int front_checkpoint(struct store *s, const char *directory)
 	int rc = state_disk_copy(f->inner, directory);
 
 	if (rc == 0) {
-		sim_count(SIM_SNAPSHOTS);
+		mark_hit(MARK_SNAPSHOTS);
 		(void)snprintf(state->copy_path, sizeof state->copy_path, "%s",
 			       directory);
 		state->copy_rot = rot;
@@ -558,7 +559,9 @@ static uint64_t front_need(struct store *s)
 {
 	struct store *inner = front_of(s)->inner;
 	int was = sim_enter(SIM_DEVICE);
-	uint64_t need = sim.plan.rocksdb ? inner->ops->need(inner) : NEED_BYTES;
+	uint64_t need = sim_has_feature(FEATURE_ROCKSDB)
+				? inner->ops->need(inner)
+				: NEED_BYTES;
 
 	sim_leave(was);
 	return need;
@@ -568,7 +571,8 @@ static bool front_fits(struct store *s, uint64_t bytes)
 {
 	struct store *inner = front_of(s)->inner;
 	int was = sim_enter(SIM_DEVICE);
-	bool fits = sim.plan.rocksdb && inner->ops->fits(inner, bytes);
+	bool fits = sim_has_feature(FEATURE_ROCKSDB) &&
+		    inner->ops->fits(inner, bytes);
 
 	sim_leave(was);
 	return fits;
@@ -578,7 +582,7 @@ static uint64_t front_bytes(struct store *s)
 {
 	/* RocksDB's size depends on its own threads, so it is not
 	 * deterministic. */
-	return sim.plan.rocksdb
+	return sim_has_feature(FEATURE_ROCKSDB)
 		       ? 0
 		       : front_of(s)->inner->ops->bytes(front_of(s)->inner);
 }
@@ -640,7 +644,7 @@ static struct store *front_open(int node, struct store *inner)
 	f->disk = d;
 	compare_with_reference(f);
 	if (f->is_wrong && sim.hosts[node].kv != NULL) {
-		sim_count(SIM_WRONG_SNAPSHOTS);
+		mark_hit(MARK_WRONG_SNAPSHOTS);
 	}
 	return &f->store;
 }
@@ -740,7 +744,7 @@ void state_begin(int node)
 	struct state *state = mem_zalloc(sizeof *state);
 
 	LIST_INIT(&state->disks);
-	if (sim.plan.rocksdb) {
+	if (sim_has_feature(FEATURE_ROCKSDB)) {
 		(void)snprintf(state->directory, sizeof state->directory,
 			       "%s/raftfs-sim.XXXXXX",
 			       access("/dev/shm", W_OK) == 0 ? "/dev/shm"

@@ -120,7 +120,7 @@ int state_disk_copy(struct store *store, const char *directory)
 	struct store *copy;
 	int rc;
 
-	if (!sim.plan.rocksdb) {
+	if (!sim_has_feature(FEATURE_ROCKSDB)) {
 		return store->ops->checkpoint(store, directory);
 	}
 	view = store->ops->view(store);
@@ -189,7 +189,7 @@ static int add(struct state *state, const char *path, struct state_disk **added,
 		return rc;
 	}
 	d->id = ++state->ids;
-	if (!sim.plan.rocksdb) {
+	if (!sim_has_feature(FEATURE_ROCKSDB)) {
 		d->memory = received != NULL ? received : memdisk_new();
 		memdisk_remember(d->memory);
 	} else if (received != NULL) {

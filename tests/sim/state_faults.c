@@ -26,7 +26,7 @@ static uint64_t below(uint64_t bound)
 void state_faults_begin(void)
 {
 	memset(&faults, 0, sizeof faults);
-	faults.random = sim_stream(STREAM_STATE_FAULT);
+	faults.random = sim_stream();
 }
 
 /* Only a cluster that verifies can find these faults. */
@@ -36,11 +36,11 @@ static bool may_strike(int node)
 	       kv_level(sim_kv(node)) >= LEVEL_VERIFY && sim_kv(node)->has_root;
 }
 
-static void count(int node, enum sim_count kind, enum sim_count on_leader)
+static void count(int node, enum mark kind, enum mark on_leader)
 {
-	sim_count(kind);
+	mark_hit(kind);
 	if (sim.hosts[node].kv != NULL && sim.hosts[node].kv->leading) {
-		sim_count(on_leader);
+		mark_hit(on_leader);
 	}
 }
 
@@ -94,7 +94,7 @@ bool state_faults_strike(int node, struct kv_batch *b)
 	mutation_describe(m, &text);
 	report(SIM_EV_DISK, node, "a silent change: %.200s",
 	       buffer_text(&text));
-	count(node, SIM_SILENT_CHANGES, SIM_SILENT_CHANGES_OF_LEADERS);
+	count(node, MARK_SILENT_CHANGES, MARK_SILENT_CHANGES_OF_LEADERS);
 	buffer_deinit(&text);
 	return true;
 }
@@ -117,7 +117,7 @@ void state_faults_rot(int node)
 	state_rot(node, m != NULL ? buffer_bytes(&m->key) : bytes_of("", 0));
 	report(SIM_EV_DISK, node, "a block rots%s",
 	       m != NULL ? " that holds a key" : "");
-	count(node, SIM_ROTS, SIM_ROTS_OF_LEADERS);
+	count(node, MARK_ROTS, MARK_ROTS_OF_LEADERS);
 }
 
 /* --- Discarding a state --------------------------------------------------- */
@@ -129,11 +129,11 @@ int __wrap_node_want_repair(struct node *n, const char *what,
 
 static void note_discard(int node, bool by_verdict)
 {
-	const struct sim_oracle *oracle = sim.options.oracle;
+	const struct sim_oracle *oracle = sim.oracle;
 	struct host *h = &sim.hosts[node];
 	bool has_rot = h->is_rotten || faults.has_closed_rot[node];
 
-	if (oracle != NULL && oracle->discards != NULL) {
+	if (oracle->discards != NULL) {
 		oracle->discards(node, by_verdict);
 	}
 	if (!quorums_can_lose_now(node)) {
@@ -142,9 +142,9 @@ static void note_discard(int node, bool by_verdict)
 	h->is_damaged = true;
 	h->damaged_life = h->life;
 	faults.has_closed_rot[node] = false;
-	sim_count(by_verdict ? SIM_DISCARDS_BY_VERDICT
-		  : has_rot  ? SIM_DISCARDS_OF_ROT
-			     : SIM_DISCARDS_OF_WRONG);
+	mark_hit(by_verdict ? MARK_DISCARDS_BY_VERDICT
+		 : has_rot  ? MARK_DISCARDS_OF_ROT
+			    : MARK_DISCARDS_OF_WRONG);
 }
 
 /* The node counts as damaged before the call, because it may die in it. */
@@ -169,6 +169,7 @@ void __wrap_repair_turn_on_replaced(struct kv *kv);
 /* If the node's turn comes at the same moment, it takes that turn although it needs none. */
 void __wrap_repair_turn_on_replaced(struct kv *kv)
 {
+	mark_hit(MARK_REPAIRS_SPARED);
 	sim.hosts[task_current()->node].turn_until = sim_now() + SIM_S;
 	__real_repair_turn_on_replaced(kv);
 }
@@ -183,6 +184,7 @@ bool __wrap_repair_turn_mark(struct kv *kv, const char *what)
 	int node = task_current()->node;
 	int was = sim_enter(SIM_WORLD);
 
+	mark_hit(MARK_REPAIRS_AWAITED);
 	faults.has_closed_rot[node] = sim_has_rot(node);
 	if (sim_is_faulty(node)) {
 		if (!quorums_can_lose_now(node)) {

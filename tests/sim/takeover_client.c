@@ -13,7 +13,6 @@
 #include "tests/sim/takeover_records.h"
 
 enum {
-	STREAM_TAKEOVERS = 2004,
 	SCRATCH = TAKEOVER_FILES - 1, /* its index among the files */
 	DATA = TAKEOVER_FILES,	      /* is changed, and never locked */
 	STEPS_MAX = 60,
@@ -107,7 +106,7 @@ void takeover_client_unmount(int node)
 void takeover_client_begin(void)
 {
 	memset(&world, 0, sizeof world);
-	world.random = sim_stream(STREAM_TAKEOVERS);
+	world.random = sim_stream();
 	world.pause_ns = (100 + below(900)) * SIM_MS;
 	for (unsigned i = 0; i < STEP_KINDS; i++) {
 		world.weights[i] = 2 * below(4);
@@ -122,8 +121,8 @@ void takeover_client_begin(void)
 	world.second_thread = 40 * below(3);
 	world.kill = 25 * below(4);
 	world.frees_when_cut = 45 * below(3);
-	world.is_database = sim_plan()->seed % 8 == 0;
-	world.is_partial = sim_plan()->seed % 8 == 5;
+	world.is_database = below(8) == 0;
+	world.is_partial = !world.is_database && below(7) == 0;
 	if (world.is_partial) {
 		world.own_file = world.wait = 0;
 		world.shared = 40;
@@ -134,7 +133,8 @@ void takeover_client_begin(void)
 		world.weights[LOCAL] = 24;
 		world.weights[CHANGE] = 12;
 	}
-	for (int n = 0; n < SIM_NODES_MAX && sim_plan()->has_takeovers; n++) {
+	for (int n = 0; n < SIM_NODES_MAX && sim_has_feature(FEATURE_TAKEOVERS);
+	     n++) {
 		takeover_client_unmount(n);
 	}
 }
@@ -594,7 +594,7 @@ struct kv_session_resume takeover_client_inheritance(int node)
 	struct kv_session_resume resume = {0};
 	struct buffer encoded = {0};
 
-	if (!sim_plan()->has_takeovers) {
+	if (!sim_has_feature(FEATURE_TAKEOVERS)) {
 		return resume;
 	}
 	head = takeover_state_head(takeover_records_of(node));
@@ -701,7 +701,7 @@ static void take_over(struct mount *m, int node)
 		repeat_calls(&m->processes[i]);
 	}
 	kv_resume(kv);
-	oracle_count(ORACLE_TAKEOVERS);
+	mark_hit(MARK_TAKEOVERS);
 }
 
 static void leave(struct mount *m, int node)
@@ -772,7 +772,7 @@ static void daemon_main(void *context)
 
 void takeover_client_up(int node)
 {
-	if (sim_plan()->has_takeovers) {
+	if (sim_has_feature(FEATURE_TAKEOVERS)) {
 		world.mounts[node].is_served = true;
 		sim_spawn(node, "mount", daemon_main, &world.mounts[node]);
 	}
@@ -787,7 +787,7 @@ void takeover_client_died(int node, enum sim_death why)
 {
 	struct mount *m = &world.mounts[node];
 
-	if (!sim_plan()->has_takeovers) {
+	if (!sim_has_feature(FEATURE_TAKEOVERS)) {
 		return;
 	}
 	if (why != SIM_KILLED && why != SIM_STOPPED) {
@@ -828,7 +828,7 @@ static void describe_processes(const struct mount *m, struct buffer *problem)
 bool takeover_client_is_done(struct buffer *problem)
 {
 	for (int n = 0; n < (int)sim_nodes() && problem->size == 0; n++) {
-		if (sim_healed(n) && sim_plan()->has_takeovers) {
+		if (sim_healed(n) && sim_has_feature(FEATURE_TAKEOVERS)) {
 			describe_processes(&world.mounts[n], problem);
 			CHECK(fs_locks(kv_newest(sim_kv(n)), describe_leftover,
 				       problem) == 0);

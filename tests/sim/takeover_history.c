@@ -81,7 +81,7 @@ static struct {
 
 void takeover_history_begin(void)
 {
-	if (sim_plan()->has_takeovers) {
+	if (sim_has_feature(FEATURE_TAKEOVERS)) {
 		memset(&history, 0, sizeof history);
 	}
 }
@@ -293,9 +293,9 @@ static void granted(struct process *p, const struct locker_call *call)
 	for (unsigned i = 0; i < ALL && !may_be_late(p->node); i++) {
 		take_from(&history.processes[i], p, call);
 	}
-	oracle_count(call->is_local		    ? ORACLE_LOCKS_LOCAL
-		     : call->lock.type == FS_SHARED ? ORACLE_LOCKS_SHARED
-						    : ORACLE_LOCKS_EXCLUSIVE);
+	mark_hit(call->is_local			? MARK_LOCKS_LOCAL
+		 : call->lock.type == FS_SHARED ? MARK_LOCKS_SHARED
+						: MARK_LOCKS_EXCLUSIVE);
 }
 
 static bool fits(const struct process *p, const struct locker_call *call)
@@ -447,8 +447,7 @@ void takeover_history_changed(uint32_t pid, int error)
 			 "cause",
 			 pid, sim_name(node));
 	}
-	oracle_count(error == 0 ? ORACLE_HARD_CHANGES
-				: ORACLE_HARD_CHANGES_FENCED);
+	mark_hit(error == 0 ? MARK_HARD_CHANGES : MARK_HARD_CHANGES_FENCED);
 	memset(&p->change, 0, sizeof p->change);
 	for (unsigned n = 0; n < TAKEOVER_FILES; n++) {
 		for (unsigned i = 0; i < PLACES; i++) {
@@ -497,8 +496,7 @@ static void check_place(struct process *p, struct file *f, unsigned i,
 	}
 	if (place->held != FS_UNLOCKED &&
 	    place->ends != history.ends[p->node]) {
-		oracle_count(is_local(i) ? ORACLE_LOCKS_BACK_LOCAL
-					 : ORACLE_LOCKS_BACK);
+		mark_hit(is_local(i) ? MARK_LOCKS_BACK_LOCAL : MARK_LOCKS_BACK);
 	}
 }
 
@@ -638,7 +636,8 @@ void takeover_history_applied(int node, const struct kv_at *at,
 	struct fs_result outcome;
 	struct fs_op op;
 
-	if (!sim_plan()->has_takeovers || at->index <= history.newest) {
+	if (!sim_has_feature(FEATURE_TAKEOVERS) ||
+	    at->index <= history.newest) {
 		return;
 	}
 	history.newest = at->index;
@@ -662,9 +661,10 @@ void takeover_history_applied(int node, const struct kv_at *at,
 
 void takeover_history_session_ended(const struct kv_at *at)
 {
-	int node = sim_plan()->has_takeovers && at->index > history.newest
-			   ? node_of(at->session)
-			   : SIM_WORLD;
+	int node =
+		sim_has_feature(FEATURE_TAKEOVERS) && at->index > history.newest
+			? node_of(at->session)
+			: SIM_WORLD;
 
 	if (node != SIM_WORLD) {
 		history.newest = at->index;

@@ -545,7 +545,7 @@ void task_run(void)
 			break;
 		}
 		if (tasks.ready_count > 0) {
-			if (++sim.counts[SIM_STEPS] > SIM_STEPS_MAX) {
+			if (++sim.hits[MARK_STEPS] > SIM_STEPS_MAX) {
 				sim_fail("the run does not end");
 			}
 			run_one();

@@ -33,15 +33,15 @@ void upgrade_begin(void)
 	struct sim_random *r = &upgrade.random;
 	uint64_t chance;
 
-	upgrade.random = sim_stream(STREAM_UPGRADE);
+	upgrade.random = sim_stream();
 	chance = sim_below(r, 100);
 	upgrade.kind = chance < 60 ? TODAY : chance < 70 ? ALL_OLD : MIXED;
-	if (sim.plan.has_state_faults || sim.plan.has_takeovers ||
-	    sim.plan.has_rollbacks || sim.plan.has_slow_lines) {
+	if (sim_has_feature(FEATURE_STATE_FAULTS | FEATURE_TAKEOVERS |
+			    FEATURE_ROLLBACKS | FEATURE_SLOW_LINES)) {
 		upgrade.kind = TODAY; /* no old release has what these need */
 	}
-	if ((sim.plan.has_registrations || sim.plan.has_marks ||
-	     sim.plan.has_quotas) &&
+	if (sim_has_feature(FEATURE_REGISTRATION | FEATURE_MARKED_MEMBERS |
+			    FEATURE_QUOTAS) &&
 	    upgrade.kind == ALL_OLD) {
 		upgrade.kind = TODAY;
 	}
@@ -49,11 +49,9 @@ void upgrade_begin(void)
 	upgrade.level = 0;
 }
 
-/* Only runs with locks have level 2, so that those in tests/sim/SEEDS stay as
- * they are. */
 static uint32_t draw_old_level(void)
 {
-	if (upgrade.kind != MIXED || !sim.plan.has_locks) {
+	if (upgrade.kind != MIXED) {
 		return LEVEL_FIRST;
 	}
 	return sim_below(&upgrade.random, 3) == 0 ? LEVEL_FIRST
@@ -72,8 +70,8 @@ void upgrade_start(int node, struct node_config *tuning)
 	upgrade.newest[node] = old ? draw_old_level() : sim.plan.level_newest;
 	tuning->level_newest = upgrade.newest[node];
 	tuning->level_rest_ms = upgrade.rest_ms;
-	upgrade.knows_references[node] =
-		sim.plan.has_slow_lines || sim_below(&upgrade.random, 5) != 0;
+	upgrade.knows_references[node] = sim_has_feature(FEATURE_SLOW_LINES) ||
+					 sim_below(&upgrade.random, 5) != 0;
 }
 
 bool upgrade_knows_references(int node)
@@ -112,7 +110,7 @@ void upgrade_saw(uint32_t level)
 {
 	if (level > upgrade.level) {
 		if (upgrade.level != 0) { /* the first level is no raise */
-			sim_count(SIM_RAISES);
+			mark_hit(MARK_RAISES);
 		}
 		upgrade.level = level;
 	}

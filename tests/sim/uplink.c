@@ -76,7 +76,7 @@ static void lose(struct segment *s)
 	struct flow *f = s->flow;
 	uint64_t timeout_ns = f->trip_ns + TIMEOUT_MS * SIM_MS;
 
-	sim_count(SIM_LOST);
+	mark_hit(MARK_LOST);
 	s->losses++;
 	report(SIM_EV_CUT, f->config.from,
 	       "a segment to %s is lost (%u times), with a queue of %llu ms",

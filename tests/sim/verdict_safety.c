@@ -71,7 +71,7 @@ static bool has_digest(const struct round_member *m)
 
 static bool is_wrong(const struct round *r, const struct round_member *m)
 {
-	return has_digest(m) && sim_plan()->has_state_faults &&
+	return has_digest(m) && sim_has_feature(FEATURE_STATE_FAULTS) &&
 	       !digest_equal(m->result.digest, reference_digest(r->index));
 }
 
@@ -128,7 +128,7 @@ static void check_alarm(int node, const struct round *r,
 {
 	bool has_cause =
 		v->verdict <= KV_VERDICT_INCOMPLETE ||
-		(v->verdict == KV_VERDICT_DAMAGED && sim_counted(SIM_ROTS) > 0);
+		(v->verdict == KV_VERDICT_DAMAGED && mark_hits(MARK_ROTS) > 0);
 
 	for (size_t i = 0; i < r->count; i++) {
 		has_cause = has_cause || is_wrong(r, &r->members[i]);
@@ -191,13 +191,13 @@ static void count_round(const struct judgment *j)
 		return;
 	}
 	safety.counted = j->round;
-	oracle_count(ORACLE_ROUNDS);
+	mark_hit(MARK_ROUNDS);
 	if (j->verdict == KV_VERDICT_INCOMPLETE) {
-		oracle_count(ORACLE_ROUNDS_INCOMPLETE);
+		mark_hit(MARK_ROUNDS_INCOMPLETE);
 	} else if (j->verdict == KV_VERDICT_DIFFERENT) {
-		oracle_count(ORACLE_ROUNDS_DIFFERENT);
+		mark_hit(MARK_ROUNDS_DIFFERENT);
 	} else if (j->verdict == KV_VERDICT_UNDECIDED) {
-		oracle_count(ORACLE_ROUNDS_UNDECIDED);
+		mark_hit(MARK_ROUNDS_UNDECIDED);
 	}
 }
 
@@ -214,6 +214,9 @@ void verdict_safety_judged(int node, const struct round *r,
 	check_blame(node, r, v, &j.census);
 	check_found(node, r, v, &j.census);
 	count_round(&j);
+	if (j.is_healthy && v->replicas[0] == KV_REPLICA_DIFFERENT) {
+		mark_hit(MARK_HEALTHY_OUTVOTED);
+	}
 	if (!sim_is_leaving(node)) {
 		own->last = j;
 	}
@@ -431,6 +434,9 @@ bool verdict_safety_is_done(struct buffer *problem)
 	for (int n = 0; n < (int)sim_nodes(); n++) {
 		int judge = n;
 
+		if (sim_healed(n) && is_denied_snapshot(n)) {
+			mark_hit(MARK_SNAPSHOTS_WITHHELD);
+		}
 		if (!sim_healed(n) || is_blocked(n) ||
 		    (!sim_is_faulty(n) && !is_denied_snapshot(n))) {
 			continue;

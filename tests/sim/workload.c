@@ -8,9 +8,7 @@
 #include "tests/sim/final_checks.h"
 
 enum {
-	STREAM_LOAD = 2000,
-	STREAM_CLIENT = 3000, /* plus the number of the client */
-	CLIENTS_MAX = 4,      /* per node, at a time */
+	CLIENTS_MAX = 4, /* per node, at a time */
 	REST_MS = 50,
 };
 
@@ -25,7 +23,6 @@ static struct {
 	unsigned shared_register;
 
 	struct client *at[SIM_NODES_MAX][CLIENTS_MAX];
-	uint64_t numbers;
 	unsigned operations;
 } load;
 
@@ -56,12 +53,12 @@ static void draw_objects(struct sim_random *r)
 
 void workload_begin(void)
 {
-	struct sim_random r = sim_stream(STREAM_LOAD);
+	struct sim_random r = sim_stream();
 
 	memset(&load, 0, sizeof load);
 	load.clients = 1 + (unsigned)sim_below(&r, 3);
 	load.operations_max = 200 + (unsigned)sim_below(&r, 500);
-	if (sim_plan()->has_takeovers) {
+	if (sim_has_feature(FEATURE_TAKEOVERS)) {
 		load.operations_max /= 4; /* those runs are for the locks */
 	}
 	load.think_ns = sim_plan()->faults_ms * SIM_MS * load.clients *
@@ -72,7 +69,7 @@ void workload_begin(void)
 	load.habits.impatient = (unsigned)sim_below(&r, 200000);
 	load.habits.signal = (unsigned)sim_below(&r, 60000);
 	load.habits.large = (unsigned)sim_below(&r, 30000);
-	if (sim_plan()->has_slow_lines) {
+	if (sim_has_feature(FEATURE_SLOW_LINES)) {
 		/* Calls are small and patient, and go on however long the copies take. */
 		load.habits = (struct client_habits){0};
 		load.operations_max = UINT32_MAX;
@@ -186,7 +183,7 @@ void workload_up(int node)
 
 		*c = (struct client){
 			.node = node, .slot = i, .habits = &load.habits};
-		c->random = sim_stream(STREAM_CLIENT + ++load.numbers);
+		c->random = sim_stream();
 		load.at[node][i] = c;
 		sim_spawn(node, "client", client_main, c);
 	}
