@@ -16,9 +16,10 @@ static struct sim_random *r(void)
 }
 
 /* Start with all fit members (quorums.h) and drop some. The rest must remain a
- * quorum of every configuration that may be in force. Then add the damaged
- * members, so that the quorum repairs them. A verdict leads to a repair only if
- * all voters answer, so runs with state faults drop none. */
+ * quorum of every configuration that may be in force, even if the leader is just
+ * promoting a learner that is dropped. Then add the damaged members, so that the
+ * quorum repairs them. A verdict leads to a repair only if all voters answer, so
+ * runs with state faults drop none. */
 static void choose_healed(void)
 {
 	bool is_all =
@@ -37,7 +38,7 @@ static void choose_healed(void)
 		bool was = sim.healed[node];
 
 		sim.healed[node] = false;
-		if (was && !quorums_is_quorum(sim.healed)) {
+		if (was && !quorums_stays_quorum(sim.healed)) {
 			sim.healed[node] = true;
 		}
 		if (sim_below(r(), 3) == 0) {
@@ -206,7 +207,7 @@ static uint64_t slow_scans_ns(uint64_t earlier_repairs)
 }
 
 /* Does a healed node without a leader wait for voters because its disk may be old
- * (raft/extensions/acked_index.c)? */
+ * (raft/extensions/voter_wait.h)? */
 static bool is_voter_awaited(void)
 {
 	bool waits = false;

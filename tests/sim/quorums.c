@@ -405,19 +405,29 @@ static struct raft_members at_worst(struct raft_members m, const bool *fit,
 	return m;
 }
 
-static bool is_enough_without(int node, bool *fit)
+static bool is_enough(const bool *fit, int lost)
 {
-	fit[node] = false;
 	look_at_all();
 	for (size_t i = 0; i < configs.count; i++) {
 		struct raft_members m =
-			at_worst(configs.at[i].members, fit, node);
+			at_worst(configs.at[i].members, fit, lost);
 
 		if (!is_quorum_always(&m, fit)) {
 			return false;
 		}
 	}
 	return true;
+}
+
+static bool is_enough_without(int node, bool *fit)
+{
+	fit[node] = false;
+	return is_enough(fit, node);
+}
+
+bool quorums_stays_quorum(const bool *hosts)
+{
+	return quorums_is_quorum(hosts) && is_enough(hosts, -1);
 }
 
 bool quorums_can_lose(int node)

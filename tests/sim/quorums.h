@@ -29,6 +29,8 @@ void quorums_answered(int node, bool refused);
  * one if their learners are promoted. */
 bool quorums_is_quorum(const bool *hosts);
 bool quorums_is_any_quorum(const bool *hosts);
+/* Are they also such a quorum after the promotion of the other learners? */
+bool quorums_stays_quorum(const bool *hosts);
 void quorums_fit(bool *hosts);
 /* Is the node a voter or learner in any such configuration? */
 bool quorums_is_member(int node);
