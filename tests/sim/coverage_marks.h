@@ -54,6 +54,8 @@
 	X(MARK_CLOCK_JUMPS, "clock jumps", 490, 9000) \
 	X(MARK_OLD_DISKS, "restored disks", 130, 170) \
 	X(MARK_OLD_DISKS_REPLACED_LEADER, "restored disks that meet a replaced leader", 61, 65) \
+	X(MARK_OLD_DISKS_OTHER_MEMBERS, "restored disks that list other members", 0, 0) \
+	X(MARK_OLD_DISKS_NEW_VOTERS, "restored disks that lack a voter", 0, 0) \
 	X(MARK_SNAPSHOTS, "snapshots", 500, 1100) \
 	X(MARK_INSTALLS, "installs", 490, 1100) \
 	X(MARK_MEMBERSHIP_CHANGES, "membership changes", 160, 290) \

@@ -415,7 +415,8 @@ static const char *draw_partition(void)
 static void on_heal(void *context, uint64_t number)
 {
 	(void)context;
-	if (number == partition.number && sim.phase != SIM_RECOVERY) {
+	if (number == partition.number && sim.phase != SIM_RECOVERY &&
+	    !old_disks_is_on()) {
 		memset(partition.cut, 0, sizeof partition.cut);
 		apply_partition();
 		report(SIM_EV_CUT, SIM_WORLD, "all links are whole");

@@ -7,7 +7,7 @@
  * wall clock minutes ahead. It has forgotten what it acknowledged in between.
  * So it counts as lost (quorums.h) until its log has reached its former end.
  *
- * raft/extensions/acked_index.c guarantees that no data is lost, provided that the node reaches
+ * raft/extensions/voter_wait.h guarantees that no data is lost, provided that the node reaches
  * the other members. So they are all healed when it starts, and no fault is
  * injected until it has caught up and the other voters have connected to it.
  * Nor may the frames of its dead connections block a slow link meanwhile.
@@ -16,8 +16,14 @@
  * In a second variant the node's leader is paused while a reply from the node
  * is in flight. The node helps to elect a new leader, and is then restarted
  * from the image at once. The old leader resumes and still believes that it
- * leads. For a while these two reach only each other. */
+ * leads. For a while these two reach only each other.
+ *
+ * Members may have joined, left or changed their role since the image. Two such cases are not
+ * covered (raft/extensions/voter_wait.h), and are avoided. If only voters that have joined
+ * know what the node has forgotten, no candidate may ask it before they connect. And the image
+ * of an only voter is not restored after a change, because that node waits only briefly. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "tests/sim/files.h"
 #include "tests/sim/old_disks.h"
@@ -48,11 +54,13 @@ struct image {
 static struct {
 	struct sim_random random;
 	struct image image;
-	int node;	/* the node that is restored */
-	bool is_on;	/* it has not caught up yet */
-	bool is_late;	/* and has made no progress for CATCH_UP_MS */
-	int replaced;	/* the deposed, unaware leader; -1: none */
-	bool has_ended; /* the node has been killed; see is_apart() */
+	int node;	  /* the node that is restored */
+	bool is_on;	  /* it has not caught up yet */
+	bool is_late;	  /* and has made no progress for CATCH_UP_MS */
+	int replaced;	  /* the deposed, unaware leader; -1: none */
+	bool has_ended;	  /* the node has been killed; see is_apart() */
+	bool is_shielded; /* from candidates, until it has met the new voters */
+	struct raft_members members; /* that the node had when it was killed */
 	bool has_met[SIM_NODES_MAX]; /* since then */
 } rewind_state;
 
@@ -144,6 +152,37 @@ static void put_image(int node)
 
 /* --- Restoring ------------------------------------------------------------ */
 
+static bool is_voter_of(const struct raft_members *m, raft_id id)
+{
+	return sim_has(m->voters, m->voter_count, id) ||
+	       sim_has(m->outgoing, m->outgoing_count, id);
+}
+
+/* Has this host become a voter since the image? */
+static bool is_new_voter(int host)
+{
+	return host != rewind_state.node &&
+	       is_voter_of(&rewind_state.members, sim_id(host)) &&
+	       !is_voter_of(&rewind_state.image.members, sim_id(host));
+}
+
+static bool leads(int host)
+{
+	struct raft_status status = {0};
+
+	if (sim_core(host) != NULL) {
+		raft_status(sim_core(host), &status);
+	}
+	return status.role == RAFT_LEADER;
+}
+
+/* A leader may reach the node, because the learner rule must hold against it. */
+static bool is_kept_away(int host)
+{
+	return rewind_state.is_shielded && host != rewind_state.node &&
+	       !is_new_voter(host) && !leads(host);
+}
+
 /* Must this link be cut? The replaced leader reaches only the node. Once the
  * node has been killed, it in turn reaches only that leader. */
 static bool is_apart(int a, int b)
@@ -151,12 +190,35 @@ static bool is_apart(int a, int b)
 	int node = rewind_state.node;
 	int replaced = rewind_state.replaced;
 
+	if ((a == node && is_kept_away(b)) || (b == node && is_kept_away(a))) {
+		return true;
+	}
 	if (replaced < 0 || (a == node && b == replaced) ||
 	    (a == replaced && b == node)) {
 		return false;
 	}
 	return a == replaced || b == replaced ||
 	       (rewind_state.has_ended && (a == node || b == node));
+}
+
+static void set_links(void)
+{
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		for (int j = 0; j < (int)sim_nodes(); j++) {
+			net_cut(i, j, is_apart(i, j));
+		}
+	}
+}
+
+/* Sleep, but cut off a leader that has stepped down before it can become a candidate. */
+static void pass(uint64_t ns)
+{
+	for (uint64_t end = sim.now + ns; sim.now < end;) {
+		sim_sleep(MIN(end - sim.now, 5 * SIM_MS));
+		if (rewind_state.is_shielded) {
+			set_links();
+		}
+	}
 }
 
 static void heal_links_and_disks(void)
@@ -175,15 +237,26 @@ static void heal_links_and_disks(void)
 		if (h->state == SIM_DOWN && h->back_at != 0) {
 			h->back_at = sim.now + 1;
 		}
-		for (int j = 0; j < (int)sim_nodes(); j++) {
-			net_cut(i, j, is_apart(i, j));
-		}
 	}
+	set_links();
 }
 
-/* The node must still have the configuration of the image. After a membership
- * change, the members that the image lists are not those that have notes about
- * the node. */
+static bool has_same_members(int node)
+{
+	return quorums_are_same(&rewind_state.image.members,
+				raft_members(sim_core(node)));
+}
+
+/* Does the image list the node, and a voter to wait for? */
+static bool knows_a_cluster(const struct image *image)
+{
+	const struct raft_members *m = &image->members;
+	bool is_voter = is_voter_of(m, image->id);
+
+	return is_voter ? m->voter_count > 1 || m->outgoing_count > 1
+			: sim_has(m->learners, m->learner_count, image->id);
+}
+
 static bool may_restore(int node)
 {
 	const struct image *image = &rewind_state.image;
@@ -197,7 +270,7 @@ static bool may_restore(int node)
 	}
 	raft_status(sim_core(node), &status);
 	return status.members_committed && !status.loading &&
-	       quorums_are_same(&image->members, raft_members(sim_core(node)));
+	       (has_same_members(node) || knows_a_cluster(image));
 }
 
 static struct raft_pos end_of(int node)
@@ -224,10 +297,11 @@ static bool has(int node, struct raft_pos pos)
 }
 
 /* Membership changes continue, so the node may be removed or replaced
- * meanwhile. */
+ * meanwhile. It may never learn of that, if all that its image lists are gone. */
 static bool is_still(int node, raft_id id)
 {
-	return sim.hosts[node].in_use && sim.hosts[node].id == id;
+	return sim.hosts[node].in_use && sim.hosts[node].id == id &&
+	       quorums_is_member(node);
 }
 
 /* Set the wall clock ahead while the node starts, so that its previous start
@@ -238,7 +312,7 @@ static void start_later(int node, raft_id id)
 
 	h->wall_ns += AWAY_S * (int64_t)SIM_S;
 	while (is_still(node, id) && sim_core(node) == NULL) {
-		sim_sleep(SIM_MS);
+		pass(SIM_MS);
 	}
 	h->wall_ns -= AWAY_S * (int64_t)SIM_S;
 }
@@ -291,8 +365,8 @@ static bool is_awaited(int node, int voter)
 	return voter != node && !rewind_state.has_met[voter] && h->in_use &&
 	       h->state != SIM_REFUSED && !upgrade_is_too_old(voter) &&
 	       (h->state != SIM_DOWN || h->back_at != 0) &&
-	       (sim_has(m->voters, m->voter_count, h->id) ||
-		sim_has(m->outgoing, m->outgoing_count, h->id));
+	       (rewind_state.is_shielded ? is_new_voter(voter)
+					 : is_voter_of(m, h->id));
 }
 
 /* A node that has forgotten only a vote has caught up at once. It learns of
@@ -309,7 +383,7 @@ static void await_voters(int node, raft_id id)
 			sim_fail("%s went back in time, and has not met %s",
 				 sim_name(node), sim_name(voter));
 		} else {
-			sim_sleep(5 * SIM_MS);
+			pass(5 * SIM_MS);
 		}
 	}
 }
@@ -319,9 +393,58 @@ static void await_voters(int node, raft_id id)
 static void meet_all(void)
 {
 	if (rewind_state.replaced >= 0) {
-		sim_sleep(up_to_ms(3 * (uint64_t)sim.plan.election_ms));
+		pass(up_to_ms(3 * (uint64_t)sim.plan.election_ms));
 		rewind_state.replaced = -1;
 		heal_links_and_disks();
+	}
+}
+
+static raft_term term_of(int host)
+{
+	struct raft_status status;
+
+	raft_status(sim_core(host), &status);
+	return status.term;
+}
+
+/* Will a voter that the image lists tell the node of its term and its entries? */
+static bool has_witness(int node)
+{
+	for (int i = 0; i < (int)sim_nodes(); i++) {
+		if (i != node &&
+		    is_voter_of(&rewind_state.image.members, sim_id(i)) &&
+		    is_voter_of(&rewind_state.members, sim_id(i)) &&
+		    !sim.hosts[i].is_damaged && has(i, end_of(node)) &&
+		    term_of(i) >= term_of(node)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool has_new_voter(int node)
+{
+	const struct raft_members *m = raft_members(sim_core(node));
+
+	for (uint32_t i = 0; i < m->voter_count; i++) {
+		if (m->voters[i] != sim_id(node) &&
+		    !is_voter_of(&rewind_state.image.members, m->voters[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Call this before the node is killed. */
+static void compare_members(int node)
+{
+	rewind_state.members = *raft_members(sim_core(node));
+	if (!has_same_members(node)) {
+		mark_hit(MARK_OLD_DISKS_OTHER_MEMBERS);
+	}
+	if (has_new_voter(node)) {
+		mark_hit(MARK_OLD_DISKS_NEW_VOTERS);
+		rewind_state.is_shielded = !has_witness(node);
 	}
 }
 
@@ -331,6 +454,7 @@ static void restore_old_disk(int node)
 	struct raft_pos end = end_of(node);
 	raft_id id = sim_id(node);
 
+	compare_members(node);
 	life_end(node, SIM_KILLED, "");
 	put_image(node);
 	h->is_damaged = true;
@@ -351,6 +475,11 @@ static void restore_old_disk(int node)
 					: 4 * election_ns() + up_to_ms(2000));
 	start_later(node, id);
 	meet_all();
+	if (rewind_state.is_shielded) {
+		await_voters(node, id);
+		rewind_state.is_shielded = false;
+		set_links();
+	}
 	await_caught_up(node, id, end);
 	await_voters(node, id);
 	if (is_still(node, id)) {
@@ -436,6 +565,24 @@ static void begin(int node)
 	rewind_state.is_on = false;
 }
 
+/* Changes of members are rare, so most images of such runs are kept until one has happened, or
+ * even until a voter has joined. */
+static void let_image_age(int node)
+{
+	uint64_t choice = sim_below(&rewind_state.random, 4);
+
+	if (choice == 0 || !sim_has_feature(FEATURE_MEMBERS)) {
+		sim_sleep(up_to_ms(sim.plan.faults_ms / 2));
+		return;
+	}
+	do {
+		sim_sleep(1 + up_to_ms(500));
+	} while (sim.phase == SIM_FAULTS &&
+		 is_still(node, rewind_state.image.id) &&
+		 !(may_restore(node) && (choice == 1 ? !has_same_members(node)
+						     : has_new_voter(node))));
+}
+
 static void run(void *context)
 {
 	(void)context;
@@ -446,7 +593,7 @@ static void run(void *context)
 		if (sim.phase == SIM_FAULTS && sim_state(node) == SIM_UP &&
 		    sim_core(node) != NULL) {
 			take_image(node);
-			sim_sleep(up_to_ms(sim.plan.faults_ms / 2));
+			let_image_age(node);
 		}
 		if (sim.phase == SIM_FAULTS && may_restore(node)) {
 			begin(node);
