@@ -18,9 +18,9 @@
  *        members in turn. A node that connects, asks for a (pre-)vote or
  *        answers such a request tells the receiver the receiver's acked index.
  *   AI3  A node has gone back if two things hold: it started with a term no
- *        higher than that of its acked index, and its log has not reached that
- *        index since. Until the log does, the node does not stand for election,
- *        and votes only for logs that reach the index.
+ *        higher than the one in which it gave that acknowledgment, and its log
+ *        has not reached its acked index since. Until the log does, the node does not stand
+ *        for election, and votes only for logs that reach the index.
  *   AI4  A leader forgets the match of a member that refuses what it had
  *        acknowledged (progress.h, PR2).
  *   AI5  While a node has a suspect (divergence.c), its elections disregard what
