@@ -9,9 +9,12 @@ bench: all $(BENCH) ## measure raftfs and others against the targets; ROUNDS= SY
 	@BUILD=$(BUILD) tests/bench/run.sh
 bench-docs: all $(BENCH) ## measure every figure of docs/performance.md and of the README's table
 	@BUILD=$(BUILD) tests/bench/run.sh docs/performance.md README.md
+	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/wear.sh
 	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/costs.sh
 	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/scale.sh
 	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/locks.sh
+bench-wear: all ## bytes that reach the disk on an aged tree; WEAR_SECONDS= ROWS= PAGE=
+	@BUILD=$(BUILD) tests/bench/wear.sh
 bench-costs: all $(BENCH) ## failover, memory and the cost of features; PARTS= PAGE=
 	@BUILD=$(BUILD) tests/bench/costs.sh
 bench-compare: all $(BENCH) ## name what is slower than in another commit; AGAINST= (HEAD)
@@ -31,4 +34,4 @@ bench-lines: all $(BENCH) ## a copy and a snapshot on home lines, beside etcd an
 bench-locks: all ## processor time against the number of locks and open files; ROWS= PAGE=
 	@BUILD=$(BUILD) tests/bench/locks.sh
 .PHONY: bench bench-scale bench-docs bench-compare bench-install bench-tls bench-inotify
-.PHONY: bench-verify bench-costs bench-lines bench-locks
+.PHONY: bench-verify bench-costs bench-lines bench-locks bench-wear
