@@ -5,6 +5,7 @@ These are cases of overwrites.sh.
 """
 import fcntl
 import os
+import re
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -146,7 +147,8 @@ def the_copies_are_bounded(directory: Path) -> None:
             os.read(all_open.enter_context(opened(PLAIN / directory / "large")), 1)
         grown = resident_mib() - before
         a_reader_finishes_its_value(directory, PLAIN)
-    if "san" not in os.environ["BUILD"]:  # Sanitizers keep freed memory.
+    libraries = Path(f"/proc/{PLAIN.daemon()}/maps").read_text()
+    if not re.search("lib[at]san", libraries):  # Sanitizers keep freed memory.
         expect(f"{grown} MiB are less than half of what 900 copies take", grown < 28, True)
 
 
