@@ -9,14 +9,15 @@ static struct inode *root;
 static struct inode *working_directories[MOUNTS];
 static struct inode *binds[SLOTS];
 static struct place covers[SLOTS]; /* no directory: none, or it may be gone */
+static bool is_exchanged[SLOTS];   /* the cover falls under rule 4 */
 
 /* The places where a kernel may still have a directory. A step adds at most
- * four. */
+ * seven. */
 static struct stale {
 	int mount;
 	const struct inode *directory; /* NULL: it has been looked up since */
 	struct place place;
-} stales[4 * STEPS_MAX];
+} stales[7 * STEPS_MAX];
 static size_t stale_count;
 
 void places_reset(struct inode *new_root)
@@ -86,8 +87,30 @@ void places_remove(int mount, struct place p)
 	}
 }
 
+/* Rule 4. The directories in question move from p to `to`. */
+static void expose(int mount, struct place p, struct place to)
+{
+	const struct inode *cwd = working_directories[mount];
+
+	if (directory_at(p) != NULL) {
+		stales[stale_count++] =
+			(struct stale){mount, directory_at(p), to};
+	}
+	if (cwd != directory_at(p) && cwd->was_covered[mount] &&
+	    is_at_or_below(cwd->place, p)) {
+		stales[stale_count++] = (struct stale){mount, cwd, cwd->place};
+	}
+	for (int slot = mount; slot < SLOTS; slot += MOUNTS) {
+		is_exchanged[slot] |= is_at_or_below(covers[slot], p);
+	}
+}
+
 void places_exchange(int mount, struct place a, struct place b)
 {
+	if (b.directory->children[b.name] != NULL) {
+		expose(mount, a, b);
+		expose(mount, b, a);
+	}
 	leave(mount, a);
 	leave(mount, b);
 	for (int slot = mount; slot < SLOTS; slot += MOUNTS) {
@@ -133,6 +156,7 @@ long places_hold(const struct step *s, struct inode *inode)
 void places_cover(int slot, struct place p)
 {
 	covers[slot] = p;
+	is_exchanged[slot] = false;
 	p.directory->children[p.name]->was_covered[slot % MOUNTS] = true;
 }
 
@@ -228,7 +252,8 @@ long places_getcwd(int mount, const struct outcome *seen, struct outcome *o)
 
 long places_find_cover(int slot, const struct outcome *seen, struct outcome *o)
 {
-	if (covers[slot].directory == NULL) {
+	if (covers[slot].directory == NULL ||
+	    (is_exchanged[slot] && seen->result == -ENOENT)) {
 		*o = *seen;
 		return seen->result;
 	}

@@ -12,7 +12,11 @@
  *   2. A cover stays attached and follows the renames on its own mount. It may
  *      go once its name is removed, or the other mount has renamed a part of its
  *      path.
- *   3. A working directory or a bind mount keeps its inode for ever. */
+ *   3. A working directory or a bind mount keeps its inode for ever.
+ *   4. An exchange can race with a call that raises an event on the same mount
+ *      (fs/mount/inotify/inotify.h, MI3). The kernel then drops the two names, so
+ *      a cover on or below them may go, and getcwd may fail as in rule 1. Neither
+ *      may show a wrong path. */
 #ifndef TESTS_POSIX_RANDOM_PLACES_H
 #define TESTS_POSIX_RANDOM_PLACES_H
 

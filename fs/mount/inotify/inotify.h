@@ -21,8 +21,10 @@
  *        name, unless the call renames it as the change did, or another
  *        directory has that name now (moved_directory.c). If a change cannot
  *        be replayed under this rule (rules.c), IN_ATTRIB is raised instead.
- *        One exception: the name of a deleted directory may be dropped before
- *        the kernel learns what was moved out of it. Mounts on that are lost.
+ *        There are two exceptions, in which mounts are lost. The name of a
+ *        deleted directory may be dropped before the kernel learns what was
+ *        moved out of it. And the kernel carries out a program's exchange of two
+ *        names only after the reply, so a look-up in between drops them.
  *   MI4  A reply to the injector waits for the same barrier as a reply to any
  *        other caller, because the kernel may serve other callers from it.
  *   MI5  Other callers wait for the injector only where an inotify_delays_*()
