@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "fs/tree/tree.h"
 #include "tests/sim/client.h"
 #include "tests/sim/final_checks.h"
 #include "tests/sim/hard_client.h"
@@ -137,7 +138,14 @@ static void on_stepped(int node, const struct raft *core,
 static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 		       struct bytes result)
 {
+	struct fs_op op;
+
 	agreement_applied(node, at, operation, result);
+	/* A wrong replica may put a name of its state into an operation that all then refuse. */
+	if (sim_has_feature(FEATURE_STATE_FAULTS) &&
+	    fs_op_decode(operation, &op) != 0) {
+		return;
+	}
 	lock_history_applied(at, operation, result);
 	hard_history_applied(node, at, operation, result);
 	takeover_history_applied(node, at, operation, result);
