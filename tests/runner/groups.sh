@@ -146,10 +146,10 @@ group_sim() {
 	if [ -n "$LONG" ]; then
 		# Of the 30,000 seeds, most come in parts, so that an interrupted run loses little.
 		first=$(first_fresh_seed)
-		queue "$WHOLE" sim/marks "${make[@]}" FROM="$first" COUNT=6000 MARKS=yes
-		for i in {1..16}; do
+		queue "$WHOLE" sim/marks "${make[@]}" FROM="$first" COUNT=12000 MARKS=yes
+		for i in {1..12}; do
 			queue "$CORE" "sim/fresh-$i" "${make[@]}" \
-				FROM=$((first + 4500 + 1500 * i)) COUNT=1500 WORKERS=1
+				FROM=$((first + 10500 + 1500 * i)) COUNT=1500 WORKERS=1
 		done
 		return
 	fi

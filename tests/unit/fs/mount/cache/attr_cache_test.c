@@ -90,6 +90,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
 	(void)state;
+	kernel_knows = true;
 	if (callbacks != NULL) {
 		attr_cache_free(cache);
 	}
