@@ -14,8 +14,8 @@ cd "$(dirname "$0")/../.." || exit 1
 : "${NAMES:=2000}" "${LINK_MIB:=8}"
 export SYSTEMS=${SYSTEMS:-leader follower}
 . tests/bench/rounds.sh
-# A sync by the caller costs raftfs nothing, and "wear" counts the other cluster, too.
-[ -n "$CHOSEN_ROWS" ] || ROWS=$(sed -E 's/(idle|synced|wear) //g' <<<"$ROWS")
+# A sync by the caller costs raftfs nothing.
+[ -n "$CHOSEN_ROWS" ] || ROWS=$(sed -E 's/(idle|synced) //g' <<<"$ROWS")
 
 # Warnings are off, because newer compilers warn about old sources.
 build_commit() { # COMMIT DIRECTORY

@@ -6,17 +6,19 @@
 . tests/bench/machine.sh
 export LC_ALL=C PATH=$PATH:/usr/sbin BUILD=${BUILD:-build}
 # The rows run in this order. What leaves a system busy comes late.
-LOOPBACK_ROWS='idle overwrite create append wear read stat absent user flock threads synced'
+LOOPBACK_ROWS='idle overwrite create append read stat absent user flock threads synced'
 LOOPBACK_ROWS+=' parallel seen walk tree sqlite wal apply list cp large dsync names'
 NETWORK_ROWS='rtt1 rtt20 bulk reader far'
-ALL_ROWS="$LOOPBACK_ROWS gitea messages link $NETWORK_ROWS"
+ALL_ROWS="$LOOPBACK_ROWS connect checkpoints pieces gitea messages link $NETWORK_ROWS"
 declare -A ROWS_OF_DISK=(
-	[slow]='overwrite messages create read flock threads synced tree sqlite wal gitea large'
+	[slow]='overwrite messages read flock threads synced tree sqlite wal connect gitea'
 	[real]="$LOOPBACK_ROWS link $NETWORK_ROWS"
 )
+ROWS_OF_DISK[slow]+=' checkpoints pieces large'
 SLOW_SYNC_MICROSECONDS=2000
-SINGLE_TURN_ROWS='idle gitea list dsync link bulk reader far'
-# To save time in a whole run, only these have several turns, and only on the real disk.
+SLOW_TURN_FACTOR=5 # These figures are published, so their turns are longer.
+SINGLE_TURN_ROWS='idle messages gitea checkpoints list dsync link bulk reader far'
+# To save time in a whole run, only these rows of the real disk have several turns.
 REPEATED_ROWS='overwrite create append read'
 CHOSEN_ROWS=${ROWS:-}
 SIZES=(SECONDS_EACH LARGE_MIB LIST_FILES WALK_FILES TREE_FILES APPLY_FILES TRANSACTIONS
@@ -24,7 +26,7 @@ SIZES=(SECONDS_EACH LARGE_MIB LIST_FILES WALK_FILES TREE_FILES APPLY_FILES TRANS
 : "${ROUNDS:=5}" "${TURNS:=3}" "${ROWS:=$ALL_ROWS}" "${DISKS:=slow real}"
 : "${SECONDS_EACH:=0.1}" "${LARGE_MIB:=64}" "${LIST_FILES:=2000}" "${WALK_FILES:=1000}"
 : "${TREE_FILES:=60}" "${APPLY_FILES:=1000}" "${TRANSACTIONS:=10}" "${WAL_STATEMENTS:=50}"
-: "${ISSUES:=10}" "${PACED_SECONDS:=2}" "${ECHOES:=5}" "${IDLE_SECONDS:=10}"
+: "${ISSUES:=10}" "${PACED_SECONDS:=2}" "${ECHOES:=15}" "${IDLE_SECONDS:=10}"
 : "${NAMES:=5000}" "${LINK_MIB:=16}"
 : "${GITEA=$(command -v gitea)}"
 [ -n "$GITEA$CHOSEN_ROWS" ] || ROWS=${ROWS/ gitea/}
@@ -155,18 +157,22 @@ systems_of_raftfs() {
 disk_of() { if [[ $1 == *.slow-* ]]; then echo slow; else echo real; fi; } # RESULTS.SYSTEM
 
 system_start() { # RESULTS.SYSTEM
-	local base=$BENCH_SCRATCH/$1 orders answers disk run=() is_on_link=''
+	local base=$BENCH_SCRATCH/$1 orders answers disk run=() is_on_link='' factor=1
 	disk=$(disk_of "$1")
 	[ -n "$(rows_on "$disk")" ] || return 0
 	if [[ $1 == *.link-* ]]; then
 		has "$ROWS" link || return 0
 		is_on_link=yes
-	fi
-	[ "$disk" = real ] ||
+	elif [ "$disk" = slow ]; then
 		run=("$BUILD/tests/bench/slow_sync" "$SLOW_SYNC_MICROSECONDS" "$base.figures")
+		factor=$SLOW_TURN_FACTOR
+	elif [[ $1 != *.network ]]; then
+		has "$(systems_of_raftfs | xargs)" raftfs || return 0 # no row on loopback
+	fi
 	rm -f "$base".* && mkfifo "$base".{orders,answers} && : >"$base.figures" || exit 1
 	# A system that ends removes all that its state lists, so it must not share one.
 	CLUSTER_STATE='' DISK=$disk IS_ON_LINK=$is_on_link FIGURES=$base.figures \
+		SECONDS_EACH=$(awk '{ print $1 * $2 }' <<<"$factor $SECONDS_EACH") \
 		"${run[@]}" tests/bench/system.sh "${1##*[.-]}" \
 		3<"$base.orders" 4>"$base.answers" >"$base.log" 2>&1 </dev/null &
 	system_pid[$1]=$!
@@ -229,7 +235,7 @@ take_turn() { # ROW TURN: turn 0 prepares the row
 measure_row() { # ROW
 	local turn count=$TURNS
 	! has "$SINGLE_TURN_ROWS" "$1" || count=1
-	[ -n "$CHOSEN_ROWS" ] || { [ "$disk" = real ] && has "$REPEATED_ROWS" "$1"; } || count=1
+	[ -n "$CHOSEN_ROWS" ] || [ "$disk" = slow ] || has "$REPEATED_ROWS" "$1" || count=1
 	for ((turn = 0; turn <= count; turn++)); do
 		take_turn "$1" "$turn"
 	done
@@ -255,7 +261,7 @@ measure_disk() { # DISK
 	done
 }
 
-# "idle" comes first, because a node flushes its database a minute after a change.
+# "idle" comes first, because heavier rows leave a node with a flush to do.
 measure_round() { # NUMBER
 	local round=$1 name
 	for name in "${started[@]}"; do

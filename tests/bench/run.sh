@@ -34,6 +34,8 @@ for ((number = 1; number <= ROUNDS; number++)); do
 		system_start "results.$system"
 	done
 	measure_round "$number"
+	# The time of a whole run goes to the figures that are published.
+	[ -n "$CHOSEN_ROWS" ] || ! has "$DISKS" slow || ROWS_OF_DISK[real]="link $NETWORK_ROWS"
 done
 report show "$BENCH_OUT/results" "$@" || exit 1
 echo "All tables and the chart are in $BENCH_OUT/report.md." >&2

@@ -2,7 +2,11 @@
 """Measures what keeps its state in SQLite's WAL mode, and prints lines "FIGURE VALUE".
 
 usage: services.py wal DIRECTORY COUNT [METRICS...]
-           makes COUNT transactions and COUNT queries in a new database
+           makes COUNT transactions and ten times as many queries in a new database
+       services.py connect DIRECTORY COUNT [METRICS...]
+           COUNT times opens a database, makes one query and closes it, with each journal
+       services.py checkpoints DIRECTORY COUNT [METRICS...]
+           makes COUNT transactions of ten rows in a database of 7 MB with two indexes
        services.py install-gitea DIRECTORY COUNT
            makes the data of a Gitea with one user, one repository and COUNT issues
        services.py gitea DIRECTORY COUNT [METRICS...]
@@ -13,6 +17,7 @@ METRICS is a command that prints the metrics of the raftfs node. $GITEA is the p
 import ctypes
 import json
 import os
+import random
 import sqlite3
 import subprocess
 import sys
@@ -22,6 +27,7 @@ from contextlib import closing, contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
 from statistics import median
+from tempfile import TemporaryDirectory
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 NOBODY = 65534
@@ -39,6 +45,12 @@ GITEA_COMMAND = f"""setpriv --reuid={NOBODY} --regid={NOBODY} --clear-groups --p
     env -i -C /srv PATH=/usr/local/bin:/usr/bin:/bin HOME=/srv/work USER=nobody
     /srv/gitea -w /srv/work -c /srv/work/app.ini""".split()
 WAIT_SECONDS = 120
+# A recorder of sensors. Its indexes spread a transaction over many pages.
+RECORDER_SCHEMA = """
+create table states(id integer primary key, sensor int, context text, value text);
+create index by_sensor on states(sensor, id);
+create index by_context on states(context)"""
+RECORDER_ROWS = 50000
 ISSUES = "/api/v1/repos/bench/project/issues"
 # Queues, the search index and all else that is stored have Gitea's defaults.
 GITEA_SETTINGS = """\
@@ -90,16 +102,63 @@ def wait_for(what: str, is_done: Callable[[], bool]) -> None:
         time.sleep(0.05)
 
 
+def open_database(path: Path, journal: str) -> sqlite3.Connection:
+    db = sqlite3.connect(path, isolation_level=None)
+    if db.execute(f"pragma journal_mode = {journal}").fetchall() != [(journal,)]:
+        sys.exit(f"SQLite refuses the journal mode {journal} for {path}")
+    db.execute("pragma synchronous = full")
+    return db
+
+
 def measure_wal(directory: Path, count: int, metrics: Sequence[str]) -> None:
-    with closing(sqlite3.connect(directory / "db", isolation_level=None)) as db:
-        if db.execute("pragma journal_mode = wal").fetchall() != [("wal",)]:
-            sys.exit(f"SQLite refuses WAL mode in {directory}")
-        db.execute("pragma synchronous = full")
+    with closing(open_database(directory / "db", "wal")) as db:
         db.execute("create table t(k integer primary key, v text)")
-        for figure, statement in (("wal-insert", "insert into t(v) values(hex(randomblob(50)))"),
-                                  ("wal-query", "select v from t where k = 1")):
-            with counted(figure, count, metrics):
-                timed(figure, count, lambda: db.execute(statement).fetchall())
+        for figure, repeats, statement in (
+                ("wal-insert", count, "insert into t(v) values(hex(randomblob(50)))"),
+                ("wal-query", 10 * count, "select v from t where k = 1")):
+            with counted(figure, repeats, metrics):
+                timed(figure, repeats, lambda: db.execute(statement).fetchall())
+
+
+def measure_connections(directory: Path, count: int, metrics: Sequence[str]) -> None:
+    def query() -> None:
+        with closing(sqlite3.connect(directory / journal)) as db:
+            db.execute("select * from t").fetchall()
+
+    for journal in ("delete", "wal"):
+        with closing(open_database(directory / journal, journal)) as db:
+            db.execute("create table t as select 1")
+        with counted(f"connect-{journal}", count, metrics):
+            timed(f"connect-{journal}", count, query)
+
+
+def record_states(db: sqlite3.Connection, draw: random.Random, rows: int) -> float:
+    """Returns the seconds that the transaction takes."""
+    values = [(draw.randrange(200), draw.randbytes(13).hex(), "x" * 50) for _ in range(rows)]
+    start = time.perf_counter()
+    db.execute("begin")
+    db.executemany("insert into states values (null, ?, ?, ?)", values)
+    db.execute("commit")
+    return time.perf_counter() - start
+
+
+def measure_checkpoints(directory: Path, count: int, metrics: Sequence[str]) -> None:
+    """The mean includes the close, whose checkpoint is owed to the last transactions."""
+    draw = random.Random(1)
+    with TemporaryDirectory() as scratch, open(directory / "db", "wb") as file:
+        with closing(open_database(Path(scratch, "db"), "off")) as db:
+            db.executescript(RECORDER_SCHEMA)
+            record_states(db, draw, RECORDER_ROWS)
+        file.write(Path(scratch, "db").read_bytes())
+        file.flush()
+        os.fsync(file)
+    db = open_database(directory / "db", "wal")
+    with counted("wal-mean", count, metrics):
+        start = time.perf_counter()
+        longest = max(record_states(db, draw, 10) for _ in range(count))
+        db.close()
+        print("wal-mean", (time.perf_counter() - start) / count * 1e6)
+    print("wal-stall", longest * 1e6)
 
 
 class Gitea:
@@ -193,6 +252,10 @@ def measure_gitea(directory: Path, count: int, metrics: Sequence[str]) -> None:
 def main(job: str = "", directory: str = "", count: str = "", *metrics: str) -> None:
     if job == "wal" and count:
         measure_wal(Path(directory), int(count), metrics)
+    elif job == "connect" and count:
+        measure_connections(Path(directory), int(count), metrics)
+    elif job == "checkpoints" and count:
+        measure_checkpoints(Path(directory), int(count), metrics)
     elif job == "install-gitea" and count:
         install_gitea(Path(directory), int(count))
     elif job == "gitea" and count:

@@ -27,14 +27,18 @@ is_function() { declare -F "$1" >/dev/null; }
 
 applies() { # COLUMN ROW TURN
 	[ "$3" != 0 ] || is_function "prepare_$2" || return 1
-	[[ $2 != @(wal|gitea) ]] || kernel_is_at_least 6 6 || return 1 # for shared maps
-	[ "$DISK:$2" != slow:large ] || [ "$3" = 0 ] || return 1       # the turns only read
+	# These need shared maps.
+	[[ $2 != @(wal|connect|checkpoints|gitea) ]] || kernel_is_at_least 6 6 || return 1
+	[ "$DISK:$2" != slow:large ] || [ "$3" = 0 ] || return 1 # the turns only read
+	# This one only serves the comparison with etcd.
+	[[ $DISK:$2 != slow:threads || $1 == @(leader|follower) ]] || return 1
 	case $1:$2 in
 	leader:list | leader:names | glusterfs:list | glusterfs:walk) return 1 ;;
 	leader:* | follower:* | local:gitea) ;;
 	*:idle | *:gitea | *:names | *:messages) return 1 ;;
 	local:seen | floor:threads | floor:parallel) return 1 ;;
-	floor:* | fuse:*) [[ $2 != @(wear|flock|synced|seen|tree|sqlite|wal|apply|dsync) ]] ;;
+	floor:connect | floor:checkpoints | floor:pieces) return 1 ;;
+	floor:* | fuse:*) [[ $2 != @(flock|synced|seen|tree|sqlite|wal|apply|dsync) ]] ;;
 	esac
 }
 
@@ -164,10 +168,10 @@ turn_of_filesystem() { # ROW TURN
 turn_of_floor() { # ROW TURN
 	local floor=(program floor "$CLUSTER_DIR")
 	turn_of_filesystem "$@"
+	[[ $DISK == real || $1 == overwrite ]] || return 0
 	case $1:$2 in
 	large:0) "${floor[@]}" "$(times_each 5)" commit-large | grep -F .rate ;;
 	*:0) ;;
-	dsync:*) "${floor[@]}" "$(times_each 10)" commit-twice | grep -F .rate ;;
 	overwrite:*) "${floor[@]}" "$SECONDS_EACH" fdatasync commit ;;
 	tree:* | sqlite:*) "${floor[@]}" "$SECONDS_EACH" commit ;;
 	esac | record floor || exit 1
@@ -176,12 +180,11 @@ turn_of_floor() { # ROW TURN
 # etcd syncs every put, so its rows "with fsync" are the same puts.
 turn_of_etcd() { # ROW TURN
 	local port load
-	[[ $2 != 0 && $1 == @(overwrite|wear|read|threads|parallel) ]] || return 0
+	[[ $2 != 0 && $1 == @(overwrite|read|threads|parallel) ]] || return 0
 	port=$(wait_for etcd_leader_port) || fail "etcd has no leader"
 	load=(program etcd_load "$port")
 	case $1 in
 	overwrite) "${load[@]}" 1 "$SECONDS_EACH" put ;;
-	wear) disk_wear "${load[@]}" 1 "$(times_each 4)" put ;;
 	read) "${load[@]}" 1 "$SECONDS_EACH" get ;;
 	threads) with_many_clients "$(times_each 4)" put "${load[@]}" ;;
 	parallel) with_many_clients "$(times_each 6)" get "${load[@]}" ;;

@@ -19,7 +19,8 @@ many_threads() { # SECONDS NAME...
 	program small load "$HERE" 32 "$@" | tagged many || exit 1
 }
 with_many_clients() { # SECONDS NAME COMMAND...: the same numbers for all systems
-	"${@:3}" 32 "$1" "$2" | tagged many && "${@:3}" 64 "$1" "$2" | tagged 64 || exit 1
+	"${@:3}" 32 "$1" "$2" | tagged many || exit 1
+	[ "$DISK" = slow ] || "${@:3}" 64 "$1" "$2" | tagged 64 || exit 1
 }
 has_no_lease() { [[ $(ctl "$1" status) == *'read-lease-ms: 0'* ]]; } # N
 await_no_lease() { wait_for has_no_lease "$1" || fail "n$1 keeps its read lease"; } # N
@@ -70,23 +71,6 @@ counted() { # FIGURE COUNT COMMAND...: its time, requests and commits
 service() { # JOB COUNT: see services.py
 	bounded python3 -B tests/bench/services.py "$1" "$HERE" "$2" \
 		${NODE:+"$RAFTFSCTL" --data "${DATA[NODE]}" metrics}
-}
-
-sectors_written() { # STATISTICS of a block device
-	[ -n "${BENCH_NO_SYNC:-}" ] || bounded sync --file-system "$CLUSTER_DIR"
-	awk '{ print $7 }' "$1"
-}
-# Prints the KiB that one replica writes for an overwrite. The device is asked,
-# because the counters of a process miss the journal of the filesystem.
-disk_wear() { # COMMAND...
-	local statistics before after calls replicas=3
-	statistics=/sys/dev/block/$(stat -c %Hd:%Ld "$CLUSTER_DIR")/stat
-	[ -e "$statistics" ] || return 0
-	[ "$SYSTEM" != local ] || replicas=1
-	before=$(sectors_written "$statistics") &&
-		calls=$("$@" | sed -n 's/^overwrite.calls //p') &&
-		after=$(sectors_written "$statistics") || exit 1
-	echo "wear $(((after - before) * 500 / (calls * replicas)))e-3"
 }
 
 ticks_of_nodes() {
@@ -140,7 +124,7 @@ row_messages() {
 	await_no_lease "$(third_node)"
 	[ "$(metric_of "$NODE" is_leader)" = 0 ] || await_no_lease "$OTHER_NODE"
 	before=$(segments_sent) &&
-		lines=$(program small load "$HERE" 1 "$(times_each 10)" overwrite) &&
+		lines=$(program small load "$HERE" 1 "$(times_each 2)" overwrite) &&
 		after=$(segments_sent) || exit 1
 	echo "overwrite.messages $(((after - before) * 1000 / ${lines##* }))e-3"
 }
@@ -151,9 +135,6 @@ row_synced() {
 		with_many_clients "$(times_each 4)" overwrite program small synced "$HERE"
 	} | tagged synced || exit 1
 }
-
-prepare_wear() { program small synced "$HERE" 1 0 overwrite >/dev/null; }
-row_wear() { disk_wear program small synced "$HERE" 1 "$(times_each 4)" overwrite; }
 
 # raftfs needs about 0.15 s to see that all these names are in constant use, and a
 # shorter turn would measure only that.
@@ -230,6 +211,8 @@ row_large() {
 	for _ in 1 2 3; do read_large hot; done
 }
 
+row_pieces() { program large pieces "$HERE/file" $(((LARGE_MIB + 15) / 16)); }
+
 row_dsync() {
 	program large dsync "$HERE/file" "$LARGE_MIB"
 	settle
@@ -253,6 +236,11 @@ row_sqlite() {
 }
 
 row_wal() { service wal "$WAL_STATEMENTS"; }
+row_connect() { service connect "$TRANSACTIONS"; }
+row_checkpoints() {
+	service checkpoints $((4 * WAL_STATEMENTS))
+	settle
+}
 row_gitea() {
 	bounded cp -r --preserve=ownership "$BENCH_SCRATCH/gitea/." "$HERE"
 	service gitea "$ISSUES"

@@ -17,6 +17,11 @@ report_has() { # TEXT
 	printf '%s\nFAILED: the report does not say: %s\n' "$output" "$1"
 	exit 1
 }
+report_lacks() { # TEXT
+	[[ $output != *"$1"* ]] && return
+	printf '%s\nFAILED: the report says: %s\n' "$output" "$1"
+	exit 1
+}
 
 given results <<'END'
 floor overwrite.p50 100 200 400 100 100
@@ -50,7 +55,8 @@ report_has '| overwrite (µs) | 100 ±150% | 500 ±45% | 250 ±150% |'
 report_has '| overwrite (µs) | leader | 1.5 ±117% | x floor |'
 report_has '| overwrite (µs) | follower | 2.5 ±0% | x floor |'
 report_has "| 1 | x etcd's puts |"
-report_has '| slow disk: SQLite, WAL, a transaction | leader | ≤ 2.5 x local | 2.5 ±20% | held |'
+report_has '| slow disk: SQLite, WAL, one row, no checkpoint | leader | ≤ 2.5 x local |'\
+' 2.5 ±20% | held |'
 report_has '| ≤ 1.2 commits | 2 ±0% | missed |'
 report_has '| Gitea, the page of issues | leader | ≤ 0 commits | 0 | perhaps held |'
 report_has '| 57\* |'
@@ -61,13 +67,12 @@ report_has '| ≤ 1.03 requests | 5 | not judged |'
 report_has '| tar x, a file (µs) | leader | 13 | bare commits |'
 report_has '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
 report_has '| ≤ 60 round trips | 60 | perhaps held |'
-report_has 'Targets: 1 held, 2 missed, 1 not judged, 19 not measured,'\
+report_has 'Targets: 1 held, 2 missed, 1 not judged, 18 not measured,'\
 ' 2 perhaps held, 1 perhaps missed.'
 
 given results <<'END'
 leader large-dsync 40
 glusterfs large-dsync 50
-floor commit-twice.rate 80
 leader flock.p50 900
 glusterfs flock.p50 1000
 follower link-write 10
@@ -80,12 +85,11 @@ etcd slow-overwrite-many.rate 1000
 END
 output=$(report show "$scratch/results" >/dev/null && tr -s ' ' <"$scratch/report.md")
 report_has '| 40 | 50 | flushes and compactions compete with the log for the disk |'
-report_has '| 900 | 1,000 | |'
-report_has '| ≥ 0.7 x floor of two copies | 0.5 | perhaps missed |'
+report_has '| 900 | 1,000† | |'
 report_has '| 16 MiB write + fsync (MiB/s) | 10 | 5 |'
 report_has '| 100 Mbit/s: 16 MiB write + fsync (MiB/s) | follower | 2 | x GlusterFS |'
 report_has '| ≤ 5 messages | 7.8 | perhaps missed |'
-report_has '| ≤ 1.05 x etcd | 1.04 | perhaps held |'
+report_has '| ≤ 1.1 x etcd | 1.04 | perhaps held |'
 report_has '| ≥ 0.95 x etcd | 0.94 | perhaps missed |'
 
 given results <<'END'
@@ -94,14 +98,35 @@ local slow-tar 140
 glusterfs slow-tar 15000
 leader slow-overwrite-many-synced.rate 2000
 floor slow-fdatasync.p50 2300
+leader slow-wal-mean 30000 40000 50000
+glusterfs slow-wal-mean 20000 30000 90000
+local slow-overwrite-many-synced.rate 1000 5000 6000
+moosefs slow-wal-mean 8000
+leader slow-overwrite-synced.p50 2900 4000 5000
+local slow-overwrite-synced.p50 2700
+moosefs slow-read.p50 300
 END
 echo '# peer GlusterFS 10.3' >>"$scratch/results"
 cp README.md docs/performance.md "$scratch"
-report show "$scratch"/{results,performance.md,README.md} >/dev/null
+report show "$scratch"/{results,performance.md,README.md} >"$scratch/output"
+output=$(<"$scratch/output")
+report_has 'Left out: slow disk: overwrite + fsync (µs): raftfs leader 4,000 ±26%'
+report_has 'Only the best round: slow disk: SQLite, WAL, ten rows, with checkpoints (µs): GlusterFS'
+output=$(tr -s ' ' <"$scratch/performance.md")
+report_has 'with checkpoints (µs) | | 40,000 ±25% | 8,000† | ≥ 20,000 |'
+report_has '| open + read + close, hot (µs) | | | 300 | |'
+report_lacks '| overwrite + fsync (µs)'
+output=$(<"$scratch/performance.svg")
+report_has '>MooseFS†<'
+report_has '>≥ 20,000<'
+report_lacks '>overwrite + fsync (µs)<'
 output=$(tr -s ' ' <"$scratch/README.md")
-report_has '| median | raftfs | local disk | GlusterFS 10.3 |'
-report_has '| `tar x`, for each file | 18,000 µs | 140 µs | 15,000 µs |'
-report_has '| the same, 32 clients | 2,000 a second |'
+report_has '| figure | raftfs | local disk | GlusterFS 10.3 |'
+report_has '| `tar x`, for each file | 18,000 µs | 140 µs† | 15,000 µs† |'
+report_has '† It waits for no sync'
+report_has 'with checkpoints | 40,000 µs | | ≥ 20,000 µs |'
+report_lacks 'overwrite and fsync a small file'
+report_has '| the same, 32 clients | 2,000 a second | ≤ 6,000 a second |'
 report_has 'Each sync is slowed to 2,300 µs'
 
 given old <<'END'
@@ -125,6 +150,21 @@ report_has 'slower: overwrite (µs), leader: from 100 ±0% to 120 ±0%'
 report_has 'slower: overwrites, 32 threads (/s), follower'
 report_has 'Of the 19 figures under "Ratios": 3 compared, 1 slower.'
 report_has 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'
+
+{
+	describe_machine "$scratch" abc
+	printf '# %s 1\n' WEAR_SECONDS AGED_FILES VOTERS
+	printf '%s\n' '1 raftfs queue 50' '5 raftfs queue 101' '1 moosefs queue 20' \
+		'1 raftfs mixed 30' '5 raftfs mixed 10' '1 local mixed 20' '1 raftfs rest 4'
+} >"$scratch/wear"
+output=$(python3 -B -X utf8 tests/bench/report/wear_report.py "$scratch"/{wear,performance.md} |
+	tr -s ' ')
+report_has '| ≤ 100 KiB | 50 at 1 x, 101 at 5 x | missed |'
+report_has '| ≤ 1.5 x ext4 | 1.5 at 1 x, 0.5 at 5 x | held |'
+output=$(tr -s ' ' <"$scratch/performance.md")
+report_has '| a queue, 10 messages a second | 89.4 (101) | | 17.7 (20)† |'
+report_has '| at rest | 0.0354 |'
+report_lacks '≤ 100 KiB'
 
 costs() { python3 -B tests/bench/report/cost_report.py "$scratch" "$scratch/page.md" 2>&1; }
 printed() { # PART LINE...

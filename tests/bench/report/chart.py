@@ -8,14 +8,10 @@ from collections.abc import Iterator
 from html import escape
 from math import ceil, floor, log10
 
-from results import RAFTFS, SYSTEMS, Results, is_speed, number
+from cells import FOOTNOTES, STALE, mark, published
+from results import RAFTFS, SLOW_PREFIX, SYSTEMS, Results, is_speed, number
 from targets import TARGETS
 
-SHOWN = """overwrite.p50 create.p50 append.p50 read.p50 walk-stat.p50 walk-cat.p50
-    overwrite-many.rate create-many.rate flock.p50 tar git sqlite list-second large-write large-hot
-    slow-overwrite-synced.p50 slow-wal-query slow-wal-insert slow-tar slow-gitea-page
-    slow-gitea-issue overwrite-20ms.p50 apply-20ms cp-20ms paced.p50 paced-reader.p50
-    echo-150ms""".split()
 COLUMNS, PANEL_WIDTH, LINE_HEIGHT, MARGIN = 3, 320, 16, 14
 AXIS_LEFT, AXIS_WIDTH, VALUE_RIGHT = 90, 150, 296
 INK, GREY, GRID, BLUE, ORANGE = "#1f2328", "#6e7781", "#d8dee4", "#0969da", "#d1570d"
@@ -23,6 +19,7 @@ INK, GREY, GRID, BLUE, ORANGE = "#1f2328", "#6e7781", "#d8dee4", "#0969da", "#d1
 
 def text(x: float, y: int, words: str, colour: str = INK, anchor: str = "start",
          weight: str = "normal") -> str:
+    words = words.replace(STALE, "*")  # Markdown's escape
     return (f'<text x="{x:.0f}" y="{y + 4}" fill="{colour}" text-anchor="{anchor}" '
             f'font-weight="{weight}">{escape(words)}</text>')
 
@@ -53,27 +50,31 @@ def panel(results: Results, figure: str) -> Iterator[str]:
     def x(value: float) -> float:
         return AXIS_LEFT + AXIS_WIDTH * (log10(value) - low) / (high - low)
 
-    yield text(0, 0, results.label(figure), weight="bold")
+    yield text(0, 0, results.label(figure).removeprefix(SLOW_PREFIX), weight="bold")
     yield text(0, bottom, "faster →" if is_speed(figure) else "← faster", GREY)
     for exponent in range(low, high + 1):
         yield line(x(10**exponent), 11, x(10**exponent), bottom - 8, GRID)
         yield text(x(10**exponent), bottom, power_of_ten(exponent), GREY, "middle")
     for i, system in enumerate(systems, 1):
         y, colour = i * LINE_HEIGHT + 3, BLUE if system in RAFTFS else INK
-        values, value = results.values(system, figure), results.value(system, figure)
-        yield text(0, y, SYSTEMS[system], colour)
+        values = results.values(system, figure)
+        sign, value = published(results, system, figure)
+        yield text(0, y, SYSTEMS[system] + mark(system, figure), colour)
         yield line(x(min(values)), y, x(max(values)), y, colour)
         yield f'<circle cx="{x(value):.1f}" cy="{y}" r="3.5" fill="{colour}"/>'
-        yield text(VALUE_RIGHT, y, number(value), colour, "end")
+        yield text(VALUE_RIGHT, y, sign + number(value), colour, "end")
         if system in targets:
             yield line(x(targets[system]), y - 6, x(targets[system]), y + 6, ORANGE, 2)
 
 
-def chart(results: Results) -> str:
-    figures = [f for f in SHOWN if results.systems(f)]
-    parts = [text(MARGIN, 18, "Dot: median. Line: range of the rounds. Orange mark: target. "
-                  "The axes are logarithmic. The floor, raftfs and etcd sync every write.", GREY)]
-    y = 48
+def chart(results: Results, wanted: list[str]) -> str:
+    figures = [f for f in wanted if results.systems(f)]
+    legend = ["Dot: median, or the best round after ≥ and ≤. Line: range of the rounds. "
+              "Orange mark: target.",
+              "The axes are logarithmic. Figures without a round trip have a sync of 2 ms.",
+              *(f"{sign} {words}" for sign, words in FOOTNOTES.items())]
+    parts = [text(MARGIN, i * LINE_HEIGHT, words, GREY) for i, words in enumerate(legend, 1)]
+    y = (len(legend) + 2) * LINE_HEIGHT
     for first in range(0, len(figures), COLUMNS):
         row = figures[first:first + COLUMNS]
         for i, figure in enumerate(row):

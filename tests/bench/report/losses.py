@@ -17,7 +17,10 @@ REASONS = {
     "each of four calls is synced": ("tar",),
     "each lock and each write is synced": ("sqlite",),
     "the commit is synced on a majority": ("wal-insert",),
-    "each write is synced, and not only the last": ("large-write",),
+    "a checkpoint syncs each page by itself": ("wal-mean", "wal-stall"),
+    "each lock is synced": ("connect-delete",),
+    "locks and the two files of the WAL are synced": ("connect-wal",),
+    "each write is synced, and not only the last": ("large-write", "large-pieces"),
     "flushes and compactions compete with the log for the disk": ("large-dsync",),
 }
 

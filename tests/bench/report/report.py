@@ -9,15 +9,16 @@ usage: report.py show RESULTS [PAGE [README]]
 """
 import sys
 from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from textwrap import fill
 
+from cells import cell, footnotes, is_noisy, mark, published, published_cell, spread, steady
 from chart import chart
 from losses import reason
 from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LINK, LINK_PREFIX, LOOPBACK, RAFTFS,
                      SLOW_DISK, SLOW_PREFIX, SYSTEMS, WORST_COUNTS, Results, is_speed, number,
-                     round_trip, summary, unit)
+                     round_trip, unit)
 from targets import RATIOS, TARGETS
 
 BEGIN, END = "<!-- begin of what make bench-docs writes -->", "<!-- end of it -->"
@@ -25,23 +26,21 @@ MAIN_FIGURES = """overwrite.p50 overwrite-synced.p50 create.p50 create-synced.p5
     read-user.p50 stat.p50 stat-user.p50
     walk-stat.p50 flock.p50 seen-again-total.p50 overwrite-many.rate overwrite-many-synced.rate
     overwrite-64.rate overwrite-64-synced.rate read-many.rate read-64.rate
-    tar apply sqlite wal-query wal-insert large-write large-dsync large-hot wear
+    tar apply sqlite wal-query wal-insert large-write large-dsync large-hot
     idle-memory idle-written""".split()
 COMMITS = [figure for figure in COUNTS if unit(figure) == "commits"]
-NETWORK_ON_PAGE = """overwrite-1ms.p50 overwrite-20ms.p50 apply-20ms cp-20ms paced.p50
-    paced-reader.p50 paced-reader.p99 cat-150ms echo-150ms""".split()
+SLOW_ON_PAGE = [figure for figure in SLOW_DISK if figure not in (
+    "slow-fdatasync.p50", "slow-commit.p50", "slow-overwrite-many.rate", "slow-wal-insert")]
+NETWORK_ON_PAGE = ["overwrite-20ms.p50", "cat-150ms", "echo-150ms"]
 ON_PAGE = [system for system in SYSTEMS if system not in ("floor", "fuse")]
 # The kernel answers these calls by itself, so their p99 mostly shows the scheduler.
 NOT_IN_REPORT = ["stat.p99", "absent.p99"]
 IN_README = {
     "slow-overwrite-synced.p50": "overwrite and fsync a small file",
     "slow-overwrite-many-synced.rate": "the same, 32 clients",
-    "slow-wal-insert": "SQLite in WAL mode, a transaction",
+    "slow-wal-mean": "SQLite in WAL mode, ten rows, with checkpoints",
     "slow-tar": "`tar x`, for each file",
 }
-# Cells that get a star, because the cache that answers may be stale.
-STALE_READS = {("glusterfs", f) for f in ("read.p50", "slow-read.p50", "read-user.p50",
-                                          "read-many.rate", "read-64.rate")}
 EMPTY = "Not measured."
 NOTABLE_RATIO = 1.1
 ROUNDS_MIN = 4  # with fewer, two ranges are too often apart by chance
@@ -56,38 +55,14 @@ def table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     return "\n".join(f"| {' | '.join(map(str.ljust, cells, widths))} |" for cells in lines)
 
 
-def spread(figure: str, values: list[float]) -> str:
-    if not values:
-        return ""
-    value = summary(figure, values)
-    if len(values) == 1 or value == 0 or figure in WORST_COUNTS:
-        return number(value)
-    return f"{number(value)} ±{(max(values) - min(values)) / 2 / value:.0%}"
-
-
-def cell(results: Results, system: str, figure: str) -> str:
-    return starred(system, figure, spread(figure, results.values(system, figure)))
-
-
-def starred(system: str, figure: str, text: str) -> str:
-    return text + ("\\*" if text and (system, figure) in STALE_READS else "")
-
-
-def footnote(results: Results) -> list[str]:
-    if not any(results.values(*key) for key in STALE_READS):
-        return []
-    return ["\\* With its defaults, GlusterFS can show the old content for 1 s after a write "
-            "on another mount."]
-
-
 # --- One run --------------------------------------------------------------------------
 
 
 def introduction(results: Results) -> str:
     words = ("Commit {commit} on {date}: {machine}, load {load} at the start. Rounds: {ROUNDS}. "
-             "Turns in a round: {TURNS}, of {SECONDS_EACH} s for most repeated operations. "
-             "Jobs: {TREE_FILES} files, {TRANSACTIONS} transactions, and {WAL_STATEMENTS} in "
-             "WAL mode.").format(**results.settings)
+             "Turns in a round: {TURNS}, with SECONDS_EACH={SECONDS_EACH}. "
+             "Jobs: {TREE_FILES} files, and {TRANSACTIONS} transactions with the default "
+             "journal.").format(**results.settings)
     if "gitea" in results.settings:
         words += " Gitea {gitea} with {ISSUES} issues.".format(**results.settings)
     if results.remarks["peer"]:
@@ -104,15 +79,20 @@ def explained_table(results: Results, head: list[str], rows: dict[str, list[str]
 
 
 def figure_table(results: Results, wanted: Iterable[str], omitted: str = "",
-                 among: Collection[str] = tuple(SYSTEMS)) -> str:
-    figures = [f for f in wanted if any(results.values(s, f) for s in among)]
+                 is_published: bool = False) -> str:
+    among = ["leader"] if wanted is COMMITS else ON_PAGE if is_published else list(SYSTEMS)
+    figures = [f for f in (steady(results, wanted) if is_published else wanted)
+               if any(results.values(s, f) for s in among)]
     systems = [s for s in among if any(results.values(s, f) for f in figures)]
     head = ["figure", *(SYSTEMS[s] for s in systems)]
-    rows = {f: [results.label(f).removeprefix(omitted), *(cell(results, s, f) for s in systems)]
+    write = published_cell if is_published else cell
+    rows = {f: [results.label(f).removeprefix(omitted), *(write(results, s, f) for s in systems)]
             for f in figures}
-    if wanted in (MAIN_FIGURES, SLOW_DISK):
-        return explained_table(results, head, rows)
-    return table(head, list(rows.values()))
+    if wanted in (MAIN_FIGURES, SLOW_DISK, SLOW_ON_PAGE):
+        text = explained_table(results, head, rows)
+    else:
+        text = table(head, list(rows.values()))
+    return "\n\n".join([text, *footnotes(text)])
 
 
 def network_table(results: Results) -> str:
@@ -144,18 +124,29 @@ def ratio_table(results: Results) -> str:
 def page_text(results: Results, picture: Path) -> str:
     """What users need."""
     return "\n\n".join([
-        figure_table(results, MAIN_FIGURES, among=ON_PAGE), *footnote(results),
+        figure_table(results, SLOW_ON_PAGE, SLOW_PREFIX, is_published=True),
         introduction(results), f"![A chart of the main figures]({picture.name})",
-        "### With a sync of 2 ms", figure_table(results, SLOW_DISK, SLOW_PREFIX, ON_PAGE),
-        "### With links of 100 Mbit/s", figure_table(results, LINK, LINK_PREFIX),
-        "### With a network", figure_table(results, NETWORK_ON_PAGE),
-        "### Commits", figure_table(results, COMMITS, among=["leader"])])
+        "### With links of 100 Mbit/s", figure_table(results, LINK, LINK_PREFIX, is_published=True),
+        "### With a network", figure_table(results, NETWORK_ON_PAGE, is_published=True),
+        "### Commits", figure_table(results, COMMITS, is_published=True)])
+
+
+def noise_lines(results: Results) -> list[str]:
+    """Names what varies too much to be published as it is."""
+    lines = []
+    for figure in [*SLOW_ON_PAGE, *LINK, *NETWORK_ON_PAGE, *COMMITS]:
+        noisy = ", ".join(f"{SYSTEMS[system]} {cell(results, system, figure)}"
+                          for system in ON_PAGE if is_noisy(results, system, figure))
+        if noisy:
+            outcome = "Only the best round" if steady(results, [figure]) else "Left out"
+            lines.append(f"{outcome}: {results.label(figure)}: {noisy}")
+    return lines
 
 
 def report_text(results: Results, picture: Path) -> str:
     further = [f for f in LOOPBACK if f not in MAIN_FIGURES + NOT_IN_REPORT]
     return "\n\n".join([
-        figure_table(results, MAIN_FIGURES), *footnote(results), introduction(results),
+        figure_table(results, MAIN_FIGURES), introduction(results),
         f"![A chart of the main figures]({picture.name})",
         "### With a sync of 2 ms", figure_table(results, SLOW_DISK, SLOW_PREFIX),
         "### With links of 100 Mbit/s", figure_table(results, LINK, LINK_PREFIX),
@@ -169,21 +160,24 @@ def report_text(results: Results, picture: Path) -> str:
 def amount(results: Results, system: str, figure: str) -> str:
     if not results.values(system, figure):
         return ""
-    return f"{number(results.value(system, figure))} {unit(figure)}".replace(" /s", " a second")
+    sign, value = published(results, system, figure)
+    return f"{sign}{number(value)} {unit(figure)}{mark(system, figure)}".replace(" /s", " a second")
 
 
 def readme_text(results: Results) -> str:
     """GlusterFS is the only other replicated filesystem here whose fsync waits for the disks."""
     columns = {"leader": "raftfs", "local": "local disk",
                **{"glusterfs": p for p in results.remarks["peer"] if p.startswith("GlusterFS")}}
-    rows = [[title, *(amount(results, system, figure) for system in columns)]
-            for figure, title in IN_README.items()]
+    rows = [[IN_README[figure], *(amount(results, system, figure) for system in columns)]
+            for figure in steady(results, IN_README)]
+    text = table(["figure", *columns.values()], rows)
     cores = results.settings["machine"].partition(" (")[0]
     setup = f"Three encrypted nodes share {cores}."
     if sync := amount(results, "floor", "slow-fdatasync.p50"):
         setup += f" Each sync is slowed to {sync}, as on a consumer SSD."
-    return (f"{table(['median', *columns.values()], rows)}\n\n{setup}\n"
-            "[The full tables](docs/performance.md) add etcd and MooseFS, which lead in some rows.")
+    setup += ("\n[The full tables](docs/performance.md) add etcd and MooseFS, "
+              "which lead in some rows.")
+    return "\n\n".join([text, *footnotes(text), setup])
 
 
 def replace_results(page: Path, text: str, begin: str = BEGIN, end: str = END) -> None:
@@ -196,16 +190,20 @@ def replace_results(page: Path, text: str, begin: str = BEGIN, end: str = END) -
 
 def write_chart(page: Path, results: Results) -> Path:
     picture = page.with_suffix(".svg")
-    picture.write_text(chart(results), encoding="utf-8")
+    picture.write_text(chart(results, steady(results, SLOW_ON_PAGE + NETWORK_ON_PAGE)),
+                       encoding="utf-8")
     return picture
 
 
 def show(path: Path, page: Path | None = None, readme: Path | None = None) -> None:
     results = Results(path)
-    tables = (figure_table(results, LOOPBACK), figure_table(results, SLOW_DISK), *footnote(results),
+    tables = (figure_table(results, LOOPBACK), figure_table(results, SLOW_DISK),
               figure_table(results, LINK), figure_table(results, COUNTS), network_table(results),
               ratio_table(results), target_table(results))
     print(introduction(results), *(t for t in tables if t != EMPTY), sep="\n\n")
+    if noise := noise_lines(results):
+        print("\nThese vary by more than a quarter, which is too much to publish.", *noise,
+              sep="\n")
     report = path.with_name("report.md")
     report.write_text(report_text(results, write_chart(report, results)) + "\n", encoding="utf-8")
     if page:

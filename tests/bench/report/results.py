@@ -30,7 +30,10 @@ JOBS = {
     "rm": "rm -r, a file",
     "sqlite": "SQLite, default journal, a transaction",
 }
-WAL = {"wal-query": "SQLite, WAL, a query", "wal-insert": "SQLite, WAL, a transaction"}
+WAL = {"wal-query": "SQLite, WAL, a query", "wal-insert": "SQLite, WAL, one row, no checkpoint"}
+CHECKPOINTS = {"wal-mean": "SQLite, WAL, ten rows, with checkpoints"}
+CONNECTIONS = {"connect-delete": "SQLite, default journal, open + query + close",
+               "connect-wal": "SQLite, WAL, open + query + close"}
 GITEA = {"gitea-page": "Gitea, the page of issues", "gitea-issue": "Gitea, a new issue"}
 LISTINGS = {
     "list-first": "ls -l of {LIST_FILES} files, first, a file",
@@ -51,12 +54,10 @@ LOOPBACK: Figures = {
     **latency("fdatasync", "fdatasync"),
     **latency("commit", "bare commit"),
     "commit-large.rate": ("bare commit of 1 MiB", "MiB/s"),
-    "commit-twice.rate": ("bare commit of 1 MiB, two copies a node", "MiB/s"),
     **latency("overwrite", "overwrite"),
     **latency("create", "create + write + close"),
     "overwrite-synced.p50": ("overwrite + fsync", "µs"),
     "create-synced.p50": ("create + write + fsync + close", "µs"),
-    "wear": ("to each disk for overwrite + fsync", "KiB"),
     **latency("append", "append on an open file"),
     **latency("read", "open + read + close, hot"),
     **latency("stat", "stat, hot"),
@@ -98,10 +99,14 @@ LOOPBACK: Figures = {
 SLOW_PREFIX = "slow disk: "
 SLOW_DISK: Figures = {
     **{f"slow-{name}": (SLOW_PREFIX + LOOPBACK[name][0], LOOPBACK[name][1])
-       for name in """fdatasync.p50 commit.p50 overwrite.p50 overwrite-synced.p50 create.p50
-           create-synced.p50 read.p50 flock.p50 overwrite-many.rate overwrite-many-synced.rate
-           overwrite-64.rate overwrite-64-synced.rate
-           tar sqlite wal-query wal-insert large-write""".split()},
+       for name in """fdatasync.p50 commit.p50 overwrite.p50 overwrite-synced.p50
+           create-synced.p50 overwrite-many.rate overwrite-many-synced.rate read.p50 flock.p50
+           tar large-write""".split()},
+    "slow-large-pieces": (SLOW_PREFIX + "write in pieces of 8 KiB + fsync", "MiB/s"),
+    **{f"slow-{name}": (SLOW_PREFIX + title, "µs") for name, title in
+       {"sqlite": JOBS["sqlite"], **WAL, **CHECKPOINTS}.items()},
+    "slow-wal-stall": (SLOW_PREFIX + "SQLite, WAL, the longest transaction", "ms"),
+    **{f"slow-{name}": (SLOW_PREFIX + title, "µs") for name, title in CONNECTIONS.items()},
     **{f"slow-{name}": (SLOW_PREFIX + title, "ms") for name, title in GITEA.items()},
 }
 LINK_PREFIX = "100 Mbit/s: "
@@ -113,7 +118,8 @@ LINK: Figures = {
 COUNTS: Figures = {
     "slow-overwrite.messages": (SLOW_PREFIX + "overwrite", "messages"),
     **{f"{name}.commits": (title, "commits") for name, title in {**CHANGING, **WAL}.items()},
-    **{f"slow-{name}.commits": (title, "commits") for name, title in GITEA.items()},
+    **{f"slow-{name}.commits": (title, "commits")
+       for name, title in {**CHECKPOINTS, **CONNECTIONS, **GITEA}.items()},
     **{f"{name}.requests": (title, "requests") for name, title in {**WALKS, **CHANGING}.items()},
 }
 # For each round trip in milliseconds, the figures that are measured with it.

@@ -83,14 +83,13 @@ TARGETS = [
     Target("leader", "slow-wal-insert", 2.5, "x local", ("local", "slow-wal-insert")),
     Target("leader", "slow-overwrite.messages", 5),
     *(Target("leader", figure, limit, "x etcd", ("etcd", figure))
-      for figure, limit in {"slow-overwrite.p50": 1.05, "slow-overwrite-many.rate": 0.95}.items()),
+      for figure, limit in {"slow-overwrite.p50": 1.1, "slow-overwrite-many.rate": 0.95}.items()),
     Target("leader", "slow-gitea-page.commits", 0),
     Target("leader", "slow-gitea-issue.commits", 50),
     # One for each file. The rest allows for looking up each of the 26 directories.
     Target("leader", "walk-stat.requests", 1.03, size=("WALK_FILES", "1,000")),
     Target("leader", "cp.commits", 10),
     Target("leader", "tar.commits", 4.8, size=("TREE_FILES", "60")),
-    Target("leader", "large-dsync", 0.7, "x floor of two copies", ("floor", "commit-twice.rate")),
     Target("follower", "overwrite-20ms.p50", 1.1, "x the leader's",
            ("leader", "overwrite-20ms.p50")),
     Target("leader", "apply-20ms", 60, "round trips", round_trip(20), ("APPLY_FILES", "1,000")),

@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 from textwrap import fill
 
+from cells import NO_SYNC, footnotes
 from report import replace_results, table
 from results import Results, number
 
@@ -38,7 +39,7 @@ def cell(results: Results, system: str, load: str) -> str:
     each = kib(results, system, load)
     text = number(each * 1024 * LOADS[load][1] * 86400 / 1e9)
     if load != "rest":
-        text += f" ({number(each)})" + (" †" if system == "moosefs" else "")
+        text += f" ({number(each)})" + (NO_SYNC if system == "moosefs" else "")
     return text
 
 
@@ -47,12 +48,13 @@ def page_text(results: Results) -> str:
     rows = [[title, *(cell(results, system, load) for system in systems)]
             for load, (title, _) in LOADS.items() if any(results.turns(s, load) for s in systems)]
     words = ("Commit {commit} on {date}: {machine}. The tree has {AGED_FILES} files. "
-             "Voters: {VOTERS}. Each load ran for {WEAR_SECONDS} s.").format(**results.settings)
+             "Voters: {VOTERS}. raftfs ran each load for {WEAR_SECONDS} s.")
+    words = words.format(**results.settings)
     if results.remarks["peer"]:
         words += f" Peers: {', '.join(sorted(results.remarks['peer']))}."
     head = ["GB a day (KiB an operation)", *(COLUMNS[system] for system in systems)]
-    marks = ["† It waits for no sync."] if "moosefs" in systems else []
-    return "\n\n".join([table(head, rows), *marks, fill(words, 92)])
+    text = table(head, rows)
+    return "\n\n".join([text, *footnotes(text), fill(words, 92)])
 
 
 def target_table(results: Results) -> str:
