@@ -14,7 +14,8 @@
  *        So the comparison raises no false alarm.
  *   DV2  A leader that contradicts this node is its suspect. The node does not
  *        follow it, adopt its term, tell it a newer term or vote for it. That
- *        lasts until the node finds a leader.
+ *        lasts until the node finds a leader. Only a node that may be restored still
+ *        goes to the term of the suspect's greeting (voter_wait.h, VW2).
  *   DV3  A contradiction does not say which of the two is in the minority. So a
  *        node without a leader objects: it asks its suspect for a read index,
  *        in the suspect's term. A leader of any release grants that only when a

@@ -93,6 +93,9 @@ void rewind_add_change(const struct model *m, struct raft_event *ev,
 {
 	const struct raft_msg *msg = &ev->recv.msg;
 
+	if (ev->kind == RAFT_EV_LINK) {
+		ev->link.greeting.members_index = m->bounds.joined;
+	}
 	if (m->core->peer_count == m->bounds.nodes ||
 	    ev->kind != RAFT_EV_RECV || msg->kind != RAFT_APPEND ||
 	    msg->pos.index != 0 || msg->last == 0) {

@@ -43,8 +43,8 @@ void rewind_on_commit(struct model *m, const struct raft_event *ev);
 bool rewind_expire(struct model *m);
 /* How many voters the current node knows when it starts. */
 uint32_t rewind_known_voters(const struct model *m);
-/* Add the configuration of entry 1 to an append for a node that lacks it. The event borrows
- * *change. */
+/* Add the configuration of entry 1 to a greeting, and to an append for a node that lacks it.
+ * The event borrows *change. */
 void rewind_add_change(const struct model *m, struct raft_event *ev,
 		       struct raft_change *change);
 /* Must the current node be greeted before it does anything else? */

@@ -287,6 +287,7 @@ static struct raft_greeting greeting_of(const struct core_cluster_node *n)
 	return (struct raft_greeting){
 		.term = status.term,
 		.last = {raft_term_at(n->core, status.last), status.last},
+		.members_index = status.members_index,
 	};
 }
 

@@ -608,12 +608,26 @@ static void an_old_disk_counts_with_all_voters_and_the_log(void **state)
 	(void)state;
 
 	given_restart(3, true);
-	connect(2, plain);
+	connect(2, (struct raft_greeting){
+			   .term = 3, .last = {3, 5}, .members_index = 4});
 	assert_false(confirms(3));
 	connect(3, plain);
 	assert_false(confirms(4));
 	assert_int_equal(reply_to_entries(4).pos.index, 5);
 	assert_true(confirms(5));
+	single_core_deinit(&s);
+}
+
+/* Otherwise a leader that needs this node would resign during each attempt to catch it up. */
+static void an_old_disk_that_knows_the_voters_counts_while_it_lags(void **state)
+{
+	(void)state;
+
+	given_restart(3, true);
+	connect(2, (struct raft_greeting){.term = 3, .last = {3, 900}});
+	assert_false(confirms(900));
+	connect(3, plain);
+	assert_true(confirms(900));
 	single_core_deinit(&s);
 }
 
@@ -820,6 +834,8 @@ int main(void)
 			an_old_disk_deposes_the_leader_of_an_earlier_term),
 		cmocka_unit_test(an_old_disk_does_not_count_as_fresh),
 		cmocka_unit_test(a_normal_restart_counts_at_once),
+		cmocka_unit_test(
+			an_old_disk_that_knows_the_voters_counts_while_it_lags),
 		cmocka_unit_test(the_only_voter_leads_at_once),
 		cmocka_unit_test(
 			the_only_voter_of_an_old_disk_waits_for_a_call),
