@@ -131,6 +131,7 @@ int raft_peer(const struct raft *r, raft_id id, struct raft_peer_status *status)
 		status->match = p->match;
 		status->applied = self ? r->applied : p->applied;
 		status->heard = self ? r->now : p->replied;
+		status->is_waiting = !self && p->heard < p->replied;
 		status->repairing = p->repair.number != 0;
 		status->state = self ? "replicate" : state_text(p->state);
 		return 0;

@@ -126,6 +126,8 @@ struct raft_peer_status {
 	raft_ms heard;	   /* when it last replied; 0: never */
 	const char *state; /* "probe", "replicate", "snapshot" */
 	bool repairing;
+	/* It replies, but counts for no majority (voter_wait.h, VW3). */
+	bool is_waiting;
 };
 /* STATUS_NOT_FOUND: this node is not the leader, or has no such member. */
 MUST_USE int raft_peer(const struct raft *r, raft_id id,

@@ -22,7 +22,8 @@ static bool takes_part(const struct node_status *s, const struct node_member *m,
 		return false;
 	}
 	if (m->id == s->raft.self) {
-		return !s->raft.disk_stalled && !s->raft.loading;
+		return !s->raft.disk_stalled && !s->raft.loading &&
+		       !s->raft.awaits_voters;
 	}
 	return m->connected && m->heard != 0 &&
 	       now_ms < m->heard + READY_VOTERS_SILENT_MS;

@@ -110,6 +110,13 @@ static bool is_stranded(const struct node *n, raft_id id)
 	       n->client->is_suspect(n->context);
 }
 
+static bool is_waiting(const struct node *n, raft_id id)
+{
+	struct raft_peer_status status;
+
+	return raft_peer(n->core, id, &status) == 0 && status.is_waiting;
+}
+
 /* Would a majority of the new voters accept entries? If not, nothing could be
  * committed any more, not even a change back. problem then says why. Answers
  * before `since` do not count: a voter may have been stopped just before a
@@ -117,7 +124,7 @@ static bool is_stranded(const struct node *n, raft_id id)
 static bool is_served(const struct node *n, const struct wire_config *draft,
 		      raft_ms since, struct buffer *problem)
 {
-	const struct wire_member *stranded = NULL;
+	const struct wire_member *stranded = NULL, *waiting = NULL;
 	size_t voters = 0, there = 0, able = 0, sound = 0;
 
 	for (size_t i = 0; i < draft->count; i++) {
@@ -130,6 +137,8 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 			there += has_answered(n, m->id, since);
 			if (is_stranded(n, m->id)) {
 				stranded = m;
+			} else if (is_waiting(n, m->id)) {
+				waiting = m;
 			} else {
 				able += has_answered(n, m->id, since);
 			}
@@ -149,6 +158,14 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 			      "replicas differ, so the cluster would lose its "
 			      "quorum: remove %s first",
 			      stranded->name, stranded->name);
+		return false;
+	}
+	if (2 * there > voters && waiting != NULL) {
+		buffer_printf(
+			problem,
+			"%s still waits for a missing voter, so the "
+			"cluster would lose its quorum: try again in a minute",
+			waiting->name);
 		return false;
 	}
 	buffer_printf(problem,
