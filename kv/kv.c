@@ -300,11 +300,7 @@ static int prepare(const struct kv_config *config,
 	node.invitation = config->invitation;
 	node.client = &kv_client;
 	node.context = kv;
-	kv->flusher.entries_max = backend->flush_entries != 0
-					  ? backend->flush_entries
-					  : FLUSHER_ENTRIES;
-	kv->flusher.delay_ms =
-		backend->flush_ms != 0 ? backend->flush_ms : FLUSHER_MS;
+	flusher_init(&kv->flusher, backend->flush_entries, backend->flush_ms);
 	for (size_t i = 0; i < config->peer_count && rc == 0; i++) {
 		peers[i].name = config->peers[i].name;
 		peers[i].address = config->peers[i].address;

@@ -122,6 +122,10 @@ int change_charge_padded(struct change *c, struct inode *inode, uint64_t stored,
 	int rc = add_usage(c, inode, (int64_t)(charged - inode->charged),
 			   padding_bytes);
 
+	/* Blocks count when they are removed, which may be much later. */
+	if (rc == 0 && !inode->in_blocks && stored < inode->stored) {
+		c->b->freed_bytes += inode->stored - stored;
+	}
 	if (rc == 0) {
 		inode->charged = charged;
 		inode->stored = stored;

@@ -34,6 +34,7 @@ struct memstore {
 	uint64_t failures;  /* guarded by lock */
 	unsigned queries;   /* guarded by lock; of `failures` */
 	unsigned reopened;  /* guarded by lock; a count */
+	unsigned shrunk;    /* likewise */
 };
 
 struct memview {
@@ -363,9 +364,25 @@ unsigned memstore_reopened(struct store *s)
 	return count;
 }
 
+/* Removed items take no space, so this only counts. */
 static void memstore_shrink(struct store *s)
 {
-	(void)s; /* removed items take no space */
+	struct memstore *m = memstore_of(s);
+
+	pthread_mutex_lock(&m->lock);
+	m->shrunk++;
+	pthread_mutex_unlock(&m->lock);
+}
+
+unsigned memstore_shrunk(struct store *s)
+{
+	struct memstore *m = memstore_of(s);
+	unsigned count;
+
+	pthread_mutex_lock(&m->lock);
+	count = m->shrunk;
+	pthread_mutex_unlock(&m->lock);
+	return count;
 }
 
 /* Only a flushed version can have old values. */

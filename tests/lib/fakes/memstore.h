@@ -56,6 +56,7 @@ void memstore_strain(struct store *s, bool strained);
 /* Return how often the failure count has been queried. Any thread may call. */
 unsigned memstore_failure_queries(struct store *s);
 unsigned memstore_reopened(struct store *s); /* the number of reopenings */
+unsigned memstore_shrunk(struct store *s);   /* how often shrink was called */
 
 /* Return a hash of the content that does not depend on its history. The key
  * `without` is left out if it exists. r must belong to a memstore, or to a view

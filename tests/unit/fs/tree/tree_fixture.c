@@ -232,6 +232,7 @@ static int apply(struct tree_fixture *k, struct bytes operation)
 		.clock_ns = k->clock_ns,
 		.level = k->level,
 	};
+	int rc;
 
 	need_batch(k);
 	k->time_ns += 1000000000;
@@ -240,8 +241,10 @@ static int apply(struct tree_fixture *k, struct bytes operation)
 	k->notifications = 0;
 	k->reads = 0;
 	buffer_reset(&k->encoded_result);
-	return k->machine.apply(k->machine.context, &counting.batch, &at,
-				operation, &k->encoded_result);
+	rc = k->machine.apply(k->machine.context, &counting.batch, &at,
+			      operation, &k->encoded_result);
+	k->freed_bytes += counting.batch.freed_bytes;
+	return rc;
 }
 
 static bool closes_files(struct bytes operation)

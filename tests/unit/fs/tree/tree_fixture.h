@@ -31,8 +31,9 @@ struct tree_fixture {
 	uint64_t session; /* that proposes the next operation */
 	struct fs_result result;
 	struct buffer encoded_result;
-	unsigned gets; /* of the last operation */
-	unsigned puts; /* including removals */
+	unsigned gets;	      /* of the last operation */
+	unsigned puts;	      /* including removals */
+	uint64_t freed_bytes; /* of all operations, also those rolled back */
 	unsigned notifications;
 	struct buffer last_notification;
 	unsigned fail_read; /* the nth read fails; 0: none does */
