@@ -16,8 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tests/sim/batch_runner.h"
 #include "tests/sim/html_report.h"
-#include "tests/sim/seed_runner.h"
 #include "tests/sim/text_report.h"
 
 enum { SEED_SECONDS = 120, AGAIN = 64 };

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* seed_runner.h - runs many seeds in forked workers, and collects totals and
+/* batch_runner.h - runs many seeds in forked workers, and collects totals and
  * failures.
  *
  * A worker runs one seed at a time. If it crashes or takes too long, that seed
  * fails and the others continue. Some seeds are run a second time by any free
  * worker, and must give the same trace hash. */
-#ifndef TESTS_SIM_SEED_RUNNER_H
-#define TESTS_SIM_SEED_RUNNER_H
+#ifndef TESTS_SIM_BATCH_RUNNER_H
+#define TESTS_SIM_BATCH_RUNNER_H
 
 #include "tests/sim/oracle.h"
 

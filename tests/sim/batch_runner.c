@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "tests/sim/seed_runner.h"
+#include "tests/sim/batch_runner.h"
 
 #include <errno.h>
 #include <poll.h>
