@@ -91,6 +91,8 @@ measure() { # LOAD SECONDS SPEEDUP
 
 [[ " $PEER_NAMES " != *" $SYSTEM "* ]] || enter_namespaces tests/bench/wear_job.sh "$@"
 shift
+# All trees age at once, so a call can wait long. Only bytes are measured here.
+NODE_OPTIONS="--timeout 60 $NODE_OPTIONS"
 if [ "$SYSTEM" = raftfs ]; then installed_begin "$VOTERS"; else cluster_begin 0; fi
 DISK=$CLUSTER_DIR/${REPLICA[$SYSTEM]} MOUNT=$CLUSTER_DIR/a OTHER_MOUNT=$CLUSTER_DIR/b
 TREE=${MNT[1]:-$MOUNT}
