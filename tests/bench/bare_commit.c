@@ -26,8 +26,7 @@ enum {
 static int log_fd, large_fd;
 static off_t log_pos;
 static struct {
-	uint32_t size; /* in whole sectors, with these fields */
-	uint32_t copy_count;
+	uint32_t size; /* in whole sectors, with this field */
 	char data[BARE_COMMIT_BYTES_MAX + SECTOR_BYTES];
 } record;
 
@@ -75,23 +74,20 @@ static ssize_t write_in_circle(void)
 static void log_append(void)
 {
 	bool is_large = record.size >= LARGE_BYTES_MIN;
+	ssize_t n = is_large ? write(large_fd, &record, record.size)
+			     : write_in_circle();
 
-	for (uint32_t i = 0; i < record.copy_count; i++) {
-		ssize_t n = is_large ? write(large_fd, &record, record.size)
-				     : write_in_circle();
-
-		if (n != record.size) {
-			die("the log");
-		}
+	if (n != record.size) {
+		die("the log");
 	}
 	if (fdatasync(is_large ? large_fd : log_fd) != 0) {
 		die("the log");
 	}
 }
 
-static void record_fill(const void *data, size_t size, uint32_t copy_count)
+static void record_fill(const void *data, size_t size)
 {
-	size_t used = sizeof record - sizeof record.data + size;
+	size_t used = sizeof record.size + size;
 
 	if (size > BARE_COMMIT_BYTES_MAX) {
 		errno = EMSGSIZE;
@@ -99,7 +95,6 @@ static void record_fill(const void *data, size_t size, uint32_t copy_count)
 	}
 	record.size = (uint32_t)((used + SECTOR_BYTES - 1) / SECTOR_BYTES *
 				 SECTOR_BYTES);
-	record.copy_count = copy_count;
 	memcpy(record.data, data, size);
 }
 
@@ -191,8 +186,9 @@ static void take_replies(void)
 	}
 }
 
-static void commit_record(void)
+void bare_commit(const void *data, size_t size)
 {
+	record_fill(data, size);
 	for (int i = 0; i < FOLLOWERS; i++) {
 		if (!socket_send(followers[i].fd, &record, record.size)) {
 			die("a follower has ended");
@@ -206,20 +202,8 @@ static void commit_record(void)
 	}
 }
 
-void bare_commit(const void *data, size_t size)
-{
-	record_fill(data, size, 1);
-	commit_record();
-}
-
-void bare_commit_twice(const void *data, size_t size)
-{
-	record_fill(data, size, 2);
-	commit_record();
-}
-
 void bare_commit_locally(const void *data, size_t size)
 {
-	record_fill(data, size, 1);
+	record_fill(data, size);
 	log_append();
 }

@@ -23,8 +23,6 @@ enum { BARE_COMMIT_BYTES_MAX = 1 << 20 };
 void bare_commit_start(const char *directory);
 void bare_commit_stop(void);
 void bare_commit(const void *data, size_t size);
-/* Each replica writes two copies before its sync, as to a log and to a table. */
-void bare_commit_twice(const void *data, size_t size);
 /* Only the leader's write and sync. */
 void bare_commit_locally(const void *data, size_t size);
 

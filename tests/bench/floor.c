@@ -5,8 +5,7 @@
  *
  *   fdatasync      one sector, in a file that was written before
  *   commit         a bare commit of one sector (bare_commit.h)
- *   commit-large   a bare commit of 1 MiB, to new blocks
- *   commit-twice   the same with two copies on each replica */
+ *   commit-large   a bare commit of 1 MiB, to new blocks */
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -37,17 +36,10 @@ static void commit_large(struct client *c)
 	bare_commit(content, sizeof content);
 }
 
-static void commit_twice(struct client *c)
-{
-	(void)c;
-	bare_commit_twice(content, sizeof content);
-}
-
 static const struct workload workloads[] = {
 	{.steps = {{"fdatasync", sync_small}}},
 	{.steps = {{"commit", commit_small}}},
 	{.steps = {{"commit-large", commit_large}}},
-	{.steps = {{"commit-twice", commit_twice}}},
 	{0},
 };
 

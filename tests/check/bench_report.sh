@@ -67,7 +67,7 @@ report_has '| ≤ 1.03 requests | 5 | not judged |'
 report_has '| tar x, a file (µs) | leader | 13 | bare commits |'
 report_has '| 20 ms: apply of 1,000 files | leader | 1,230 | 60 |'
 report_has '| ≤ 60 round trips | 60 | perhaps held |'
-report_has 'Targets: 1 held, 2 missed, 1 not judged, 18 not measured,'\
+report_has 'Targets: 1 held, 2 missed, 1 not judged, 19 not measured,'\
 ' 2 perhaps held, 1 perhaps missed.'
 
 given results <<'END'
@@ -80,6 +80,8 @@ glusterfs link-write 5
 leader slow-overwrite.messages 7.8
 leader slow-overwrite.p50 1040
 etcd slow-overwrite.p50 1000
+leader slow-overwrite-synced.p50 610
+glusterfs slow-overwrite-synced.p50 1000
 leader slow-overwrite-many.rate 940
 etcd slow-overwrite-many.rate 1000
 END
@@ -90,6 +92,7 @@ report_has '| 16 MiB write + fsync (MiB/s) | 10 | 5 |'
 report_has '| 100 Mbit/s: 16 MiB write + fsync (MiB/s) | follower | 2 | x GlusterFS |'
 report_has '| ≤ 5 messages | 7.8 | perhaps missed |'
 report_has '| ≤ 1.1 x etcd | 1.04 | perhaps held |'
+report_has '| ≤ 0.6 x GlusterFS | 0.61 | perhaps missed |'
 report_has '| ≥ 0.95 x etcd | 0.94 | perhaps missed |'
 
 given results <<'END'

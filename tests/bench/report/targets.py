@@ -84,6 +84,8 @@ TARGETS = [
     Target("leader", "slow-overwrite.messages", 5),
     *(Target("leader", figure, limit, "x etcd", ("etcd", figure))
       for figure, limit in {"slow-overwrite.p50": 1.1, "slow-overwrite-many.rate": 0.95}.items()),
+    Target("leader", "slow-overwrite-synced.p50", 0.6, "x GlusterFS",
+           ("glusterfs", "slow-overwrite-synced.p50")),
     Target("leader", "slow-gitea-page.commits", 0),
     Target("leader", "slow-gitea-issue.commits", 50),
     # One for each file. The rest allows for looking up each of the 26 directories.

@@ -30,9 +30,9 @@ is_between() { # COLUMN FIGURE LEAST MOST
 must cp docs/performance.md README.md "$out"/
 must mv "$out/performance.md" "$out/page.md"
 SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out/page.md" "$out/README.md"
-# Some targets are judged only at their full sizes. Two need Gitea, two etcd, and five WAL mode.
-unmeasured=4
-kernel_allows 6 6 "the rows in WAL mode" || unmeasured=9
+# Some targets are judged only at full size. Two need Gitea, three a peer, and five WAL mode.
+unmeasured=5
+kernel_allows 6 6 "the rows in WAL mode" || unmeasured=10
 must grep -q "^Targets: 3 not judged, $unmeasured not measured," "$out/report.md"
 must grep -q '^### Further figures' "$out/report.md"
 must grep -q '^| tar x, a file (commits) ' "$out/page.md"
@@ -60,11 +60,12 @@ is_between leader slow-overwrite.messages 2 1e9
 for figure in {stat,read}-user.p50 {overwrite,read}-64.rate names-{plain,long}; do
 	is_between follower "$figure" 0 1e9
 done
-# The floor keeps both copies of each large record.
-for _ in 1 2; do
-	must "$BUILD/tests/bench/floor" "$out" 0 commit-twice >/dev/null
-done
-must test "$(stat -c %s "$out/floor-large.0")" -ge $((4 << 20))
+# Each piece waits for a sync of 2 ms, and so does each page of a checkpoint.
+is_between leader slow-large-pieces 0 4
+if kernel_is_at_least 6 6; then
+	is_between leader slow-wal-mean.commits 2 1e9
+	is_between leader slow-connect-wal.commits 2 1e9
+fi
 
 AGAINST=$RAFTFS SYSTEMS=leader ROWS=append must tests/bench/compare.sh >"$out/compared"
 must grep '^| append on an open file .*| leader' "$out/compared"
