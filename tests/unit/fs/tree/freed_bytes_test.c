@@ -105,7 +105,7 @@ static void assert_reported(drop how, size_t size, uint32_t level)
 	dropped -= (int64_t)k.store->ops->bytes(k.store);
 
 	if ((int64_t)k.freed_bytes < dropped * 9 / 10 ||
-	    k.freed_bytes > 3 * FILES * size) {
+	    k.freed_bytes > size * FILES * 3) {
 		fail_msg("files of %zu bytes at level %u: %lld bytes are "
 			 "dropped, %llu reported",
 			 size, level, (long long)dropped,
