@@ -101,6 +101,7 @@ static void rot_in_a_received_table_is_found(void **state)
 static void a_state_with_unnoticed_rot_gives_no_snapshot(void **state)
 {
 	struct kv_fixture *fixture = *state;
+	static const char value[8192];
 	struct snap_info info = {.pos = {0}};
 	char directory[128], command[512];
 	struct store *store;
@@ -108,11 +109,13 @@ static void a_state_with_unnoticed_rot_gives_no_snapshot(void **state)
 
 	GIVEN_FOLLOWER(fixture);
 	store = fixture->kv->store;
-	assert_int_equal(store->ops->flush(store), 0);
+	/* This key comes first and fills a block, so no other read meets the damage. */
 	b = store->ops->begin(store, NULL, NULL);
-	kv_put(b, bytes_of_text("unread"), bytes_of_text("1"));
+	kv_put(b, bytes_of("\0unread", 7), bytes_of(value, sizeof value));
 	assert_int_equal(store->ops->commit(store, b), 0);
 	assert_int_equal(store->ops->flush(store), 0);
+	store->ops->shrink(
+		store); /* so that no compaction replaces the table later */
 	snprintf(command, sizeof command,
 		 "cd %s/state-1 && printf rotten 1<>$(ls *.sst | tail -n 1)",
 		 fixture->directory);
