@@ -112,14 +112,23 @@ static void heal_node(int node)
 	}
 }
 
-/* Nodes of the first release wait for whole frames, and a heartbeat may wait behind a
- * chunk of a snapshot. */
+/* A heartbeat may wait behind a chunk of a snapshot. Nodes of the first release do not split
+ * frames, so theirs may wait behind a message of the shipped size. */
+static uint64_t longest_frame_bytes(int from, int to)
+{
+	bool is_whole =
+		upgrade_is_first_release(from) || upgrade_is_first_release(to);
+
+	return is_whole && sim.plan.message_bytes == 0 ? LIMIT_FRAME_BYTES
+						       : 256 << 10;
+}
+
 void heal_bandwidth(void)
 {
 	for (int i = 0; i < SIM_NODES_MAX; i++) {
 		for (int j = 0; j < SIM_NODES_MAX; j++) {
-			uint64_t least =
-				(256 << 10) * 1000ULL / sim.plan.election_ms;
+			uint64_t least = longest_frame_bytes(i, j) * 1000 /
+					 sim.plan.election_ms;
 
 			if (sim.links.rate[i][j] != 0 &&
 			    sim.links.rate[i][j] < least) {

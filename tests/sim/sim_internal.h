@@ -252,7 +252,8 @@ void upgrade_start(int node, struct node_config *tuning);
 /* The node's data directory has a higher level than its release knows. Switch
  * to the newest release. Return false if the node already had it. */
 bool upgrade_needed(int node, struct node_config *tuning);
-void upgrade_saw(uint32_t level);  /* an entry is applied at this level */
+void upgrade_saw(uint32_t level); /* an entry is applied at this level */
+bool upgrade_is_first_release(int node);
 bool upgrade_is_too_old(int node); /* for that level: the others refuse it */
 bool upgrade_knows_references(int node); /* as its HELLO says */
 void upgrade_recover(int node);		 /* the node is being healed */

@@ -106,6 +106,11 @@ bool upgrade_needed(int node, struct node_config *tuning)
 	return true;
 }
 
+bool upgrade_is_first_release(int node)
+{
+	return upgrade.newest[node] == LEVEL_FIRST;
+}
+
 void upgrade_saw(uint32_t level)
 {
 	if (level > upgrade.level) {
