@@ -145,9 +145,13 @@ static void on_reset(void *context, uint64_t number)
 	}
 }
 
+/* It does not overtake what the link is carrying, such as the reason for the close. */
 static void reset(struct end *e)
 {
-	task_after(delay(e->other->node, e->node), on_reset, e, 0);
+	uint64_t carried_ns = net.busy_until[e->other->node][e->node];
+
+	task_at(MAX(carried_ns, sim.now) + delay(e->other->node, e->node),
+		on_reset, e, 0);
 }
 
 static void append_frame(struct packet *p)
