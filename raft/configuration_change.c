@@ -6,13 +6,13 @@
  * that is committed, C_new alone follows. Learners may change with either of
  * them.
  *
- * All changes must pass the same conditions (docs/known-bugs.md, 32): an entry
- * of the leader's own term is committed (known bugs 30 and 38), the
+ * All changes must pass the same conditions (tests/PITFALLS.md, 32): an entry
+ * of the leader's own term is committed (pitfalls 30 and 38), the
  * configuration in force is committed, and the new one may follow it.
  *
  * raft_status() tells the driver when it must propose to leave a joint
  * configuration. This is computed from the state each time, because an event
- * could get lost when the leader changes (known bug 36). */
+ * could get lost when the leader changes (pitfall 36). */
 #include "raft/raft_internal.h"
 
 #include <string.h>

@@ -40,7 +40,7 @@ enum raft_msg_kind {
 	RAFT_MSG_NONE,
 	/* pos: the sender's last entry. term: the one that it would begin. */
 	RAFT_PREVOTE,
-	/* term: the one asked for (docs/known-bugs.md, 8). pos.term of a
+	/* term: the one asked for (tests/PITFALLS.md, 8). pos.term of a
 	 * rejection: the highest term that the voter knows. */
 	RAFT_PREVOTE_REPLY,
 	RAFT_VOTE, /* RequestVote. pos: the sender's last entry */
@@ -97,7 +97,7 @@ enum raft_veto {
  * section 5.3): the logs can agree only at or below pos.index, whose term at
  * the sender is pos.term. `last` echoes the pos.index that was rejected. By
  * that the leader tells a late rejection from the answer to its newest probe
- * (known bug 25).
+ * (pitfall 25).
  *
  * Every APPEND carries the leader's newest read round, and the reply echoes it.
  * A reply acknowledges the leadership for all rounds up to that one. Rounds begin
@@ -145,7 +145,7 @@ struct raft_msg {
 	 * the sender asks for a read lease. */
 	bool lease;
 	/* VOTE: the leader has told the candidate to stand. Voters then grant
-	 * the vote although they have just heard that leader (known bug 59). */
+	 * the vote although they have just heard that leader (pitfall 59). */
 	bool transfer;
 	/* APPEND_REPLY that accepts: the sender asks for offers
 	 * (early_commit.c). Release 0.2.0 never does. */

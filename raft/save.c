@@ -3,7 +3,7 @@
  *
  * The driver reports that a save is durable by its number and not by a log
  * index. The entry at an index may have been truncated and replaced meanwhile
- * (docs/known-bugs.md, 22). If more than SAVES_MAX saves are unfinished, the
+ * (tests/PITFALLS.md, 22). If more than SAVES_MAX saves are unfinished, the
  * newest two count as one. Then an entry can count as durable too late, but
  * never too early. */
 #include "raft/raft_internal.h"

@@ -89,7 +89,7 @@ struct raft_status {
 	bool joint;
 	/* Leader: the joint configuration in force is committed, so the driver
 	 * must propose the CHANGE that leaves it. This follows from the state
-	 * and not from an event that could be missed (docs/known-bugs.md,
+	 * and not from an event that could be missed (tests/PITFALLS.md,
 	 * 36). */
 	bool leave_due;
 	raft_id transfer_target; /* of the leadership transfer; 0: none */

@@ -13,12 +13,12 @@
  *
  * From then on the leader accepts no proposals. TIMEOUT_NOW tells the
  * target to stand at once. The target needs no pre-votes, and voters grant
- * their votes even if they have just heard the leader (docs/known-bugs.md, 59).
+ * their votes even if they have just heard the leader (tests/PITFALLS.md, 59).
  * The leader lease assumes that voters refuse then. So the leader gives it up
- * with TIMEOUT_NOW for the rest of its term, even if the transfer fails (known
- * bug 58). If the leader still leads when the time for the transfer is over, it
+ * with TIMEOUT_NOW for the rest of its term, even if the transfer fails
+ * (pitfall 58). If the leader still leads when the time for the transfer is over, it
  * stands for election itself, because without a leader lease each read costs a
- * round. When the leader loses its role, the transfer ends (known bug 60).
+ * round. When the leader loses its role, the transfer ends (pitfall 60).
  *
  * A transfer is possible in a joint configuration, too. The target must be a
  * voter of C_new. It needs both majorities, as for any election, and then
@@ -27,7 +27,7 @@
  * If a committed configuration leaves the leader without a vote, the leader
  * starts a transfer itself and steps down when the target is told to stand.
  * Just before it steps down, it tells all members that the configuration is
- * committed (known bug 40). */
+ * committed (pitfall 40). */
 #include "raft/raft_internal.h"
 
 bool transfer_is_on(const struct raft *r)
@@ -60,7 +60,7 @@ static bool is_better(const struct raft *r, const struct raft_progress *p,
 
 	if ((p->repair.number == 0) != (than->repair.number == 0)) {
 		return p->repair.number ==
-		       0; /* it may not stand (known bug 45) */
+		       0; /* it may not stand (pitfall 45) */
 	}
 	return heard != other ? heard : p->match > than->match;
 }

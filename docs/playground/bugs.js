@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Stories that lead to the harm of a bug from docs/known-bugs.md. Each plays the same faults with
+/* Stories that lead to the harm of a bug from tests/PITFALLS.md. Each plays the same faults with
  * and without its bug. playground.mk builds a core for each line with `patch`. */
 /* global hasEntries */
 /* exported BUGS */

@@ -25,7 +25,7 @@ function bugMarkup({ story, hasBug }, bug) {
 		<button role="switch" aria-checked="${hasBug}" data-do="bug"><i></i>Put the bug back</button>
 		${story === bug ? "" : `<select id="bug-menu" aria-label="Bug">${options}</select>`}
 		<details><summary>${bug.about} <u>Show the patch</u></summary><pre>${lines.join("")}</pre>
-			This is bug ${Number(bug.patch)} of docs/known-bugs.md in the sources of raftfs.</details>
+			This is bug ${Number(bug.patch)} of tests/PITFALLS.md in the sources of raftfs.</details>
 	</div>`;
 }
 

@@ -55,7 +55,6 @@ extra:
       - man/*.[0-9]
     Learning Raft:
       - Lessons: docs/learn-raft.md
-      - Classic bugs: docs/known-bugs.md
     Changing raftfs:
       - CONTRIBUTING.md
       - ARCHITECTURE.md
@@ -64,6 +63,7 @@ extra:
       - docs/testing.md
       - Writing and running tests: tests/README.md
       - tests/*/README.md
+      - Pitfalls: tests/PITFALLS.md
       - Reporting a vulnerability: SECURITY.md
     More:
       - docs/*.md

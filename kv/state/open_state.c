@@ -64,7 +64,7 @@ static int open_store(struct kv *kv, struct buffer *problem)
 }
 
 /* If the state was replaced by a snapshot and the log was not reset to it, do
- * that now (docs/known-bugs.md, 53). */
+ * that now (tests/PITFALLS.md, 53). */
 static int reset_log(struct kv *kv, struct buffer *problem)
 {
 	const struct applied *applied = &kv->applier.applied;

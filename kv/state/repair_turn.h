@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* repair_turn.h - a node with a damaged state keeps its log and its vote until
- * the other voters can do without it (docs/known-bugs.md, 151).
+ * the other voters can do without it (tests/PITFALLS.md, 151).
  *
  *           mark, restart           its turn, restart
  *   (whole) -------------> waiting -------------------> under repair

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* divergence.c - two nodes have committed different entries at one index
- * (docs/known-bugs.md, 78).
+ * (tests/PITFALLS.md, 78).
  *
  * Raft rules that out (Raft paper, section 5.4.3) unless a voter forgets what
  * it has acknowledged, and acked_index.h cannot always make up for that. Then

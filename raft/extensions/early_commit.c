@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* early_commit.c - a follower commits its own proposals in one round trip
- * (docs/known-bugs.md, 95 to 104).
+ * (tests/PITFALLS.md, 95 to 104).
  *
  * A commit often lacks only what the proposer itself can tell: that it has
  * saved the entry, and revoked it under its read lease. To send that to the

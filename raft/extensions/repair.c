@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* repair.c - a member that has lost entries which it had acknowledged
- * (docs/known-bugs.md, 45). This file decides when a repair ends. That one begins is
+ * (tests/PITFALLS.md, 45). This file decides when a repair ends. That one begins is
  * decided by raft/node/datadir/damage.h for a damaged log, kv/state/damaged_state.h
  * for a damaged state, and kv/verify/verdict.h for a state that differs.
  *

@@ -7,7 +7,7 @@
  *        RETENTION_TAIL_ENTRIES, as far as they fit in RETENTION_TAIL_BYTES.
  *   RT3  Entries that some member has not saved are kept as well, until the log
  *        is larger than LIMIT_LOG_BYTES or LIMIT_LOG_ENTRIES. A member that is
- *        away for longer gets a snapshot (docs/known-bugs.md, 51).
+ *        away for longer gets a snapshot (tests/PITFALLS.md, 51).
  *   RT4  Entries after a pin are kept. A pin is the log index of a snapshot
  *        that is on its way to a member; without the entries after it, the
  *        transfer would be useless. A pin is lost if it is not renewed for

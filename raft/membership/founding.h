@@ -14,7 +14,7 @@
  *   F2  A founded node sends the record to members that are still empty. So
  *       after a crash at any point, the next handshake completes the founding.
  *   F3  A node that comes back empty under the name of a member is refused
- *       (docs/known-bugs.md, 31). The members do that: admission.h. */
+ *       (tests/PITFALLS.md, 31). The members do that: admission.h. */
 #ifndef RAFT_MEMBERSHIP_FOUNDING_H
 #define RAFT_MEMBERSHIP_FOUNDING_H
 

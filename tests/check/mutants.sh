@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# mutants.sh - each bug of docs/known-bugs.md that can be put back still can: its
+# mutants.sh - each bug of tests/PITFALLS.md that can be put back still can: its
 # patch exists and applies. (tests/check/rows.sh checks that each has a test,
 # tests/sim/mutants.sh that the test catches it.)
 set -u

@@ -3,9 +3,9 @@
 # references.sh [ROOT] - everything that comments and documents refer to can be
 # opened: files and directories of the project, invariants ("FILE, CODE"), functions
 # ("FILE, FUNCTION()") and headings ('FILE, "HEADING"') in them, and numbers of
-# docs/known-bugs.md. Papers are cited with their section. Without ROOT it
+# tests/PITFALLS.md. Papers are cited with their section. Without ROOT it
 # checks this tree, and then that one planted breach of each kind is found.
-# (rows.sh checks that each known bug has a test.)
+# (rows.sh checks that each pitfall has a test.)
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -44,7 +44,7 @@ function judge_bugs(text, pattern,	i, n, number) {
 		n = split(substr(text, RSTART, RLENGTH), number, /[^0-9]+/)
 		for (i = 1; i <= n; i++)
 			if (number[i] != "")
-				later("bug", number[i], "there is no known bug " number[i])
+				later("bug", number[i], "there is no pitfall " number[i])
 		text = substr(text, RSTART + RLENGTH)
 	}
 }
@@ -72,25 +72,25 @@ function judge(	text, i, n, word, all) {
 					judge_word(word[i], word[i + 1])
 			}
 	}
-	if (text ~ /known/) {
-		if (text ~ /known-bugs\.md/)
+	if (text ~ /PITFALLS|[Pp]itfall/) {
+		if (text ~ /PITFALLS\.md/)
 			named = file
-		if (text ~ /[Kk]nown bugs? [0-9]/ && named != file)
-			breach("known bug of which list? Name docs/known-bugs.md first")
-		judge_bugs(text, "(known-bugs[.]md,|[Kk]nown bugs?) [0-9]+((, | and )[0-9]+)*")
+		if (text ~ /[Pp]itfalls? [0-9]/ && named != file)
+			breach("pitfall of which list? Name tests/PITFALLS.md first")
+		judge_bugs(text, "(PITFALLS[.]md,|[Pp]itfalls?) [0-9]+((, | and )[0-9]+)*")
 	}
 	if (text ~ /(^|[^A-Za-z])[Rr]ows? [0-9]/)
 		breach("a row of what?")
 	if (text ~ /Raft [0-9]+\.[0-9]/)
 		breach("a section of which document?")
-	if (text ~ /thesis/ && file != "docs/known-bugs.md") {
+	if (text ~ /thesis/ && file != "tests/PITFALLS.md") {
 		all = text
 		if (gsub(/thesis/, "", all) > gsub(/thesis, (section|chapter)s? [0-9]/, "", text))
 			breach("which section of the thesis?")
 	}
 	if (text ~ /\(\)/)
 		judge_functions(text)
-	while (match(text, /[a-z_\/-]+\.md, "[^"]+"/)) {
+	while (match(text, /[A-Za-z_\/-]+\.md, "[^"]+"/)) {
 		split(substr(text, RSTART, RLENGTH), word, /, "|"/)
 		later("part", word[1] SUBSEP word[2], word[1] " has no heading " word[2])
 		text = substr(text, RSTART + RLENGTH)
@@ -155,7 +155,7 @@ kind == "c" {
 	next
 }
 kind == "text" {
-	if (file == "docs/known-bugs.md" && match($0, /^- \*\*[0-9]+\*\* /))
+	if (file == "tests/PITFALLS.md" && match($0, /^- \*\*[0-9]+\*\* /))
 		bugs[substr($0, 5, RLENGTH - 7)]
 	if (match($0, /^#+ /))
 		parts[file, substr($0, RLENGTH + 1)]
@@ -205,8 +205,8 @@ breaches=$(check_tree .)
 
 scratch=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -rf "$scratch"' EXIT
-mkdir -p "$scratch/base" "$scratch/docs"
-printf '# Known bugs\n\n- **7** It ends.\n' >"$scratch/docs/known-bugs.md"
+mkdir -p "$scratch/base" "$scratch/tests"
+printf '# Pitfalls\n\n- **7** It ends.\n' >"$scratch/tests/PITFALLS.md"
 printf '/* log.h - lines.\n *\n *   L1  a line ends */\nint log_end(int line);\n' \
 	>"$scratch/base/log.h"
 said() { # COMMENT: prints what is reported for it
@@ -218,23 +218,23 @@ planted() { # COMMENT: a breach in it must be reported
 	echo "a planted breach was not found: $1"
 	rc=1
 }
-fine='See log.h, L1; base/log.h, log_end(); docs/known-bugs.md, "Known bugs", and
- * docs/known-bugs.md, 7; known bug
+fine='See log.h, L1; base/log.h, log_end(); tests/PITFALLS.md, "Pitfalls", and
+ * tests/PITFALLS.md, 7; pitfall
  * 7; Raft thesis, section 6.4.'
 [ -z "$(said "$fine")" ] || { echo "taken for a breach:"; said "$fine"; rc=1; }
 planted 'See nothing.h.'
 planted 'See base/nothing.'
 planted 'See log.h, L2.'
 planted 'See log.h, log_end() and log_begin().'
-planted 'See docs/known-bugs.md, "Unknown bugs".'
-planted 'See docs/known-bugs.md, 8.'
-planted 'See docs/known-bugs.md, 7 and 8.'
-planted 'This is known bug 7.'
+planted 'See tests/PITFALLS.md, "Windfalls".'
+planted 'See tests/PITFALLS.md, 8.'
+planted 'See tests/PITFALLS.md, 7 and 8.'
+planted 'This is pitfall 7.'
 planted 'This is row 7.'
 planted 'Reads (thesis 6.4).'
 planted 'Reads, as in the thesis.'
 planted 'Elections (Raft 5.2).'
-printf 'all:\n\n# See docs/known-bugs.md,\n# 8.\n' >"$scratch/Makefile"
+printf 'all:\n\n# See tests/PITFALLS.md,\n# 8.\n' >"$scratch/Makefile"
 printf 'See [this page](docs/nothing.md).\n' >"$scratch/README.md"
 [ "$(said 'Fine.' | cut -d : -f 1,2 | sort | xargs)" = "Makefile:3 README.md:1" ] ||
 	{ echo "scripts or documents are not read"; said 'Fine.'; rc=1; }

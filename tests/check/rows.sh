@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# rows.sh - each bug of docs/known-bugs.md has a test in tests/sim/mutants/TABLE, or
+# rows.sh - each bug of tests/PITFALLS.md has a test in tests/sim/mutants/TABLE, or
 # the reason why it has none, and the document names one of these tests. Each test in
 # TABLE exists and is run with the others, and each scenario and each story is listed
 # under the bug that it is named after. (tests/sim/mutants.sh checks that the tests fail
@@ -8,7 +8,7 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
-known=docs/known-bugs.md
+pitfalls=tests/PITFALLS.md
 table=tests/sim/mutants/TABLE
 stories=tests/posix/checker/stories
 units=$("${MAKE:-make}" --no-print-directory -s unit-list)
@@ -76,11 +76,11 @@ declare -A fine # what was found to exist
 check() { # TABLE DOCUMENT: print what is wrong
 	local bug kind rest words wrong
 	comm -23 <(named "$2" | sort -u) <(listed "$1" | sort -u) |
-		sed "s|^|bug |; s|\$|: in $known, but not in TABLE|"
+		sed "s|^|bug |; s|\$|: in $pitfalls, but not in TABLE|"
 	comm -13 <(named "$2" | sort -u) <(listed "$1" | grep -v ' ' | sort -u) |
-		sed "s|^|bug |; s|\$|: in TABLE, but not in $known|"
+		sed "s|^|bug |; s|\$|: in TABLE, but not in $pitfalls|"
 	comm -23 <(named "$2" | grep -v ' ' | sort) <(named "$2" | sed -n 's/ .*//p' | sort) |
-		sed "s|^|bug |; s|\$|: $known names not one test, or it twice|"
+		sed "s|^|bug |; s|\$|: $pitfalls names not one test, or it twice|"
 	while read -r bug kind rest; do
 		case $bug in '' | '#'*) continue ;; esac
 		if [ "$kind" = none ]; then
@@ -102,7 +102,7 @@ check() { # TABLE DOCUMENT: print what is wrong
 rc=0
 scratch=$(mktemp "${TMPDIR:-/tmp}/raftfs-test.XXXXXX") || exit 1
 trap 'rm -f "$scratch"' EXIT
-check "$table" "$known" >"$scratch"
+check "$table" "$pitfalls" >"$scratch"
 breaches=$(cat "$scratch")
 [ -z "$breaches" ] || { echo "$breaches"; rc=1; }
 noticed() { # WHAT TABLE DOCUMENT: a planted breach
@@ -112,10 +112,10 @@ noticed() { # WHAT TABLE DOCUMENT: a planted breach
 }
 planted() { # WHAT SED: in TABLE
 	sed "$2" "$table" >"$scratch"
-	noticed "$1" "$scratch" "$known"
+	noticed "$1" "$scratch" "$pitfalls"
 }
 untold() { # WHAT SED: in the document
-	sed "$2" "$known" >"$scratch"
+	sed "$2" "$pitfalls" >"$scratch"
 	noticed "$1" "$table" "$scratch"
 }
 planted "a bug is gone" '/^26 /d'

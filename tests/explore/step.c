@@ -150,7 +150,7 @@ static void event(struct model *m, struct raft_event ev)
 	ev.now = m->now;
 	raft_step(m->core, &ev, &out);
 	raft_check(m->core);
-	CHECK(m->core->commit >= commit); /* docs/known-bugs.md, 19 */
+	CHECK(m->core->commit >= commit); /* tests/PITFALLS.md, 19 */
 	if (m->core->commit > commit) {
 		rewind_on_commit(m, &ev);
 	}

@@ -164,7 +164,7 @@ group_sim() {
 	fi
 }
 
-# Each bug of docs/known-bugs.md is put back, and its tests must fail.
+# Each bug of tests/PITFALLS.md is put back, and its tests must fail.
 group_mutants() {
 	local bugs
 	while read -r -a bugs; do

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# mutants.sh - every bug of docs/known-bugs.md is caught when it is put back.
+# mutants.sh - every bug of tests/PITFALLS.md is caught when it is put back.
 #
 # usage: mutants.sh [BUG...]	all patches of a bug, or one: mutants.sh 5 50b
 #

@@ -286,7 +286,7 @@ struct sim_oracle {
 			const struct raft_out *out);
 	/* A core's message leaves the node. Others may see it from now on, so
 	 * the state that it reports must be on the sender's disk
-	 * (docs/known-bugs.md, 2). */
+	 * (tests/PITFALLS.md, 2). */
 	void (*sent)(int node, const struct raft_msg *msg);
 	/* The state machine has applied an operation in the open batch. After a
 	 * crash, the next life may apply it again. It is not called for a

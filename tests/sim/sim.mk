@@ -46,6 +46,6 @@ else
 	@$(SIM) --count $(or $(COUNT),3000) $(FROM:%=--from %) $(FEATURE:%=--feature %) \
 		--workers $(or $(WORKERS),$(shell nproc)) $(if $(MARKS),--marks)
 endif
-sim-mutants: ## each known bug, put back, is caught; ROWS="1 15"
+sim-mutants: ## each bug of tests/PITFALLS.md, put back, is caught; ROWS="1 15"
 	tests/sim/mutants.sh $(ROWS)
 .PHONY: build-sim sim sim-mutants

@@ -3,7 +3,7 @@
  * what it does by itself.
  *
  *   LM3  What a leader does by itself depends on the current situation, not on
- *        past events (docs/known-bugs.md, 36). It leaves a committed joint
+ *        past events (tests/PITFALLS.md, 36). It leaves a committed joint
  *        configuration, binds an invited node that has connected to its
  *        invitation, marks members that ask for it, promotes learners that
  *        have caught up, and tells removed nodes that they are removed.
@@ -68,7 +68,7 @@ static int propose(struct node *n, struct wire_config *draft)
 
 /* Is an entry of this leader's own term committed? Until then, a change that an
  * earlier leader began and that is not in this log may still be committed by
- * another leader (docs/known-bugs.md, 30). */
+ * another leader (tests/PITFALLS.md, 30). */
 static bool has_committed(const struct node *n)
 {
 	return raft_term_at(n->core, n->raft.commit) == n->raft.term;

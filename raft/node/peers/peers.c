@@ -4,7 +4,7 @@
  * There is a link to each member of the configuration in force. A node of the
  * cluster that is not in it, any more or yet, is listed as a nonmember while it
  * stays connected. A node that lags behind needs that, because it may not know
- * its leader or a candidate as a member yet (docs/known-bugs.md, 13). */
+ * its leader or a candidate as a member yet (tests/PITFALLS.md, 13). */
 #include <string.h>
 
 #include "base/address.h"

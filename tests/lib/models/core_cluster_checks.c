@@ -98,7 +98,7 @@ void core_cluster_check_commit(struct core_cluster *w,
 {
 	raft_index i;
 
-	CHECK(s->commit >= n->commit); /* docs/known-bugs.md, 19 */
+	CHECK(s->commit >= n->commit); /* tests/PITFALLS.md, 19 */
 	if (s->role == RAFT_LEADER && s->commit > n->commit) {
 		struct raft_change change =
 			core_cluster_change_at(w, &n->log, n->log.last);

@@ -52,7 +52,7 @@ static void a_copy_is_acknowledged_with_the_pending_save(void **state)
 	single_core_deinit(&s);
 }
 
-/* docs/known-bugs.md, 22: a save of (T2,2) is overwritten by (T3,2), and that
+/* tests/PITFALLS.md, 22: a save of (T2,2) is overwritten by (T3,2), and that
  * by (T4,2). The completion of the first says nothing about the current entry
  * 2. */
 static void completion_of_an_overwritten_save_does_not_count(void **state)
@@ -74,7 +74,7 @@ static void completion_of_an_overwritten_save_does_not_count(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 24: index 5 is beyond the log; its term "unknown" must not equal
+/* Pitfall 24: index 5 is beyond the log; its term "unknown" must not equal
  * 0. */
 static void an_unknown_term_before_the_first_entry_is_no_match(void **state)
 {
@@ -95,7 +95,7 @@ static void an_unknown_term_before_the_first_entry_is_no_match(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 26: (prev none, first = 50). */
+/* Pitfall 26: (prev none, first = 50). */
 static void entries_with_a_gap_are_ignored(void **state)
 {
 	const struct raft_run run = {.term = 2, .last = 60};

@@ -125,7 +125,7 @@ static void a_joint_configuration_leads_only_to_its_new_voters(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bugs 30, 32 and 38. */
+/* tests/PITFALLS.md, 30, 32 and 38. */
 static void every_change_has_the_same_preconditions(void **state)
 {
 	const struct raft_members *next = MEMBERS(VOTERS(1, 2, 3), LEARNERS(4));

@@ -168,7 +168,7 @@ static void a_stalled_disk_grants_no_prevote_and_does_not_stand(void **state)
 	single_core_deinit(&s);
 }
 
-/* docs/known-bugs.md, 13: the node may be a member without knowing it yet. */
+/* tests/PITFALLS.md, 13: the node may be a member without knowing it yet. */
 static void an_observer_votes_and_follows_but_does_not_stand(void **state)
 {
 	struct raft_boot boot = {.now = 1000, .fresh = true};

@@ -120,7 +120,7 @@ static void one_refusing_half_ends_a_campaign(void **state)
 	single_core_deinit(&s);
 }
 
-/* docs/known-bugs.md, 37. */
+/* tests/PITFALLS.md, 37. */
 static void a_lone_voter_in_one_half_is_not_the_only_voter(void **state)
 {
 	const struct raft_change joint = {2, {VOTERS(1), OUTGOING(1, 2, 3)}};

@@ -45,7 +45,7 @@ static void a_copy_of_a_message_changes_nothing(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 33: the previous configuration is in force again. A later one at
+/* tests/PITFALLS.md, 33: the previous configuration is in force again. A later one at
  * the same index is a different configuration. */
 static void a_truncated_configuration_is_out_of_force(void **state)
 {
@@ -134,7 +134,7 @@ static void boot_knows_the_configurations_of_the_log(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 63, for a node that has become the only voter. The previous leader
+/* Pitfall 63, for a node that has become the only voter. The previous leader
  * may still answer reads under a lease that this node acknowledged. */
 static void a_new_sole_voter_waits_after_a_restart(void **state)
 {

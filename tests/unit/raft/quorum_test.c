@@ -10,7 +10,7 @@
 #include "raft/quorum.h"
 
 /* For every vector of small values, brute force finds the greatest value that
- * more than half of them reach (docs/known-bugs.md, 17). */
+ * more than half of them reach (tests/PITFALLS.md, 17). */
 static void value_agrees_with_brute_force(void **state)
 {
 	uint64_t values[6], best, candidate;

@@ -12,7 +12,7 @@
 
 static struct single_core s;
 
-/* Known bug 40: the removed voter may hold the only copy of the last
+/* tests/PITFALLS.md, 40: the removed voter may hold the only copy of the last
  * configuration. */
 static void a_removed_voter_stands_until_its_removal_commits(void **state)
 {
@@ -75,7 +75,7 @@ static void a_removed_candidate_does_not_count_its_own_vote(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 40: {1,2,3} -> {2,3}. */
+/* Pitfall 40: {1,2,3} -> {2,3}. */
 static void given_removed_leader(void)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};

@@ -207,7 +207,7 @@ static void a_lost_link_begins_no_second_snapshot(void **state)
 	single_core_deinit(&s);
 }
 
-/* docs/known-bugs.md, 51: the log was cut further while the snapshot was on its
+/* tests/PITFALLS.md, 51: the log was cut further while the snapshot was on its
  * way. */
 static void a_snapshot_before_the_base_is_followed_by_another(void **state)
 {
@@ -253,7 +253,7 @@ static void loading_waits_for_every_save(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 48: entry 2 of the log differs from the snapshot's last entry. */
+/* Pitfall 48: entry 2 of the log differs from the snapshot's last entry. */
 static void a_loaded_snapshot_is_the_whole_log(void **state)
 {
 	struct raft_status st;
@@ -280,7 +280,7 @@ static void a_loaded_snapshot_is_the_whole_log(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 49. */
+/* Pitfall 49. */
 static void what_is_committed_is_not_loaded_again(void **state)
 {
 	(void)state;
@@ -360,7 +360,7 @@ static void one_is_loaded_at_a_time(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 54. The node does not vote either, because it may save nothing
+/* Pitfall 54. The node does not vote either, because it may save nothing
  * during the load. */
 static void an_installing_node_neither_stands_nor_votes_nor_saves(void **state)
 {

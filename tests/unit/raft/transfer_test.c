@@ -156,7 +156,7 @@ static void a_learner_is_no_target(void **state)
 	single_core_deinit(&s);
 }
 
-/* docs/known-bugs.md, 60. */
+/* tests/PITFALLS.md, 60. */
 static void a_transfer_is_aborted_after_an_election_timeout(void **state)
 {
 	raft_ms until;
@@ -213,7 +213,7 @@ static void a_transfer_ends_when_the_target_disconnects(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 58. */
+/* Pitfall 58. */
 static void the_lease_does_not_come_back_in_this_term(void **state)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ, .read.lease = true};
@@ -341,7 +341,7 @@ static void waiting_reads_of_the_target_are_answered(void **state)
 	single_core_deinit(&s);
 }
 
-/* Known bug 59: a voter grants this vote even if it has just heard from a
+/* Pitfall 59: a voter grants this vote even if it has just heard from a
  * leader or has just started. */
 static void a_transfer_vote_is_granted_despite_the_lease(void **state)
 {

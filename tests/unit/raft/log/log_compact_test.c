@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the log drops its oldest entries in whole segments and reuses their
  * files. A reader never gets an entry that is no longer in the log. "row_N" is
- * bug N of docs/known-bugs.md. */
+ * bug N of tests/PITFALLS.md. */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: opening a damaged log fails with a message that names the file.
- * "row_N" is bug N of docs/known-bugs.md. */
+ * "row_N" is bug N of tests/PITFALLS.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>

@@ -91,7 +91,7 @@ static void the_log_goes_on_after_a_reset(void **state)
 	assert_holds(f);
 }
 
-/* docs/known-bugs.md, 48: the position lies within the log, but not with that
+/* tests/PITFALLS.md, 48: the position lies within the log, but not with that
  * term. */
 static void row_48_entries_of_another_term_do_not_come_back(void **state)
 {

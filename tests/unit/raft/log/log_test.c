@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: what log_save() has acknowledged is there after a crash, and each
  * save is there as a whole or not at all. "row_N" is bug N of
- * docs/known-bugs.md. */
+ * tests/PITFALLS.md. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -87,7 +87,7 @@ static void a_discarded_entry_is_not_read(void **state)
 	assert_holds(f);
 }
 
-/* --- Known bugs ----------------------------------------------------------- */
+/* --- Pitfalls ------------------------------------------------------------- */
 
 /* Save s with a power cut in the nth disk call, and reopen the log. Return
  * whether the save was complete. */

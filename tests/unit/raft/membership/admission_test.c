@@ -113,7 +113,7 @@ static void an_invited_name_joins_and_calls_as_a_nonmember(void **state)
 	assert_admits(&self, &joined, ADMIT_NONMEMBER);
 }
 
-/* docs/known-bugs.md, 31. */
+/* tests/PITFALLS.md, 31. */
 static void a_wiped_member_is_told_to_be_replaced(void **state)
 {
 	struct admission_self self = GIVEN_LEADER();

@@ -331,7 +331,7 @@ static bool is_bounded(const struct node_status *status, uint64_t bytes)
 }
 
 /* A member that is down must not make the log fill the disk. This is the other
- * half of docs/known-bugs.md, 51. */
+ * half of tests/PITFALLS.md, 51. */
 static void the_log_stays_bounded_while_a_member_is_away(void **state)
 {
 	struct fixture *fixture = *state;

@@ -373,7 +373,7 @@ void fixture_start(struct fixture_node *k)
 	k->failed[0] = 0;
 	clear_aside(k);
 	/* The node stopped before its log was reset
-	 * (docs/known-bugs.md, 53). */
+	 * (tests/PITFALLS.md, 53). */
 	if (k->installed.index != 0 && k->installed.index == k->applied &&
 	    node_term(k->node, k->applied) != k->installed.term) {
 		CHECK(node_reset(k->node, k->installed, &problem) == 0);

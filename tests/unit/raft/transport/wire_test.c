@@ -216,7 +216,7 @@ static void entry_of_term_zero_is_refused(void **state)
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-/* docs/known-bugs.md, 24: the term 0 never means "unknown". */
+/* tests/PITFALLS.md, 24: the term 0 never means "unknown". */
 static void append_after_an_unknown_term_is_refused(void **state)
 {
 	struct raft_msg msg = append_message(10, 10);

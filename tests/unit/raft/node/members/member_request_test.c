@@ -255,7 +255,7 @@ static bool is_joint(const struct node_status *status, uint64_t argument)
 	return status->raft.joint == (argument != 0);
 }
 
-/* Both halves are counted after a restart too (docs/known-bugs.md, 37). */
+/* Both halves are counted after a restart too (tests/PITFALLS.md, 37). */
 static void a_joint_configuration_outlives_restarts(void **state)
 {
 	struct fixture *fixture = *state;

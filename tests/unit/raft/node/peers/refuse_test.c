@@ -22,7 +22,7 @@
 
 /* --- Nodes that do not belong --------------------------------------------- */
 
-/* docs/known-bugs.md, 31: a wiped disk is a new incarnation. */
+/* tests/PITFALLS.md, 31: a wiped disk is a new incarnation. */
 static void a_member_that_lost_its_data_is_told_to_be_replaced(void **state)
 {
 	struct fixture *fixture = *state;

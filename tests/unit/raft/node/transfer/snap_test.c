@@ -103,7 +103,7 @@ static void a_newcomer_gets_compacted_entries_by_snapshot(void **state)
 	assert_all_have(fixture, LONG + 20);
 }
 
-/* docs/known-bugs.md, 34 and 35: the configurations of the old log are gone
+/* tests/PITFALLS.md, 34 and 35: the configurations of the old log are gone
  * with it. */
 static void a_returning_node_takes_the_snapshots_configuration(void **state)
 {
