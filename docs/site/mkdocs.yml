@@ -29,7 +29,6 @@ extra:
       - docs/docker.md
       - The Compose files: docker/README.md
       - docs/kubernetes.md
-      - docs/glossary.md
     Running a cluster:
       - docs/operations.md
       - docs/nodes.md

@@ -126,7 +126,7 @@ def search_works_by_keyboard(page: Reader) -> None:
     press(page, "/", "/")
     assert page.evaluate("[document.activeElement.id, query.value]") == ["Site-query", ""]
     for arrows, chosen in (0, 0), (2, 1):
-        page.load(SITE / "glossary.html")
+        page.load(SITE / "tutorial.html")
         found = search(page, "--cooldown")
         for _ in range(arrows):
             press(page, "ArrowDown")
