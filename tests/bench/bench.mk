@@ -7,12 +7,12 @@ programs: $(BENCH)
 
 bench: all $(BENCH) ## measure raftfs and others against the targets; ROUNDS= SYSTEMS= ROWS=
 	@BUILD=$(BUILD) tests/bench/run.sh
-bench-docs: all $(BENCH) ## measure every figure of docs/performance.md and of the README's table
-	@BUILD=$(BUILD) tests/bench/run.sh docs/performance.md README.md
+bench-docs: all $(BENCH) ## measure every figure of the README, docs/performance.md and tests/bench/figures.md
+	@BUILD=$(BUILD) tests/bench/run.sh .
 	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/wear.sh
-	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/costs.sh
-	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/scale.sh
-	@BUILD=$(BUILD) PAGE=docs/performance.md tests/bench/locks.sh
+	@BUILD=$(BUILD) PAGE=tests/bench/figures.md tests/bench/costs.sh
+	@BUILD=$(BUILD) PAGE=tests/bench/figures.md tests/bench/scale.sh
+	@BUILD=$(BUILD) PAGE=tests/bench/figures.md tests/bench/locks.sh
 bench-wear: all ## bytes that reach the disk on an aged tree; WEAR_SECONDS= ROWS= PAGE=
 	@BUILD=$(BUILD) tests/bench/wear.sh
 bench-costs: all $(BENCH) ## failover, memory and the cost of features; PARTS= PAGE=

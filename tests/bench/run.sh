@@ -4,10 +4,9 @@
 # for several rounds, and prints the figures and the targets. A missed target is
 # not an error. The variables are in tests/bench/README.md, "Variables".
 #
-# usage: tests/bench/run.sh [PAGE [README]]
+# usage: tests/bench/run.sh [ROOT]
 #
-# It replaces the results in the Markdown file PAGE and puts the chart beside it,
-# and replaces the main figures in README.
+# With ROOT, the top directory of the sources, it replaces the results in the documents there.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/bench/rounds.sh

@@ -96,7 +96,7 @@ report_has '| ≤ 0.6 x GlusterFS | 0.61 | perhaps missed |'
 report_has '| ≥ 0.95 x etcd | 0.94 | perhaps missed |'
 
 given results <<'END'
-leader slow-tar 18000
+leader slow-tar 18449
 local slow-tar 140
 glusterfs slow-tar 15000
 leader slow-overwrite-many-synced.rate 2000
@@ -110,27 +110,27 @@ local slow-overwrite-synced.p50 2700
 moosefs slow-read.p50 300
 END
 echo '# peer GlusterFS 10.3' >>"$scratch/results"
-cp README.md docs/performance.md "$scratch"
-report show "$scratch"/{results,performance.md,README.md} >"$scratch/output"
+cp --parents README.md docs/performance.md tests/bench/figures.md "$scratch"
+report show "$scratch/results" "$scratch" >"$scratch/output"
 output=$(<"$scratch/output")
 report_has 'Left out: slow disk: overwrite + fsync (µs): raftfs leader 4,000 ±26%'
 report_has 'Only the best round: slow disk: SQLite, WAL, ten rows, with checkpoints (µs): GlusterFS'
-output=$(tr -s ' ' <"$scratch/performance.md")
-report_has 'with checkpoints (µs) | | 40,000 ±25% | 8,000† | ≥ 20,000 |'
+output=$(tr -s ' ' <"$scratch/docs/performance.md")
+report_has 'with checkpoints (µs) | | 40,000 | 8,000† | ≥ 20,000 |'
+report_has '| overwrites + fsync, 32 threads (/s) | ≤ 6,000 | 2,000 |'
 report_has '| open + read + close, hot (µs) | | | 300 | |'
 report_lacks '| overwrite + fsync (µs)'
-output=$(<"$scratch/performance.svg")
+output=$(<"$scratch/tests/bench/figures.svg")
 report_has '>MooseFS†<'
 report_has '>≥ 20,000<'
 report_lacks '>overwrite + fsync (µs)<'
 output=$(tr -s ' ' <"$scratch/README.md")
 report_has '| figure | raftfs | local disk | GlusterFS 10.3 |'
-report_has '| `tar x`, for each file | 18,000 µs | 140 µs† | 15,000 µs† |'
+report_has '| `tar x`, for each file | 18 ms | 0.14 ms† | 15 ms† |'
 report_has '† It waits for no sync'
-report_has 'with checkpoints | 40,000 µs | | ≥ 20,000 µs |'
+report_has 'with checkpoints | 40 ms | | ≥ 20 ms |'
 report_lacks 'overwrite and fsync a small file'
-report_has '| the same, 32 clients | 2,000 a second | ≤ 6,000 a second |'
-report_has 'Each sync is slowed to 2,300 µs'
+report_has 'Each sync is slowed to 2.3 ms'
 
 given old <<'END'
 leader overwrite.p50 100 100 100 100
@@ -160,13 +160,13 @@ report_has 'Of 6 figures: 2 slower, 2 perhaps slower, 1 faster.'
 	printf '%s\n' '1 raftfs queue 50' '5 raftfs queue 101' '1 moosefs queue 20' \
 		'1 raftfs mixed 30' '5 raftfs mixed 10' '1 local mixed 20' '1 raftfs rest 4'
 } >"$scratch/wear"
-output=$(python3 -B -X utf8 tests/bench/report/wear_report.py "$scratch"/{wear,performance.md} |
-	tr -s ' ')
+output=$(python3 -B -X utf8 tests/bench/report/wear_report.py \
+	"$scratch"/{wear,docs/performance.md} | tr -s ' ')
 report_has '| ≤ 100 KiB | 50 at 1 x, 101 at 5 x | missed |'
 report_has '| ≤ 1.5 x ext4 | 1.5 at 1 x, 0.5 at 5 x | held |'
-output=$(tr -s ' ' <"$scratch/performance.md")
-report_has '| a queue, 10 messages a second | 89.4 (101) | | 17.7 (20)† |'
-report_has '| at rest | 0.0354 |'
+output=$(tr -s ' ' <"$scratch/docs/performance.md")
+report_has '| a queue, 10 messages a second | 89 (100) | | 18 (20)† |'
+report_has '| at rest | 0.035 |'
 report_lacks '≤ 100 KiB'
 
 costs() { python3 -B tests/bench/report/cost_report.py "$scratch" "$scratch/page.md" 2>&1; }
@@ -174,7 +174,7 @@ printed() { # PART LINE...
 	describe_machine "$scratch" abc >"$scratch/cost-$1.run"
 	printf '%s\n' "${@:2}" >"$scratch/cost-$1"
 }
-cp docs/performance.md "$scratch/page.md"
+cp tests/bench/figures.md "$scratch/page.md"
 killed='kill: 20 writes on survivors, median 700 ms, range 600 to 1100 ms'
 printed failover "$killed"
 output=$(costs)

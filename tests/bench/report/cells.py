@@ -2,7 +2,7 @@
 """What a cell must tell besides its value: what it leaves undone, and how much it varies."""
 from collections.abc import Iterable
 
-from results import RAFTFS, WORST_COUNTS, Results, is_speed, number, summary
+from results import RAFTFS, WORST_COUNTS, Results, is_speed, number, summary, two_digits
 
 VARIATION_MAX = 0.25
 NO_SYNC, STALE = "†", "\\*"
@@ -77,7 +77,7 @@ def cell(results: Results, system: str, figure: str) -> str:
 
 
 def published_cell(results: Results, system: str, figure: str) -> str:
-    if not is_noisy(results, system, figure):
-        return cell(results, system, figure)
+    if not results.values(system, figure):
+        return ""
     sign, value = published(results, system, figure)
-    return sign + number(value) + mark(system, figure)
+    return sign + two_digits(value) + mark(system, figure)

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Makes tables and a chart of the benchmark's results.
 
-usage: report.py show RESULTS [PAGE [README]]
+usage: report.py show RESULTS [ROOT]
            prints figures and targets, and writes them to report.md beside RESULTS.
-           PAGE gets the tables that users need, and README the main figures.
+           With ROOT, the top directory of the sources, it also updates the documents there.
        report.py compare OLD NEW
            names what is slower in NEW
 """
@@ -17,8 +17,8 @@ from cells import cell, footnotes, is_noisy, mark, published, published_cell, sp
 from chart import chart
 from losses import reason
 from results import (AT_ROUND_TRIP, COUNTS, FIGURES, LINK, LINK_PREFIX, LOOPBACK, RAFTFS,
-                     SLOW_DISK, SLOW_PREFIX, SYSTEMS, WORST_COUNTS, Results, is_speed, number,
-                     round_trip, unit)
+                     SLOW_DISK, SLOW_PREFIX, SYSTEMS, WORST_COUNTS, Results, is_speed, round_trip,
+                     two_digits, unit)
 from targets import RATIOS, TARGETS
 
 BEGIN, END = "<!-- begin of what make bench-docs writes -->", "<!-- end of it -->"
@@ -37,7 +37,6 @@ ON_PAGE = [system for system in SYSTEMS if system not in ("floor", "fuse")]
 NOT_IN_REPORT = ["stat.p99", "absent.p99"]
 IN_README = {
     "slow-overwrite-synced.p50": "overwrite and fsync a small file",
-    "slow-overwrite-many-synced.rate": "the same, 32 clients",
     "slow-wal-mean": "SQLite in WAL mode, ten rows, with checkpoints",
     "slow-tar": "`tar x`, for each file",
 }
@@ -74,7 +73,7 @@ def explained_table(results: Results, head: list[str], rows: dict[str, list[str]
     """The keys of the rows are their figures."""
     if not any(reason(results, figure) for figure in rows):
         return table(head, list(rows.values()))
-    return table([*head, "why a peer is ahead: in raftfs, ..."],
+    return table([*head, "why raftfs is slower"],
                  [[*row, reason(results, figure)] for figure, row in rows.items()])
 
 
@@ -121,10 +120,14 @@ def ratio_table(results: Results) -> str:
                   for r in RATIOS if (rounds := results.ratios(r.role, r.figure, r.reference))])
 
 
+def guide_text(results: Results) -> str:
+    """The one table that users need."""
+    return "\n\n".join([figure_table(results, SLOW_ON_PAGE, SLOW_PREFIX, is_published=True),
+                        "Commit {commit} on {date}: {machine}.".format(**results.settings)])
+
+
 def page_text(results: Results, picture: Path) -> str:
-    """What users need."""
     return "\n\n".join([
-        figure_table(results, SLOW_ON_PAGE, SLOW_PREFIX, is_published=True),
         introduction(results), f"![A chart of the main figures]({picture.name})",
         "### With links of 100 Mbit/s", figure_table(results, LINK, LINK_PREFIX, is_published=True),
         "### With a network", figure_table(results, NETWORK_ON_PAGE, is_published=True),
@@ -157,26 +160,25 @@ def report_text(results: Results, picture: Path) -> str:
         "### Further figures", figure_table(results, further)])
 
 
-def amount(results: Results, system: str, figure: str) -> str:
+def milliseconds(results: Results, system: str, figure: str) -> str:
     if not results.values(system, figure):
         return ""
     sign, value = published(results, system, figure)
-    return f"{sign}{number(value)} {unit(figure)}{mark(system, figure)}".replace(" /s", " a second")
+    return f"{sign}{two_digits(value / 1000)} ms{mark(system, figure)}"
 
 
 def readme_text(results: Results) -> str:
     """GlusterFS is the only other replicated filesystem here whose fsync waits for the disks."""
     columns = {"leader": "raftfs", "local": "local disk",
                **{"glusterfs": p for p in results.remarks["peer"] if p.startswith("GlusterFS")}}
-    rows = [[IN_README[figure], *(amount(results, system, figure) for system in columns)]
+    rows = [[IN_README[figure], *(milliseconds(results, system, figure) for system in columns)]
             for figure in steady(results, IN_README)]
     text = table(["figure", *columns.values()], rows)
     cores = results.settings["machine"].partition(" (")[0]
     setup = f"Three encrypted nodes share {cores}."
-    if sync := amount(results, "floor", "slow-fdatasync.p50"):
+    if sync := milliseconds(results, "floor", "slow-fdatasync.p50"):
         setup += f" Each sync is slowed to {sync}, as on a consumer SSD."
-    setup += ("\n[The full tables](docs/performance.md) add etcd and MooseFS, "
-              "which lead in some rows.")
+    setup += "\n[The full table](docs/performance.md) adds etcd and MooseFS."
     return "\n\n".join([text, *footnotes(text), setup])
 
 
@@ -195,7 +197,7 @@ def write_chart(page: Path, results: Results) -> Path:
     return picture
 
 
-def show(path: Path, page: Path | None = None, readme: Path | None = None) -> None:
+def show(path: Path, root: Path | None = None) -> None:
     results = Results(path)
     tables = (figure_table(results, LOOPBACK), figure_table(results, SLOW_DISK),
               figure_table(results, LINK), figure_table(results, COUNTS), network_table(results),
@@ -206,10 +208,11 @@ def show(path: Path, page: Path | None = None, readme: Path | None = None) -> No
               sep="\n")
     report = path.with_name("report.md")
     report.write_text(report_text(results, write_chart(report, results)) + "\n", encoding="utf-8")
-    if page:
+    if root:
+        page = root / "tests/bench/figures.md"
         replace_results(page, page_text(results, write_chart(page, results)))
-    if readme:
-        replace_results(readme, readme_text(results))
+        replace_results(root / "docs/performance.md", guide_text(results))
+        replace_results(root / "README.md", readme_text(results))
 
 
 # --- Two daemons ----------------------------------------------------------------------
@@ -254,7 +257,7 @@ def compare(old_path: Path, new_path: Path) -> None:
 
 
 def main(command: str = "", *paths: str) -> None:
-    if command == "show" and len(paths) in (1, 2, 3):
+    if command == "show" and len(paths) in (1, 2):
         show(*map(Path, paths))
     elif command == "compare" and len(paths) == 2:
         compare(*map(Path, paths))

@@ -171,6 +171,11 @@ def number(value: float) -> str:
     return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
 
+def two_digits(value: float) -> str:
+    """For published figures, whose third digit would be noise."""
+    return number(float(f"{value:.2g}"))
+
+
 def by_round(figure: str, turns: dict[str, float]) -> list[float]:
     """Reduce the values of the turns to one for each round."""
     rounds = defaultdict(list)

@@ -11,7 +11,7 @@ from textwrap import fill
 
 from cells import NO_SYNC, footnotes
 from report import replace_results, table
-from results import Results, number
+from results import Results, number, two_digits
 
 BEGIN, END = "<!-- begin of what make bench-wear writes -->", "<!-- end of the wear -->"
 COLUMNS = {"raftfs": "raftfs", "local": "ext4", "etcd": "etcd", "moosefs": "MooseFS",
@@ -37,9 +37,9 @@ def cell(results: Results, system: str, load: str) -> str:
     if not results.turns(system, load):
         return ""
     each = kib(results, system, load)
-    text = number(each * 1024 * LOADS[load][1] * 86400 / 1e9)
+    text = two_digits(each * 1024 * LOADS[load][1] * 86400 / 1e9)
     if load != "rest":
-        text += f" ({number(each)})" + (NO_SYNC if system == "moosefs" else "")
+        text += f" ({two_digits(each)})" + (NO_SYNC if system == "moosefs" else "")
     return text
 
 

@@ -27,21 +27,22 @@ is_between() { # COLUMN FIGURE LEAST MOST
 		fail "$1 $2 is not between $3 and $4: $(grep " $1 $2 " "$out/results")"
 }
 
-must cp docs/performance.md README.md "$out"/
-must mv "$out/performance.md" "$out/page.md"
-SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out/page.md" "$out/README.md"
+page=$out/tests/bench/figures.md
+must cp --parents README.md docs/performance.md tests/bench/figures.md "$out"
+SYSTEMS=ours ROWS='' must tests/bench/run.sh "$out"
 # Some targets are judged only at full size. Two need Gitea, three a peer, and five WAL mode.
 unmeasured=5
 kernel_allows 6 6 "the rows in WAL mode" || unmeasured=10
 must grep -q "^Targets: 3 not judged, $unmeasured not measured," "$out/report.md"
 must grep -q '^### Further figures' "$out/report.md"
-must grep -q '^| tar x, a file (commits) ' "$out/page.md"
-! grep -E '^### (Targets|Further figures)' "$out/page.md" || fail "the page has the report's tables"
+must grep -q '^| tar x, a file (commits) ' "$page"
+! grep -E '^### (Targets|Further figures)' "$page" || fail "the page has the report's tables"
 must grep -q '^1.flock.1 leader flock.p50 ' "$out/results"
-must grep -q '^## What limits the speed' "$out/page.md"
-must grep -qE '^\| overwrite and fsync a small file +(\| [0-9,.]+ µs +){2}\|$' "$out/README.md"
-must grep -q 'raftfs follower' "$out/page.svg"
-must python3 -c 'import sys, xml.dom.minidom as x; x.parse(sys.argv[1])' "$out/page.svg"
+must grep -q '^| tar x, a file (µs) ' "$out/docs/performance.md"
+must grep -q '^## What limits the speed' "$page"
+must grep -qE '^\| overwrite and fsync a small file +(\| [0-9,.]+ ms +){2}\|$' "$out/README.md"
+must grep -q 'raftfs follower' "${page%.md}.svg"
+must python3 -c 'import sys, xml.dom.minidom as x; x.parse(sys.argv[1])' "${page%.md}.svg"
 # Three files and their three directories are removed, each with one commit.
 is_between follower rm.commits 2 2
 is_between leader walk-cat.requests 2 20
