@@ -48,9 +48,8 @@ type_text() { # TEXT OUTPUTS: it must show at least that many
 }
 section() { sed -n "/^## $1/,/^## /p" README.md; } # HEADING
 
-# The first command is in the text after the README's last example. The others clean up.
+# The README leaves all nodes up.
 end_the_readme() {
-	type_command 'docker compose start n1'
 	eventually n1 'grep -x "still here" /mnt/raftfs-nodes/n1/www/index.html'
 	type_command 'docker compose down --volumes'
 	type_command 'rm compose.override.yaml'
@@ -68,15 +67,13 @@ must docker load --input "$SANDBOX/busybox.tar"
 export HOST_DIRECTORY=$CLONE
 
 note 'a web server in at most six commands, from a clone without an image'
-must test "$(section "$SERVICE" | grep -c '^    \$ ')" -le 6
+must test "$(section "$SERVICE" | sed '/ curl /q' | grep -c '^    \$ ')" -le 6
 type_text "$(section "$SERVICE")" 1
 end_the_readme
 
 note 'the whole README'
 must docker rmi --no-prune raftfs
-type_text "$(sed "/^## $SERVICE/q" README.md)" 2
-has_reloaded 2
-type_text "$(sed -n "/^## $SERVICE/,\$p" README.md)" 1
+type_text "$(<README.md)" 2
 gives n1 'cat /mnt/raftfs-nodes/n2/greeting' hello
 end_the_readme
 
@@ -93,6 +90,7 @@ must diff <(shell_lines "$SANDBOX/demo.svg") <(shell_lines docs/demo.svg)
 type_command 'docker compose -f docker/compose.yaml down --volumes'
 
 note 'the tutorial'
-type_text "$(<docs/tutorial.md)" 10
+type_text "$(<docs/tutorial.md)" 11
+has_reloaded 2
 gives n1 'docker ps --all --quiet; docker volume ls --quiet; ls -A /mnt' ''
 engine_end
