@@ -216,7 +216,7 @@ enum {
 	LIMIT_WAITING_READS = 16384,
 	LIMIT_USER_WAITING_READS = 8192,
 	LIMIT_RESERVE_WAITING_READS = 256,
-	/* The same for open files of the tree. */
+	/* The same for open files of the tree. Each costs about 700 bytes. */
 	LIMIT_OPEN_FILES = 1 << 20,
 	LIMIT_USER_OPEN_FILES = 3 << 18,
 	LIMIT_RESERVE_OPEN_FILES = 1024,

@@ -119,7 +119,7 @@ def emptied_file_has_a_new_time(directory: Path) -> None:
 
 def end_of_an_emptied_file_is_its_start(directory: Path, node: Node) -> None:
     """In a PID namespace, this can fail right after a change by another node
-    (raftfs-calls(7), lseek with SEEK_END)."""
+    (raftfs-calls(7), lseek)."""
     for uses_earlier in False, True:
         path = old_file(directory, node if node is CONTAINED else OTHER)
         with opened(node / path) as earlier:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Everything that a local disk would not do and a mount may, with the words of the manual.
 
-For files, names and locks, only the closed list of exceptions in docs/guarantees.md excuses a
+For files, names and locks, only the six exceptions in docs/guarantees.md excuse a
 result. tests/check/checker_verdict.sh checks that the manual has the words that are cited here.
 """
 from collections import Counter
@@ -33,14 +33,14 @@ CAUSES = {
     "unknown path": "If the daemon crashes while it records such a path, the path counts as",
     "like an heir": "The daemon recognizes the descriptor by its file and access mode",
     "conflict": "the truncation may fail and leave the content in place.",
-    "deleted": "a deleted file that is still open then returns ESTALE",
+    "deleted": "files that only this node was using are freed, and then return ESTALE",
     "one node": "Until that node closes the database, other nodes are refused",
 }
 # These need a shared map.
 EDGE = {
     "late store": "Stores into a shared map are durable after msync, fsync or an unlock",
     "lagging map": "A change made on another node appears in a map after a few milliseconds",
-    "bystander": "so other programs on the node that map such a file get SIGBUS during this time",
+    "bystander": "so other programs on the node that map such a file get SIGBUS",
     "doubted page": "A write-back also fails if it could undo another node's write",
     "heir": "children have inherited from any process of the same program that has since exited",
     "given up": "The node was repaired or replaced, a write-back failed, or a configuration reload",

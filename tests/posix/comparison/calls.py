@@ -45,8 +45,8 @@ def through_pipe(fill: Callable[[int], int],
 
 
 def are_distinct(*fds: int) -> bool:
-    """A file is never copied onto itself, because the kernel decides that by "the size that the
-    kernel has cached" (raftfs-calls(7)). Unlike fstat, this question does not reach the daemon."""
+    """A file is never copied onto itself, because the kernel decides that by its cached size
+    (raftfs-calls(7), copy_file_range). Unlike fstat, this question does not reach the daemon."""
     return len({re.findall(r"ino:.*", Path(f"/proc/self/fdinfo/{fd}").read_text())[0]
                 for fd in fds}) == len(fds)
 

@@ -90,7 +90,7 @@ class Judge:
 
     def has_old_path(self, event: Event, outcomes: Outcomes) -> bool:
         """The event came in an outage, during which another node changed one of its paths.
-        "That includes directories and links that the thread has looked up just before the open"."""
+        That includes "the directories and links that the program used just before the open"."""
         walks = [each for each in self.before(event) if each.step.process == event.step.process
                  and not (each.step.is_program or event.step.is_program)
                  and self.during("outage", each)][-1:]
@@ -130,7 +130,7 @@ class Judge:
         for opened in [event] if step.is_program else self.opens_of(event):
             if step.verb not in READS and self.has_old_path(opened, outcomes):
                 yield "ESTALE"
-        # "If a deleted file is in use only on a node that has no session, it is freed".
+        # Without a session, deleted "files that only this node was using are freed".
         if self.during("expiry", event) and any(
                 outcomes[opened.step].after.inode(opened.step.arguments[1])
                 not in outcomes[each.step].after.inodes.values()
@@ -204,7 +204,7 @@ class Judge:
             for held in self.lockers(event)[:-1] for each in self.before(event))
 
     def may_meet_cached_owner(self, event: Event, order: Order) -> bool:
-        """The kernel refuses a call through a descriptor "by the owner that it has cached"."""
+        """The kernel refuses a call through a descriptor by its cached owner (raftfs-calls(7))."""
         if event.step.verb not in ("chmod", "chown", "utime") or event.result.error != "EPERM":
             return False
         outcomes, _ = local.play(order)

@@ -62,8 +62,8 @@ class Player:
         return any(each.verb not in READS for each in (*since, step))
 
     def refresh_source(self, step: Step) -> None:
-        """The kernel's cache can be stale "for a moment after a write on another node has
-        returned, unless fstat is called first"."""
+        """The kernel's cache can be stale for a moment after a write on another node has returned,
+        unless fstat is called first (raftfs-calls(7), sendfile and copy_file_range)."""
         source = step.descriptors[-1]
         if source not in self.processes[step.process].descriptors:
             return
