@@ -119,9 +119,23 @@ motd_spreads() { # TEXT
 	done
 }
 
+# The units follow "Path units" in raftfs.service(8). The service also runs when raftfs starts,
+# because the path unit misses what has changed before.
+give_path_unit() {
+	local units=/etc/systemd/system
+	on_all "printf '%s\n' '[Path]' PathChanged=/mnt/raftfs/motd \
+		'[Install]' WantedBy=multi-user.target >$units/motd-copy.path"
+	on_all "printf '%s\n' '[Unit]' After=raftfs.service StartLimitIntervalSec=0 \
+		'[Service]' Type=oneshot 'ExecCondition=test -e /mnt/raftfs/motd' \
+		'ExecStart=cp /mnt/raftfs/motd /etc/motd' \
+		'[Install]' WantedBy=raftfs.service >$units/motd-copy.service"
+	type_on n1 'echo Welcome >/mnt/raftfs/motd'
+	on_all 'systemctl enable --now motd-copy.path motd-copy.service'
+}
+
 recipe_path() {
 	local text
-	type_section 'Use a path unit'
+	give_path_unit
 	for text in quick-{1..6}; do
 		motd_spreads "$text"
 	done

@@ -170,11 +170,13 @@ run_the_cron_line() {
 
 follow_a_registry() {
 	local log='cat /var/tmp/background.log'
+	local entry='/mnt/raftfs/services/web/$HOSTNAME $HOSTNAME:80'
 	give_host_names
 	give_program /opt/web-server 'cd /opt && hostname >name && echo $$ >pid &&
 		exec python3 -m http.server 80'
 	type_lines "$(commands_of 'Let HAProxy follow a registry' | sed -n '/fixed.cfg$/,/^END/p')"
-	type_section 'A registry without systemd'
+	on_all "raftfsctl register $entry -- /opt/web-server &"
+	type_line n1 'raftfsctl watch /services/web --at-start --exec update-haproxy &'
 	balances n1 'n1 n2 n3'
 	bad_entries_do_no_harm 'n1 n2 n3' "$log"
 	machine_crash n3
