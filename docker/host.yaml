@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Shows the tree of each node on the host, at /mnt/raftfs-nodes/n1 to n3, and gives it to a
-# service. It needs Docker Engine on Linux, not rootless. In the top directory, run:
+# service. It needs Docker Engine on Linux. It cannot work with a rootless engine or with
+# Docker's snap, whose mounts do not reach the host. In the top directory, run:
 #
 #   cp docker/host.yaml compose.override.yaml
 #   docker compose up --wait

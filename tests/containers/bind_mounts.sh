@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # alone
-# bind_mounts.sh - what docs/docker.md says about bind mounts, a node that is down, SQLite
-# and hidden files is true for real containers, and its commands work as they are written.
+# bind_mounts.sh - what docs/docker.md says about bind mounts, a node that is down and hidden
+# files is true for real containers, and its commands work as they are written. Containers on
+# several nodes share an SQLite database once it has left WAL mode.
 #
 # The hosts have no systemd, so a small script stands in for systemctl. The units have their
 # tests in tests/systemd/.
@@ -68,7 +69,7 @@ a_short_stop_costs_nothing() {
 	shell_gives 'wait $!; cat /data/locked' waited
 }
 
-the_table_of_a_stopped_node_is_true() {
+a_long_stop_fails_calls_and_frees_locks() {
 	shell_gives 'inotifywait --monitor /data >/tmp/events 2>&1 3>&- 4>&- & true' ''
 	eventually n1 "$(in_web 'grep established /tmp/events')"
 	gives n2 "$(in_web 'flock --nonblock /data/locked true || echo busy')" busy
@@ -99,7 +100,7 @@ sqlite_is_shared_without_wal() {
 	eventually n1 "$(in_web 'grep -x 0 /tmp/rows')"
 	gives n2 "$(sql 'INSERT INTO t VALUES (2)')" '*locking protocol*'
 	shell_gives 'echo .quit >/tmp/sql; wait $!' ''
-	type_section 'What suits raftfs'
+	type_on n1 "sqlite3 /mnt/raftfs/web/app.db 'PRAGMA journal_mode = DELETE'"
 	shell_gives 'sqlite3 /data/app.db <>/tmp/sql &>/tmp/rows & true' ''
 	shell_gives 'echo "INSERT INTO t VALUES (1) RETURNING 111;" >/tmp/sql' ''
 	eventually n1 "$(in_web 'grep -x 111 /tmp/rows')"
@@ -121,5 +122,5 @@ hidden_files_are_found
 type_section 'While a node is down'
 must test "$SAID" = news
 a_short_stop_costs_nothing
-the_table_of_a_stopped_node_is_true
+a_long_stop_fails_calls_and_frees_locks
 sqlite_is_shared_without_wal

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # compose_released.sh - a cluster that the programs and the docker/compose.yaml of release 0.5.0
-# have created comes up with its data, in both ways of docs/docker.md, "The Compose files".
+# have created comes up with its data, in both ways that docker/README.md describes.
 # The compose.yaml in the top directory is a project of its own, and leaves that cluster alone.
 # A cluster that the last release has created with that file comes up with its data, too.
 set -u
@@ -51,7 +51,7 @@ done
 type_on n1 "$INNER exec -T n2 sh -c 'echo new >>/mnt/raftfs/key'"
 
 note 'it gets the override'
-type_on n1 "$(grep -o 'echo COMPOSE_PROJECT_NAME[^`]*' docs/docker.md)"
+type_on n1 "$(grep -o 'echo COMPOSE_PROJECT_NAME[^`]*' docker/README.md)"
 type_on n1 "docker load --input $SANDBOX/busybox.tar && cp docker/host.yaml compose.override.yaml"
 type_on n1 "$COMPOSE up --wait"
 gives n1 'cat /mnt/raftfs-nodes/n3/key' $'old\nnew'
