@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # release.sh - builds the current commit into BUILD/release, and signs the checksums with an
-# SSH key (docs/install.md, "Releases"). If it fails, an earlier BUILD/release stays as it was.
+# SSH key (packaging/README.md). If it fails, an earlier BUILD/release stays as it was.
 #
 # usage: packaging/release.sh BUILD KEY
 set -euo pipefail

@@ -30,7 +30,6 @@ extra:
       - The Compose files: docker/README.md
       - docs/kubernetes.md
     Running a cluster:
-      - docs/operations.md
       - docs/nodes.md
       - docs/members.md
       - docs/upgrades.md
@@ -63,6 +62,7 @@ extra:
       - Writing and running tests: tests/README.md
       - tests/*/README.md
       - Pitfalls: tests/PITFALLS.md
+      - packaging/README.md
       - Reporting a vulnerability: SECURITY.md
     More:
       - docs/*.md

@@ -3,7 +3,7 @@
 # long
 # alone
 # cluster.sh - the package and the commands in README.md, "Run a cluster" are all
-# that machines need for an encrypted cluster, and each guide of docs/operations.md works for it
+# that machines need for an encrypted cluster, and each guide for operators works for it
 # as it is written. The cluster gains a node, loses one, has one replaced, comes
 # back from each order of shutdown and boot with every write, is restored from a
 # backup and is recovered from one node.

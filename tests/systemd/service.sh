@@ -81,7 +81,7 @@ the_package_has_the_documents() {
 	while read -r name; do
 		run "test -s /usr/share/man/man8/$name.8.gz"
 	done < <(sed -n '/^\.Sh NAME/,/^\.Nd/s/^\.Nm \([^ ]*\).*/\1/p' man/*.8)
-	run 'cd /usr/share/doc/raftfs/docs && ls operations.md* alerts.yml dashboard.json*'
+	run 'cd /usr/share/doc/raftfs/docs && ls install.md* alerts.yml dashboard.json*'
 }
 
 the_sandbox_leaves_what_users_need() {

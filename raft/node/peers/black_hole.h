@@ -4,7 +4,8 @@
  *
  * On such a path each connection is greeted, gets stuck at its first large packet,
  * times out and is replaced. Unlike in an outage, small packets pass while it is
- * stuck. Unlike on a slow or lossy line, no connection gets far.
+ * stuck. Unlike on a slow or lossy line, no connection gets far. Behind a TCP
+ * relay, which acknowledges the data itself, such a path goes unnoticed.
  *
  * Time is counted in sweeps (links.h). Nothing but reports depends on the result. */
 #ifndef RAFT_NODE_PEERS_BLACK_HOLE_H

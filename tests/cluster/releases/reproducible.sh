@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # reproducible.sh - a release can be made, verified and reproduced with the commands of
-# docs/install.md. The second build has another user, directory, date, umask, locale and time
+# packaging/README.md. The second build has another user, directory, date, umask, locale and time
 # zone. The SBOM lists what the release contains, and verification notices forgeries.
 #
 # It compiles raftfs eight times. release_refusals.sh tests when `make release` does not build.
@@ -12,7 +12,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/typing.sh
 . tests/lib/sh/release.sh
 
-DOCUMENTS=("$TOP/docs/install.md")
+DOCUMENTS=("$TOP/packaging/README.md")
 release_begin
 COMMIT=$(git rev-parse HEAD)
 RELEASE=$HOME/release OTHER="$HOME/another place"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# readme.sh - the commands in README.md and in the guides of docs/operations.md work as they are
+# readme.sh - the commands in README.md and in the guides for operators work as they are
 # written there, and so do the recipes of docs/recipes.md that need no systemd.
 #
 # The machines of this test have no systemd, so that it is quick: small scripts
@@ -195,14 +195,32 @@ renumber() {
 	are_the_cluster n1 n2 n3
 }
 
+# The steps of renumber() again, with the detour that the text adds for swapped addresses.
+swap_addresses() {
+	local steps
+	steps=$(commands_of 'Renumber all machines' |
+		sed 's/0.1:7000, n2=10.1.0.2/0.2:7000, n2=10.1.0.1/')
+	type_on n1 'ip address flush dev host0'
+	type_on n2 'ip address flush dev host0'
+	machine_add_address n1 10.1.0.2
+	machine_add_address n2 10.1.0.1
+	type_lines "$(grep '^all#' <<<"$steps")"
+	await_quorum n1
+	gives n1 'raftfsctl member address n1 10.1.0.2:7000' '*is the address of*'
+	type_on n1 'raftfsctl member address n2 10.1.0.99:7000'
+	type_on n1 'raftfsctl member address n1 10.1.0.2:7000'
+	type_on n1 'raftfsctl member address n2 10.1.0.1:7000'
+	are_the_cluster n1 n2 n3
+}
+
 part_by_hand() {
 	machine_boot n1 n2 n3
 	try_a_single_node
 	found_without_systemd
 }
 part_members() { guide_found && guide_change_members && guide_operate && guide_shrink; }
-part_diverged() { guide_found && guide_diverge && renumber; }
-part_recovery() { guide_found && guide_restore_and_recover; }
+part_diverged() { guide_found && guide_diverge && renumber && swap_addresses; }
+part_recovery() { guide_install && guide_restore_and_recover; }
 part_sites() { guide_found && guide_tie_breaker && guide_sites && guide_two_servers; }
 part_scripts() { guide_found && run_the_cron_line && follow_a_registry; }
 part_state() { guide_found_by_hand && recipe_counter && recipe_setting; }

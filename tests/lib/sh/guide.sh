@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# sourced - types the commands of README.md, docs/recipes.md and the guides in docs/operations.md
+# sourced - types the commands of README.md, docs/recipes.md and the guides for operators
 # on machines with the names and addresses of the text. It adds what the text says
 # around a command, for example that a machine is lost, and checks each result.
 #
@@ -32,6 +32,11 @@ is_up_to_date() { gives "$1" 'tail -n 1 /mnt/raftfs/numbers' "$WRITTEN"; } # NAM
 await_quorum() { eventually "$1" 'test -e /mnt/raftfs/.raftfs && touch /mnt/raftfs/probe'; } # NAME
 write_on() { await_quorum "$1" && append_on "$1"; } # NAME: after a fault or a start
 
+suits_services() { # NAME
+	eventually "$1" 'raftfsctl metrics | grep -x "raftfs_hard_mount 1"'
+	gives "$1" 'raftfsctl status | grep ^keep-mount:' 'keep-mount: yes'
+}
+
 new_machine() { # NAME: it is installed as the founders were
 	machine_boot "$1"
 	type_on "$1" "$(commands_of 'Run a cluster' | sed -n 's/^all# \(apt \)/\1/p')"
@@ -42,18 +47,22 @@ add_node() { # NAME MEMBER: "Add a node" with other names
 
 # --- The guide, in parts. All but the last three leave n1, n2 and n3 as the cluster --
 
-guide_found() {
+create_cluster_as_in() { # HEADING
+	local name
 	machine_boot n1 n2 n3
-	type_section 'Run a cluster'
-	[[ $SAID != *'Services will'* ]] || fail "the README lacks a setting for services: $SAID"
+	type_section "$1"
 	are_the_cluster n1 n2 n3
+	for name in n1 n2 n3; do suits_services "$name"; done
 }
+guide_found() { create_cluster_as_in 'Run a cluster'; }
+guide_install() { create_cluster_as_in 'Create a cluster'; }
 
 guide_found_by_hand() {
 	local name
 	for name in n1 n2 n3; do new_machine "$name"; done
-	type_section 'Found a cluster by hand'
+	type_section 'Create a cluster by hand'
 	are_the_cluster n1 n2 n3
+	for name in n1 n2 n3; do suits_services "$name"; done
 }
 
 guide_change_members() {

@@ -6,7 +6,7 @@
 
 INVITATION=''
 # A test may name other documents.
-DOCUMENTS=(README.md docs/{nodes,members,upgrades,backups,troubleshooting,sites,recipes}.md)
+DOCUMENTS=(README.md docs/{install,nodes,members,upgrades,backups,troubleshooting,sites,recipes}.md)
 
 # Prints the commands below the heading, one a line, with their prompts. The lines
 # of a here-document follow its command as they are written.
@@ -65,7 +65,9 @@ type_line() { # NAME COMMAND
 	esac
 }
 type_section() { note "$1" && type_lines "$(commands_of "$1")"; } # HEADING
-type_founding_by_hand() { # on machines that have no service, but a stand-in for systemctl
-	local DOCUMENTS=(docs/nodes.md)
-	type_section 'Found a cluster by hand'
+# For machines that have no service, but a stand-in for systemctl. The settings for services are
+# left out, because each caller types those of its own guide.
+type_founding_by_hand() {
+	local DOCUMENTS=(docs/install.md)
+	type_lines "$(commands_of 'Create a cluster by hand' | grep -v keep-mount)"
 }
