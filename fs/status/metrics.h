@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* metrics.h - `.raftfs/metrics` and `raftfsctl metrics`, in the text format of
- * Prometheus. docs/monitoring.md lists the names.
+ * Prometheus. The HELP lines are the only documentation of most metrics.
  *
  * node_exporter reads the file without privileges and without a timeout, and it
  * refuses timestamps. So the text names no file or user, and waits for no other

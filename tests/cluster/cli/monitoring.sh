@@ -26,9 +26,12 @@ await_metric 1 'request_seconds_count{op="rename"}' = 1
 await_metric 2 'request_seconds_count{op="rename"}' = 0
 await_metric 2 tree_inodes = 11
 await_metric 2 leader_changes_total -ge 1
-for name in $(ctl 1 metrics | awk '$2 == "TYPE" { print $3 }'); do
-	grep -qw "$name" docs/monitoring.md || fail "$name is not documented"
-done
+
+note "each metric explains itself"
+must ctl 1 metrics >"$CLUSTER_DIR/shown"
+while read -r name; do
+	shows "^# HELP $name [A-Z1][^ ]*( [^ ]+){2,}\\.\$"
+done < <(sed -E '/^#/d; s/(_bucket|_sum|_count)?[{ ].*//' "$CLUSTER_DIR/shown" | sort -u)
 
 note "health, and top without a terminal"
 must wait_for on_terminal "$RAFTFSCTL" "${MNT[1]}" health
