@@ -3,7 +3,8 @@
  *
  * Callers are grouped by a hash of their IP address. A host that floods the
  * port uses up the share of its own group, and members on other hosts still get
- * in. For raft/node/ only; the loop owns all of it. */
+ * in. So a flood delays new connections only if it comes from four or more
+ * addresses (LIMIT_HANDSHAKES). For raft/node/ only; the loop owns all of it. */
 #ifndef RAFT_NODE_PEERS_UNAUTHENTICATED_H
 #define RAFT_NODE_PEERS_UNAUTHENTICATED_H
 
