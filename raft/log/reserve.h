@@ -5,7 +5,7 @@
  * nothing else can take, not even another program. When the disk is full, the
  * node gives them back. The log can then still take the entries that free
  * space, the state can be flushed and compacted, and the daemon can start
- * again. Once there is plenty of space, the files are made anew.
+ * again. Once there is plenty of space, the files are made anew. On ZFS they reserve nothing.
  *
  * The files are removed one by one, because another program that is filling the
  * disk takes all space it finds until a write of its own is refused. A write of
