@@ -72,7 +72,7 @@ follower_full() {
 	done
 	wait_for caught_up "$f" || fail "n$f does not catch up"
 	# If the node saw the disk filling up, it would flush. A flush that loses
-	# the race for the last room stops RocksDB for 5 s (raftfs(8)).
+	# the race for the last room stops RocksDB for 5 s.
 	node_freeze "$f"
 	fill_disk "$f"
 	node_thaw "$f"

@@ -3,7 +3,7 @@
 # long half
 # alone
 # grant_time.sh - the lock of a dead or suspended node is granted to the next waiter within
-# --session-timeout and an election (OPTIONS in raftfs(8)). It plays each kind of fault of
+# --session-timeout and an election (raftfs-locks(7)). It plays each kind of fault of
 # lock_contention.sh once, and 100 faults in the long half.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
