@@ -16,6 +16,7 @@ set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/clocks.sh
+. tests/lib/sh/growth.sh
 MINUTES=${MINUTES:-60}
 ROUND_SECONDS=8
 YEAR=$((365 * 86400))
@@ -53,44 +54,11 @@ restart() { # N
 	must wait_for cluster_is_one
 }
 
-# Appends a line for each node: seconds, node, KiB of memory, descriptors, KiB of data.
 measure() {
-	local n descriptors
+	local n
 	for n in 1 2 3; do
-		descriptors=("/proc/${PID[n]}/fd"/*)
-		# The reserve has a fixed size, and would only hide growth. du complains of
-		# the files that go while it looks.
-		echo "$SECONDS n$n" \
-			"$(awk '/^Rss(Anon|Shmem)/ { kib += $2 } END { print kib }' \
-				"/proc/${PID[n]}/status")" \
-			"${#descriptors[@]}" \
-			"$(du -sk --exclude 'reserve-*' "${DATA[n]}" 2>/dev/null | cut -f 1)"
+		echo "$SECONDS n$n $(footprint_of "$n" "${PID[n]}")"
 	done >>"$CLUSTER_DIR/samples"
-}
-
-# False if something has grown, or was not measured.
-compare() {
-	awk -v eighth=$((MINUTES * 60 / 8)) '
-	BEGIN { split("KiB of memory,descriptors,KiB of data", what, ",") }
-	$1 >= eighth && $1 < 2 * eighth || $1 >= 7 * eighth {
-		is_late = $1 >= 7 * eighth
-		count[$2, is_late]++
-		for (i = 1; i <= 3; i++) sum[$2, is_late, i] += $(i + 2)
-	}
-	END {
-		for (n = 1; n <= 3; n++) for (i = 1; i <= 3; i++) {
-			if (!sum["n" n, 0, i] || !sum["n" n, 1, i]) {
-				print "too few rounds to compare n" n
-				exit 1
-			}
-			early = sum["n" n, 0, i] / count["n" n, 0]
-			late = sum["n" n, 1, i] / count["n" n, 1]
-			printf "n%d: %.0f %s after a quarter, %.0f at the end%s\n", n, early,
-				what[i], late, (late > 1.2 * early ? ": TOO MUCH" : "")
-			grown += late > 1.2 * early
-		}
-		exit grown > 0
-	}' "$CLUSTER_DIR/samples"
 }
 
 cluster_begin 3
@@ -119,5 +87,7 @@ for ((round = 0; SECONDS < MINUTES * 60; round++)); do
 	((SECONDS >= due)) || sleep $((due - SECONDS))
 done
 note "$round rounds"
-compare || fail "a node has grown"
+eighth=$((MINUTES * 60 / 8))
+levels_off "$CLUSTER_DIR/samples" "$FOOTPRINT" "$eighth" $((2 * eighth)) $((7 * eighth)) ||
+	fail "a node has grown"
 trees_are_equal || fail "the trees differ"
