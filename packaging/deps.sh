@@ -16,8 +16,8 @@
 set -u
 
 fail_with_docker_advice() {
-	echo "To run three nodes in Docker instead, type" >&2
-	echo "    docker compose -f docker/compose.yaml up --build --wait" >&2
+	echo "To run three nodes in Docker instead, type this in the root of the clone:" >&2
+	echo "    docker compose up --wait" >&2
 	exit 1
 }
 

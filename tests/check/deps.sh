@@ -49,7 +49,7 @@ fails_with() { # PATTERN ARGUMENT...
 	! without_apt "${@:2}" && [[ $said == *$1* && $said != *"make deps"* ]] ||
 		{ echo "make ${*:2} does not fail with '$1': $said"; exit 1; }
 }
-compose='docker compose -f docker/compose.yaml up --build --wait'
+compose='docker compose up --wait'
 fails_with "nothing was installed*libfuse3-dev*$compose" deps
 fails_with "missing: fuse_lowlevel.h*$compose" demo CC="$scratch/compiler"
 fails_with "too old*$compose" demo CC=true
