@@ -56,7 +56,7 @@ declare -A sets=(
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-arm qemu-system-x86 qemu-user
 		kmod pebble redis-server python3-plyvel podman
-		resource-agents psmisc openssh-client openssh-server faketime locales gcovr nginx-light'
+		resource-agents psmisc openssh-client faketime locales gcovr nginx-light'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 sets[test]+=" ${sets[check]}"

@@ -58,6 +58,9 @@ each_file() { # FUNCTION: calls it with TARGET MODE SOURCE, and NAME for a templ
 		"$1" "$prefix/share/bash-completion/completions/$program" 644 \
 			packaging/completion.sh
 	done
+	# The archive and the package have it, and a build only after `make static`.
+	[ "$action" = install ] && [ ! -e "$build/raftfsctl-static" ] ||
+		"$1" "$prefix/bin/raftfsctl-static" 755 "$build/raftfsctl-static"
 	for page in man/*.[1-8]; do
 		"$1" "$prefix/share/man/man${page##*.}/${page#man/}" 644 "$page"
 	done
