@@ -11,7 +11,7 @@ export LC_ALL=C PATH=$PATH:/usr/sbin
 ALL_LOADS='rest echo queue mixed full'
 : "${SYSTEMS:=raftfs local $(installed_peers)}" "${ROWS:=$ALL_LOADS}"
 : "${BENCH_DIR:=$BUILD}" "${BENCH_OUT:=$BUILD/bench}"
-export WEAR_SECONDS=${WEAR_SECONDS:-540} AGED_FILES=${AGED_FILES:-10000} VOTERS=${VOTERS:-1}
+export WEAR_SECONDS=${WEAR_SECONDS:-2400} AGED_FILES=${AGED_FILES:-10000} VOTERS=${VOTERS:-1}
 
 for system in $SYSTEMS; do
 	[[ " raftfs local $(installed_peers)" == *" $system "* ]] ||
