@@ -58,7 +58,7 @@ static void advise_start(struct buffer *out)
 			"start raftfs (the service: systemctl start raftfs)");
 	} else {
 		buffer_printf(out,
-			      "found a cluster with raftfsctl init, enter one "
+			      "create a cluster with raftfsctl init, enter one "
 			      "with raftfsctl join, or start raftfs if it is "
 			      "configured");
 	}

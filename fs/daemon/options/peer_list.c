@@ -116,7 +116,7 @@ static int check_peer(const struct options *o, const char *item,
 	if (o->peer_count == LIMIT_VOTERS) {
 		return status_invalid(
 			problem,
-			"too many peers: at most %d can found a cluster",
+			"too many peers: at most %d can create a cluster",
 			LIMIT_VOTERS);
 	}
 	return refuse_repeats(o, name, address, problem);

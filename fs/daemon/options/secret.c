@@ -51,7 +51,7 @@ static int take_invitation(struct options *o, struct buffer *problem)
 /* --- The secret ----------------------------------------------------------- */
 
 #define COPY_OR_MAKE                                                           \
-	"; copy the file of the other founders, or make one for all with "     \
+	"; copy the file of the other nodes, or make one for all with "        \
 	"raftfsctl secret"
 
 /* NULL: systemd has passed none. */
@@ -229,11 +229,12 @@ static const char *way_to_encrypt(const struct options *o)
 		       "with that invitation here";
 	}
 	if (o->peer_count > 1) {
-		return "give all founders the same --secret FILE, made by "
+		return "give all initial members the same --secret FILE, made "
+		       "by "
 		       "raftfsctl secret";
 	}
 	return o->is_lone ? "give --secret FILE, made by raftfsctl secret"
-			  : "found a new cluster with raftfsctl init, or give "
+			  : "create a new cluster with raftfsctl init, or give "
 			    "--secret FILE, made by raftfsctl secret";
 }
 

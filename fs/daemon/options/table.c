@@ -227,7 +227,7 @@ const struct setting options_table[] = {
 	/* With -o, the value ends at the next comma. */
 	{0, "peers", "peers", "ID=HOST:PORT,...",
 	 SETTING_IN_FILE | SETTING_CLUSTER | SETTING_LIST, set_peers, 0,
-	 "the founding nodes, this one included (none: a single node)", NULL},
+	 "the initial members, this one included (none: a single node)", NULL},
 	{0, NULL, "peer", "ID=HOST:PORT", SETTING_CLUSTER, set_peer, 0, NULL,
 	 NULL},
 	{0, "join", "join", "[NAME-SECRET@]HOST:PORT",
@@ -237,11 +237,12 @@ const struct setting options_table[] = {
 	 NULL},
 	{0, "secret", "secret", "FILE", SETTING_IN_FILE | SETTING_PATH,
 	 set_file, FIELD(secret_file),
-	 "encrypt; all founders have the same file, made by raftfsctl secret",
+	 "encrypt; all initial members have the same file, made by "
+	 "raftfsctl secret",
 	 NULL},
 	{0, "never-found", "never_found", NULL, SETTING_IN_FILE, set_flag,
 	 FIELD(never_founds),
-	 "refuse to found a cluster if the data directory is empty", NULL},
+	 "refuse to create a cluster if the data directory is empty", NULL},
 	{0, "restore", NULL, "FILE", SETTING_PATH, set_restore, 0,
 	 "make a new single-node cluster from a backup; the data directory "
 	 "must be empty",
@@ -298,7 +299,7 @@ const struct setting options_table[] = {
 	 "like -f, and log each request", NULL},
 	{'o', NULL, NULL, "OPTION[,OPTION...]", SETTING_LIST, set_mount_options,
 	 0,
-	 "mount options; peer=ID=HOST:PORT adds one founding node; settings of "
+	 "mount options; peer=ID=HOST:PORT adds an initial member; settings of "
 	 "raftfs:",
 	 NULL},
 	{'h', "help", NULL, NULL, 0, set_action, OPTIONS_HELP, "this text",

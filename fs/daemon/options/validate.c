@@ -146,9 +146,9 @@ static int check_join(const struct options *o, struct buffer *problem)
 		return 0;
 	}
 	if (o->peer_count > 0) {
-		return status_invalid(problem,
-				      "a node founds a cluster with --peers or "
-				      "joins one with --join, not both");
+		return status_invalid(
+			problem, "a node creates a cluster with --peers or "
+				 "joins one with --join, not both");
 	}
 	if (!address_valid(o->join)) {
 		return status_invalid(

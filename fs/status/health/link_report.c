@@ -165,7 +165,7 @@ static void advise_closed_here(const struct kv_status *s, struct buffer *out)
 		s->node.founded
 			? "if it has moved, run on a member: raftfsctl member "
 			  "address"
-			: "if it is open, compare the --peers of all founders");
+			: "if it is open, compare the --peers of all nodes");
 }
 
 /* A machine that was set up anew has another key. */
@@ -232,11 +232,11 @@ static void advise(const struct kv_status *s, const struct node_member *m,
 		buffer_printf(out, PROGRESS_REPORT_MTU_REMEDY);
 		break;
 	case CAUSE_OTHER_PEERS:
-		buffer_printf(out, "give all founders the same --peers, and "
+		buffer_printf(out, "give all nodes the same --peers, and "
 				   "restart those that had others");
 		break;
 	case CAUSE_OTHER_SECRET:
-		buffer_printf(out, "give all founders the same --secret, and "
+		buffer_printf(out, "give all nodes the same --secret, and "
 				   "restart those that had another or none");
 		break;
 	case CAUSE_FOREIGN:
@@ -365,14 +365,13 @@ static bool may_have_majority(const struct kv_status *s)
 	       (s->leader[0] != '\0' && strcmp(s->leader, s->name) != 0);
 }
 
-static void advise_on_silence(const struct kv_status *s,
-			      const struct node_member *m, struct buffer *out)
+static void advise_on_silence(const struct node_member *m, struct buffer *out)
 {
-	buffer_printf(out,
-		      "start the %s that are down; if they run, check their "
-		      "addresses, and open TCP port %s in the firewalls",
-		      s->node.founded ? "members" : "founders",
-		      port_of(m->address));
+	buffer_printf(
+		out,
+		"start the members that are down; if they run, check their "
+		"addresses, and open TCP port %s in the firewalls",
+		port_of(m->address));
 }
 
 static void offer_recovery(const struct kv_status *s, struct buffer *out)
@@ -415,7 +414,7 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 			      "wait, because writes resume by themselves, or "
 			      "start those voters to end the wait sooner");
 	} else if (cause_of(s, m) == CAUSE_SILENT) {
-		advise_on_silence(s, m, out);
+		advise_on_silence(m, out);
 		offer_recovery(s, out);
 	} else if (cause_of(s, m) == CAUSE_UNRESOLVED) {
 		advise(s, m, out);

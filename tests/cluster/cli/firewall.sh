@@ -32,7 +32,7 @@ must filter 3 -D REJECT
 
 note "a founder has other peers"
 PEERS=n1=${ADDR[1]},n3=${ADDR[3]} node_launch 3
-must_advise 1 '^CRITICAL: .*: give all founders the same --peers'
+must_advise 1 '^CRITICAL: .*: give all nodes the same --peers'
 must node_stop 3
 node_start 3
 must wait_for cluster_is_one

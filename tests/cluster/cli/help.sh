@@ -14,6 +14,7 @@ grep -E '.{81}' <<<"$help" && fail "these lines are too long"
 [ "$(ctl 1 version)" = "$(ctl 1 --version)" ] || fail "version differs from --version"
 
 mentions 0 'Example*raftfs --data' "$RAFTFS" --help
+{ echo "$help" && "$RAFTFS" --help; } | grep -iP '(?<!never.)found' && fail 'say "create"'
 
 commands=$(grep -oP '^  \K[a-z]+' <<<"$help")
 [ "$(wc -l <<<"$commands")" -ge 28 ] || fail "few commands: $commands"

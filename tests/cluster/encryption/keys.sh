@@ -24,7 +24,7 @@ await_status 1 quorum "n2: it has another secret"
 await_status 3 quorum "it requires encryption; start this node with --secret"
 advises_secret() { # N
 	ctl "$1" health >"$CLUSTER_DIR/health"
-	[ "$(grep -c 'give all founders the same --secret' "$CLUSTER_DIR/health")" = 3 ]
+	[ "$(grep -c 'give all nodes the same --secret' "$CLUSTER_DIR/health")" = 3 ]
 }
 for n in 1 2 3; do
 	wait_for advises_secret "$n" || fail "n$n advises: $(cat "$CLUSTER_DIR/health")"

@@ -142,7 +142,7 @@ part_cluster() {
 part_init_mistakes() {
 	machine_boot n1
 	install_config n1
-	is_refused n1 'raftfsctl invite n2' '*directory ?found a cluster with raftfsctl init*'
+	is_refused n1 'raftfsctl invite n2' '*directory ?create a cluster with raftfsctl init*'
 	is_refused n1 'setpriv --reuid 65534 raftfsctl init' '*sudo'
 	is_refused n1 'raftfsctl init raeds=local' "*unknown key 'raeds'*"
 	is_refused n1 'raftfsctl init reads=fast' "*init: bad reads 'fast'*"
@@ -172,12 +172,12 @@ part_init_mistakes() {
 	is_refused n1 'raftfsctl init' "*$CONF has been edited*"
 	obey n1
 	gives n1 'raftfsctl init id=a "mountpoint=/mnt/a #1" && ls -d /mnt/a*/.raftfs' \
-		'a has founded*10.0.1.1:7000*/mnt/a #1/.raftfs'
+		'a has created*10.0.1.1:7000*/mnt/a #1/.raftfs'
 
 	note 'Starting over, as the manual says'
 	type_on n1 'touch /mnt/a\ #1/old && umount /mnt/a* && flock /var/lib/raftfs/lock true'
 	type_on n1 "rm -r /var/lib/raftfs.old; $(grep '^mv -T' man/raftfsctl-init.8)"
-	gives n1 'raftfsctl init && ls /mnt/raftfs | wc -l' $'n1 has founded*\n0'
+	gives n1 'raftfsctl init && ls /mnt/raftfs | wc -l' $'n1 has created*\n0'
 }
 
 part_odd_paths() {

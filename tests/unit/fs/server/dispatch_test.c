@@ -197,7 +197,7 @@ static void paths_that_do_not_lead_there_are_told(void **state)
 /* The node knows nothing about any path, not even that it is absent. */
 static void before_founding_no_path_is_said_to_be_absent(void **state)
 {
-	static const char why[] = "no quorum: not founded yet, waiting for n2";
+	static const char why[] = "no quorum: not created yet, waiting for n2";
 	struct server_fixture *w = *state;
 	struct message_response response;
 	struct client *client = server_fixture_connect(w);

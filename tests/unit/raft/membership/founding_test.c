@@ -126,7 +126,7 @@ static void nobody_but_the_first_name_founds(void **state)
 	founding_waiting(&f, &text);
 	assert_string_equal(
 		buffer_text(&text),
-		"the cluster is not founded yet, waiting for n1 to begin");
+		"the cluster is not created yet, waiting for n1 to begin");
 	buffer_deinit(&text);
 }
 
@@ -148,7 +148,7 @@ static void a_lost_peer_is_waited_for_again(void **state)
 	founding_waiting(&f, &text);
 	assert_string_equal(
 		buffer_text(&text),
-		"the cluster is not founded yet, waiting for n2 (b:2); "
+		"the cluster is not created yet, waiting for n2 (b:2); "
 		"n2: connection refused");
 	buffer_deinit(&text);
 }
@@ -163,7 +163,7 @@ static void everybody_who_is_missing_is_named(void **state)
 	founding_init(&f, "n1", 1, all_levels, three, 3);
 	founding_waiting(&f, &text);
 	assert_string_equal(buffer_text(&text),
-			    "the cluster is not founded yet, waiting for n2 "
+			    "the cluster is not created yet, waiting for n2 "
 			    "(b:2), n3 (c:3)");
 	founding_lost(&f, "n2", "connection refused");
 	founding_lost(&f, "n3", "no route to host");
@@ -171,7 +171,7 @@ static void everybody_who_is_missing_is_named(void **state)
 	founding_waiting(&f, &text);
 	assert_string_equal(
 		buffer_text(&text),
-		"the cluster is not founded yet, waiting for n2 (b:2), n3 "
+		"the cluster is not created yet, waiting for n2 (b:2), n3 "
 		"(c:3); n2: connection refused; n3: no route to host");
 	founding_heard(&f, &n3);
 	buffer_reset(&text);

@@ -397,7 +397,7 @@ static void a_member_that_missed_the_founding_is_handed_it_again(void **state)
 
 	fixture_start(k);
 	assert_true(
-		fixture_await_waiting(k, "not founded yet, waiting for n1"));
+		fixture_await_waiting(k, "not created yet, waiting for n1"));
 	assert_int_equal(system(command), 0);
 	mem_free(command);
 	fixture_start(&fixture->nodes[0]);

@@ -160,7 +160,7 @@ static void join_takes_the_address_of_a_member(void **state)
 	assert_string_equal(o.join, "h:7001");
 	options_deinit(&o);
 	assert_refused("--id a --join h:1 --peers a=127.0.0.1:1 /m",
-		       "a node founds a cluster with --peers or joins one "
+		       "a node creates a cluster with --peers or joins one "
 		       "with --join, not both");
 	assert_refused("--id a --join h /m",
 		       "bad address to join at 'h': expected HOST:PORT or "
@@ -509,12 +509,13 @@ static void listening_on_a_network_needs_insecure(void **state)
 	assert_refused(
 		"--id a --listen 10.0.0.1:7 /m",
 		"listening on 10.0.0.1:7 is open to the network and not "
-		"encrypted; found a new cluster with raftfsctl init, or give "
+		"encrypted; create a new cluster with raftfsctl init, or give "
 		"--secret FILE, made by raftfsctl secret" ONLY_IF_TRUSTED);
-	assert_refused("--id a --peers a=10.0.0.1:7,b=10.0.0.2:7 /m",
-		       "listening on 10.0.0.1:7 is open to the network and not "
-		       "encrypted; give all founders the same --secret FILE, "
-		       "made by raftfsctl secret" ONLY_IF_TRUSTED);
+	assert_refused(
+		"--id a --peers a=10.0.0.1:7,b=10.0.0.2:7 /m",
+		"listening on 10.0.0.1:7 is open to the network and not "
+		"encrypted; give all initial members the same --secret FILE, "
+		"made by raftfsctl secret" ONLY_IF_TRUSTED);
 	GIVEN_PARSED(&o, "--id a --listen 10.0.0.1:7 --insecure /m");
 	assert_string_equal(o.listen, "10.0.0.1:7");
 	options_deinit(&o);

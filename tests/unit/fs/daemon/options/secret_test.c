@@ -86,7 +86,7 @@ static void unfit_secret_file_is_refused(void **state)
 	assert_says(parse_file(DIGITS, 0640), "chmod 600");
 	assert_says(parse_file(DIGITS, 0604), "chmod 600");
 	assert_says(parse_file("password\n", 0600),
-		    "too short; copy the file of the other founders");
+		    "too short; copy the file of the other nodes");
 	assert_says(parse_bytes(bytes_of(wide, sizeof wide - 2), 0600),
 		    "UTF-16");
 	assert_says(parse_file(padded, 0600), "too long");

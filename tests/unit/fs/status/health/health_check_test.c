@@ -507,8 +507,7 @@ static void founders_that_disagree_are_not_told_to_start(void **state)
 	GIVEN_NO_QUORUM();
 	status.node.founded = false;
 	n3->dial = NODE_DIAL_OTHER_PEERS;
-	THEN_IT_SAYS(HEALTH_CRITICAL,
-		     "yet: give all founders the same --peers");
+	THEN_IT_SAYS(HEALTH_CRITICAL, "yet: give all nodes the same --peers");
 	THEN_IT_SAYS(
 		HEALTH_CRITICAL,
 		"n3 (founding, 10.0.0.3:7000) runs, but was given other peers");

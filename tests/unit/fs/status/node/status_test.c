@@ -255,7 +255,7 @@ static void before_founding_members_are_founding(void **state)
 	struct kv_status status = {
 		.node.founded = false,
 		.name = "n1",
-		.why = "no quorum: not founded yet, waiting for n2 (b:2)",
+		.why = "no quorum: not created yet, waiting for n2 (b:2)",
 		.node.member_count = 1,
 		.node.members = {{.name = "n1", .address = "a:1"}},
 	};
@@ -266,7 +266,7 @@ static void before_founding_members_are_founding(void **state)
 
 	assert_non_null(strstr(
 		buffer_text(&text),
-		"\nquorum: no (not founded yet, waiting for n2 (b:2))\n"));
+		"\nquorum: no (not created yet, waiting for n2 (b:2))\n"));
 	assert_non_null(
 		strstr(buffer_text(&text), "\nmember: n1 a:1 founding self\n"));
 	buffer_deinit(&text);
