@@ -10,7 +10,6 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -19,6 +18,7 @@
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "fs/cli/client.h"
 #include "fs/control/default_data.h"
 #include "fs/control/hard_question.h"
 #include "fs/control/holder_question.h"
@@ -317,37 +317,35 @@ int find_socket(const struct arguments *a, struct buffer *socket,
 	return 0;
 }
 
-static bool is_same_file(const char *a, const char *b)
-{
-	struct stat x, y;
-
-	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev &&
-	       x.st_ino == y.st_ino;
-}
-
-/* wanted: the socket that the daemon must have; NULL: any. */
-static bool is_served(const char *mountpoint, unsigned timeout_s,
-		      const char *wanted)
+bool find_socket_is_served(const char *mountpoint)
 {
 	struct buffer socket = {0};
 	struct buffer problem = {0};
-	bool is_found =
-		ask_mount(mountpoint, timeout_s, &socket, &problem) == 0 &&
-		(wanted == NULL || is_same_file(buffer_text(&socket), wanted));
+	bool is_found = ask_mount(mountpoint, GUESS_S, &socket, &problem) == 0;
 
 	buffer_deinit(&socket);
 	buffer_deinit(&problem);
 	return is_found;
 }
 
-bool find_socket_is_served(const char *mountpoint)
-{
-	return is_served(mountpoint, GUESS_S, NULL);
-}
-
+/* The socket that the mount names proves nothing, because that of a daemon in a container
+ * may have the path of another one here. So the lines from name to cluster are compared. */
 bool find_socket_is_served_by(const char *mountpoint, const char *socket)
 {
-	return is_served(mountpoint, MOUNT_S, socket);
+	struct answer answer = {0};
+	struct buffer status = {0};
+	char *path = mem_printf("%s/.raftfs/status.json", mountpoint);
+	int rc = look_by_child(read_file, path, MOUNT_S, &answer);
+	const char *name = strstr(answer.text, "\"name\":");
+	const char *end = strstr(answer.text, "\"role\":");
+	bool is_same = rc == 0 && name != NULL && end > name &&
+		       client_fetch(socket, MOUNT_S, "status", &status) == 0 &&
+		       memmem(status.data, status.size, name,
+			      (size_t)(end - name)) != NULL;
+
+	buffer_deinit(&status);
+	mem_free(path);
+	return is_same;
 }
 
 /* The paths are compared as texts, because the caller cannot reach the socket. */

@@ -26,16 +26,12 @@ static void name_status_file(const struct arguments *a, const char *mountpoint,
 	}
 }
 
-static bool has_place(const struct arguments *a)
-{
-	return a->data != NULL || a->socket != NULL || a->mountpoint != NULL;
-}
-
 bool other_daemons_may_be_meant(const struct arguments *a, int error)
 {
 	struct buffer place = {0};
 	struct buffer ignored = {0};
-	bool may = error == -ENOENT && !has_place(a) && geteuid() != 0;
+	bool may =
+		error == -ENOENT && !arguments_have_place(a) && geteuid() != 0;
 
 	if (may && mount_table_find_only(&place)) {
 		may = find_socket_ask_holder(buffer_text(&place), &ignored) ==
@@ -110,7 +106,7 @@ void other_daemons_advise(const struct arguments *a, int error,
 		name_status_file(
 			a, a->mountpoint != NULL ? a->mountpoint : "MOUNTPOINT",
 			out);
-	} else if (error == -ENOENT && !has_place(a)) {
+	} else if (error == -ENOENT && !arguments_have_place(a)) {
 		advise_on_absence(a, only, out);
 	}
 	buffer_deinit(&place);

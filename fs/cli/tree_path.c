@@ -2,10 +2,13 @@
 #include "fs/cli/tree_path.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
 #include "fs/cli/find_socket.h"
@@ -15,6 +18,26 @@ static bool has_dot_dot(const char *path, size_t size)
 {
 	return memmem(path, size, "/../", 4) != NULL ||
 	       (size >= 3 && memcmp(path + size - 3, "/..", 3) == 0);
+}
+
+size_t tree_path_append(const char *path, struct buffer *plain)
+{
+	size_t dotted_size = 0;
+
+	for (const char *at = path + strspn(path, "/"); *at != '\0';) {
+		size_t size = strcspn(at, "/");
+
+		if (size > 2 || strncmp(at, "..", size) != 0) {
+			buffer_printf(plain, "/%.*s", (int)size, at);
+		} else {
+			dotted_size = (size_t)(at - path) + size;
+			while (size == 2 && plain->size > 0 &&
+			       plain->data[--plain->size] != '/') {
+			}
+		}
+		at += size + strspn(at + size, "/");
+	}
+	return dotted_size;
 }
 
 /* Run the command on the first name of the mount point, and return the errno of
@@ -76,9 +99,6 @@ static int check(const struct arguments *a, const char *path, unsigned use)
 	if (path == NULL) {
 		return error_usage("no path given to %s", a->command->name);
 	}
-	if (path[0] != '/') {
-		return error_usage("a path must begin with /: %s", path);
-	}
 	if ((use & TREE_PATH_VERSIONED) != 0 && !revision_ends_path(path)) {
 		const char *at = strrchr(path, '@');
 
@@ -91,10 +111,127 @@ static int check(const struct arguments *a, const char *path, unsigned use)
 	return EXIT_SUCCESS;
 }
 
+/* Translate a path of this machine that has no dots and no links. Only a mount of the whole
+ * tree has .raftfs, so that one is appended for a bind mount, too, if there is one. */
+static void locate(struct buffer *path, struct buffer *in_tree,
+		   struct buffer *mountpoint)
+{
+	struct mount_table_mount mount;
+	struct buffer place = {0};
+	struct mount_table table;
+	struct mount_table_line line;
+	bool is_own = mount_table_above(buffer_bytes(path), &place) &&
+		      mount_table_at(buffer_text(&place), &mount);
+
+	(void)mount_table_open(&table, "self");
+	while (is_own && mount_table_next(&table, &line)) {
+		if (line.mount.id == mount.id) {
+			tree_path_append(line.root, in_tree);
+			tree_path_append(buffer_text(path) + place.size,
+					 in_tree);
+		}
+		if (strcmp(line.mount.device, mount.device) == 0 &&
+		    strcmp(line.root, "/") == 0 && mountpoint->size == 0) {
+			buffer_printf(mountpoint, "%s", line.place);
+		}
+	}
+	mount_table_close(&table);
+	buffer_deinit(&place);
+}
+
+/* Find the socket, and check that its daemon has the directory `start` at `in_tree`. Another
+ * node may just have moved that directory, or a ".." may follow a link. */
+static int check_start(struct run *run, const char *start,
+		       const char *mountpoint, struct bytes in_tree)
+{
+	const struct arguments *given = run->a;
+	struct arguments meant = *given;
+	char *path = mem_printf("%s%.*s", mountpoint, (int)in_tree.size,
+				in_tree.data);
+	struct client *client;
+	struct stat x, y;
+	int exit_code;
+
+	meant.mountpoint =
+		arguments_have_place(given) ? given->mountpoint : mountpoint;
+	run->a = &meant;
+	exit_code = run_connect(run, &client);
+	run->a = given;
+	if (exit_code == EXIT_SUCCESS) {
+		client_close(client);
+		if (!find_socket_is_served_by(mountpoint, run->socket)) {
+			exit_code = run_fail(run, EXDEV,
+					     "the daemon that is asked does "
+					     "not serve this mount");
+		} else if (stat(start, &x) != 0 || stat(path, &y) != 0 ||
+			   x.st_dev != y.st_dev || x.st_ino != y.st_ino) {
+			exit_code = run_fail(
+				run, ESTALE,
+				"the directory is gone or has moved, or .. "
+				"follows a link; give an absolute path");
+		}
+	}
+	mem_free(path);
+	return exit_code;
+}
+
+/* The path starts at its last "." or "..", or else at the working directory. The names
+ * after that need not exist. */
+static int take_relative(struct run *run, const char *typed, unsigned use)
+{
+	const char *end =
+		strrchr(typed, (use & TREE_PATH_VERSIONED) != 0 ? '@' : '\0');
+	char *start = mem_printf("./%.*s", (int)(end - typed), typed);
+	struct buffer path = {0}, rest = {0}, in_tree = {0}, mountpoint = {0};
+	char cwd[PATH_MAX];
+	size_t size;
+	int exit_code;
+
+	tree_path_append(getcwd(cwd, sizeof cwd) != NULL ? cwd : "", &path);
+	size = tree_path_append(start, &path);
+	tree_path_append(start + size, &rest);
+	start[size] = '\0';
+	locate(&path, &in_tree, &mountpoint);
+	size = in_tree.size;
+	if (size == 0) {
+		buffer_printf(&in_tree, "/%s",
+			      buffer_text(&rest) + (rest.size > 0));
+	}
+	buffer_printf(&in_tree, "%s", end);
+	if (mountpoint.size == 0 || size < rest.size || typed[0] == '\0') {
+		exit_code = error_usage(
+			"a path must begin with /: %s; give it from the root "
+			"of the tree, as in %s",
+			typed, buffer_text(&in_tree));
+	} else if ((use & (TREE_PATH_CHANGED | TREE_PATH_LITERAL)) != 0) {
+		exit_code = error_usage("a path must begin with /: %s; use "
+					"raftfsctl %s %s with the path %s",
+					typed, buffer_text(&mountpoint),
+					run->a->command->name,
+					buffer_text(&in_tree));
+	} else if ((exit_code = run_set_path(run, buffer_text(&in_tree))) ==
+		   EXIT_SUCCESS) {
+		run->path = typed;
+		exit_code =
+			check_start(run, start, buffer_text(&mountpoint),
+				    bytes_of(in_tree.data, size - rest.size));
+	}
+	mem_free(start);
+	buffer_deinit(&path);
+	buffer_deinit(&rest);
+	buffer_deinit(&in_tree);
+	buffer_deinit(&mountpoint);
+	return exit_code;
+}
+
 int tree_path_take(struct run *run, const char *path, unsigned use)
 {
 	int exit_code = check(run->a, path, use);
 
+	run->is_tree_path = true;
+	if (exit_code == EXIT_SUCCESS && path[0] != '/') {
+		return take_relative(run, path, use);
+	}
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = run_find_socket(run);
 	}
@@ -102,7 +239,6 @@ int tree_path_take(struct run *run, const char *path, unsigned use)
 		exit_code = run_set_path(run, path);
 	}
 	if (exit_code == EXIT_SUCCESS) {
-		run->is_tree_path = true;
 		remove_mountpoint(run, use);
 	}
 	return exit_code;
@@ -116,19 +252,7 @@ void tree_path_remove_dots(struct run *run)
 	char *path = run->request.path;
 	struct buffer plain = {0};
 
-	for (const char *at = path + strspn(path, "/"); *at != '\0';) {
-		size_t size = strcspn(at, "/");
-
-		if (size > 2 || strncmp(at, "..", size) != 0) {
-			buffer_printf(&plain, "/%.*s", (int)size, at);
-		} else {
-			memcpy(dotted.path, path, (size_t)(at - path) + size);
-			while (size == 2 && plain.size > 0 &&
-			       plain.data[--plain.size] != '/') {
-			}
-		}
-		at += size + strspn(at + size, "/");
-	}
+	memcpy(dotted.path, path, tree_path_append(path, &plain));
 	if (dotted.path[0] != '\0' &&
 	    client_ask(run->socket, run->timeout_s, &dotted, &response, NULL) ==
 		    0 &&
@@ -154,7 +278,8 @@ bool tree_path_is_surely_absent(const struct run *run)
 	const char *path = run->request.path;
 	struct stat st;
 
-	return !path_walk_enters(path, MOUNT_TABLE_OWN_TYPE) ||
+	return run->path[0] != '/' ||
+	       !path_walk_enters(path, MOUNT_TABLE_OWN_TYPE) ||
 	       (!tree_path_may_mean_mount(run) && stat(path, &st) != 0 &&
 		(errno == ENOENT || errno == ENOTDIR));
 }

@@ -14,6 +14,9 @@
  * guess would then change another file, so commands that change the tree ask for more
  * (enum tree_path_use).
  *
+ * A command that only reads also takes a path relative to a directory in a mount. Unless
+ * the user has named a daemon, that of the mount is asked.
+ *
  * The functions return exit codes, as those of run.h do. */
 #ifndef FS_CLI_TREE_PATH_H
 #define FS_CLI_TREE_PATH_H
@@ -38,6 +41,9 @@ enum tree_path_use {
 /* Check the path, find the socket, and put the path into the request. It is lent as
  * long as the run. NULL: the user has given none. */
 MUST_USE int tree_path_take(struct run *run, const char *path, unsigned use);
+/* Append each name of the path with a slash before it, and apply "." and "..". Return
+ * the size of the path up to the last of those, or 0. */
+size_t tree_path_append(const char *path, struct buffer *plain);
 /* Rewrite the path of the request without "." and "..", so that it is still valid after an
  * apply to "/d/x/.." has removed x. If the dots follow a name that is no directory, the path
  * stays, so that the command fails. */

@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# relative_paths.sh - inside a mount, the commands that only read take a relative path. They
+# answer for the file that the shell would open, or they fail.
+set -u
+cd "$(dirname "$0")/../../.." || exit 1
+. tests/lib/sh/cluster.sh
+export LC_ALL=C
+
+ctl_in() { in_time env -C "$1" "$RAFTFSCTL" "${@:2}"; } # DIRECTORY ARGUMENT...
+# Runs a script in a mount namespace of its own. $0 is raftfsctl, $1 and $2 are the mounts,
+# and $3 is an empty directory.
+in_namespace() {
+	in_time unshare --mount sh -c "$1" "$RAFTFSCTL" "$M" "${MNT[2]}" "$CLUSTER_DIR/empty"
+}
+
+cluster_begin 2
+M=${MNT[1]}
+must mkdir "$CLUSTER_DIR/empty"
+for n in 1 2; do # two clusters
+	PEERS=n$n=${ADDR[n]} node_start "$n"
+	await_serving "$n"
+	must ctl "$n" mkdir -p /app/sub
+	must ctl "$n" set /app/conf "of n$n"
+	must ctl "$n" set /conf "top of n$n"
+done
+must ctl 1 set /app/gone old
+must ctl 1 apply "$CLUSTER_DIR/empty" /app/sub >/dev/null # ends a version
+version=$(ctl 1 history /app/gone | awk 'END { print $1 - 1 }')
+must ctl 1 rm /app/gone
+
+note "each command that only reads"
+replies 0 'of n1' ctl_in "$M/app" get conf
+replies 0 $'conf\nsub' ctl_in "$M/app" ls .
+replies 0 "$(ctl 1 ls /)" ctl_in "$M" ls .
+replies 0 "$(ctl 1 stat /app/conf)" ctl_in "$M/app" stat ./conf
+replies 0 '*  deleted (current)' ctl_in "$M/app" history gone
+replies 0 '*  folder (current)' ctl_in "$M/app" history .
+replies 0 old ctl_in "$M/app/sub" show "../gone@$version"
+replies 0 '* delete /app/gone' ctl_in "$M/app" log --count 1 .
+[[ $(ctl_in "$M/app/sub" watch ..//conf --since 0 2>&1 | head -n 1) = *' /app/conf' ]] ||
+	fail "watch"
+replies 0 4 ctl_in "$M/app" get --default 4 none
+replies 0 'top of n1' ctl_in "$M/app" get sub/../../conf
+replies 0 'top of n1' ctl_in "$M/app" "$M" get /conf
+
+note "the daemon is that of the mount"
+replies 0 'of n2' ctl_in "${MNT[2]}/app" get conf
+replies 0 'of n2' ctl_in "${MNT[2]}/app" --data "${DATA[2]}" get conf
+mentions 1 'does not serve this mount' ctl_in "${MNT[2]}" --data "${DATA[1]}" get conf
+mentions 1 'does not serve this mount' ctl_in "${MNT[2]}" "$M" get --default 4 none
+# As for the mount of a container, the socket that it names is another daemon's here.
+mentions 1 'does not serve this mount' in_namespace \
+	"mount --bind ${DATA[1]@Q} ${DATA[2]@Q} && "'cd "$2" && "$0" get conf'
+
+note "links and bind mounts"
+must ln -s "$M/app" "$CLUSTER_DIR/link"
+replies 0 'of n1' ctl_in "$CLUSTER_DIR/link" get conf
+replies 0 'top of n1' ctl_in "$CLUSTER_DIR/link" get ../conf
+bind='mount --bind "$2/app" "$3" && cd "$3/sub"'
+replies 0 'of n2' in_namespace "$bind"' && "$0" get ../conf'
+replies 2 '*must begin with /*' in_namespace "$bind"' && "$0" get ../../conf'
+replies 2 '*as in /app/conf;*' in_namespace "$bind"' && umount -l "$2" && "$0" get ../conf'
+
+note "the path leads elsewhere than it seems"
+must in_time ln -s app/sub "$M/deep"
+mentions 1 'follows a link' ctl_in "$M" get deep/../conf
+mentions 1 'is gone' ctl_in "$M" get --default 4 none/../none
+replies 2 '*must begin with /*' in_namespace \
+	'mount -t tmpfs none "$1/app" && cd "$1" && "$0" get app/conf'
+mentions 1 'has moved' in_namespace 'cd "$3" && mount --bind "$2" "$3" && "$0" get conf'
+
+note "a refusal says what to type"
+replies 2 '*must begin with /: conf; give it from the root of the tree, as in /conf;*' \
+	ctl_in "$CLUSTER_DIR" get conf
+replies 2 '*must begin with /*' ctl_in "$CLUSTER_DIR" get n1/conf
+replies 2 '*must begin with /*' ctl_in "$M" ls ..
+replies 2 '*must begin with /*' ctl_in "$M" ls ''
+for command in 'set conf new' 'rm conf' 'forget conf' 'mkdir conf' 'limits conf --bytes 1M'; do
+	# shellcheck disable=SC2086 # the words of a command
+	mentions 2 "use raftfsctl $M ${command%% *} with the path /app/conf;" ctl_in "$M/app" $command
+done
+mentions 2 "use raftfsctl $M restore with the path /app@$version;" \
+	ctl_in "$M/app" restore ".@$version"
+mentions 0 Restored ctl_in "$M/app" "$M" restore "/app@$version"
+replies 0 old ctl_in "$M/app" get gone
