@@ -84,3 +84,11 @@ mentions 2 "use raftfsctl $M restore with the path /app@$version;" \
 	ctl_in "$M/app" restore ".@$version"
 mentions 0 Restored ctl_in "$M/app" "$M" restore "/app@$version"
 replies 0 old ctl_in "$M/app" get gone
+
+note "run, update and register name the path in the mount"
+only_n1='findmnt -rn -t fuse.raftfs -o TARGET | grep -vxF "$1" |
+	xargs -r umount --lazy --no-canonicalize; cd "$3" && "$0"'
+for words in 'run /daily -- true' 'update ./daily -- cat' 'register /daily 1 -- true'; do
+	mentions 1 "such as $M/daily," in_namespace "$only_n1 $words"
+done
+must test ! -e /daily
