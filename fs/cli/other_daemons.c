@@ -9,6 +9,7 @@
 #include "base/os/mount_table.h"
 #include "base/text/shell_quote.h"
 #include "fs/cli/find_socket.h"
+#include "fs/cli/setup/config_edit.h"
 #include "fs/control/default_data.h"
 
 /* These commands print what a file in .raftfs shows to every user. */
@@ -43,22 +44,21 @@ bool other_daemons_may_be_meant(const struct arguments *a, int error)
 	return may;
 }
 
-/* A node that is merely started founds a cluster of its own, unless it was set up. */
-static void advise_start(struct buffer *out)
+/* A node that is merely started creates a cluster of its own, unless it was set up. */
+static bool is_set_up(void)
 {
 	char *data = default_data_directory();
+	struct buffer ignored = {0};
+	struct config_file file;
+	bool is = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
+			  ? config_edit_first_edit(&file) != 0
+			  : access(CONFIG_FILE_DEFAULT, F_OK) == 0;
 
-	if (data != NULL && access(data, F_OK) == 0) {
-		buffer_printf(
-			out,
-			"start raftfs (the service: systemctl start raftfs)");
-	} else {
-		buffer_printf(out,
-			      "create a cluster with raftfsctl init, enter one "
-			      "with raftfsctl join, or start raftfs if it is "
-			      "configured");
-	}
+	is = is || (data != NULL && access(data, F_OK) == 0);
+	config_file_deinit(&file);
+	buffer_deinit(&ignored);
 	mem_free(data);
+	return is;
 }
 
 /* only: the only mount of raftfs; NULL: there is none, or there are several. */
@@ -83,10 +83,15 @@ static void advise_on_absence(const struct arguments *a, const char *only,
 		buffer_printf(out, " %s", name);
 	} else {
 		only = NULL;
-		advise_start(out);
 		buffer_printf(out,
-			      "; if it runs, name it: %sraftfsctl MOUNTPOINT "
-			      "%s, or %sraftfsctl --data DIR %s",
+			      "%s; if raftfs runs with another data directory, "
+			      "use %sraftfsctl MOUNTPOINT %s or %sraftfsctl "
+			      "--data DIR %s",
+			      is_set_up()
+				      ? "start raftfs, for example with "
+					"systemctl start raftfs"
+				      : "create a cluster with raftfsctl init, "
+					"or join one with raftfsctl join",
 			      sudo, name, sudo, name);
 	}
 	if (geteuid() != 0) {
@@ -94,20 +99,28 @@ static void advise_on_absence(const struct arguments *a, const char *only,
 	}
 }
 
-void other_daemons_advise(const struct arguments *a, int error,
+bool other_daemons_advise(const struct arguments *a, int error,
 			  struct buffer *out)
 {
 	struct buffer place = {0};
 	const char *only =
 		mount_table_find_only(&place) ? buffer_text(&place) : NULL;
+	bool is_absent = error == -ENOENT && !arguments_have_place(a);
+	bool has_no_node = is_absent && place.size == 0 && !is_set_up();
 
-	if (error == -EACCES || error == -EPERM) {
+	if (has_no_node) {
+		buffer_printf(
+			out,
+			"raftfs is not running here. To create a cluster, run "
+			"raftfsctl init. To join one, run raftfsctl join.");
+	} else if (error == -EACCES || error == -EPERM) {
 		buffer_printf(out, OTHER_DAEMONS_AS_OWNER);
 		name_status_file(
 			a, a->mountpoint != NULL ? a->mountpoint : "MOUNTPOINT",
 			out);
-	} else if (error == -ENOENT && !arguments_have_place(a)) {
+	} else if (is_absent) {
 		advise_on_absence(a, only, out);
 	}
 	buffer_deinit(&place);
+	return has_no_node;
 }

@@ -13,8 +13,9 @@
  * no place and there is no socket at the default one, append what to type
  * instead. The advice names the mount point if exactly one raftfs is mounted
  * here and answers. If the user lacks permission, append who has it, and the file
- * in .raftfs that shows the same. Otherwise nothing is appended. */
-void other_daemons_advise(const struct arguments *a, int error,
+ * in .raftfs that shows the same. Otherwise nothing is appended. Return true if
+ * this machine has no node at all, so that the advice is the whole message. */
+bool other_daemons_advise(const struct arguments *a, int error,
 			  struct buffer *out);
 /* Does that error prove nothing, because an ordinary user has named no place, and a node
  * of somebody else may run? */

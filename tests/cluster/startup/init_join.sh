@@ -142,7 +142,11 @@ part_cluster() {
 part_init_mistakes() {
 	machine_boot n1
 	install_config n1
-	is_refused n1 'raftfsctl invite n2' '*directory ?create a cluster with raftfsctl init*'
+	is_refused n1 'raftfsctl invite n2' 'raftfsctl: raftfs is not running here. To create a cluster, '\
+'run raftfsctl init. To join one, run raftfsctl join.'
+	type_on n1 "echo 'data = /var/lib/elsewhere' >>$CONF"
+	is_refused n1 'raftfsctl status' '*systemctl start raftfs*--data DIR status)'
+	type_on n1 "sed -i /^data/d $CONF"
 	is_refused n1 'setpriv --reuid 65534 raftfsctl init' '*sudo'
 	is_refused n1 'raftfsctl init raeds=local' "*unknown key 'raeds'*"
 	is_refused n1 'raftfsctl init reads=fast' "*init: bad reads 'fast'*"
