@@ -168,6 +168,7 @@ part_init_mistakes() {
 
 	note 'A start before the setup, and an edited file'
 	type_on n1 "echo 'reads = strict' >>$CONF; raftfs --config $CONF"
+	is_refused n1 'raftfsctl invite n2' '*run raftfsctl init, which says how to start over*'
 	is_refused n1 'raftfsctl init' '*edited*has a node already*/var/lib/raftfs.old'
 	type_on n1 "sed -i /^reads/d $CONF"
 	is_refused n1 'raftfsctl init' '*/var/lib/raftfs has the data*'
