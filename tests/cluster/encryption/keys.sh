@@ -92,6 +92,8 @@ must ctl 2 upgrade >/dev/null
 must ctl 2 member add n3 "${ADDR[3]}" >/dev/null
 JOIN[3]=${ADDR[2]}
 is_refused 3 "no valid invitation" --secret "$SECRET"
+must install -m 600 <(echo "\"$(<"$CLUSTER_DIR/other")\"") "$CLUSTER_DIR/quoted"
+is_refused 3 "secret file with a member's, because even quotes count" --secret "$CLUSTER_DIR/quoted"
 node_start 3 --secret "$CLUSTER_DIR/other"
 await_members 3 "n2=voter n3=voter"
 must has_value 3 "$(ctl 1 get /value)"
