@@ -22,6 +22,11 @@ for command in $commands; do
 	own=$(ctl 1 help "$command") || fail "help $command"
 	[ "$own" = "$(ctl 1 "$command" --help)" ] || fail "$command --help"
 	grep -qE "^  $command " <<<"$own" || fail "help $command: $own"
+	case $command:${own%%$'\n'*} in
+	init:*--* | join:*--* | run:*--* | register:*--* | update:*--* | recover:*--socket*)
+		fail "the help of $command offers an option that it refuses"
+		;;
+	esac
 	for option in $(sed 1d <<<"$own" | grep -oP '\[\K-[-\w]+'); do
 		ctl 1 "$command" "$option" 2>&1 </dev/null | grep 'no such option' &&
 			fail "$command lacks $option"
