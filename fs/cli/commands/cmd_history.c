@@ -2,7 +2,6 @@
 /* The commands history, show and restore (raftfsctl-history(8)). */
 #include <unistd.h>
 
-#include "base/os/progress_bar.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/preview/preview.h"
 #include "fs/cli/tree_path.h"
@@ -17,21 +16,6 @@ static int run_show(const struct arguments *a)
 	return tree_path_run(a, TREE_PATH_VERSIONED);
 }
 
-static int receive_restored(struct client *client,
-			    struct message_response *response)
-{
-	const struct message_progress *p = &response->progress;
-	struct progress_bar bar = {0};
-	int rc;
-
-	while ((rc = client_receive(client, response)) == 0 && p->is_present) {
-		progress_bar_draw(&bar, (struct progress){PROGRESS_COPY_FILES,
-							  p->done, 0});
-	}
-	progress_bar_end(&bar);
-	return rc;
-}
-
 static int run_restore(const struct arguments *a)
 {
 	struct run run;
@@ -39,7 +23,7 @@ static int run_restore(const struct arguments *a)
 
 	run_init(&run, a);
 	run.outcome = RUN_UNCHANGED;
-	run.receive = receive_restored;
+	run.task = PROGRESS_COPY_FILES;
 	run.shows_wait = true;
 	run.request.may_defer = isatty(STDERR_FILENO);
 	exit_code = tree_path_take(&run, a->args[0],
