@@ -95,6 +95,9 @@ add_licenses() {
 		License. Those under the LGPL are files of their own in lib/raftfs, and you may replace
 		them. The others are included in the programs.
 
+		The exception is bin/raftfsctl-static, which includes glibc under the LGPL 2.1. To link
+		it with another glibc, type "make static" in the sources of this release of raftfs.
+
 		To get the exact sources: apt-get source SOURCE=VERSION on Debian. After Debian has
 		replaced that version: debsnap SOURCE VERSION, which asks Debian's snapshot archive.
 
@@ -114,7 +117,7 @@ add_licenses() {
 rm -rf "$top" "$build"/raftfs-*-linux-*.tar.gz
 trap 'rm -rf "$top" "$top.tar.gz"' EXIT
 mkdir -p "$top"/{bin,lib/raftfs,licenses}
-for program in raftfs raftfsctl raftfs-volumes; do
+for program in raftfs raftfsctl raftfsctl-static raftfs-volumes; do
 	add_program "$build/dist/$program"
 done
 add_licenses >"$top/licenses/README"

@@ -41,6 +41,8 @@ check_package() { # PACKAGE
 	for program in raftfs raftfsctl raftfs-volumes; do
 		check_program "$UNPACKED/usr/bin/$program" "$depends"
 	done
+	replies 0 "$("$RAFTFSCTL" --version)" \
+		qemu-aarch64 "$UNPACKED/usr/bin/raftfsctl-static" --version
 }
 
 # The loader is called by name, because qemu's -L would redirect other paths as well.

@@ -82,10 +82,15 @@ has_the_commit_and_all_files() {
 		length == (unique | length) and all(test("^SPDXRef-[A-Za-z0-9.-]+$"))'
 }
 has_all_libraries() {
+	local name
 	must diff <(related "$(id_of .tar.gz)" CONTAINS "$SOURCE") \
 		<(sed '1,/^SOURCE VERSION/d' tar.gz/*/licenses/README | cut -d ' ' -f 1,2 | sort -u)
 	replies 0 $'libc6-dev\nlibgcc-12-dev\nlibnanopb-dev' \
 		related "$(id_of ./usr/bin/raftfs)" STATIC_LINK .name
+	for name in ./usr/bin/raftfsctl-static 64/bin/raftfsctl-static; do
+		mentions 0 'libc6-dev*libinih-dev*libjansson-dev*libncurses-dev*libxxhash-dev' \
+			related "$(id_of "$name")" STATIC_LINK .name
+	done
 	mentions 0 "/librocksdb-dev@*arch=$arch" \
 		related "$(id_of 64/bin/raftfs)" STATIC_LINK '.externalRefs[].referenceLocator'
 	replies 0 libfuse3-3 related "$(id_of /libfuse3.so.3)" EXPANDED_FROM_ARCHIVE .name
@@ -100,7 +105,7 @@ for arch in "${ARCHS[@]}"; do
 	must dpkg-deb --extract "$RELEASE"/*"$arch.deb" deb
 	must tar xf "$RELEASE"/*"$arch.tar.gz" -C tar.gz
 	replies 0 "${MACHINE[$arch]}" \
-		machines_of deb/usr/bin/raftfs{,ctl} tar.gz/*/{bin,lib/raftfs}/*
+		machines_of deb/usr/bin/raftfs{,ctl,ctl-static} tar.gz/*/{bin,lib/raftfs}/*
 	mentions 0 'is for Debian GNU/Linux 12 (bookworm).' \
 		dpkg-deb --field "$RELEASE"/*"$arch.deb" Description
 	has_the_commit_and_all_files

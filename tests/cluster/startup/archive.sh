@@ -38,13 +38,16 @@ must node_stop 1
 ! ldd "$UNPACKED"/bin/* | grep -F '=>' | grep -vF "$UNPACKED" |
 	grep -vE 'lib(c|m|pthread|ssl|crypto)\.so' || fail "these come from the system"
 
+note 'The static raftfsctl needs no library'
+replies 0 "$("$RAFTFSCTL" --version)" chroot "$UNPACKED/bin" /raftfsctl-static --version
+
 note 'Licenses and sources'
 for library in "$UNPACKED"/lib/raftfs/*; do
 	source=$(grep -F " lib/raftfs/${library##*/}" "$UNPACKED/licenses/README") ||
 		fail "no source for $library"
 	must test -s "$UNPACKED/licenses/${source%% *}.copyright"
 done
-for file in LGPL-2.1 {rocksdb,snappy,ncurses,nanopb,uthash,gcc-12}.copyright; do
+for file in LGPL-2.1 {glibc,rocksdb,snappy,ncurses,nanopb,uthash,gcc-12}.copyright; do
 	must test -s "$UNPACKED/licenses/$file"
 done
 
@@ -84,6 +87,7 @@ must test -e "$PREFIX/share/man/man7/gone.7" # the earlier programs might still 
 must installer
 must test ! -e "$PREFIX/share/man/man7/gone.7"
 must cmp packaging/raftfs.conf "$CONFIG"
+must cmp "$UNPACKED/bin/raftfsctl-static" "$PREFIX/bin/raftfsctl-static"
 must grep -q "$PREFIX/bin/../lib/raftfs/libfuse3" <(ldd "$PREFIX/bin/raftfs")
 
 note 'An installation that has failed can be undone'

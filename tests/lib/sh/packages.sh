@@ -4,6 +4,7 @@
 #
 #   build_package         $BUILD/raftfs_*.deb
 #   build_archive         $BUILD/raftfs-*.tar.gz
+#   build_static          $BUILD/raftfsctl-static
 #   unpack_archive DIR    builds it, unpacks it there, and sets $UNPACKED to its top
 
 build_once() { # PATTERN COMMAND...: unless the file is newer than its sources
@@ -21,6 +22,11 @@ build_package() { build_once 'raftfs_*.deb' unshare --net "${MAKE:-make}" BUILD=
 build_archive() {
 	grep -q =bookworm /etc/os-release || skip "needs Debian 12, to build the archive"
 	build_once 'raftfs-*.tar.gz' "${MAKE:-make}" BUILD="${BUILD#"$TOP"/}" dist
+}
+build_static() {
+	local said
+	said=$(flock "$BUILD/packages.lock" "${MAKE:-make}" BUILD="${BUILD#"$TOP"/}" static 2>&1) ||
+		fail "make static: $(tail -n 20 <<<"$said")"
 }
 # shellcheck disable=SC2034 # for the callers
 unpack_archive() { # DIRECTORY
