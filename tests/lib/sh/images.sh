@@ -12,6 +12,7 @@
 image_fill() { # ROOT PROGRAM...: with their libraries
 	local root=$1 name path paths=()
 	mkdir -p "$root"/{bin,etc,run,mnt/raftfs,var/lib/raftfs} && mkdir -m 1777 "$root/tmp"
+	mkdir -p "$root/usr/local" && ln -s /bin "$root/usr/local/bin"
 	echo 'root:x:0:0::/:/bin/sh' >"$root/etc/passwd"
 	for name in busybox "${@:2}"; do
 		path=$(type -P "$name") || skip "needs $name"
