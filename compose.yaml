@@ -27,5 +27,5 @@ volumes:
   secret:
 
 secrets:
-  named:
-    file: ${RAFTFS_SECRET:-/etc/hosts}
+  named: # Compose has no optional files. So the default is this file, which is not read.
+    file: ${RAFTFS_SECRET:-./compose.yaml}

@@ -97,5 +97,5 @@ volumes:
   secret:
 
 secrets:
-  named: # Compose has no optional files. The default exists everywhere, and is never read.
-    file: ${RAFTFS_SECRET:-/etc/hosts}
+  named: # Compose has no optional files. So the default is this file, which is not read.
+    file: ${RAFTFS_SECRET:-./compose.yaml}

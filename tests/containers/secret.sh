@@ -40,7 +40,7 @@ for COMPOSE in "${COMPOSES[@]}"; do
 	run_cluster
 	generated=$USED
 	must test "$(ls "$PROJECT")" = compose.yaml
-	must test "$generated" != "$(on n1 'cat /etc/hosts')"
+	must test "$generated" != "$(<docker/compose.yaml)"
 
 	uses secret
 	uses secret secret
