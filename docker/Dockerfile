@@ -5,23 +5,29 @@
 # To mount, a container needs --device /dev/fuse and --cap-add SYS_ADMIN, and
 # with AppArmor also --security-opt apparmor=unconfined. Appends with RWF_APPEND
 # also need --cap-add SYS_PTRACE: see raftfs-calls(7).
+#
+# Each step shows its output only if it fails.
 
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY packaging/deps.sh packaging/
-RUN packaging/deps.sh build deb
+RUN echo 'Installing the compiler'; \
+    log=$(packaging/deps.sh build deb 2>&1) || { printf '%s\n' "$log"; exit 1; }
 COPY . .
 # The package is stripped, so debug information would only slow the build.
-RUN DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g make deb
+RUN echo 'Compiling raftfs, which takes a few minutes'; \
+    log=$(DEB_BUILD_OPTIONS=noautodbgsym DEB_CFLAGS_STRIP=-g make deb 2>&1) || \
+        { printf '%s\n' "$log"; exit 1; }
 
 FROM debian:12-slim
 COPY --from=build /src/build/raftfs_*.deb /tmp/
 # The pods of the Helm chart serve claims with curl and jq, and their metrics with the exporter.
-RUN apt-get update && \
+RUN echo 'Installing raftfs'; \
+    log=$(exec 2>&1; apt-get update && \
     apt-get install --yes --no-install-recommends /tmp/raftfs_*.deb \
         curl jq prometheus-node-exporter && \
     rm -rf /tmp/raftfs_*.deb /var/lib/apt/lists/* /var/cache/apt/*.bin && \
-    mkdir -p /mnt/raftfs
+    mkdir -p /mnt/raftfs) || { printf '%s\n' "$log"; exit 1; }
 EXPOSE 7000
 VOLUME /var/lib/raftfs
 # The container is healthy when its daemon answers and has a quorum. After a long stop,
