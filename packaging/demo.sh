@@ -168,7 +168,7 @@ check_machine() {
 	exit 1
 }
 
-found_cluster() {
+create_cluster() {
 	say 'Three nodes on this machine; each command returns once its node has met'
 	echo 'the others:'
 	printf '  $ cd %s; PATH=%s:$PATH\n' "$DIR" "$BUILD"
@@ -275,7 +275,7 @@ check_machine
 [ "${1:-}" != --examine ] || exit 0
 [ -x "$BUILD/raftfs" ] || fail "no raftfs in $BUILD: run make first"
 DIR=$(mktemp -d "${TMPDIR:-/tmp}/raftfs-demo.XXXXXX") || exit 1
-found_cluster
+create_cluster
 write_and_read
 lose_leader
 bring_back

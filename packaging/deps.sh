@@ -159,10 +159,24 @@ fi
 
 # --- What is missing, and who may install it --------------------------------------
 
+STEP=$(dirname "$0")/step.sh
+
 can_become_root() {
 	[ "$(id -u)" != 0 ] || return 0
 	as_root=(sudo)
 	sudo -n true 2>/dev/null || { [ -t 0 ] && command -v sudo >/dev/null && sudo true; }
+}
+
+shows_steps() { [[ -t 1 && -t 2 && -z ${V:-} && -x $STEP ]]; }
+
+# sudo comes first, so that the line of progress never covers its prompt. sudo may give the
+# command a terminal of its own, and then only the exit code tells of a Ctrl-C.
+step_as_root() { # TITLE COMMAND...
+	local step=() rc=0
+	! shows_steps || step=("$STEP" --summary '^deps.sh: left disabled' "$1")
+	"${as_root[@]}" "${step[@]}" "${@:2}" || rc=$?
+	[ "$rc" != 130 ] || exit 130
+	return "$rc"
 }
 
 install_sets() { # SET...
@@ -173,7 +187,7 @@ install_sets() { # SET...
 	if [[ " ${packages[*]} " == *' fuse3 '* ]]; then
 		! dpkg-query --list fuse 2>/dev/null | grep -q ^ii || packages+=(fuse-)
 	fi
-	"${as_root[@]}" "$BASH" "$0" --install "${packages[@]}"
+	step_as_root 'Installing packages' "$BASH" "$0" --install "${packages[@]}"
 }
 
 give_up() { # CAUSE
@@ -214,7 +228,7 @@ missing=$(missing_of "${all[@]}")
 echo "deps.sh: to be installed: $missing"
 trap 'exit 130' INT TERM HUP QUIT
 can_become_root || give_up 'only root can install packages'
-"${as_root[@]}" "${APT[@]}" update ||
+step_as_root 'Updating the package lists' "${APT[@]}" update ||
 	echo "deps.sh: no fresh package lists; trying the old ones" >&2
 install_sets "${all[@]}" && exit
 [ -z "$is_optional" ] || install_sets "${required[@]}"

@@ -104,6 +104,7 @@ each_link() { # FUNCTION: calls it with LINK TARGET
 
 # The rename keeps a daemon that restarts now from finding half a program.
 put() {
+	[ -z "${V:-}" ] || echo "$root$1"
 	install -D -m "$2" "$3" "$root$1.new"
 	[ "${4:-}" = %i ] && instance=@%i || instance=''
 	[ $# = 3 ] || sed -i "s|@BIN@|$prefix/bin|; s|@ETC@|$etc|; s|@NAME@|$4|
