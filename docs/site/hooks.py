@@ -6,12 +6,14 @@ from glob import glob
 from pathlib import Path
 from typing import Any
 
+from bs4 import Tag
 from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File
 
 from links import PLAYGROUND_URL, Site
-from pages import HEADINGS, Page, search_entries
+from pages import HEADINGS, Page, one_line, search_entries
 
+SHORT_CELL_CHARACTERS = 40  # a longer text is hard to read in a narrow column
 pages: dict[str, Page] = {}  # by URL
 
 
@@ -55,11 +57,23 @@ def on_page_markdown(_markdown: str, **_: object) -> str:
     return ""  # pages.py has converted it
 
 
+def prepare_cells(table: Tag) -> None:
+    """Prepares for a narrow screen, on which assets/site.js may stack the cells of each row."""
+    labels = [one_line(header.text) for header in table("th")]
+    for row in table("tr"):
+        for cell, label in zip(row("td")[1:], labels[1:]):
+            cell["data-label"] = label
+    for cell in table("td"):
+        if len(one_line(cell.text)) > SHORT_CELL_CHARACTERS:
+            cell["class"] = "prose"
+
+
 def on_page_content(_html: str, page: Any, **_: object) -> str:
     ours = pages[page.file.dest_uri]
     body = ours.body
     page.meta = {"kind": ours.kind, "title": ours.title, "headings": body(["h2", "h3"])}
     for table in body("table"):
+        prepare_cells(table)
         table.wrap(body.new_tag("div", attrs={"class": "scrolls"}))
     for heading in body(HEADINGS[1:]):
         heading.append(body.new_tag("a", attrs={

@@ -16,20 +16,19 @@ extra:
   # An item is a pattern of paths, with an optional label that replaces the page's title.
   # A new guide appears under "More" until it is listed here.
   menu:
-    Getting started:
+    Start:
       - Overview: README.md
       - Tutorial: docs/tutorial.md
       - Installation: docs/install.md
-      - docs/programs.md
+    Use:
       - docs/guarantees.md
       - Comparison: docs/comparison.md
-      - docs/performance.md
-    Using raftfs:
+      - docs/programs.md
       - docs/recipes.md
       - docs/docker.md
       - The Compose files: docker/README.md
       - docs/kubernetes.md
-    Running a cluster:
+    Operate:
       - docs/nodes.md
       - docs/members.md
       - docs/upgrades.md
@@ -37,32 +36,30 @@ extra:
       - docs/sites.md
       - docs/slow-lines.md
       - docs/monitoring.md
-      - docs/security.md
       - docs/troubleshooting.md
-      - CHANGELOG.md
-    "Manuals: the mount":
+      - docs/security.md
+      - Reporting a vulnerability: SECURITY.md
+      - docs/performance.md
+    Reference:
       - man/raftfs.7
       - man/*.7
-      - man/*.2
-    "Manuals: raftfsctl":
-      - man/raftfsctl.8
-      - man/raftfsctl*.8
-    "Manuals: the daemon":
       - man/raftfs.8
       - man/*.5
+      - man/raftfsctl.8
+      - man/raftfsctl*.8
       - man/*.[0-9]
-    Learning Raft:
-      - Lessons: docs/learn-raft.md
-    Changing raftfs:
+      - CHANGELOG.md
+    Develop:
       - CONTRIBUTING.md
-      - ARCHITECTURE.md
+      - Architecture: ARCHITECTURE.md
       - Design decisions: docs/design.md
       - docs/formats.md
+      - Learning Raft: docs/learn-raft.md
       - docs/testing.md
       - Writing and running tests: tests/README.md
-      - tests/*/README.md
       - Pitfalls: tests/PITFALLS.md
+      - tests/*/README.md
+      - tests/bench/*.md
       - packaging/README.md
-      - Reporting a vulnerability: SECURITY.md
     More:
       - docs/*.md

@@ -62,6 +62,11 @@ def read_manual(path: str) -> Page:
         margin.decompose()
     for heading in body(HEADINGS, class_=True):
         heading.name = "h2" if "Sh" in heading["class"] else "h3"
+    # mdoc(7) has no header rows, so the manuals set the first row in bold.
+    for row in body.select(".Bl-column > tr:first-child"):
+        if all(cell.select_one(".Sy") for cell in row("td") if cell.text.strip()):
+            for cell in row("td"):
+                cell.name = "th"
     # An .Xr becomes plain text, which links.py treats like a mention in a guide.
     for link in body.select("a.Xr, a.In, a.permalink"):
         link.unwrap()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The search and the menus. The search of MkDocs needs a web server, and splits words such as
-// --keep-mount. This one also works from local files.
+// The search, the menus and wide tables. The search of MkDocs needs a web server, and splits words
+// such as --keep-mount. This one also works from local files.
 /* exported setEntries */
 "use strict";
 
@@ -126,6 +126,24 @@ document.onkeydown = event => {
 		(stops[next] || query).focus();
 	}
 };
+
+/** A table that does not fit shows each row as a block, so that no column is hidden. */
+function stackWideTables() {
+	for (const frame of document.querySelectorAll(".scrolls")) {
+		frame.classList.remove("stacked");
+		frame.classList.toggle("stacked", frame.scrollWidth > frame.clientWidth);
+	}
+}
+
+// A phone changes the height of its window while the reader scrolls. Only the width matters.
+let lastWidth = innerWidth;
+window.onresize = () => {
+	if (innerWidth !== lastWidth) {
+		lastWidth = innerWidth;
+		stackWideTables();
+	}
+};
+stackWideTables();
 
 part("toggle").onclick = () => part("toggle").setAttribute("aria-expanded",
 	String(part("menu").classList.toggle("shown")));

@@ -74,6 +74,9 @@ def examine(page: Reader, path: Path) -> set[str]:
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth"), f"{path} is wide"
     if path == PLAYGROUND:
         return set(page.evaluate("ALL_STORIES.map(story => story.id)"))
+    cut = page.evaluate("""[...document.querySelectorAll('.scrolls')]
+        .filter(e => e.scrollWidth > e.clientWidth).map(e => e.querySelector('tr').innerText)""")
+    assert not cut, f"{path}: these tables hide a column: {cut}"
     plain = page.evaluate("""{
         const text = document.querySelector('main').cloneNode(true);
         text.querySelectorAll('a[href], pre, h1, h2, h3').forEach(e => e.remove());
@@ -147,6 +150,20 @@ def phone_reaches_the_menu_and_the_playground(page: Reader) -> None:
         page.click("header [href='../index.html']")
 
 
+def link_back_covers_nothing_in_the_playground(page: Reader) -> None:
+    page.load(PLAYGROUND)
+    for size in (1280, 720), DESKTOP, (1440, 790), (1920, 1080), (1024, 768), PHONE:
+        page.resize(*size)
+        covered = page.evaluate("""{
+            const link = document.querySelector("header a").getBoundingClientRect();
+            const overlaps = box => box.left < link.right && link.left < box.right &&
+                box.top < link.bottom && link.top < box.bottom;
+            [...document.querySelectorAll("header :not(a), nav > *, #short-menu, main")]
+                .filter(e => overlaps(e.getBoundingClientRect())).map(e => e.tagName)
+        }""")
+        assert not covered, f"at {size}, the link to the documentation covers {covered}"
+
+
 def build_with(root: Path, readme: str) -> subprocess.CompletedProcess[str]:
     """Builds a site of this README and one manual."""
     shutil.copytree("docs/site", root / "docs/site")
@@ -191,6 +208,7 @@ CASES = [
     search_finds_guides_and_manuals,
     search_works_by_keyboard,
     phone_reaches_the_menu_and_the_playground,
+    link_back_covers_nothing_in_the_playground,
     mentions_become_links,
     broken_links_fail_the_build,
     every_link_leads_to_a_page_that_fits_a_phone,
