@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/compose.sh
 . tests/lib/sh/images.sh
 
-SERVICE='Add your service, and kill the leader'
+SERVICE='Add your service, and lose the leader'
 version=''
 
 has_reloaded() { eventually n1 "[ \$(grep -cx reloading $SANDBOX/n1.watch.log) -ge $1 ]"; } # TIMES
