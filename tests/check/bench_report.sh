@@ -127,7 +127,7 @@ report_lacks '>overwrite + fsync (µs)<'
 output=$(tr -s ' ' <"$scratch/README.md")
 report_has '| figure | raftfs | local disk | GlusterFS 10.3 |'
 report_has '| `tar x`, for each file | 18 ms | 0.14 ms† | 15 ms† |'
-report_has '† It waits for no sync'
+report_has '† The marked system does not wait'
 report_has 'with checkpoints | 40 ms | | ≥ 20 ms |'
 report_lacks 'overwrite and fsync a small file'
 report_has 'Each sync is slowed to 2.3 ms'

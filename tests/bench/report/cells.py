@@ -7,7 +7,7 @@ from results import RAFTFS, WORST_COUNTS, Results, is_speed, number, summary, tw
 VARIATION_MAX = 0.25
 NO_SYNC, STALE = "†", "\\*"
 FOOTNOTES = {
-    NO_SYNC: "It waits for no sync here. raftfs syncs each change and each lock.",
+    NO_SYNC: "The marked system does not wait for a sync. raftfs syncs each change and each lock.",
     STALE: "With its defaults, GlusterFS can show the old content for 1 s after a write on "
            "another mount.",
 }
