@@ -142,8 +142,8 @@ part_cluster() {
 part_init_mistakes() {
 	machine_boot n1
 	install_config n1
-	is_refused n1 'raftfsctl invite n2' 'raftfsctl: raftfs is not running here. To create a cluster, '\
-'run raftfsctl init. To join one, run raftfsctl join.'
+	is_refused n1 'raftfsctl invite n2' \
+		' raftfs is not running here. To create a cluster, run raftfsctl init. To join*'
 	type_on n1 "echo 'data = /var/lib/elsewhere' >>$CONF"
 	is_refused n1 'raftfsctl status' '*systemctl start raftfs*--data DIR status)'
 	type_on n1 "sed -i /^data/d $CONF"
