@@ -10,6 +10,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -317,20 +318,36 @@ int find_socket(const struct arguments *a, struct buffer *socket,
 	return 0;
 }
 
-bool find_socket_is_served(const char *mountpoint)
+static bool is_same_file(const char *a, const char *b)
+{
+	struct stat x, y;
+
+	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev &&
+	       x.st_ino == y.st_ino;
+}
+
+/* wanted: the socket that the daemon must have; NULL: any. */
+static bool is_served(const char *mountpoint, unsigned timeout_s,
+		      const char *wanted)
 {
 	struct buffer socket = {0};
 	struct buffer problem = {0};
-	bool is_found = ask_mount(mountpoint, GUESS_S, &socket, &problem) == 0;
+	bool is_found =
+		ask_mount(mountpoint, timeout_s, &socket, &problem) == 0 &&
+		(wanted == NULL || is_same_file(buffer_text(&socket), wanted));
 
 	buffer_deinit(&socket);
 	buffer_deinit(&problem);
 	return is_found;
 }
 
-/* The socket that the mount names proves nothing, because that of a daemon in a container
- * may have the path of another one here. So the lines from name to cluster are compared. */
-bool find_socket_is_served_by(const char *mountpoint, const char *socket)
+bool find_socket_is_served(const char *mountpoint)
+{
+	return is_served(mountpoint, GUESS_S, NULL);
+}
+
+/* Compare the lines of the status from name to cluster. */
+static bool is_same_node(const char *mountpoint, const char *socket)
 {
 	struct answer answer = {0};
 	struct buffer status = {0};
@@ -346,6 +363,14 @@ bool find_socket_is_served_by(const char *mountpoint, const char *socket)
 	buffer_deinit(&status);
 	mem_free(path);
 	return is_same;
+}
+
+/* Both tests are needed. The socket of a daemon in a container may have the path of another
+ * one here, and a copy of a node has the name and the cluster of the original. */
+bool find_socket_is_served_by(const char *mountpoint, const char *socket)
+{
+	return is_served(mountpoint, MOUNT_S, socket) &&
+	       is_same_node(mountpoint, socket);
 }
 
 /* The paths are compared as texts, because the caller cannot reach the socket. */

@@ -163,12 +163,13 @@ static int check_start(struct run *run, const char *start,
 			exit_code = run_fail(run, EXDEV,
 					     "the daemon that is asked does "
 					     "not serve this mount");
-		} else if (stat(start, &x) != 0 || stat(path, &y) != 0 ||
-			   x.st_dev != y.st_dev || x.st_ino != y.st_ino) {
+		} else if (stat(start, &x) != 0 || lstat(path, &y) != 0) {
+			exit_code = run_fail(run, errno, "");
+		} else if (x.st_dev != y.st_dev || x.st_ino != y.st_ino) {
 			exit_code = run_fail(
 				run, ESTALE,
-				"the directory is gone or has moved, or .. "
-				"follows a link; give an absolute path");
+				"the directory has moved, or the path follows "
+				"a link; give an absolute path");
 		}
 	}
 	mem_free(path);
@@ -176,12 +177,13 @@ static int check_start(struct run *run, const char *start,
 }
 
 /* The path starts at its last "." or "..", or else at the working directory. The names
- * after that need not exist. */
+ * after that need not exist. A slash at its end counts as "/.". */
 static int take_relative(struct run *run, const char *typed, unsigned use)
 {
 	const char *end =
 		strrchr(typed, (use & TREE_PATH_VERSIONED) != 0 ? '@' : '\0');
-	char *start = mem_printf("./%.*s", (int)(end - typed), typed);
+	char *start = mem_printf("./%.*s%s", (int)(end - typed), typed,
+				 end > typed && end[-1] == '/' ? "." : "");
 	struct buffer path = {0}, rest = {0}, in_tree = {0}, mountpoint = {0};
 	char cwd[PATH_MAX];
 	size_t size;

@@ -65,7 +65,10 @@ replies 2 '*as in /app/conf;*' in_namespace "$bind"' && umount -l "$2" && "$0" g
 note "the path leads elsewhere than it seems"
 must in_time ln -s app/sub "$M/deep"
 mentions 1 'follows a link' ctl_in "$M" get deep/../conf
-mentions 1 'is gone' ctl_in "$M" get --default 4 none/../none
+mentions 1 'follows a link' ctl_in "$M" ls deep/
+mentions 1 'Not a directory' ctl_in "$M" get conf/
+replies 0 $'conf\nsub' ctl_in "$M" ls app/
+mentions 1 'No such file' ctl_in "$M" get --default 4 none/../none
 replies 2 '*must begin with /*' in_namespace \
 	'mount -t tmpfs none "$1/app" && cd "$1" && "$0" get app/conf'
 mentions 1 'has moved' in_namespace 'cd "$3" && mount --bind "$2" "$3" && "$0" get conf'
@@ -78,7 +81,8 @@ replies 2 '*must begin with /*' ctl_in "$M" ls ..
 replies 2 '*must begin with /*' ctl_in "$M" ls ''
 for command in 'set conf new' 'rm conf' 'forget conf' 'mkdir conf' 'limits conf --bytes 1M'; do
 	# shellcheck disable=SC2086 # the words of a command
-	mentions 2 "use raftfsctl $M ${command%% *} with the path /app/conf;" ctl_in "$M/app" $command
+	mentions 2 "use raftfsctl $M ${command%% *} with the path /app/conf;" \
+		ctl_in "$M/app" $command
 done
 mentions 2 "use raftfsctl $M restore with the path /app@$version;" \
 	ctl_in "$M/app" restore ".@$version"
@@ -92,3 +96,19 @@ for words in 'run /daily -- true' 'update ./daily -- cat' 'register /daily 1 -- 
 	mentions 1 "such as $M/daily," in_namespace "$only_n1 $words"
 done
 must test ! -e /daily
+
+note "a copy of a node does not serve the mount of the original"
+must node_stop 1
+must node_stop 2
+must rm -r "${DATA[2]}"
+must cp -a "${DATA[1]}" "${DATA[2]}"
+PEERS=n1=${ADDR[1]} node_start 1
+must install /dev/stdin "$CLUSTER_DIR/isolated" <<END
+#!/bin/sh
+exec unshare --net sh -c 'ip link set lo up && exec "\$0" "\$@"' ${RAFTFS@Q} "\$@"
+END
+RAFTFS=$CLUSTER_DIR/isolated PEERS=n1=${ADDR[1]} node_start 2 --id n1
+await_serving 1 2
+mentions 1 'does not serve this mount' ctl_in "$M" --data "${DATA[2]}" get conf
+mentions 1 'No such file' ctl 2 rm "$M/conf"
+replies 0 'top of n1' ctl 2 get /conf
