@@ -4,7 +4,7 @@
 #
 # usage: packaging/deb.sh BUILD VERSION [ARCH]
 #
-# It first installs what is missing; only that needs root and a network. With ARCH, it
+# It needs the packages of `deps.sh build deb`, but neither root nor a network. With ARCH, it
 # uses a cross compiler and the libraries in BUILD/sysroot (cross.mk).
 #
 # Debian's tools want debian/ at the top of the sources and write beside them,
@@ -17,7 +17,6 @@ umask 022
 build=$1 version=$2 arch=${3:-}
 options=(--build=binary --no-sign --no-pre-clean)
 
-packaging/deps.sh build deb
 if [ -n "$arch" ]; then
 	export RAFTFS_SYSROOT=../../sysroot/root # as seen from the copy
 	options+=(--host-arch "$arch" --no-check-builddeps "--build-profiles=cross,nocheck")
