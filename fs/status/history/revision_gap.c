@@ -131,14 +131,15 @@ static void print(const struct gap *g, struct buffer *out)
 {
 	char text[FORMAT_TIME_BYTES];
 
-	buffer_printf(out, "the last version before that time is %" PRIu64,
-		      g->revision);
+	format_time(text, g->since_s);
+	buffer_printf(out,
+		      "the last version before that time is %" PRIu64 " of %s",
+		      g->revision, text);
 	if (g->finding == GAP_CHANGED) {
 		buffer_printf(out, ", which lacks a change made at %s",
 			      format_time_ns(text, g->event.time_ns));
 	} else {
-		buffer_printf(out, ", which may lack changes made since %s",
-			      format_time(text, g->since_s));
+		buffer_printf(out, ", which may lack changes made in between");
 	}
 }
 

@@ -70,7 +70,7 @@ for command in show restore; do
 done
 mentions 1 'the history reaches from' ctl 1 show /a@b@2999-01-01
 mentions 1 'did not exist then' ctl 1 show "/many/new@$old"
-gap="the last version before that time is $old, which lacks a change made at 20"
+gap="the last version before that time is $old of 20*Z, which lacks a change made at 20"
 mentions 0 "warning: $gap*old a@b" ctl 1 show "/a@b@$within"
 mentions 1 "$gap" ctl 1 show "/many/new@$within"
 mentions 1 'Is a directory' ctl 1 show "/many@$old"
@@ -130,7 +130,7 @@ mentions 1 'not yet removed' ctl 1 forget /private
 exec 5<&-
 
 note "restore says what it has used"
-mentions 0 "warning: $gap*Restored /secret from version $old." ctl 1 restore "/secret@$within"
+mentions 0 "warning: $gap*Restored /secret from version $old of 20" ctl 1 restore "/secret@$within"
 
 note "apply tells how to undo it"
 names=$(in_time ls "$M")

@@ -60,9 +60,9 @@ static int teardown(void **state)
 
 static void a_change_before_the_time_is_named(void **state)
 {
-	const char *expected =
-		"the last version before that time is 2, which lacks a change "
-		"made at 2033-05-18T03:35:10.000Z";
+	const char *expected = "the last version before that time is 2 of "
+			       "2033-05-18T03:34:01Z, which lacks a change "
+			       "made at 2033-05-18T03:35:10.000Z";
 
 	(void)state;
 	at(70000);
