@@ -55,22 +55,19 @@ MUST_USE int archive_stream(archive_take take, void *context,
 			    const char *directory, struct archive *a,
 			    const atomic_bool *cancelled,
 			    struct buffer *problem);
+/* Called after each part that was read. size_bytes is 0 for a pipe. */
+typedef void (*archive_report)(void *context, uint64_t done_bytes,
+			       uint64_t size_bytes);
 /* Verify the whole file. If `into` is not NULL, also create that directory from
- * it, durably.
+ * it, durably. `report` may be NULL.
  * STATUS_CORRUPT: the file is damaged. STATUS_VERSION: a newer raftfs made it.
  * STATUS_EXISTS: the directory exists already.
  * STATUS_NOT_FOUND, STATUS_DENIED, STATUS_IO: the file cannot be read.
  * STATUS_NO_SPACE, STATUS_DENIED, STATUS_IO: the directory cannot be
  * written. */
 MUST_USE int archive_load(const char *path, const char *into, struct archive *a,
+			  archive_report report, void *context,
 			  struct buffer *problem);
-/* The same, and call `report` (unless NULL) after each part. size_bytes is 0 for a
- * pipe. */
-typedef void (*archive_report)(void *context, uint64_t done_bytes,
-			       uint64_t size_bytes);
-MUST_USE int archive_load_reporting(const char *path, const char *into,
-				    struct archive *a, archive_report report,
-				    void *context, struct buffer *problem);
 
 /* An open file or pipe with a backup. */
 struct archive_source {

@@ -360,14 +360,7 @@ int archive_unpack(const struct archive_source *source, const char *into,
 }
 
 int archive_load(const char *path, const char *into, struct archive *a,
-		 struct buffer *problem)
-{
-	return archive_load_reporting(path, into, a, NULL, NULL, problem);
-}
-
-int archive_load_reporting(const char *path, const char *into,
-			   struct archive *a, archive_report report,
-			   void *context, struct buffer *problem)
+		 archive_report report, void *context, struct buffer *problem)
 {
 	struct archive_source source = {open(path, O_RDONLY | O_CLOEXEC), path,
 					report, context};

@@ -96,8 +96,8 @@ static int place_state(const struct kv_config *config, const char *file,
 	const char *data = config->data;
 	struct state_file state_file = {.directory = 1, .installed = true};
 	char *path = state_file_directory(data, &state_file);
-	int rc = archive_load_reporting(file, path, a, config->restoring,
-					config->context, problem);
+	int rc = archive_load(file, path, a, config->restoring, config->context,
+			      problem);
 	int directory = -1;
 
 	if (rc == 0) {

@@ -96,7 +96,7 @@ static void check_again(const struct archive *first, struct buffer *problem)
 	atomic_bool cancelled = false;
 
 	CHECK(archive_save(again, into, &copy, &cancelled, problem) == 0);
-	CHECK(archive_load(again, NULL, &loaded, problem) == 0);
+	CHECK(archive_load(again, NULL, &loaded, NULL, NULL, problem) == 0);
 	CHECK(loaded.index == first->index && loaded.term == first->term &&
 	      loaded.made_ns == first->made_ns &&
 	      loaded.files == first->files && loaded.bytes == first->bytes);
@@ -122,11 +122,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		seal(&content, bytes_of(data + 1, size - 1));
 	}
 	put_file(buffer_bytes(&content));
-	rc = archive_load(file, NULL, &verified, &problem);
+	rc = archive_load(file, NULL, &verified, NULL, NULL, &problem);
 	CHECK(rc == 0 || ((rc == STATUS_CORRUPT || rc == STATUS_VERSION) &&
 			  problem.size > 0));
 	buffer_reset(&problem);
-	if (archive_load(file, into, &made, &problem) == 0) {
+	if (archive_load(file, into, &made, NULL, NULL, &problem) == 0) {
 		CHECK(rc == 0 && verified.bytes == made.bytes);
 		check_again(&made, &problem);
 	} else {

@@ -120,7 +120,8 @@ static int run(int argc, char **argv, struct buffer *problem)
 	struct store *store;
 
 	if (argc == 4 && strcmp(argv[2], "unpack") == 0) {
-		return archive_load(argv[3], argv[1], &archive, problem);
+		return archive_load(argv[3], argv[1], &archive, NULL, NULL,
+				    problem);
 	}
 	for (size_t i = 0; i < COUNT_OF(commands); i++) {
 		if (argc == 3 + commands[i].word_count &&

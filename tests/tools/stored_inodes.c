@@ -39,7 +39,8 @@ int main(int argc, char **argv)
 		fputs("usage: stored_inodes BACKUP DIRECTORY\n", stderr);
 		return 2;
 	}
-	if (archive_load(argv[1], argv[2], &archive, &problem) != 0 ||
+	if (archive_load(argv[1], argv[2], &archive, NULL, NULL, &problem) !=
+		    0 ||
 	    store_peek_rocksdb(argv[2], &store, &problem) != 0) {
 		fprintf(stderr, "%s\n", buffer_text(&problem));
 		buffer_deinit(&problem);

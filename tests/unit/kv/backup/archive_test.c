@@ -95,7 +95,7 @@ static int load(const char *into, struct buffer *problem)
 	struct archive a;
 
 	return archive_load(at("backup"), into != NULL ? at(into) : NULL, &a,
-			    problem);
+			    NULL, NULL, problem);
 }
 
 static bool there(const char *name)
@@ -115,8 +115,10 @@ static void a_backup_comes_back_as_it_was(void **state)
 	assert_int_equal(stat(at("backup"), &s), 0);
 	assert_int_equal(s.st_mode & 0777, 0600);
 	assert_false(there("backup.partial"));
-	assert_int_equal(archive_load(at("backup"), NULL, &a, &problem), 0);
-	assert_int_equal(archive_load(at("backup"), at("back"), &a, &problem),
+	assert_int_equal(
+		archive_load(at("backup"), NULL, &a, NULL, NULL, &problem), 0);
+	assert_int_equal(archive_load(at("backup"), at("back"), &a, NULL, NULL,
+				      &problem),
 			 0);
 
 	assert_int_equal(a.index, 42);
@@ -202,7 +204,8 @@ static void the_first_line_names_the_release_that_is_required(void **state)
 	GIVEN_BACKUP_FOR("raftfs 0.2.0 or later");
 	assert_true(begins_with("backup",
 				"requires raftfs 0.2.0 or later\nraftfsbk"));
-	assert_int_equal(archive_load(at("backup"), at("back"), &a, &problem),
+	assert_int_equal(archive_load(at("backup"), at("back"), &a, NULL, NULL,
+				      &problem),
 			 0);
 	assert_string_equal(a.requires, "raftfs 0.2.0 or later");
 	assert_int_equal(a.bytes, 600016);

@@ -369,8 +369,9 @@ static void a_header_that_belongs_to_another_state_is_refused(void **state)
 	char old[33];
 
 	GIVEN_BACKUP(w, old);
-	assert_int_equal(
-		archive_load(at(w, "backup"), at(w, "files"), &a, &problem), 0);
+	assert_int_equal(archive_load(at(w, "backup"), at(w, "files"), &a, NULL,
+				      NULL, &problem),
+			 0);
 	a.term++;
 	assert_int_equal(archive_save(at(w, "backup"), at(w, "files"), &a,
 				      &cancelled, &problem),
