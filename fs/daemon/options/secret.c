@@ -230,8 +230,7 @@ static const char *way_to_encrypt(const struct options *o)
 	}
 	if (o->peer_count > 1) {
 		return "give all initial members the same --secret FILE, made "
-		       "by "
-		       "raftfsctl secret";
+		       "by raftfsctl secret";
 	}
 	return o->is_lone ? "give --secret FILE, made by raftfsctl secret"
 			  : "create a new cluster with raftfsctl init, or give "

@@ -135,15 +135,19 @@ mentions 0 "warning: $gap*Restored /secret from version $old of 20" ctl 1 restor
 note "apply tells how to undo it"
 names=$(in_time ls "$M")
 said=$(ctl 1 apply "$CLUSTER_DIR/empty" /)
-mentions 0 'Replaced /, which had 7 names and now has 0. To undo*: raftfsctl * restore /@' \
+mentions 0 'Replaced /, which had 7 names and now has 0. To undo*: raftfsctl restore /@' \
 	echo "$said"
-undo() { # REPORT: types the command at its end
-	must in_time env "PATH=${RAFTFSCTL%/*}:$PATH" bash -c "${1##*: }"
+must ctl 1 restore "${said##* }"
+must test "$(in_time ls "$M")" = "$names"
+is_undone_as_a_terminal_says() { # PLACE...
+	local words=("$RAFTFSCTL" "$@" apply --yes "$CLUSTER_DIR/empty" /)
+	said=$(in_time script --quiet --command "${words[*]@Q}" /dev/null </dev/null | tr -d '\r')
+	must in_time env "PATH=${RAFTFSCTL%/*}:$PATH" bash -c "${said##*: }"
 	must test "$(in_time ls "$M")" = "$names"
 }
-undo "$said"
-undo "$(in_time "$RAFTFSCTL" "$M" apply "$CLUSTER_DIR/empty" /)"
-undo "$(in_time "$RAFTFSCTL" --socket "${DATA[1]}/control" apply "$CLUSTER_DIR/empty" /)"
+is_undone_as_a_terminal_says --data "${DATA[1]}"
+is_undone_as_a_terminal_says "$M"
+is_undone_as_a_terminal_says --socket "${DATA[1]}/control"
 mentions 0 "Created /it's." ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
 mentions 0 "restore \$'/it?'s'@" ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
 
