@@ -31,7 +31,7 @@ CAUSES = {
     "signal": "A signal interrupted the call, and the change was definitely not made.",
     "old path": "changes and locks through that descriptor fail with ESTALE.",
     "unknown path": "If the daemon crashes while it records such a path, the path counts as",
-    "like an heir": "The daemon recognizes the descriptor by its file and access mode",
+    "like an heir": "recognizes an inherited descriptor only by its file and access mode",
     "conflict": "the truncation may fail and leave the content in place.",
     "deleted": "files that only this node was using are freed, and then return ESTALE",
     "one node": "Until that node closes the database, other nodes are refused",
@@ -42,7 +42,7 @@ EDGE = {
     "lagging map": "A change made on another node appears in a map after a few milliseconds",
     "bystander": "so other programs on the node that map such a file get SIGBUS",
     "doubted page": "A write-back also fails if it could undo another node's write",
-    "heir": "children have inherited from any process of the same program that has since exited",
+    "heir": "may also refuse files that other processes of the fenced program have mapped",
     "given up": "The node was repaired or replaced, a write-back failed, or a configuration reload",
     "write-back": "In that case msync and fsync fail with EIO.",
 }
