@@ -159,7 +159,7 @@ class Judge:
             for opened in event.truncations for each in self.before(event))
 
     def read_of_begun_value(self, event: Event, outcomes: Outcomes) -> bytes:
-        """2: return what this read gives if its descriptor "finishes the value that it has begun".
+        """2: return what this read gives if it "gets the rest of the old content".
         Wherever that rule does not hold, this is what a local disk gives."""
         is_read_only = all("RDONLY" in opened.step.line for opened in self.opens_of(event))
         begun, data, is_replaced, sequel, last = b"", b"", False, range(0), event
