@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# long half
 # random.sh - random calls on the mounts of the leader and of a follower have
 # the outcomes that a model in memory predicts (random.c).
 #
-# Variables: COUNT runs (1; the long half: 200), from SEED on (1; the long half:
+# Variables: COUNT runs (1; random_long.sh: 200), from SEED on (1; random_long.sh:
 # another one each time). OMIT names what they leave out, as in "no-maps no-cwd".
 # A run that fails prints the command that repeats it.
 set -u
