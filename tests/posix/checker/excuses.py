@@ -14,7 +14,8 @@ from truncations import Truncation
 
 # By the number of the exception. No program of the checker meets 5 or 6.
 CORE = {
-    1: {"old read": "it answers all reads immediately from its own copy, which may be stale"},
+    1: {"old read": "it answers all reads immediately from its own copy, which may be stale",
+        "no daemon": "a database can answer queries from its memory, with stale rows"},
     2: {"one step": "The truncation is committed together with the first write.",
         "deferred": "If no write follows within 0.1 s, the truncation is committed on its own",
         "early size": "A process that has the file open for writing is given the size 0",
@@ -71,6 +72,8 @@ class Excuses:
     def may_be_old(self, call: Call) -> bool:
         """Maps and databases have caches, which even strict reads do not reach."""
         is_cached = call.database or call.verb in MAP_CALLS
+        if call.verb == "query" and self.history.during("crash", call.begin, call.end, call.node):
+            return self.grant("no daemon")
         return bool(not call.is_change and (self.history.reads != "strict" or is_cached)
                     and self.history.during("old", call.begin, call.end, call.node))
 

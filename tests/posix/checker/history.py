@@ -21,6 +21,7 @@ class Episode:
     old       the node was cut off from its leader
     lapse     the node's session has ended
     takeover  the node's daemon was replaced; stop: it had none for a while
+    crash     the node's daemon was killed, and no other one followed for a while
     death     the node's daemon has just died; such an episode is one moment
     freeze    the node's daemon did not run
     full      there was no room; disk: on the node's disk; directory: in the limited directory

@@ -200,7 +200,8 @@ class Nodes:
 
     async def crash(self, node: int) -> None:
         """The guard dies too, so the node stays away."""
-        await self.begin_lasting("stop", node, "kill_with_guard", "outage", "takeover", "stop")
+        await self.begin_lasting("stop", node, "kill_with_guard", "outage", "takeover", "stop",
+                                 "crash")
 
     async def upgrade(self, node: int) -> None:
         self.note(node, "outage", "takeover")

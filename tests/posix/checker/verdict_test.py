@@ -85,6 +85,12 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
      "a1 store 0 3; a1 msync 0 = ENOSPC; *; a1 write 1 0 1 = EIO", "*; a1 write 1 0 1 = EIO",
      "write gets EIO without a cause"),
     (WAL, "a1 query wal = [1]", "a1 query wal = []; a1 query wal = []", "commit wal is lost"),
+    # Only a daemon can take a map away from its program.
+    ("a1 connect lmdb off; a2 connect lmdb off; a2 begin lmdb; a2 commit lmdb;",
+     "* outage stop crash; a1 query lmdb = []", "* outage stop; a1 query lmdb = []",
+     "query lmdb has a wrong result"),
+    (FILE + "a2 write 0 0 1; * outage stop crash;", "a1 read 0 = [1,1,2]",
+     "a1 read 0 = [1,1]; a2 read 0 = [1,1,2]", "read has a wrong result"),
     (TAKEN, "a1 connect lmdb off; b1 connect lmdb off = SIGBUS",
      "c1 connect lmdb off; b1 connect lmdb off = SIGBUS",
      "connect lmdb gets SIGBUS without a cause"),
