@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 
 from cases import CLUSTER, NODES, fork, play_all
+from kernel import kernel_allows
 from takeover_client import expect, wait_for
 
 PLAIN, OTHER, _ = NODES
@@ -30,13 +31,15 @@ def cat_of(directory: Path, program: str) -> list[str]:
 
 def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
     """The file is empty if a busy machine delays the writer. If it delays cat for 0.1 s, that
-    may find the tail of a longer value, as on a local disk."""
+    may find the tail of a longer value, as on a local disk. So may BusyBox under Linux 5.10,
+    whose sendfile(2) reads until it has seen the end of the file."""
     def keep_replacing() -> None:
         while True:
             for value in SHORT, LONGER:
                 (OTHER / directory / "f").write_bytes(value)
 
     cat = cat_of(directory, program)
+    is_atomic = "busybox" not in program or kernel_allows(6, 1, "an atomic cat of BusyBox")
     (OTHER / directory / "f").write_bytes(SHORT)
     writer = fork(keep_replacing)
     try:
@@ -44,7 +47,8 @@ def cat_prints_the_old_or_the_new_value(directory: Path, program: str) -> None:
         for _ in range(400):
             began = time.monotonic()
             output = subprocess.check_output([*cat, PLAIN / directory / "f"])
-            if output != SHORT + LONGER[len(SHORT):] or time.monotonic() < began + 0.1:
+            is_quick = time.monotonic() < began + 0.1
+            if output != SHORT + LONGER[len(SHORT):] or (is_atomic and is_quick):
                 seen.add(output)
     finally:
         os.kill(writer, signal.SIGKILL)
