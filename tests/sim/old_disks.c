@@ -363,7 +363,7 @@ static bool is_awaited(int node, int voter)
 	const struct host *h = &sim.hosts[voter];
 
 	return voter != node && !rewind_state.has_met[voter] && h->in_use &&
-	       h->state != SIM_REFUSED && !upgrade_is_too_old(voter) &&
+	       h->state != SIM_REFUSED && !upgrade_is_too_old(voter, node) &&
 	       (h->state != SIM_DOWN || h->back_at != 0) &&
 	       (rewind_state.is_shielded ? is_new_voter(voter)
 					 : is_voter_of(m, h->id));

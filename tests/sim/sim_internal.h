@@ -254,7 +254,8 @@ void upgrade_start(int node, struct node_config *tuning);
 bool upgrade_needed(int node, struct node_config *tuning);
 void upgrade_saw(uint32_t level); /* an entry is applied at this level */
 bool upgrade_is_first_release(int node);
-bool upgrade_is_too_old(int node); /* for that level: the others refuse it */
+/* Does the peer refuse the node for its release? A level counts once it is in the peer's log. */
+bool upgrade_is_too_old(int node, int peer);
 bool upgrade_knows_references(int node); /* as its HELLO says */
 void upgrade_recover(int node);		 /* the node is being healed */
 

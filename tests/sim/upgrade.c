@@ -25,6 +25,7 @@ static struct {
 	uint32_t rest_ms;
 	uint32_t newest[SIM_NODES_MAX]; /* highest level each node knows */
 	uint32_t level;			/* the highest seen in force; 0: none */
+	uint32_t greeted[SIM_NODES_MAX]; /* the level in its last HELLO */
 	bool knows_references[SIM_NODES_MAX];
 } upgrade;
 
@@ -47,6 +48,7 @@ void upgrade_begin(void)
 	}
 	upgrade.rest_ms = 50 + (uint32_t)sim_below(r, 1500);
 	upgrade.level = 0;
+	memset(upgrade.greeted, 0, sizeof upgrade.greeted);
 }
 
 static uint32_t draw_old_level(void)
@@ -89,6 +91,7 @@ void __wrap_wire_encode_hello(struct buffer *out,
 {
 	struct wire_hello sent = *hello;
 
+	upgrade.greeted[task_current()->node] = hello->level;
 	if (!upgrade_knows_references(task_current()->node)) {
 		sent.knows_references = false;
 	}
@@ -121,9 +124,10 @@ void upgrade_saw(uint32_t level)
 	}
 }
 
-bool upgrade_is_too_old(int node)
+bool upgrade_is_too_old(int node, int peer)
 {
-	return upgrade.newest[node] < upgrade.level;
+	return upgrade.newest[node] < upgrade.level ||
+	       upgrade.newest[node] < upgrade.greeted[peer];
 }
 
 void upgrade_recover(int node)
