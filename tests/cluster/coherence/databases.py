@@ -7,7 +7,7 @@ import resource
 import sqlite3
 import subprocess
 import sys
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, contextmanager
 
 import lmdb
@@ -250,18 +250,16 @@ def berkeley_db_works_on_one_node_at_a_time(directory, takeover):
     first, second = FIRST / directory, SECOND / directory
     names = "rows.db", "b.db", "c.db"
     run("db5.3_recover", "-h", first, "-e")  # creates the regions
-    with berkeley_environment(first), ThreadPoolExecutor(3) as pool:
+    with berkeley_environment(first):
         berkeley_add(first, "alone")
         if takeover == "kill":
             with FIRST.killed():
                 pass
         elif takeover == "upgrade":
             FIRST.upgrade()
-        # Writers of one file could deadlock, which db5.3_load does not always survive.
-        work = [pool.submit(berkeley_add, first, "beside others", name) for name in names]
         expect_berkeley_refusal(second)
-        for job in work:
-            job.result()
+        for name in names:  # Concurrent writers could lose their reads (raftfs-databases(7)).
+            berkeley_add(first, "afterwards", name)
         readers_are_let_in(directory, "__db.001")
     with berkeley_environment(second):
         berkeley_add(second, "second node")
