@@ -72,7 +72,8 @@ class Excuses:
     def may_be_old(self, call: Call) -> bool:
         """Maps and databases have caches, which even strict reads do not reach."""
         is_cached = call.database or call.verb in MAP_CALLS
-        if call.verb == "query" and self.history.during("crash", call.begin, call.end, call.node):
+        if (call.verb == "query" and call.database in ("wal", "lmdb")
+                and self.history.during("crash", call.begin, call.end, call.node)):
             return self.grant("no daemon")
         return bool(not call.is_change and (self.history.reads != "strict" or is_cached)
                     and self.history.during("old", call.begin, call.end, call.node))
