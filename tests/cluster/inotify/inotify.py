@@ -13,17 +13,17 @@ from inotify_client import (HERE, THERE, Watch, approximations, daemon, exchange
                             lagging, processes, run, run_cases, running)
 from takeover_client import expect, wait_for
 
+CONNECTION = Path(os.environ["CONNECTIONS"], str(os.minor(THERE.stat().st_dev)))
 ROUND = ("CREATE f", "MODIFY f", "CLOSE_WRITE f", "MODIFY f", "CLOSE_WRITE f",
          "CREATE new", "MODIFY new", "CLOSE_WRITE new", "MOVED_FROM new", "MOVED_TO f", "DELETE f")
 
 
 def write(path, mode, text):
     """The daemon hears of a close only after close(2) has returned. On a busy machine, the next
-    change could overtake it."""
+    change could overtake it. So wait until the kernel has the answer to its last request."""
     with open(path, mode) as file:
         file.write(text)
-    wait_for("the file is closed", lambda: '\nraftfs_resource_used{resource="open_files"} 0\n'
-             in (THERE / ".raftfs/metrics").read_text())
+    wait_for("the file is closed", lambda: (CONNECTION / "waiting").read_text() == "0\n")
 
 
 def make_round(there):

@@ -12,6 +12,9 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 guard_begin 3
 cluster_start --timeout "$DEADLINE" --session-timeout 1h
+export CONNECTIONS=$CLUSTER_DIR/connections
+cluster_state "mount $CONNECTIONS"
+must mount --mkdir -t fusectl none "$CONNECTIONS"
 run_file() { # NAME
 	RAFTFSCTL=$RAFTFSCTL must at_length python3 -B "tests/cluster/inotify/$1.py" \
 		"${MNT[1]}" "${MNT[2]}" "${PID[1]}"
