@@ -25,7 +25,7 @@ static struct wire_hello valid_hello(void)
 		.target_id = 5,
 		.config = 9,
 		.config_committed = 8,
-		.greeting = {7, {6, 300}, {5, 4, {3, 200}}, {6, 290}},
+		.greeting = {7, {6, 300}, {5, 4, {3, 200}}, {6, 290}, 0},
 		.process_nonce = 0x5555666677778888,
 		.count = 2,
 		.members = {{.name = "n1",
