@@ -60,12 +60,12 @@ set_up() {
 
 # The only file of the image is the command, which is another copy of the static program.
 part_bare() {
-	local run="docker run --rm --network none -v $STATIC:/raftfsctl:ro --entrypoint /raftfsctl"
-	local version
+	local docker="docker run --rm --network none -v $STATIC:/raftfsctl:ro" version
+	docker+=' --entrypoint /raftfsctl'
 	version=$("$RAFTFSCTL" --version)
 	type_on n1 "docker import $SANDBOX/bare.tar bare"
-	gives n1 "$run -v db:/data bare run /data/.lock -- /job --version" "$version"
-	gives n1 "$run -v local:/data bare run /data/.lock -- /job --version; echo \$?" \
+	gives n1 "$docker -v db:/data bare run /data/.lock -- /job --version" "$version"
+	gives n1 "$docker -v local:/data bare run /data/.lock -- /job --version; echo \$?" \
 		$'raftfsctl: run /data/.lock: *raftfs*\n1'
 }
 
