@@ -235,23 +235,18 @@ static void stop_writing(struct member *m)
 	assert_int_equal(pthread_join(m->writer, NULL), 0);
 }
 
-/* Allow every writer `count` more operations. */
-static void grant(struct cluster *c, size_t count)
-{
-	pthread_mutex_lock(&c->lock);
-	for (int i = 0; i < NODES; i++) {
-		c->members[i].budget += c->members[i].writing ? count : 0;
-	}
-	pthread_cond_broadcast(&c->changed);
-	pthread_mutex_unlock(&c->lock);
-}
-
-static void await_acknowledged(struct cluster *c, size_t more)
+/* Allow every writer `each` more operations, and wait until `awaited` more are
+ * acknowledged. The count begins before a writer can use its new budget. */
+static void grant_and_await(struct cluster *c, size_t each, size_t awaited)
 {
 	size_t target;
 
 	pthread_mutex_lock(&c->lock);
-	target = c->acknowledged + more;
+	target = c->acknowledged + awaited;
+	for (int i = 0; i < NODES; i++) {
+		c->members[i].budget += c->members[i].writing ? each : 0;
+	}
+	pthread_cond_broadcast(&c->changed);
 	while (c->acknowledged < target) {
 		pthread_cond_wait(&c->changed, &c->lock);
 	}
@@ -431,16 +426,13 @@ static void leaders_come_and_go_and_everything_happens_once(void **state)
 	for (int round = 0; round < ROUNDS; round++) {
 		struct member *m = leader(c);
 
-		grant(c, 150);
-		await_acknowledged(c, 150);
+		grant_and_await(c, 150, 150);
 		stop_writing(m);
 		stop_member(m);
-		grant(c, 50);
-		await_acknowledged(c, 80);
+		grant_and_await(c, 50, 80);
 		start_member(m);
 		start_writing(m);
-		grant(c, 20);
-		await_acknowledged(c, 20);
+		grant_and_await(c, 20, 20);
 	}
 	for (int i = 0; i < NODES; i++) {
 		stop_writing(&c->members[i]);
