@@ -18,6 +18,7 @@ sources() {
 # does not contain them.
 read -r -d '' rules <<'RULES'
 function width(line,	i, columns) { # a tab ends at a multiple of 8
+	gsub(/[\200-\277]/, "", line) # in UTF-8, these bytes continue a character
 	if (index(line, "\t") == 0)
 		return length(line)
 	for (i = 1; i <= length(line); i++)
@@ -56,7 +57,7 @@ unfinished='(^|[^A-Za-z0-9_])(TO''DO|FIX''ME|XX''X|HA''CK)([^A-Za-z0-9_]|$)'
 check_tree() { # ROOT
 	(
 		cd "$1" || exit 1
-		sources | xargs awk -v unfinished="$unfinished" "$rules"
+		sources | LC_ALL=C xargs awk -v unfinished="$unfinished" "$rules"
 	)
 }
 
@@ -101,4 +102,7 @@ int f(void)
 }"
 planted "a line that is long with its tabs" "$spdx
 $(printf '\t\t\t\t\t\t\t\t\t\t\t\t')/* 1 */"
+
+printf '%s\n' "$spdx" "/* µ$(printf '%093d' 0) */" >"$scratch/base/plant.c"
+[ -z "$(LC_ALL=C check_tree "$scratch")" ] || { echo "a width depends on the locale"; rc=1; }
 exit "$rc"
