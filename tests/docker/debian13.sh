@@ -30,4 +30,5 @@ mkdir "$root/src"
 tar -c --exclude='./build*' --exclude=./.git . | tar -x -C "$root/src" || exit 1
 unshare --mount --pid --fork --kill-child chroot "$root" \
 	env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LONG= bash -c '
-		mount -t proc proc /proc && cd /src && make check'
+		mount -t proc proc /proc && mount -t devpts devpts /dev/pts &&
+			cd /src && make check'
