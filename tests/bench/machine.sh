@@ -2,11 +2,11 @@
 # shellcheck shell=bash
 # sourced - says what was measured, when and where, in the form that results.py reads.
 
-# Changed documents do not count, because each benchmark writes its results there.
+# Changed pages and charts do not count, because each benchmark writes its results there.
 describe_commit() {
 	local commit
 	commit=$(git describe --always 2>/dev/null) || { echo unknown; return; }
-	git diff --quiet HEAD -- . ':!docs' ':!README.md' || commit+=-dirty
+	git diff --quiet HEAD -- . ':!*.md' ':!*.svg' || commit+=-dirty
 	echo "$commit"
 }
 

@@ -194,3 +194,14 @@ report_has '| verification of 1,024 MiB | 45 s, 0.5 MiB more memory |'
 report_has '| time of an overwrite during a verification | 1.25 times'
 report_has 'Commit abc on '
 report_has '## Costs against size'
+
+# The pages and charts that one benchmark has written do not make the next one's commit dirty.
+mkdir -p "$scratch/clone/tests/bench" && cd "$scratch/clone" || exit 1
+touch README.md tests/bench/{figures.md,scale.svg,run.sh}
+git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm a || exit 1
+echo changed | tee README.md tests/bench/figures.md >tests/bench/scale.svg
+output=$(describe_commit)
+report_lacks dirty
+echo changed >tests/bench/run.sh
+output=$(describe_commit)
+report_has dirty
