@@ -46,7 +46,7 @@ declare -A sets=(
 	[playground]='make clang lld wasi-libc patch cmark'
 	[picture]='chromium fonts-dejavu-core pngquant python3'
 	[check]='libcmocka-dev git patch spin'
-	[lint]='clang-tidy shellcheck flake8 mypy eslint node-typescript libcmocka-dev'
+	[lint]='clang-tidy shellcheck flake8 mypy libcmocka-dev'
 	[test]='clang-format python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
 		e2fsprogs'
 	[more]="clang $runtime vim ed rsync man-db python3-lmdb debootstrap iptables tmux

@@ -45,7 +45,7 @@ class Judge {
 		return this.broken;
 	}
 
-	/** @param {keyof INVARIANTS} invariant @param {string} why */
+	/** @param {keyof typeof INVARIANTS} invariant @param {string} why */
 	report(invariant, why) {
 		if (!this.broken[invariant]) {
 			this.broken = { ...this.broken, [invariant]: why };

@@ -35,8 +35,8 @@ function paint() {
 }
 
 function paintAxis(from, to) {
-	const steps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5, 1e6,
-		2e6, 5e6, 1e7];
+	const steps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1e3, 2e3, 5e3, 1e4, 2e4, 5e4, 1e5, 2e5, 5e5,
+		1e6, 2e6, 5e6, 1e7];
 	const step = steps.find(s => s * perUs >= 42) || 1e7;
 	const digits = step >= 1e6 ? 0 : step >= 1e5 ? 1 : step >= 1e4 ? 2 : step >= 1e3 ? 3 : 6;
 	g.textAlign = "right";
@@ -219,7 +219,8 @@ function paintWords(m, placed) {
 function paintMessage(m, alpha, heads, weight) {
 	const side = m.to > m.from ? 1 : -1;
 	const x0 = xOf(m.from) + side * 10, y0 = yOf(m.t0);
-	let x1 = xOf(m.to) - side * 10, y1 = m.t1 ? yOf(m.t1) : y0 + 14;
+	const y1 = m.t1 ? yOf(m.t1) : y0 + 14;
+	let x1 = xOf(m.to) - side * 10;
 	const isLost = m.fate !== 2;
 	if (isLost) x1 = x0 + (x1 - x0) * 0.55;
 	g.globalAlpha = isLost ? Math.max(alpha, 0.5) : alpha;

@@ -89,7 +89,8 @@ function paintHeads() {
 		const s = stateAt(n, t);
 		heads[n].style.left = xOf(n) + "px";
 		heads[n].lastChild.textContent = describe(s);
-		heads[n].firstChild.style.color = s.life !== "down" && s.role === 3 ? termColour(s.term, 1) : "";
+		heads[n].firstChild.style.color =
+			s.life !== "down" && s.role === 3 ? termColour(s.term, 1) : "";
 	}
 }
 
@@ -149,8 +150,13 @@ function paintView(from, to) {
 	o.globalAlpha = 1;
 }
 let isDragging = false;
-const drag = e => goTo((e.clientY - overview.getBoundingClientRect().top - 8) * END / (height - 16));
-overview.onpointerdown = e => { isDragging = true; overview.setPointerCapture(e.pointerId); drag(e); };
+const drag = e =>
+	goTo((e.clientY - overview.getBoundingClientRect().top - 8) * END / (height - 16));
+overview.onpointerdown = e => {
+	isDragging = true;
+	overview.setPointerCapture(e.pointerId);
+	drag(e);
+};
 overview.onpointermove = e => { if (isDragging) drag(e); };
 overview.onpointerup = () => { isDragging = false; };
 
@@ -190,9 +196,8 @@ function paintList() {
 	}
 	$("rows").replaceChildren(part);
 }
-let isFollowing = true;
 function follow() {
-	if (!isFollowing || $("list").matches(":hover")) { paintList(); return; }
+	if ($("list").matches(":hover")) { paintList(); return; }
 	const t = tOf(height / 2);
 	let low = 0, high = rows.length;
 	while (low < high) {
@@ -215,14 +220,15 @@ $("totals").onclick = () => {
 		.join("") + "</table>";
 	sheet.innerHTML = "<h2>What was counted</h2><div class=cols>" + table(run.counts.slice(0, half)) +
 		table(run.counts.slice(half)) + "</div><h2>How to read it</h2>" +
-		"<p>Time runs down, a column is a node. A wide bar is a leader, a hatched one a candidate; each " +
-		"term has its colour. A dotted line: the node is down; orange stripes: it is paused.</p>" +
+		"<p>Time runs down, a column is a node. A wide bar is a leader, a hatched one a candidate; " +
+		"each term has its colour. A dotted line: the node is down; orange stripes: it is paused.</p>" +
 		"<p>Arrows are messages, dashed with a cross when lost, dotted when they came a second time. " +
-		"Thin bars at the left of a node are its clients' calls: green a change, blue a read, yellow a " +
-		"read that fell back, grey refused, orange of unknown outcome.</p>" +
+		"Thin bars at the left of a node are its clients' calls: green a change, blue a read, " +
+		"yellow a read that fell back, grey refused, orange of unknown outcome.</p>" +
 		"<p><kbd>+</kbd> <kbd>-</kbd> or ctrl and the wheel zoom, <kbd>0</kbd> fits, <kbd>n</kbd> " +
-		"<kbd>p</kbd> next and previous fault or role, <kbd>f</kbd> the failure, <kbd>l</kbd> the list, " +
-		"<kbd>t</kbd> light or dark.</p><form method=dialog><button>close</button></form>";
+		"<kbd>p</kbd> next and previous fault or role, <kbd>f</kbd> the failure, " +
+		"<kbd>l</kbd> the list, <kbd>t</kbd> light or dark.</p>" +
+		"<form method=dialog><button>close</button></form>";
 	sheet.showModal();
 };
 const zoom = (factor, y) => zoomTo(perUs * factor, y === undefined ? height / 2 : y);
@@ -267,14 +273,19 @@ scroll.addEventListener("wheel", e => {
 	e.preventDefault();
 	zoom(Math.exp(-e.deltaY / 300), e.clientY - chart.getBoundingClientRect().top);
 }, { passive: false });
-matchMedia("(prefers-color-scheme: dark)").onchange = () => { readTheme(); drawOverview(); draw(); };
+matchMedia("(prefers-color-scheme: dark)").onchange = () => {
+	readTheme();
+	drawOverview();
+	draw();
+};
 addEventListener("resize", resize);
 
 readTheme();
 resize();
 fillList();
 {
-	const wanted = location.hash.match(/^#(\d+(?:\.\d+)?)(?:@(\d+(?:\.\d+)?))?$/); /* s @ px of a ms */
+	/* s @ px of a ms */
+	const wanted = location.hash.match(/^#(\d+(?:\.\d+)?)(?:@(\d+(?:\.\d+)?))?$/);
 	if (wanted) goTo(wanted[1] * 1e6, wanted[2] ? wanted[2] / 1000 : 0);
 	else if (failures.length) goTo(failures[0].t);
 	follow();

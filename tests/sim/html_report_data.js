@@ -51,7 +51,8 @@ const lives = run.nodes.map(() => []);
 		changes.push([t, n, { role, term, leader, why }]);
 	for (const [t, n, , kind, text] of run.events) {
 		if (kind !== "life" || n < 0) continue;
-		if (/^starts/.test(text)) changes.push([t, n, { life: "starting", role: 0, leader: -1, why: "" }]);
+		if (/^starts/.test(text))
+			changes.push([t, n, { life: "starting", role: 0, leader: -1, why: "" }]);
 		else if (/^is up/.test(text)) changes.push([t, n, { life: "up" }]);
 		else if (/^is paused/.test(text)) changes.push([t, n, { life: "paused" }]);
 		else if (/^goes on/.test(text)) changes.push([t, n, { life: "up" }]);
@@ -104,8 +105,8 @@ const faultLook = (kind, text) => {
 const faults = [], cuts = [], phases = [], failures = [];
 for (const [t, n, , kind, text] of run.events) {
 	if (kind === "disk" || kind === "clock" || kind === "life") {
-		const [colour, sign] = faultLook(kind, text);
-		if (n >= 0) faults.push({ t, node: n, text, colour, sign });
+		const [colour, glyph] = faultLook(kind, text);
+		if (n >= 0) faults.push({ t, node: n, text, colour, sign: glyph });
 	} else if (kind === "cut") {
 		const last = cuts[cuts.length - 1];
 		if (last && !last.t1) last.t1 = t;

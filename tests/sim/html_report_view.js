@@ -56,7 +56,8 @@ const xOf = n => AXIS + (n + 0.5) * (width - AXIS - 12) / N;
 const yOf = t => TOP + t * perUs - top;
 const tOf = y => (y + top - TOP) / perUs;
 const hue = term => (term * 137.508 + 205) % 360;
-const termColour = (term, alpha) => `hsl(${hue(term).toFixed(0)} ${css.sat} ${css["leader-l"]} / ${alpha})`;
+const termColour = (term, alpha) =>
+	`hsl(${hue(term).toFixed(0)} ${css.sat} ${css["leader-l"]} / ${alpha})`;
 
 function resize() {
 	const box = scroll.getBoundingClientRect();
