@@ -10,7 +10,7 @@
 
 FROM debian:12-slim AS build
 WORKDIR /src
-COPY packaging/deps.sh packaging/
+COPY packaging/deps.sh packaging/compiler.sh packaging/
 RUN echo 'Installing the compiler'; \
     log=$(packaging/deps.sh build deb 2>&1) || { printf '%s\n' "$log"; exit 1; }
 COPY . .

@@ -5,14 +5,14 @@
 # to find what is missing. With --or-fail, it fails there instead.
 #
 # usage: packaging/deps.sh [--or-fail] SET... [--optional SET...]
-#        (build run deb dist arm64 playground site check lint test more long kubernetes)
+#        (build run deb dist arm64 playground site format check lint test more long kubernetes)
 #
 # If no package is missing, it does nothing and uses no network. Otherwise it
 # runs apt-get as root or through sudo. If that is impossible or fails, it prints the
 # command to type and exits with code 1, or with 0 if only optional packages are missing.
 #
 # Only the programs of the packages are needed, so their services are neither started nor
-# enabled. The Dockerfile copies this file alone.
+# enabled. The Dockerfile copies only this file and compiler.sh.
 set -u
 
 fail_with_docker_advice() {
@@ -29,28 +29,25 @@ fi
 
 # --- The packages -----------------------------------------------------------------
 
-# The package with the runtime of clang's sanitizers.
-runtime=libclang-rt-dev
-! grep -qs '^VERSION_CODENAME=bookworm$' /etc/os-release || runtime=libclang-rt-14-dev
-
 # On Debian 12, the sets build, run, check and test must add no unit file of systemd.
 declare -A sets=(
-	[build]='gcc libc6-dev make pkg-config protobuf-compiler nanopb libncurses-dev
+	[build]='libc6-dev make pkg-config protobuf-compiler nanopb libncurses-dev
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev liblz4-dev libssl-dev
 		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev libsystemd-dev
 		libmicrohttpd-dev'
 	[run]='fuse3 procps'
-	[deb]='build-essential debhelper'
+	[deb]='build-essential clang-22 debhelper'
 	[dist]='binutils g++ libbz2-dev libgflags-dev libsnappy-dev libzstd-dev zlib1g-dev'
-	[arm64]='gcc-aarch64-linux-gnu libc6-dev-arm64-cross'
-	[playground]='make clang lld wasi-libc patch cmark'
+	[arm64]='clang-22 lld-22 binutils-aarch64-linux-gnu'
+	[playground]='make clang-22 lld-22 wasi-libc patch cmark'
 	[picture]='chromium fonts-dejavu-core pngquant python3'
-	[check]='libcmocka-dev git patch spin'
-	[lint]='clang-tidy shellcheck flake8 mypy libcmocka-dev'
-	[test]='clang-format python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
+	[format]='clang-format-22'
+	[check]='libcmocka-dev gcc git patch spin'
+	[lint]='clang-tidy-22 shellcheck flake8 mypy libcmocka-dev'
+	[test]='python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
 		e2fsprogs'
-	[more]="clang $runtime vim ed rsync man-db python3-lmdb debootstrap iptables tmux
-		btrfs-progs xfsprogs haproxy nodejs rust-coreutils"
+	[more]='libclang-rt-22-dev vim ed rsync man-db python3-lmdb debootstrap iptables tmux
+		btrfs-progs xfsprogs haproxy nodejs rust-coreutils'
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
@@ -59,7 +56,8 @@ declare -A sets=(
 		resource-agents psmisc openssh-client faketime locales gcovr nginx-light'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
-sets[test]+=" ${sets[check]}"
+"$(dirname "$0")/compiler.sh" >/dev/null || sets[build]+=' clang-22'
+sets[test]+=" ${sets[check]} ${sets[format]}"
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.
 command -v dockerd >/dev/null || sets[more]+=' docker.io'

@@ -5,7 +5,7 @@
 
 FROM debian:12-slim AS build
 WORKDIR /src
-COPY packaging/deps.sh packaging/
+COPY packaging/deps.sh packaging/compiler.sh packaging/
 RUN packaging/deps.sh playground
 COPY . .
 # .dockerignore leaves out tests/tests.mk, which would include the second file.

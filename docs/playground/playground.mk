@@ -9,7 +9,7 @@ WASM_SOURCES = $(SOURCES_raft) $(wildcard docs/playground/*.c) \
 	$(patsubst %,tests/lib/models/core_cluster%.c,_members _network _snap _step) \
 	tests/lib/models/core_cluster.c
 WASM_OBJECTS = $(WASM_SOURCES:%.c=$(PLAYGROUND)/%.o)
-WASM_CC = clang --target=wasm32-wasi -std=c11 -D_GNU_SOURCE -I. -Os -mbulk-memory \
+WASM_CC = clang --target=wasm32-wasi -std=c23 -D_GNU_SOURCE -I. -Os -mbulk-memory \
 	-fno-strict-aliasing $(filter-out -Wconversion,$(WARNINGS)) $(LENIENT)
 # The C library supplies only malloc() and mem*(). Without -O0, clang looks for wasm-opt.
 WASM_LINK = clang --target=wasm32-wasi -O0 -nostdlib -o $@ \

@@ -33,7 +33,7 @@ build() {
 	shift
 	mkdir "$directory"
 	for source; do
-		"$cc" -std=c11 -O2 -fno-builtin -I. -c "$source" \
+		"$cc" -std=c23 -O2 -fno-builtin -I. -c "$source" \
 			-o "$directory/$(basename "$source" .c).o"
 	done
 }
@@ -51,7 +51,7 @@ fi
 	echo 'static uint64_t planted;'
 	echo 'uint64_t random_clock(void);'
 	echo 'uint64_t random_clock(void)'
-	echo '{ return planted++ + (uint64_t)time(NULL); }'
+	echo '{ return planted++ + (uint64_t)time(nullptr); }'
 } >"$work/planted.c"
 build "$work/breach" "$work/planted.c"
 found=$(outside "$work/breach"; globals "$work/breach")

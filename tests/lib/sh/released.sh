@@ -79,7 +79,7 @@ build_replay() {
 	# shellcheck disable=SC2086 # $helpers has patterns
 	(
 		cd "$directory/source" &&
-			"${CC:-gcc}" -std=c11 -O1 -pthread -D_GNU_SOURCE -DPB_ENABLE_MALLOC \
+			"${CC:-gcc}" -std=c23 -O1 -pthread -D_GNU_SOURCE -DPB_ENABLE_MALLOC \
 				-I. -Ibuild -isystem /usr/include/nanopb -o build/replay \
 				"$place"/replay*.c $helpers \
 				-Wl,--start-group build/lib/*.a -Wl,--end-group -Wl,--as-needed \

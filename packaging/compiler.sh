@@ -1,0 +1,22 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# compiler.sh - prints the command of the C compiler, and fails unless that is at least GCC 16 or
+# clang 22. It is $CC if that is set, and otherwise the first one in PATH that is new enough.
+# Without any, it is the one that deps.sh installs.
+set -u
+
+is_new_enough() { # COMMAND
+	printf '#if __GNUC__ >= 16 || __clang_major__ >= 22\nyes\n#endif\n' |
+		$1 -E -P - 2>/dev/null | grep -qx yes
+}
+
+if [ -n "${CC:-}" ]; then
+	echo "$CC"
+	is_new_enough "$CC"
+	exit
+fi
+for name in gcc gcc-16 clang clang-22; do
+	! is_new_enough $name || exec echo $name
+done
+echo clang-22
+exit 1
