@@ -23,7 +23,7 @@
 
 /* The struct of this type that has `pointer` as the address of `member`. */
 #define CONTAINER_OF(pointer, type, member)                                    \
-	((type *)(void *)((char *)(pointer)-offsetof(type, member)))
+	((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
 NORETURN void check_failed(const char *condition, const char *file, int line);
 

@@ -33,8 +33,8 @@ struct archive {
 	uint64_t term;
 	uint64_t made_ns; /* since 1970 */
 	uint8_t cluster[16];
-	char name[LIMIT_NODE_NAME_BYTES + 1];  /* of the node that made it */
-	char requires[ARCHIVE_REQUIRES_BYTES]; /* AR5; "": any release */
+	char name[LIMIT_NODE_NAME_BYTES + 1];	  /* of the node that made it */
+	char requirement[ARCHIVE_REQUIRES_BYTES]; /* AR5; "": any release */
 	/* Set by both calls. */
 	uint64_t files;
 	uint64_t bytes;

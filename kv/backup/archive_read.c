@@ -201,7 +201,7 @@ static int read_begin(struct reader *r)
 	memcpy(r->archive->cluster, record.cluster, sizeof record.cluster);
 	memcpy(r->archive->name, record.name, sizeof r->archive->name);
 	r->archive->name[sizeof r->archive->name - 1] = '\0';
-	memcpy(r->archive->requires, requires, sizeof requires);
+	memcpy(r->archive->requirement, requires, sizeof requires);
 	return 0;
 }
 

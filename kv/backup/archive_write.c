@@ -72,9 +72,9 @@ static int write_head(struct writer *w)
 	struct buffer *head = &w->frame;
 
 	buffer_reset(head);
-	if (w->archive->requires[0] != '\0') {
+	if (w->archive->requirement[0] != '\0') {
 		buffer_append(head, ARCHIVE_LINE, ARCHIVE_MAGIC_BYTES);
-		buffer_printf(head, " %s\n", w->archive->requires);
+		buffer_printf(head, " %s\n", w->archive->requirement);
 	}
 	buffer_append(head, ARCHIVE_MAGIC, ARCHIVE_MAGIC_BYTES);
 	return write_all(w, head->data, head->size);
@@ -92,7 +92,7 @@ static int write_begin(struct writer *w)
 
 	memcpy(record.cluster, a->cluster, sizeof record.cluster);
 	memcpy(record.name, a->name, sizeof record.name);
-	memcpy(record.requires, a->requires, sizeof record.requires);
+	memcpy(record.requires, a->requirement, sizeof record.requires);
 	rc = write_record(w, ARCHIVE_BEGIN, kv_Backup_fields, &record);
 	/* The numbers of two backups differ (archive.h, AR2). */
 	w->number += record.made_ns;

@@ -37,7 +37,7 @@ static void describe(struct kv *kv, const struct snap_info *info,
 		.made_ns = clock_wall_ns(),
 	};
 	(void)snprintf(a->name, sizeof a->name, "%s", kv->name);
-	(void)snprintf(a->requires, sizeof a->requires, "%s",
+	(void)snprintf(a->requirement, sizeof a->requirement, "%s",
 		       buffer_text(&requires));
 	memcpy(a->cluster, status->cluster, sizeof a->cluster);
 	buffer_deinit(&requires);

@@ -61,8 +61,8 @@ static int check_state(struct backup_contents *c, const char *name,
 			      "%s was made by a newer raftfs than "
 			      "this, " RAFTFS_VERSION ": it needs %s",
 			      name,
-			      a->requires[0] != '\0' ? a->requires
-						     : "that release");
+			      a->requirement[0] != '\0' ? a->requirement
+							: "that release");
 	} else if (rc == STATUS_NOT_FOUND) {
 		buffer_printf(problem,
 			      "%s holds no tree: its node had none yet", name);

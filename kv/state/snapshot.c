@@ -282,7 +282,7 @@ struct outcomes {
 		uint64_t number;
 		size_t start;
 		size_t size;
-	} * results;
+	} *results;
 	size_t count;
 	struct buffer bytes;
 	struct session used; /* if it is live or kept */

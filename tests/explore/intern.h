@@ -41,7 +41,7 @@ struct memo {
 	struct memo_entry {
 		uint64_t key;
 		uint32_t value;
-	} * table;
+	} *table;
 	uint32_t mask;
 	uint32_t count;
 };

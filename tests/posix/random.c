@@ -63,7 +63,7 @@ static struct {
 		unsigned long seed;
 	} players[PLAYERS];
 	atomic_long successes[CALL_COUNT];
-} * score;
+} *score;
 
 static void start_run(void)
 {

@@ -13,11 +13,12 @@
 #include "tests/sim/linear.h"
 
 #define OP(what, content, from, until, at, ...)                                \
-	{                                                                      \
-		.kind = LINEAR_##what,                                         \
-		.text = {(const uint8_t *)(content), sizeof(content) - 1},     \
-		.call = (from), .end = (until), .place = (at), __VA_ARGS__     \
-	}
+	{.kind = LINEAR_##what,                                                \
+	 .text = {(const uint8_t *)(content), sizeof(content) - 1},            \
+	 .call = (from),                                                       \
+	 .end = (until),                                                       \
+	 .place = (at),                                                        \
+	 __VA_ARGS__}
 #define UNKNOWN .outcome = LINEAR_UNKNOWN
 #define MISSING .outcome = LINEAR_MISSING
 #define HOLDS(...)                                                             \

@@ -26,10 +26,12 @@ struct line {
 };
 
 #define LINE(what, name, content, from, until, ...)                            \
-	{                                                                      \
-		.kind = LINEAR_##what, .cell = (name), .text = (content),      \
-		.call = (from), .end = (until), __VA_ARGS__                    \
-	}
+	{.kind = LINEAR_##what,                                                \
+	 .cell = (name),                                                       \
+	 .text = (content),                                                    \
+	 .call = (from),                                                       \
+	 .end = (until),                                                       \
+	 __VA_ARGS__}
 #define READ(...) LINE(READ, __VA_ARGS__, )
 #define SET(...) LINE(SET, __VA_ARGS__, )
 #define APPEND(...) LINE(APPEND, __VA_ARGS__, )

@@ -65,7 +65,7 @@ static bool has_same_content(const struct preview *p,
 	char *path, *local;
 	bool is_same;
 
-	if ((old->mode & S_IFMT) != (new->mode &S_IFMT)) {
+	if ((old->mode & S_IFMT) != (new->mode & S_IFMT)) {
 		return false;
 	}
 	if (!S_ISREG(old->mode)) {
@@ -74,7 +74,7 @@ static bool has_same_content(const struct preview *p,
 	}
 	path = mem_printf("%s%s", p->top, old->path);
 	local = mem_printf("%s%s", p->directory, old->path);
-	is_same = old->size == new->size &&same_content(p->run, path, local);
+	is_same = old->size == new->size && same_content(p->run, path, local);
 	mem_free(path);
 	mem_free(local);
 	return is_same;

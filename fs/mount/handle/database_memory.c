@@ -252,7 +252,7 @@ void database_memory_cut(struct database_memory *d, uint64_t size)
 	if (size < d->bytes.size) {
 		for (size_t page = size / PAGE_BYTES; page < PAGES; page++) {
 			d->record.is_kept[page / 8] &=
-				(uint8_t) ~(1 << page % 8);
+				(uint8_t)~(1 << page % 8);
 		}
 		d->bytes.size = size / PAGE_BYTES * PAGE_BYTES;
 		save(d);

@@ -110,7 +110,7 @@ bool lock_decode(struct bytes *rest, struct fs_lock *lock)
 		return false;
 	}
 	has_account = (at[1] & HAS_ACCOUNT) != 0;
-	flags = at[1] & (uint8_t) ~(HAS_ACCOUNT | HAS_CLOCK);
+	flags = at[1] & (uint8_t)~(HAS_ACCOUNT | HAS_CLOCK);
 	clock_pos = (size_t)LOCK_BYTES + at[2] + at[3] +
 		    (has_account ? ACCOUNT_BYTES : 0);
 	size = clock_pos + (at[1] & HAS_CLOCK ? CLOCK_BYTES : 0);

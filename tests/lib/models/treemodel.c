@@ -552,7 +552,7 @@ static int do_rename(struct model *m)
 	}
 	moved = old->node;
 	m->about = moved;
-	if (new != NULL &&new->node == moved) {
+	if (new != NULL && new->node == moved) {
 		return 0;
 	}
 	if (limit_above(dir) != limit_above(to)) {

@@ -92,9 +92,7 @@ bool kv_fixture_session_usable(struct kv_fixture *fixture);
 	cmocka_unit_test_setup_teardown(name, kv_fixture_setup,                \
 					kv_fixture_teardown)
 #define KV_FIXTURE_TEST_ON_ROCKSDB(name)                                       \
-	{                                                                      \
-#name "_on_rocksdb", name, kv_fixture_setup_rocks,             \
-			kv_fixture_teardown, NULL                              \
-	}
+	{#name "_on_rocksdb", name, kv_fixture_setup_rocks,                    \
+	 kv_fixture_teardown, NULL}
 
 #endif

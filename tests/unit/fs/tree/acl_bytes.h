@@ -7,16 +7,23 @@
 	tag, 0, rights, 0, (id) % 256, (id) / 256, 0, 0
 /* A list that a mode can express. */
 #define ACL_PLAIN(owner, group, others)                                        \
-	{                                                                      \
-		2, 0, 0, 0, ACL_ENTRY(1, owner, 0), ACL_ENTRY(4, group, 0),    \
-			ACL_ENTRY(32, others, 0)                               \
-	}
+	{2,                                                                    \
+	 0,                                                                    \
+	 0,                                                                    \
+	 0,                                                                    \
+	 ACL_ENTRY(1, owner, 0),                                               \
+	 ACL_ENTRY(4, group, 0),                                               \
+	 ACL_ENTRY(32, others, 0)}
 /* A list that names the user 65534. */
 #define ACL_WITH_NOBODY(owner, nobody, group, mask, others)                    \
-	{                                                                      \
-		2, 0, 0, 0, ACL_ENTRY(1, owner, 0),                            \
-			ACL_ENTRY(2, nobody, 65534), ACL_ENTRY(4, group, 0),   \
-			ACL_ENTRY(16, mask, 0), ACL_ENTRY(32, others, 0)       \
-	}
+	{2,                                                                    \
+	 0,                                                                    \
+	 0,                                                                    \
+	 0,                                                                    \
+	 ACL_ENTRY(1, owner, 0),                                               \
+	 ACL_ENTRY(2, nobody, 65534),                                          \
+	 ACL_ENTRY(4, group, 0),                                               \
+	 ACL_ENTRY(16, mask, 0),                                               \
+	 ACL_ENTRY(32, others, 0)}
 
 #endif

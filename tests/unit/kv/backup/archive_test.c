@@ -71,7 +71,7 @@ static void GIVEN_BACKUP_FOR(const char *requires)
 	struct archive a = {.index = 42, .term = 7, .made_ns = 9, .name = "n1"};
 	struct buffer problem = {0};
 
-	strcpy(a.requires, requires);
+	strcpy(a.requirement, requires);
 	memset(a.cluster, 5, sizeof a.cluster);
 	assert_int_equal(directory_make(at("state")), 0);
 	GIVEN_FILE("state/CURRENT", 16, 1);
@@ -128,7 +128,7 @@ static void a_backup_comes_back_as_it_was(void **state)
 	assert_string_equal(a.name, "n1");
 	assert_int_equal(a.files, 3);
 	assert_int_equal(a.bytes, 600016);
-	assert_string_equal(a.requires, "");
+	assert_string_equal(a.requirement, "");
 	snprintf(command, sizeof command, "diff -r %s %s", at("state"),
 		 at("back"));
 	assert_int_equal(system(command), 0);
@@ -207,7 +207,7 @@ static void the_first_line_names_the_release_that_is_required(void **state)
 	assert_int_equal(archive_load(at("backup"), at("back"), &a, NULL, NULL,
 				      &problem),
 			 0);
-	assert_string_equal(a.requires, "raftfs 0.2.0 or later");
+	assert_string_equal(a.requirement, "raftfs 0.2.0 or later");
 	assert_int_equal(a.bytes, 600016);
 	assert_int_equal(directory_remove(at("back")), 0);
 	assert_any_damage_is_refused();

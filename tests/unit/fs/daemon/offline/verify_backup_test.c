@@ -189,7 +189,7 @@ static void a_newer_level_names_its_release(void **state)
 			 0);
 	membership_stage(batch, 1, buffer_bytes(&members));
 	buffer_deinit(&members);
-	strcpy(header.requires, "raftfs 9.0.0 or later");
+	strcpy(header.requirement, "raftfs 9.0.0 or later");
 	GIVEN_CHECKPOINT();
 
 	assert_refused(STATUS_VERSION, "it needs raftfs 9.0.0 or later");

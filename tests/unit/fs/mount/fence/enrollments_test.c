@@ -346,7 +346,7 @@ static void another_process_with_the_same_number_is_not_enrolled(void **state)
 	struct {
 		struct fs_run_lock lock;
 		uint64_t identity;
-	} * record;
+	} *record;
 
 	(void)state;
 	start_chain(2);

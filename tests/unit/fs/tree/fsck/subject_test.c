@@ -175,7 +175,7 @@ static void any_bytes_have_a_subject_and_a_text(void **state)
 		uint64_t subject;
 
 		data[0] = (uint8_t)i;
-		data[1] = (uint8_t) "vhlcq"[i / 256 % 5];
+		data[1] = (uint8_t)"vhlcq"[i / 256 % 5];
 		subject = fs_subject_of(bytes, bytes);
 		assert_in_range(subject, 1, (UINT64_C(1) << 60) - 1);
 		fs_name_subjects(fixture_reader(*state), &subject, 1, &text);
