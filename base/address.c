@@ -74,7 +74,7 @@ int address_parse(const char *text, struct address *address)
 	size_t size;
 	bool bracketed;
 
-	if (strlen(text) > LIMIT_ADDRESS_BYTES || colon == NULL) {
+	if (strlen(text) > LIMIT_ADDRESS_BYTES || colon == nullptr) {
 		return STATUS_INVALID;
 	}
 	size = (size_t)(colon - text);

@@ -8,7 +8,6 @@
 #include "base/check.h"
 #include "base/limits.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct address {

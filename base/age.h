@@ -7,7 +7,6 @@
 #ifndef BASE_AGE_H
 #define BASE_AGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define AGE_CLOCK_START_S UINT64_C(10000000000)

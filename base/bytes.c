@@ -118,7 +118,7 @@ uint64_t get_le64(const uint8_t *at)
 void buffer_deinit(struct buffer *b)
 {
 	mem_free(b->data);
-	*b = (struct buffer){0};
+	*b = (struct buffer){};
 }
 
 void buffer_reset(struct buffer *b)
@@ -128,7 +128,7 @@ void buffer_reset(struct buffer *b)
 
 uint8_t *buffer_reserve(struct buffer *b, size_t more)
 {
-	size_t need = b->size + (more > 0 ? more : 1); /* never NULL */
+	size_t need = b->size + (more > 0 ? more : 1); /* never nullptr */
 	size_t capacity = b->capacity > 0 ? b->capacity : BUFFER_FIRST_BYTES;
 
 	CHECK(need > b->size);
@@ -168,7 +168,7 @@ void buffer_printf(struct buffer *b, const char *format, ...)
 	int size;
 
 	va_start(args, format);
-	size = vsnprintf(NULL, 0, format, args);
+	size = vsnprintf(nullptr, 0, format, args);
 	va_end(args);
 	CHECK(size >= 0);
 

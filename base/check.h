@@ -8,7 +8,6 @@
 #ifndef BASE_CHECK_H
 #define BASE_CHECK_H
 
-#include <assert.h>
 #include <stddef.h>
 
 /* The compiler reports a caller that ignores the result. */

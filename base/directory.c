@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -39,7 +38,7 @@ int directory_sync_name(const char *path)
 	char *parent;
 	int rc;
 
-	if (slash == NULL) {
+	if (slash == nullptr) {
 		return directory_sync(".");
 	}
 	parent = slash == path ? mem_strdup("/")
@@ -78,12 +77,12 @@ static int empty(int fd, int depth)
 	const struct dirent *d;
 	int rc = 0;
 
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		rc = status_of_errno(errno);
 		descriptors_close_one(&fd);
 		return rc;
 	}
-	while (rc == 0 && (d = readdir(dir)) != NULL) {
+	while (rc == 0 && (d = readdir(dir)) != nullptr) {
 		int inner;
 
 		if (is_dots(d->d_name) || unlinkat(fd, d->d_name, 0) == 0) {
@@ -143,11 +142,11 @@ static int read_names(const char *path, struct buffer *names)
 	const struct dirent *d;
 	int rc = 0;
 
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		return status_of_errno(errno);
 	}
 	errno = 0;
-	while ((d = readdir(dir)) != NULL) {
+	while ((d = readdir(dir)) != nullptr) {
 		if (!is_dots(d->d_name)) {
 			buffer_append(names, d->d_name, strlen(d->d_name) + 1);
 		}
@@ -163,7 +162,7 @@ static int read_names(const char *path, struct buffer *names)
 int directory_list(const char *path,
 		   int (*visit)(void *context, const char *name), void *context)
 {
-	struct buffer names = {0};
+	struct buffer names = {};
 	int rc = read_names(path, &names);
 
 	for (size_t at = 0; rc == 0 && at < names.size;) {

@@ -9,7 +9,6 @@
 #ifndef BASE_DIRECTORY_H
 #define BASE_DIRECTORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/check.h"

@@ -15,7 +15,6 @@
 #ifndef BASE_FRAME_H
 #define BASE_FRAME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/bytes.h"

@@ -17,7 +17,7 @@ int invitation_parse(const char *text, struct invitation *out)
 	size_t name_size;
 	const char *digits;
 
-	*out = (struct invitation){0};
+	*out = (struct invitation){};
 	if (text[at] != '@' || at <= DIGITS || !address_valid(text + at + 1)) {
 		return STATUS_INVALID;
 	}
@@ -30,7 +30,7 @@ int invitation_parse(const char *text, struct invitation *out)
 	for (size_t i = 0; i < INVITATION_SECRET_BYTES; i++) {
 		const char pair[] = {digits[2 * i], digits[2 * i + 1], 0};
 
-		out->secret[i] = (uint8_t)strtoul(pair, NULL, 16);
+		out->secret[i] = (uint8_t)strtoul(pair, nullptr, 16);
 	}
 	memcpy(out->name, text, name_size);
 	name_copy(out->address, sizeof out->address, text + at + 1);
@@ -40,7 +40,7 @@ int invitation_parse(const char *text, struct invitation *out)
 /* Blanks and quotes of any kind end a word. */
 static bool is_in_word(char c)
 {
-	return c > ' ' && c <= '~' && strchr("\"'`=<>;,", c) == NULL;
+	return c > ' ' && c <= '~' && strchr("\"'`=<>;,", c) == nullptr;
 }
 
 int invitation_find(const char *text, struct invitation *out)

@@ -13,8 +13,6 @@
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
-#include <assert.h>
-
 /* The tree (POSIX limits.h names in brackets). */
 enum {
 	LIMIT_NAME_BYTES = 255,	      /* NAME_MAX */

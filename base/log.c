@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -303,7 +302,7 @@ void log_fatal(const char *format, ...)
 	log_flush();
 	log_error("%s", text);
 	log_flush();
-	if (on_fatal != NULL) {
+	if (on_fatal != nullptr) {
 		on_fatal(on_fatal_context, text);
 	}
 	_exit(1);

@@ -4,7 +4,6 @@
 #ifndef BASE_LOG_LIMIT_H
 #define BASE_LOG_LIMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/check.h"

@@ -82,7 +82,7 @@ static void *run(void *context)
 		}
 		write_next(w);
 	}
-	return NULL;
+	return nullptr;
 }
 
 void log_writer_start(struct log_writer *w)

@@ -14,7 +14,6 @@
 #define BASE_LOG_WRITER_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/log.h"

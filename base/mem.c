@@ -18,14 +18,14 @@ void mem_observe_large(void (*observer)(size_t size))
 
 static void announce(size_t size)
 {
-	if (size >= MEM_LARGE_BYTES && large_observer != NULL) {
+	if (size >= MEM_LARGE_BYTES && large_observer != nullptr) {
 		large_observer(size);
 	}
 }
 
 static void *or_abort(void *block)
 {
-	if (block == NULL) {
+	if (block == nullptr) {
 		fprintf(stderr, "raftfs: out of memory\n");
 		abort();
 	}
@@ -77,10 +77,10 @@ char *mem_strdup(const char *text)
 
 char *mem_vprintf(const char *format, va_list args)
 {
-	char *text = NULL;
+	char *text = nullptr;
 
 	if (vasprintf(&text, format, args) < 0) {
-		text = NULL;
+		text = nullptr;
 	}
 	return or_abort(text);
 }

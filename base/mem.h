@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* mem.h - heap memory that never fails: the process aborts if there is none.
  *
- * No function returns NULL. Callers must check a size that comes from outside
+ * No function returns nullptr. Callers must check a size that comes from outside
  * against its limit first. Any thread. */
 #ifndef BASE_MEM_H
 #define BASE_MEM_H
@@ -14,14 +14,14 @@ void *mem_zalloc(size_t size); /* all zero */
 void *mem_realloc(void *block, size_t size);
 /* Return the array, moved if necessary, with space for at least `count` items.
  * The capacity at least doubles when it grows, so that appending takes constant
- * time on average. An empty array is NULL and has the capacity 0. */
+ * time on average. An empty array is nullptr and has the capacity 0. */
 void *mem_grow(void *array, size_t *capacity, size_t count, size_t item_bytes);
 void *mem_copy(const void *from, size_t size);
 char *mem_strdup(const char *text);
 char *mem_printf(const char *format, ...) __attribute__((format(printf, 1, 2)));
 char *mem_vprintf(const char *format, va_list args)
 	__attribute__((format(printf, 1, 0)));
-void mem_free(void *block); /* block may be NULL */
+void mem_free(void *block); /* block may be nullptr */
 
 enum { MEM_LARGE_BYTES = 64 << 10 };
 

@@ -53,7 +53,7 @@ enum status {
 	STATUS_SESSION_ENDED = -24,
 };
 
-/* A short phrase for users, in lower case: "not the leader". Never NULL. */
+/* A short phrase for users, in lower case: "not the leader". Never nullptr. */
 const char *status_text(int status);
 /* The status for an errno. STATUS_IO: it has none of its own. */
 int status_of_errno(int error);

@@ -37,11 +37,11 @@ int thread_try_start(pthread_t *thread, const char *name, void *(*run)(void *),
 
 	*start = (struct start){.run = run, .context = context};
 	snprintf(start->name, sizeof start->name, "%s",
-		 name != NULL ? name : "");
+		 name != nullptr ? name : "");
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	error = pthread_create(thread, NULL, name_and_run, start);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	error = pthread_create(thread, nullptr, name_and_run, start);
+	pthread_sigmask(SIG_SETMASK, &before, nullptr);
 	if (error != 0) {
 		mem_free(start);
 	}

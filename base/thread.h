@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 
-/* name is what ps(1) shows, in at most 15 bytes; NULL: the name of the caller's
+/* name is what ps(1) shows, in at most 15 bytes; nullptr: the name of the caller's
  * thread. It is set before run() begins. Return 0, or the errno of
  * pthread_create(3). */
 MUST_USE int thread_try_start(pthread_t *thread, const char *name,

@@ -12,7 +12,7 @@ static uint64_t take_due(struct workers *w, struct work_queue *queue)
 {
 	struct work *work;
 
-	while ((work = STAILQ_FIRST(queue)) != NULL) {
+	while ((work = STAILQ_FIRST(queue)) != nullptr) {
 		uint64_t now_ms = clock_ms();
 
 		if (work->due_ms > now_ms) {
@@ -35,7 +35,7 @@ static void *run_worker(void *context)
 			take_due(w, &w->soon) != 0 ? WORKERS_SOON_MS : later_ms;
 		struct work *work = STAILQ_FIRST(&w->ready);
 
-		if (work != NULL) {
+		if (work != nullptr) {
 			STAILQ_REMOVE_HEAD(&w->ready, link);
 			pthread_mutex_unlock(&w->lock);
 			work->run(work);
@@ -49,14 +49,14 @@ static void *run_worker(void *context)
 		}
 	}
 	pthread_mutex_unlock(&w->lock);
-	return NULL;
+	return nullptr;
 }
 
 void workers_start(struct workers *w, const char *name, size_t count)
 {
 	CHECK(count <= WORKERS_MAX);
 	*w = (struct workers){.count = count};
-	pthread_mutex_init(&w->lock, NULL);
+	pthread_mutex_init(&w->lock, nullptr);
 	wait_init(&w->wake);
 	STAILQ_INIT(&w->ready);
 	STAILQ_INIT(&w->later);
@@ -101,7 +101,7 @@ void workers_stop(struct workers *w)
 	pthread_cond_broadcast(&w->wake);
 	pthread_mutex_unlock(&w->lock);
 	for (size_t i = 0; i < w->count; i++) {
-		CHECK(pthread_join(w->threads[i], NULL) == 0);
+		CHECK(pthread_join(w->threads[i], nullptr) == 0);
 	}
 	CHECK(STAILQ_EMPTY(&w->ready) && STAILQ_EMPTY(&w->later) &&
 	      STAILQ_EMPTY(&w->soon));

@@ -8,7 +8,6 @@
 #define BASE_WORKERS_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -31,7 +31,7 @@ struct apply_thread {
 	/* (lock): all below. */
 	bool has_applier; /* this thread or the node's is the applier now */
 	struct kv_queue queue;
-	struct kv_install *install; /* a snapshot that waits; NULL: none */
+	struct kv_install *install; /* a snapshot that waits; nullptr: none */
 };
 
 struct kv;

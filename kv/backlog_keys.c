@@ -27,7 +27,7 @@ void backlog_keys_list(struct kv *kv, uint64_t after, struct backlog_keys *keys)
 	const struct kv_read_lease *l = &kv->read_lease;
 	uint64_t through = kv_applied(kv); /* before the table is read */
 
-	if (kv->machine.cache_keys == NULL || through <= after ||
+	if (kv->machine.cache_keys == nullptr || through <= after ||
 	    atomic_load(&l->unknown) > after) {
 		return;
 	}

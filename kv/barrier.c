@@ -25,7 +25,7 @@ struct barrier *barriers_add(struct barriers *b, bool strict, uint64_t index,
 	struct barrier *new;
 
 	if (b->count >= LIMIT_PROPOSALS) {
-		return NULL;
+		return nullptr;
 	}
 	new = mem_zalloc(sizeof *new);
 	new->id = ++b->last_id;
@@ -135,7 +135,7 @@ void barriers_answered(struct barriers *b, uint64_t ticket, uint64_t index,
 	}
 	b->cut_off = false;
 	index = index > 0 ? index : 1; /* 0 means "not known yet" */
-	for (at = TAILQ_FIRST(&b->asking); at != NULL; at = next) {
+	for (at = TAILQ_FIRST(&b->asking); at != nullptr; at = next) {
 		next = TAILQ_NEXT(at, link);
 		if (at->first_ticket > number) {
 			break; /* B1: this one and all after it came later */
@@ -161,7 +161,7 @@ void barriers_applied(struct barriers *b, uint64_t applied,
 		atomic_store(&b->may_go_back, false);
 		b->shown_index = 0;
 	}
-	for (at = TAILQ_FIRST(&b->applying); at != NULL; at = next) {
+	for (at = TAILQ_FIRST(&b->applying); at != nullptr; at = next) {
 		next = TAILQ_NEXT(at, link);
 		if (at->index <= applied) {
 			answer(b, at, 0, false, answers);
@@ -187,7 +187,7 @@ void barriers_know_keys(struct barriers *b, uint64_t through,
 	struct barrier *at;
 	struct barrier *next;
 
-	for (at = TAILQ_FIRST(&b->applying); at != NULL; at = next) {
+	for (at = TAILQ_FIRST(&b->applying); at != nullptr; at = next) {
 		next = TAILQ_NEXT(at, link);
 		if (at->may_end_early && at->index <= through) {
 			answer(b, at, STATUS_PENDING, false, answers);
@@ -228,7 +228,7 @@ static const struct barrier *find_unheard(const struct barriers *b,
 			return at;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static const struct barrier *any_unheard(const struct barriers *b,
@@ -236,7 +236,7 @@ static const struct barrier *any_unheard(const struct barriers *b,
 {
 	const struct barrier *found = find_unheard(b, &b->asking, now_ms);
 
-	return found != NULL ? found : find_unheard(b, &b->applying, now_ms);
+	return found != nullptr ? found : find_unheard(b, &b->applying, now_ms);
 }
 
 static bool may_be_delayed(const struct barriers *b, uint64_t now_ms)
@@ -266,7 +266,7 @@ static void expire_list(struct barriers *b, struct barrier_list *list,
 	struct barrier *at;
 	struct barrier *next;
 
-	for (at = TAILQ_FIRST(list); at != NULL; at = next) {
+	for (at = TAILQ_FIRST(list); at != nullptr; at = next) {
 		bool falls_back = at->falls_back_when_due ||
 				  (b->cut_off && !at->strict &&
 				   !atomic_load(&b->may_go_back));
@@ -284,7 +284,7 @@ void barriers_expire(struct barriers *b, uint64_t now_ms,
 {
 	const struct barrier *unheard = any_unheard(b, now_ms);
 
-	if (unheard != NULL && !b->cut_off && !may_be_delayed(b, now_ms)) {
+	if (unheard != nullptr && !b->cut_off && !may_be_delayed(b, now_ms)) {
 		b->cut_off = true;
 		b->cut_off_ms = unheard_since(b, unheard);
 	}

@@ -107,7 +107,7 @@ void barriers_set_shown(struct barriers *b, uint64_t index);
 void barriers_session_opened(struct barriers *b);
 
 /* Add a barrier that has to wait. index is that of a valid lease, or 0 if a
- * read index must be asked for. Return NULL if too many barriers wait
+ * read index must be asked for. Return nullptr if too many barriers wait
  * already. */
 struct barrier *barriers_add(struct barriers *b, bool strict, uint64_t index,
 			     uint64_t now_ms, kv_ready ready, void *context);

@@ -108,7 +108,7 @@ void client_session_on_outdated(struct kv *kv,
 void client_session_renew(struct kv *kv, uint64_t renewed_ms)
 {
 	kv->session.renewed_ms = renewed_ms;
-	if (kv->proposals.resume_point != NULL) {
+	if (kv->proposals.resume_point != nullptr) {
 		kv->proposals.resume_point->renewed_ms = renewed_ms;
 	}
 }

@@ -12,7 +12,7 @@ static void remove_entry(struct keepalives *k, struct keepalives_entry *e)
 
 void keepalives_reset(struct keepalives *k)
 {
-	keepalives_keep(k, NULL, 0);
+	keepalives_keep(k, nullptr, 0);
 }
 
 void keepalives_keep(struct keepalives *k, const uint64_t *live, size_t count)
@@ -38,7 +38,7 @@ struct keepalives_entry *keepalives_find(struct keepalives *k, uint64_t session,
 	struct keepalives_entry *found;
 
 	HASH_FIND(hh, k->sessions, &session, sizeof session, found);
-	if (found == NULL && HASH_COUNT(k->sessions) < KEEPALIVES_SESSIONS) {
+	if (found == nullptr && HASH_COUNT(k->sessions) < KEEPALIVES_SESSIONS) {
 		found = mem_zalloc(sizeof *found);
 		found->session = session;
 		found->since_ms = now_ms;
@@ -53,7 +53,7 @@ keepalives_last_report(const struct keepalives *k, uint64_t node)
 {
 	const struct keepalives_entry *at = k->sessions;
 
-	while (at != NULL && at->node != node) {
+	while (at != nullptr && at->node != node) {
 		at = at->hh.next;
 	}
 	return at;
@@ -65,7 +65,7 @@ static void forget_others(struct keepalives *k, uint64_t node, uint64_t session)
 {
 	struct keepalives_entry *at;
 
-	for (at = k->sessions; at != NULL; at = at->hh.next) {
+	for (at = k->sessions; at != nullptr; at = at->hh.next) {
 		if (at->node == node && at->session != session) {
 			at->node = 0;
 			report_receiver_deinit(&at->reports);
@@ -78,7 +78,7 @@ bool keepalives_hear(struct keepalives *k, const struct alive *a, uint64_t node,
 {
 	struct keepalives_entry *e = keepalives_find(k, a->session, now_ms);
 
-	if (e == NULL) {
+	if (e == nullptr) {
 		return false;
 	}
 	forget_others(k, node, a->session);
@@ -101,7 +101,7 @@ void keepalives_await(struct keepalives *k, uint64_t node, uint64_t applied,
 {
 	struct keepalives_entry *at;
 
-	for (at = k->sessions; at != NULL; at = at->hh.next) {
+	for (at = k->sessions; at != nullptr; at = at->hh.next) {
 		if (at->owner == node && at->session > applied &&
 		    at->heard_ms == 0) {
 			at->awaited_ms = now_ms;
@@ -116,5 +116,5 @@ const struct report *keepalives_report(const struct keepalives *k,
 	const struct keepalives_entry *found;
 
 	HASH_FIND(hh, k->sessions, &session, sizeof session, found);
-	return found != NULL ? &found->reports.complete : &none;
+	return found != nullptr ? &found->reports.complete : &none;
 }

@@ -55,11 +55,11 @@ bool keepalives_hear(struct keepalives *k, const struct alive *a, uint64_t node,
  * yet, because it has applied only so much. */
 void keepalives_await(struct keepalives *k, uint64_t node, uint64_t applied,
 		      uint64_t now_ms);
-/* Return the last keep-alive of the node, or NULL if there was none since the
+/* Return the last keep-alive of the node, or nullptr if there was none since the
  * last reset. */
 const struct keepalives_entry *
 keepalives_last_report(const struct keepalives *k, uint64_t node);
-/* Return the entry of a live session; it is created if necessary. NULL: the
+/* Return the entry of a live session; it is created if necessary. nullptr: the
  * table is full. */
 struct keepalives_entry *keepalives_find(struct keepalives *k, uint64_t session,
 					 uint64_t now_ms);

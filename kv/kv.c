@@ -69,8 +69,8 @@ static struct kv *kv_new(const struct kv_config *config)
 	kv->repair_wanted = config->repair_wanted;
 	kv->is_shutting_down = config->is_shutting_down;
 	kv->context = config->context;
-	pthread_mutex_init(&kv->lock, NULL);
-	pthread_mutex_init(&kv->state_file_lock, NULL);
+	pthread_mutex_init(&kv->lock, nullptr);
+	pthread_mutex_init(&kv->state_file_lock, nullptr);
 	wait_init(&kv->apply_thread.wake);
 	wait_init(&kv->maintenance_wake);
 	wait_init(&kv->eraser.wake);
@@ -100,10 +100,10 @@ static void kv_free(struct kv *kv)
 	verifier_deinit(kv);
 	buffer_deinit(&kv->repair_turn.members);
 	keepalives_reset(&kv->keepalives);
-	if (kv->store != NULL) {
+	if (kv->store != nullptr) {
 		kv->store->ops->close(kv->store);
 	}
-	if (kv->node != NULL) {
+	if (kv->node != nullptr) {
 		node_close(kv->node);
 	}
 	pthread_cond_destroy(&kv->apply_thread.installed);
@@ -126,7 +126,7 @@ static void kv_free(struct kv *kv)
 static void *maintenance_main(void *context)
 {
 	struct kv *kv = context;
-	struct heap_trim trim = {0};
+	struct heap_trim trim = {};
 	bool stopping;
 
 	do {
@@ -162,7 +162,7 @@ static void *maintenance_main(void *context)
 					      heap_trim_processor_ms());
 		}
 	} while (!stopping);
-	return NULL;
+	return nullptr;
 }
 
 /* --- Opening and closing -------------------------------------------------- */
@@ -178,10 +178,10 @@ static void stop_threads(struct kv *kv)
 	pthread_cond_broadcast(&kv->eraser.wake);
 	pthread_cond_broadcast(&kv->apply_thread.installed);
 	pthread_mutex_unlock(&kv->lock);
-	pthread_join(kv->apply_thread.thread, NULL);
-	pthread_join(kv->maintenance_thread, NULL);
-	pthread_join(kv->usage.thread, NULL);
-	pthread_join(kv->verifier.thread, NULL);
+	pthread_join(kv->apply_thread.thread, nullptr);
+	pthread_join(kv->maintenance_thread, nullptr);
+	pthread_join(kv->usage.thread, nullptr);
+	pthread_join(kv->verifier.thread, nullptr);
 	eraser_join(kv);
 }
 
@@ -189,7 +189,7 @@ static int start_node(struct kv *kv)
 {
 	const struct repair_turn *turn = &kv->repair_turn;
 	struct node_state state = {.applied = kv->applier.applied.index};
-	struct buffer members = {0};
+	struct buffer members = {};
 	int rc = membership_load(&kv->store->reader, &state.members_index,
 				 &members);
 
@@ -280,9 +280,9 @@ static int prepare(const struct kv_config *config,
 {
 	struct kv *kv = kv_new(config);
 	struct node_peer peers[LIMIT_PEERS];
-	struct node_config node = backend->node != NULL
+	struct node_config node = backend->node != nullptr
 					  ? *backend->node
-					  : (struct node_config){0};
+					  : (struct node_config){};
 	int rc = config->peer_count <= LIMIT_PEERS ? 0 : STATUS_INVALID;
 
 	node.name = config->name;
@@ -318,7 +318,7 @@ static int prepare(const struct kv_config *config,
 		rc = load(kv, repair, damaged, problem);
 	}
 	if (rc != 0) {
-		if (kv->node != NULL) {
+		if (kv->node != nullptr) {
 			node_forget(kv->node);
 		}
 		kv_free(kv);
@@ -364,7 +364,7 @@ static int open_once(const struct kv_config *config,
 	if (rc != 0) {
 		return rc;
 	}
-	if (config->locked != NULL) {
+	if (config->locked != nullptr) {
 		config->locked(config->context);
 	}
 	kv_continue_session(kv, &config->session_resume);
@@ -385,12 +385,12 @@ int kv_open_on(const struct kv_config *config, const struct kv_backend *backend,
 	       struct kv **opened, struct buffer *problem)
 {
 	struct kv_config again = *config;
-	struct kv *kv = NULL;
+	struct kv *kv = nullptr;
 	int rc = open_once(config, backend, &kv, problem);
 
 	if (rc == 0 && kv->repair_turn.is_opening && repair_turn_await(kv)) {
 		kv_close(kv);
-		again.locked = NULL;
+		again.locked = nullptr;
 		rc = open_once(&again, backend, &kv, problem);
 	}
 	if (rc == 0) {
@@ -447,7 +447,7 @@ static void end_waiting(struct kv *kv)
 /* If this fails, the next start applies the entries from the log again. */
 static void flush_last(struct kv *kv)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = flusher_flush(kv, &problem);
 
 	if (rc == STATUS_NO_SPACE) {
@@ -462,7 +462,7 @@ void kv_close(struct kv *kv)
 {
 	end_session(kv);
 	atomic_store(&kv->ending, true);
-	kv_backup_interrupt(kv, NULL);
+	kv_backup_interrupt(kv, nullptr);
 	kv_backup_join(kv);
 	/* The node stops last, because the threads may call it until then. */
 	stop_threads(kv);

@@ -62,7 +62,7 @@ struct kv_peer {
 struct kv_config {
 	const char *name; /* this node's, --id */
 	const char *data; /* directory; made 0700 if missing */
-	/* HOST:PORT. NULL: the address that the cluster or `peers` has for this
+	/* HOST:PORT. nullptr: the address that the cluster or `peers` has for this
 	 * node; a node alone does not listen. */
 	const char *listen;
 	/* Never listen beyond loopback, whatever address the cluster has. */
@@ -75,7 +75,7 @@ struct kv_config {
 	/* 0 or 1: this node founds alone, at once. */
 	size_t peer_count;
 	/* HOST:PORT of a member of the cluster to join. The node founds nothing
-	 * then. NULL: do not join. */
+	 * then. nullptr: do not join. */
 	const char *join;
 	/* The secret of --secret, and that of an invitation; may be empty. */
 	struct bytes secret, invitation;
@@ -91,18 +91,18 @@ struct kv_config {
 	void (*failed)(void *context, const char *line);
 	/* Called on any thread just before the process exits because the node
 	 * has requested its repair. It may execute the next daemon instead.
-	 * `what` describes the damage. NULL: not wanted. */
+	 * `what` describes the damage. nullptr: not wanted. */
 	void (*repair_wanted)(void *context, const char *what);
 	/* Called by kv_open() once the data directory is locked and the state
-	 * is loaded, but before the threads start, which may still fail. NULL:
+	 * is loaded, but before the threads start, which may still fail. nullptr:
 	 * not wanted. */
 	void (*locked)(void *context);
 	/* Called while kv_restore() reads its file, whose size is 0 if it is a
-	 * pipe. NULL: not wanted. */
+	 * pipe. nullptr: not wanted. */
 	void (*restoring)(void *context, uint64_t done_bytes,
 			  uint64_t size_bytes);
 	/* Asked while kv_open() applies the log. If the owner is about to call
-	 * kv_close(), the rest is left to the next start. NULL: not wanted. */
+	 * kv_close(), the rest is left to the next start. nullptr: not wanted. */
 	bool (*is_shutting_down)(void *context);
 	void *context;
 };
@@ -189,7 +189,7 @@ typedef void (*kv_done)(void *context, int status, struct bytes result);
  * for the first state of the machine. deadline_ms is clock_ms() plus the time
  * allowed. It is postponed to config.timeout_ms after the last progress of a slow cluster
  * (progress.h). Without a leader, a proposal may end sooner: config.timeout_ms after
- * the leader was lost, or after this node began to wait for one. `done` is NULL
+ * the leader was lost, or after this node began to wait for one. `done` is nullptr
  * if nobody waits for the outcome. Return a number for kv_interrupt(), never
  * 0. */
 uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
@@ -199,7 +199,7 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
  * other calls, so its caller is not in a callback and holds no lock. The caller
  * also blocks SIGPIPE. Any other caller uses kv_wake() in its place.
  *
- * saved_result is NULL, or says KV_NOT_APPLIED and is lent until done() is
+ * saved_result is nullptr, or says KV_NOT_APPLIED and is lent until done() is
  * called. */
 uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 		    kv_done done, void *context,
@@ -308,7 +308,7 @@ struct kv_cache {
 	 * cluster wait until then, or until the lease ends. */
 	bool (*has_revoked)(void *context);
 };
-/* cache is lent until the next call; NULL: there is none any more. */
+/* cache is lent until the next call; nullptr: there is none any more. */
 void kv_set_cache(struct kv *kv, const struct kv_cache *cache);
 
 /* --- Watchers and references ---------------------------------------------- */
@@ -340,7 +340,7 @@ struct kv_user {
 	/* Does it use this deleted object? */
 	bool (*uses)(void *context, uint64_t id);
 };
-/* user is lent until the next call; NULL: there is none, so only kv_ref()
+/* user is lent until the next call; nullptr: there is none, so only kv_ref()
  * keeps an object. A daemon that takes over calls this before kv_resume().
  * Blocks: on return no callback is in progress. */
 void kv_set_user(struct kv *kv, const struct kv_user *user);

@@ -66,7 +66,7 @@ struct kv_backend {
 	int (*store_peek)(void *context, const char *path, struct store **store,
 			  struct buffer *problem);
 	void *context;
-	/* The node's times and sizes are taken from here; NULL: the
+	/* The node's times and sizes are taken from here; nullptr: the
 	 * defaults. */
 	const struct node_config *node;
 	uint64_t flush_entries, flush_ms; /* 0: FLUSHER_ENTRIES, FLUSHER_MS */

@@ -65,7 +65,7 @@ static bool add_live(void *context, const struct session *s)
 /* Propose the root if it is missing. Return whether it exists. */
 static bool propose_root(struct kv *kv, uint64_t now)
 {
-	struct buffer operation = {0};
+	struct buffer operation = {};
 	bool has_root;
 	bool due;
 
@@ -110,7 +110,7 @@ static void expire_sessions(struct kv *kv, const struct live *live,
 		if (live->ids[i] == kv->proposals.session) {
 			continue; /* this node's own session is alive */
 		}
-		CHECK(e != NULL); /* there are at most KEEPALIVES_SESSIONS */
+		CHECK(e != nullptr); /* there are at most KEEPALIVES_SESSIONS */
 		e->owner = live->nodes[i];
 		expiry_ms = silence_ms_max(kv) +
 			    MAX(MAX(e->heard_ms, e->awaited_ms), e->since_ms);
@@ -231,8 +231,8 @@ static bool on_held(const struct kv_gc *t, uint64_t id)
 
 static void propose(struct kv *kv, struct bytes operation)
 {
-	(void)kv_propose(kv, operation, clock_ms() + kv->timeout_ms, NULL,
-			 NULL);
+	(void)kv_propose(kv, operation, clock_ms() + kv->timeout_ms, nullptr,
+			 nullptr);
 }
 
 static void on_propose(const struct kv_gc *t, struct bytes operation)
@@ -259,7 +259,7 @@ static void set_clock_and_disks(struct kv *kv, struct kv_gc *t)
 			keepalives_last_report(&kv->keepalives, m->id);
 		bool agrees = m->id == status->raft.self;
 
-		if (!agrees && report != NULL) {
+		if (!agrees && report != nullptr) {
 			t->is_disk_low = t->is_disk_low || report->low;
 			agrees = report->compared &&
 				 !clocks_far(report->ahead_ms, 0);
@@ -321,7 +321,7 @@ static void run_timers(struct kv *kv)
 		.kv = kv,
 	};
 
-	if (kv->machine.timers != NULL) {
+	if (kv->machine.timers != nullptr) {
 		kv->machine.timers(kv->machine.context, &run.timers);
 	}
 }

@@ -11,7 +11,6 @@
 #ifndef KV_LEADER_TASKS_H
 #define KV_LEADER_TASKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "kv/apply/applied_times.h"

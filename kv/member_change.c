@@ -12,18 +12,18 @@ struct kv_changing {
 	void *context;
 };
 
-/* Remove the change from the list and return it. NULL: it has been answered.
+/* Remove the change from the list and return it. nullptr: it has been answered.
  * Lock held. */
 static struct kv_changing *take(struct kv *kv, uint64_t ticket)
 {
 	struct kv_changing **at = &kv->changes.first;
 	struct kv_changing *found;
 
-	while (*at != NULL && (*at)->ticket != ticket) {
+	while (*at != nullptr && (*at)->ticket != ticket) {
 		at = &(*at)->next;
 	}
 	found = *at;
-	if (found != NULL) {
+	if (found != nullptr) {
 		*at = found->next;
 	}
 	return found;
@@ -37,7 +37,7 @@ static void answer(struct kv *kv, uint64_t ticket, int status, const char *text,
 	pthread_mutex_lock(&kv->lock);
 	c = take(kv, ticket);
 	pthread_mutex_unlock(&kv->lock);
-	if (c != NULL) {
+	if (c != nullptr) {
 		c->changed(c->context, status, text, invited);
 		mem_free(c);
 	}
@@ -59,14 +59,14 @@ uint64_t kv_change(struct kv *kv, const struct member_change *change,
 	pthread_mutex_unlock(&kv->lock);
 	if (node_change(kv->node, ticket, change) != 0) {
 		answer(kv, ticket, STATUS_INVALID,
-		       "invalid node name or address", NULL);
+		       "invalid node name or address", nullptr);
 	}
 	return ticket;
 }
 
 void kv_change_interrupt(struct kv *kv, uint64_t number)
 {
-	answer(kv, number, STATUS_INTERRUPTED, "it may still be done", NULL);
+	answer(kv, number, STATUS_INTERRUPTED, "it may still be done", nullptr);
 }
 
 void kv_on_changed(void *context, uint64_t ticket, int status, const char *text,
@@ -77,8 +77,8 @@ void kv_on_changed(void *context, uint64_t ticket, int status, const char *text,
 
 void kv_changes_deinit(struct kv *kv)
 {
-	while (kv->changes.first != NULL) {
+	while (kv->changes.first != nullptr) {
 		answer(kv, kv->changes.first->ticket, STATUS_ENDED,
-		       "this node is ending", NULL);
+		       "this node is ending", nullptr);
 	}
 }

@@ -12,7 +12,7 @@ struct kv;
 
 /* Called exactly once for each kv_change(), on a thread of kv's or the
  * caller's. text is a line for the user; it is borrowed and may be empty.
- * 0: the change is committed. If it has invited a node, `invited` is not NULL, and
+ * 0: the change is committed. If it has invited a node, `invited` is not nullptr, and
  * text is only a remark.
  * STATUS_UNKNOWN, STATUS_INTERRUPTED: it may still take effect.
  * STATUS_BUSY: a node that runs cannot be replaced under its own name.

@@ -45,7 +45,7 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 		.sent_ms = a->sent_ms,
 		.session_ms = kv->session_ms,
 	};
-	struct buffer reply = {0};
+	struct buffer reply = {};
 	struct node_status *status = mem_alloc(sizeof *status);
 	struct kv_space_due due = {false, 0};
 	bool heard_it;
@@ -174,7 +174,7 @@ static void send_alive(struct kv *kv, raft_id leader, struct buffer *message)
 /* Send the next part of a long report, if the leader has received the last. */
 static void continue_report(struct kv *kv, const struct heard *h)
 {
-	struct buffer message = {0};
+	struct buffer message = {};
 	raft_id leader = 0;
 
 	pthread_mutex_lock(&kv->lock);
@@ -388,7 +388,7 @@ static raft_ms on_tick(void *context, raft_ms now)
 	struct kv *kv = context;
 	struct proposal_list answers = TAILQ_HEAD_INITIALIZER(answers);
 	struct barrier_list barriers = TAILQ_HEAD_INITIALIZER(barriers);
-	struct buffer message = {0};
+	struct buffer message = {};
 	bool quorum = kv->leading && kv_leads_quorum(kv);
 	struct node_status *status = mem_alloc(sizeof *status);
 	struct kv_space_due space;
@@ -466,7 +466,7 @@ static void on_repair_wanted(void *context, const char *what)
 {
 	struct kv *kv = context;
 
-	if (kv->repair_wanted != NULL) {
+	if (kv->repair_wanted != nullptr) {
 		kv->repair_wanted(kv->context, what);
 	}
 }

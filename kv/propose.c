@@ -41,7 +41,7 @@ uint64_t proposals_add(struct proposals *p, struct bytes operation,
 	new->due_ms = due_ms;
 	new->began_ns = metric_begin();
 	new->entry = command_operation(operation);
-	new->entry->is_background = done == NULL;
+	new->entry->is_background = done == nullptr;
 	new->done = done;
 	new->context = context;
 	HASH_ADD(by_id, p->by_id, id, sizeof new->id, new);
@@ -82,11 +82,11 @@ void proposals_want_saved_result(struct proposals *p,
  * belong to the session that it names. */
 static void update_resume_point(const struct proposals *p)
 {
-	if (p->resume_point != NULL && p->usable) {
+	if (p->resume_point != nullptr && p->usable) {
 		p->resume_point->next = p->next;
 		p->resume_point->low = p->low;
 		p->resume_point->session = p->session;
-	} else if (p->resume_point != NULL) {
+	} else if (p->resume_point != nullptr) {
 		p->resume_point->session = 0;
 	}
 }
@@ -101,7 +101,7 @@ void proposals_move_resume_point(struct proposals *p,
 static void save_number(const struct proposals *p, const struct proposal *a)
 {
 	update_resume_point(p);
-	if (a->saved_result != NULL) {
+	if (a->saved_result != nullptr) {
 		a->saved_result->session = p->session;
 		a->saved_result->number = a->number;
 		a->saved_result->outcome = KV_UNKNOWN;
@@ -127,7 +127,7 @@ void proposals_save_unknown(struct kv_saved_result *saved_result)
 
 static void save_result(const struct proposal *a, struct bytes result)
 {
-	if (a->saved_result != NULL) {
+	if (a->saved_result != nullptr) {
 		proposals_save_result(a->saved_result, result);
 	}
 }
@@ -138,8 +138,8 @@ static void save_session_end(struct proposal *a)
 {
 	if (a->is_void) {
 		a->is_void = false;
-		a->saved_result = NULL;
-	} else if (a->saved_result != NULL) {
+		a->saved_result = nullptr;
+	} else if (a->saved_result != nullptr) {
 		a->saved_result->outcome = KV_NOT_APPLIED;
 	}
 }
@@ -150,7 +150,7 @@ static bool next_fits_window(const struct proposals *p)
 {
 	const struct proposal *first = TAILQ_FIRST(&p->waiting);
 
-	return first != NULL && p->next - p->low < LIMIT_WINDOW_PROPOSALS &&
+	return first != nullptr && p->next - p->low < LIMIT_WINDOW_PROPOSALS &&
 	       (first->paced_bytes == 0 || p->credit_bytes > 0) &&
 	       (p->handed_bytes == 0 ||
 		p->handed_bytes + first->entry->size <= LIMIT_WINDOW_BYTES);
@@ -180,17 +180,17 @@ static struct entry *take_again(struct proposals *p, size_t bytes_max)
 	if (p->offer_from < p->low) {
 		p->offer_from = p->low;
 	}
-	for (found = NULL; found == NULL; p->offer_from++) {
+	for (found = nullptr; found == nullptr; p->offer_from++) {
 		struct proposal *at = *slot(p, p->offer_from);
 
 		CHECK(p->offer_from < p->next);
-		if (at != NULL && at->offer) {
+		if (at != nullptr && at->offer) {
 			found = at;
 			break;
 		}
 	}
 	if (found->entry->size > bytes_max) {
-		return NULL;
+		return nullptr;
 	}
 	found->offer = false;
 	p->offer_count--;
@@ -207,7 +207,7 @@ static void enter_window(struct proposals *p, struct proposal *a)
 	p->handed_bytes += a->entry->size;
 	p->credit_bytes -= (int64_t)a->paced_bytes;
 	a->number = p->next++;
-	CHECK(*slot(p, a->number) == NULL); /* P4 */
+	CHECK(*slot(p, a->number) == nullptr); /* P4 */
 	*slot(p, a->number) = a;
 }
 
@@ -216,13 +216,13 @@ struct entry *proposals_take(struct proposals *p, size_t bytes_max)
 	struct proposal *first = TAILQ_FIRST(&p->waiting);
 
 	if (!proposals_wanted(p)) {
-		return NULL;
+		return nullptr;
 	}
 	if (p->offer_count > 0) {
 		return take_again(p, bytes_max);
 	}
 	if (first->entry->size > bytes_max) {
-		return NULL;
+		return nullptr;
 	}
 	enter_window(p, first);
 	save_number(p, first); /* session_resume.h, SU1 */
@@ -236,10 +236,10 @@ struct entry *proposals_take(struct proposals *p, size_t bytes_max)
 static void leave_window(struct proposals *p, struct proposal *gone)
 {
 	CHECK(*slot(p, gone->number) == gone);
-	*slot(p, gone->number) = NULL;
+	*slot(p, gone->number) = nullptr;
 	p->handed_bytes -= gone->entry->size;
 	p->offer_count -= gone->offer ? 1 : 0;
-	while (p->low < p->next && *slot(p, p->low) == NULL) {
+	while (p->low < p->next && *slot(p, p->low) == nullptr) {
 		p->low++;
 	}
 	update_resume_point(p);
@@ -251,7 +251,7 @@ void proposals_offer_again(struct proposals *p)
 	for (uint64_t n = p->low; n < p->next; n++) {
 		struct proposal *at = *slot(p, n);
 
-		if (at != NULL && !at->offer) {
+		if (at != nullptr && !at->offer) {
 			at->offer = true;
 			at->lost_routes++;
 			p->offer_count++;
@@ -262,9 +262,9 @@ void proposals_offer_again(struct proposals *p)
 void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
 			     uint64_t behind_ms, uint64_t interval_ms)
 {
-	struct proposal *oldest = p->low < p->next ? *slot(p, p->low) : NULL;
+	struct proposal *oldest = p->low < p->next ? *slot(p, p->low) : nullptr;
 
-	if (oldest == NULL || oldest->due_ms != KV_NO_DEADLINE) {
+	if (oldest == nullptr || oldest->due_ms != KV_NO_DEADLINE) {
 		return;
 	}
 	if (oldest->id != p->oldest_id || oldest->offer) {
@@ -333,10 +333,10 @@ static void take_back(struct proposals *p)
 		struct proposal *at = *slot(p, n);
 		struct entry *fresh;
 
-		if (at == NULL) {
+		if (at == nullptr) {
 			continue;
 		}
-		*slot(p, n) = NULL;
+		*slot(p, n) = nullptr;
 		save_session_end(at);
 		at->number = 0;
 		at->offer = false;
@@ -367,7 +367,7 @@ static void answer(struct proposals *p, struct proposal *a, int status,
 		TAILQ_REMOVE(&p->waiting, a, link);
 		p->waiting_bytes -= a->entry->size;
 	}
-	/* a is in the table, so uthash's pointers are not NULL.
+	/* a is in the table, so uthash's pointers are not nullptr.
 	 * NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
 	HASH_DELETE(by_id, p->by_id, a);
 	p->count--;
@@ -384,7 +384,7 @@ bool proposals_is_foreign(struct proposals *p, uint64_t number,
 	const struct proposal *own = *slot(p, number);
 	struct kv_command c;
 
-	if (own == NULL || own->number != number || own->is_void) {
+	if (own == nullptr || own->number != number || own->is_void) {
 		return number >= p->next;
 	}
 	return is_copy || command_decode(&c, entry_bytes(own->entry)) != 0 ||
@@ -398,8 +398,8 @@ struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 	struct proposal *found = *slot(p, number);
 
 	if (session != p->session || number < p->low || number >= p->next ||
-	    found == NULL) {
-		return NULL;
+	    found == nullptr) {
+		return nullptr;
 	}
 	if (number == p->low) {
 		p->applied_id = found->id;
@@ -423,7 +423,7 @@ static void leave_session(struct proposals *p, struct proposal_list *answers)
 
 	p->session = 0;
 	proposals_suspend(p);
-	for (struct proposal *at = TAILQ_FIRST(&p->waiting); at != NULL;
+	for (struct proposal *at = TAILQ_FIRST(&p->waiting); at != nullptr;
 	     at = next) {
 		next = TAILQ_NEXT(at, link);
 		if (at->session != 0) {
@@ -449,7 +449,7 @@ void proposals_lost(struct proposals *p, struct proposal_list *answers)
 	for (uint64_t n = p->low; n < end; n++) {
 		struct proposal *at = *slot(p, n);
 
-		if (at != NULL) {
+		if (at != nullptr) {
 			answer(p, at, status_when_due(at), bytes_of("", 0),
 			       answers);
 		}
@@ -463,14 +463,14 @@ void proposals_went_back(struct proposals *p, struct proposal_list *answers)
 	struct proposal *at;
 	struct proposal *next;
 
-	if (p->resume_point != NULL) {
+	if (p->resume_point != nullptr) {
 		p->resume_point->next = KV_RESUME_WENT_BACK;
 	}
 	p->has_gone_back = true;
 	p->session = 0;
 	proposals_suspend(p);
 	HASH_ITER (by_id, p->by_id, at, next) {
-		if (at->saved_result != NULL) {
+		if (at->saved_result != nullptr) {
 			proposals_save_unknown(at->saved_result);
 		}
 		answer(p, at, STATUS_UNKNOWN, bytes_of("", 0), answers);
@@ -481,7 +481,7 @@ void proposals_refuse_paced(struct proposals *p, struct proposal_list *answers)
 {
 	struct proposal *next;
 
-	for (struct proposal *at = TAILQ_FIRST(&p->waiting); at != NULL;
+	for (struct proposal *at = TAILQ_FIRST(&p->waiting); at != nullptr;
 	     at = next) {
 		next = TAILQ_NEXT(at, link);
 		if (at->paced_bytes > 0) {
@@ -546,7 +546,7 @@ void proposals_expire_one(struct proposals *p, uint64_t id,
 	struct proposal *found;
 
 	HASH_FIND(by_id, p->by_id, &id, sizeof id, found);
-	if (found != NULL) {
+	if (found != nullptr) {
 		answer(p, found, status_when_due(found), bytes_of("", 0),
 		       answers);
 	}
@@ -558,7 +558,7 @@ void proposals_interrupt(struct proposals *p, uint64_t id, uint64_t now_ms,
 	struct proposal *found;
 
 	HASH_FIND(by_id, p->by_id, &id, sizeof id, found);
-	if (found == NULL) {
+	if (found == nullptr) {
 		return;
 	}
 	if (found->number == 0) {
@@ -593,7 +593,7 @@ void proposals_tell(struct proposal_list *answers)
 
 		TAILQ_REMOVE(answers, a, link);
 		metric_end_change(a->status, a->began_ns);
-		if (a->done != NULL) {
+		if (a->done != nullptr) {
 			a->done(a->context, a->status, a->result);
 		}
 		entry_unref(a->entry);

@@ -65,7 +65,7 @@ struct proposal {
 	struct entry *entry; /* as first handed over, or not stamped yet */
 	kv_done done;
 	void *context;
-	struct kv_saved_result *saved_result; /* or NULL */
+	struct kv_saved_result *saved_result; /* or nullptr */
 	bool is_void;	     /* it replaces a previous daemon's proposal */
 	int status;	     /* the answer */
 	struct bytes result; /* borrowed, see proposals_applied() */
@@ -94,7 +94,8 @@ struct proposals {
 	uint64_t low;
 	uint64_t next;
 	struct proposal *window[LIMIT_WINDOW_PROPOSALS]; /* number % size */
-	struct kv_resume_point *resume_point; /* a copy of the above, or NULL */
+	struct kv_resume_point
+		*resume_point; /* a copy of the above, or nullptr */
 	uint64_t handed_bytes;
 	size_t offer_count;  /* proposals with `offer` set */
 	uint64_t offer_from; /* none of these has a lower number */
@@ -132,7 +133,7 @@ void proposals_inherit(struct proposals *p, const struct kv_session_resume *s,
 void proposals_move_resume_point(struct proposals *p,
 				 struct kv_resume_point *resume_point);
 
-/* Return the next entry to hand over, with one reference for the caller. NULL:
+/* Return the next entry to hand over, with one reference for the caller. nullptr:
  * there is none, or it is larger than bytes_max. */
 struct entry *proposals_take(struct proposals *p, size_t bytes_max);
 bool proposals_wanted(const struct proposals *p); /* would take() return one? */
@@ -162,7 +163,7 @@ void proposals_repeat_oldest(struct proposals *p, uint64_t now_ms,
 bool proposals_is_foreign(struct proposals *p, uint64_t number,
 			  struct bytes operation, bool is_copy);
 /* The proposal with this number was applied. result is borrowed until
- * proposals_tell(). Return the proposal, or NULL if none waited here. */
+ * proposals_tell(). Return the proposal, or nullptr if none waited here. */
 struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 				   uint64_t number, struct bytes result,
 				   struct proposal_list *answers);

@@ -6,7 +6,7 @@
 
 void kv_read_lease_init(struct kv_read_lease *l)
 {
-	pthread_mutex_init(&l->lock, NULL);
+	pthread_mutex_init(&l->lock, nullptr);
 }
 
 void kv_read_lease_deinit(struct kv_read_lease *l)
@@ -116,7 +116,7 @@ void kv_set_cache(struct kv *kv, const struct kv_cache *cache)
 static void revoke_entry(struct kv *kv, struct entry *e)
 {
 	struct kv_read_lease *l = &kv->read_lease;
-	struct kv_cache_keys cache_keys = {0};
+	struct kv_cache_keys cache_keys = {};
 	struct kv_command c;
 
 	if (e->kind != ENTRY_COMMAND ||
@@ -135,7 +135,7 @@ static void revoke_entry(struct kv *kv, struct entry *e)
 					 KV_READ_LEASE_CACHE_KEYS],
 			     e->index);
 	}
-	if (l->cache != NULL && cache_keys.count > 0) {
+	if (l->cache != nullptr && cache_keys.count > 0) {
 		l->cache->revoke(l->cache->context, &cache_keys);
 	}
 }
@@ -146,7 +146,7 @@ void kv_read_lease_on_appended(void *context, struct entry *const *entries,
 	struct kv *kv = context;
 
 	atomic_store(&kv->read_lease.last, entries[count - 1]->index);
-	if (kv->machine.cache_keys == NULL) {
+	if (kv->machine.cache_keys == nullptr) {
 		return;
 	}
 	pthread_mutex_lock(&kv->read_lease.lock);
@@ -162,7 +162,7 @@ bool kv_read_lease_has_revoked(void *context)
 	bool has;
 
 	pthread_mutex_lock(&l->lock);
-	has = l->cache == NULL || l->cache->has_revoked(l->cache->context);
+	has = l->cache == nullptr || l->cache->has_revoked(l->cache->context);
 	pthread_mutex_unlock(&l->lock);
 	return has;
 }

@@ -71,7 +71,7 @@ void rollback_check_session(struct kv *kv, const struct session *s,
 void rollback_inherit(struct kv *kv, const struct kv_session_resume *s)
 {
 	kv->rollback.has_past = s->deadline_ms != 0;
-	if (s->resume_point == NULL ||
+	if (s->resume_point == nullptr ||
 	    s->resume_point->next != KV_RESUME_WENT_BACK) {
 		return;
 	}

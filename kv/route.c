@@ -32,13 +32,13 @@ bool kv_route_has_entry(const struct kv *kv, uint64_t now)
 static struct entry *next_entry(struct kv *kv, uint64_t now, size_t bytes_max)
 {
 	if (kv->repair_turn.is_awaited) {
-		return NULL;
+		return nullptr;
 	}
 	if (kv->route.own_count > 0) {
 		struct entry *first = kv->route.own[0];
 
 		if (first->size > bytes_max) {
-			return NULL;
+			return nullptr;
 		}
 		kv->route.own_count--;
 		for (size_t i = 0; i < kv->route.own_count; i++) {
@@ -49,7 +49,8 @@ static struct entry *next_entry(struct kv *kv, uint64_t now, size_t bytes_max)
 	if (client_session_wants_open(kv, now)) {
 		return client_session_take_open(kv, now);
 	}
-	return kv->has_root ? proposals_take(&kv->proposals, bytes_max) : NULL;
+	return kv->has_root ? proposals_take(&kv->proposals, bytes_max)
+			    : nullptr;
 }
 
 size_t kv_route_on_take(void *context, struct entry **entries, size_t count_max,
@@ -65,7 +66,7 @@ size_t kv_route_on_take(void *context, struct entry **entries, size_t count_max,
 		struct entry *e = next_entry(
 			kv, now, count == 0 ? SIZE_MAX : bytes_max - bytes);
 
-		if (e == NULL) {
+		if (e == nullptr) {
 			break;
 		}
 		bytes += e->size;

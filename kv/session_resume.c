@@ -58,7 +58,7 @@ void kv_continue_session(struct kv *kv, const struct kv_session_resume *s)
 	kv->session.opened_index = known_index(kv);
 	kv->proposals.keeps_from = s->kept_session;
 	rollback_inherit(kv, s);
-	if (resume_point == NULL || resume_point->session == 0) {
+	if (resume_point == nullptr || resume_point->session == 0) {
 		return;
 	}
 	kv->session.renewed_ms = resume_point->renewed_ms;
@@ -160,7 +160,7 @@ void kv_give_up_continued_session(struct kv *kv)
 static void settle_from(struct kv_reader *r, raft_id self,
 			struct kv_saved_result *saved)
 {
-	struct buffer result = {0};
+	struct buffer result = {};
 	struct session kept;
 	int rc;
 
@@ -282,7 +282,7 @@ static bool is_needed(struct kv *kv)
 void kv_prepare_exit(struct kv *kv)
 {
 	static const struct member_change transfer = {.kind = MEMBER_TRANSFER};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	uint64_t until_ms;
 
 	atomic_store(&kv->read_lease.is_declined, true);
@@ -291,12 +291,12 @@ void kv_prepare_exit(struct kv *kv)
 	}
 	buffer_deinit(&problem);
 	if (kv_leads_quorum(kv) && is_needed(kv)) {
-		(void)kv_change(kv, &transfer, ignore_answer, NULL);
+		(void)kv_change(kv, &transfer, ignore_answer, nullptr);
 	}
 	until_ms = clock_ms() + EXIT_MS;
 	while ((is_needed(kv) || node_read_lease(kv->node) != 0) &&
 	       clock_ms() < until_ms) {
-		(void)poll(NULL, 0, EXIT_POLL_MS);
+		(void)poll(nullptr, 0, EXIT_POLL_MS);
 	}
 }
 

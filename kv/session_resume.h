@@ -52,7 +52,7 @@ struct kv_saved_result {
 };
 
 struct kv_session_resume {
-	/* Lent until kv_close(); NULL: keep none. */
+	/* Lent until kv_close(); nullptr: keep none. */
 	struct kv_resume_point *resume_point;
 	/* Those of the previous daemon. The array is borrowed by kv_open(), and
 	 * the results are lent until kv_await_saved_results() returns. */

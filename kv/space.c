@@ -27,7 +27,7 @@ enum {
 static bool is_accepted_overwrite(struct kv *kv, struct bytes operation)
 {
 	return !atomic_load(&kv->space.is_refusing_overwrites) &&
-	       kv->machine.overwrites != NULL &&
+	       kv->machine.overwrites != nullptr &&
 	       kv->machine.overwrites(kv->machine.context, kv_newest(kv),
 				      operation);
 }
@@ -38,7 +38,7 @@ bool kv_space_refuses(struct kv *kv, struct bytes operation,
 	const struct kv_machine *m = &kv->machine;
 
 	*paced_bytes = 0;
-	if (!atomic_load(&kv->space.is_refusing) || m->adds == NULL ||
+	if (!atomic_load(&kv->space.is_refusing) || m->adds == nullptr ||
 	    !m->adds(m->context, operation)) {
 		return false;
 	}
@@ -46,7 +46,7 @@ bool kv_space_refuses(struct kv *kv, struct bytes operation,
 		return true;
 	}
 	*paced_bytes = operation.size + OVERWRITE_OVERHEAD_BYTES;
-	if (m->extra_bytes != NULL) {
+	if (m->extra_bytes != nullptr) {
 		*paced_bytes += m->extra_bytes(m->context, operation);
 	}
 	return false;
@@ -124,7 +124,7 @@ static bool is_low(const struct kv *kv, const struct node_status *s,
 	if (is_self(s, m)) {
 		return kv->space.is_low;
 	}
-	return report != NULL ? report->low : kv->space.is_full;
+	return report != nullptr ? report->low : kv->space.is_full;
 }
 
 /* Has the member used up its margin? Without a report, the new leader of a full
@@ -141,8 +141,8 @@ static bool lacks_margin(const struct kv *kv, const struct node_status *s,
 	if (is_self(s, m)) {
 		return !kv->space.has_margin;
 	}
-	return report != NULL ? !report->has_margin
-			      : !kv->space.cluster_has_margin;
+	return report != nullptr ? !report->has_margin
+				 : !kv->space.cluster_has_margin;
 }
 
 /* A voter that is away has no say here, or a margin could never come back without it. Lock
@@ -154,7 +154,7 @@ static bool a_voter_reports_no_margin(const struct kv *kv,
 		const struct node_member *m = &s->members[i];
 
 		if (m->voter &&
-		    keepalives_last_report(&kv->keepalives, m->id) != NULL &&
+		    keepalives_last_report(&kv->keepalives, m->id) != nullptr &&
 		    lacks_margin(kv, s, m)) {
 			return true;
 		}
@@ -237,11 +237,11 @@ static void tell(struct kv *kv)
 	struct heard heard[KEEPALIVES_SESSIONS];
 	raft_id to[KEEPALIVES_SESSIONS];
 	const struct keepalives_entry *at;
-	struct buffer message = {0};
+	struct buffer message = {};
 	size_t count = 0;
 
 	pthread_mutex_lock(&kv->lock);
-	for (at = kv->keepalives.sessions; at != NULL; at = at->hh.next) {
+	for (at = kv->keepalives.sessions; at != nullptr; at = at->hh.next) {
 		if (at->node != 0) {
 			to[count] = at->node;
 			heard[count++] = (struct heard){
@@ -311,10 +311,11 @@ bool kv_space_pause(struct kv *kv, pthread_cond_t *wake)
 	int rc = 0;
 
 	pthread_mutex_lock(&kv->lock);
-	while (!kv->stopping && kv->apply_thread.install == NULL && rc == 0) {
+	while (!kv->stopping && kv->apply_thread.install == nullptr &&
+	       rc == 0) {
 		rc = pthread_cond_timedwait(wake, &kv->lock, &until);
 	}
-	over = kv->stopping || kv->apply_thread.install != NULL;
+	over = kv->stopping || kv->apply_thread.install != nullptr;
 	pthread_mutex_unlock(&kv->lock);
 	return !over;
 }

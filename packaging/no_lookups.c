@@ -21,13 +21,13 @@ int getaddrinfo(const char *host, const char *port,
 {
 	struct result *r = calloc(1, sizeof *r);
 
-	if (r == NULL) {
+	if (r == nullptr) {
 		return EAI_MEMORY;
 	}
 	r->v4.sin_family = AF_INET;
 	r->v6.sin6_family = AF_INET6;
 	r->v4.sin_port = r->v6.sin6_port =
-		htons((uint16_t)strtoul(port, NULL, 10));
+		htons((uint16_t)strtoul(port, nullptr, 10));
 	if (inet_pton(AF_INET, host, &r->v4.sin_addr) == 1) {
 		r->info.ai_addr = (struct sockaddr *)&r->v4;
 		r->info.ai_addrlen = sizeof r->v4;
@@ -59,5 +59,5 @@ const char *gai_strerror(int error)
 struct passwd *getpwuid(uid_t uid)
 {
 	(void)uid;
-	return NULL;
+	return nullptr;
 }

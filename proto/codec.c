@@ -48,7 +48,7 @@ static bool take(pb_istream_t *stream, const pb_field_t *field, void **arg)
 	slice->seen++;
 	/* If the wire type is wrong, the field is a temporary copy. */
 	return bytes_within(slice->found, slice->body) &&
-	       pb_read(stream, NULL, stream->bytes_left);
+	       pb_read(stream, nullptr, stream->bytes_left);
 }
 
 void codec_take(pb_callback_t *field, struct codec_slice *slice,

@@ -5,7 +5,6 @@
 #ifndef RAFT_MESSAGE_H
 #define RAFT_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef uint64_t raft_id;    /* an incarnation of a node; 0: none */

@@ -44,7 +44,7 @@ void progress_reset(struct raft_progress *p, raft_index last)
 	p->state = PROGRESS_PROBE;
 	p->next = p->match > 0 ? p->match + 1 : last + 1;
 	p->told = 0;
-	p->early_commit.offer = (struct raft_offer){0};
+	p->early_commit.offer = (struct raft_offer){};
 	land(p);
 }
 

@@ -3,12 +3,12 @@
 
 static size_t capacity_of(const struct sizes *z)
 {
-	return z->lent.at != NULL ? z->lent.capacity : SIZES_MAX;
+	return z->lent.at != nullptr ? z->lent.capacity : SIZES_MAX;
 }
 
 static uint32_t stored_at(const struct sizes *z, raft_index index)
 {
-	const uint32_t *ring = z->lent.at != NULL ? z->lent.at : z->size;
+	const uint32_t *ring = z->lent.at != nullptr ? z->lent.at : z->size;
 
 	return ring[index % capacity_of(z)];
 }
@@ -29,7 +29,7 @@ void sizes_move(struct sizes *z, struct raft_size_ring ring)
 
 void sizes_append(struct sizes *z, raft_index index, uint32_t size)
 {
-	uint32_t *ring = z->lent.at != NULL ? z->lent.at : z->size;
+	uint32_t *ring = z->lent.at != nullptr ? z->lent.at : z->size;
 	size_t capacity = capacity_of(z);
 
 	ring[index % capacity] = size;

@@ -49,7 +49,7 @@ static bool is_removed(const struct raft *r)
 
 static bool can_lead(const struct raft *r, const struct raft_progress *p)
 {
-	return p != NULL && p->voter && !members_is_self(r, p);
+	return p != nullptr && p->voter && !members_is_self(r, p);
 }
 
 static bool is_better(const struct raft *r, const struct raft_progress *p,
@@ -87,14 +87,14 @@ static bool outranks(const struct raft *r, const struct raft_progress *p,
  * heard lately, and then the one with the highest match. */
 static const struct raft_progress *best(const struct raft *r)
 {
-	const struct raft_progress *found = NULL;
+	const struct raft_progress *found = nullptr;
 	uint32_t i;
 
 	for (i = 0; i < r->peer_count; i++) {
 		const struct raft_progress *p = &r->peer[i];
 
 		if (can_lead(r, p) &&
-		    (found == NULL || outranks(r, p, found))) {
+		    (found == nullptr || outranks(r, p, found))) {
 			found = p;
 		}
 	}
@@ -126,7 +126,7 @@ int transfer_propose(struct raft *r, raft_id target)
 	/* A leader that withholds a snapshot may never commit. It can still hand
 	 * over to a voter that has answered it. */
 	if (r->commit < r->noop &&
-	    (target == 0 || p == NULL || p->match < r->noop)) {
+	    (target == 0 || p == nullptr || p->match < r->noop)) {
 		return STATUS_NOT_READY;
 	}
 	if (transfer_is_on(r)) {

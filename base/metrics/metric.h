@@ -9,7 +9,6 @@
 #define BASE_METRICS_METRIC_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { METRIC_BOUNDS = 18 };

@@ -21,7 +21,7 @@ static struct slots {
 	struct recent_event at[RECENT_PER_KIND];
 } of_kind[RECENT_KINDS];
 
-/* Return the slot for the event, or NULL if it is not to be stored. */
+/* Return the slot for the event, or nullptr if it is not to be stored. */
 static struct recent_event *slot_for(const struct recent_event *e,
 				     bool replaces)
 {
@@ -34,14 +34,14 @@ static struct recent_event *slot_for(const struct recent_event *e,
 			bool is_news = e->time_ms < old->time_ms ||
 				       strcmp(old->text, e->text) != 0;
 
-			return replaces && is_news ? old : NULL;
+			return replaces && is_news ? old : nullptr;
 		}
 		oldest = old->time_ms < oldest->time_ms ? old : oldest;
 	}
 	if (s->count < RECENT_PER_KIND) {
 		return &s->at[s->count++];
 	}
-	return oldest->time_ms <= e->time_ms ? oldest : NULL;
+	return oldest->time_ms <= e->time_ms ? oldest : nullptr;
 }
 
 static void store(const struct recent_event *e, bool replaces)
@@ -51,7 +51,7 @@ static void store(const struct recent_event *e, bool replaces)
 	CHECK(e->kind < RECENT_KINDS);
 	pthread_mutex_lock(&mutex);
 	slot = slot_for(e, replaces);
-	if (slot != NULL) {
+	if (slot != nullptr) {
 		*slot = *e;
 	}
 	pthread_mutex_unlock(&mutex);

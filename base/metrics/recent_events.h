@@ -7,7 +7,6 @@
 #ifndef BASE_METRICS_RECENT_EVENTS_H
 #define BASE_METRICS_RECENT_EVENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -29,7 +29,7 @@ struct trace {
 
 atomic_bool trace_is_on;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct trace *running; /* under the lock; NULL: none */
+static struct trace *running; /* under the lock; nullptr: none */
 
 /* Free a slot. Its times count only if its entry was applied. */
 static void retire(struct slot *s, struct timeline *timeline)
@@ -37,7 +37,7 @@ static void retire(struct slot *s, struct timeline *timeline)
 	if (s->at_ns[TRACE_APPLIED] != 0) {
 		timeline_add(timeline, s->at_ns);
 	}
-	*s = (struct slot){0};
+	*s = (struct slot){};
 }
 
 /* --- Entries -------------------------------------------------------------- */
@@ -46,7 +46,7 @@ static struct slot *find_entry(struct trace *t, uint64_t index)
 {
 	struct slot *s = &t->entries[index % LIMIT_TRACE_SLOTS];
 
-	return index != 0 && s->key == index ? s : NULL;
+	return index != 0 && s->key == index ? s : nullptr;
 }
 
 static void append(struct trace *t, uint64_t keep, uint64_t count,
@@ -69,7 +69,7 @@ static void pass_entries(struct trace *t, enum trace_point point, uint64_t last,
 
 	t->summary.syncs += point == TRACE_DURABLE;
 	t->summary.batches += point == TRACE_APPLIED;
-	while (s != NULL && s->at_ns[point] == 0 &&
+	while (s != nullptr && s->at_ns[point] == 0 &&
 	       s->at_ns[TRACE_APPLIED] == 0) {
 		s->at_ns[point] = now_ns;
 		s = find_entry(t, s->key - 1);
@@ -132,7 +132,7 @@ static void answer(struct trace *t, uint64_t key, uint64_t index,
 	struct slot *entry = find_entry(t, index);
 
 	t->summary.changes++;
-	if (entry == NULL) {
+	if (entry == nullptr) {
 		return;
 	}
 	if (change->key == key && change->at_ns[TRACE_PROPOSED] != 0) {
@@ -141,7 +141,7 @@ static void answer(struct trace *t, uint64_t key, uint64_t index,
 		}
 		change->at_ns[TRACE_ANSWERED] = now_ns;
 	}
-	*entry = (struct slot){0};
+	*entry = (struct slot){};
 }
 
 /* --- The trace ------------------------------------------------------------ */
@@ -152,7 +152,7 @@ void trace_record(enum trace_point point, const void *key, uint64_t index,
 	uint64_t now_ns = clock_ns();
 
 	pthread_mutex_lock(&lock);
-	if (running == NULL) {
+	if (running == nullptr) {
 		/* It has stopped since the caller looked. */
 	} else if (point == TRACE_APPENDED) {
 		append(running, index, count, now_ns);
@@ -160,7 +160,7 @@ void trace_record(enum trace_point point, const void *key, uint64_t index,
 		pass_entries(running, point, index, now_ns);
 	} else if (point == TRACE_ANSWERED) {
 		answer(running, (uintptr_t)key, index, now_ns);
-	} else if (key != NULL) {
+	} else if (key != nullptr) {
 		pass_change(running, point, (uintptr_t)key, now_ns);
 	}
 	pthread_mutex_unlock(&lock);
@@ -182,16 +182,16 @@ void trace_start(uint64_t id)
 
 bool trace_stop(uint64_t id, struct trace_summary *summary)
 {
-	struct trace *t = NULL;
+	struct trace *t = nullptr;
 
 	pthread_mutex_lock(&lock);
-	if (running != NULL && running->id == id) {
+	if (running != nullptr && running->id == id) {
 		t = running;
-		running = NULL;
+		running = nullptr;
 		atomic_store(&trace_is_on, false);
 	}
 	pthread_mutex_unlock(&lock);
-	if (t == NULL) {
+	if (t == nullptr) {
 		return false;
 	}
 	for (size_t i = 0; i < LIMIT_TRACE_SLOTS; i++) {

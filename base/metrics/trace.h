@@ -15,7 +15,6 @@
 #define BASE_METRICS_TRACE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/metrics/timeline.h"
@@ -60,14 +59,14 @@ static inline void trace_change(enum trace_point point, const void *key)
 /* The log has `count` new entries after the index `keep`. */
 static inline void trace_appended(uint64_t keep, uint64_t count)
 {
-	trace_pass(TRACE_APPENDED, NULL, keep, count);
+	trace_pass(TRACE_APPENDED, nullptr, keep, count);
 }
 
 /* All entries up to `last` have passed a point from SENT to APPLIED. For each
  * entry the first time counts, so the call may be repeated. */
 static inline void trace_entries(enum trace_point point, uint64_t last)
 {
-	trace_pass(point, NULL, last, 0);
+	trace_pass(point, nullptr, last, 0);
 }
 
 /* A change gets the result of the entry at `index`, which is APPLIED. */

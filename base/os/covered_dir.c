@@ -25,23 +25,23 @@ static bool is_dots(const char *name)
 	return strcmp(name, ".") == 0 || strcmp(name, "..") == 0;
 }
 
-/* Count the entries, and name the first ones unless `names` is NULL. -1: the
+/* Count the entries, and name the first ones unless `names` is nullptr. -1: the
  * directory cannot be opened. */
 static int list(int at, const char *path, struct buffer *names)
 {
 	int fd = openat(at, path, OPEN_FLAGS);
-	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+	DIR *dir = fd >= 0 ? fdopendir(fd) : nullptr;
 	const struct dirent *entry;
 	int count = 0;
 
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		descriptors_close_one(&fd);
 		return -1;
 	}
 	while (count < COVERED_DIR_COUNT_MAX &&
-	       (entry = readdir(dir)) != NULL) {
+	       (entry = readdir(dir)) != nullptr) {
 		if (!is_dots(entry->d_name) && ++count <= NAMED &&
-		    names != NULL) {
+		    names != nullptr) {
 			buffer_printf(names, "%s'%s'", count > 1 ? ", " : "",
 				      entry->d_name);
 		}
@@ -56,12 +56,12 @@ void covered_dir_measure(const char *mountpoint, struct covered_dir *dir,
 	int count = list(AT_FDCWD, mountpoint, names);
 	struct stat st;
 
-	*dir = (struct covered_dir){0};
+	*dir = (struct covered_dir){};
 	if (count >= 0 && stat(mountpoint, &st) == 0) {
 		*dir = (struct covered_dir){st.st_dev, st.st_ino,
 					    (uint64_t)count};
 	}
-	if (count > NAMED && names != NULL) {
+	if (count > NAMED && names != nullptr) {
 		buffer_printf(names, " and %s%d more",
 			      count == COVERED_DIR_COUNT_MAX ? "over " : "",
 			      count - NAMED);
@@ -119,10 +119,10 @@ static int open_below(const char *mountpoint)
 void covered_dir_measure_below(const char *mountpoint, struct covered_dir *dir)
 {
 	int fd = open_below(mountpoint);
-	int count = fd >= 0 && is_local(fd) ? list(fd, ".", NULL) : -1;
+	int count = fd >= 0 && is_local(fd) ? list(fd, ".", nullptr) : -1;
 	struct stat st;
 
-	*dir = (struct covered_dir){0};
+	*dir = (struct covered_dir){};
 	if (count >= 0 && fstat(fd, &st) == 0) {
 		*dir = (struct covered_dir){st.st_dev, st.st_ino,
 					    (uint64_t)count};
@@ -143,5 +143,5 @@ int covered_dir_open(const char *mountpoint, const struct covered_dir *dir)
 
 int covered_dir_count(int fd)
 {
-	return list(fd, ".", NULL);
+	return list(fd, ".", nullptr);
 }

@@ -18,7 +18,7 @@ struct covered_dir {
 	uint64_t count; /* of its entries */
 };
 
-/* Look at the directory just before mounting on it. Unless `names` is NULL,
+/* Look at the directory just before mounting on it. Unless `names` is nullptr,
  * append its entries as text for the user: the first few, and the number of the
  * others. */
 void covered_dir_measure(const char *mountpoint, struct covered_dir *dir,

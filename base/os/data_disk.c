@@ -33,9 +33,9 @@ static void resolve_existing(const char *path, char real[PATH_MAX])
 	char *part = mem_strdup(path);
 	char *slash;
 
-	while (realpath(part, real) == NULL) {
+	while (realpath(part, real) == nullptr) {
 		slash = strrchr(part, '/');
-		if (slash == NULL) {
+		if (slash == nullptr) {
 			real[0] = '\0';
 			break;
 		}
@@ -51,7 +51,8 @@ static bool is_mounted(const char *place)
 	char real[PATH_MAX];
 
 	return access("/proc/self/mountinfo", R_OK) != 0 ||
-	       (realpath(place, real) != NULL && mount_table_at(real, &mount));
+	       (realpath(place, real) != nullptr &&
+		mount_table_at(real, &mount));
 }
 
 /* Other entries are not looked up, because their filesystems may hang. */
@@ -62,14 +63,14 @@ static bool find_in_fstab(const char *data, char place[PATH_MAX])
 	char real[PATH_MAX];
 	bool is_found = false;
 
-	if (fstab == NULL) {
+	if (fstab == nullptr) {
 		return false;
 	}
 	resolve_existing(data, real);
-	while (!is_found && (entry = getmntent(fstab)) != NULL) {
+	while (!is_found && (entry = getmntent(fstab)) != nullptr) {
 		is_found = (is_below(data, entry->mnt_dir) ||
 			    is_below(real, entry->mnt_dir)) &&
-			   hasmntopt(entry, MNTOPT_NOAUTO) == NULL &&
+			   hasmntopt(entry, MNTOPT_NOAUTO) == nullptr &&
 			   !is_mounted(entry->mnt_dir);
 		(void)snprintf(place, PATH_MAX, "%s", entry->mnt_dir);
 	}
@@ -80,14 +81,14 @@ static bool find_in_fstab(const char *data, char place[PATH_MAX])
 /* The record of /srv/a-b is named srv-a%-b. mem_free() the path. */
 static char *record_of(const char *data)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 	char *copy;
 
 	buffer_printf(&path, DATA_DISK_RECORDS "/");
 	for (const char *at = data + strspn(data, "/"); *at != '\0'; at++) {
 		if (*at != '/') {
 			buffer_printf(&path, "%s%c",
-				      strchr("-%", *at) != NULL ? "%" : "",
+				      strchr("-%", *at) != nullptr ? "%" : "",
 				      *at);
 		} else if (at[1] != '/' && at[1] != '\0') {
 			buffer_printf(&path, "-");
@@ -117,7 +118,7 @@ static bool find_missing(const char *data, char place[PATH_MAX],
 		read_record(record, place);
 		is_missing = place[0] != '\0' && !is_mounted(place);
 	}
-	if (is_missing && what != NULL) {
+	if (is_missing && what != nullptr) {
 		buffer_printf(what,
 			      "the disk of the data directory %s is not "
 			      "mounted at %s, where %s expects it",
@@ -138,7 +139,7 @@ bool data_disk_will_hide(const char *data, const char *path)
 {
 	char place[PATH_MAX];
 
-	return find_missing(data, place, NULL) && is_below(path, place);
+	return find_missing(data, place, nullptr) && is_below(path, place);
 }
 
 static bool write_record(const char *record, const char *place)
@@ -161,7 +162,7 @@ void data_disk_record(const char *data)
 {
 	char real[PATH_MAX], recorded[PATH_MAX];
 	char *record = record_of(data);
-	struct buffer place = {0}; /* empty for the root filesystem */
+	struct buffer place = {}; /* empty for the root filesystem */
 
 	resolve_existing(data, real);
 	(void)mount_table_above(bytes_of_text(real), &place);

@@ -18,7 +18,7 @@
 #define DATA_DISK_RECORDS "/var/lib/raftfs.disks"
 
 /* If an expected filesystem is not mounted, append a clause that names it and what
- * expects it. `what` may be NULL. */
+ * expects it. `what` may be nullptr. */
 bool data_disk_is_missing(const char *data, struct buffer *what);
 /* Is one missing, and is this absolute path at or below its mount point? */
 bool data_disk_will_hide(const char *data, const char *path);

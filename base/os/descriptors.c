@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 struct control {
-	_Alignas(struct cmsghdr) char bytes[CMSG_SPACE(DESCRIPTORS_MAX *
-						       sizeof(int))];
+	alignas(struct cmsghdr) char bytes[CMSG_SPACE(DESCRIPTORS_MAX *
+						      sizeof(int))];
 };
 
 bool descriptors_send(int socket, struct bytes message,
@@ -20,7 +20,7 @@ bool descriptors_send(int socket, struct bytes message,
 	struct iovec part = {(void *)(uintptr_t)message.data, message.size};
 	struct msghdr header = {.msg_iov = &part, .msg_iovlen = 1};
 	size_t size = fds->count * sizeof(int);
-	struct control control = {0};
+	struct control control = {};
 	struct cmsghdr *rights = (void *)control.bytes;
 
 	if (size > 0) {
@@ -45,10 +45,10 @@ ssize_t descriptors_receive(int socket, void *message, size_t size,
 				.msg_controllen = sizeof control.bytes};
 	ssize_t got =
 		TEMP_FAILURE_RETRY(recvmsg(socket, &header, MSG_CMSG_CLOEXEC));
-	struct cmsghdr *rights = got >= 0 ? CMSG_FIRSTHDR(&header) : NULL;
+	struct cmsghdr *rights = got >= 0 ? CMSG_FIRSTHDR(&header) : nullptr;
 
 	fds->count = 0;
-	if (rights != NULL && rights->cmsg_type == SCM_RIGHTS) {
+	if (rights != nullptr && rights->cmsg_type == SCM_RIGHTS) {
 		fds->count = (rights->cmsg_len - CMSG_LEN(0)) / sizeof(int);
 		memcpy(fds->at, CMSG_DATA(rights), fds->count * sizeof(int));
 	}
@@ -107,7 +107,7 @@ void descriptors_close_others(int first,
 	DIR *all = opendir("/proc/self/fd");
 	const struct dirent *entry;
 
-	while (all != NULL && (entry = readdir(all)) != NULL) {
+	while (all != nullptr && (entry = readdir(all)) != nullptr) {
 		int fd = atoi(entry->d_name);
 
 		if (entry->d_name[0] == '.' || fd < first || fd == dirfd(all)) {
@@ -119,7 +119,7 @@ void descriptors_close_others(int first,
 			(void)close(fd);
 		}
 	}
-	if (all != NULL) {
+	if (all != nullptr) {
 		(void)closedir(all);
 	}
 }

@@ -42,6 +42,6 @@ void disk_priority_yield(void)
 	int polls = LIMIT_DISK_STALL_MS / POLL_MS;
 
 	while (polls-- > 0 && disk_priority_is_claimed(clock_ms())) {
-		(void)poll(NULL, 0, POLL_MS);
+		(void)poll(nullptr, 0, POLL_MS);
 	}
 }

@@ -10,7 +10,6 @@
 #ifndef BASE_OS_DISK_PRIORITY_H
 #define BASE_OS_DISK_PRIORITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Call these around an urgent write, including its syncs. */

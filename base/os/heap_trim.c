@@ -36,7 +36,7 @@ static uint64_t resident_bytes(void)
 		return 0;
 	}
 	if (read(fd, text, sizeof text - 1) > 0) {
-		pages = strtoull(text + strcspn(text, " "), NULL, 10);
+		pages = strtoull(text + strcspn(text, " "), nullptr, 10);
 	}
 	close(fd);
 	return pages * (uint64_t)sysconf(_SC_PAGESIZE);

@@ -13,7 +13,6 @@
 #ifndef BASE_OS_HEAP_TRIM_H
 #define BASE_OS_HEAP_TRIM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -45,7 +45,7 @@ static void *run(void *context)
 
 	l->error = resolve(l, 0);
 	release(l);
-	return NULL;
+	return nullptr;
 }
 
 static struct lookup *begin(const char *address, struct lookup *next)
@@ -76,26 +76,26 @@ int lookups_find(struct lookups *all, const char *address,
 	struct lookup *l = all->first;
 	int error;
 
-	while (l != NULL && strcmp(l->address, address) != 0) {
+	while (l != nullptr && strcmp(l->address, address) != 0) {
 		l = l->next;
 	}
-	if (l == NULL) {
+	if (l == nullptr) {
 		l = all->first = begin(address, all->first);
 	}
 	while ((error = l->error) == EAI_INPROGRESS && all->wait_ms > 0) {
 		uint64_t began_ms = clock_ms(), took_ms;
 
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 		took_ms = clock_ms() - began_ms;
 		all->wait_ms -= (uint32_t)MIN(all->wait_ms, took_ms);
 	}
-	*list = error == 0 ? l->list : NULL;
+	*list = error == 0 ? l->list : nullptr;
 	return error;
 }
 
 void lookups_forget(struct lookups *all)
 {
-	while (all->first != NULL) {
+	while (all->first != nullptr) {
 		struct lookup *l = all->first;
 
 		all->first = l->next;

@@ -28,7 +28,7 @@ static uint64_t read_limit(const char *path)
 	char *end;
 	uint64_t bytes;
 
-	if (file != NULL) {
+	if (file != nullptr) {
 		(void)!fgets(text, sizeof text, file);
 		fclose(file);
 	}
@@ -83,10 +83,10 @@ uint64_t memory_limit_bytes(const char *root)
 	char line[PATH_MAX];
 
 	mem_free(path);
-	if (groups == NULL) {
+	if (groups == nullptr) {
 		return bytes;
 	}
-	while (fgets(line, sizeof line, groups) != NULL) {
+	while (fgets(line, sizeof line, groups) != nullptr) {
 		uint64_t limit = limit_of_line(root, line);
 
 		bytes = MIN(bytes, limit);

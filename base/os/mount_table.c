@@ -47,11 +47,11 @@ static bool parse_line(char *text, struct mount_table_line *line)
 
 	for (size_t i = 0; i < FIELDS; i++) {
 		field[i] = strsep(&rest, " ");
-		if (field[i] == NULL) {
+		if (field[i] == nullptr) {
 			return false;
 		}
 	}
-	if (dash == NULL || rest == NULL) {
+	if (dash == nullptr || rest == nullptr) {
 		return false;
 	}
 	m->id = atoi(field[ID]);
@@ -73,14 +73,14 @@ int mount_table_open(struct mount_table *table, const char *pid)
 	int error;
 
 	*table = (struct mount_table){.file = fopen(path, "re")};
-	error = table->file != NULL ? 0 : errno;
+	error = table->file != nullptr ? 0 : errno;
 	mem_free(path);
 	return error;
 }
 
 bool mount_table_next(struct mount_table *table, struct mount_table_line *line)
 {
-	while (table->file != NULL &&
+	while (table->file != nullptr &&
 	       getline(&table->text, &table->capacity, table->file) > 0) {
 		if (parse_line(table->text, line)) {
 			return true;
@@ -91,11 +91,11 @@ bool mount_table_next(struct mount_table *table, struct mount_table_line *line)
 
 void mount_table_close(struct mount_table *table)
 {
-	if (table->file != NULL) {
+	if (table->file != nullptr) {
 		(void)fclose(table->file);
 	}
 	free(table->text); /* getline() allocated it */
-	*table = (struct mount_table){0};
+	*table = (struct mount_table){};
 }
 
 /* --- Searches ------------------------------------------------------------- */

@@ -8,7 +8,6 @@
 #ifndef BASE_OS_MOUNT_TABLE_H
 #define BASE_OS_MOUNT_TABLE_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <sys/types.h>
 
@@ -38,7 +37,7 @@ struct mount_table_line {
 
 /* Reads one table line by line; for one thread. */
 struct mount_table {
-	FILE *file; /* NULL: it could not be opened */
+	FILE *file; /* nullptr: it could not be opened */
 	char *text;
 	size_t capacity;
 };

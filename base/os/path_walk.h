@@ -6,8 +6,6 @@
 #ifndef BASE_OS_PATH_WALK_H
 #define BASE_OS_PATH_WALK_H
 
-#include <stdbool.h>
-
 /* Does the absolute path enter a filesystem of this type, also through
  * symbolic links and bind mounts? The type is as in /proc/mounts, for example
  * "fuse.raftfs". If a part of the path does not exist, the rest is ignored. */

@@ -30,7 +30,7 @@ static const char *const labels[] = {
 
 size_t progress_columns(int fd)
 {
-	struct winsize size = {0};
+	struct winsize size = {};
 
 	return ioctl(fd, TIOCGWINSZ, &size) == 0 && size.ws_col > 0
 		       ? size.ws_col
@@ -60,7 +60,7 @@ static void add_percentage(struct progress p, struct buffer *out)
 
 void progress_text(struct progress p, size_t columns, struct buffer *out)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	buffer_printf(&line, "%s ", labels[p.task]);
 	if (p.total > 0) {
@@ -79,7 +79,7 @@ void progress_bar_draw(struct progress_bar *bar, struct progress p)
 {
 	bool is_complete = p.total > 0 && p.done >= p.total;
 	uint64_t now_ms = clock_ms();
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	if ((now_ms < bar->drawn_ms + REDRAW_MS &&
 	     is_complete == bar->is_complete) ||
@@ -99,5 +99,5 @@ void progress_bar_end(struct progress_bar *bar)
 	} else if (bar->drawn_columns > 0) {
 		fprintf(stderr, "\r%*s\r", (int)bar->drawn_columns, "");
 	}
-	*bar = (struct progress_bar){0};
+	*bar = (struct progress_bar){};
 }

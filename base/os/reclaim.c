@@ -19,7 +19,7 @@ enum { DEPTH_MAX = 8 };
 enum { OPEN_FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC };
 
 struct walk {
-	struct buffer *failure; /* NULL: the walk changes nothing */
+	struct buffer *failure; /* nullptr: the walk changes nothing */
 	bool (*is_vital)(const char *name);
 	bool is_needed;
 };
@@ -36,7 +36,7 @@ static void walk_directory(struct walk *w, const struct directory *parent,
 
 static void fail(struct walk *w, const char *action, const char *name)
 {
-	if (w->failure != NULL && w->failure->size == 0) {
+	if (w->failure != nullptr && w->failure->size == 0) {
 		buffer_printf(w->failure, "cannot %s '%s': %s", action, name,
 			      strerror(errno));
 	}
@@ -59,7 +59,7 @@ static bool copy_content(int from, int to, off_t size)
 	ssize_t count = 1;
 
 	while (size > 0 && count > 0) {
-		count = sendfile(to, from, NULL, (size_t)size);
+		count = sendfile(to, from, nullptr, (size_t)size);
 		size -= count;
 	}
 	return count >= 0 && fsync(to) == 0;
@@ -134,10 +134,10 @@ static void visit(struct walk *w, const struct directory *d, const char *name)
 		enter(w, d, name);
 	} else if (!is_exposed(d, &st)) {
 		return;
-	} else if (w->failure == NULL) {
+	} else if (w->failure == nullptr) {
 		w->is_needed = true;
 	} else if (S_ISLNK(st.st_mode) && d->depth == 1 &&
-		   w->is_vital != NULL && w->is_vital(name)) {
+		   w->is_vital != nullptr && w->is_vital(name)) {
 		spare_link(w, name);
 	} else if (!S_ISREG(st.st_mode)) {
 		remove_special(w, d->fd, name);
@@ -150,15 +150,15 @@ static void visit_all(struct walk *w, const struct directory *d,
 		      const char *name)
 {
 	int fd = openat(d->fd, ".", OPEN_FLAGS);
-	DIR *listing = fd >= 0 ? fdopendir(fd) : NULL;
+	DIR *listing = fd >= 0 ? fdopendir(fd) : nullptr;
 	const struct dirent *entry;
 
-	if (listing == NULL) {
+	if (listing == nullptr) {
 		fail(w, "list", name);
 		descriptors_close_one(&fd);
 		return;
 	}
-	for (errno = 0; (entry = readdir(listing)) != NULL; errno = 0) {
+	for (errno = 0; (entry = readdir(listing)) != nullptr; errno = 0) {
 		if (strcmp(entry->d_name, ".") != 0 &&
 		    strcmp(entry->d_name, "..") != 0) {
 			visit(w, d, entry->d_name);
@@ -197,7 +197,7 @@ static void walk_directory(struct walk *w, const struct directory *parent,
 	}
 	d.was_open = is_exposed(parent, &st);
 	w->is_needed = w->is_needed || d.was_open;
-	d.is_closed = w->failure != NULL && parent->is_closed &&
+	d.is_closed = w->failure != nullptr && parent->is_closed &&
 		      (!d.was_open || close_directory(w, fd, name));
 	if (d.is_closed) {
 		(void)unlinkat(fd, RECLAIM_COPY_NAME, 0);
@@ -210,9 +210,9 @@ static void walk_directory(struct walk *w, const struct directory *parent,
 
 bool reclaim_is_needed(int fd)
 {
-	struct walk w = {0};
+	struct walk w = {};
 
-	walk_directory(&w, &(struct directory){0}, fd, ".");
+	walk_directory(&w, &(struct directory){}, fd, ".");
 	return w.is_needed;
 }
 

@@ -23,7 +23,7 @@
 bool reclaim_is_needed(int fd);
 /* Do all that is possible. If anything fails, append the first cause to `failure`,
  * which is empty. is_vital() is asked about the links in `fd` itself (RC3); it may be
- * NULL. */
+ * nullptr. */
 void reclaim(int fd, bool (*is_vital)(const char *name),
 	     struct buffer *failure);
 

@@ -21,7 +21,7 @@ static NORETURN void run_child(const struct subprocess_task *task, int socket)
 	sigset_t all;
 
 	sigfillset(&all);
-	(void)sigprocmask(SIG_SETMASK, &all, NULL);
+	(void)sigprocmask(SIG_SETMASK, &all, nullptr);
 	process_title_set(task->title);
 	descriptors_close_others(0, is_socket, &socket);
 	task->run(socket, task->context);
@@ -57,7 +57,7 @@ static struct subprocess start(const struct subprocess_task *task,
 static void reap(pid_t pid)
 {
 	if (pid > 0) {
-		(void)TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+		(void)TEMP_FAILURE_RETRY(waitpid(pid, nullptr, 0));
 	}
 }
 

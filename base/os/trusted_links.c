@@ -109,7 +109,7 @@ static int resolve(struct resolution *r, int start, const char *path)
 			 ? -ENOENT
 			 : open_at(start, path[0] == '/' ? "/" : ".", O_PATH);
 
-	while (fd >= 0 && (name = strsep(&rest, "/")) != NULL) {
+	while (fd >= 0 && (name = strsep(&rest, "/")) != nullptr) {
 		int dir = fd;
 
 		if (name[0] != '\0') {

@@ -3,7 +3,6 @@
 #ifndef BASE_TEXT_DURATION_H
 #define BASE_TEXT_DURATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/check.h"

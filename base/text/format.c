@@ -9,7 +9,7 @@ static const char *iso_time(char text[FORMAT_TIME_BYTES], int64_t time_s,
 			    const char *fraction)
 {
 	time_t seconds = time_s;
-	struct tm utc = {0};
+	struct tm utc = {};
 	size_t size;
 
 	(void)gmtime_r(&seconds, &utc);

@@ -9,7 +9,7 @@
 static bool is_dotted_number(const char *text)
 {
 	return text[strspn(text, "0123456789.")] == '\0' &&
-	       strchr(text, '.') != NULL;
+	       strchr(text, '.') != nullptr;
 }
 
 bool ip_typo_in_address(const char *text)
@@ -21,7 +21,7 @@ bool ip_typo_in_address(const char *text)
 	if (address_parse(text, &address) != 0) {
 		return false;
 	}
-	if (strchr(address.host, ':') != NULL) {
+	if (strchr(address.host, ':') != nullptr) {
 		address.host[strcspn(address.host, "%")] = '\0';
 		return inet_pton(AF_INET6, address.host, &six) != 1;
 	}
@@ -35,10 +35,10 @@ bool ip_typo_warn(const char *text, struct buffer *warning)
 	struct address address;
 	struct in_addr four;
 
-	if (text == NULL || address_parse(text, &address) != 0 ||
+	if (text == nullptr || address_parse(text, &address) != 0 ||
 	    strcmp(address.host, "0") == 0 ||
 	    inet_aton(address.host, &four) == 0 ||
-	    inet_ntop(AF_INET, &four, usual, sizeof usual) == NULL ||
+	    inet_ntop(AF_INET, &four, usual, sizeof usual) == nullptr ||
 	    strcmp(address.host, usual) == 0) {
 		return false;
 	}
@@ -51,5 +51,5 @@ bool ip_typo_warn(const char *text, struct buffer *warning)
 
 bool ip_typo_in_name(const char *text)
 {
-	return is_dotted_number(text) || strchr(text, ':') != NULL;
+	return is_dotted_number(text) || strchr(text, ':') != nullptr;
 }

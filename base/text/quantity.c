@@ -19,7 +19,7 @@ static uint64_t factor_of(const char *unit, bool is_size)
 	if (unit[0] == '\0' || (is_size && strcasecmp(unit, "B") == 0)) {
 		return 1;
 	}
-	if (letter == NULL) {
+	if (letter == nullptr) {
 		return 0;
 	}
 	if (unit[1] == '\0' || strcasecmp(unit + 1, "i") == 0 ||
@@ -41,7 +41,7 @@ double quantity_parse(const char *text, bool is_size)
 	uint64_t factor = factor_of(end + strspn(end, " "), is_size);
 
 	if (end == text || end != text + strspn(text, "0123456789.") ||
-	    factor == 0 || (factor == 1 && strchr(text, '.') != NULL)) {
+	    factor == 0 || (factor == 1 && strchr(text, '.') != nullptr)) {
 		return -1;
 	}
 	return number * (double)factor;

@@ -3,8 +3,6 @@
 #ifndef BASE_TEXT_TYPO_H
 #define BASE_TEXT_TYPO_H
 
-#include <stdbool.h>
-
 /* Is `typed` the beginning of the word, or do typing errors explain the difference: a
  * letter too many or too few, a wrong one, or two exchanged? At most one letter in three
  * may be wrong. */

@@ -32,9 +32,9 @@ void create(uint32_t node_count, uint32_t voters, uint32_t message_entries,
 		.inflight_bytes = 1 << 22,
 		.uncommitted_bytes = 1 << 22,
 	};
-	struct raft_members members = {0};
+	struct raft_members members = {};
 
-	CHECK(cluster == NULL && node_count <= LIMIT_VOTERS);
+	CHECK(cluster == nullptr && node_count <= LIMIT_VOTERS);
 	cluster = core_cluster_new(node_count, &config, seed);
 	cluster->watch.action = records_action;
 	cluster->is_forked = true; /* the page compares the nodes itself */
@@ -96,7 +96,7 @@ int read_index(uint32_t node)
 
 int change(uint32_t node, uint32_t voters, uint32_t outgoing, uint32_t learners)
 {
-	struct raft_members members = {0};
+	struct raft_members members = {};
 
 	members.voter_count = list_nodes(voters, members.voters);
 	members.outgoing_count = list_nodes(outgoing, members.outgoing);

@@ -65,7 +65,7 @@ static void put_node(const struct core_cluster *w,
 	page_number("commit", s.commit);
 	page_number("applied", n->up ? n->applied : log->base.index);
 	page_number("diskJobs", n->save_count + n->load_due);
-	page_number("isLoading", n->loading != NULL);
+	page_number("isLoading", n->loading != nullptr);
 	page_number("deadline", n->up ? raft_deadline(n->core) : UINT64_MAX);
 	page_number("membersIndex", s.members_index);
 	put_set("voters", m.voters, m.voter_count);
@@ -91,13 +91,13 @@ static void put_message(const void *handle, const char *kind,
 
 void records_flush(struct core_cluster *w)
 {
-	while (w->messages != NULL) {
+	while (w->messages != nullptr) {
 		struct core_cluster_message *m = w->messages;
 
 		core_cluster_take(w, &w->messages);
 		put_message(m, raft_msg_text(m->msg.kind), &m->msg);
 	}
-	while (w->snapshots != NULL) {
+	while (w->snapshots != nullptr) {
 		struct core_cluster_snapshot *s = w->snapshots;
 		const struct raft_msg m = {
 			.from = s->from,

@@ -18,7 +18,7 @@ void *mem_zalloc(size_t size)
 	static struct core_cluster cluster;
 	void *block = size == sizeof(cluster) ? &cluster : calloc(1, size);
 
-	CHECK(block != NULL);
+	CHECK(block != nullptr);
 	return block;
 }
 

@@ -76,7 +76,7 @@ static int errno_of_peer(int error)
 
 int client_send(struct client *client, const struct message_request *request)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	size_t at = 0;
 	int rc = 0;
 
@@ -166,19 +166,19 @@ int client_ask(const char *socket, unsigned silence_s,
 	       const struct message_request *request,
 	       struct message_response *response, struct buffer *out)
 {
-	struct client *client = NULL;
+	struct client *client = nullptr;
 	int rc = client_open(socket, silence_s, &client);
 	bool has_more = true;
 
-	if (client == NULL) {
+	if (client == nullptr) {
 		return rc;
 	}
 	rc = client_send(client, request);
 	while (rc == 0 && has_more) {
 		rc = client_receive(client, response);
-		has_more =
-			out != NULL && response->more && response->error == 0;
-		if (rc == 0 && out != NULL) {
+		has_more = out != nullptr && response->more &&
+			   response->error == 0;
+		if (rc == 0 && out != nullptr) {
 			buffer_append_bytes(out, response->data);
 		}
 	}
@@ -190,7 +190,7 @@ int client_fetch(const char *socket, unsigned silence_s, const char *command,
 		 struct buffer *out)
 {
 	struct message_request request = {.json = true};
-	struct message_response response = {0};
+	struct message_response response = {};
 	int rc;
 
 	(void)snprintf(request.command, sizeof request.command, "%s", command);

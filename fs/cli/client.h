@@ -26,7 +26,7 @@ bool client_wait(const struct client *client, int timeout_ms);
 int client_fd(const struct client *client);		/* for poll(2) */
 const char *client_socket(const struct client *client); /* its path */
 
-/* Send a request over a connection of its own, and append the whole answer. With a NULL
+/* Send a request over a connection of its own, and append the whole answer. With a nullptr
  * for out, only the first response is read. `response` begins as zeros, and ends as the
  * last one, whose data is gone. Return the errors of the connection. */
 MUST_USE int client_ask(const char *socket, unsigned silence_s,

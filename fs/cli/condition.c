@@ -15,7 +15,7 @@ static const char *version_text(const struct run *run)
 static bool parse_version(const char *text, uint64_t *version)
 {
 	errno = 0;
-	*version = strtoull(text, NULL, 10);
+	*version = strtoull(text, nullptr, 10);
 	return errno == 0 && text[0] != '\0' &&
 	       text[strspn(text, "0123456789")] == '\0';
 }
@@ -25,15 +25,15 @@ int condition_take(struct run *run)
 	struct message_request *request = &run->request;
 	const char *text = version_text(run);
 
-	request->if_absent = arguments_option(run->a, "--if-absent") != NULL;
-	if (text == NULL && !request->if_absent) {
+	request->if_absent = arguments_option(run->a, "--if-absent") != nullptr;
+	if (text == nullptr && !request->if_absent) {
 		return EXIT_SUCCESS;
 	}
-	if (text != NULL && request->if_absent) {
+	if (text != nullptr && request->if_absent) {
 		return error_usage("--if-version and --if-absent exclude each "
 				   "other");
 	}
-	if (text != NULL && !parse_version(text, &request->if_version)) {
+	if (text != nullptr && !parse_version(text, &request->if_version)) {
 		return error_usage("--if-version takes the version that stat "
 				   "prints, not '%s'",
 				   text);
@@ -49,7 +49,7 @@ int condition_take(struct run *run)
  * mount point in it would make a script repeat for ever. */
 static bool has_failed(const struct run *run)
 {
-	if (version_text(run) == NULL) {
+	if (version_text(run) == nullptr) {
 		return run->request.if_absent && run->error == EEXIST;
 	}
 	return run->error == ECANCELED ||

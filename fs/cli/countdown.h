@@ -3,7 +3,6 @@
 #ifndef FS_CLI_COUNTDOWN_H
 #define FS_CLI_COUNTDOWN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Show the question with a countdown of 15 s, and return false if that runs out.

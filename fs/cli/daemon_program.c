@@ -9,9 +9,9 @@
 
 char *daemon_program(void)
 {
-	char *self = realpath("/proc/self/exe", NULL);
-	char *slash = self ? strrchr(self, '/') : NULL;
-	char *beside = NULL;
+	char *self = realpath("/proc/self/exe", nullptr);
+	char *slash = self ? strrchr(self, '/') : nullptr;
+	char *beside = nullptr;
 
 	if (slash) {
 		*slash = '\0';

@@ -17,7 +17,7 @@ static void print_line(const char *suffix, const char *format,
 		       va_list arguments)
 {
 	char *text = mem_vprintf(format, arguments);
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	names_escape(text, &line);
 	fprintf(stderr, "raftfsctl: %s%s\n", buffer_text(&line), suffix);
@@ -41,10 +41,10 @@ void error_set_usage_advice(const char *advice)
 
 int error_usage(const char *format, ...)
 {
-	struct buffer suffix = {0};
+	struct buffer suffix = {};
 	va_list arguments;
 
-	if (usage_advice != NULL) {
+	if (usage_advice != nullptr) {
 		buffer_printf(&suffix, " (%s)", usage_advice);
 	}
 	buffer_printf(&suffix, "; see raftfsctl --help");
@@ -57,7 +57,7 @@ int error_usage(const char *format, ...)
 
 void error_warn_of_address(const char *address)
 {
-	struct buffer warning = {0};
+	struct buffer warning = {};
 
 	if (ip_typo_warn(address, &warning)) {
 		error_print("warning: %s", buffer_text(&warning));

@@ -15,10 +15,10 @@ enum { EXIT_USAGE = 2 };
 void error_print(const char *format, ...) PRINTF_LIKE(1, 2);
 /* The same for a wrong command line: point to the help, and return EXIT_USAGE. */
 int error_usage(const char *format, ...) PRINTF_LIKE(1, 2);
-/* Have error_usage() add this text, which is lent for good; NULL: none. */
+/* Have error_usage() add this text, which is lent for good; nullptr: none. */
 void error_set_usage_advice(const char *advice);
 /* Print a warning if HOST:PORT may not mean what it seems to (base/text/ip_typo.h). The
- * address may be NULL. */
+ * address may be nullptr. */
 void error_warn_of_address(const char *address);
 /* Flush stdout. Return EXIT_SUCCESS, or EXIT_FAILURE after a message if not
  * everything was written. */

@@ -67,10 +67,10 @@ static int ask_path(const char *path, const char *question,
 	char *prefix = mem_printf("%s%s/", path[0] == '/' ? "" : "./", path);
 	int answer = 0;
 
-	for (char *end = strchr(prefix + 1, '/'); end != NULL && answer == 0;
+	for (char *end = strchr(prefix + 1, '/'); end != nullptr && answer == 0;
 	     end = strchr(end + 1, '/')) {
 		*end = '\0';
-		if (getxattr(prefix, question, NULL, 0) < 0 &&
+		if (getxattr(prefix, question, nullptr, 0) < 0 &&
 		    is_answer(errno)) {
 			answer = errno;
 		}
@@ -176,14 +176,14 @@ static int look_by_child(looker look, const char *path, unsigned timeout_s,
 	if (child > 0 && rc == -ETIMEDOUT) {
 		kill(child, SIGKILL); /* do not wait: it may exit much later */
 	} else if (child > 0) {
-		(void)waitpid(child, NULL, 0);
+		(void)waitpid(child, nullptr, 0);
 	}
 	return rc;
 }
 
 int find_socket_ask_holder(const char *path, struct buffer *problem)
 {
-	struct answer answer = {0};
+	struct answer answer = {};
 	int rc = look_by_child(ask_holder, path, GUESS_S, &answer);
 
 	if (!is_holder_answer(-rc)) {
@@ -203,7 +203,7 @@ const char *find_socket_holder_remedy(int error)
 	}
 	return error == -HOLDER_NODE_STARTING
 		       ? "wait; if it lasts, see raftfsctl --data DIR health"
-		       : NULL;
+		       : nullptr;
 }
 
 static bool is_in_mount(const char *path)
@@ -219,7 +219,7 @@ static bool is_in_mount(const char *path)
 static int ask_mount(const char *mountpoint, unsigned timeout_s,
 		     struct buffer *socket, struct buffer *problem)
 {
-	struct answer answer = {0};
+	struct answer answer = {};
 	char *path = mem_printf("%s/.raftfs/socket", mountpoint);
 	int rc = look_by_child(read_file, path, timeout_s, &answer);
 
@@ -254,7 +254,7 @@ static int ask_mount(const char *mountpoint, unsigned timeout_s,
 static int socket_of_mount(const struct arguments *a, struct buffer *socket,
 			   struct buffer *problem)
 {
-	struct buffer cause = {0};
+	struct buffer cause = {};
 	int rc = ask_mount(a->mountpoint, MIN(a->command->timeout_s, MOUNT_S),
 			   socket, &cause);
 	int held = rc == -ETIMEDOUT || rc == -ENOMEM
@@ -273,7 +273,7 @@ static char *meant_data(void)
 {
 	char *own = default_data_directory();
 
-	if ((own == NULL || access(own, F_OK) != 0) &&
+	if ((own == nullptr || access(own, F_OK) != 0) &&
 	    access(DEFAULT_DATA_OF_ROOT, F_OK) == 0) {
 		mem_free(own);
 		return mem_strdup(DEFAULT_DATA_OF_ROOT);
@@ -285,7 +285,7 @@ static int default_socket(struct buffer *socket, struct buffer *problem)
 {
 	char *data = meant_data();
 
-	if (data == NULL) {
+	if (data == nullptr) {
 		buffer_printf(problem, "no HOME: give --data or --socket");
 		return -EINVAL;
 	}
@@ -297,15 +297,16 @@ static int default_socket(struct buffer *socket, struct buffer *problem)
 int find_socket(const struct arguments *a, struct buffer *socket,
 		struct buffer *problem)
 {
-	const char *place = a->data != NULL ? a->data : a->socket;
+	const char *place = a->data != nullptr ? a->data : a->socket;
 
-	if (a->mountpoint != NULL) {
+	if (a->mountpoint != nullptr) {
 		return socket_of_mount(a, socket, problem);
 	}
-	if (place == NULL) {
+	if (place == nullptr) {
 		return default_socket(socket, problem);
 	}
-	buffer_printf(socket, "%s%s", place, a->data != NULL ? "/control" : "");
+	buffer_printf(socket, "%s%s", place,
+		      a->data != nullptr ? "/control" : "");
 	/* Looking for the socket in a mount would ask its daemon, which may
 	 * hang. */
 	if (path_walk_enters(buffer_text(socket), MOUNT_TABLE_OWN_TYPE)) {
@@ -326,15 +327,16 @@ static bool is_same_file(const char *a, const char *b)
 	       x.st_ino == y.st_ino;
 }
 
-/* wanted: the socket that the daemon must have; NULL: any. */
+/* wanted: the socket that the daemon must have; nullptr: any. */
 static bool is_served(const char *mountpoint, unsigned timeout_s,
 		      const char *wanted)
 {
-	struct buffer socket = {0};
-	struct buffer problem = {0};
+	struct buffer socket = {};
+	struct buffer problem = {};
 	bool is_found =
 		ask_mount(mountpoint, timeout_s, &socket, &problem) == 0 &&
-		(wanted == NULL || is_same_file(buffer_text(&socket), wanted));
+		(wanted == nullptr ||
+		 is_same_file(buffer_text(&socket), wanted));
 
 	buffer_deinit(&socket);
 	buffer_deinit(&problem);
@@ -343,22 +345,22 @@ static bool is_served(const char *mountpoint, unsigned timeout_s,
 
 bool find_socket_is_served(const char *mountpoint)
 {
-	return is_served(mountpoint, GUESS_S, NULL);
+	return is_served(mountpoint, GUESS_S, nullptr);
 }
 
 /* Compare the lines of the status from name to cluster. */
 static bool is_same_node(const char *mountpoint, const char *socket)
 {
-	struct answer answer = {0};
-	struct buffer status = {0};
+	struct answer answer = {};
+	struct buffer status = {};
 	char *path = mem_printf("%s/.raftfs/status.json", mountpoint);
 	int rc = look_by_child(read_file, path, MOUNT_S, &answer);
 	const char *name = strstr(answer.text, "\"name\":");
 	const char *end = strstr(answer.text, "\"role\":");
-	bool is_same = rc == 0 && name != NULL && end > name &&
+	bool is_same = rc == 0 && name != nullptr && end > name &&
 		       client_fetch(socket, MOUNT_S, "status", &status) == 0 &&
 		       memmem(status.data, status.size, name,
-			      (size_t)(end - name)) != NULL;
+			      (size_t)(end - name)) != nullptr;
 
 	buffer_deinit(&status);
 	mem_free(path);
@@ -377,8 +379,8 @@ bool find_socket_is_served_by(const char *mountpoint, const char *socket)
 static bool find_mount(const char *socket, unsigned timeout_s,
 		       struct buffer *place)
 {
-	struct buffer named = {0};
-	struct buffer ignored = {0};
+	struct buffer named = {};
+	struct buffer ignored = {};
 	struct mount_table table;
 	struct mount_table_line line;
 
@@ -400,12 +402,12 @@ static bool find_mount(const char *socket, unsigned timeout_s,
 bool find_socket_read_health(const struct arguments *a, const char *socket,
 			     struct buffer *out)
 {
-	struct answer answer = {0};
+	struct answer answer = {};
 	unsigned timeout_s = a->command->timeout_s;
-	struct buffer path = {0};
+	struct buffer path = {};
 	bool is_read = false;
 
-	if (a->mountpoint != NULL) {
+	if (a->mountpoint != nullptr) {
 		buffer_printf(&path, "%s", a->mountpoint);
 	}
 	if (path.size > 0 || find_mount(socket, timeout_s, &path)) {
@@ -422,7 +424,7 @@ bool find_socket_read_health(const struct arguments *a, const char *socket,
 
 bool find_socket_is_directory(const char *path)
 {
-	struct answer answer = {0};
+	struct answer answer = {};
 	int rc = look_by_child(find_directory, path, GUESS_S, &answer);
 
 	return rc == 0 || rc == -ETIMEDOUT;

@@ -18,7 +18,7 @@ MUST_USE int find_socket(const struct arguments *a, struct buffer *socket,
  * the negated error of fs/control/holder_question.h. Otherwise return 0, within a
  * second. */
 int find_socket_ask_holder(const char *path, struct buffer *problem);
-/* Return what the user should do about such an error. NULL: it is another. */
+/* Return what the user should do about such an error. nullptr: it is another. */
 const char *find_socket_holder_remedy(int error);
 
 /* Is this the mount point of a daemon that answers within a second? */

@@ -16,7 +16,7 @@
 static enum health_severity classify(int error, const char **action)
 {
 	*action = find_socket_holder_remedy(error);
-	if (*action != NULL) {
+	if (*action != nullptr) {
 		return HEALTH_CRITICAL;
 	}
 	switch (-error) {
@@ -55,7 +55,7 @@ static enum health_severity classify(int error, const char **action)
  * that was typed. */
 static void add_line(const struct health *h, struct buffer *out)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	health_text(h, &line);
 	line.size--;
@@ -69,7 +69,7 @@ enum health_severity health_fetch_failed(const struct arguments *a, int error,
 					 struct buffer *out)
 {
 	struct health *h = mem_zalloc(sizeof *h);
-	struct buffer advice = {0};
+	struct buffer advice = {};
 	const char *action;
 	enum health_severity severity = classify(error, &action);
 
@@ -130,7 +130,7 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 		.keeps_letters = a->keeps_letters,
 	};
 	struct message_response response = {.error = 0};
-	struct buffer text = {0};
+	struct buffer text = {};
 	enum health_severity severity;
 	int rc = client_ask(socket, timeout_s, &request, &response, out);
 

@@ -10,40 +10,40 @@
 #include "fs/control/holder_question.h"
 
 /* A user who names no data directory probably means that of raftfs.service. mem_free()
- * the result, which may be NULL. */
+ * the result, which may be nullptr. */
 static char *usual_data(void)
 {
 	struct config_file file;
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	char *data = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
 			     ? config_file_data(&file)
-			     : NULL;
+			     : nullptr;
 
 	config_file_deinit(&file);
 	buffer_deinit(&ignored);
-	return data != NULL ? data : default_data_directory();
+	return data != nullptr ? data : default_data_directory();
 }
 
 static bool may_lack_disk(const struct arguments *a, int error)
 {
-	if (a->mountpoint != NULL) {
+	if (a->mountpoint != nullptr) {
 		return error == -HOLDER_NODE_STARTING;
 	}
-	return a->socket == NULL &&
+	return a->socket == nullptr &&
 	       (error == -ENOENT || error == -ECONNREFUSED);
 }
 
 bool missing_disk_report(const struct arguments *a, int error, struct health *h)
 {
-	struct buffer what = {0};
+	struct buffer what = {};
 	bool is_missing;
 	char *data;
 
 	if (!may_lack_disk(a, error)) {
 		return false;
 	}
-	data = a->data != NULL ? mem_strdup(a->data) : usual_data();
-	is_missing = data != NULL && data[0] == '/' &&
+	data = a->data != nullptr ? mem_strdup(a->data) : usual_data();
+	is_missing = data != nullptr && data[0] == '/' &&
 		     data_disk_is_missing(data, &what);
 	if (is_missing) {
 		health_add(h, HEALTH_CRITICAL, "daemon",

@@ -29,8 +29,8 @@ static void name_status_file(const struct arguments *a, const char *mountpoint,
 
 bool other_daemons_may_be_meant(const struct arguments *a, int error)
 {
-	struct buffer place = {0};
-	struct buffer ignored = {0};
+	struct buffer place = {};
+	struct buffer ignored = {};
 	bool may =
 		error == -ENOENT && !arguments_have_place(a) && geteuid() != 0;
 
@@ -48,33 +48,33 @@ bool other_daemons_may_be_meant(const struct arguments *a, int error)
 static bool is_set_up(void)
 {
 	char *data = default_data_directory();
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	struct config_file file;
 	bool is = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
 			  ? config_edit_first_edit(&file) != 0
 			  : access(CONFIG_FILE_DEFAULT, F_OK) == 0;
 
-	is = is || (data != NULL && access(data, F_OK) == 0);
+	is = is || (data != nullptr && access(data, F_OK) == 0);
 	config_file_deinit(&file);
 	buffer_deinit(&ignored);
 	mem_free(data);
 	return is;
 }
 
-/* only: the only mount of raftfs; NULL: there is none, or there are several. */
+/* only: the only mount of raftfs; nullptr: there is none, or there are several. */
 static void advise_on_absence(const struct arguments *a, const char *only,
 			      struct buffer *out)
 {
 	const char *name = a->command->name;
 	const char *sudo = geteuid() != 0 ? "sudo " : "";
-	int held = only != NULL ? find_socket_ask_holder(only, out) : 0;
+	int held = only != nullptr ? find_socket_ask_holder(only, out) : 0;
 
 	if (held != 0) {
 		buffer_printf(out, ": %s", find_socket_holder_remedy(held));
 		return;
 	}
 	/* A daemon that was killed leaves its mount behind. */
-	if (only != NULL && find_socket_is_served(only)) {
+	if (only != nullptr && find_socket_is_served(only)) {
 		buffer_printf(out,
 			      "raftfs runs with another data directory: "
 			      "%sraftfsctl ",
@@ -82,7 +82,7 @@ static void advise_on_absence(const struct arguments *a, const char *only,
 		shell_quote(only, out);
 		buffer_printf(out, " %s", name);
 	} else {
-		only = NULL;
+		only = nullptr;
 		buffer_printf(out,
 			      "%s; if raftfs runs with another data directory, "
 			      "use %sraftfsctl MOUNTPOINT %s or %sraftfsctl "
@@ -95,16 +95,16 @@ static void advise_on_absence(const struct arguments *a, const char *only,
 			      sudo, name, sudo, name);
 	}
 	if (geteuid() != 0) {
-		name_status_file(a, only != NULL ? only : "MOUNTPOINT", out);
+		name_status_file(a, only != nullptr ? only : "MOUNTPOINT", out);
 	}
 }
 
 bool other_daemons_advise(const struct arguments *a, int error,
 			  struct buffer *out)
 {
-	struct buffer place = {0};
+	struct buffer place = {};
 	const char *only =
-		mount_table_find_only(&place) ? buffer_text(&place) : NULL;
+		mount_table_find_only(&place) ? buffer_text(&place) : nullptr;
 	bool is_absent = error == -ENOENT && !arguments_have_place(a);
 	bool has_no_node = is_absent && place.size == 0 && !is_set_up();
 
@@ -115,9 +115,10 @@ bool other_daemons_advise(const struct arguments *a, int error,
 			"raftfsctl init. To join one, run raftfsctl join.");
 	} else if (error == -EACCES || error == -EPERM) {
 		buffer_printf(out, OTHER_DAEMONS_AS_OWNER);
-		name_status_file(
-			a, a->mountpoint != NULL ? a->mountpoint : "MOUNTPOINT",
-			out);
+		name_status_file(a,
+				 a->mountpoint != nullptr ? a->mountpoint
+							  : "MOUNTPOINT",
+				 out);
 	} else if (is_absent) {
 		advise_on_absence(a, only, out);
 	}

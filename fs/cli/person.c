@@ -20,19 +20,19 @@ enum { LINE_BYTES = 256 };
 static bool read_sudo(long pid, long numbers[NUMBERS])
 {
 	char line[LINE_BYTES];
-	char *at = NULL;
+	char *at = nullptr;
 	FILE *file;
 
 	(void)snprintf(line, sizeof line, "/proc/%ld/stat", pid);
 	file = fopen(line, "re");
-	if (file == NULL) {
+	if (file == nullptr) {
 		return false;
 	}
-	if (fgets(line, sizeof line, file) != NULL) {
+	if (fgets(line, sizeof line, file) != nullptr) {
 		at = strstr(line, " (sudo) ");
 	}
 	(void)fclose(file);
-	if (at == NULL) {
+	if (at == nullptr) {
 		return false;
 	}
 	at += strlen(" (sudo) S");

@@ -3,8 +3,6 @@
 #ifndef FS_CLI_PERSON_H
 #define FS_CLI_PERSON_H
 
-#include <stdbool.h>
-
 /* Who has started this process, as far as its terminal tells. */
 enum person_presence {
 	/* It does not lead the foreground process group. In a script, the shell does. */

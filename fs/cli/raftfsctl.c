@@ -12,8 +12,8 @@
 
 int main(int argc, char **argv)
 {
-	struct arguments a = {0};
-	struct buffer problem = {0};
+	struct arguments a = {};
+	struct buffer problem = {};
 	int exit_code;
 	int rc;
 
@@ -25,7 +25,7 @@ int main(int argc, char **argv)
 		exit_code = a.command->run(&a);
 	} else {
 		exit_code = error_usage("%s", buffer_text(&problem));
-		if (a.command != NULL && a.command->usage_exit_code != 0) {
+		if (a.command != nullptr && a.command->usage_exit_code != 0) {
 			exit_code = a.command->usage_exit_code;
 		}
 	}

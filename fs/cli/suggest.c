@@ -105,7 +105,7 @@ static const struct {
 /* Arguments that other tools give to a command of the same name. The first row that
  * fits is used. */
 static const struct {
-	const char *commands; /* NULL: any, or none */
+	const char *commands; /* nullptr: any, or none */
 	const char *words;
 	const char *advice;
 } habits[] = {
@@ -132,7 +132,7 @@ static const struct {
 	 "trace",
 	 "-o -ojson --output -w --write-out -format --format",
 	 "did you mean --json?"},
-	{NULL, "--endpoints -http-addr -H --host --server --context",
+	{nullptr, "--endpoints -http-addr -H --host --server --context",
 	 "raftfsctl talks only to the node of this machine; use ssh for "
 	 "another"},
 };
@@ -150,7 +150,7 @@ static bool has_word(const char *words, const char *typed,
 	char *rest = copy;
 	bool has = false;
 
-	while (!has && rest != NULL) {
+	while (!has && rest != nullptr) {
 		has = fits(typed, strsep(&rest, " "));
 	}
 	mem_free(copy);
@@ -170,7 +170,7 @@ static const char *advice_on_task(const char *name)
 			return tasks[i].advice;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool suggest_knows(const char *name)
@@ -180,29 +180,30 @@ bool suggest_knows(const char *name)
 			return true;
 		}
 	}
-	return advice_on_task(name) != NULL;
+	return advice_on_task(name) != nullptr;
 }
 
 const char *suggest_for_arguments(const struct arguments *a, char **argv)
 {
-	const char *name = a->command != NULL ? a->command->name : "";
+	const char *name = a->command != nullptr ? a->command->name : "";
 
 	for (size_t i = 0; i < COUNT_OF(habits); i++) {
-		bool applies = habits[i].commands == NULL ||
+		bool applies = habits[i].commands == nullptr ||
 			       has_word(habits[i].commands, name, is_same);
 
 		for (char **at = argv;
-		     applies && *at != NULL && strcmp(*at, "--") != 0; at++) {
+		     applies && *at != nullptr && strcmp(*at, "--") != 0;
+		     at++) {
 			if (has_word(habits[i].words, *at, is_same)) {
 				return habits[i].advice;
 			}
 		}
 	}
 	if (a->command == &cli_restore && a->arg_count > 0 &&
-	    strchr(a->args[0], '@') == NULL) {
+	    strchr(a->args[0], '@') == nullptr) {
 		return "raftfsctl history lists the versions; " FROM_BACKUP;
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* The best match comes first: a word of `others` that was typed exactly, then
@@ -213,7 +214,7 @@ void suggest_command(const char *name, struct buffer *out)
 	size_t count = 0;
 
 	buffer_printf(out, "no such command: %s", name);
-	if (advice_on_task(name) != NULL) {
+	if (advice_on_task(name) != nullptr) {
 		buffer_printf(out, " (%s)", advice_on_task(name));
 		return;
 	}
@@ -223,7 +224,7 @@ void suggest_command(const char *name, struct buffer *out)
 			found[count++] = others[i].command;
 		}
 	}
-	for (size_t i = 0; cli_commands[i] != NULL && count == 0; i++) {
+	for (size_t i = 0; cli_commands[i] != nullptr && count == 0; i++) {
 		if (typo_is_near(name, cli_commands[i]->name)) {
 			found[count++] = cli_commands[i]->name;
 		}

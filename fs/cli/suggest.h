@@ -10,8 +10,8 @@
 void suggest_command(const char *name, struct buffer *out);
 /* Is this the name of a command in another tool? */
 bool suggest_knows(const char *name);
-/* Return advice for the case that this command line is refused, or NULL. `a` has what
- * could be parsed of argv, which ends with a NULL. */
+/* Return advice for the case that this command line is refused, or nullptr. `a` has what
+ * could be parsed of argv, which ends with a nullptr. */
 const char *suggest_for_arguments(const struct arguments *a, char **argv);
 
 #endif

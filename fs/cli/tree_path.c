@@ -16,7 +16,7 @@
 
 static bool has_dot_dot(const char *path, size_t size)
 {
-	return memmem(path, size, "/../", 4) != NULL ||
+	return memmem(path, size, "/../", 4) != nullptr ||
 	       (size >= 3 && memcmp(path + size - 3, "/..", 3) == 0);
 }
 
@@ -45,13 +45,14 @@ size_t tree_path_append(const char *path, struct buffer *plain)
 static int probe(const struct run *run, const char *command,
 		 const char *mountpoint)
 {
-	struct message_request request = {0};
-	struct message_response response = {0};
+	struct message_request request = {};
+	struct message_response response = {};
 	int rc;
 
 	snprintf(request.command, sizeof request.command, "%s", command);
 	memcpy(request.path, mountpoint, 1 + strcspn(mountpoint + 1, "/"));
-	rc = client_ask(run->socket, run->timeout_s, &request, &response, NULL);
+	rc = client_ask(run->socket, run->timeout_s, &request, &response,
+			nullptr);
 	return rc == 0 ? response.error : EIO;
 }
 
@@ -61,7 +62,7 @@ static bool may_remove(const struct run *run, const char *mountpoint,
 		       unsigned use)
 {
 	if ((use & TREE_PATH_CHANGED) != 0 &&
-	    strchr(mountpoint + 1, '/') == NULL) {
+	    strchr(mountpoint + 1, '/') == nullptr) {
 		return false;
 	}
 	return find_socket_is_served_by(mountpoint, run->socket) &&
@@ -75,7 +76,7 @@ static void remove_mountpoint(struct run *run, unsigned use)
 	size_t size = (use & TREE_PATH_VERSIONED) != 0
 			      ? (size_t)(strrchr(path, '@') - path)
 			      : strlen(path);
-	struct buffer mountpoint = {0};
+	struct buffer mountpoint = {};
 
 	if (use != TREE_PATH_LITERAL && !has_dot_dot(path, size) &&
 	    mount_table_above(bytes_of(path, size), &mountpoint) &&
@@ -90,19 +91,19 @@ static void remove_mountpoint(struct run *run, unsigned use)
 
 static int check(const struct arguments *a, const char *path, unsigned use)
 {
-	if (path == NULL && a->mountpoint != NULL &&
+	if (path == nullptr && a->mountpoint != nullptr &&
 	    !find_socket_is_directory(a->mountpoint)) {
 		return error_usage(
 			"a path must follow its command: raftfsctl %s %s",
 			a->command->name, a->mountpoint);
 	}
-	if (path == NULL) {
+	if (path == nullptr) {
 		return error_usage("no path given to %s", a->command->name);
 	}
 	if ((use & TREE_PATH_VERSIONED) != 0 && !revision_ends_path(path)) {
 		const char *at = strrchr(path, '@');
 
-		if (at != NULL && revision_looks_like_date(at + 1)) {
+		if (at != nullptr && revision_looks_like_date(at + 1)) {
 			return error_usage("there is no such date or time: %s",
 					   at + 1);
 		}
@@ -117,7 +118,7 @@ static void locate(struct buffer *path, struct buffer *in_tree,
 		   struct buffer *mountpoint)
 {
 	struct mount_table_mount mount;
-	struct buffer place = {0};
+	struct buffer place = {};
 	struct mount_table table;
 	struct mount_table_line line;
 	bool is_own = mount_table_above(buffer_bytes(path), &place) &&
@@ -184,12 +185,12 @@ static int take_relative(struct run *run, const char *typed, unsigned use)
 		strrchr(typed, (use & TREE_PATH_VERSIONED) != 0 ? '@' : '\0');
 	char *start = mem_printf("./%.*s%s", (int)(end - typed), typed,
 				 end > typed && end[-1] == '/' ? "." : "");
-	struct buffer path = {0}, rest = {0}, in_tree = {0}, mountpoint = {0};
+	struct buffer path = {}, rest = {}, in_tree = {}, mountpoint = {};
 	char cwd[PATH_MAX];
 	size_t size;
 	int exit_code;
 
-	tree_path_append(getcwd(cwd, sizeof cwd) != NULL ? cwd : "", &path);
+	tree_path_append(getcwd(cwd, sizeof cwd) != nullptr ? cwd : "", &path);
 	size = tree_path_append(start, &path);
 	tree_path_append(start + size, &rest);
 	start[size] = '\0';
@@ -250,14 +251,14 @@ int tree_path_take(struct run *run, const char *path, unsigned use)
 void tree_path_remove_dots(struct run *run)
 {
 	struct message_request dotted = {.command = "ls"};
-	struct message_response response = {0};
+	struct message_response response = {};
 	char *path = run->request.path;
-	struct buffer plain = {0};
+	struct buffer plain = {};
 
 	memcpy(dotted.path, path, tree_path_append(path, &plain));
 	if (dotted.path[0] != '\0' &&
-	    client_ask(run->socket, run->timeout_s, &dotted, &response, NULL) ==
-		    0 &&
+	    client_ask(run->socket, run->timeout_s, &dotted, &response,
+		       nullptr) == 0 &&
 	    response.error == 0) {
 		strcpy(path, plain.size > 0 ? buffer_text(&plain) : "/");
 	}

@@ -39,7 +39,7 @@ enum tree_path_use {
 };
 
 /* Check the path, find the socket, and put the path into the request. It is lent as
- * long as the run. NULL: the user has given none. */
+ * long as the run. nullptr: the user has given none. */
 MUST_USE int tree_path_take(struct run *run, const char *path, unsigned use);
 /* Append each name of the path with a slash before it, and apply "." and "..". Return
  * the size of the path up to the last of those, or 0. */

@@ -11,7 +11,7 @@ int value_read(const char *value, struct buffer *content)
 {
 	const size_t most = LIMIT_WRITE_BYTES + 1;
 
-	if (value != NULL && strcmp(value, "-") != 0) {
+	if (value != nullptr && strcmp(value, "-") != 0) {
 		buffer_printf(content, "%s\n", value);
 		return 0;
 	}

@@ -27,7 +27,7 @@ struct parser {
 	int line;
 	char text
 		[LINE_BYTES]; /* of this line, because inih cuts its own copy */
-	const char *cause;    /* why this line is refused; NULL: it is not */
+	const char *cause;    /* why this line is refused; nullptr: it is not */
 };
 
 /* --- Lines ---------------------------------------------------------------- */
@@ -64,19 +64,19 @@ static char *next_line(char *line, int space, void *context)
 	int size = 0;
 	int byte;
 
-	if (p->cause != NULL || p->rest.size == 0) {
-		return NULL;
+	if (p->cause != nullptr || p->rest.size == 0) {
+		return nullptr;
 	}
 	p->line++;
 	(void)skip(&p->rest, "\xef\xbb\xbf"); /* also of concatenated files */
 	while ((byte = next_byte(&p->rest)) >= 0) {
 		if (byte == '\0') {
 			p->cause = "not plain text; save the file as UTF-8";
-			return NULL;
+			return nullptr;
 		}
 		if (size + 3 >= space) {
 			p->cause = "the line is too long";
-			return NULL;
+			return nullptr;
 		}
 		if (size > 0 || !isspace(byte)) {
 			line[size++] = (char)byte;
@@ -86,7 +86,7 @@ static char *next_line(char *line, int space, void *context)
 	snprintf(p->text, sizeof p->text, "%s", line);
 	if (line[0] == '[') {
 		p->cause = "this file has no sections; remove the line";
-		return NULL;
+		return nullptr;
 	}
 	return line;
 }
@@ -129,7 +129,7 @@ static bool unwrap(char *value)
 		return true;
 	}
 	close = strchr(value + 1, *value);
-	if (close == NULL) {
+	if (close == nullptr) {
 		return false;
 	}
 	cut_comment(close + 1);
@@ -168,11 +168,11 @@ static int on_setting(void *context, const char *section, const char *name,
 	*s = (struct config_setting){.key = config_file_key(name),
 				     .value = mem_strdup(value),
 				     .line = p->line};
-	if (strpbrk(name, " \t") != NULL) { /* inih also splits at a colon */
+	if (strpbrk(name, " \t") != nullptr) { /* inih also splits at a colon */
 		p->cause = "expected KEY = VALUE";
 	} else if (!unwrap(s->value)) {
 		p->cause = strchr(find_comment(p->text, s->value),
-				  s->value[0]) != NULL
+				  s->value[0]) != nullptr
 				   ? "';' after a blank begins a comment, even "
 				     "within quotes"
 				   : "the closing quote is missing";
@@ -192,7 +192,7 @@ static int parse_lines(struct config_file *f, struct bytes text, int skipped,
 	struct parser p = {.file = f, .rest = text, .line = skipped};
 	int bad_line;
 
-	if (&ini_max_line != NULL) {
+	if (&ini_max_line != nullptr) {
 		ini_max_line = LINE_BYTES;
 	}
 	bad_line = ini_parse_stream(next_line, &p, on_setting, &p);
@@ -200,7 +200,7 @@ static int parse_lines(struct config_file *f, struct bytes text, int skipped,
 		p.line = skipped + bad_line;
 		p.cause = "expected KEY = VALUE";
 	}
-	if (p.cause != NULL) {
+	if (p.cause != nullptr) {
 		return status_invalid(problem, "%s:%d: %s", f->path, p.line,
 				      p.cause);
 	}
@@ -216,7 +216,7 @@ int config_file_parse(struct config_file *f, const char *path,
 
 static char *first_word_as_key(struct bytes line)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	const char *word;
 	char *key;
 	int byte;
@@ -235,7 +235,7 @@ static void visit_line(const char *path, struct bytes line, int number,
 		       config_file_visitor visit, void *context)
 {
 	struct config_file f = {.path = path};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (parse_lines(&f, line, number - 1, &problem) != 0) {
 		struct config_setting s = {.key = first_word_as_key(line),
@@ -244,7 +244,7 @@ static void visit_line(const char *path, struct bytes line, int number,
 		visit(context, &s, buffer_text(&problem));
 		mem_free(s.key);
 	} else if (f.count > 0) {
-		visit(context, &f.settings[0], NULL);
+		visit(context, &f.settings[0], nullptr);
 	}
 	config_file_deinit(&f);
 	buffer_deinit(&problem);
@@ -269,7 +269,7 @@ static int read_whole(const char *path, struct buffer *text)
 	FILE *file = fopen(path, "re");
 	int error;
 
-	if (file == NULL) {
+	if (file == nullptr) {
 		return errno;
 	}
 	buffer_grow(text, fread(buffer_reserve(text, CONFIG_FILE_BYTES + 1), 1,
@@ -295,7 +295,7 @@ int config_file_load(const char *path, struct buffer *text,
 int config_file_read(struct config_file *f, const char *path,
 		     struct buffer *problem)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	int rc = config_file_load(path, &text, problem);
 
 	*f = (struct config_file){.path = path};
@@ -324,7 +324,7 @@ const struct config_setting *config_file_find(const struct config_file *f,
 			return &f->settings[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Is the file, whose name begins at `name` in path, in
@@ -333,8 +333,8 @@ static bool is_of_service(const char *path, const char *name)
 {
 	char *directory = mem_printf("%.*s.", (int)(name - path), path);
 	char real[PATH_MAX], wanted[PATH_MAX];
-	bool is = realpath(directory, real) != NULL &&
-		  realpath(CONFIG_FILE_DIRECTORY, wanted) != NULL &&
+	bool is = realpath(directory, real) != nullptr &&
+		  realpath(CONFIG_FILE_DIRECTORY, wanted) != nullptr &&
 		  strcmp(real, wanted) == 0;
 
 	mem_free(directory);
@@ -347,12 +347,12 @@ char *config_file_data(const struct config_file *f)
 	const char *name = basename(f->path);
 	const char *dot = strrchr(name, '.');
 
-	if (data != NULL) {
+	if (data != nullptr) {
 		return mem_strdup(data->value);
 	}
-	if (dot == NULL || strcmp(dot, ".conf") != 0 ||
+	if (dot == nullptr || strcmp(dot, ".conf") != 0 ||
 	    strcmp(name, "raftfs.conf") == 0 || !is_of_service(f->path, name)) {
-		return NULL;
+		return nullptr;
 	}
 	return mem_printf(DEFAULT_DATA_OF_ROOT "-%.*s", (int)(dot - name),
 			  name);
@@ -363,7 +363,7 @@ const char *config_file_value(const struct config_file *f, const char *key,
 {
 	const struct config_setting *s = config_file_find(f, key);
 
-	return s != NULL ? s->value : absent;
+	return s != nullptr ? s->value : absent;
 }
 
 int config_file_switch(const char *value)

@@ -45,7 +45,7 @@ MUST_USE int config_file_parse(struct config_file *f, const char *path,
 void config_file_deinit(struct config_file *f);
 
 /* The arguments are borrowed. If the line is malformed, problem has its message, and
- * s has only the line and, as the key, the first word. Otherwise problem is NULL. */
+ * s has only the line and, as the key, the first word. Otherwise problem is nullptr. */
 typedef void (*config_file_visitor)(void *context,
 				    const struct config_setting *s,
 				    const char *problem);
@@ -55,7 +55,7 @@ void config_file_visit(const char *path, struct bytes text,
 
 /* Return the key that this spelling stands for; mem_free() it. */
 char *config_file_key(const char *name);
-/* Return the first setting with this key, or NULL. */
+/* Return the first setting with this key, or nullptr. */
 const struct config_setting *config_file_find(const struct config_file *f,
 					      const char *key);
 /* Return its value, which is lent, or else `absent`. */
@@ -64,7 +64,7 @@ const char *config_file_value(const struct config_file *f, const char *key,
 /* Return 1 for a word that means yes, 0 for one that means no, and -1 for others. */
 int config_file_switch(const char *value);
 /* Return the data directory that the file names or implies; mem_free() it.
- * NULL: the usual default. /etc/raftfs/NAME.conf implies /var/lib/raftfs-NAME,
+ * nullptr: the usual default. /etc/raftfs/NAME.conf implies /var/lib/raftfs-NAME,
  * so that several services do not meet in one directory. */
 char *config_file_data(const struct config_file *f);
 

@@ -23,7 +23,7 @@ void copy_step_encode(const struct copy_step *step,
 					    .data = step->data,
 					    .may_defer = true};
 	snprintf(request->path, sizeof request->path, "%s",
-		 step->name != NULL ? step->name : "");
+		 step->name != nullptr ? step->name : "");
 	for (size_t i = 0; i < NUMBERS; i++) {
 		snprintf(request->args[i], sizeof request->args[i], "%" PRIu64,
 			 numbers[i]);

@@ -35,7 +35,7 @@ struct copy_step {
 	uint32_t uid;
 	uint32_t gid;
 	uint64_t offset;
-	const char *name; /* NULL: none; shorter than LIMIT_PATH_BYTES */
+	const char *name; /* nullptr: none; shorter than LIMIT_PATH_BYTES */
 	struct bytes data;
 	/* These are not sent. */
 	uint32_t rdev;

@@ -14,11 +14,11 @@ char *default_data_directory(void)
 	if (geteuid() == 0) {
 		return mem_strdup(DEFAULT_DATA_OF_ROOT);
 	}
-	if (state != NULL && state[0] == '/') {
+	if (state != nullptr && state[0] == '/') {
 		return mem_printf("%s/raftfs", state);
 	}
-	if (home != NULL && home[0] == '/') {
+	if (home != nullptr && home[0] == '/') {
 		return mem_printf("%s/" DEFAULT_DATA_IN_HOME, home);
 	}
-	return NULL;
+	return nullptr;
 }

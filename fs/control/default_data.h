@@ -8,7 +8,7 @@
 #define DEFAULT_DATA_IN_HOME ".local/state/raftfs"
 
 /* Return the absolute path for this user; mem_free() it. For users other than
- * root it is below $XDG_STATE_HOME, or else below $HOME. NULL: neither is an
+ * root it is below $XDG_STATE_HOME, or else below $HOME. nullptr: neither is an
  * absolute path. */
 char *default_data_directory(void);
 

@@ -10,7 +10,7 @@
 
 const struct health_check health_checks[] = {
 	{"quorum", "a leader with a majority answers", false},
-	{"writes", NULL, true}, /* only if nothing else is critical */
+	{"writes", nullptr, true}, /* only if nothing else is critical */
 	{"member", "all members answer", true},
 	{"progress", "no member is known to be stalled", true},
 	{"session", "this node has a session for its writes", true},
@@ -24,17 +24,17 @@ const struct health_check health_checks[] = {
 	{"clock", "no wall clock is known to be wrong", true},
 	{"level", "no upgrade is held up", true},
 	{"address", "this node listens where it is called", true},
-	{"data", NULL, false}, /* only root's daemon checks it */
+	{"data", nullptr, false}, /* only root's daemon checks it */
 	{"resource", "no resource of this daemon is nearly used up", false},
-	{"waiting", NULL, false}, /* only in a hard mount */
-	{"guard", NULL, false},	  /* not every daemon has one */
-	{"loss", NULL, false},
-	{"holder", NULL, false},
-	{"mount", NULL, false},
-	{"encrypt", NULL, false}, /* these three are seldom in progress */
-	{"joining", NULL, false},
-	{"erasure", NULL, false},
-	{NULL, NULL, false},
+	{"waiting", nullptr, false}, /* only in a hard mount */
+	{"guard", nullptr, false},   /* not every daemon has one */
+	{"loss", nullptr, false},
+	{"holder", nullptr, false},
+	{"mount", nullptr, false},
+	{"encrypt", nullptr, false}, /* these three are seldom in progress */
+	{"joining", nullptr, false},
+	{"erasure", nullptr, false},
+	{nullptr, nullptr, false},
 };
 
 bool health_has(const struct health *h, const char *about)
@@ -55,7 +55,7 @@ struct health_problem *health_add(struct health *h,
 	va_list args;
 
 	if (h->count == HEALTH_PROBLEMS) {
-		return NULL;
+		return nullptr;
 	}
 	va_start(args, format);
 	h->problems[h->count] = (struct health_problem){
@@ -90,7 +90,7 @@ void health_deinit(struct health *h)
 		mem_free(h->problems[i].action);
 	}
 	mem_free(h->summary);
-	*h = (struct health){0};
+	*h = (struct health){};
 }
 
 enum health_severity health_severity(const struct health *h)
@@ -170,7 +170,7 @@ struct json_report {
  * question marks, which scripts and the `raftfsctl top` of 0.5.0 rely on. */
 static void put_text(struct json_report *r, const char *key, const char *text)
 {
-	struct buffer safe = {0};
+	struct buffer safe = {};
 
 	escape_append(&safe, bytes_of_text(text),
 		      (r->keeps_letters ? 0 : ESCAPE_NON_ASCII) |
@@ -185,7 +185,7 @@ static void put_problem(void *context, const struct health_problem *p)
 	struct json_report *r = context;
 	struct json_writer *w = &r->writer;
 
-	json_begin_object(w, NULL, JSON_ONE_LINE);
+	json_begin_object(w, nullptr, JSON_ONE_LINE);
 	json_put_text(w, "severity", lower[p->severity]);
 	json_put_text(w, "about", p->about);
 	json_break_line(w, INDENT);
@@ -201,7 +201,7 @@ static void put_notes(const struct health *h, struct json_report *r)
 
 	json_begin_array(w, "notes", JSON_INDENTED);
 	for (size_t i = 0; i < h->note_count; i++) {
-		json_begin_object(w, NULL, JSON_ONE_LINE);
+		json_begin_object(w, nullptr, JSON_ONE_LINE);
 		json_put_text(w, "about", h->notes[i].about);
 		put_text(r, "what", h->notes[i].what);
 		json_end(w);
@@ -214,14 +214,14 @@ static void put_health(const struct health *h, struct json_report *r)
 	enum health_severity severity = health_severity(h);
 	struct json_writer *w = &r->writer;
 
-	json_begin_object(w, NULL, JSON_INDENTED);
+	json_begin_object(w, nullptr, JSON_INDENTED);
 	json_put_text(w, "health", lower[severity]);
 	json_put_int(w, "exit_code", severity);
 	json_begin_array(w, "problems", JSON_INDENTED);
 	for_each_problem(h, put_problem, r);
 	json_end(w);
 	put_notes(h, r);
-	if (h->verdict != NULL && h->verdict_age_ms != UINT64_MAX) {
+	if (h->verdict != nullptr && h->verdict_age_ms != UINT64_MAX) {
 		json_put_text(w, "verified", h->verdict);
 		json_put_uint(w, "verified_ms", h->verdict_age_ms);
 	}

@@ -37,7 +37,7 @@ enum {
 /* One kind of problem that a daemon can find. */
 struct health_check {
 	const char *about;
-	/* What is shown if the problem is absent; NULL: nothing. */
+	/* What is shown if the problem is absent; nullptr: nothing. */
 	const char *passed;
 	bool needs_quorum; /* without a quorum, the check proves nothing */
 };
@@ -49,7 +49,8 @@ struct health_problem {
 	const char *about; /* a keyword for programs: "quorum"; static */
 	char *what;	   /* owned: what is wrong, and where */
 	char *action;	   /* owned: what helps */
-	const char *unit; /* "bytes" or "inodes" if the tree is full; or NULL */
+	const char
+		*unit; /* "bytes" or "inodes" if the tree is full; or nullptr */
 };
 
 struct health_note {
@@ -59,7 +60,7 @@ struct health_note {
 
 struct health {
 	char *summary; /* owned: shown if there is no problem */
-	/* Of the last round of verification: a keyword, which is static. NULL:
+	/* Of the last round of verification: a keyword, which is static. nullptr:
 	 * it is not known. An age of UINT64_MAX: there was no round. */
 	const char *verdict;
 	uint64_t verdict_age_ms;
@@ -70,7 +71,7 @@ struct health {
 };
 
 /* Add a problem, and return it. The format gives `what`; `action` is copied. Problems
- * beyond HEALTH_PROBLEMS are dropped, and NULL is returned. */
+ * beyond HEALTH_PROBLEMS are dropped, and nullptr is returned. */
 PRINTF_LIKE(5, 6)
 struct health_problem *health_add(struct health *h,
 				  enum health_severity severity,

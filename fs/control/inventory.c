@@ -22,7 +22,7 @@ void inventory_encode(const struct inventory_entry *entry, struct buffer *out)
 static bool take_text(struct bytes in, size_t *pos, const char **text)
 {
 	if (*pos >= in.size ||
-	    memchr(in.data + *pos, '\0', in.size - *pos) == NULL) {
+	    memchr(in.data + *pos, '\0', in.size - *pos) == nullptr) {
 		return false;
 	}
 	*text = (const char *)in.data + *pos;

@@ -7,14 +7,14 @@
 
 static const char *contact_of(const struct member_invited *invited)
 {
-	return invited->contact != NULL ? invited->contact : "HOST:PORT";
+	return invited->contact != nullptr ? invited->contact : "HOST:PORT";
 }
 
 void invited_word(const struct member_invited *invited, struct buffer *out)
 {
 	struct invitation invitation;
 
-	if (invited->secret != NULL) {
+	if (invited->secret != nullptr) {
 		name_copy(invitation.name, sizeof invitation.name,
 			  invited->name);
 		name_copy(invitation.address, sizeof invitation.address,
@@ -30,7 +30,7 @@ void invited_word(const struct member_invited *invited, struct buffer *out)
 void invited_line(const struct member_invited *invited, const char *remark,
 		  struct buffer *out)
 {
-	if (invited->secret == NULL) {
+	if (invited->secret == nullptr) {
 		buffer_printf(out,
 			      "%s is invited; start it%s: raftfs --id %s%s "
 			      "--join %s ...",

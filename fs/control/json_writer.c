@@ -34,7 +34,7 @@ static void begin_value(struct json_writer *w, const char *key)
 		return;
 	}
 	c = innermost(w);
-	CHECK((key != NULL) == (c->closer == '}'));
+	CHECK((key != nullptr) == (c->closer == '}'));
 	if (!w->is_separated && c->layout == JSON_INDENTED) {
 		json_break_line(w, w->indent);
 	} else if (!w->is_separated && c->has_value) {
@@ -42,7 +42,7 @@ static void begin_value(struct json_writer *w, const char *key)
 	}
 	c->has_value = true;
 	w->is_separated = false;
-	if (key != NULL) {
+	if (key != nullptr) {
 		buffer_printf(w->out, "\"%s\": ", key);
 	}
 }
@@ -118,13 +118,13 @@ void json_put_int(struct json_writer *w, const char *key, int64_t value)
 	buffer_printf(w->out, "%" PRId64, value);
 }
 
-/* Write the string and release it. NULL becomes null. */
+/* Write the string and release it. nullptr becomes null. */
 static void put_string(struct json_writer *w, const char *key, json_t *string)
 {
-	char *encoded = json_dumps(string != NULL ? string : json_null(),
+	char *encoded = json_dumps(string != nullptr ? string : json_null(),
 				   JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
 
-	CHECK(encoded != NULL);
+	CHECK(encoded != nullptr);
 	put_encoded(w, key, encoded);
 	free(encoded);
 	json_decref(string);
@@ -139,9 +139,9 @@ void json_put_name(struct json_writer *w, const char *key, struct bytes name,
 		   unsigned escape_flags)
 {
 	json_t *string = json_stringn((const char *)name.data, name.size);
-	struct buffer escaped = {0};
+	struct buffer escaped = {};
 
-	if (string == NULL && name.data != NULL) {
+	if (string == nullptr && name.data != nullptr) {
 		escape_append(&escaped, name, escape_flags | ESCAPE_NON_ASCII);
 		string = json_string(buffer_text(&escaped));
 	}
@@ -153,12 +153,12 @@ void json_put_name_hex(struct json_writer *w, const char *key,
 		       struct bytes name)
 {
 	json_t *string = json_stringn((const char *)name.data, name.size);
-	struct buffer hex = {0};
+	struct buffer hex = {};
 
-	if (string == NULL) {
+	if (string == nullptr) {
 		buffer_append_hex(&hex, name.data, name.size);
 	}
-	json_put_text(w, key, hex.size > 0 ? buffer_text(&hex) : NULL);
+	json_put_text(w, key, hex.size > 0 ? buffer_text(&hex) : nullptr);
 	json_decref(string);
 	buffer_deinit(&hex);
 }

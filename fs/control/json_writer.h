@@ -9,7 +9,7 @@
  * A writer begins as {.out = &buffer}. Between two calls the caller may empty
  * the buffer or set another one. A newline follows the end of the outermost
  * object or array. `key` is the name of the value in an object, and needs no
- * escapes. It is NULL in an array and for the outermost value. */
+ * escapes. It is nullptr in an array and for the outermost value. */
 #ifndef FS_CONTROL_JSON_WRITER_H
 #define FS_CONTROL_JSON_WRITER_H
 
@@ -49,10 +49,10 @@ void json_put_null(struct json_writer *w, const char *key);
 void json_put_bool(struct json_writer *w, const char *key, bool value);
 void json_put_uint(struct json_writer *w, const char *key, uint64_t value);
 void json_put_int(struct json_writer *w, const char *key, int64_t value);
-/* Write a string, or null if the text is NULL or not valid UTF-8. */
+/* Write a string, or null if the text is nullptr or not valid UTF-8. */
 void json_put_text(struct json_writer *w, const char *key, const char *text);
 
-/* Write a name that may contain any bytes, or null if its data is NULL. JSON has
+/* Write a name that may contain any bytes, or null if its data is nullptr. JSON has
  * only UTF-8, so any other name is escaped with `escape_flags` and
  * ESCAPE_NON_ASCII (base/text/escape.h). */
 void json_put_name(struct json_writer *w, const char *key, struct bytes name,

@@ -36,16 +36,16 @@ static int refuse_value(const struct limit_option *o, const char *text,
 	return -EINVAL;
 }
 
-/* text is NULL if the option was the last argument. */
+/* text is nullptr if the option was the last argument. */
 static int take_value(const struct limit_option *o, const char *text,
 		      struct buffer *problem)
 {
 	double number;
 
-	if (text == NULL || *o->is_given) {
+	if (text == nullptr || *o->is_given) {
 		buffer_printf(problem, "option %s %s", o->name,
-			      text == NULL ? "needs a value"
-					   : "was given twice");
+			      text == nullptr ? "needs a value"
+					      : "was given twice");
 		return -EINVAL;
 	}
 	*o->is_given = true;
@@ -77,12 +77,12 @@ static int take_options(const struct message_request *request,
 		const char *arg = request->args[i];
 		struct bytes name = bytes_of(arg, strcspn(arg, "="));
 		const struct limit_option *o = options;
-		const char *value = NULL;
+		const char *value = nullptr;
 
 		while (o->name && !bytes_equal(name, bytes_of_text(o->name))) {
 			o++;
 		}
-		if (o->name == NULL) {
+		if (o->name == nullptr) {
 			buffer_printf(problem, "no such option of limits%s: %s",
 				      options->is_of_directory ? " with a path"
 							       : "",
@@ -122,10 +122,10 @@ int limit_args_parse(const struct message_request *request,
 		{"--history-interval", false, 1, LIMIT_HISTORY_INTERVAL_S_MAX,
 		 &history[FS_HISTORY_INTERVAL], &sets[FS_HISTORY_INTERVAL],
 		 false},
-		{0},
+		{},
 	};
 
-	*wanted = (struct fs_capacity){0};
+	*wanted = (struct fs_capacity){};
 	return take_options(request, options, problem);
 }
 
@@ -139,7 +139,7 @@ int limit_args_parse_directory(const struct message_request *request,
 		 &wanted->bytes, &given[0], true},
 		{"--inodes", false, 1, LIMIT_QUOTA_MAX, &wanted->inodes,
 		 &given[1], true},
-		{0},
+		{},
 	};
 
 	*wanted = (struct usage_part){FS_QUOTA_KEEP, FS_QUOTA_KEEP};

@@ -7,7 +7,7 @@
 
 static const struct form {
 	const char *command;
-	const char *action; /* the first argument; NULL: there is no such */
+	const char *action; /* the first argument; nullptr: there is no such */
 	enum member_change_kind kind;
 	size_t count_min, count_max; /* of the IDs and addresses */
 	const char *usage;
@@ -23,9 +23,9 @@ static const struct form {
 	 "member replace ID [HOST:PORT], or OLD ID HOST:PORT"},
 	{"member", "address", MEMBER_ADDRESS, 2, 2,
 	 "member address ID HOST:PORT"},
-	{"invite", NULL, MEMBER_INVITE, 1, 2,
+	{"invite", nullptr, MEMBER_INVITE, 1, 2,
 	 "invite ID [HOST:PORT] [--learner]"},
-	{"transfer", NULL, MEMBER_TRANSFER, 0, 1, "transfer [ID]"},
+	{"transfer", nullptr, MEMBER_TRANSFER, 0, 1, "transfer [ID]"},
 	{"level", "now", MEMBER_LEVEL_NOW, 0, 0, LEVEL_USAGE},
 	{"level", "hold", MEMBER_LEVEL_HOLD, 0, 0, LEVEL_USAGE},
 	{"level", "auto", MEMBER_LEVEL_AUTO, 0, 0, LEVEL_USAGE},
@@ -53,7 +53,7 @@ bool member_args_only_show(const struct message_request *request)
 static bool fits(const struct form *form, const struct message_request *request,
 		 struct member_change *change)
 {
-	size_t next = form->action != NULL ? 1 : 0;
+	size_t next = form->action != nullptr ? 1 : 0;
 	size_t end = request->arg_count;
 
 	*change = (struct member_change){.kind = form->kind};
@@ -68,10 +68,10 @@ static bool fits(const struct form *form, const struct message_request *request,
 	if (form->kind == MEMBER_REPLACE) {
 		change->old = request->args[next++];
 	}
-	change->name = next < end ? request->args[next++] : NULL;
-	change->address = next < end ? request->args[next] : NULL;
+	change->name = next < end ? request->args[next++] : nullptr;
+	change->address = next < end ? request->args[next] : nullptr;
 	if (form->kind == MEMBER_TRANSFER && has_action(request, "")) {
-		change->name = NULL; /* as in `transfer "$unset"` */
+		change->name = nullptr; /* as in `transfer "$unset"` */
 	}
 	return true;
 }
@@ -83,9 +83,10 @@ const char *member_args_parse(const struct message_request *request,
 		const struct form *form = &forms[i];
 
 		if (is_command(request, form->command) &&
-		    (form->action == NULL ||
+		    (form->action == nullptr ||
 		     has_action(request, form->action))) {
-			return fits(form, request, change) ? NULL : form->usage;
+			return fits(form, request, change) ? nullptr
+							   : form->usage;
 		}
 	}
 	return is_command(request, "level")

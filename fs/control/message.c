@@ -81,7 +81,7 @@ int message_decode_request(struct bytes body, struct message_request *request)
 	pb_istream_t stream = pb_istream_from_buffer(body.data, body.size);
 	struct codec_slice data;
 
-	*request = (struct message_request){0};
+	*request = (struct message_request){};
 	codec_take(&m.data, &data, body);
 	if (!pb_decode(&stream, control_Request_fields, &m) ||
 	    m.path.size >= LIMIT_PATH_BYTES ||
@@ -111,7 +111,7 @@ int message_decode_response(struct bytes body,
 	pb_istream_t stream = pb_istream_from_buffer(body.data, body.size);
 	struct codec_slice data;
 
-	*response = (struct message_response){0};
+	*response = (struct message_response){};
 	codec_take(&m.data, &data, body);
 	if (!pb_decode(&stream, control_Response_fields, &m) ||
 	    m.error > ERRNO_MAX || m.exit_code > EXIT_CODE_MAX) {

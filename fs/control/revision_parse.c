@@ -19,18 +19,19 @@ static bool parse_age(const char *text, int64_t now_s, int64_t *time_s)
 	size_t count = strspn(text, digits);
 	const char *unit = strchr(units, text[count]);
 
-	if (count == 0 || count > DIGITS_MAX || unit == NULL ||
+	if (count == 0 || count > DIGITS_MAX || unit == nullptr ||
 	    strlen(text) != count + 1) {
 		return false;
 	}
-	*time_s = now_s - strtoll(text, NULL, 10) * seconds[unit - units];
+	*time_s = now_s - strtoll(text, nullptr, 10) * seconds[unit - units];
 	return true;
 }
 
 /* `raftfsctl log` prints times with milliseconds. */
 static const char *skip_fraction(const char *rest, const char *format)
 {
-	return rest != NULL && rest[0] == '.' && strstr(format, "%T") != NULL
+	return rest != nullptr && rest[0] == '.' &&
+			       strstr(format, "%T") != nullptr
 		       ? rest + 1 + strspn(rest + 1, digits)
 		       : rest;
 }
@@ -43,7 +44,7 @@ static bool parse_date(const char *text, const char *format, int64_t *time_s)
 	long offset_s = tm.tm_gmtoff;
 	int day = tm.tm_mday;
 
-	if (end == NULL || *end != '\0') {
+	if (end == nullptr || *end != '\0') {
 		return false;
 	}
 	*time_s = *zone != '\0' ? timegm(&tm) - offset_s : mktime(&tm);
@@ -74,8 +75,8 @@ bool revision_ends_path(const char *path)
 	const char *at = strrchr(path, '@');
 	int64_t time_s;
 
-	return at != NULL && (revision_is_version(at + 1) ||
-			      revision_parse_time(at + 1, 0, &time_s));
+	return at != nullptr && (revision_is_version(at + 1) ||
+				 revision_parse_time(at + 1, 0, &time_s));
 }
 
 bool revision_looks_like_date(const char *text)

@@ -4,7 +4,6 @@
 #ifndef FS_CONTROL_REVISION_PARSE_H
 #define FS_CONTROL_REVISION_PARSE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define REVISION_EXPECTED                                                      \

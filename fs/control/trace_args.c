@@ -29,7 +29,7 @@ int trace_args_parse(const struct message_request *request, uint32_t *seconds,
 			      "usage: raftfsctl trace [--seconds N] [--json]");
 		return -EINVAL;
 	}
-	number = strtoul(value, NULL, 10);
+	number = strtoul(value, nullptr, 10);
 	if (value[strspn(value, "0123456789")] != '\0' || number < 1 ||
 	    number > LIMIT_TRACE_S) {
 		buffer_printf(problem,

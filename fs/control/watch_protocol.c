@@ -9,7 +9,7 @@ static bool take_number(const char **text, uint64_t *number)
 {
 	size_t digits = strspn(*text, "0123456789");
 
-	*number = strtoull(*text, NULL, 10);
+	*number = strtoull(*text, nullptr, 10);
 	*text += digits;
 	return digits > 0 && digits < 20;
 }

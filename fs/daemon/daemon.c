@@ -66,7 +66,7 @@ static void on_repair_wanted(void *context, const char *what)
 	struct daemon *d = context;
 
 	repair_restart(&d->fd_store, &d->daemonize, what,
-		       d->kv != NULL && kv_awaits_repair_turn(d->kv));
+		       d->kv != nullptr && kv_awaits_repair_turn(d->kv));
 }
 
 /* A start that fails leaves no dead mount. Later the mount stays, so that programs
@@ -184,7 +184,7 @@ static void advise_on_owner(const struct options *o, struct buffer *problem)
 {
 	char *name = options_owner_of(o->data);
 
-	if (name != NULL && strcmp(name, o->id) != 0) {
+	if (name != nullptr && strcmp(name, o->id) != 0) {
 		buffer_printf(problem,
 			      "; start it without --id, or give a new node "
 			      "another --data");
@@ -209,7 +209,7 @@ static int open_node(struct daemon *d, struct buffer *problem)
 		data_owner_take(&d->data_owner, &d->options);
 	}
 	d->had_log = directory_has(d->options.data, DAEMONIZE_LOG);
-	if (rc == 0 && d->options.restore != NULL) {
+	if (rc == 0 && d->options.restore != nullptr) {
 		rc = restore(&config, d->options.restore, problem);
 		progress_bar_end(&d->daemonize.bar);
 	}
@@ -220,7 +220,7 @@ static int open_node(struct daemon *d, struct buffer *problem)
 		 * barrier. With a holder, the shutdown prevents the takeover. */
 		config.is_shutting_down =
 			d->fd_store.keeping.origin == ORIGIN_PREDECESSOR
-				? NULL
+				? nullptr
 				: is_shutting_down;
 		rc = open_kv(d, &config, problem);
 	}
@@ -230,11 +230,11 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	} else if (rc == STATUS_NO_SPACE ||
 		   (rc == STATUS_INVALID &&
 		    strstr(buffer_text(problem), LOCAL_ADDRESS_MISSING) !=
-			    NULL)) {
+			    nullptr)) {
 		/* The address or the space may come, so raftfs.service keeps
 		 * trying. */
 		(void)sd_notifyf(0, "ERRNO=%d", EAGAIN);
-	} else if (rc == 0 && d->options.config != NULL) {
+	} else if (rc == 0 && d->options.config != nullptr) {
 		data_disk_record(d->options.data_as_given);
 	}
 	return rc;
@@ -276,14 +276,14 @@ static int open_control(struct daemon *d, struct buffer *problem)
 
 static void close_control(struct daemon *d)
 {
-	if (d->control != NULL) {
+	if (d->control != nullptr) {
 		control_stop(d->control);
 	}
 	enrollments_free(d->enrollments);
 	mem_free(d->socket);
-	d->control = NULL;
-	d->enrollments = NULL;
-	d->socket = NULL;
+	d->control = nullptr;
+	d->enrollments = nullptr;
+	d->socket = nullptr;
 }
 
 /* The commands use the takeover state, through the enrollments. */
@@ -352,9 +352,9 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 {
 	const struct options *o = &d->options;
 	struct mount_config config = mount_config_of(d);
-	struct covered_dir unshared = {0};
+	struct covered_dir unshared = {};
 	struct covered_dir *covered =
-		config.takeover_state != NULL
+		config.takeover_state != nullptr
 			? &takeover_state_head(config.takeover_state)->covered
 			: &unshared;
 	int rc;
@@ -430,10 +430,10 @@ static int start(struct daemon *d, struct buffer *problem)
 static void close_mount(struct daemon *d)
 {
 	shutdown_detach_mount();
-	hard_mount_attach(NULL);
-	if (d->mount != NULL && kept_mount_stays(&d->fd_store)) {
+	hard_mount_attach(nullptr);
+	if (d->mount != nullptr && kept_mount_stays(&d->fd_store)) {
 		mount_leave(d->mount);
-	} else if (d->mount != NULL) {
+	} else if (d->mount != nullptr) {
 		mount_close(d->mount);
 	}
 	shutdown_forget_mountpoint();
@@ -446,7 +446,7 @@ static void stop(struct daemon *d)
 	close_mount(d);
 	kept_mount_release(&d->fd_store);
 	close_control(d);
-	if (d->kv != NULL) {
+	if (d->kv != nullptr) {
 		kv_close(d->kv);
 	}
 	/* A node that its cluster has refused has no identity. Remove its log
@@ -468,9 +468,9 @@ static int serve(struct daemon *d)
 	int rc = 0;
 
 	fd_store_put(&d->fd_store,
-		     d->mount != NULL ? mount_device(d->mount) : 0);
+		     d->mount != nullptr ? mount_device(d->mount) : 0);
 	readiness_start(&d->readiness);
-	if (d->mount == NULL) {
+	if (d->mount == nullptr) {
 		while (!shutdown_wait(-1)) {
 		}
 	} else {
@@ -484,7 +484,7 @@ static int serve(struct daemon *d)
 
 int daemon_run(struct daemon *d)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc;
 
 	log_on_fatal(on_fatal, d);
@@ -506,7 +506,7 @@ int daemon_run(struct daemon *d)
 		buffer_reset(&problem);
 		buffer_printf(&problem, "%s", d->failure);
 	}
-	if (rc != 0 && d->fd_store.link != NULL && d->mount == NULL) {
+	if (rc != 0 && d->fd_store.link != nullptr && d->mount == nullptr) {
 		buffer_printf(&problem, "; the holder keeps its mount");
 	}
 	stop(d);
@@ -555,7 +555,7 @@ static void advise_raftfsctl(const struct options *o, struct buffer *problem)
 
 	if (fnmatch(commands, word, FNM_EXTMATCH) == 0 &&
 	    (word == o->source ||
-	     (as_path != NULL && strcmp(as_path, o->mountpoint) == 0))) {
+	     (as_path != nullptr && strcmp(as_path, o->mountpoint) == 0))) {
 		buffer_reset(problem);
 		buffer_printf(
 			problem,
@@ -574,7 +574,7 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 {
 	const struct options *o = &d->options;
 	struct mount_config mount = mount_config_of(d);
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	int rc = o->no_mount || d->fd_store.keeping.origin == ORIGIN_HOLDER
 			 ? 0
 			 : mount_prepare(&mount, problem);
@@ -586,7 +586,7 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 		buffer_reset(problem);
 		rc = mount_prepare(&mount, problem);
 	}
-	if (rc == STATUS_NOT_FOUND && o->config == NULL) {
+	if (rc == STATUS_NOT_FOUND && o->config == nullptr) {
 		advise_raftfsctl(o, problem);
 	}
 	buffer_deinit(&ignored);
@@ -597,7 +597,7 @@ int daemon_prepare(struct daemon *d, struct buffer *problem)
 {
 	int rc = raise_file_limit(problem);
 
-	if (d->fd_store.takeover_state != NULL) {
+	if (d->fd_store.takeover_state != nullptr) {
 		/* A request to the inherited mount would wait for this daemon. */
 		return rc;
 	}

@@ -35,7 +35,7 @@ static int last_passed_fd(void)
 	const char *pid = getenv("LISTEN_PID");
 	const char *count = getenv("LISTEN_FDS");
 
-	return pid != NULL && count != NULL && atoi(pid) == getpid()
+	return pid != nullptr && count != nullptr && atoi(pid) == getpid()
 		       ? FIRST_FD + atoi(count) - 1
 		       : -1;
 }
@@ -46,7 +46,8 @@ static int number_in(const char *file)
 	int pid = 0;
 	int fd = -1;
 
-	return file != NULL && sscanf(file, "/proc/%d/fd/%d", &pid, &fd) == 2 &&
+	return file != nullptr &&
+			       sscanf(file, "/proc/%d/fd/%d", &pid, &fd) == 2 &&
 			       pid == getpid()
 		       ? fd
 		       : -1;
@@ -75,7 +76,7 @@ void daemonize_drop_inherited(const struct reexec *r, const char *file)
 	descriptors_close_others(FIRST_FD, is_wanted, &wanted);
 	if (r->cause == REEXEC_FIRST) {
 		sigemptyset(&none);
-		(void)sigprocmask(SIG_SETMASK, &none, NULL);
+		(void)sigprocmask(SIG_SETMASK, &none, nullptr);
 	}
 	/* If SIGCHLD stayed ignored, waitpid() would find no child. */
 	(void)signal(SIGCHLD, SIG_DFL);
@@ -120,7 +121,7 @@ void daemonize_progress(struct daemonize *d, struct progress p)
  * arrives. False: the child has exited without a report. */
 static bool show_progress(int from, char *letter)
 {
-	struct progress_bar bar = {0};
+	struct progress_bar bar = {};
 	struct progress p;
 	ssize_t count;
 
@@ -258,7 +259,7 @@ void daemonize_open_log(struct daemonize *d, int directory)
 	struct sigaction action = {.sa_handler = on_abort};
 
 	data_directory = directory;
-	sigaction(SIGABRT, &action, NULL);
+	sigaction(SIGABRT, &action, nullptr);
 	if (!d->in_background) {
 		return;
 	}
@@ -281,10 +282,10 @@ bool daemonize_remove_log(const struct daemonize *d, int directory)
 void daemonize_ready(struct daemonize *d, const char *remark)
 {
 	if (!atomic_exchange(&d->has_reported, true) && d->in_background) {
-		report_to_parent(d, READY, remark != NULL ? remark : "");
+		report_to_parent(d, READY, remark != nullptr ? remark : "");
 		leave_stderr(d);
 	}
-	if (remark != NULL) {
+	if (remark != nullptr) {
 		log_info("serving, but %s", remark);
 	}
 }

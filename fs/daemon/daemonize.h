@@ -9,7 +9,6 @@
 #define FS_DAEMON_DAEMONIZE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "base/check.h"
 #include "base/os/progress_bar.h"
@@ -34,7 +33,7 @@ struct daemonize {
  *   other file gets its number
  * - those that a service manager passes on (sd_listen_fds(3)), and those of r
  * - the one that the path `file` refers to, as for `--restore <(command)`; file
- *   is absolute, or NULL
+ *   is absolute, or nullptr
  *
  * Signals that the caller has blocked are unblocked. A successor leaves that to
  * shutdown_catch_signals(), because it has a mount to remove. */
@@ -63,7 +62,7 @@ bool daemonize_remove_log(const struct daemonize *d, int directory);
 /* Before the report: show the caller the progress of a long task. In the
  * background the parent draws the bar, and this does not wait for it. */
 void daemonize_progress(struct daemonize *d, struct progress p);
-/* Report that the daemon serves. remark: a line for the user, or NULL. Call it
+/* Report that the daemon serves. remark: a line for the user, or nullptr. Call it
  * once, and not while another thread calls daemonize_failed(). */
 void daemonize_ready(struct daemonize *d, const char *remark);
 /* The daemon does not serve, or no longer. The line is logged, and reported to

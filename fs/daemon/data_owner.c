@@ -24,8 +24,8 @@ static bool will_be_used(int fd, const struct options *o)
 {
 	char *path = mem_printf("/proc/self/fd/%d", fd);
 	char *name = options_owner_of(path);
-	bool will = name != NULL
-			    ? o->restore == NULL && strcmp(name, o->id) == 0
+	bool will = name != nullptr
+			    ? o->restore == nullptr && strcmp(name, o->id) == 0
 			    : data_directory_is_unused(path);
 
 	mem_free(name);
@@ -53,7 +53,7 @@ static void take_locked(struct data_owner *d, int fd, const char *path)
 		close(lock);
 		return;
 	}
-	reclaim(fd, is_used ? is_vital : NULL, &d->danger);
+	reclaim(fd, is_used ? is_vital : nullptr, &d->danger);
 	if (d->danger.size == 0) {
 		log_info("took ownership of the data directory %s", path);
 	}
@@ -113,7 +113,8 @@ static bool is_writable(const char *path)
 	}
 	return (st.st_mode & S_IWOTH) != 0 ||
 	       ((st.st_mode & S_IWGRP) != 0 &&
-		(st.st_gid != 0 || getxattr(path, FS_ACL_ACCESS, NULL, 0) > 0));
+		(st.st_gid != 0 ||
+		 getxattr(path, FS_ACL_ACCESS, nullptr, 0) > 0));
 }
 
 /* The node opens its files by their paths, so it would write into a directory that
@@ -124,7 +125,7 @@ static void check_above(const char *data)
 	char *path = mem_strdup(data);
 	char *slash;
 
-	while ((slash = strrchr(path, '/')) != NULL && slash != path) {
+	while ((slash = strrchr(path, '/')) != nullptr && slash != path) {
 		*slash = '\0';
 		if (is_writable(path)) {
 			log_warn("another user can write to %s, and so replace "
@@ -166,6 +167,6 @@ void data_owner_end(struct data_owner *d, const struct options *o)
 	if (d->has_made) {
 		(void)rmdir(o->data);
 	}
-	health_set_data_danger(NULL);
+	health_set_data_danger(nullptr);
 	buffer_deinit(&d->danger);
 }

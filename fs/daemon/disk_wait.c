@@ -28,7 +28,7 @@ int disk_wait_briefly(struct daemon *d, struct buffer *problem)
 	uint64_t until_ms = d->readiness.limit_ms != 0
 				    ? d->readiness.limit_ms
 				    : clock_ms() + d->options.timeout_ms;
-	struct buffer what = {0};
+	struct buffer what = {};
 
 	if (is_missing(d, &what)) {
 		print_line(stderr, "raftfs: %s; waiting for it",
@@ -36,8 +36,8 @@ int disk_wait_briefly(struct daemon *d, struct buffer *problem)
 		watchdog_set_status("%s", buffer_text(&what));
 	}
 	buffer_deinit(&what);
-	while (clock_ms() < until_ms && is_missing(d, NULL)) {
-		(void)poll(NULL, 0, POLL_MS);
+	while (clock_ms() < until_ms && is_missing(d, nullptr)) {
+		(void)poll(nullptr, 0, POLL_MS);
 	}
 	return options_recheck(&d->options, problem);
 }
@@ -57,7 +57,7 @@ bool disk_wait_delays_holder(const struct options *o)
 	bool is_late;
 
 	strrchr(parent, '/')[1] = '\0';
-	is_late = data_disk_is_missing(parent, NULL);
+	is_late = data_disk_is_missing(parent, nullptr);
 	mem_free(parent);
 	return is_late;
 }
@@ -66,7 +66,7 @@ static int cover_mount_point(struct fd_store *s, struct buffer *problem)
 {
 	int rc = s->options->no_mount ? 0 : kept_mount_claim(s, problem);
 
-	if (rc == 0 && s->link != NULL) {
+	if (rc == 0 && s->link != nullptr) {
 		holder_link_start(s->link);
 	}
 	return rc;
@@ -87,7 +87,7 @@ static void uncover_mount_point(const struct fd_store *s)
 
 static void report(struct daemon *d)
 {
-	struct buffer what = {0};
+	struct buffer what = {};
 
 	(void)is_missing(d, &what);
 	watchdog_set_status("%s", buffer_text(&what));
@@ -103,7 +103,7 @@ static bool await_disk(const struct daemon *d)
 {
 	while (!shutdown_wait(POLL_MS)) {
 		watchdog_feed();
-		if (!is_missing(d, NULL)) {
+		if (!is_missing(d, nullptr)) {
 			return true;
 		}
 	}
@@ -134,7 +134,7 @@ static int start_again(const struct daemon *d)
 
 int disk_wait_run(struct daemon *d)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc;
 
 	shutdown_catch_signals();

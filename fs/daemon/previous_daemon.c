@@ -57,7 +57,7 @@ static bool is_serving(const struct previous_daemon *p)
 static int pid_of(const struct previous_daemon *p)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	struct ucred who = {0};
+	struct ucred who = {};
 	socklen_t size = sizeof who;
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
@@ -82,7 +82,7 @@ static void read_proc_file(int pid, const char *name, struct buffer *out)
 	char *path = mem_printf("/proc/%d/%s", pid, name);
 	FILE *file = fopen(path, "re");
 
-	if (file != NULL) {
+	if (file != nullptr) {
 		buffer_grow(out, fread(buffer_reserve(out, BYTES_MAX), 1,
 				       BYTES_MAX, file));
 		(void)fclose(file);
@@ -94,17 +94,17 @@ static void read_proc_file(int pid, const char *name, struct buffer *out)
  * daemon may just have been started from a shell in one. */
 static bool advise_systemctl(int pid, struct buffer *advice)
 {
-	struct buffer groups = {0};
+	struct buffer groups = {};
 	const char *unit;
 	int size = 0;
 
 	read_proc_file(pid, "cgroup", &groups);
 	unit = strrchr(buffer_text(&groups), '/');
-	if (unit != NULL &&
+	if (unit != nullptr &&
 	    fnmatch("/raftfs?(@*).service\n", unit, FNM_EXTMATCH) == 0) {
 		size = (int)(strlen(unit) - strlen("/.service\n"));
 		buffer_printf(advice, "stop it first: systemctl %sstop %.*s",
-			      strstr(buffer_text(&groups), "/user@") != NULL
+			      strstr(buffer_text(&groups), "/user@") != nullptr
 				      ? "--user "
 				      : "",
 			      size, unit + 1);
@@ -115,15 +115,15 @@ static bool advise_systemctl(int pid, struct buffer *advice)
 
 static bool configures_mountpoint(const char *path, const char *place)
 {
-	const struct config_setting *s = NULL;
-	struct buffer ignored = {0};
+	const struct config_setting *s = nullptr;
+	struct buffer ignored = {};
 	struct config_file file;
 	bool does;
 
 	if (config_file_read(&file, path, &ignored) == 0) {
 		s = config_file_find(&file, "mountpoint");
 	}
-	does = s != NULL && strcmp(s->value, place) == 0;
+	does = s != nullptr && strcmp(s->value, place) == 0;
 	config_file_deinit(&file);
 	buffer_deinit(&ignored);
 	return does;
@@ -149,7 +149,7 @@ static bool names_mountpoint(struct buffer *command_line, const char *place)
 
 static bool advise_umount(int pid, struct buffer *advice)
 {
-	struct buffer command_line = {0};
+	struct buffer command_line = {};
 	struct mount_table_line line;
 	struct mount_table table;
 	bool is_found = false;
@@ -217,7 +217,7 @@ static int wait_for(const struct previous_daemon *p, const char *data,
 				data);
 			has_printed = true;
 		}
-		(void)poll(NULL, 0, POLL_MS);
+		(void)poll(nullptr, 0, POLL_MS);
 	}
 	return 0;
 }
@@ -238,7 +238,7 @@ int previous_daemon_wait(const char *data, struct buffer *problem)
 bool previous_daemon_is_restarted(const char *data)
 {
 	struct previous_daemon p = {.control = mem_printf("%s/control", data)};
-	struct buffer own = {0}, theirs = {0}, environment = {0};
+	struct buffer own = {}, theirs = {}, environment = {};
 	int pid = pid_of(&p);
 	bool is;
 

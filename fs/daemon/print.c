@@ -8,7 +8,7 @@
 
 void print_line(FILE *to, const char *format, ...)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 	va_list arguments;
 	char *text;
 

@@ -89,7 +89,7 @@ static int daemonize_and_run(struct daemon *d)
 {
 	const struct options *o = &d->options;
 	bool is_first = d->reexec.cause == REEXEC_FIRST;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc;
 
 	daemonize_drop_inherited(&d->reexec, o->restore);
@@ -145,7 +145,7 @@ static int print(const char *text)
 
 static int parse_and_act(struct daemon *d, int argc, char **argv)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = options_parse(&d->options, argc, argv, &problem);
 
 	if (rc == 0 && d->options.lacks_disk && !d->options.is_successor) {

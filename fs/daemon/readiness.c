@@ -36,8 +36,8 @@ enum {
 /* mount.raftfs sets the second variable. */
 void readiness_init(struct readiness *r, bool is_first)
 {
-	if (getenv("NOTIFY_SOCKET") != NULL ||
-	    getenv("RAFTFS_MOUNT_HELPER") != NULL) {
+	if (getenv("NOTIFY_SOCKET") != nullptr ||
+	    getenv("RAFTFS_MOUNT_HELPER") != nullptr) {
 		r->limit_ms = clock_ms() + BOOT_MS;
 		r->awaits_network = is_first;
 	}
@@ -126,7 +126,7 @@ static bool bypasses_service(const struct readiness *r)
 {
 	const struct options *o = r->options;
 
-	return o->invitation.size > 0 && o->config == NULL && !o->no_mount &&
+	return o->invitation.size > 0 && o->config == nullptr && !o->no_mount &&
 	       r->limit_ms == 0 &&
 	       strcmp(o->data_as_given, DEFAULT_DATA_OF_ROOT) == 0 &&
 	       access("/run/systemd/system", F_OK) == 0 &&
@@ -240,7 +240,7 @@ static void *report(void *context)
 {
 	struct readiness *r = context;
 	struct kv_status *status = mem_zalloc(sizeof *status);
-	struct buffer remark = {0};
+	struct buffer remark = {};
 	bool has_started = await_start(r);
 	bool is_shutting_down = false;
 
@@ -257,17 +257,18 @@ static void *report(void *context)
 			buffer_printf(&remark,
 				      "; it is catching up: see raftfsctl top");
 		}
-		daemonize_ready(r->daemonize,
-				remark.size > 0 ? buffer_text(&remark) : NULL);
+		daemonize_ready(r->daemonize, remark.size > 0
+						      ? buffer_text(&remark)
+						      : nullptr);
 		atomic_store(&r->has_reported, true);
-		if (getenv("NOTIFY_SOCKET") != NULL) {
+		if (getenv("NOTIFY_SOCKET") != nullptr) {
 			serve_systemd(r, status);
 		}
 	}
 	watchdog_disarm(); /* the shutdown may be slow */
 	buffer_deinit(&remark);
 	mem_free(status);
-	return NULL;
+	return nullptr;
 }
 
 static void start_thread(struct readiness *r)
@@ -303,7 +304,7 @@ void readiness_stop(struct readiness *r)
 {
 	shutdown_wake_waiters();
 	if (r->has_thread) {
-		pthread_join(r->thread, NULL);
+		pthread_join(r->thread, nullptr);
 	}
 	r->has_thread = false;
 }

@@ -82,10 +82,10 @@ int recover_run(const struct options *o, const struct kv_config *config)
 {
 	bool is_confirmed = o->action == OPTIONS_RECOVER;
 	struct kv_survivor s;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc;
 
-	log_setup(o->id != NULL ? o->id : "recover", LOG_LEVEL_WARN);
+	log_setup(o->id != nullptr ? o->id : "recover", LOG_LEVEL_WARN);
 	rc = previous_daemon_wait(o->data, &problem); /* it may be exiting */
 	if (rc == 0) {
 		rc = kv_recover(config, &s, is_confirmed, &problem);
@@ -102,7 +102,7 @@ int recover_run(const struct options *o, const struct kv_config *config)
 		       s.name, (unsigned long long)s.last);
 	}
 	if ((rc == STATUS_NOT_FOUND || rc == STATUS_DENIED) && geteuid() != 0 &&
-	    strstr(buffer_text(&problem), "sudo") == NULL) {
+	    strstr(buffer_text(&problem), "sudo") == nullptr) {
 		buffer_printf(&problem, " (run this with sudo?)");
 	}
 	if (rc != 0) {

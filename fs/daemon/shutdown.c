@@ -50,7 +50,7 @@ void shutdown_begin(void)
 	/* This must follow the write: shutdown_attach_mount() sets the mount
 	 * first and then checks whether the shutdown has begun. */
 	m = atomic_load(&mount_of_signal);
-	if (m != NULL) {
+	if (m != nullptr) {
 		mount_stop(m);
 	}
 	atomic_fetch_sub(&mount_users, 1);
@@ -73,7 +73,7 @@ static void on_signal(int number)
 	atomic_bool *flag = flag_of_signal;
 	int saved_errno = errno;
 
-	if (flag != NULL) {
+	if (flag != nullptr) {
 		*flag = true;
 	}
 	signals += number != SHUTDOWN_SIGNAL;
@@ -99,12 +99,12 @@ void shutdown_catch_signals(void)
 	}
 	sigfillset(&action.sa_mask);
 	for (size_t i = 0; i < COUNT_OF(caught); i++) {
-		sigaction(caught[i], &action, NULL);
+		sigaction(caught[i], &action, nullptr);
 	}
 	action.sa_handler = SIG_IGN;
-	sigaction(SIGPIPE, &action, NULL);
+	sigaction(SIGPIPE, &action, nullptr);
 	sigemptyset(&none);
-	pthread_sigmask(SIG_SETMASK, &none, NULL);
+	pthread_sigmask(SIG_SETMASK, &none, nullptr);
 }
 
 void shutdown_hand_over_signals(void)
@@ -112,7 +112,7 @@ void shutdown_hand_over_signals(void)
 	sigset_t all;
 
 	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, NULL);
+	pthread_sigmask(SIG_SETMASK, &all, nullptr);
 }
 
 void shutdown_attach_mount(struct mount *mount, const char *mountpoint)
@@ -127,7 +127,7 @@ void shutdown_attach_mount(struct mount *mount, const char *mountpoint)
 
 void shutdown_detach_mount(void)
 {
-	atomic_store(&mount_of_signal, NULL);
+	atomic_store(&mount_of_signal, nullptr);
 	while (atomic_load(&mount_users) > 0) {
 		sched_yield(); /* a signal or a failure still uses it */
 	}
@@ -135,7 +135,7 @@ void shutdown_detach_mount(void)
 
 void shutdown_unmount(void)
 {
-	if (atomic_load(&mount_of_signal) != NULL) {
+	if (atomic_load(&mount_of_signal) != nullptr) {
 		(void)mount_point_detach(mountpoint_of_signal);
 	}
 }

@@ -9,7 +9,6 @@
 
 #include <signal.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "base/check.h"
 #include "fs/mount/mount.h"
@@ -21,7 +20,7 @@ enum { SHUTDOWN_SIGNAL = SIGUSR2 };
 void shutdown_catch_signals(void);
 /* Block the signals before the program is executed again, which then gets them. */
 void shutdown_hand_over_signals(void);
-/* A signal also sets *flag, which is lent until the next call. NULL: none. */
+/* A signal also sets *flag, which is lent until the next call. nullptr: none. */
 void shutdown_set_signal_flag(atomic_bool *flag);
 /* Begin the shutdown: shutdown_wait() returns, and the mount stops serving. Any
  * thread; async-signal-safe. */

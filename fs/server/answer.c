@@ -16,13 +16,13 @@ static const char no_state[] =
 
 enum call_progress answer_done(struct command_call *call)
 {
-	return answer_part(call, NULL);
+	return answer_part(call, nullptr);
 }
 
 enum call_progress answer_part(struct command_call *call, call_step next)
 {
 	call->response.data = buffer_bytes(&call->out);
-	call->response.more = next != NULL;
+	call->response.more = next != nullptr;
 	call->next = next;
 	return CALL_ANSWERS;
 }

@@ -14,7 +14,7 @@
 /* Send call->out as the last response. */
 enum call_progress answer_done(struct command_call *call);
 /* Send call->out, which is not empty, and then continue with `next`. If next is
- * NULL, this is answer_done(). */
+ * nullptr, this is answer_done(). */
 enum call_progress answer_part(struct command_call *call, call_step next);
 /* Send call->out as the last response to this request, and continue with `next`
  * when the connection's next request has arrived. */

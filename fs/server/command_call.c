@@ -38,7 +38,7 @@ void call_wake_with_text(void *call, int status, const char *text)
 enum call_progress call_yield(struct command_call *call, call_step next)
 {
 	call_wake(call);
-	return call_wait(call, next, NULL);
+	return call_wait(call, next, nullptr);
 }
 
 /* A fresh read that fell back is answered from the applied state, as by a mount.
@@ -101,7 +101,7 @@ static struct fs_origin origin_of(const struct command_call *call)
 uint64_t call_send_proposal(struct command_call *call, const struct fs_op *op,
 			    kv_done done, void *context)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct fs_op attributed = *op;
 	uint64_t number;
 
@@ -164,9 +164,9 @@ struct kv_reader *call_open_view(struct command_call *call)
 
 void call_close_view(struct command_call *call)
 {
-	if (call->view != NULL) {
+	if (call->view != nullptr) {
 		kv_view_close(call->kv, call->view);
-		call->view = NULL;
+		call->view = nullptr;
 	}
 }
 

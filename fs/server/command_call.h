@@ -76,7 +76,7 @@ struct server_command {
 	bool needs_path; /* a request without an absolute path is refused */
 	call_step start;
 	size_t state_bytes; /* of call->state, which begins as all zeros */
-	/* Release what the state owns; may be NULL. It is called after any step,
+	/* Release what the state owns; may be nullptr. It is called after any step,
 	 * or before the first, because the connection may close at any time. */
 	void (*deinit)(struct command_call *call);
 };
@@ -93,25 +93,25 @@ struct command_call {
 	const struct call_env *env;
 	void *owner; /* for env->wake() */
 	struct kv *kv;
-	const struct server_command *command; /* NULL: it is unknown */
+	const struct server_command *command; /* nullptr: it is unknown */
 	uint32_t uid;			      /* of the user who asks */
 	uint32_t gid;
 	struct fs_caller_fence fence;	/* of the process that asks */
 	struct message_request request; /* its data is in `content` */
 	struct buffer content;
 	void *state;			/* private to the command */
-	struct kv_view *view;		/* of call_open_view(), or NULL */
+	struct kv_view *view;		/* of call_open_view(), or nullptr */
 	uint64_t deadline_ms;		/* of a proposal */
 	struct fs_origin origin;	/* zeros before the first proposal */
-	struct proposal_set *proposals; /* proposal_set.h; or NULL */
+	struct proposal_set *proposals; /* proposal_set.h; or nullptr */
 
 	/* Both are emptied before each step. */
 	struct message_response response;
 	struct buffer out; /* the data of the response */
 
-	call_step next;	    /* NULL: the call has ended */
+	call_step next;	    /* nullptr: the call has ended */
 	bool wants_request; /* `next` is for the connection's next request */
-	/* While the call waits: makes its call_wake() come soon; or NULL. */
+	/* While the call waits: makes its call_wake() come soon; or nullptr. */
 	void (*interrupt)(struct command_call *call);
 	uint64_t number; /* by which kv knows what the call waits for */
 	/* While the call sleeps: what it waits for, and for how long at most; 0:
@@ -129,7 +129,7 @@ struct command_call {
 
 /* --- Waiting -------------------------------------------------------------- */
 
-/* Continue with `next` after call_wake() (J1). interrupt may be NULL. */
+/* Continue with `next` after call_wake() (J1). interrupt may be nullptr. */
 enum call_progress call_wait(struct command_call *call, call_step next,
 			     void (*interrupt)(struct command_call *call));
 /* Any thread, also before the step that waits has returned. The argument is the

@@ -67,7 +67,7 @@ enum call_phase {
 struct pending_call {
 	struct control *control;
 	struct command_call *call;
-	struct connection *connection; /* NULL: closed (CS3) */
+	struct connection *connection; /* nullptr: closed (CS3) */
 	enum call_phase phase;
 	bool has_place;		     /* CS5 */
 	bool is_woken;		     /* before its step had returned */
@@ -142,7 +142,7 @@ static void run_step(struct pending_call *pending);
 
 static enum call_lane lane_of(const struct command_call *call)
 {
-	return call->command != NULL ? call->command->lane : CALL_AT_ONCE;
+	return call->command != nullptr ? call->command->lane : CALL_AT_ONCE;
 }
 
 static enum holding holding_of(const struct command_call *call)
@@ -196,14 +196,14 @@ static bool admit(struct pending_call *pending)
 
 static enum call_hangup hangup_of(const struct command_call *call)
 {
-	return call->command != NULL ? call->command->hangup : CALL_ENDS;
+	return call->command != nullptr ? call->command->hangup : CALL_ENDS;
 }
 
 /* Free the call, or have it wait for its proposals first (CS3). */
 static void end_call(struct pending_call *pending)
 {
 	if (dispatch_lingers(pending->call)) {
-		pending->connection = NULL;
+		pending->connection = nullptr;
 		pending->phase = PHASE_WAITS;
 		pending->progress = CALL_WAITS;
 		pending->is_woken = false;
@@ -241,7 +241,7 @@ static void on_handle_closed(uv_handle_t *handle)
 static void continue_alone(struct pending_call *pending)
 {
 	if (hangup_of(pending->call) == CALL_GOES_ON &&
-	    pending->call->next != NULL && pending->has_place &&
+	    pending->call->next != nullptr && pending->has_place &&
 	    !pending->control->is_stopping) {
 		run_step(pending);
 	} else {
@@ -251,7 +251,7 @@ static void continue_alone(struct pending_call *pending)
 
 static void abandon(struct pending_call *pending)
 {
-	pending->connection = NULL;
+	pending->connection = nullptr;
 	if (pending->phase == PHASE_SLEEPS) {
 		watch_set_remove(&pending->control->watches,
 				 &pending->call->watch);
@@ -269,7 +269,7 @@ static void connection_close(struct connection *c)
 	c->is_closing = true;
 	if (c->pending_call) {
 		abandon(c->pending_call);
-		c->pending_call = NULL;
+		c->pending_call = nullptr;
 	}
 	uv_close((uv_handle_t *)&c->pipe, on_handle_closed);
 	uv_close((uv_handle_t *)&c->idle, on_handle_closed);
@@ -312,7 +312,7 @@ static void end_when_done(struct control *control)
 	}
 	if (LIST_EMPTY(&control->pending_calls) &&
 	    !uv_is_closing((uv_handle_t *)&control->wake)) {
-		uv_close((uv_handle_t *)&control->wake, NULL);
+		uv_close((uv_handle_t *)&control->wake, nullptr);
 	}
 }
 
@@ -336,7 +336,7 @@ static void on_written(uv_write_t *request, int status)
 	}
 	if (!c->pending_call->call->wants_request) {
 		end_call(c->pending_call);
-		c->pending_call = NULL;
+		c->pending_call = nullptr;
 	}
 	receive(c);
 }
@@ -511,7 +511,7 @@ static void run_step(struct pending_call *pending)
 	pending->phase = PHASE_RUNS;
 	pending->is_woken = false;
 	pending->job.run = step;
-	if (pending->connection != NULL) {
+	if (pending->connection != nullptr) {
 		watch_idle(pending->connection, false);
 	}
 	if (lane == CALL_AT_ONCE) {
@@ -545,7 +545,7 @@ static void begin_wait(struct pending_call *pending)
 
 	pending->phase = PHASE_WAITS;
 	if (hangup_of(pending->call) == CALL_CANCELS &&
-	    (c == NULL || c->in.size > 0 ||
+	    (c == nullptr || c->in.size > 0 ||
 	     uv_read_start((uv_stream_t *)&c->pipe, on_alloc,
 			   on_read_waiting) != 0)) {
 		dispatch_interrupt(pending->call);
@@ -557,7 +557,7 @@ static void continue_call(struct pending_call *pending)
 {
 	if (pending->progress == CALL_WAITS && !pending->is_woken) {
 		begin_wait(pending);
-	} else if (pending->connection == NULL) {
+	} else if (pending->connection == nullptr) {
 		continue_alone(pending);
 	} else if (pending->progress == CALL_WAITS) {
 		uv_read_stop((uv_stream_t *)&pending->connection->pipe);
@@ -573,9 +573,9 @@ static void continue_call(struct pending_call *pending)
 static void begin_stop(struct control *control)
 {
 	control->is_stopping = true;
-	uv_close((uv_handle_t *)&control->listener, NULL);
-	uv_close((uv_handle_t *)&control->crowded, NULL);
-	uv_close((uv_handle_t *)&control->scan, NULL);
+	uv_close((uv_handle_t *)&control->listener, nullptr);
+	uv_close((uv_handle_t *)&control->crowded, nullptr);
+	uv_close((uv_handle_t *)&control->scan, nullptr);
 	end_when_done(control);
 }
 
@@ -594,7 +594,7 @@ static void on_wake(uv_async_t *async)
 	if (is_stop_requested && !control->is_stopping) {
 		begin_stop(control);
 	}
-	while ((notice = STAILQ_FIRST(&notices)) != NULL) {
+	while ((notice = STAILQ_FIRST(&notices)) != nullptr) {
 		struct pending_call *pending = notice->pending;
 
 		pending->is_woken |= notice->kind == NOTICE_WOKEN;
@@ -616,7 +616,7 @@ static void on_wake(uv_async_t *async)
 
 static bool has_hung_up(const struct connection *c)
 {
-	struct pollfd peer = {0};
+	struct pollfd peer = {};
 
 	return uv_fileno((const uv_handle_t *)&c->pipe, &peer.fd) != 0 ||
 	       (poll(&peer, 1, 0) > 0 && (peer.revents & POLLHUP) != 0);
@@ -629,7 +629,7 @@ static bool find_fence(const struct connection *c, struct command_call *call)
 {
 	const struct control_config *config = &call->env->config;
 
-	if (config->find_fence == NULL || lane_of(call) != CALL_COMMAND) {
+	if (config->find_fence == nullptr || lane_of(call) != CALL_COMMAND) {
 		return true;
 	}
 	config->find_fence(config->callers, c->pid, c->uid, &call->fence);
@@ -662,7 +662,7 @@ static void on_request(struct connection *c, struct bytes body)
 
 	if (message_decode_request(body, request) != 0) {
 		refuse(c, "not a request");
-	} else if (c->pending_call != NULL) {
+	} else if (c->pending_call != nullptr) {
 		dispatch_take_request(c->pending_call->call, request);
 		run_step(c->pending_call);
 	} else {
@@ -756,8 +756,8 @@ static void on_crowded(uv_timer_t *timer)
 	struct connection *c;
 
 	LIST_FOREACH (c, &control->connections, all) {
-		if (c->is_silent &&
-		    (c->pending_call == NULL || !c->pending_call->has_place)) {
+		if (c->is_silent && (c->pending_call == nullptr ||
+				     !c->pending_call->has_place)) {
 			connection_close(c);
 		}
 		c->is_silent = true;
@@ -788,7 +788,7 @@ static void *serve(void *context)
 	struct control *control = context;
 
 	uv_run(&control->loop, UV_RUN_DEFAULT);
-	return NULL;
+	return nullptr;
 }
 
 static void control_free(struct control *control)
@@ -815,7 +815,7 @@ static struct control *control_new(const struct control_config *config)
 	LIST_INIT(&control->connections);
 	LIST_INIT(&control->pending_calls);
 	STAILQ_INIT(&control->notices);
-	CHECK(pthread_mutex_init(&control->lock, NULL) == 0);
+	CHECK(pthread_mutex_init(&control->lock, nullptr) == 0);
 	CHECK(uv_loop_init(&control->loop) == 0);
 	CHECK(uv_pipe_init(&control->loop, &control->listener, 0) == 0);
 	CHECK(uv_async_init(&control->loop, &control->wake, on_wake) == 0);
@@ -838,7 +838,7 @@ static struct control *control_new(const struct control_config *config)
  * reader may have another working directory. */
 static void publish(const char *path)
 {
-	char *whole = realpath(path, NULL);
+	char *whole = realpath(path, nullptr);
 
 	status_set_socket(whole ? whole : path);
 	free(whole);
@@ -886,7 +886,7 @@ void control_stop(struct control *control)
 	control->is_stop_requested = true;
 	CHECK(uv_async_send(&control->wake) == 0);
 	pthread_mutex_unlock(&control->lock);
-	CHECK(pthread_join(control->thread, NULL) == 0);
+	CHECK(pthread_join(control->thread, nullptr) == 0);
 	status_set_socket("");
 	socket_remove(control->socket, control->directory);
 	control_free(control);

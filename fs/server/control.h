@@ -32,11 +32,11 @@ struct control_config {
 	uint32_t timeout_ms;
 	/* How many connections may be open, at least 8; 0: any number. */
 	size_t descriptors_max;
-	/* Must not block. NULL: upgrades are refused. */
+	/* Must not block. nullptr: upgrades are refused. */
 	void (*upgrade)(void *context, const struct control_upgrade *request);
 	void *context;
 	/* Get the fence of the process that sends a command. It gets `callers`.
-	 * NULL: no process has one. */
+	 * nullptr: no process has one. */
 	void (*find_fence)(void *callers, pid_t process, uint32_t uid,
 			   struct fs_caller_fence *fence);
 	void *callers;

@@ -55,7 +55,7 @@ static enum call_progress begin(struct command_call *call)
 {
 	const struct server_command *command = call->command;
 
-	if (command == NULL) {
+	if (command == nullptr) {
 		return answer_refuse(call, EINVAL, "unknown command");
 	}
 	if (command->needs_path && call->request.path[0] != '/') {
@@ -80,7 +80,7 @@ struct command_call *dispatch_new(const struct call_env *env,
 	call->uid = uid;
 	call->gid = gid;
 	call->next = begin;
-	if (call->command != NULL && call->command->state_bytes > 0) {
+	if (call->command != nullptr && call->command->state_bytes > 0) {
 		call->state = mem_zalloc(call->command->state_bytes);
 	}
 	dispatch_take_request(call, request);
@@ -95,7 +95,7 @@ bool dispatch_lingers(struct command_call *call)
 void dispatch_free(struct command_call *call)
 {
 	proposal_set_close(call);
-	if (call->command != NULL && call->command->deinit != NULL) {
+	if (call->command != nullptr && call->command->deinit != nullptr) {
 		call->command->deinit(call);
 	}
 	call_close_view(call);
@@ -110,10 +110,10 @@ enum call_progress dispatch_step(struct command_call *call)
 {
 	call_step step = call->next;
 
-	CHECK(step != NULL && !call->wants_request);
-	call->next = NULL;
-	call->interrupt = NULL;
-	call->response = (struct message_response){0};
+	CHECK(step != nullptr && !call->wants_request);
+	call->next = nullptr;
+	call->interrupt = nullptr;
+	call->response = (struct message_response){};
 	buffer_reset(&call->out);
 	return step(call);
 }
@@ -130,7 +130,7 @@ void dispatch_take_request(struct command_call *call,
 
 void dispatch_interrupt(struct command_call *call)
 {
-	if (call->interrupt != NULL) {
+	if (call->interrupt != nullptr) {
 		call->interrupt(call);
 	}
 }

@@ -35,18 +35,18 @@ void proposal_set_open(struct command_call *call)
 
 	LIST_INIT(&set->members);
 	STAILQ_INIT(&set->answered);
-	CHECK(pthread_mutex_init(&set->lock, NULL) == 0);
+	CHECK(pthread_mutex_init(&set->lock, nullptr) == 0);
 	call->proposals = set;
 	open_count++;
 }
 
 void proposal_set_close(struct command_call *call)
 {
-	if (call->proposals != NULL) {
+	if (call->proposals != nullptr) {
 		CHECK(call->proposals->count == 0); /* PS3 */
 		pthread_mutex_destroy(&call->proposals->lock);
 		mem_free(call->proposals);
-		call->proposals = NULL;
+		call->proposals = nullptr;
 		open_count--;
 	}
 }
@@ -118,11 +118,11 @@ bool proposal_set_take(struct command_call *call,
 
 	pthread_mutex_lock(&set->lock);
 	m = STAILQ_FIRST(&set->answered);
-	if (m != NULL) {
+	if (m != nullptr) {
 		STAILQ_REMOVE_HEAD(&set->answered, answered);
 	}
 	pthread_mutex_unlock(&set->lock);
-	if (m == NULL) {
+	if (m == nullptr) {
 		return false;
 	}
 	*answer = m->answer;
@@ -160,7 +160,7 @@ bool proposal_set_lingers(struct command_call *call)
 {
 	struct proposal_answer dropped;
 
-	if (call->proposals == NULL) {
+	if (call->proposals == nullptr) {
 		return false;
 	}
 	while (proposal_set_take(call, &dropped)) {
@@ -168,6 +168,6 @@ bool proposal_set_lingers(struct command_call *call)
 	if (call->proposals->count == 0) {
 		return false;
 	}
-	proposal_set_wait(call, NULL);
+	proposal_set_wait(call, nullptr);
 	return true;
 }

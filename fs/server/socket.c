@@ -29,7 +29,7 @@ static const char *name_of(const char *path)
 {
 	const char *slash = strrchr(path, '/');
 
-	return slash != NULL ? slash + 1 : path;
+	return slash != nullptr ? slash + 1 : path;
 }
 
 static int open_directory(const char *path)

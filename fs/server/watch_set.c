@@ -127,7 +127,7 @@ static void offer_events(struct watch_set *s, struct kv_reader *r,
 			 struct scan *scan)
 {
 	uint64_t end = scan->next + WATCH_SET_SCAN_EVENTS;
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct fs_event e;
 
 	for (; scan->next < end && scan->next < scan->span.next; scan->next++) {
@@ -170,7 +170,7 @@ static void settle(struct watch_set *s, const struct scan *scan,
 bool watch_set_scan(struct watch_set *s, struct kv_reader *r,
 		    void (*wake)(struct waiting_watch *watch))
 {
-	struct scan scan = {0};
+	struct scan scan = {};
 
 	scan.has_failed = fs_journal_span(r, &scan.span) != 0;
 	if (!scan.has_failed) {

@@ -52,7 +52,7 @@ static void file_health(struct kv *kv, enum kv_reads reads, struct buffer *out)
 	(void)reads;
 
 	kv_status(kv, status);
-	health_of_daemon(kv, status, NULL, health);
+	health_of_daemon(kv, status, nullptr, health);
 	health_text(health, out);
 	health_deinit(health);
 	mem_free(health);

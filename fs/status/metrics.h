@@ -14,7 +14,7 @@
 #include "kv/kv.h"
 #include "kv/status/status.h"
 
-/* Append the metrics. usage is NULL if there is no tree yet. Pure. */
+/* Append the metrics. usage is nullptr if there is no tree yet. Pure. */
 void metrics_text(const struct kv_status *status, const struct health *health,
 		  const struct fs_usage *usage, const struct metrics *m,
 		  struct buffer *out);

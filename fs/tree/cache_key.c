@@ -79,7 +79,7 @@ static bool changes_rights_of_ino(const struct fs_op *op, unsigned changes)
 struct kv_cache_keys fs_cache_keys_of_op(const struct fs_op *op)
 {
 	unsigned changes = op_table_row(op)->changes;
-	struct kv_cache_keys keys = {0};
+	struct kv_cache_keys keys = {};
 
 	add_names(&keys, op, changes);
 	if (changes & OP_CHANGES_ROOT) {

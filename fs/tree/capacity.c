@@ -103,7 +103,7 @@ static int limit_history(struct history *h, struct bytes encoded)
 {
 	int rc;
 
-	if (h == NULL || encoded.size % HISTORY_LIMIT_BYTES != 0) {
+	if (h == nullptr || encoded.size % HISTORY_LIMIT_BYTES != 0) {
 		return -EINVAL;
 	}
 	rc = history_load(h);

@@ -16,7 +16,7 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 {
 	struct step *s = context;
 	struct ledger *owners = &s->census->owners;
-	struct inode inode = {0};
+	struct inode inode = {};
 
 	if (s->left == 0) {
 		s->census->next_ino = key_first(key);
@@ -35,7 +35,7 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 
 static void find_tops(struct fs_census *c)
 {
-	c->bytes = c->inodes = (struct fs_resource){0};
+	c->bytes = c->inodes = (struct fs_resource){};
 	for (size_t i = 0; i < c->owners.count; i++) {
 		const struct account *a = &c->owners.at[i];
 
@@ -66,5 +66,5 @@ int fs_census_step(struct fs_census *c, struct kv_reader *r, size_t units)
 void fs_census_reset(struct fs_census *c)
 {
 	ledger_deinit(&c->owners);
-	*c = (struct fs_census){0};
+	*c = (struct fs_census){};
 }

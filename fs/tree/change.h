@@ -31,7 +31,7 @@ struct change {
 	bool counters_changed;
 	bool quota_changed;
 	struct fs_quota quota;	 /* the last one that was needed (quota.h) */
-	struct history *history; /* NULL below FS_LEVEL_HISTORY */
+	struct history *history; /* nullptr below FS_LEVEL_HISTORY */
 	bool has_changed;	 /* set by notification.c */
 	bool has_backfilled;	 /* journal_events.c */
 	unsigned path_depth_max; /* of events, as for fs_shallow_path() */

@@ -71,7 +71,7 @@ static int decode(struct bytes operation, uint32_t level, struct fs_op *op)
 		return STATUS_MALFORMED;
 	}
 	if (rc == 0 && level < FS_LEVEL_QUOTAS) {
-		op->allowance = (struct usage_part){0};
+		op->allowance = (struct usage_part){};
 	}
 	if (rc == 0 && level < FS_LEVEL_CONDITIONS) {
 		op->version = 0;
@@ -88,7 +88,7 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 		 struct bytes operation, struct buffer *result)
 {
 	struct fs_op op;
-	struct fs_result outcome = {0};
+	struct fs_result outcome = {};
 	struct change c = {
 		.b = b,
 		.r = &b->reader,
@@ -171,7 +171,7 @@ static size_t extra_bytes(void *context, struct bytes operation)
 
 	(void)context;
 	if (fs_op_decode(operation, &op) != 0 ||
-	    op_table_row(&op)->extra_bytes == NULL) {
+	    op_table_row(&op)->extra_bytes == nullptr) {
 		return 0;
 	}
 	return op_table_row(&op)->extra_bytes(&op);

@@ -21,7 +21,7 @@ static void add(struct change *c, enum fs_notification_kind kind, uint64_t ino,
 	text[0] = (uint8_t)kind;
 	put_le64(text + 1, ino);
 	put_le64(text + 9, dir);
-	if (c->op != NULL && c->op->origin.is_mount) {
+	if (c->op != nullptr && c->op->origin.is_mount) {
 		struct bytes node = bytes_of_text(c->op->origin.node);
 
 		memcpy(text + size, node.data, node.size);
@@ -37,28 +37,28 @@ static void add(struct change *c, enum fs_notification_kind kind, uint64_t ino,
 
 void notification_add_content(struct change *c, uint64_t ino)
 {
-	add(c, FS_NOTIFICATION_CONTENT, ino, 0, bytes_of(NULL, 0));
+	add(c, FS_NOTIFICATION_CONTENT, ino, 0, bytes_of(nullptr, 0));
 }
 
 void notification_add_attr(struct change *c, uint64_t ino)
 {
-	add(c, FS_NOTIFICATION_ATTR, ino, 0, bytes_of(NULL, 0));
+	add(c, FS_NOTIFICATION_ATTR, ino, 0, bytes_of(nullptr, 0));
 }
 
 void notification_add_close(struct change *c, uint64_t ino)
 {
-	add(c, FS_NOTIFICATION_CLOSE, ino, 0, bytes_of(NULL, 0));
+	add(c, FS_NOTIFICATION_CLOSE, ino, 0, bytes_of(nullptr, 0));
 }
 
 void notification_add_locks(struct change *c, uint64_t ino)
 {
-	add(c, FS_NOTIFICATION_LOCKS, ino, 0, bytes_of(NULL, 0));
+	add(c, FS_NOTIFICATION_LOCKS, ino, 0, bytes_of(nullptr, 0));
 }
 
 void notification_add_registration(struct change *c)
 {
 	add(c, FS_NOTIFICATION_REGISTRATION, c->op->holder, c->at->session,
-	    bytes_of(NULL, 0));
+	    bytes_of(nullptr, 0));
 }
 
 void notification_add_entry(struct change *c, uint64_t dir, struct bytes name,

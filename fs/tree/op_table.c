@@ -278,8 +278,8 @@ static bool name_fits(struct bytes name, bool wanted, bool allows_slash)
 		return name.size == 0;
 	}
 	return name.size > 0 && name.size <= LIMIT_NAME_BYTES &&
-	       (allows_slash || memchr(name.data, '/', name.size) == NULL) &&
-	       memchr(name.data, 0, name.size) == NULL;
+	       (allows_slash || memchr(name.data, '/', name.size) == nullptr) &&
+	       memchr(name.data, 0, name.size) == nullptr;
 }
 
 static bool fits(const struct fs_op *op)

@@ -52,7 +52,7 @@ struct op_row {
 	/* For journal_operation(). 0: it has no event, or records its own. */
 	enum fs_event_kind event;
 	enum op_adds adds;
-	/* Return how many bytes it may write that it does not contain. NULL:
+	/* Return how many bytes it may write that it does not contain. nullptr:
 	 * none. */
 	size_t (*extra_bytes)(const struct fs_op *op);
 };

@@ -37,7 +37,7 @@ bool fs_read_keys(struct kv_reader *r, uint64_t ino, struct bytes name,
 	int rc = name.size > 0 ? fs_lookup(r, ino, name, &attr)
 			       : fs_getattr(r, ino, &attr);
 
-	*keys = (struct kv_cache_keys){0};
+	*keys = (struct kv_cache_keys){};
 	if (name.size > 0) {
 		add_name(keys, ino, name);
 	}

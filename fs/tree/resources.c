@@ -15,7 +15,7 @@ void fs_resource_consider(struct fs_resource *resource, uint32_t uid,
 
 static int read_deleted(struct kv_reader *r, struct fs_resources *all)
 {
-	struct ledger l = {0};
+	struct ledger l = {};
 	int rc = ledger_get(r, LEDGER_ORPHANS, &l);
 
 	all->deleted_bytes.max = all->usage.bytes_max;
@@ -35,7 +35,7 @@ static int read_deleted(struct kv_reader *r, struct fs_resources *all)
 
 static int read_locks(struct kv_reader *r, struct fs_resources *all)
 {
-	struct lock_summary s = {0};
+	struct lock_summary s = {};
 	int rc = lock_summary_get(r, &s);
 
 	all->locks = (struct fs_resource){.used = s.count, .max = LIMIT_LOCKS};
@@ -54,7 +54,7 @@ static int read_locks(struct kv_reader *r, struct fs_resources *all)
 
 static int read_registrations(struct kv_reader *r, struct fs_resources *all)
 {
-	struct ledger l = {0};
+	struct ledger l = {};
 	int rc = ledger_get(r, LEDGER_REGISTRATIONS, &l);
 
 	all->registrations.max = LIMIT_REGISTRATIONS;
@@ -70,7 +70,7 @@ static int read_registrations(struct kv_reader *r, struct fs_resources *all)
 static int read_history(struct kv_reader *r, struct fs_resources *all)
 {
 	struct history_summary s;
-	struct ledger l = {0};
+	struct ledger l = {};
 	int rc = history_summary_get(r, &s);
 
 	all->history_bytes.used = s.bytes;
@@ -90,7 +90,7 @@ static int read_history(struct kv_reader *r, struct fs_resources *all)
 
 int fs_resources(struct kv_reader *r, struct fs_resources *resources)
 {
-	struct fs_attr root = {0};
+	struct fs_attr root = {};
 	int rc = fs_getattr(r, FS_ROOT, &root);
 
 	*resources = (struct fs_resources){.tree_uid = root.uid};

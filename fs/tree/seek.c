@@ -97,7 +97,7 @@ int fs_seek_dense(uint64_t size, enum fs_seek what, uint64_t *offset)
 int fs_seek(struct kv_reader *r, uint64_t ino, enum fs_seek what,
 	    uint64_t *offset)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get_file(r, ino, &inode);
 
 	if (rc == 0) {

@@ -37,14 +37,14 @@ static const char usage[] =
 	"    raftfs-volumes --directory volumes /mnt/raftfs\n";
 
 static const struct option options[] = {
-	{"config", required_argument, NULL, 'c'},
-	{"directory", required_argument, NULL, 'd'},
-	{"socket", required_argument, NULL, 's'},
-	{"state", required_argument, NULL, 't'},
-	{"wait", required_argument, NULL, 'w'},
-	{"help", no_argument, NULL, 'h'},
-	{"version", no_argument, NULL, 'V'},
-	{0},
+	{"config", required_argument, nullptr, 'c'},
+	{"directory", required_argument, nullptr, 'd'},
+	{"socket", required_argument, nullptr, 's'},
+	{"state", required_argument, nullptr, 't'},
+	{"wait", required_argument, nullptr, 'w'},
+	{"help", no_argument, nullptr, 'h'},
+	{"version", no_argument, nullptr, 'V'},
+	{},
 };
 
 static uint64_t parse_wait(const char *text)
@@ -61,13 +61,14 @@ static uint64_t parse_wait(const char *text)
 	return ms;
 }
 
-/* Return the configuration file, or NULL. */
+/* Return the configuration file, or nullptr. */
 static const char *parse_options(struct arguments *a, int argc, char **argv)
 {
-	const char *config = NULL;
+	const char *config = nullptr;
 	int option;
 
-	while ((option = getopt_long(argc, argv, "hV", options, NULL)) != -1) {
+	while ((option = getopt_long(argc, argv, "hV", options, nullptr)) !=
+	       -1) {
 		switch (option) {
 		case 'c':
 			config = optarg;
@@ -100,7 +101,7 @@ static const char *parse_options(struct arguments *a, int argc, char **argv)
 static char *mountpoint_in(const char *config)
 {
 	const struct config_setting *setting;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct config_file file;
 	char *mountpoint;
 
@@ -108,7 +109,7 @@ static char *mountpoint_in(const char *config)
 		errx(EXIT_USAGE, "%s", buffer_text(&problem));
 	}
 	setting = config_file_find(&file, "mountpoint");
-	if (setting == NULL) {
+	if (setting == nullptr) {
 		errx(EXIT_USAGE, "%s: no mount point; add 'mountpoint = PATH'",
 		     config);
 	}
@@ -124,7 +125,7 @@ static char *checked_mountpoint(char *path)
 	json_t *text = json_string(path);
 	size_t size = strlen(path);
 
-	if (path[0] != '/' || text == NULL) {
+	if (path[0] != '/' || text == nullptr) {
 		errx(EXIT_USAGE,
 		     "the mount point must be an absolute path in UTF-8");
 	}
@@ -156,7 +157,7 @@ void arguments_parse(struct arguments *a, int argc, char **argv)
 				.wait_ms =
 					TIMED_CALL_WAIT_S_MAX * UINT64_C(1000)};
 	config = parse_options(a, argc, argv);
-	if (argc - optind > (config == NULL ? 1 : 0)) {
+	if (argc - optind > (config == nullptr ? 1 : 0)) {
 		errx(EXIT_USAGE,
 		     "give one mount point or --config; see --help");
 	}
@@ -165,10 +166,10 @@ void arguments_parse(struct arguments *a, int argc, char **argv)
 				 "digits, '_', '.' and '-'");
 	}
 	a->place.mount = checked_mountpoint(
-		optind < argc
-			? argv[optind]
-			: mountpoint_in(config != NULL ? config
-						       : CONFIG_FILE_DEFAULT));
+		optind < argc ? argv[optind]
+			      : mountpoint_in(config != nullptr
+						      ? config
+						      : CONFIG_FILE_DEFAULT));
 	require_local(a, "--state", a->state);
 	require_local(a, "--socket", a->socket);
 }

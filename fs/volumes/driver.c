@@ -22,7 +22,7 @@ static atomic_bool is_stopping;
 
 json_t *driver_error(const char *format, ...)
 {
-	struct buffer escaped = {0};
+	struct buffer escaped = {};
 	json_t *answer;
 	va_list args;
 	char *text;
@@ -39,7 +39,7 @@ json_t *driver_error(const char *format, ...)
 
 bool driver_is_error(const json_t *answer)
 {
-	return json_object_get(answer, "Err") != NULL;
+	return json_object_get(answer, "Err") != nullptr;
 }
 
 static json_t *describe(const struct plugin *p, const char *name)
@@ -109,7 +109,7 @@ json_t *driver_serve_without_tree(const struct plugin *p,
 static json_t *tree_failure(const struct plugin *p,
 			    const struct volume_request *r, int rc)
 {
-	struct buffer cause = {0};
+	struct buffer cause = {};
 	json_t *answer;
 
 	layout_explain(&p->place, rc, &cause);
@@ -156,7 +156,7 @@ static void add_creation_time(json_t *volume, time_t created)
 	struct tm parts;
 
 	/* Docker rejects the whole answer unless the year has four digits. */
-	if (created > 0 && gmtime_r(&created, &parts) != NULL &&
+	if (created > 0 && gmtime_r(&created, &parts) != nullptr &&
 	    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts) > 0) {
 		json_object_set_new(volume, "CreatedAt", json_string(text));
 	}
@@ -172,7 +172,7 @@ static void add_limit(json_t *status, const char *key, uint64_t max)
 /* The tree counts the use only of a directory that has had limits. */
 static void add_status(json_t *volume, const struct layout *l, const char *name)
 {
-	struct raftfs_limits limits = {0};
+	struct raftfs_limits limits = {};
 	json_t *status;
 
 	if (volume_limits(l, name, &limits) != 0) {
@@ -243,7 +243,7 @@ static json_t *serve_create(const struct plugin *p, const struct layout *l,
 static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 			    const struct volume_request *r)
 {
-	struct buffer host = {0};
+	struct buffer host = {};
 	json_t *answer;
 	int rc = -EBUSY;
 
@@ -299,7 +299,7 @@ static int await_use(const struct plugin *p, const char *name,
 			name);
 	}
 	while (layout_is_away(rc) && clock_ms() < deadline_ms && !is_stopping) {
-		(void)poll(NULL, 0, RETRY_MS);
+		(void)poll(nullptr, 0, RETRY_MS);
 		rc = try_use(p, name, use);
 	}
 	return rc;

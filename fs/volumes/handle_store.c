@@ -85,7 +85,7 @@ void handle_store_put(const char *file, int handle)
 {
 	int rc;
 
-	if (getenv("NOTIFY_SOCKET") == NULL) {
+	if (getenv("NOTIFY_SOCKET") == nullptr) {
 		return;
 	}
 	rc = wrap(handle);

@@ -41,11 +41,11 @@ static enum MHD_Result reply(struct MHD_Connection *connection, unsigned status,
 	struct MHD_Response *response;
 	enum MHD_Result result;
 
-	CHECK(text != NULL);
+	CHECK(text != nullptr);
 	json_decref(answer);
 	response = MHD_create_response_from_buffer(strlen(text), text,
 						   MHD_RESPMEM_MUST_FREE);
-	CHECK(response != NULL);
+	CHECK(response != nullptr);
 	MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
 				"application/vnd.docker.plugins.v1.2+json");
 	MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
@@ -93,8 +93,8 @@ static enum MHD_Result begin(struct MHD_Connection *connection,
 		return reply(connection, MHD_HTTP_METHOD_NOT_ALLOWED,
 			     driver_error("the method must be POST"));
 	}
-	if (length != NULL &&
-	    strtoull(length, NULL, 10) > VOLUME_REQUEST_BYTES) {
+	if (length != nullptr &&
+	    strtoull(length, nullptr, 10) > VOLUME_REQUEST_BYTES) {
 		return refuse_size(connection);
 	}
 	*state = mem_copy(&e, sizeof e);
@@ -117,7 +117,7 @@ static enum MHD_Result finish(const struct plugin *p,
 			      struct exchange *e)
 {
 	unsigned status = MHD_HTTP_BAD_REQUEST;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	json_t *answer;
 
 	if (e->is_too_large) {
@@ -149,7 +149,7 @@ static enum MHD_Result on_request(void *plugin,
 
 	(void)version;
 	*size = 0;
-	if (*state == NULL) {
+	if (*state == nullptr) {
 		return begin(connection, path, method, state);
 	}
 	return part_size > 0 ? receive(*state, data, part_size)
@@ -164,7 +164,7 @@ static void on_completed(void *plugin, struct MHD_Connection *connection,
 	struct exchange *e = *state;
 
 	(void)connection;
-	if (e == NULL) {
+	if (e == nullptr) {
 		return;
 	}
 	if (e->has_mounted && code != MHD_REQUEST_TERMINATED_COMPLETED_OK) {
@@ -175,7 +175,7 @@ static void on_completed(void *plugin, struct MHD_Connection *connection,
 	}
 	buffer_deinit(&e->body);
 	mem_free(e);
-	*state = NULL;
+	*state = nullptr;
 }
 
 static void on_connection(void *context, struct MHD_Connection *connection,
@@ -193,11 +193,11 @@ struct MHD_Daemon *http_start(struct plugin *p, int listener)
 	return MHD_start_daemon(
 		MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION |
 			MHD_USE_ITC,
-		0, NULL, NULL, on_request, p, MHD_OPTION_LISTEN_SOCKET,
+		0, nullptr, nullptr, on_request, p, MHD_OPTION_LISTEN_SOCKET,
 		listener, MHD_OPTION_CONNECTION_LIMIT,
 		(unsigned)CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
 		(unsigned)SILENCE_S, MHD_OPTION_NOTIFY_COMPLETED, on_completed,
-		p, MHD_OPTION_NOTIFY_CONNECTION, on_connection, NULL,
+		p, MHD_OPTION_NOTIFY_CONNECTION, on_connection, nullptr,
 		MHD_OPTION_END);
 }
 
@@ -208,6 +208,6 @@ void http_drain(struct MHD_Daemon *server)
 	(void)MHD_quiesce_daemon(server);
 	driver_stop_waiting();
 	do {
-		(void)poll(NULL, 0, DRAIN_STEP_MS);
+		(void)poll(nullptr, 0, DRAIN_STEP_MS);
 	} while (connection_count > 0 && clock_ms() < deadline_ms);
 }

@@ -10,7 +10,7 @@
 
 struct MHD_Daemon;
 
-/* Serve on a listening Unix socket. NULL: the server cannot be started. */
+/* Serve on a listening Unix socket. nullptr: the server cannot be started. */
 struct MHD_Daemon *http_start(struct plugin *p, int listener);
 /* Accept no more connections, and wait a limited time for the open ones. The socket
  * stays usable for the next process. This process must exit afterwards. */

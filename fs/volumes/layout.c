@@ -70,7 +70,7 @@ static int enter(const struct layout *l, int parent, const char *name,
 /* In a sticky directory, other users cannot replace what belongs to root. */
 static int check_mount(struct layout *l, int fd)
 {
-	struct raftfs_info info = {0};
+	struct raftfs_info info = {};
 	struct stat st;
 
 	if (ioctl(fd, RAFTFS_INFO, &info) != 0 && errno != ENOTTY &&
@@ -169,7 +169,7 @@ bool layout_is_away(int rc)
 /* Ask the nearest directory that exists. */
 static bool is_on_raftfs(const char *path)
 {
-	struct raftfs_info info = {0};
+	struct raftfs_info info = {};
 	char *copy = mem_strdup(path);
 	char *at = copy;
 	int fd;
@@ -202,10 +202,10 @@ bool layout_lacks_keep_mount(const struct layout_place *place)
 	char line[256];
 
 	mem_free(path);
-	if (status == NULL) {
+	if (status == nullptr) {
 		return false;
 	}
-	while (!is_lacking && fgets(line, sizeof line, status) != NULL) {
+	while (!is_lacking && fgets(line, sizeof line, status) != nullptr) {
 		is_lacking = strcmp(line, "keep-mount: no\n") == 0;
 	}
 	fclose(status);

@@ -16,7 +16,7 @@ static int new_socket(void)
 /* A failure shows when the socket is bound. */
 static void make_parents(char *path)
 {
-	for (char *slash = strchr(path, '/'); slash != NULL;
+	for (char *slash = strchr(path, '/'); slash != nullptr;
 	     slash = strchr(slash + 1, '/')) {
 		*slash = '\0';
 		(void)mkdir(path, 0700);

@@ -22,10 +22,10 @@ static bool is_wanted(const struct dirent *entry, enum listing_kind kind)
 
 int listing_read(struct listing *l, int directory, enum listing_kind kind)
 {
-	struct dirent **entries = NULL;
-	int count = scandirat(directory, ".", &entries, NULL, NULL);
+	struct dirent **entries = nullptr;
+	int count = scandirat(directory, ".", &entries, nullptr, nullptr);
 
-	*l = (struct listing){0};
+	*l = (struct listing){};
 	if (count < 0) {
 		return -errno;
 	}
@@ -44,7 +44,7 @@ int listing_read(struct listing *l, int directory, enum listing_kind kind)
 bool listing_has(const struct listing *l, const char *name)
 {
 	return l->count > 0 && bsearch(&name, l->names, l->count,
-				       sizeof *l->names, compare) != NULL;
+				       sizeof *l->names, compare) != nullptr;
 }
 
 void listing_deinit(struct listing *l)
@@ -53,5 +53,5 @@ void listing_deinit(struct listing *l)
 		mem_free(l->names[i]);
 	}
 	mem_free(l->names);
-	*l = (struct listing){0};
+	*l = (struct listing){};
 }

@@ -3,7 +3,6 @@
 #ifndef FS_VOLUMES_LISTING_H
 #define FS_VOLUMES_LISTING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/check.h"

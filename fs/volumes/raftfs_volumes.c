@@ -50,7 +50,7 @@ static void open_state(struct plugin *p, const char *path)
 	if ((p->known_names = open_directory(state, "names")) < 0 ||
 	    (p->ages = open_directory(state, "ages")) < 0 ||
 	    (uses = open_directory(state, "uses")) < 0 ||
-	    (p->uses = uses_open(uses)) == NULL) {
+	    (p->uses = uses_open(uses)) == nullptr) {
 		err(EXIT_FAILURE, "%s", path);
 	}
 }
@@ -75,13 +75,13 @@ static void serve_until_signal(struct plugin *p, int listener)
 	sigemptyset(&endings);
 	sigaddset(&endings, SIGTERM);
 	sigaddset(&endings, SIGINT);
-	pthread_sigmask(SIG_BLOCK, &endings, NULL);
+	pthread_sigmask(SIG_BLOCK, &endings, nullptr);
 	signal(SIGPIPE, SIG_IGN);
 	log_start();
 	p->trash = trash_start(&p->place, p->ages);
 	p->watcher = watcher_start(p);
 	server = http_start(p, listener);
-	if (server == NULL) {
+	if (server == nullptr) {
 		log_fatal("cannot start the HTTP server");
 	}
 	log_info("serving volumes directory=%s/%s", p->place.mount,

@@ -54,7 +54,7 @@ bool volume_name_is_valid(const char *name)
 
 static bool is_absent(const json_t *value)
 {
-	return value == NULL || json_is_null(value);
+	return value == nullptr || json_is_null(value);
 }
 
 /* --- Options -------------------------------------------------------------- */
@@ -63,7 +63,7 @@ static bool is_absent(const json_t *value)
 static int64_t number_of(const char *text, int base, int64_t max)
 {
 	size_t size = strspn(text, base == 8 ? "01234567" : "0123456789");
-	int64_t value = strtoll(text, NULL, base);
+	int64_t value = strtoll(text, nullptr, base);
 
 	return size > 0 && text[size] == '\0' && value <= max ? value : -1;
 }
@@ -116,7 +116,7 @@ static bool parse_size(const char *text, int64_t *size, struct buffer *problem)
 static bool parse_option(const char *key, const char *text,
 			 struct volume_options *options, struct buffer *problem)
 {
-	if (text == NULL) {
+	if (text == nullptr) {
 		buffer_printf(problem, "the option '%s' is not a string", key);
 		return false;
 	}
@@ -145,7 +145,7 @@ static bool parse_options(json_t *object, struct volume_options *options,
 		buffer_printf(problem, "Opts is not an object");
 		return false;
 	}
-	for (void *at = json_object_iter(object); at != NULL;
+	for (void *at = json_object_iter(object); at != nullptr;
 	     at = json_object_iter_next(object, at)) {
 		if (!parse_option(json_object_iter_key(at),
 				  json_string_value(json_object_iter_value(at)),
@@ -163,7 +163,7 @@ static bool parse_name(const json_t *value, struct volume_request *request,
 {
 	const char *name = json_string_value(value);
 
-	if (name == NULL || !volume_name_is_valid(name)) {
+	if (name == nullptr || !volume_name_is_valid(name)) {
 		buffer_printf(problem,
 			      "the name of the volume is invalid; begin with a "
 			      "letter or digit, and use at most %d letters, "
@@ -180,7 +180,7 @@ static bool parse_id(const json_t *value, struct volume_request *request,
 {
 	const char *id = is_absent(value) ? "" : json_string_value(value);
 
-	if (id == NULL || !is_word(id, VOLUME_ID_BYTES)) {
+	if (id == nullptr || !is_word(id, VOLUME_ID_BYTES)) {
 		buffer_printf(problem,
 			      "the ID is invalid; use at most %d letters, "
 			      "digits, '_', '.' and '-'",
@@ -217,7 +217,7 @@ bool volume_request_parse(enum volume_call call, struct bytes body,
 			  struct volume_request *request,
 			  struct buffer *problem)
 {
-	json_t *json = NULL;
+	json_t *json = nullptr;
 	json_error_t error;
 	bool is_valid;
 
@@ -227,7 +227,7 @@ bool volume_request_parse(enum volume_call call, struct bytes body,
 		json = json_loadb((const char *)body.data, body.size,
 				  JSON_DECODE_ANY | JSON_REJECT_DUPLICATES,
 				  &error);
-		if (json == NULL) {
+		if (json == nullptr) {
 			buffer_printf(problem, "the request is not JSON: %s",
 				      error.text);
 			return false;

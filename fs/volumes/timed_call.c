@@ -36,10 +36,10 @@ static void accept_abandonment(void)
 	sigaction(SIGRTMIN,
 		  &(struct sigaction){.sa_handler = on_abandonment,
 				      .sa_flags = SA_RESTART},
-		  NULL);
+		  nullptr);
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGRTMIN);
-	pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+	pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
 }
 
 static void *run(void *context)
@@ -49,7 +49,7 @@ static void *run(void *context)
 	accept_abandonment();
 	c->answer = driver_serve(c->plugin, &c->request);
 	if (!atomic_flag_test_and_set(&c->is_decided)) {
-		return NULL;
+		return nullptr;
 	}
 	if (c->request.call == VOLUME_MOUNT && !driver_is_error(c->answer)) {
 		uses_end(c->plugin->uses, &c->request);
@@ -57,7 +57,7 @@ static void *run(void *context)
 	json_decref(c->answer);
 	mem_free(c);
 	overdue_count--;
-	return NULL;
+	return nullptr;
 }
 
 static uint64_t limit_ms(const struct call *c)
@@ -74,20 +74,21 @@ static uint64_t limit_ms(const struct call *c)
 	return call < VOLUME_CREATE ? TIMED_CALL_READ_MS : TIMED_CALL_CHANGE_MS;
 }
 
-/* NULL: the call is abandoned. */
+/* nullptr: the call is abandoned. */
 static json_t *await(struct call *c, pthread_t thread)
 {
 	struct timespec until = wait_until(limit_ms(c));
 	json_t *answer;
 
-	if (pthread_clockjoin_np(thread, NULL, CLOCK_MONOTONIC, &until) != 0) {
+	if (pthread_clockjoin_np(thread, nullptr, CLOCK_MONOTONIC, &until) !=
+	    0) {
 		if (!atomic_flag_test_and_set(&c->is_decided)) {
 			overdue_count++;
 			(void)pthread_kill(thread, SIGRTMIN);
 			pthread_detach(thread);
-			return NULL;
+			return nullptr;
 		}
-		pthread_join(thread, NULL);
+		pthread_join(thread, nullptr);
 	}
 	answer = c->answer;
 	mem_free(c);
@@ -99,7 +100,7 @@ static json_t *await(struct call *c, pthread_t thread)
 json_t *timed_call(const struct plugin *p, const struct volume_request *request)
 {
 	bool is_unmount = request->call == VOLUME_UNMOUNT;
-	json_t *answer = NULL;
+	json_t *answer = nullptr;
 	pthread_t thread;
 	struct call *c;
 
@@ -107,17 +108,18 @@ json_t *timed_call(const struct plugin *p, const struct volume_request *request)
 		return driver_serve(p, request);
 	}
 	c = mem_alloc(sizeof *c);
-	*c = (struct call){p, *request, NULL, ATOMIC_FLAG_INIT};
+	*c = (struct call){p, *request, nullptr, ATOMIC_FLAG_INIT};
 	if ((is_unmount || overdue_count < OVERDUE_MAX) &&
 	    thread_try_start(&thread, PLUGIN_NAME, run, c) == 0) {
 		answer = await(c, thread);
 	} else {
 		mem_free(c);
-		answer = is_unmount ? driver_serve(p, request) : NULL;
+		answer = is_unmount ? driver_serve(p, request) : nullptr;
 	}
-	return answer != NULL ? answer
-			      : driver_serve_without_tree(
-					p, request,
-					"the node of raftfs does not answer in "
-					"time; see raftfsctl health");
+	return answer != nullptr
+		       ? answer
+		       : driver_serve_without_tree(
+				 p, request,
+				 "the node of raftfs does not answer in "
+				 "time; see raftfsctl health");
 }

@@ -233,7 +233,7 @@ static void *run(void *context)
 		}
 		last_rc = rc;
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct trash *trash_start(const struct layout_place *place, int ages)
@@ -243,8 +243,8 @@ struct trash *trash_start(const struct layout_place *place, int ages)
 
 	t->place = place;
 	t->ages = (struct ages){.directory = ages, .counted_ms = clock_ms()};
-	pthread_mutex_init(&t->lock, NULL);
-	pthread_cond_init(&t->woken, NULL);
+	pthread_mutex_init(&t->lock, nullptr);
+	pthread_cond_init(&t->woken, nullptr);
 	thread_start(&thread, PLUGIN_NAME, run, t);
 	return t;
 }

@@ -91,7 +91,7 @@ static int load(struct uses *u, const char *key)
 		struct use *use = add(u, key);
 
 		use->count = count;
-		use->registered.inode = strtoull(rest, NULL, 10);
+		use->registered.inode = strtoull(rest, nullptr, 10);
 	} else if (rc == 0) {
 		(void)unlinkat(u->directory, key, 0);
 	}
@@ -122,12 +122,12 @@ static int save(const struct uses *u, const char *key, unsigned long count,
 struct uses *uses_open(int directory)
 {
 	struct uses *u = mem_zalloc(sizeof *u);
-	struct listing records = {0};
+	struct listing records = {};
 	int rc = read_text(AT_FDCWD, "/proc/sys/kernel/random/boot_id",
 			   u->boot_id, sizeof u->boot_id);
 
 	u->directory = directory;
-	pthread_mutex_init(&u->lock, NULL);
+	pthread_mutex_init(&u->lock, nullptr);
 	if (rc == 0) {
 		rc = listing_read(&records, directory, LISTING_ALL);
 	}
@@ -136,7 +136,7 @@ struct uses *uses_open(int directory)
 	}
 	listing_deinit(&records);
 	errno = -rc;
-	return rc == 0 ? u : NULL;
+	return rc == 0 ? u : nullptr;
 }
 
 /* --- Mount and Unmount ---------------------------------------------------- */
@@ -166,12 +166,12 @@ int uses_begin(struct uses *u, const struct volume_request *request,
 	key_of(request, key);
 	pthread_mutex_lock(&u->lock);
 	use = find(u, key);
-	if (use != NULL && is_of_volume(use, registered->inode)) {
+	if (use != nullptr && is_of_volume(use, registered->inode)) {
 		count += use->count;
 	}
 	rc = save(u, key, count, registered->inode);
 	if (rc == 0) {
-		use = use == NULL ? add(u, key) : use;
+		use = use == nullptr ? add(u, key) : use;
 		use->count = count;
 		if (registered->handle >= 0 || use->count == 1) {
 			swap(&use->registered, registered);
@@ -210,7 +210,7 @@ void uses_end(struct uses *u, const struct volume_request *request)
 	key_of(request, key);
 	pthread_mutex_lock(&u->lock);
 	use = find(u, key);
-	if (use != NULL) {
+	if (use != nullptr) {
 		count_down(u, use, 1, &ended);
 	}
 	pthread_mutex_unlock(&u->lock);
@@ -223,26 +223,26 @@ bool uses_include(struct uses *u, const char *name)
 	const struct use *use;
 
 	pthread_mutex_lock(&u->lock);
-	for (use = u->table; use != NULL; use = use->hh.next) {
+	for (use = u->table; use != nullptr; use = use->hh.next) {
 		if (strncmp(use->key, name, size) == 0 &&
 		    use->key[size] == '@') {
 			break;
 		}
 	}
 	pthread_mutex_unlock(&u->lock);
-	return use != NULL;
+	return use != nullptr;
 }
 
 /* --- Lost files and lost volumes ------------------------------------------ */
 
 static struct use *copy_table(struct uses *u, size_t *count)
 {
-	struct use *copies = NULL;
+	struct use *copies = nullptr;
 	size_t capacity = 0;
 
 	*count = 0;
 	pthread_mutex_lock(&u->lock);
-	for (const struct use *use = u->table; use != NULL;
+	for (const struct use *use = u->table; use != nullptr;
 	     use = use->hh.next) {
 		copies =
 			mem_grow(copies, &capacity, *count + 1, sizeof *copies);
@@ -257,11 +257,13 @@ static struct use *find_unchanged(const struct uses *u, const struct use *copy)
 {
 	struct use *use = find(u, copy->key);
 
-	return use != NULL && use->registered.inode == copy->registered.inode &&
+	return use != nullptr &&
+			       use->registered.inode ==
+				       copy->registered.inode &&
 			       strcmp(use->registered.file,
 				      copy->registered.file) == 0
 		       ? use
-		       : NULL;
+		       : nullptr;
 }
 
 static void replace(struct uses *u, const struct use *copy,
@@ -271,7 +273,7 @@ static void replace(struct uses *u, const struct use *copy,
 
 	pthread_mutex_lock(&u->lock);
 	use = find_unchanged(u, copy);
-	if (use != NULL) {
+	if (use != nullptr) {
 		swap(&use->registered, registered);
 	}
 	pthread_mutex_unlock(&u->lock);
@@ -285,7 +287,7 @@ static void end_without_volume(struct uses *u, const struct use *copy,
 
 	pthread_mutex_lock(&u->lock);
 	use = find_unchanged(u, copy);
-	if (use != NULL) {
+	if (use != nullptr) {
 		count_down(u, use, use->count, &ended);
 		log_error(
 			"the volume %s %s, but a container on this machine "
@@ -304,7 +306,7 @@ static int restore(struct uses *u, const struct layout *l,
 {
 	struct volume_use registered = {.handle = -1};
 	char name[NAME_MAX + 1];
-	struct stat st = {0};
+	struct stat st = {};
 	int rc;
 
 	CHECK(name_of(copy->key, name));
@@ -328,7 +330,7 @@ static int restore(struct uses *u, const struct layout *l,
  * not just too new. An Unmount changes the table before it removes the file. */
 int uses_restore(struct uses *u, const struct layout *l)
 {
-	struct listing files = {0};
+	struct listing files = {};
 	size_t count;
 	struct use *copies = copy_table(u, &count);
 	int rc = count == 0 ? 0 : listing_read(&files, l->uses, LISTING_ALL);
@@ -337,7 +339,7 @@ int uses_restore(struct uses *u, const struct layout *l)
 		bool has_file = listing_has(&files, copies[i].registered.file);
 
 		pthread_mutex_lock(&u->lock);
-		has_file = has_file || find_unchanged(u, &copies[i]) == NULL;
+		has_file = has_file || find_unchanged(u, &copies[i]) == nullptr;
 		pthread_mutex_unlock(&u->lock);
 		rc = restore(u, l, &copies[i], has_file);
 	}

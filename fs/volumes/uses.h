@@ -18,7 +18,7 @@
 #include "fs/volumes/volume.h"
 
 /* Read the records in the directory. Their uses have no registered file yet. The
- * result lasts until the process exits. NULL: errno is set. */
+ * result lasts until the process exits. nullptr: errno is set. */
 struct uses *uses_open(int directory);
 /* Count a Mount, and take the handle of `registered`, also after an error. If it has
  * none, uses_restore() registers the use. The errors are those of the local disk. */

@@ -33,14 +33,14 @@ enum {
 	INODES_MIN = 16,
 };
 
-/* Return what follows "NAME@" in the file name, or NULL. */
+/* Return what follows "NAME@" in the file name, or nullptr. */
 static const char *after_name(const char *file, const char *name)
 {
 	size_t size = strlen(name);
 
 	return strncmp(file, name, size) == 0 && file[size] == '@'
 		       ? file + size + 1
-		       : NULL;
+		       : nullptr;
 }
 
 static int look_up(const struct layout *l, const char *name, struct stat *st)
@@ -133,7 +133,7 @@ static int require_agreement(const struct layout *l, const char *name,
 			     const struct stat *st,
 			     const struct volume_options *o)
 {
-	struct raftfs_limits limits = {0};
+	struct raftfs_limits limits = {};
 	int rc = o->size < 0 ? 0 : volume_limits(l, name, &limits);
 
 	if (rc != 0 && rc != -ENODATA) {
@@ -154,7 +154,7 @@ static void record_creation_time(int fd)
 {
 	char text[32];
 
-	snprintf(text, sizeof text, "%lld", (long long)time(NULL));
+	snprintf(text, sizeof text, "%lld", (long long)time(nullptr));
 	(void)fsetxattr(fd, CREATED, text, strlen(text), 0);
 }
 
@@ -169,7 +169,7 @@ time_t volume_creation_time(const struct layout *l, const char *name,
 		(void)fgetxattr(fd, CREATED, text, sizeof text - 1);
 		close(fd);
 	}
-	created = strtoll(text, NULL, 10);
+	created = strtoll(text, nullptr, 10);
 	return created > 0 ? created : st->st_ctime;
 }
 
@@ -243,7 +243,7 @@ static int require_unused(const struct layout *l, const char *name,
 	for (size_t i = 0; i < uses.count && rc == 0; i++) {
 		const char *rest = after_name(uses.names[i], name);
 
-		if (rest != NULL) {
+		if (rest != nullptr) {
 			buffer_append(host, rest, strcspn(rest, "@"));
 			rc = -EBUSY;
 		}
@@ -288,7 +288,7 @@ static int try_remove(const struct layout *l, const char *name,
 		return again_if_gone(removed);
 	}
 	snprintf(file, sizeof file, "%s@%s@%016" PRIx64, name,
-		 format_time(now, time(NULL)), layout_random());
+		 format_time(now, time(nullptr)), layout_random());
 	fd = make_directory(l, removed, file);
 	rc = fd < 0 ? fd : move_unused(l, name, fd, host);
 	if (fd >= 0 && rc != 0) {
@@ -352,7 +352,7 @@ static int cancel_removals_in(int directory, const char *name)
 	for (size_t i = 0; i < entries.count && rc == 0; i++) {
 		const char *entry = entries.names[i];
 
-		if (after_name(entry, name) != NULL &&
+		if (after_name(entry, name) != nullptr &&
 		    !removed_has_volume(directory, entry) &&
 		    unlinkat(directory, entry, AT_REMOVEDIR) != 0 &&
 		    errno != ENOENT && errno != ENOTEMPTY && errno != ENOTDIR) {

@@ -91,7 +91,7 @@ static int look(struct watcher *w)
 
 static void report(struct watcher *w, int rc)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (rc != 0 && rc != w->last_rc) {
 		layout_explain(&w->plugin->place, rc, &problem);
@@ -124,7 +124,7 @@ static void wait_for_change(const struct watcher *w, int timeout_ms)
 	char events[4096];
 	eventfd_t count;
 
-	(void)poll(NULL, 0, PAUSE_MS);
+	(void)poll(nullptr, 0, PAUSE_MS);
 	(void)poll(fds, 3, timeout_ms);
 	(void)eventfd_read(w->wakes, &count);
 	while (read(w->inotify, events, sizeof events) > 0) {
@@ -146,7 +146,7 @@ static void *run(void *context)
 		}
 		wait_for_change(w, rc == 0 ? LOOK_MS : RETRY_MS);
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct watcher *watcher_start(const struct plugin *plugin)

@@ -100,7 +100,7 @@ struct entry *command_operation(struct bytes operation)
 	CHECK(operation.size <= COMMAND_OPERATION_BYTES);
 	encoded = pb_encode_varint(&out, operation.size);
 	CHECK(encoded);
-	e = entry_new(ENTRY_COMMAND, NULL,
+	e = entry_new(ENTRY_COMMAND, nullptr,
 		      COMMAND_HEADER_BYTES + 1 + out.bytes_written +
 			      operation.size);
 	at = e->data + COMMAND_HEADER_BYTES;
@@ -136,7 +136,7 @@ static struct entry *encoded_entry(const kv_Command *m)
 	pb_ostream_t out;
 
 	CHECK(encoded);
-	e = entry_new(ENTRY_COMMAND, NULL, size);
+	e = entry_new(ENTRY_COMMAND, nullptr, size);
 	out = pb_ostream_from_buffer(e->data, size);
 	encoded = pb_encode(&out, kv_Command_fields, m);
 	CHECK(encoded);

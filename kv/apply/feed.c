@@ -7,14 +7,14 @@
 void feed_init(struct feed *f)
 {
 	*f = (struct feed){.count = 0};
-	pthread_mutex_init(&f->lock, NULL);
+	pthread_mutex_init(&f->lock, nullptr);
 }
 
 void feed_deinit(struct feed *f)
 {
 	buffer_deinit(&f->bytes);
 	mem_free(f->notifications);
-	f->notifications = NULL;
+	f->notifications = nullptr;
 	f->count = 0;
 	f->capacity = 0;
 	pthread_mutex_destroy(&f->lock);

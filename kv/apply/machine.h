@@ -150,29 +150,29 @@ struct kv_machine {
 	int (*apply)(void *context, struct kv_batch *b, const struct kv_at *at,
 		     struct bytes operation, struct buffer *result);
 	/* The session at->session has ended. Remove within b what belonged to
-	 * it. Errors as for apply(). NULL: nothing belongs to sessions. */
+	 * it. Errors as for apply(). nullptr: nothing belongs to sessions. */
 	int (*end_session)(void *context, struct kv_batch *b,
 			   const struct kv_at *at);
 	/* The kept session at->session is forgotten. Remove within b what
 	 * end_session() has left of it. This must change nothing that a cache
-	 * key covers. Errors as for apply(). NULL: nothing is ever left. */
+	 * key covers. Errors as for apply(). nullptr: nothing is ever left. */
 	int (*forget_session)(void *context, struct kv_batch *b,
 			      const struct kv_at *at);
 
 	/* Can the operation make the state larger by more than a few bytes?
-	 * Such operations are refused while the disks are full. NULL: none can.
+	 * Such operations are refused while the disks are full. nullptr: none can.
 	 * Called on any thread. */
 	bool (*adds)(void *context, struct bytes operation);
 	/* Is such an operation an overwrite (kv/space.h)? It must only replace
-	 * bytes that r has stored. NULL: none is. Called on any thread. */
+	 * bytes that r has stored. nullptr: none is. Called on any thread. */
 	bool (*overwrites)(void *context, struct kv_reader *r,
 			   struct bytes operation);
 	/* Return how many bytes the operation may write that it does not
 	 * contain, as a copy does. With its own size these are at most
-	 * LIMIT_ENTRY_BYTES. NULL: always 0. */
+	 * LIMIT_ENTRY_BYTES. nullptr: always 0. */
 	size_t (*extra_bytes)(void *context, struct bytes operation);
 	/* Name all cache keys that the operation may change, whatever state it
-	 * is applied to. Called on the event loop. NULL: the machine has no
+	 * is applied to. Called on the event loop. nullptr: the machine has no
 	 * cache keys. */
 	void (*cache_keys)(void *context, struct bytes operation,
 			   struct kv_cache_keys *cache_keys);
@@ -185,21 +185,21 @@ struct kv_machine {
 	 * sessions. */
 	void (*gc)(void *context, const struct kv_gc *t);
 	/* Propose what is due some time after an entry. Called about once a
-	 * second on a leader, whichever sessions it has heard. NULL: nothing
+	 * second on a leader, whichever sessions it has heard. nullptr: nothing
 	 * ever is. */
 	void (*timers)(void *context, struct kv_timers *t);
 	/* Name all objects about which gc() may call held(). Called about
-	 * once a second. Return false if the state cannot be read. NULL: there
+	 * once a second. Return false if the state cannot be read. nullptr: there
 	 * are no such objects. */
 	bool (*usage_scan)(void *context, struct kv_usage_scan *c);
 	/* Read what is forgotten. Called for a state that is opened, and for a
-	 * batch with changes_forgotten. Errors as for apply(). NULL: the machine
+	 * batch with changes_forgotten. Errors as for apply(). nullptr: the machine
 	 * forgets nothing. */
 	int (*forgotten)(void *context, struct kv_reader *r,
 			 struct kv_forgotten *forgotten);
 
 	/* These three serve the verification (kv/verify/verify.h), and may be
-	 * NULL. They must accept any keys and values. */
+	 * nullptr. They must accept any keys and values. */
 	/* Return a number from 1 to 2^60 - 1 for what the key belongs to. */
 	uint64_t (*subject_of)(struct bytes key, struct bytes value);
 	/* Append a text for people to names[i], for at most 16 subjects. */

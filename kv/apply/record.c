@@ -102,11 +102,11 @@ static bool decode(struct bytes value, const pb_msgdesc_t *fields, void *record)
 int applied_load(struct kv_reader *r, struct applied *a)
 {
 	struct record_key key = record_applied();
-	struct buffer value = {0};
+	struct buffer value = {};
 	kv_Applied record = kv_Applied_init_zero;
 	int rc = kv_get(r, record_bytes(&key), &value);
 
-	*a = (struct applied){0};
+	*a = (struct applied){};
 	if (rc == 0 &&
 	    (!decode(buffer_bytes(&value), kv_Applied_fields, &record) ||
 	     record.index == 0)) {
@@ -161,7 +161,7 @@ int membership_load(struct kv_reader *r, uint64_t *index,
 {
 	struct record_key key = record_members();
 	struct record_key at = members_at();
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = kv_get(r, record_bytes(&at), &value);
 
 	*index = 0;
@@ -198,7 +198,7 @@ static int session_decode(struct bytes value, uint64_t id, struct session *s)
 static int load_session(struct kv_reader *r, struct record_key key, uint64_t id,
 			struct session *s)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = kv_get(r, record_bytes(&key), &value);
 
 	if (rc == 0) {

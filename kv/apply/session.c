@@ -104,7 +104,7 @@ int session_open(struct kv_batch *b, const struct kv_at *at,
 	struct session s = {.id = at->index, .owner = *owner, .low = 1};
 	int rc = session_each(&b->reader, find_visit, &f);
 
-	*change = (struct session_change){0};
+	*change = (struct session_change){};
 	if (rc != 0) {
 		return rc;
 	}
@@ -132,7 +132,7 @@ int session_end(struct kv_batch *b, const struct kv_at *at,
 	struct session s;
 	int rc = session_load(&b->reader, at->session, &s);
 
-	*change = (struct session_change){0};
+	*change = (struct session_change){};
 	if (rc == STATUS_NOT_FOUND) {
 		return 0;
 	}

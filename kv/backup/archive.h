@@ -20,7 +20,6 @@
 #define KV_BACKUP_ARCHIVE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -58,8 +57,8 @@ MUST_USE int archive_stream(archive_take take, void *context,
 /* Called after each part that was read. size_bytes is 0 for a pipe. */
 typedef void (*archive_report)(void *context, uint64_t done_bytes,
 			       uint64_t size_bytes);
-/* Verify the whole file. If `into` is not NULL, also create that directory from
- * it, durably. `report` may be NULL.
+/* Verify the whole file. If `into` is not nullptr, also create that directory from
+ * it, durably. `report` may be nullptr.
  * STATUS_CORRUPT: the file is damaged. STATUS_VERSION: a newer raftfs made it.
  * STATUS_EXISTS: the directory exists already.
  * STATUS_NOT_FOUND, STATUS_DENIED, STATUS_IO: the file cannot be read.
@@ -73,7 +72,7 @@ MUST_USE int archive_load(const char *path, const char *into, struct archive *a,
 struct archive_source {
 	int fd;
 	const char *name;      /* for messages */
-	archive_report report; /* may be NULL */
+	archive_report report; /* may be nullptr */
 	void *context;
 };
 

@@ -24,7 +24,7 @@ enum {
 struct reader {
 	int fd;
 	const char *path;
-	const char *into; /* NULL: only verify */
+	const char *into; /* nullptr: only verify */
 	bool is_durable;
 	bool has_read; /* at least one byte */
 	struct archive *archive;
@@ -83,7 +83,7 @@ static void report_progress(const struct reader *r)
 {
 	struct stat file;
 
-	if (r->report != NULL && fstat(r->fd, &file) == 0) {
+	if (r->report != nullptr && fstat(r->fd, &file) == 0) {
 		r->report(r->context, r->at, (uint64_t)file.st_size);
 	}
 }
@@ -252,7 +252,7 @@ static int open_file(struct reader *r)
 	r->archive->files++;
 	r->archive->bytes += record.size;
 	memcpy(r->out_name, record.name, sizeof r->out_name);
-	if (r->into != NULL) {
+	if (r->into != nullptr) {
 		char *path = mem_printf("%s/%s", r->into, record.name);
 
 		r->out = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
@@ -369,17 +369,17 @@ int archive_load(const char *path, const char *into, struct archive *a,
 	if (source.fd < 0) {
 		return status_failed(problem, "read", path);
 	}
-	if (into != NULL && directory_make(into) != 0) {
+	if (into != nullptr && directory_make(into) != 0) {
 		rc = status_failed(problem, "make", into);
 		close(source.fd);
 		return rc;
 	}
 	rc = unpack(&source, into, true, a, problem);
 	close(source.fd);
-	if (rc == 0 && into != NULL && directory_sync(into) != 0) {
+	if (rc == 0 && into != nullptr && directory_sync(into) != 0) {
 		rc = status_failed(problem, "write", into);
 	}
-	if (rc != 0 && into != NULL) {
+	if (rc != 0 && into != nullptr) {
 		(void)directory_remove(into); /* AR3 */
 	}
 	return rc;

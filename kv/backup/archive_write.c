@@ -24,7 +24,7 @@ static_assert((int)kv_BackupFile_size <= (int)RECORD_BYTES_MAX, "it fits");
 struct writer {
 	int fd;
 	const char *path;  /* of the file being made */
-	archive_take take; /* if not NULL, it replaces these two */
+	archive_take take; /* if not nullptr, it replaces these two */
 	void *context;
 	const char *directory; /* where it comes from */
 	const atomic_bool *cancelled;
@@ -38,7 +38,7 @@ struct writer {
 
 static int write_all(struct writer *w, const uint8_t *data, size_t size)
 {
-	if (w->take != NULL) {
+	if (w->take != nullptr) {
 		return w->take(w->context, bytes_of(data, size))
 			       ? 0
 			       : STATUS_INTERRUPTED;
@@ -208,7 +208,7 @@ static int write_archive(struct writer *w)
 	w->archive->files = 0;
 	w->archive->bytes = 0;
 	rc = write_parts(w);
-	if (rc == 0 && w->take == NULL && fsync(w->fd) != 0) {
+	if (rc == 0 && w->take == nullptr && fsync(w->fd) != 0) {
 		rc = status_failed(w->problem, "write", w->path);
 	}
 	if (rc == STATUS_INTERRUPTED) {

@@ -26,7 +26,7 @@ static void describe(struct kv *kv, const struct snap_info *info,
 		     struct archive *a)
 {
 	struct node_status *status = mem_alloc(sizeof *status);
-	struct buffer requires = {0};
+	struct buffer requires = {};
 
 	node_status(kv->node, status);
 	level_needs_unless_first(
@@ -50,15 +50,15 @@ static bool is_own(const struct kv *kv, const char *path)
 {
 	char *copy = mem_strdup(path);
 	char *slash = strrchr(copy, '/');
-	char *data = realpath(kv->data, NULL);
-	size_t size = data != NULL ? strlen(data) : 0;
+	char *data = realpath(kv->data, nullptr);
+	size_t size = data != nullptr ? strlen(data) : 0;
 	char *parent;
 	bool own;
 
 	CHECK(slash); /* the path is absolute */
 	slash[slash == copy] = '\0';
-	parent = realpath(copy, NULL);
-	own = data != NULL && parent != NULL &&
+	parent = realpath(copy, nullptr);
+	own = data != nullptr && parent != nullptr &&
 	      strncmp(parent, data, size) == 0 &&
 	      (parent[size] == '\0' || parent[size] == '/');
 	free(parent);
@@ -122,7 +122,7 @@ static void explain(struct kv *kv, int rc, struct buffer *text)
 static int write_out(struct backup_thread *b, const char *directory,
 		     struct archive *a, struct buffer *text)
 {
-	return b->request.path != NULL
+	return b->request.path != nullptr
 		       ? archive_save(b->request.path, directory, a,
 				      &b->cancelled, text)
 		       : archive_stream(b->request.take, b->request.context,
@@ -131,9 +131,9 @@ static int write_out(struct backup_thread *b, const char *directory,
 
 static int save(struct kv *kv, const char *directory, struct buffer *text)
 {
-	struct snap_info info = {.pos = {0}};
+	struct snap_info info = {.pos = {}};
 	struct archive a;
-	int rc = kv->backup.request.path != NULL ? check_place(kv, text) : 0;
+	int rc = kv->backup.request.path != nullptr ? check_place(kv, text) : 0;
 
 	/* A diverged node has no other way to give out its files. */
 	if (rc == 0 && verifier_is_outvoted(kv) && !kv_has_diverged(kv)) {
@@ -174,7 +174,7 @@ static void *run(void *context)
 	char *directory = mem_printf("%s/saving", kv->data);
 	kv_saved saved = kv->backup.request.saved;
 	void *asked_by = kv->backup.request.context;
-	struct buffer text = {0};
+	struct buffer text = {};
 	int rc = save(kv, directory, &text);
 
 	mem_free(directory);
@@ -184,7 +184,7 @@ static void *run(void *context)
 	pthread_mutex_unlock(&kv->lock);
 	saved(asked_by, rc, buffer_text(&text));
 	buffer_deinit(&text);
-	return NULL;
+	return nullptr;
 }
 
 /* Begin a backup if none is in progress. Lock held. */
@@ -214,7 +214,7 @@ static void refuse(struct backup_request r, int rc)
 static void join(pthread_t thread, bool *needs_join)
 {
 	if (*needs_join) {
-		pthread_join(thread, NULL);
+		pthread_join(thread, nullptr);
 		*needs_join = false;
 	}
 }
@@ -247,7 +247,7 @@ static void *wait_for_turn(void *context)
 	int rc = STATUS_PENDING;
 
 	while (rc == STATUS_PENDING && clock_ms() < until) {
-		(void)poll(NULL, 0, TURN_POLL_MS);
+		(void)poll(nullptr, 0, TURN_POLL_MS);
 		pthread_mutex_lock(&kv->lock);
 		rc = kv->backup.waiter.is_cancelled ? STATUS_INTERRUPTED
 						    : claim(kv, r.context);
@@ -259,7 +259,7 @@ static void *wait_for_turn(void *context)
 		refuse(r, rc);
 	}
 	atomic_store(&kv->backup.waiter.is_waiting, false);
-	return NULL;
+	return nullptr;
 }
 
 /* Return whether r waits for its turn; only one request does. Lock held. */
@@ -297,14 +297,14 @@ static void start(struct kv *kv, struct backup_request r)
 
 void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
 {
-	start(kv,
-	      (struct backup_request){mem_strdup(path), NULL, saved, context});
+	start(kv, (struct backup_request){mem_strdup(path), nullptr, saved,
+					  context});
 }
 
 void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
 		      void *context)
 {
-	start(kv, (struct backup_request){NULL, take, saved, context});
+	start(kv, (struct backup_request){nullptr, take, saved, context});
 }
 
 void kv_backup_damaged(struct kv *kv)
@@ -317,10 +317,10 @@ void kv_backup_interrupt(struct kv *kv, const void *context)
 	struct backup_thread *b = &kv->backup;
 
 	pthread_mutex_lock(&kv->lock);
-	if (context == NULL || context == b->context) {
+	if (context == nullptr || context == b->context) {
 		atomic_store(&b->cancelled, true);
 	}
-	if (context == NULL || context == b->waiter.request.context) {
+	if (context == nullptr || context == b->waiter.request.context) {
 		b->waiter.is_cancelled = true;
 	}
 	pthread_mutex_unlock(&kv->lock);

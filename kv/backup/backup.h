@@ -42,7 +42,7 @@ typedef bool (*kv_backup_take)(void *context, struct bytes part);
 void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
 		      void *context);
 /* Cancel the backup that was requested with this context, whether it runs or waits for
- * its turn. NULL: cancel both. */
+ * its turn. nullptr: cancel both. */
 void kv_backup_interrupt(struct kv *kv, const void *context);
 /* After STATUS_CORRUPT, call this once the user has been told. If the node can be
  * repaired, the process exits for that. */
@@ -78,7 +78,7 @@ struct kv_survivor {
  * This is for a cluster whose quorum is lost for good. The state gets
  * everything that the log holds, committed or not. What the other nodes
  * acknowledged without this one is lost. If `go` is false, only fill in
- * survivor. An interrupted recovery must be repeated. If config->name is NULL,
+ * survivor. An interrupted recovery must be repeated. If config->name is nullptr,
  * the name is read from the directory.
  * STATUS_NOT_FOUND: the directory is not that of a node.
  * Other errors as for kv_open(). */

@@ -8,7 +8,7 @@
 
 #include "kv/backup/backup.h"
 
-/* Either path, which is owned, or take is NULL. */
+/* Either path, which is owned, or take is nullptr. */
 struct backup_request {
 	char *path;
 	kv_backup_take take;

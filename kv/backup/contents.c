@@ -9,7 +9,7 @@
 static int open_store(struct backup_contents *c, const char *name,
 		      const char *directory, struct buffer *problem)
 {
-	struct buffer why = {0};
+	struct buffer why = {};
 	int rc = store_peek_rocksdb(directory, &c->store, &why);
 
 	if (rc != 0) {
@@ -25,21 +25,21 @@ static int open_store(struct backup_contents *c, const char *name,
 /* A configuration that does not decode is that of a newer release. */
 static int read_level(struct backup_contents *c)
 {
-	struct buffer members = {0};
+	struct buffer members = {};
 	uint64_t index;
 	int rc = membership_load(&c->store->reader, &index, &members);
 
 	c->level = members.size > 0 ? config_entry_level(buffer_bytes(&members))
 				    : LEVEL_FIRST;
-	c->release = c->level > 0 ? level_release(c->level) : NULL;
+	c->release = c->level > 0 ? level_release(c->level) : nullptr;
 	buffer_deinit(&members);
-	return rc == 0 && c->release == NULL ? STATUS_VERSION : rc;
+	return rc == 0 && c->release == nullptr ? STATUS_VERSION : rc;
 }
 
 static int find_root(struct kv_reader *r)
 {
 	struct record_key key = record_has_root();
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = kv_get(r, record_bytes(&key), &value);
 
 	buffer_deinit(&value);
@@ -51,7 +51,7 @@ static int check_state(struct backup_contents *c, const char *name,
 		       struct buffer *problem)
 {
 	const struct archive *a = &c->archive;
-	struct applied applied = {0};
+	struct applied applied = {};
 	int rc = read_level(c);
 
 	rc = rc == 0 ? applied_load(&c->store->reader, &applied) : rc;
@@ -102,5 +102,5 @@ int backup_contents_open(struct backup_contents *c,
 void backup_contents_close(struct backup_contents *c)
 {
 	c->store->ops->close(c->store);
-	c->store = NULL;
+	c->store = nullptr;
 }

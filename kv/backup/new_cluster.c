@@ -21,7 +21,7 @@ static bool add_key(void *context, struct bytes key, struct bytes value)
 static int remove_sessions(struct kv_batch *b)
 {
 	const struct bytes prefix = bytes_of_text("s");
-	struct buffer keys = {0};
+	struct buffer keys = {};
 	int rc = kv_scan(&b->reader, prefix, prefix, add_key, &keys);
 
 	for (size_t at = 0; at < keys.size && rc == 0;) {
@@ -45,7 +45,7 @@ static bool add_session(void *context, const struct session *s)
 
 static int end_sessions(struct kv *kv, struct kv_batch *b)
 {
-	struct buffer ids = {0};
+	struct buffer ids = {};
 	int rc = session_each(&b->reader, add_session, &ids);
 
 	for (size_t at = 0; at < ids.size && rc == 0; at += 8) {
@@ -66,7 +66,7 @@ static int end_sessions(struct kv *kv, struct kv_batch *b)
 static int change_state(struct kv *kv, struct bytes record)
 {
 	struct store *s = kv->store;
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 	int rc = end_sessions(kv, b);
 
 	if (rc != 0) {
@@ -85,7 +85,7 @@ int new_cluster_found(struct kv *kv, const char *address,
 		.index = kv->applier.applied.index,
 		.term = kv->applier.applied.term,
 	};
-	struct buffer record = {0};
+	struct buffer record = {};
 	struct state_file next = kv->state_file;
 	int rc;
 
@@ -123,10 +123,10 @@ static struct kv_config alone(const struct kv_config *config)
 {
 	struct kv_config c = *config;
 
-	c.listen = NULL;
-	c.peers = NULL;
+	c.listen = nullptr;
+	c.peers = nullptr;
 	c.peer_count = 0;
-	c.join = NULL;
+	c.join = nullptr;
 	return c;
 }
 
@@ -135,9 +135,9 @@ int new_cluster_open(const struct kv_config *config,
 		     struct buffer *problem)
 {
 	struct kv_config single = alone(config);
-	struct node_config node = backend->node != NULL
+	struct node_config node = backend->node != nullptr
 					  ? *backend->node
-					  : (struct node_config){0};
+					  : (struct node_config){};
 	struct kv_backend idle = *backend;
 	int rc;
 

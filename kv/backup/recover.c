@@ -11,7 +11,7 @@
 static int inspect(struct kv *kv, struct kv_survivor *s, struct buffer *problem)
 {
 	struct node_state state = {.applied = kv->applier.applied.index};
-	struct buffer members = {0};
+	struct buffer members = {};
 	raft_index base;
 	int rc = membership_load(&kv->store->reader, &state.members_index,
 				 &members);
@@ -71,7 +71,7 @@ int kv_recover_on(const struct kv_config *config,
 	int rc = node_name_in(config->data, name, problem);
 
 	if (rc == 0) {
-		named.name = config->name != NULL ? config->name : name;
+		named.name = config->name != nullptr ? config->name : name;
 		rc = new_cluster_open(&named, backend, &kv, problem);
 	}
 	if (rc != 0) {

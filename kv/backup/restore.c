@@ -55,7 +55,7 @@ static int remove_name(void *context, const char *name)
  * remains and keeps daemons out. */
 static void undo(const char *data, bool made)
 {
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 
 	if (directory_list(data, remove_name, &data) == 0) {
 		(void)unfinished_remove(data, &ignored);
@@ -122,7 +122,7 @@ static int check_applied(const struct kv *kv, const struct archive *a,
 			 struct buffer *problem)
 {
 	const struct applied *applied = &kv->applier.applied;
-	struct buffer needed = {0};
+	struct buffer needed = {};
 
 	if (!node_knows_level(kv->node, kv->applier.level, &needed)) {
 		buffer_printf(problem, "the backup needs %s",
@@ -154,7 +154,7 @@ static int restore(const struct kv_config *config,
 	}
 	rc = check_applied(kv, a, problem);
 	if (rc == 0) {
-		rc = new_cluster_found(kv, address != NULL ? address : "",
+		rc = new_cluster_found(kv, address != nullptr ? address : "",
 				       problem);
 	}
 	kv_drop(kv);
@@ -166,7 +166,7 @@ int kv_restore_on(const struct kv_config *config,
 		  struct kv_backup_info *info, struct buffer *problem)
 {
 	struct archive a = {.index = 0};
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	bool made;
 	int rc = make_directory(config->data, &made, problem);
 

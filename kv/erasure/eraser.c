@@ -65,7 +65,7 @@ void eraser_on_installed(struct kv *kv)
 {
 	pthread_mutex_lock(&kv->lock);
 	kv->eraser.installs++;
-	kv->eraser.tables = (struct kv_forgotten){0};
+	kv->eraser.tables = (struct kv_forgotten){};
 	kv->eraser.erased = 0;
 	pthread_mutex_unlock(&kv->lock);
 	take_forgotten(kv);
@@ -207,7 +207,7 @@ static void announce(struct kv *kv, uint64_t index)
  * repeat the work. */
 static void record_erased(struct kv *kv)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	uint64_t index;
 
 	pthread_mutex_lock(&kv->state_file_lock);
@@ -253,7 +253,7 @@ static void *run(void *context)
 		}
 	}
 	pthread_mutex_unlock(&kv->lock);
-	return NULL;
+	return nullptr;
 }
 
 void eraser_watch(struct kv *kv)
@@ -273,7 +273,7 @@ void eraser_watch(struct kv *kv)
 void eraser_join(struct kv *kv)
 {
 	if (kv->eraser.has_thread) {
-		pthread_join(kv->eraser.thread, NULL);
+		pthread_join(kv->eraser.thread, nullptr);
 	}
 }
 
@@ -314,7 +314,7 @@ static bool may_copy(struct kv *kv, uint64_t index)
 	return e->tables.requested >= index;
 }
 
-/* Say why a copy that may_copy() has allowed has forgotten content; NULL: it has
+/* Say why a copy that may_copy() has allowed has forgotten content; nullptr: it has
  * none. Lock held. */
 static const char *warning_of(const struct eraser *e, uint64_t index)
 {
@@ -326,7 +326,7 @@ static const char *warning_of(const struct eraser *e, uint64_t index)
 		return "may have the content of a forgotten file that is still "
 		       "open";
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool eraser_may_snapshot(void *context, uint64_t index, uint64_t *erased)
@@ -346,7 +346,7 @@ bool eraser_may_snapshot(void *context, uint64_t index, uint64_t *erased)
 	if (!may && is_first) {
 		log_info("a snapshot waits until forgotten content is erased");
 	}
-	if (may && warning != NULL) {
+	if (may && warning != nullptr) {
 		log_warn("the next snapshot %s; its receiver erases it later",
 			 warning);
 	}

@@ -75,7 +75,7 @@ bool kv_erasure_is_silent(const struct kv_erasure_member *m, uint64_t now_ms);
  * problem, or has made no progress for KV_ERASURE_STALL_MS. */
 bool kv_erasure_is_working(const struct kv_erasure_member *m, uint64_t now_ms);
 
-/* Return a warning if the last backup has forgotten content, else NULL. The
+/* Return a warning if the last backup has forgotten content, else nullptr. The
  * text is static. */
 const char *kv_erasure_backup_warning(struct kv *kv);
 

@@ -11,7 +11,7 @@
 static void send_to(struct kv *kv, raft_id to, const kv_Erasure *message)
 {
 	kv_ErasurePeer peer = {.has_erasure = true, .erasure = *message};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	codec_encode(&encoded, kv_ErasurePeer_fields, &peer,
 		     kv_ErasurePeer_size);
@@ -28,7 +28,7 @@ static struct kv_erasure_member *find_member(struct kv_erasure *e, raft_id id)
 			return &e->members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* A node that is only invited has no data. */
@@ -48,7 +48,7 @@ static void list_members(struct kv_erasure *e, const struct node_status *status)
 		memcpy(first.name, m->name, sizeof first.name);
 		if (m->id != 0) {
 			e->members[e->member_count++] =
-				known != NULL ? *known : first;
+				known != nullptr ? *known : first;
 		}
 	}
 	mem_free(before);
@@ -85,18 +85,18 @@ static bool end_poll(struct kv *kv, const struct kv_erasure *wanted,
 
 	pthread_mutex_lock(&kv->lock);
 	e = LIST_FIRST(&kv->eraser.polls);
-	while (e != NULL && e != wanted && now_ms < e->due_ms) {
+	while (e != nullptr && e != wanted && now_ms < e->due_ms) {
 		e = LIST_NEXT(e, link);
 	}
-	if (e != NULL) {
+	if (e != nullptr) {
 		LIST_REMOVE(e, link);
 	}
 	atomic_store(&kv->eraser.has_polls, !LIST_EMPTY(&kv->eraser.polls));
 	pthread_mutex_unlock(&kv->lock);
-	if (e != NULL) {
+	if (e != nullptr) {
 		e->done(e->context);
 	}
-	return e != NULL;
+	return e != nullptr;
 }
 
 void kv_erasure_interrupt(struct kv *kv, struct kv_erasure *e)
@@ -107,7 +107,7 @@ void kv_erasure_interrupt(struct kv *kv, struct kv_erasure *e)
 void erasure_poll_tick(struct kv *kv, uint64_t now_ms)
 {
 	while (atomic_load(&kv->eraser.has_polls) &&
-	       end_poll(kv, NULL, now_ms)) {
+	       end_poll(kv, nullptr, now_ms)) {
 	}
 }
 
@@ -152,7 +152,7 @@ static void on_answer(struct kv *kv, raft_id from, const kv_Erasure *message)
 	LIST_FOREACH (e, &kv->eraser.polls, link) {
 		struct kv_erasure_member *m = find_member(e, from);
 
-		if (m != NULL && e->index == message->index) {
+		if (m != nullptr && e->index == message->index) {
 			take_answer(m, message);
 		}
 	}

@@ -18,14 +18,14 @@ static const struct node_member *member_of(const struct node_status *s,
 			return &s->members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool is_marked(const struct node_status *s, raft_id id)
 {
 	const struct node_member *m = member_of(s, id);
 
-	return m != NULL && m->avoids_leading;
+	return m != nullptr && m->avoids_leading;
 }
 
 /* --- A voter's side ------------------------------------------------------- */
@@ -61,8 +61,8 @@ void successor_tick(struct kv *kv, const struct node_status *s, uint64_t now_ms)
 	const struct node_member *self = member_of(s, s->raft.self);
 	struct successor *own = &kv->successor;
 	bool could_lead = own->can_lead;
-	bool is_wanted = self != NULL && self->voter && !self->avoids_leading &&
-			 is_marked(s, kv->leader);
+	bool is_wanted = self != nullptr && self->voter &&
+			 !self->avoids_leading && is_marked(s, kv->leader);
 
 	own->can_lead = is_wanted && !s->raft.repairing &&
 			!s->raft.awaits_voters && !would_resign(kv, s) &&
@@ -129,7 +129,7 @@ static void forget_attempts(struct successor *own, raft_id id)
 	struct successor_attempt *a = &own->attempts[slot_of(own, id)];
 
 	if (a->to == id) {
-		*a = (struct successor_attempt){0};
+		*a = (struct successor_attempt){};
 	}
 }
 
@@ -141,19 +141,19 @@ void successor_on_leader(struct kv *kv, raft_id leader)
 /* --- The leader's choice -------------------------------------------------- */
 
 /* Return the report of another voter with free space, if it is not older than
- * age_ms; else NULL. */
+ * age_ms; else nullptr. */
 static const struct keepalives_entry *
 report_with_space(const struct kv *kv, const struct node_member *m,
 		  uint64_t now_ms, uint64_t age_ms)
 {
 	const struct keepalives_entry *report =
 		m->voter && m->id != kv->identity.self ? report_of(kv, m->id)
-						       : NULL;
+						       : nullptr;
 
-	return report != NULL && !report->low &&
+	return report != nullptr && !report->low &&
 			       kv_elapsed(report->heard_ms, now_ms) <= age_ms
 		       ? report
-		       : NULL;
+		       : nullptr;
 }
 
 static bool is_preferred(const struct kv *kv, const struct node_member *m,
@@ -166,18 +166,18 @@ static bool is_preferred(const struct kv *kv, const struct node_member *m,
 raft_id successor_with_space(const struct kv *kv, const struct node_status *s,
 			     uint64_t now_ms)
 {
-	const struct keepalives_entry *best = NULL;
+	const struct keepalives_entry *best = nullptr;
 	bool is_best_preferred = false;
 
 	for (size_t i = 0; i < s->member_count; i++) {
 		const struct node_member *m = &s->members[i];
 		const struct keepalives_entry *report =
 			report_with_space(kv, m, now_ms, kv->session_ms / 2);
-		bool preferred =
-			report != NULL && is_preferred(kv, m, report, now_ms);
+		bool preferred = report != nullptr &&
+				 is_preferred(kv, m, report, now_ms);
 
-		if (report != NULL &&
-		    (best == NULL ||
+		if (report != nullptr &&
+		    (best == nullptr ||
 		     (preferred != is_best_preferred
 			      ? preferred
 			      : report->applied > best->applied))) {
@@ -185,28 +185,29 @@ raft_id successor_with_space(const struct kv *kv, const struct node_status *s,
 			is_best_preferred = preferred;
 		}
 	}
-	return best != NULL ? best->node : 0;
+	return best != nullptr ? best->node : 0;
 }
 
 static raft_id find_volunteer(struct kv *kv, const struct node_status *s,
 			      uint64_t now_ms)
 {
-	const struct keepalives_entry *best = NULL;
+	const struct keepalives_entry *best = nullptr;
 
 	for (size_t i = 0; i < s->member_count; i++) {
 		const struct node_member *m = &s->members[i];
 		const struct keepalives_entry *report =
 			report_with_space(kv, m, now_ms, REPORT_AGE_MS);
 
-		if (report != NULL && !report->can_lead) {
+		if (report != nullptr && !report->can_lead) {
 			forget_attempts(&kv->successor, m->id);
-		} else if (report != NULL &&
+		} else if (report != nullptr &&
 			   is_preferred(kv, m, report, now_ms) &&
-			   (best == NULL || report->applied > best->applied)) {
+			   (best == nullptr ||
+			    report->applied > best->applied)) {
 			best = report;
 		}
 	}
-	return best != NULL ? best->node : 0;
+	return best != nullptr ? best->node : 0;
 }
 
 /* A change of members ends first, because the mark itself may be a part of it. */

@@ -53,7 +53,7 @@ int kv_set_aside(struct kv *kv, struct buffer *problem)
 	struct move m = {kv->data, aside};
 	int rc;
 
-	if (aside == NULL) {
+	if (aside == nullptr) {
 		return 0;
 	}
 	if (directory_has(kv->data, REPAIR_TURN_EMPTY)) {
@@ -93,7 +93,7 @@ bool kv_record_damage(struct kv *kv, struct buffer *problem)
 
 void kv_repair_now(struct kv *kv, const char *what)
 {
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 
 	if (node_want_repair(kv->node, what, &ignored) == 0) {
 		node_exit_for_repair(kv->node, what);
@@ -119,7 +119,7 @@ void kv_damaged(struct kv *kv, int rc, const char *what)
 
 void kv_exit_if_damaged(struct kv *kv, int rc, const char *what)
 {
-	struct buffer why_not = {0};
+	struct buffer why_not = {};
 
 	if (rc != STATUS_CORRUPT) {
 		return;

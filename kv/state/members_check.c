@@ -14,7 +14,7 @@ static uint64_t hash_of(struct bytes members)
 
 int members_check_record(struct kv_reader *r, struct state_file *file)
 {
-	struct buffer members = {0};
+	struct buffer members = {};
 	int rc = membership_load(r, &file->members_index, &members);
 
 	file->members_hash = hash_of(buffer_bytes(&members));
@@ -24,7 +24,7 @@ int members_check_record(struct kv_reader *r, struct state_file *file)
 
 static int compare_with_log(struct kv *kv, const struct state_file *found)
 {
-	struct entry *e = NULL;
+	struct entry *e = nullptr;
 	int rc = node_read(kv->node, found->members_index, &e);
 
 	if (rc == 0 && (e->kind != ENTRY_MEMBERS ||
@@ -70,7 +70,7 @@ static int compare(struct kv *kv, const struct state_file *found)
 
 int members_check(struct kv *kv, struct buffer *problem)
 {
-	struct state_file found = {0};
+	struct state_file found = {};
 	int rc = members_check_record(&kv->store->reader, &found);
 
 	if (rc == 0) {

@@ -147,7 +147,7 @@ static int read_batch(struct kv *kv, raft_index commit, struct entry **entries,
 
 static bool is_shutting_down(const struct kv *kv)
 {
-	return kv->is_shutting_down != NULL &&
+	return kv->is_shutting_down != nullptr &&
 	       kv->is_shutting_down(kv->context);
 }
 
@@ -209,7 +209,7 @@ static int replay(struct kv *kv, raft_index commit, struct buffer *problem)
 static int load_has_root(struct kv *kv, struct buffer *problem)
 {
 	struct record_key key = record_has_root();
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = kv_get(&kv->store->reader, record_bytes(&key), &value);
 
 	buffer_deinit(&value);
@@ -225,7 +225,7 @@ static int load_has_root(struct kv *kv, struct buffer *problem)
 /* A state from before this node joined may lack anything (barrier.h, B4). */
 static bool has_had_state(struct kv *kv)
 {
-	struct buffer members = {0};
+	struct buffer members = {};
 	uint64_t index;
 	bool has = kv->has_root &&
 		   membership_load(&kv->store->reader, &index, &members) == 0 &&
@@ -311,9 +311,9 @@ static int open_empty(struct kv *kv, struct buffer *problem)
 		return STATUS_CORRUPT;
 	}
 	applier_deinit(&kv->applier);
-	if (kv->store != NULL) {
+	if (kv->store != nullptr) {
 		kv->store->ops->close(kv->store);
-		kv->store = NULL;
+		kv->store = nullptr;
 	}
 	node_log(kv->node, &base, &t->commit, &last);
 	t->is_awaited = true;

@@ -102,7 +102,7 @@ bool repair_turn_is_awaited_by(void *context, raft_id id)
 
 	pthread_mutex_lock(&kv->lock);
 	m = round_find(&kv->verifier.round, id);
-	is_awaited = m != NULL && m->latest.awaits_turn;
+	is_awaited = m != nullptr && m->latest.awaits_turn;
 	pthread_mutex_unlock(&kv->lock);
 	return is_awaited;
 }
@@ -110,14 +110,14 @@ bool repair_turn_is_awaited_by(void *context, raft_id id)
 static bool is_worth_waiting(const struct kv *kv, uint64_t until_ms)
 {
 	return kv->repair_turn.is_awaited && clock_ms() < until_ms &&
-	       (kv->is_shutting_down == NULL ||
+	       (kv->is_shutting_down == nullptr ||
 		!kv->is_shutting_down(kv->context));
 }
 
 bool repair_turn_await(struct kv *kv)
 {
 	uint64_t until_ms = clock_ms() + OPENING_MS;
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	bool has_come = false;
 
 	while (!has_come && is_worth_waiting(kv, until_ms)) {

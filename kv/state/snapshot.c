@@ -18,8 +18,8 @@
 static int read_info(struct kv *kv, const char *directory, bool verify,
 		     struct snap_info *info)
 {
-	struct buffer problem = {0};
-	struct applied applied = {0};
+	struct buffer problem = {};
+	struct applied applied = {};
 	struct store *store;
 	int rc = kv->backend.store_peek(kv->backend.context, directory, &store,
 					&problem);
@@ -97,7 +97,7 @@ int kv_on_snapshot(void *context, const char *directory, struct snap_info *info)
 static int check_directory(struct kv *kv, const char *directory,
 			   struct raft_pos pos)
 {
-	struct snap_info info = {.pos = {0}};
+	struct snap_info info = {.pos = {}};
 	int rc = read_info(kv, directory, false, &info);
 
 	if (rc == 0 &&
@@ -119,7 +119,7 @@ int kv_on_verify(void *context, const char *directory, store_pace goes_on,
 		 void *caller)
 {
 	struct kv *kv = context;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct store *store;
 	int rc = kv->backend.store_peek(kv->backend.context, directory, &store,
 					&problem);
@@ -158,12 +158,12 @@ static int open_and_record(struct kv *kv, const char *path,
 {
 	int rc = 0;
 
-	if (*store == NULL) {
+	if (*store == nullptr) {
 		rc = kv->backend.store_open(kv->backend.context, path, store,
 					    problem);
 	}
 	if (rc != 0) {
-		*store = NULL;
+		*store = nullptr;
 		return rc;
 	}
 	return state_file_save(kv->directory, kv->data, next, problem);
@@ -175,11 +175,11 @@ static int take_directory(struct kv *kv, const char *directory,
 			  const char *path, const struct state_file *next,
 			  struct store **store)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	bool waited = false;
 	int rc = directory_remove(path);
 
-	*store = NULL;
+	*store = nullptr;
 	if (rc == 0) {
 		rc = directory_move(directory, path);
 	}
@@ -190,7 +190,7 @@ static int take_directory(struct kv *kv, const char *directory,
 		}
 		rc = await_space(kv, &waited, &problem);
 	}
-	if (rc != 0 && *store != NULL) {
+	if (rc != 0 && *store != nullptr) {
 		(*store)->ops->close(*store);
 	}
 	if (rc != 0 && rc != STATUS_ENDED) {
@@ -210,7 +210,7 @@ static bool hand_over(struct kv *kv, struct kv_install *install)
 	pthread_mutex_lock(&kv->lock);
 	handed = !kv->stopping;
 	if (handed) {
-		CHECK(kv->apply_thread.install == NULL);
+		CHECK(kv->apply_thread.install == nullptr);
 		kv->apply_thread.install = install;
 		pthread_cond_signal(&kv->apply_thread.wake);
 		while (!install->done) {
@@ -304,7 +304,7 @@ static bool find_own(void *context, const struct session *s)
 static int find_results(struct kv_reader *r, uint64_t session, uint64_t low,
 			uint64_t next, struct outcomes *f)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = 0;
 
 	f->results = mem_alloc((next - low + 1) * sizeof f->results[0]);
@@ -329,7 +329,7 @@ static int find_outcomes(struct kv *kv, struct outcomes *f)
 {
 	struct kv_reader *r = &kv->store->reader;
 	struct record_key has_root = record_has_root();
-	struct buffer value = {0};
+	struct buffer value = {};
 	uint64_t session;
 	uint64_t low;
 	uint64_t next;
@@ -422,7 +422,7 @@ static void tell(struct kv *kv, const struct outcomes *f,
 		node_wake(kv->node);
 	}
 	pthread_mutex_lock(&kv->lock);
-	kv->apply_thread.install = NULL;
+	kv->apply_thread.install = nullptr;
 	install->done = true;
 	pthread_cond_signal(&kv->apply_thread.installed);
 	pthread_mutex_unlock(&kv->lock);

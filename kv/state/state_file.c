@@ -120,7 +120,7 @@ int state_file_save(int directory, const char *data, const struct state_file *m,
 	static const char name[] = "state";
 	static const char next[] = "state.new";
 	char *path = mem_printf("%s/%s", data, name);
-	struct buffer file = {0};
+	struct buffer file = {};
 	int rc = 0;
 
 	encode(m, &file);

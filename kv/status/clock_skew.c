@@ -74,7 +74,7 @@ static size_t collect(const struct keepalives *r, uint64_t self,
 
 	*heard = 1;
 	all[count++] = (struct reading){.node = self};
-	for (at = r->sessions; at != NULL; at = at->hh.next) {
+	for (at = r->sessions; at != nullptr; at = at->hh.next) {
 		if (at->node == 0 || at->heard_ms < since_ms) {
 			continue;
 		}

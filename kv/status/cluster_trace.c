@@ -30,7 +30,7 @@ struct broadcast {
 
 static void send_to(struct kv *kv, raft_id to, const struct trace_message *m)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	trace_message_encode(m, &encoded);
 	node_send(kv->node, to, buffer_bytes(&encoded));
@@ -81,10 +81,10 @@ static struct trace_call *find_call(struct kv *kv, uint64_t id)
 	return call;
 }
 
-/* The call has been removed from its list. It may be NULL. */
+/* The call has been removed from its list. It may be nullptr. */
 static void finish(struct trace_call *call)
 {
-	if (call != NULL) {
+	if (call != nullptr) {
 		call->done(call->context);
 		mem_free(call);
 	}
@@ -154,7 +154,7 @@ void kv_trace_interrupt(struct kv *kv, const struct kv_trace *trace)
 
 	pthread_mutex_lock(&kv->lock);
 	call = find_call(kv, trace->id);
-	if (call != NULL) {
+	if (call != nullptr) {
 		LIST_REMOVE(call, link);
 	}
 	pthread_mutex_unlock(&kv->lock);
@@ -200,10 +200,10 @@ static void on_answer(struct kv *kv, raft_id from,
 
 	pthread_mutex_lock(&kv->lock);
 	call = find_call(kv, m->id);
-	if (call != NULL && take_answer(call, from, m)) {
+	if (call != nullptr && take_answer(call, from, m)) {
 		LIST_REMOVE(call, link);
 	} else {
-		call = NULL;
+		call = nullptr;
 	}
 	pthread_mutex_unlock(&kv->lock);
 	finish(call);
@@ -217,15 +217,15 @@ static void continue_call(struct kv *kv, uint64_t now_ms)
 
 	pthread_mutex_lock(&kv->lock);
 	call = LIST_FIRST(&kv->tracing.calls);
-	while (call != NULL && now_ms < call->due_ms) {
+	while (call != nullptr && now_ms < call->due_ms) {
 		call = LIST_NEXT(call, link);
 	}
-	if (call != NULL && call->phase == CALL_OBSERVING) {
+	if (call != nullptr && call->phase == CALL_OBSERVING) {
 		call->phase = CALL_STOPPING;
 		call->due_ms = now_ms + LIMIT_TRACE_ANSWER_MS;
 		broadcast_prepare(&stop, call->trace, TRACE_MESSAGE_STOP);
-		call = NULL;
-	} else if (call != NULL) {
+		call = nullptr;
+	} else if (call != nullptr) {
 		LIST_REMOVE(call, link);
 	}
 	pthread_mutex_unlock(&kv->lock);

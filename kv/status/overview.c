@@ -11,14 +11,14 @@
 
 static void send_to(struct kv *kv, raft_id to, const struct overview_message *m)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	overview_message_encode(m, clock_ms(), &encoded);
 	node_send(kv->node, to, buffer_bytes(&encoded));
 	buffer_deinit(&encoded);
 }
 
-/* NULL: it was no member at the last question. Lock held. */
+/* nullptr: it was no member at the last question. Lock held. */
 static struct kv_overview *find(struct kv *kv, raft_id id)
 {
 	for (size_t i = 0; id != 0 && i < LIMIT_PEERS; i++) {
@@ -26,7 +26,7 @@ static struct kv_overview *find(struct kv *kv, raft_id id)
 			return &kv->overviews[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct kv_overview kv_overview_of(struct kv *kv, uint64_t id)
@@ -36,7 +36,7 @@ struct kv_overview kv_overview_of(struct kv *kv, uint64_t id)
 
 	pthread_mutex_lock(&kv->lock);
 	found = find(kv, id);
-	if (found != NULL) {
+	if (found != nullptr) {
 		copy = *found;
 	}
 	pthread_mutex_unlock(&kv->lock);
@@ -47,7 +47,7 @@ void kv_overview_ask(struct kv *kv)
 {
 	struct node_status *s = mem_alloc(sizeof *s);
 	struct overview_message question = {.is_answer = false};
-	struct kv_overview asked[LIMIT_PEERS] = {0};
+	struct kv_overview asked[LIMIT_PEERS] = {};
 
 	node_status(kv->node, s);
 	for (size_t i = 0; s->founded && i < s->member_count; i++) {
@@ -104,7 +104,7 @@ static void take_answer(struct kv *kv, raft_id from,
 	}
 	pthread_mutex_lock(&kv->lock);
 	slot = find(kv, from);
-	if (slot != NULL) {
+	if (slot != nullptr) {
 		*slot = m->log;
 		slot->id = from;
 		slot->received_ms = now_ms;

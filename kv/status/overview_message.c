@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "kv/status/overview_message.h"
 
-#include <assert.h>
 #include <stdio.h>
 
 #include "base/status.h"
@@ -61,7 +60,7 @@ static void decode_event(const kv_RecentEvent *row, struct overview_message *m)
 int overview_message_decode(struct bytes encoded, struct overview_message *m)
 {
 	pb_istream_t in = pb_istream_from_buffer(encoded.data, encoded.size);
-	kv_OverviewPeer peer = {0};
+	kv_OverviewPeer peer = {};
 	const kv_Overview *from = &peer.overview;
 
 	if (!pb_decode(&in, kv_OverviewPeer_fields, &peer) ||

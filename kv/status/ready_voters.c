@@ -50,7 +50,7 @@ static void add(struct unready_voters *unready, const struct node_member *m)
 void ready_voters_look(const struct node_status *s, uint64_t now_ms,
 		       struct unready_voters *unready)
 {
-	*unready = (struct unready_voters){0};
+	*unready = (struct unready_voters){};
 	for (size_t i = 0; i < s->member_count; i++) {
 		if (!takes_part(s, &s->members[i], now_ms)) {
 			add(unready, &s->members[i]);
@@ -69,9 +69,10 @@ static void add_reported(const struct node_status *s,
 		const struct keepalives_entry *report =
 			m->voter && !is_listed(unready, m->id)
 				? keepalives_last_report(keepalives, m->id)
-				: NULL;
+				: nullptr;
 
-		for (size_t k = 0; report != NULL && k < s->member_count; k++) {
+		for (size_t k = 0; report != nullptr && k < s->member_count;
+		     k++) {
 			if (is_listed(&report->unready, s->members[k].id)) {
 				add(unready, &s->members[k]);
 			}
@@ -89,10 +90,10 @@ void ready_voters_judge(const struct ready_voters *r,
 		const struct node_member *m = &s->members[i];
 		const struct keepalives_entry *report =
 			m->voter ? keepalives_last_report(keepalives, m->id)
-				 : NULL;
+				 : nullptr;
 		bool lacks_space = m->id == s->raft.self
 					   ? is_low
-					   : report != NULL && report->low;
+					   : report != nullptr && report->low;
 
 		if (lacks_space || m->match < r->commit_before) {
 			add(unready, m);

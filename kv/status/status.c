@@ -94,7 +94,7 @@ static struct unready_voters unready_voters(const struct kv_status *s,
 					    const struct kv *kv)
 {
 	const struct ready_voters *r = &kv->ready_voters;
-	struct unready_voters unready = {0};
+	struct unready_voters unready = {};
 
 	if (s->node.raft.role == RAFT_LEADER) {
 		ready_voters_judge(r, &s->node, &kv->keepalives, s->disk_low,
@@ -131,7 +131,8 @@ static void set_repair_turns(struct kv_status *s, const struct kv *kv)
 		const struct round_member *m =
 			round_find(&kv->verifier.round, s->node.members[i].id);
 
-		s->awaits_repair_turn[i] = m != NULL && m->latest.awaits_turn &&
+		s->awaits_repair_turn[i] = m != nullptr &&
+					   m->latest.awaits_turn &&
 					   round_hears(m, s->taken_ms);
 	}
 }
@@ -139,7 +140,7 @@ static void set_repair_turns(struct kv_status *s, const struct kv *kv)
 void kv_log_clocks(struct kv *kv)
 {
 	struct kv_status *status = mem_alloc(sizeof *status);
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	kv_status(kv, status);
 	kv_clocks_text(status, &text);

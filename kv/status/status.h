@@ -43,7 +43,7 @@ struct kv_status {
 	 * seconds since 1970; 0: there is no such directory. */
 	uint64_t repaired_s;
 	/* What the repair of node.damage waits for, as a phrase that follows "waits
-	 * until" (kv/state/repair_turn.h). NULL: it does not wait. */
+	 * until" (kv/state/repair_turn.h). nullptr: it does not wait. */
 	const char *repair_obstacle;
 	bool awaits_repair_turn[LIMIT_PEERS]; /* as node.members[i] reports */
 	bool cut_off;		/* fresh reads fall back, strict ones fail */

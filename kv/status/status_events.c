@@ -33,7 +33,7 @@ static const struct seen_member *find(const struct seen_member *members,
 			return &members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static enum seen_state
@@ -69,7 +69,7 @@ static void record_standing(const struct node_member *m)
 static void compare_members(struct status_events *e,
 			    const struct node_status *s, uint64_t now_ms)
 {
-	struct seen_member seen[LIMIT_PEERS] = {0};
+	struct seen_member seen[LIMIT_PEERS] = {};
 
 	for (size_t i = 0; i < s->member_count; i++) {
 		const struct node_member *m = &s->members[i];
@@ -79,17 +79,18 @@ static void compare_members(struct status_events *e,
 		memcpy(seen[i].name, m->name, sizeof m->name);
 		seen[i].standing = m->standing;
 		if (e->member_count > 0 &&
-		    (was == NULL || was->standing != m->standing)) {
+		    (was == nullptr || was->standing != m->standing)) {
 			record_standing(m);
 		}
 		if (m->id != s->raft.self) {
-			seen[i].link = compare_link(was != NULL ? was->link
-								: SEEN_NEVER,
+			seen[i].link = compare_link(was != nullptr ? was->link
+								   : SEEN_NEVER,
 						    m, now_ms);
 		}
 	}
 	for (size_t i = 0; i < e->member_count; i++) {
-		if (find(seen, s->member_count, e->members[i].name) == NULL) {
+		if (find(seen, s->member_count, e->members[i].name) ==
+		    nullptr) {
 			recent_saw(RECENT_MEMBER, 0,
 				   "membership change: %s was removed",
 				   e->members[i].name);

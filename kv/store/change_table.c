@@ -29,13 +29,13 @@ void change_arena_init(struct change_arena *a)
 
 void change_arena_seal(struct change_arena *a)
 {
-	CHECK(a->overflow == NULL); /* CT3 */
+	CHECK(a->overflow == nullptr); /* CT3 */
 	a->sealed_bytes = a->used_bytes;
 }
 
 void change_arena_rewind(struct change_arena *a)
 {
-	while (a->overflow != NULL) {
+	while (a->overflow != nullptr) {
 		struct change_overflow *o = a->overflow;
 
 		a->overflow = o->next;
@@ -96,7 +96,7 @@ static struct change_node *place(struct change_table *t, struct change_arena *a,
 	struct change_node *n, *found;
 	int order;
 
-	if (*link == NULL) {
+	if (*link == nullptr) {
 		t->count++;
 		t->bytes += key.size;
 		return *link = node_new(a, key);
@@ -132,7 +132,7 @@ const struct key_change *change_table_find(const struct change_table *t,
 {
 	const struct change_node *n = t->root;
 
-	while (n != NULL) {
+	while (n != nullptr) {
 		int order = bytes_compare(key, n->change.key);
 
 		if (order == 0) {
@@ -140,13 +140,13 @@ const struct key_change *change_table_find(const struct change_table *t,
 		}
 		n = n->child[order > 0];
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool each(const struct change_node *n, struct bytes from,
 		 change_visit visit, void *context)
 {
-	for (; n != NULL; n = n->child[1]) {
+	for (; n != nullptr; n = n->child[1]) {
 		if (bytes_compare(n->change.key, from) >= 0 &&
 		    !(each(n->child[0], from, visit, context) &&
 		      visit(context, &n->change))) {

@@ -13,8 +13,6 @@
 #ifndef KV_STORE_CHANGE_TABLE_H
 #define KV_STORE_CHANGE_TABLE_H
 
-#include <stdalign.h>
-
 #include "base/bytes.h"
 
 enum { CHANGE_ARENA_BYTES = 256 << 10 };
@@ -51,7 +49,7 @@ void change_arena_rewind(struct change_arena *a);
 /* Add or replace the change of a key. Its bytes are copied. */
 void change_table_set(struct change_table *t, struct change_arena *a,
 		      struct key_change change);
-/* Return the change of the key, lent by the arena, or NULL. */
+/* Return the change of the key, lent by the arena, or nullptr. */
 const struct key_change *change_table_find(const struct change_table *t,
 					   struct bytes key);
 

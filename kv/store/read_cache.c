@@ -28,7 +28,7 @@ struct cached_key {
 void read_cache_init(struct read_cache *c)
 {
 	memset(c, 0, sizeof *c);
-	pthread_mutex_init(&c->lock, NULL);
+	pthread_mutex_init(&c->lock, nullptr);
 }
 
 void read_cache_deinit(struct read_cache *c)
@@ -50,15 +50,15 @@ static struct cached_key **lock_slot(struct read_cache *c, struct bytes key)
 
 static bool holds(const struct cached_key *k, struct bytes key)
 {
-	return k != NULL && bytes_equal(bytes_of(k->data, k->key_size), key);
+	return k != nullptr && bytes_equal(bytes_of(k->data, k->key_size), key);
 }
 
 static void evict(struct read_cache *c, struct cached_key **slot)
 {
-	if (*slot != NULL) {
+	if (*slot != nullptr) {
 		c->bytes -= (size_t)(*slot)->key_size + (*slot)->value_size;
 		mem_free(*slot);
-		*slot = NULL;
+		*slot = nullptr;
 	}
 }
 

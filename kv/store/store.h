@@ -77,7 +77,7 @@ struct store_ops {
 	int (*erase)(struct store *s, store_erase_pace pace, void *context);
 	/* Verify the checksums of all files that the store needs, as they are
 	 * on the disk, whatever is cached. Any thread may call this at any
-	 * time. pace may be NULL.
+	 * time. pace may be nullptr.
 	 * STATUS_CORRUPT: a file is damaged or missing; the log names it.
 	 * STATUS_ENDED: pace() has returned false.
 	 * STATUS_IO: a file cannot be read now, which is no sign of damage. */

@@ -56,7 +56,7 @@ static void batch_notify(struct kv_batch *b, struct bytes notification)
 {
 	struct rocks_batch *r = batch_of(b);
 
-	if (r->notify != NULL) {
+	if (r->notify != nullptr) {
 		r->notify(r->context, notification);
 	}
 }
@@ -108,5 +108,5 @@ int rocks_commit(struct store *s, struct kv_batch *batch)
 	char *error = write_back_commit(&r->write_back, &b->source.version);
 
 	end_batch(r, b);
-	return error == NULL ? 0 : rocks_stopped(r, "write", error);
+	return error == nullptr ? 0 : rocks_stopped(r, "write", error);
 }

@@ -145,7 +145,7 @@ static int check_space(const struct erasing *e)
 
 static const char *key_or_null(const struct buffer *key)
 {
-	return key->size > 0 ? (const char *)key->data : NULL;
+	return key->size > 0 ? (const char *)key->data : nullptr;
 }
 
 static int compact_step(struct erasing *e)

@@ -32,15 +32,15 @@ static int get_stored(const struct rocks_source *s, struct bytes key,
 		      struct buffer *value)
 {
 	const struct generation *g = s->version.generation;
-	char *error = NULL;
+	char *error = nullptr;
 	rocksdb_pinnableslice_t *pinned =
 		rocksdb_get_pinned(s->rocks->db,
 				   s->spares_cache ? g->read_sparing : g->read,
 				   (const char *)key.data, key.size, &error);
-	struct key_change found = {.key = key, .exists = pinned != NULL};
+	struct key_change found = {.key = key, .exists = pinned != nullptr};
 	int rc;
 
-	if (error != NULL) {
+	if (error != nullptr) {
 		return rocks_unreadable("read", error);
 	}
 	if (found.exists) {
@@ -64,7 +64,7 @@ int rocks_get(const struct rocks_source *s, struct bytes key,
 		change_table_find(&s->version.changes, key);
 	int rc;
 
-	if (change != NULL) {
+	if (change != nullptr) {
 		return take_value(change, value);
 	}
 	if (!s->spares_cache &&
@@ -95,7 +95,7 @@ static struct bytes stored_key(const struct merge *m)
 	return bytes_of(at, size);
 }
 
-/* Visit the stored keys that are less than `end`; NULL: all that are left. After
+/* Visit the stored keys that are less than `end`; nullptr: all that are left. After
  * an error nothing more is visited, because a key may be missing. */
 static void visit_stored(struct merge *m, const struct bytes *end)
 {
@@ -104,7 +104,7 @@ static void visit_stored(struct merge *m, const struct bytes *end)
 		size_t size;
 		const char *value = rocksdb_iter_value(m->stored, &size);
 
-		if (end != NULL && bytes_compare(key, *end) >= 0) {
+		if (end != nullptr && bytes_compare(key, *end) >= 0) {
 			return;
 		}
 		if (!m->visit(m->context, key, bytes_of(value, size))) {
@@ -113,7 +113,7 @@ static void visit_stored(struct merge *m, const struct bytes *end)
 		}
 	}
 	rocksdb_iter_get_error(m->stored, &m->error);
-	m->is_over = m->error != NULL;
+	m->is_over = m->error != nullptr;
 }
 
 static bool visit_change(void *context, const struct key_change *c)
@@ -168,13 +168,13 @@ static rocksdb_readoptions_t *scan_options(const struct rocks_source *s,
 int rocks_scan(const struct rocks_source *s, struct bytes from,
 	       struct bytes prefix, kv_visit visit, void *context)
 {
-	struct buffer end = {0};
+	struct buffer end = {};
 	rocksdb_readoptions_t *read = scan_options(s, prefix, &end);
 	struct merge m = {.stored = rocksdb_create_iterator(s->rocks->db, read),
 			  .prefix = prefix,
 			  .visit = visit,
 			  .context = context};
-	struct buffer first = {0}; /* visit() may change the caller's bytes */
+	struct buffer first = {}; /* visit() may change the caller's bytes */
 
 	buffer_append_bytes(&first,
 			    bytes_compare(from, prefix) < 0 ? prefix : from);
@@ -182,13 +182,13 @@ int rocks_scan(const struct rocks_source *s, struct bytes from,
 	(void)change_table_each(&s->version.changes, buffer_bytes(&first),
 				visit_change, &m);
 	if (!m.is_over) {
-		visit_stored(&m, NULL);
+		visit_stored(&m, nullptr);
 	}
 	rocksdb_iter_destroy(m.stored);
 	rocksdb_readoptions_destroy(read);
 	buffer_deinit(&first);
 	buffer_deinit(&end);
-	return m.error == NULL ? 0 : rocks_unreadable("scan", m.error);
+	return m.error == nullptr ? 0 : rocks_unreadable("scan", m.error);
 }
 
 /* --- The newest state ----------------------------------------------------- */

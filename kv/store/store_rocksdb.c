@@ -57,15 +57,15 @@ int rocks_write_back(struct rocks *r)
 {
 	char *error = write_back_now(&r->write_back);
 
-	return error == NULL ? 0 : rocks_stopped(r, "write", error);
+	return error == nullptr ? 0 : rocks_stopped(r, "write", error);
 }
 
-/* Return the error that has stopped the database, or NULL. The C interface
+/* Return the error that has stopped the database, or nullptr. The C interface
  * tells it only as the answer to a write. */
 static char *stopping_error(struct rocks *r)
 {
 	rocksdb_writebatch_t *nothing = rocksdb_writebatch_create();
-	char *error = NULL;
+	char *error = nullptr;
 
 	rocksdb_write(r->db, r->write, nothing, &error);
 	rocksdb_writebatch_destroy(nothing);
@@ -79,13 +79,13 @@ static int drain(struct rocks *r, uint64_t polls)
 	while (rocks_property(r, "rocksdb.num-immutable-mem-table") > 0) {
 		char *error = stopping_error(r);
 
-		if (error != NULL) {
+		if (error != nullptr) {
 			return rocks_stopped(r, "flush", error);
 		}
 		if (polls-- == 0) {
 			return STATUS_TIMED_OUT;
 		}
-		(void)poll(NULL, 0, DRAIN_POLL_MS);
+		(void)poll(nullptr, 0, DRAIN_POLL_MS);
 	}
 	return 0;
 }
@@ -112,18 +112,18 @@ static int rocks_flush(struct store *s)
 	rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
 	char *error = write_back_now(&r->write_back);
 
-	if (error == NULL) {
+	if (error == nullptr) {
 		error = stopping_error(r);
 	}
 	/* After a full disk, RocksDB 9 recovers only while no flush is queued,
 	 * and each one that it refuses stays queued for a second. */
-	if (error == NULL) {
+	if (error == nullptr) {
 		rocksdb_flushoptions_set_wait(options, 1);
 		rocksdb_flush(r->db, options, &error);
 	}
 	rocksdb_flushoptions_destroy(options);
-	return error == NULL ? await_flush(r)
-			     : rocks_stopped(r, "flush", error);
+	return error == nullptr ? await_flush(r)
+				: rocks_stopped(r, "flush", error);
 }
 
 /* Tables are hard-linked, not copied. RocksDB writes the checkpoint under
@@ -132,13 +132,13 @@ static int rocks_flush(struct store *s)
 static int rocks_checkpoint(struct store *s, const char *directory)
 {
 	struct rocks *r = rocks_of(s);
-	char *error = NULL;
+	char *error = nullptr;
 	rocksdb_checkpoint_t *maker =
 		rocksdb_checkpoint_object_create(r->db, &error);
 	bool exists = access(directory, F_OK) == 0;
 	int rc = exists ? STATUS_EXISTS : 0;
 
-	if (error != NULL) {
+	if (error != nullptr) {
 		return rocks_failure("checkpoint", error);
 	}
 	if (rc == 0) { /* for the flush, see await_flush() */
@@ -149,7 +149,7 @@ static int rocks_checkpoint(struct store *s, const char *directory)
 		/* 0: flush first, because there is no write-ahead log to
 		 * copy */
 		rocksdb_checkpoint_create(maker, directory, 0, &error);
-		rc = error == NULL ? 0 : rocks_failure("checkpoint", error);
+		rc = error == nullptr ? 0 : rocks_failure("checkpoint", error);
 	}
 	rocksdb_checkpoint_object_destroy(maker);
 	if (rc == 0) {
@@ -257,7 +257,7 @@ static void rocks_close(struct store *s)
  * caller frees. */
 static char *open_database(struct rocks *r)
 {
-	char *error = NULL;
+	char *error = nullptr;
 	char name[32]; /* ST5 */
 
 	snprintf(name, sizeof name, "%s%d", rocks_directory, r->directory);
@@ -277,9 +277,9 @@ static int rocks_reopen(struct store *s)
 	do {
 		char *error = open_database(r);
 
-		rc = error == NULL ? 0 : rocks_unreadable("open", error);
+		rc = error == nullptr ? 0 : rocks_unreadable("open", error);
 		if (rc == STATUS_NO_SPACE) {
-			(void)poll(NULL, 0, FULL_MS);
+			(void)poll(nullptr, 0, FULL_MS);
 		}
 	} while (rc == STATUS_NO_SPACE);
 	if (rc != 0) {
@@ -329,7 +329,7 @@ static int opened(struct rocks *r, const char *path, char *error,
 {
 	int rc;
 
-	if (r->db == NULL) { /* the caller reports it */
+	if (r->db == nullptr) { /* the caller reports it */
 		rc = rocks_status_of_read(error);
 		rocks_shorten_paths(error);
 		buffer_printf(problem, "the state database in %s %s: %s", path,
@@ -384,7 +384,7 @@ int store_open_rocksdb(const char *path, struct store **store,
 		       struct buffer *problem)
 {
 	struct rocks *r;
-	char *error = NULL;
+	char *error = nullptr;
 	int directory = -1;
 	int rc = open_directory(path, &directory, problem);
 
@@ -402,7 +402,7 @@ int store_open_rocksdb(const char *path, struct store **store,
 		rocksdb_options_set_disable_auto_compactions(r->options, 1);
 	}
 	error = open_database(r);
-	if (r->db == NULL && strstr(error, "ompression") != NULL) {
+	if (r->db == nullptr && strstr(error, "ompression") != nullptr) {
 		/* This build of the library has no LZ4. */
 		rocksdb_free(error);
 		rocksdb_options_set_compression(r->options,
@@ -416,7 +416,7 @@ int store_peek_rocksdb(const char *path, struct store **store,
 		       struct buffer *problem)
 {
 	struct rocks *r = rocks_new(path);
-	char *error = NULL;
+	char *error = nullptr;
 	int rc;
 
 	r->directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -77,7 +77,8 @@ int scrub_read(struct scrubbed_file *f, uint64_t offset, uint64_t size)
 					: status_of_read(errno);
 		}
 	}
-	return f->pace == NULL || f->pace(f->context, size) ? 0 : STATUS_ENDED;
+	return f->pace == nullptr || f->pace(f->context, size) ? 0
+							       : STATUS_ENDED;
 }
 
 /* The pages of the file are dropped from the cache first, so that the disk is

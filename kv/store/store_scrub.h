@@ -21,7 +21,7 @@
 
 /* A file that is open for scrubbing. */
 struct scrubbed_file {
-	store_pace pace; /* may be NULL */
+	store_pace pace; /* may be nullptr */
 	void *context;
 	int fd;
 	uint64_t size;

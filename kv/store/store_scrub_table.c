@@ -185,7 +185,7 @@ static int verify_entries(struct table *t, struct bytes entries, bool is_index)
 /* Verify the index or the metaindex, and the blocks that it lists. */
 static int verify_list(struct table *t, bool is_index)
 {
-	struct buffer list = {0};
+	struct buffer list = {};
 	struct bytes entries;
 	int rc = load_block(t, is_index ? t->index : t->metaindex, &list);
 

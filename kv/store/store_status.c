@@ -17,11 +17,12 @@ static bool is_of_newer(const char *error)
 	static const char format[] = "unsupported format_version: ";
 	const char *at = strstr(error, format);
 
-	if (at != NULL) {
-		return strtoul(at + sizeof format - 1, NULL, 10) <= FORMAT_MAX;
+	if (at != nullptr) {
+		return strtoul(at + sizeof format - 1, nullptr, 10) <=
+		       FORMAT_MAX;
 	}
-	return strstr(error, "VersionEdit: unknown tag") != NULL ||
-	       strstr(error, "custom field not supported") != NULL;
+	return strstr(error, "VersionEdit: unknown tag") != nullptr ||
+	       strstr(error, "custom field not supported") != nullptr;
 }
 
 int rocks_status(const char *error)
@@ -32,19 +33,19 @@ int rocks_status(const char *error)
 	if (strncmp(error, "Corruption", strlen("Corruption")) == 0) {
 		return STATUS_CORRUPT;
 	}
-	if (strstr(error, "No space left on device") != NULL) {
+	if (strstr(error, "No space left on device") != nullptr) {
 		return STATUS_NO_SPACE;
 	}
-	if (strstr(error, "Permission denied") != NULL) {
+	if (strstr(error, "Permission denied") != nullptr) {
 		return STATUS_DENIED;
 	}
-	return strstr(error, "lock ") != NULL ? STATUS_BUSY : STATUS_IO;
+	return strstr(error, "lock ") != nullptr ? STATUS_BUSY : STATUS_IO;
 }
 
 int rocks_status_of_read(const char *error)
 {
-	bool is_gone = strstr(error, "No such file or directory") != NULL ||
-		       strstr(error, "Input/output error") != NULL;
+	bool is_gone = strstr(error, "No such file or directory") != nullptr ||
+		       strstr(error, "Input/output error") != nullptr;
 	int status = rocks_status(error);
 
 	return status == STATUS_IO && is_gone ? STATUS_CORRUPT : status;
@@ -55,7 +56,7 @@ void rocks_shorten_paths(char *error)
 {
 	char *at = error;
 
-	while ((at = strstr(at, rocks_directory)) != NULL) {
+	while ((at = strstr(at, rocks_directory)) != nullptr) {
 		char *rest = at + strlen(rocks_directory);
 
 		rest += strspn(rest, "0123456789");

@@ -37,7 +37,7 @@ static void *next(void *_Atomic *found, const char *name)
 {
 	void *function = atomic_load_explicit(found, memory_order_relaxed);
 
-	if (function == NULL) {
+	if (function == nullptr) {
 		function = dlsym(RTLD_NEXT, name);
 		atomic_store_explicit(found, function, memory_order_relaxed);
 	}
@@ -45,8 +45,7 @@ static void *next(void *_Atomic *found, const char *name)
 }
 
 /* ISO C does not allow this conversion to a function pointer; POSIX does. */
-#define NEXT(found, name)                                                      \
-	(__extension__(__typeof__(&(name))) next(found, #name))
+#define NEXT(found, name) (__extension__(typeof(&(name))) next(found, #name))
 
 /* Y1 */
 static long of_quota(long result)

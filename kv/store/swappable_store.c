@@ -10,7 +10,7 @@
 
 /* A store to which calls are passed, or were before it was replaced. */
 struct target {
-	/* NULL: it is closed, and only its directory is left to be removed. */
+	/* nullptr: it is closed, and only its directory is left to be removed. */
 	struct store *store;
 	char *path;
 	/* Of readers, and one while it is the current store. */
@@ -345,9 +345,9 @@ static bool remove_target(struct target *b)
 {
 	int rc;
 
-	if (b->store != NULL) {
+	if (b->store != nullptr) {
 		b->store->ops->close(b->store);
-		b->store = NULL;
+		b->store = nullptr;
 	}
 	rc = directory_remove(b->path);
 	if (rc != 0) {
@@ -364,15 +364,15 @@ size_t swappable_sweep(struct store *front)
 {
 	struct front *f = front_of(front);
 	struct target *list;
-	struct target *kept = NULL;
+	struct target *kept = nullptr;
 	size_t count = 0;
 
 	/* The references of a replaced store can only decrease. */
 	pthread_mutex_lock(&f->lock);
 	list = f->replaced;
-	f->replaced = NULL;
+	f->replaced = nullptr;
 	pthread_mutex_unlock(&f->lock);
-	while (list != NULL) {
+	while (list != nullptr) {
 		struct target *b = list;
 
 		list = b->next;
@@ -384,7 +384,7 @@ size_t swappable_sweep(struct store *front)
 			atomic_fetch_sub(&f->replaced_count, 1);
 		}
 	}
-	while (kept != NULL) {
+	while (kept != nullptr) {
 		struct target *b = kept;
 
 		kept = b->next;
@@ -409,7 +409,7 @@ static void front_close(struct store *s)
 	CHECK(!f->batch_open && atomic_load(&b->references) == 1);
 	(void)swappable_sweep(s);
 	/* The directories of these could not be removed. */
-	while (f->replaced != NULL) {
+	while (f->replaced != nullptr) {
 		struct target *left = f->replaced;
 
 		CHECK(atomic_load(&left->references) == 0);
@@ -454,6 +454,6 @@ struct store *swappable_new(struct store *first, const char *path,
 	f->current = target_new(first, path);
 	f->damaged = damaged;
 	f->context = context;
-	pthread_mutex_init(&f->lock, NULL);
+	pthread_mutex_init(&f->lock, nullptr);
 	return &f->store;
 }

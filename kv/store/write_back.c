@@ -82,8 +82,8 @@ void write_back_init(struct write_back *w, rocksdb_t *db,
 	w->db = db;
 	w->write = write;
 	w->outgoing = rocksdb_writebatch_create();
-	pthread_mutex_init(&w->writing, NULL);
-	pthread_mutex_init(&w->lock, NULL);
+	pthread_mutex_init(&w->writing, nullptr);
+	pthread_mutex_init(&w->lock, nullptr);
 	read_cache_init(&w->cache);
 	w->newest = begin_generation(w, w->cache.generation);
 }
@@ -131,12 +131,12 @@ static void clear_outgoing(struct write_back *w, bool keeps_memory)
 /* The table includes all commits that RocksDB lacks. w->writing held. */
 static char *write_table(struct write_back *w, const struct change_table *t)
 {
-	char *error = NULL;
+	char *error = nullptr;
 
 	(void)change_table_each(t, bytes_of("", 0), stage, w);
 	rocksdb_write(w->db, w->write, w->outgoing, &error); /* WB2 */
 	clear_outgoing(w, t->bytes <= KEPT_BYTES);
-	if (error == NULL) { /* WB3, WB6 */
+	if (error == nullptr) { /* WB3, WB6 */
 		publish(w,
 			begin_generation(w, read_cache_advance(&w->cache, t)));
 	}
@@ -153,13 +153,13 @@ static bool may_stay(const struct write_back *w,
 				  : WRITE_BACK_KEYS;
 
 	return batch->generation == w->newest.generation &&
-	       batch->changes.count <= keys_max &&	  /* WB4 */
-	       batch->generation->arena.overflow == NULL; /* WB5 */
+	       batch->changes.count <= keys_max &&	     /* WB4 */
+	       batch->generation->arena.overflow == nullptr; /* WB5 */
 }
 
 char *write_back_commit(struct write_back *w, struct store_version *batch)
 {
-	char *error = NULL;
+	char *error = nullptr;
 
 	pthread_mutex_lock(&w->writing);
 	if (may_stay(w, batch)) {
@@ -182,7 +182,7 @@ void write_back_abort(struct write_back *w, struct store_version *batch)
 
 char *write_back_now(struct write_back *w)
 {
-	char *error = NULL;
+	char *error = nullptr;
 
 	pthread_mutex_lock(&w->writing);
 	if (w->newest.changes.count > 0) {

@@ -13,7 +13,7 @@ void open_refs_deinit(struct open_refs *r)
 		HASH_DEL(r->set, at);
 		mem_free(at);
 	}
-	*r = (struct open_refs){0};
+	*r = (struct open_refs){};
 }
 
 static struct open_ref *find(const struct open_refs *r, uint64_t id)
@@ -28,7 +28,7 @@ void open_refs_add(struct open_refs *r, uint64_t id)
 {
 	struct open_ref *found = find(r, id);
 
-	if (found != NULL) {
+	if (found != nullptr) {
 		found->count++;
 		return;
 	}
@@ -42,7 +42,7 @@ void open_refs_remove(struct open_refs *r, uint64_t id)
 {
 	struct open_ref *found = find(r, id);
 
-	CHECK(found != NULL);
+	CHECK(found != nullptr);
 	if (--found->count > 0) {
 		return;
 	}
@@ -52,12 +52,13 @@ void open_refs_remove(struct open_refs *r, uint64_t id)
 
 bool open_refs_has(const struct open_refs *r, uint64_t id)
 {
-	return find(r, id) != NULL;
+	return find(r, id) != nullptr;
 }
 
 void open_refs_list_maybe_staged(const struct open_refs *r, struct buffer *ids)
 {
-	for (const struct open_ref *at = r->set; at != NULL; at = at->hh.next) {
+	for (const struct open_ref *at = r->set; at != nullptr;
+	     at = at->hh.next) {
 		if (!at->is_never_staged) {
 			buffer_append(ids, &at->id, sizeof at->id);
 		}
@@ -68,7 +69,7 @@ void open_refs_set_never_staged(struct open_refs *r, uint64_t id)
 {
 	struct open_ref *found = find(r, id);
 
-	if (found != NULL) {
+	if (found != nullptr) {
 		found->is_never_staged = true;
 	}
 }

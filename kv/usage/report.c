@@ -20,7 +20,7 @@ static int compare_ids(const void *a, const void *b)
 void report_deinit(struct report *r)
 {
 	buffer_deinit(&r->ids);
-	*r = (struct report){0};
+	*r = (struct report){};
 }
 
 void report_add(struct report *r, uint64_t id)
@@ -58,7 +58,7 @@ bool report_has(const struct report *r, uint64_t id)
 	put_be64(key, id);
 	return !r->is_known ||
 	       (id_count(r) > 0 && bsearch(key, r->ids.data, id_count(r),
-					   ID_BYTES, compare_ids) != NULL);
+					   ID_BYTES, compare_ids) != nullptr);
 }
 
 static bool is_list_of(const struct report *r, const struct list_position *p)
@@ -156,7 +156,7 @@ static uint32_t receive_part(struct report_receiver *r, const struct alive *a)
 	r->complete = r->partial;
 	r->complete.is_known = true;
 	r->complete.index = a->applied;
-	r->partial = (struct report){0};
+	r->partial = (struct report){};
 	return a->part.count;
 }
 

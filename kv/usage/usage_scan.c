@@ -9,8 +9,8 @@
 void usage_scan_init(struct usage_scan *u)
 {
 	wait_init(&u->wake);
-	pthread_mutex_init(&u->user_lock, NULL);
-	pthread_mutex_init(&u->refs_lock, NULL);
+	pthread_mutex_init(&u->user_lock, nullptr);
+	pthread_mutex_init(&u->refs_lock, nullptr);
 }
 
 void usage_scan_deinit(struct usage_scan *u)
@@ -73,8 +73,9 @@ struct scan {
 /* An object that the user did not use when it was settled stays unused. */
 static bool is_used(const struct usage_scan *u, uint64_t id, uint64_t index)
 {
-	if (u->user == NULL || (u->has_asked_user && index <= u->report.index &&
-				!report_has(&u->report, id))) {
+	if (u->user == nullptr ||
+	    (u->has_asked_user && index <= u->report.index &&
+	     !report_has(&u->report, id))) {
 		return false;
 	}
 	return u->user->uses(u->user->context, id);
@@ -117,7 +118,7 @@ static void on_staged_if(struct kv_usage_scan *calls,
 {
 	struct scan *run = CONTAINER_OF(calls, struct scan, calls);
 	struct usage_scan *u = &run->kv->usage;
-	struct buffer list = {0};
+	struct buffer list = {};
 	struct kv_view *view;
 	const uint64_t *ids;
 
@@ -150,7 +151,7 @@ static bool visit_objects(struct scan *run)
 	struct kv_view *view;
 	bool is_complete;
 
-	if (kv->machine.usage_scan == NULL ||
+	if (kv->machine.usage_scan == nullptr ||
 	    run->state_index == kv->usage.clean_index) {
 		return true;
 	}
@@ -203,8 +204,9 @@ void usage_scan_run(struct kv *kv)
 	is_resuming = kv->session.is_resuming;
 	pthread_mutex_unlock(&kv->lock);
 	if (!is_resuming) { /* US2 */
-		run.index = u->user != NULL ? u->user->settled(u->user->context)
-					    : kv_applied(kv);
+		run.index = u->user != nullptr
+				    ? u->user->settled(u->user->context)
+				    : kv_applied(kv);
 		run.state_index = kv_applied(kv);
 		CHECK(run.index <= run.state_index); /* US1 */
 		if (visit_objects(&run)) {
@@ -233,7 +235,7 @@ void *usage_scan_main(void *context)
 		}
 	}
 	pthread_mutex_unlock(&kv->lock);
-	return NULL;
+	return nullptr;
 }
 
 /* --- Reporting ------------------------------------------------------------ */

@@ -33,7 +33,7 @@ struct round_member *round_find(const struct round *r, raft_id id)
 			return &r->members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool is_listed(const struct node_status *status, raft_id id)
@@ -63,7 +63,7 @@ void round_set_members(struct round *r, const struct node_status *status)
 		struct round_member *m = round_find(r, from->id);
 
 		if (from->id != 0) { /* an invited node has no state yet */
-			m = m != NULL ? m : add_member(r, from->id);
+			m = m != nullptr ? m : add_member(r, from->id);
 			m->is_voter = from->voter;
 			m->avoids_leading = from->avoids_leading;
 			m->is_connected = from->connected;
@@ -127,7 +127,7 @@ void round_set_own(struct round *r, const struct scan_result *result,
 		   const struct sketch *sketch)
 {
 	r->members[0].result = *result;
-	if (sketch != NULL) {
+	if (sketch != nullptr) {
 		sketch_encode(sketch, &r->members[0].sketch);
 	}
 	for (size_t i = 1; i < r->count; i++) {

@@ -63,12 +63,12 @@ void round_init(struct round *r);
 void round_deinit(struct round *r);
 /* Take over the present members. Call it before any function below. */
 void round_set_members(struct round *r, const struct node_status *status);
-/* NULL: there is no such member. */
+/* nullptr: there is no such member. */
 struct round_member *round_find(const struct round *r, raft_id id);
 
 /* Forget all results, and begin the round of this entry. */
 void round_begin(struct round *r, uint64_t index, uint64_t now_ms);
-/* Record this node's result. sketch is NULL unless its outcome is SCAN_DONE. */
+/* Record this node's result. sketch is nullptr unless its outcome is SCAN_DONE. */
 void round_set_own(struct round *r, const struct scan_result *result,
 		   const struct sketch *sketch);
 /* Record the report of another member. */

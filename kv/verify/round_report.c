@@ -9,7 +9,7 @@
 
 enum { REPORT_BYTES_MAX = SKETCH_BYTES + KV_VERIFY_TEXT_BYTES + 256 };
 
-static_assert(sizeof((kv_Round){0}.inconsistency) == KV_VERIFY_TEXT_BYTES,
+static_assert(sizeof((kv_Round){}.inconsistency) == KV_VERIFY_TEXT_BYTES,
 	      "the text is copied as a whole");
 
 void round_report_encode(const struct round_report *r, struct bytes sketch,

@@ -39,7 +39,7 @@ static int create(const char *path)
 static void set_mark(const char *directory, const char *name, bool is_set)
 {
 	char *path = mem_printf("%s/%s", directory, name);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (directory_has(directory, name) != is_set &&
 	    ((is_set ? create(path) : unlink(path)) != 0 ||

@@ -19,7 +19,7 @@ enum {
 
 static bool may_hurry(struct state_scan *s, uint64_t now_ms)
 {
-	if (s->applied == NULL) {
+	if (s->applied == nullptr) {
 		return false;
 	}
 	if (*s->applied > s->seen_index) {
@@ -122,7 +122,7 @@ static bool hash_key(void *context, struct bytes key, struct bytes value)
 		key.size > 0 && (key.data[0] == 'm' || key.data[0] == 's');
 
 	state_hash_add(h->hash, key, value,
-		       is_own || h->machine->subject_of == NULL
+		       is_own || h->machine->subject_of == nullptr
 			       ? OWN_SUBJECT
 			       : h->machine->subject_of(key, value));
 	return true;
@@ -144,9 +144,9 @@ static void scrub(struct state_scan *s)
 
 static void check(struct state_scan *s, struct scan_result *result)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
-	if (s->machine->check != NULL) {
+	if (s->machine->check != nullptr) {
 		(void)s->machine->check(&s->paced, &problem);
 	}
 	(void)snprintf(result->inconsistency, sizeof result->inconsistency,
@@ -194,7 +194,7 @@ void state_scan_name(struct state_scan *s, const uint64_t *subjects,
 			machines[machine_count++] = subjects[i];
 		}
 	}
-	if (machine_count > 0 && s->machine->name_subjects != NULL) {
+	if (machine_count > 0 && s->machine->name_subjects != nullptr) {
 		s->machine->name_subjects(&s->paced, machines, machine_count,
 					  names);
 	}

@@ -18,7 +18,7 @@ struct state_scan {
 	const struct kv_machine *machine; /* lent */
 	struct kv_reader *state;	  /* a view; lent */
 	uint64_t work_per_s;
-	/* The rate is bounded for the sake of writers. If this is not NULL, the scan runs
+	/* The rate is bounded for the sake of writers. If this is not nullptr, the scan runs
 	 * at full speed unless that index has lately risen above seen_index. */
 	const _Atomic uint64_t *applied;
 	uint64_t seen_index;

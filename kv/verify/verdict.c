@@ -26,7 +26,7 @@ struct tally {
 static struct tally tally_for(const struct round *r,
 			      const struct round_member *m)
 {
-	struct tally t = {0};
+	struct tally t = {};
 
 	for (size_t i = 0; i < r->count; i++) {
 		const struct round_member *other = &r->members[i];
@@ -89,7 +89,7 @@ static bool outweighs_missing(const struct round *r,
 	return missing == 0 || tally_for(r, m).witnesses > rivals + missing;
 }
 
-/* Return a member whose state prevails, or NULL. */
+/* Return a member whose state prevails, or nullptr. */
 static const struct round_member *find_prevailing(const struct round *r)
 {
 	for (size_t i = 0; i < r->count; i++) {
@@ -97,7 +97,7 @@ static const struct round_member *find_prevailing(const struct round *r)
 			return &r->members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool is_contradicted(const struct round *r, const struct round_member *m)
@@ -116,7 +116,7 @@ static enum kv_replica judge_one(const struct round *r,
 {
 	switch (m->result.outcome) {
 	case SCAN_DONE:
-		if (prevailing != NULL) {
+		if (prevailing != nullptr) {
 			return agree(m, prevailing) ? KV_REPLICA_EQUAL
 						    : KV_REPLICA_DIFFERENT;
 		}
@@ -163,7 +163,7 @@ void verdict_judge(const struct round *r, struct verdict *v)
 
 	CHECK(r->count <= LIMIT_PEERS + 1);
 	*v = (struct verdict){
-		.prevails = prevailing != NULL &&
+		.prevails = prevailing != nullptr &&
 			    agree(&r->members[0], prevailing) &&
 			    outweighs_missing(r, prevailing),
 		.are_voters_equal =
@@ -185,15 +185,15 @@ static bool precedes(const struct round_member *a, const struct round_member *b)
 	return a->is_voter != b->is_voter ? a->is_voter : a->id < b->id;
 }
 
-/* VD4. NULL: no member is different. */
+/* VD4. nullptr: no member is different. */
 static const struct round_member *next_to_repair(const struct round *r,
 						 const struct verdict *v)
 {
-	const struct round_member *next = NULL;
+	const struct round_member *next = nullptr;
 
 	for (size_t i = 0; i < r->count; i++) {
 		if (v->replicas[i] == KV_REPLICA_DIFFERENT &&
-		    (next == NULL || precedes(&r->members[i], next))) {
+		    (next == nullptr || precedes(&r->members[i], next))) {
 			next = &r->members[i];
 		}
 	}
@@ -213,21 +213,21 @@ static const char *obstacle_of(const struct round *r,
 	if (!has_digest(voter) || voter->latest.round != r->index) {
 		return "all other voters take part in one round";
 	}
-	return NULL;
+	return nullptr;
 }
 
 const char *verdict_obstacle(const struct round *r, const struct verdict *v)
 {
 	const struct round_member *next = next_to_repair(r, v);
-	const char *obstacle = NULL;
+	const char *obstacle = nullptr;
 
-	if (next == NULL) {
-		return NULL;
+	if (next == nullptr) {
+		return nullptr;
 	}
 	if (r->is_joint) {
 		return "the membership change has ended";
 	}
-	for (size_t i = 0; i < r->count && obstacle == NULL; i++) {
+	for (size_t i = 0; i < r->count && obstacle == nullptr; i++) {
 		if (r->members[i].is_voter && &r->members[i] != next) {
 			obstacle = obstacle_of(r, &r->members[i]);
 		}
@@ -238,9 +238,9 @@ const char *verdict_obstacle(const struct round *r, const struct verdict *v)
 bool verdict_allows_repair(const struct round *r, const struct verdict *v,
 			   uint64_t now_ms)
 {
-	CHECK(r->members != NULL);
+	CHECK(r->members != nullptr);
 	if (!r->is_member || next_to_repair(r, v) != &r->members[0] ||
-	    verdict_obstacle(r, v) != NULL) {
+	    verdict_obstacle(r, v) != nullptr) {
 		return false;
 	}
 	for (size_t i = 1; i < r->count; i++) {
@@ -293,7 +293,7 @@ const char *verdict_turn_obstacle(const struct round *r, raft_id leader,
 	size_t voters = 1, answering = 0, staying = 0;
 
 	if (!r->members[0].is_voter) {
-		return NULL;
+		return nullptr;
 	}
 	for (size_t i = 1; i < r->count; i++) {
 		const struct round_member *m = &r->members[i];
@@ -307,7 +307,7 @@ const char *verdict_turn_obstacle(const struct round *r, raft_id leader,
 	if (2 * answering <= voters) {
 		return "the other voters are a majority without it";
 	}
-	if (source == NULL || !has_answered(source, now_ms) ||
+	if (source == nullptr || !has_answered(source, now_ms) ||
 	    source->latest.awaits_turn ||
 	    source->latest.result.outcome == SCAN_DAMAGED) {
 		return "a voter with a sound database leads";
@@ -316,6 +316,6 @@ const char *verdict_turn_obstacle(const struct round *r, raft_id leader,
 		return "the membership change has ended";
 	}
 	return 2 * staying > voters
-		       ? NULL
+		       ? nullptr
 		       : "another voter is repaired or has caught up";
 }

@@ -48,7 +48,7 @@ struct verdict {
 void verdict_judge(const struct round *r, struct verdict *v);
 
 /* Return what keeps the next different member from being repaired, as a phrase
- * that follows "waits until". NULL: nothing does, or none is different. */
+ * that follows "waits until". nullptr: nothing does, or none is different. */
 const char *verdict_obstacle(const struct round *r, const struct verdict *v);
 /* May this node be repaired now? It also waits until the other voters have its
  * result, so that they can name what differs. */
@@ -57,7 +57,7 @@ bool verdict_allows_repair(const struct round *r, const struct verdict *v,
 /* VD5: is this node damaged, and may it stop serving now? */
 bool verdict_allows_damage_repair(const struct round *r,
 				  const struct verdict *v, raft_id leader);
-/* VD6: return what this damaged node waits for, as verdict_obstacle() does. NULL:
+/* VD6: return what this damaged node waits for, as verdict_obstacle() does. nullptr:
  * it is its turn. A voter has caught up if it has applied the index `commit`. */
 const char *verdict_turn_obstacle(const struct round *r, raft_id leader,
 				  raft_index commit, uint64_t now_ms);

@@ -26,7 +26,7 @@ void verifier_deinit(struct kv *kv)
 {
 	struct verifier *v = &kv->verifier;
 
-	if (v->view != NULL) {
+	if (v->view != nullptr) {
 		kv_view_close(kv, v->view);
 	}
 	for (size_t i = 0; i < ROUND_SUBJECTS_MAX; i++) {
@@ -60,7 +60,7 @@ static struct kv_view *cancel(struct verifier *v)
 {
 	struct kv_view *view = v->view;
 
-	v->view = NULL;
+	v->view = nullptr;
 	v->cancels++;
 	pthread_cond_signal(&v->wake);
 	return view;
@@ -68,7 +68,7 @@ static struct kv_view *cancel(struct verifier *v)
 
 static void close_view(struct kv *kv, struct kv_view *view)
 {
-	if (view != NULL) {
+	if (view != nullptr) {
 		kv_view_close(kv, view);
 	}
 }
@@ -145,13 +145,13 @@ void kv_verify_cancel(struct kv *kv)
 {
 	static const struct scan_result canceled = {.outcome = SCAN_CANCELED};
 	struct verifier *v = &kv->verifier;
-	struct kv_view *view = NULL;
+	struct kv_view *view = nullptr;
 
 	pthread_mutex_lock(&kv->lock);
 	if (v->round.index != 0 &&
 	    v->round.members[0].result.outcome == SCAN_NONE) {
 		view = cancel(v);
-		round_set_own(&v->round, &canceled, NULL);
+		round_set_own(&v->round, &canceled, nullptr);
 		wish_soon(v);
 	}
 	pthread_mutex_unlock(&kv->lock);
@@ -183,7 +183,7 @@ void kv_verify_wait(struct kv *kv, struct kv_verify_waiter *w)
 
 static void wake_waiters(struct kv_verify_waiter *w)
 {
-	while (w != NULL) {
+	while (w != nullptr) {
 		struct kv_verify_waiter *next = w->next;
 
 		w->wake(w->context);
@@ -197,7 +197,7 @@ void kv_verify_wake_all(struct kv *kv)
 
 	pthread_mutex_lock(&kv->lock);
 	waiters = kv->verifier.waiters;
-	kv->verifier.waiters = NULL;
+	kv->verifier.waiters = nullptr;
 	pthread_mutex_unlock(&kv->lock);
 	wake_waiters(waiters);
 }
@@ -369,7 +369,7 @@ static void await_turn(struct kv *kv, struct tick *t)
 						     turn->commit, t->now_ms);
 
 	t->is_wrong = true;
-	if (obstacle != NULL && t->status->level >= LEVEL_VERIFY) {
+	if (obstacle != nullptr && t->status->level >= LEVEL_VERIFY) {
 		turn->obstacle = obstacle;
 	} else if (t->status->raft.term != 0 && t->now_ms >= v->leave_ms) {
 		v->is_leaving = true;
@@ -536,7 +536,7 @@ void verifier_tick(struct kv *kv, const struct node_status *status,
 	}
 	ask_members(kv, &t);
 	waiters = v->waiters;
-	v->waiters = NULL;
+	v->waiters = nullptr;
 	pthread_mutex_unlock(&kv->lock);
 	carry_out(kv, &t);
 	wake_waiters(waiters);
@@ -547,7 +547,7 @@ bool verifier_receive(struct kv *kv, raft_id from, struct bytes message)
 	struct round *r = &kv->verifier.round;
 	struct round_report report;
 	struct round_member *m;
-	struct buffer answer = {0};
+	struct buffer answer = {};
 	struct bytes sketch;
 
 	if (round_report_decode(message, &report, &sketch) != 0) {
@@ -555,7 +555,7 @@ bool verifier_receive(struct kv *kv, raft_id from, struct bytes message)
 	}
 	pthread_mutex_lock(&kv->lock);
 	m = round_find(r, from);
-	if (m != NULL && m != &r->members[0]) {
+	if (m != nullptr && m != &r->members[0]) {
 		round_hear(r, m, &report, sketch, clock_ms());
 		/* A node that awaits its turn would count on this one (VD6). */
 		if (report.wants_answer &&

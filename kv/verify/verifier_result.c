@@ -102,7 +102,7 @@ void verifier_see_replaced(struct verifier *v)
 		result->replicas[i].is_replaced =
 			(found == KV_REPLICA_DIFFERENT ||
 			 found == KV_REPLICA_DAMAGED) &&
-			m != NULL &&
+			m != nullptr &&
 			has_other_state(&m->latest, result->index,
 					result->replicas[i].digest);
 	}
@@ -243,7 +243,7 @@ void verifier_log(struct kv *kv)
 {
 	struct kv_status *s = mem_alloc(sizeof *s);
 	const struct kv_verification *v = &s->verification;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	kv_status(kv, s);
 	kv_verdict_text(s, &text);

@@ -73,7 +73,7 @@ struct kv_verification {
 	 * and none has found it in a majority since. This lasts over restarts.
 	 * Such a node sends no snapshot. */
 	bool is_suspect;
-	/* What the repair of a different member waits for; static. NULL: none
+	/* What the repair of a different member waits for; static. nullptr: none
 	 * waits. */
 	const char *obstacle;
 	bool is_running;

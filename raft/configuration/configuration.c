@@ -49,7 +49,7 @@ const struct wire_member *config_of(const struct wire_config *c, raft_id id)
 			return &c->members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 const struct wire_member *config_named(const struct wire_config *c,
@@ -60,7 +60,7 @@ const struct wire_member *config_named(const struct wire_config *c,
 			return &c->members[i - 1];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 const struct wire_member *config_invited(const struct wire_config *c,
@@ -68,7 +68,7 @@ const struct wire_member *config_invited(const struct wire_config *c,
 {
 	const struct wire_member *m = config_named(c, name);
 
-	return m != NULL && m->standing == WIRE_INVITED ? m : NULL;
+	return m != nullptr && m->standing == WIRE_INVITED ? m : nullptr;
 }
 
 const struct wire_member *config_successor(const struct wire_config *c,
@@ -76,9 +76,9 @@ const struct wire_member *config_successor(const struct wire_config *c,
 {
 	const struct wire_member *m = config_invited(c, name);
 	const struct wire_member *old =
-		m != NULL ? config_of(c, m->replaces) : NULL;
+		m != nullptr ? config_of(c, m->replaces) : nullptr;
 
-	return old != NULL && strcmp(old->name, name) == 0 ? m : NULL;
+	return old != nullptr && strcmp(old->name, name) == 0 ? m : nullptr;
 }
 
 const char *config_standing_text(enum wire_standing standing)
@@ -115,7 +115,7 @@ static bool member_valid(const struct wire_config *c, size_t i)
 		return false;
 	}
 	if (m->replaces != 0 &&
-	    (m->replaces == m->id || config_of(c, m->replaces) == NULL ||
+	    (m->replaces == m->id || config_of(c, m->replaces) == nullptr ||
 	     m->standing == WIRE_VOTER)) {
 		return false;
 	}
@@ -154,7 +154,7 @@ static int by_id(const void *a, const void *b)
 
 void config_members(const struct wire_config *c, struct raft_members *members)
 {
-	*members = (struct raft_members){0};
+	*members = (struct raft_members){};
 	for (size_t i = 0; i < c->count; i++) {
 		const struct wire_member *m = &c->members[i];
 

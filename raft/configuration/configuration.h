@@ -97,15 +97,15 @@ struct wire_config {
 /* Does c meet the conditions in the comment on struct wire_config? */
 bool config_valid(const struct wire_config *c);
 
-/* The member with that incarnation; NULL: there is none, or id is 0. */
+/* The member with that incarnation; nullptr: there is none, or id is 0. */
 const struct wire_member *config_of(const struct wire_config *c, raft_id id);
-/* The newest member of that name; NULL: there is none. */
+/* The newest member of that name; nullptr: there is none. */
 const struct wire_member *config_named(const struct wire_config *c,
 				       const char *name);
-/* The invited member of that name; NULL: there is none. */
+/* The invited member of that name; nullptr: there is none. */
 const struct wire_member *config_invited(const struct wire_config *c,
 					 const char *name);
-/* The member that is invited to replace the member of the same name; NULL:
+/* The member that is invited to replace the member of the same name; nullptr:
  * there is none. */
 const struct wire_member *config_successor(const struct wire_config *c,
 					   const char *name);

@@ -16,14 +16,14 @@ bool levels_has(struct levels levels, uint32_t level)
 const char *level_release(uint32_t level)
 {
 	return level >= LEVEL_FIRST && level <= LEVEL_NEWEST ? releases[level]
-							     : NULL;
+							     : nullptr;
 }
 
 void level_needs(uint32_t level, struct buffer *out)
 {
 	const char *release = level_release(level);
 
-	if (release != NULL) {
+	if (release != nullptr) {
 		buffer_printf(out, "raftfs %s or later", release);
 	} else {
 		buffer_printf(out, "a newer raftfs, which knows level %u",

@@ -7,7 +7,6 @@
 #ifndef RAFT_CONFIGURATION_MEMBER_CHANGE_H
 #define RAFT_CONFIGURATION_MEMBER_CHANGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* These numbers are sent to other nodes and must not change. */
@@ -20,13 +19,13 @@ enum member_change_kind {
 	/* Invite `name` to replace `old`. Both may be equal. */
 	MEMBER_REPLACE = 4,
 	MEMBER_ADDRESS = 5, /* change the address of a member */
-	/* Make `name` the leader, or the best other voter if name is NULL. */
+	/* Make `name` the leader, or the best other voter if name is nullptr. */
 	MEMBER_TRANSFER = 6,
 	/* Withdraw the invitation that replaces a member under its own name.
 	 * Callers ask for MEMBER_REMOVE, and the node sends this instead. */
 	MEMBER_UNINVITE = 7,
 
-	/* The following change the level in force (level.h), and name is NULL.
+	/* The following change the level in force (level.h), and name is nullptr.
 	 * A node of release 0.1.0 does not know them and would close the
 	 * connection. */
 
@@ -36,7 +35,7 @@ enum member_change_kind {
 	MEMBER_LEVEL_AUTO = 10, /* the level may rise again */
 
 	/* Like MEMBER_ADD, only in an encrypted cluster. The address may be
-	 * NULL, and an earlier invitation of that name is renewed. */
+	 * nullptr, and an earlier invitation of that name is renewed. */
 	MEMBER_INVITE = 11,
 
 	/* The following need LEVEL_MARKS. A build that does not know that level
@@ -47,12 +46,12 @@ enum member_change_kind {
 	MEMBER_UNMARK = 14,
 };
 
-/* The texts are borrowed for the call. "" means the same as NULL. */
+/* The texts are borrowed for the call. "" means the same as nullptr. */
 struct member_change {
 	enum member_change_kind kind;
 	const char *name;
-	const char *old;     /* REPLACE; else NULL */
-	const char *address; /* ADD, INVITE, REPLACE, ADDRESS; else NULL */
+	const char *old;     /* REPLACE; else nullptr */
+	const char *address; /* ADD, INVITE, REPLACE, ADDRESS; else nullptr */
 	bool stay;	     /* ADD, INVITE: it remains a learner */
 };
 
@@ -60,9 +59,9 @@ struct member_change {
 struct member_invited {
 	enum member_change_kind kind; /* ADD, INVITE or REPLACE */
 	const char *name;
-	/* The address of this node, or NULL if it has none to give. */
+	/* The address of this node, or nullptr if it has none to give. */
 	const char *contact;
-	/* See base/invitation.h. It is NULL if the cluster does not encrypt. */
+	/* See base/invitation.h. It is nullptr if the cluster does not encrypt. */
 	const uint8_t *secret;
 	bool replaces_itself;
 	bool leaves_machine; /* one of the two addresses is not a loopback address */

@@ -30,30 +30,30 @@ static struct raft_acked_index stored(const struct raft *r, raft_id id)
 			return r->acked_indexes.at[i];
 		}
 	}
-	return (struct raft_acked_index){0};
+	return (struct raft_acked_index){};
 }
 
 /* Return the slot for the acked index of id. If the table is full, the acked
- * index of a former member is replaced. NULL: there is none, which can only
+ * index of a former member is replaced. nullptr: there is none, which can only
  * happen if id is a former member itself. */
 static struct raft_acked_index *place(struct raft *r, raft_id id)
 {
 	struct acked_indexes *n = &r->acked_indexes;
-	struct raft_acked_index *free = NULL;
+	struct raft_acked_index *free = nullptr;
 	uint32_t i;
 
 	for (i = 0; i < n->count; i++) {
 		if (n->at[i].id == id) {
 			return &n->at[i];
 		}
-		if (members_find(r, n->at[i].id) == NULL) {
+		if (members_find(r, n->at[i].id) == nullptr) {
 			free = &n->at[i];
 		}
 	}
 	if (n->count < LIMIT_PEERS) {
 		free = &n->at[n->count++];
 	}
-	if (free != NULL) {
+	if (free != nullptr) {
 		*free = (struct raft_acked_index){.id = id};
 	}
 	return free;
@@ -67,7 +67,7 @@ static void take(struct raft *r, const struct raft_acked_index *other)
 		return;
 	}
 	acked = place(r, other->id);
-	if (acked != NULL) {
+	if (acked != nullptr) {
 		merge(acked, other);
 	}
 }
@@ -112,7 +112,7 @@ struct raft_pos raft_open_offer(const struct raft *r)
 		offer = (struct raft_pos){r->hard.term,
 					  r->early_commit.offered};
 	}
-	return is_before(committed, offer) ? offer : (struct raft_pos){0};
+	return is_before(committed, offer) ? offer : (struct raft_pos){};
 }
 
 void acked_index_keep(struct raft *r)
@@ -149,7 +149,7 @@ static struct raft_pos lost_after(const struct raft *r, struct raft_pos end)
 	return acked.term >= r->acked_indexes.booted &&
 			       is_before(held, acked.pos)
 		       ? acked.pos
-		       : (struct raft_pos){0};
+		       : (struct raft_pos){};
 }
 
 /* Entries that are not durable yet do not make up for a loss. */
@@ -196,7 +196,7 @@ static raft_id whom_to_tell_of(struct raft *r, raft_id to)
 	struct raft_progress *p = members_find(r, to);
 
 	/* While a member is probed, it gets only its own acked index. */
-	if (p == NULL || p->state != PROGRESS_REPLICATE) {
+	if (p == nullptr || p->state != PROGRESS_REPLICATE) {
 		return to;
 	}
 	return r->peer[p->acked_indexes.cursor++ % r->peer_count].id;

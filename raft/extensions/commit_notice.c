@@ -31,7 +31,7 @@ void commit_notice_hurry(struct raft *r, raft_id id)
 {
 	struct raft_progress *p = members_find(r, id);
 
-	if (p != NULL) {
+	if (p != nullptr) {
 		p->notice.active_until = r->now + r->config.election_ms;
 	}
 }

@@ -223,5 +223,5 @@ bool divergence_refuses_snapshot(struct raft *r, const struct raft_event *ev)
 void divergence_on_new_leader(struct raft *r)
 {
 	CHECK(!r->divergence.is_certain);
-	r->divergence = (struct divergence){0};
+	r->divergence = (struct divergence){};
 }

@@ -67,7 +67,7 @@ void early_commit_on_proposal(struct raft *r, raft_id origin)
 {
 	struct raft_progress *p = members_find(r, origin);
 
-	if (p != NULL) {
+	if (p != nullptr) {
 		p->early_commit.proposed = runs_last(&r->runs);
 	}
 }
@@ -146,7 +146,7 @@ struct raft_offer early_commit_offer_to(const struct raft_progress *p,
 					raft_index commit)
 {
 	return p->early_commit.offer.index > commit ? p->early_commit.offer
-						    : (struct raft_offer){0};
+						    : (struct raft_offer){};
 }
 
 /* If the lease has ended instead, the member may never revoke the entry. */

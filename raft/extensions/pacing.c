@@ -167,7 +167,7 @@ void pacing_on_data_arrived(struct raft *r, raft_id peer, raft_ms when)
 	struct raft_progress *p = members_find(r, peer);
 
 	/* The member may be in a later term already, so the leader's grace period is short. */
-	if (r->role == RAFT_LEADER && p != NULL) {
+	if (r->role == RAFT_LEADER && p != nullptr) {
 		p->pacing.data_arrived = smaller(
 			when, p->heard + 3 * (raft_ms)r->config.election_ms);
 	}

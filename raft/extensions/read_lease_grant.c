@@ -252,7 +252,7 @@ void read_lease_grant_check(const struct raft *r)
 
 /* --- Reports and grants --------------------------------------------------- */
 
-/* Return the place of the member, or one that is free. NULL: former members
+/* Return the place of the member, or one that is free. nullptr: former members
  * still fill the table. */
 static struct read_lease_holder *place_of(struct raft *r, raft_id id)
 {
@@ -265,24 +265,24 @@ static struct read_lease_holder *place_of(struct raft *r, raft_id id)
 	}
 	for (uint32_t i = 0; i < g->count; i++) {
 		if (!holds(r, &g->holder[i]) &&
-		    members_find(r, g->holder[i].id) == NULL) {
+		    members_find(r, g->holder[i].id) == nullptr) {
 			return &g->holder[i];
 		}
 	}
-	return g->count < LIMIT_PEERS ? &g->holder[g->count++] : NULL;
+	return g->count < LIMIT_PEERS ? &g->holder[g->count++] : nullptr;
 }
 
-/* Return NULL if the report cannot count yet. */
+/* Return nullptr if the report cannot count yet. */
 static struct read_lease_holder *sender_of(struct raft *r,
 					   const struct raft_msg *m)
 {
 	struct read_lease_holder *h = place_of(r, m->from);
 
-	if (h == NULL || (h->id == m->from && h->start == m->round)) {
+	if (h == nullptr || (h->id == m->from && h->start == m->round)) {
 		return h;
 	}
 	if (holds(r, h)) {
-		return NULL; /* RL4 */
+		return nullptr; /* RL4 */
 	}
 	*h = (struct read_lease_holder){
 		.id = m->from,
@@ -362,7 +362,7 @@ static void answer(struct raft *r, struct read_lease_holder *h, raft_ms asked)
 
 void read_lease_grant_on_report(struct raft *r, const struct raft_msg *m)
 {
-	struct read_lease_holder *h = NULL;
+	struct read_lease_holder *h = nullptr;
 
 	if (r->role == RAFT_LEADER && m->pos.term == r->hard.term &&
 	    m->pos.index <= runs_last(&r->runs)) {
@@ -371,7 +371,7 @@ void read_lease_grant_on_report(struct raft *r, const struct raft_msg *m)
 	}
 	/* A report can only fall if it is late, or if the sender was restored
 	 * from an image of its running machine. */
-	if (h == NULL || m->pos.index < h->revoked) {
+	if (h == nullptr || m->pos.index < h->revoked) {
 		r->counters.messages_ignored++;
 		return;
 	}
@@ -387,5 +387,5 @@ void read_lease_grant_on_report(struct raft *r, const struct raft_msg *m)
 void read_lease_grant_on_step_down(struct raft *r)
 {
 	r->quiet_until = larger(r->quiet_until, r->grants.until);
-	r->grants = (struct read_lease_grants){0};
+	r->grants = (struct read_lease_grants){};
 }

@@ -58,7 +58,7 @@ int acked_index_file_open(struct acked_index_file *f, struct disk *disk)
 	int rc;
 
 	*f = (struct acked_index_file){.disk = disk};
-	rc = record_file_open(disk, FILE_NAME, &f->file, NULL);
+	rc = record_file_open(disk, FILE_NAME, &f->file, nullptr);
 	if (rc == 0) {
 		load(f);
 	}
@@ -75,9 +75,9 @@ void acked_index_file_write(struct acked_index_file *f,
 			    size_t count, uint64_t now_s)
 {
 	uint64_t next = (f->writes + 1) % SLOTS;
-	uint8_t slot[SLOT_BYTES] = {0};
+	uint8_t slot[SLOT_BYTES] = {};
 
-	CHECK(f->file != NULL && count <= LIMIT_PEERS);
+	CHECK(f->file != nullptr && count <= LIMIT_PEERS);
 	put_le64(slot, f->writes + 1);
 	put_le64(slot + 8, now_s);
 	put_le64(slot + 16, count);
@@ -100,6 +100,6 @@ void acked_index_file_write(struct acked_index_file *f,
 
 void acked_index_file_sync(struct acked_index_file *f)
 {
-	CHECK(f->file != NULL);
+	CHECK(f->file != nullptr);
 	(void)f->disk->ops->sync(f->file);
 }

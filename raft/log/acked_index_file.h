@@ -28,7 +28,7 @@
 
 struct acked_index_file {
 	struct disk *disk;
-	struct disk_file *file; /* NULL: closed or unusable */
+	struct disk_file *file; /* nullptr: closed or unusable */
 	uint64_t writes;	/* so far, by all processes */
 	uint64_t written_s;	/* wall clock of the last one; 0: never */
 	size_t count;

@@ -41,7 +41,7 @@ void committed_file_close(struct committed_file *f)
 
 int committed_file_open(struct committed_file *f, struct disk *disk)
 {
-	int rc = record_file_open(disk, FILE_NAME, &f->file, NULL);
+	int rc = record_file_open(disk, FILE_NAME, &f->file, nullptr);
 
 	f->index = 0;
 	f->disk = disk;

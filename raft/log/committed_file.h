@@ -19,7 +19,7 @@
 
 struct committed_file {
 	struct disk *disk;
-	struct disk_file *file; /* NULL: closed */
+	struct disk_file *file; /* nullptr: closed */
 	raft_index index;
 };
 

@@ -75,9 +75,9 @@ int disk_read_file(struct disk *d, const char *name, uint8_t *data,
 
 const char *disk_status_text(int rc)
 {
-	const char *text = rc == STATUS_IO ? strerrordesc_np(errno) : NULL;
+	const char *text = rc == STATUS_IO ? strerrordesc_np(errno) : nullptr;
 
-	return text != NULL ? text : status_text(rc);
+	return text != nullptr ? text : status_text(rc);
 }
 
 static int status_of(int result)
@@ -136,7 +136,7 @@ static int file_open_direct(struct disk *d, const char *name,
 
 static void file_close(struct disk_file *file)
 {
-	if (file != NULL) {
+	if (file != nullptr) {
 		(void)close(file->fd);
 		mem_free(file);
 	}
@@ -231,12 +231,12 @@ static int directory_list(struct disk *d,
 		return status_of_errno(errno);
 	}
 	dir = fdopendir(fd);
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		rc = status_of_errno(errno);
 		(void)close(fd);
 		return rc;
 	}
-	for (errno = 0; (item = readdir(dir)) != NULL; errno = 0) {
+	for (errno = 0; (item = readdir(dir)) != nullptr; errno = 0) {
 		if (item->d_name[0] != '.') {
 			visit(context, item->d_name);
 		}
@@ -280,7 +280,7 @@ static void directory_free(struct disk *d)
 {
 	struct directory *directory;
 
-	if (d != NULL) {
+	if (d != nullptr) {
 		directory = CONTAINER_OF(d, struct directory, disk);
 		(void)close(directory->fd);
 		mem_free(directory);

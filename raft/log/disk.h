@@ -12,8 +12,6 @@
 #ifndef RAFT_LOG_DISK_H
 #define RAFT_LOG_DISK_H
 
-#include <stdbool.h>
-
 #include "base/bytes.h"
 #include "base/check.h"
 

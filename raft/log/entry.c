@@ -13,7 +13,7 @@ struct entry *entry_new(enum entry_kind kind, const void *data, size_t size)
 	e = mem_alloc(sizeof *e + size);
 	*e = (struct entry){.kind = kind, .size = (uint32_t)size};
 	atomic_init(&e->references, 1);
-	if (data != NULL) {
+	if (data != nullptr) {
 		memcpy(e->data, data, size);
 	}
 	return e;
@@ -27,8 +27,9 @@ struct entry *entry_ref(struct entry *e)
 
 void entry_unref(struct entry *e)
 {
-	if (e != NULL && atomic_fetch_sub_explicit(&e->references, 1,
-						   memory_order_acq_rel) == 1) {
+	if (e != nullptr &&
+	    atomic_fetch_sub_explicit(&e->references, 1,
+				      memory_order_acq_rel) == 1) {
 		mem_free(e);
 	}
 }

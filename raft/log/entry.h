@@ -29,12 +29,12 @@ struct entry {
 	uint8_t data[];
 };
 
-/* Return a new entry with one reference. If data is NULL, the caller fills in
+/* Return a new entry with one reference. If data is nullptr, the caller fills in
  * the payload before any other thread sees the entry. size <=
  * LIMIT_ENTRY_BYTES. */
 struct entry *entry_new(enum entry_kind kind, const void *data, size_t size);
 struct entry *entry_ref(struct entry *e);
-void entry_unref(struct entry *e); /* NULL is fine */
+void entry_unref(struct entry *e); /* nullptr is fine */
 struct bytes entry_bytes(const struct entry *e);
 
 #endif

@@ -69,7 +69,7 @@ static const char *entries_objection(const struct record *r)
 		term = e.term;
 	}
 	return term > r->hard.term ? "an entry's term is above the node's"
-				   : NULL;
+				   : nullptr;
 }
 
 static const char *objection(const struct log *log, const struct record *r,
@@ -170,12 +170,12 @@ void log_add_segment(struct log *log, uint64_t number, uint32_t bytes,
 
 struct segment *log_segment_unref(struct segment *s)
 {
-	return --s->references == 0 ? s : NULL;
+	return --s->references == 0 ? s : nullptr;
 }
 
 void log_segment_close(struct log *log, struct segment *s)
 {
-	if (s != NULL) {
+	if (s != nullptr) {
 		log->disk->ops->close(s->file);
 		mem_free(s);
 	}
@@ -289,7 +289,7 @@ static void encode(struct log *log, const struct log_record *record,
 
 	CHECK(record_decode(buffer_bytes(&log->scratch), 0, &place, r,
 			    &reason) == RECORD_VALID);
-	CHECK(log_objection(log, r, false) == NULL);
+	CHECK(log_objection(log, r, false) == nullptr);
 }
 
 static int write_zeros(struct log *log, struct disk_file *file, uint32_t at,
@@ -402,7 +402,7 @@ void log_disown(struct log *log, raft_index keep)
 
 void log_close(struct log *log)
 {
-	if (log == NULL) {
+	if (log == nullptr) {
 		return;
 	}
 	log_writer_close(log);

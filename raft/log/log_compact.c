@@ -28,7 +28,7 @@ static size_t count_up_to(const struct log *log, const struct segment *s)
  * its number, or 0. */
 static uint64_t forget_oldest(struct log *log, raft_index index)
 {
-	struct segment *unused = NULL;
+	struct segment *unused = nullptr;
 	uint64_t number = 0;
 	size_t gone;
 

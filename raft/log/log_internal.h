@@ -36,7 +36,7 @@ enum spare { SPARE_NONE, SPARE_BUSY, SPARE_READY };
 
 /* What log_write.c knows about the segment in use. */
 struct log_writer {
-	struct disk_file *direct; /* NULL: use the page cache */
+	struct disk_file *direct; /* nullptr: use the page cache */
 	uint32_t written;	  /* later blocks may be only allocated */
 	/* `blocks` begins with the part of a block that ends at this offset in
 	 * the segment; 0: it does not. */
@@ -85,7 +85,7 @@ struct log {
 
 /* log.c. These take the mutex themselves. */
 
-/* What in r violates log.h, L4, given the state so far; NULL: nothing. r may
+/* What in r violates log.h, L4, given the state so far; nullptr: nothing. r may
  * reach below the base only during recovery, which learns the base from r. */
 const char *log_objection(struct log *log, const struct record *r,
 			  bool recovering);
@@ -112,7 +112,8 @@ const struct place *log_place(const struct log *log, raft_index index);
 /* Drop one reference. If it was the last one, return s; the caller then closes
  * it with log_segment_close(), after releasing the mutex. */
 struct segment *log_segment_unref(struct segment *s);
-void log_segment_close(struct log *log, struct segment *s); /* NULL is fine */
+void log_segment_close(struct log *log,
+		       struct segment *s); /* nullptr is fine */
 
 /* log_write.c. The saver only. */
 

@@ -233,8 +233,8 @@ static bool header_continues(const struct log *log,
 			     const struct segment_header *h)
 {
 	const struct place *last =
-		log->count > 0 ? &log->places[log->count - 1] : NULL;
-	raft_term last_term = last != NULL ? last->term : log->base.term;
+		log->count > 0 ? &log->places[log->count - 1] : nullptr;
+	raft_term last_term = last != nullptr ? last->term : log->base.term;
 
 	return h->seed == log->seed && h->begun == log->begun &&
 	       h->hard.term == log->hard.term &&
@@ -318,7 +318,7 @@ static int read_records(struct recovery *r, uint64_t number)
 			return 0;
 		}
 		objection = log_objection(log, &record, true);
-		if (objection != NULL) {
+		if (objection != nullptr) {
 			return damage(log, r->name, log->end, objection);
 		}
 		r->last_record = log->end;
@@ -340,7 +340,7 @@ static int read_segment(struct recovery *r, uint64_t number)
 		return rc;
 	}
 	log_add_segment(log, number, (uint32_t)r->size, r->file);
-	r->file = NULL;
+	r->file = nullptr;
 	return read_records(r, number);
 }
 
@@ -460,8 +460,8 @@ static struct log *log_new(const struct log_config *config)
 	      config->segment_bytes % SEGMENT_SECTOR_BYTES == 0);
 	log->disk = config->disk;
 	log->segment_bytes = config->segment_bytes;
-	CHECK(pthread_mutex_init(&log->mutex, NULL) == 0);
-	CHECK(pthread_cond_init(&log->spare_settled, NULL) == 0);
+	CHECK(pthread_mutex_init(&log->mutex, nullptr) == 0);
+	CHECK(pthread_cond_init(&log->spare_settled, nullptr) == 0);
 	return log;
 }
 
@@ -489,7 +489,7 @@ int log_open(const struct log_config *config, struct log **log,
 		log_writer_open(r.log, r.log->end);
 	}
 	buffer_append_bytes(problem, buffer_bytes(&r.log->problem));
-	if (r.file != NULL) {
+	if (r.file != nullptr) {
 		config->disk->ops->close(r.file);
 	}
 	mem_free(r.found.numbers);

@@ -81,7 +81,7 @@ int log_read(struct log *log, raft_index index, struct entry **entry)
 	/* Each further iteration means that the saver has replaced the
 	 * entry meanwhile. */
 	while (place_hold(log, index, &place, &segment)) {
-		struct entry *e = NULL;
+		struct entry *e = nullptr;
 		int rc = read_place(log, segment, &place, index, &e);
 
 		if (place_release(log, index, &place, segment)) {

@@ -9,7 +9,7 @@
 
 static const char *objection(struct log *log, struct raft_pos pos)
 {
-	const char *text = NULL;
+	const char *text = nullptr;
 
 	pthread_mutex_lock(&log->mutex);
 	if (pos.index < log->commit) {
@@ -66,7 +66,7 @@ int log_reset(struct log *log, struct raft_pos pos)
 		return STATUS_IO;
 	}
 	text = objection(log, pos);
-	if (text != NULL) {
+	if (text != nullptr) {
 		return log_trouble(log, STATUS_INVALID, "a reset", text);
 	}
 	rc = log_begin_empty(log, pos);

@@ -41,7 +41,7 @@ void log_writer_close(struct log *log)
 {
 	log->disk->ops->close(log->writer.direct);
 	mem_free(log->writer.memory);
-	log->writer = (struct log_writer){0};
+	log->writer = (struct log_writer){};
 }
 
 void log_writer_open(struct log *log, uint32_t written)
@@ -55,7 +55,7 @@ void log_writer_open(struct log *log, uint32_t written)
 	w->blocks = w->memory + -(uintptr_t)w->memory % DISK_BLOCK_BYTES;
 	segment_name(log_segment_in_use(log)->number, name);
 	if (log->disk->ops->open_direct(log->disk, name, &w->direct) != 0) {
-		w->direct = NULL;
+		w->direct = nullptr;
 	}
 }
 
@@ -76,14 +76,14 @@ static int write_blocks(struct log *log, uint32_t at, uint32_t size)
 	const struct disk_ops *ops = log->disk->ops;
 	struct log_writer *w = &log->writer;
 
-	if (w->direct != NULL) {
+	if (w->direct != nullptr) {
 		int rc = ops->write(w->direct, at, w->blocks, size);
 
 		if (rc != STATUS_IO || errno != EINVAL) {
 			return rc;
 		}
 		ops->close(w->direct);
-		w->direct = NULL;
+		w->direct = nullptr;
 	}
 	return ops->write(log_segment_in_use(log)->file, at, w->blocks, size);
 }

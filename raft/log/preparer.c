@@ -66,7 +66,7 @@ static void *run(void *context)
 		}
 	}
 	pthread_mutex_unlock(&p->mutex);
-	return NULL;
+	return nullptr;
 }
 
 struct preparer *preparer_start(struct log *log)
@@ -75,7 +75,7 @@ struct preparer *preparer_start(struct log *log)
 
 	p->log = log;
 	p->is_wanted = true;
-	CHECK(pthread_mutex_init(&p->mutex, NULL) == 0);
+	CHECK(pthread_mutex_init(&p->mutex, nullptr) == 0);
 	wait_init(&p->changed);
 	thread_start(&p->thread, "raftfs-prepare", run, p);
 	return p;
@@ -95,7 +95,7 @@ void preparer_stop(struct preparer *p)
 	p->is_stopping = true;
 	pthread_cond_signal(&p->changed);
 	pthread_mutex_unlock(&p->mutex);
-	pthread_join(p->thread, NULL);
+	pthread_join(p->thread, nullptr);
 	pthread_mutex_destroy(&p->mutex);
 	pthread_cond_destroy(&p->changed);
 	mem_free(p);

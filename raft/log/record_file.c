@@ -10,23 +10,23 @@ int record_file_open(struct disk *disk, const char *name,
 {
 	int rc = disk->ops->open(disk, name, false, file);
 
-	if (is_new != NULL) {
+	if (is_new != nullptr) {
 		*is_new = rc == STATUS_NOT_FOUND;
 	}
 	if (rc == STATUS_NOT_FOUND) {
 		rc = disk->ops->open(disk, name, true, file);
 	}
 	if (rc != 0) {
-		*file = NULL;
+		*file = nullptr;
 	}
 	return rc;
 }
 
 void record_file_close(struct disk *disk, struct disk_file **file)
 {
-	if (*file != NULL) {
+	if (*file != nullptr) {
 		disk->ops->close(*file);
-		*file = NULL;
+		*file = nullptr;
 	}
 }
 

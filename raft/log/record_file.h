@@ -23,11 +23,11 @@ struct record_layout {
 	size_t total_bytes;  /* with checksum and padding */
 };
 
-/* Open the file, or create an empty one. Unless is_new is NULL, *is_new tells
- * which. After an error, *file is NULL. */
+/* Open the file, or create an empty one. Unless is_new is nullptr, *is_new tells
+ * which. After an error, *file is nullptr. */
 MUST_USE int record_file_open(struct disk *disk, const char *name,
 			      struct disk_file **file, bool *is_new);
-/* Close *file unless it is NULL, and set it to NULL. */
+/* Close *file unless it is nullptr, and set it to nullptr. */
 void record_file_close(struct disk *disk, struct disk_file **file);
 
 /* Read record number `slot` of the file, counted from 0. Return false if it is

@@ -224,7 +224,7 @@ void reserve_open(struct reserve *r, struct disk *disk, bool wanted)
 	atomic_init(&r->low, false);
 	atomic_init(&r->has_margin, true);
 	atomic_init(&r->wanted, wanted);
-	CHECK(pthread_mutex_init(&r->mutex, NULL) == 0);
+	CHECK(pthread_mutex_init(&r->mutex, nullptr) == 0);
 	pthread_mutex_lock(&r->mutex);
 	if (measure(r)) {
 		find_pieces(r);
@@ -236,9 +236,9 @@ void reserve_open(struct reserve *r, struct disk *disk, bool wanted)
 
 void reserve_close(struct reserve *r)
 {
-	if (r->disk != NULL) {
+	if (r->disk != nullptr) {
 		CHECK(pthread_mutex_destroy(&r->mutex) == 0);
-		r->disk = NULL;
+		r->disk = nullptr;
 	}
 }
 

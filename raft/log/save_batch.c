@@ -79,5 +79,5 @@ void save_batch_deinit(struct save_batch *b)
 {
 	CHECK(b->seq == 0);
 	mem_free(b->record.entries);
-	*b = (struct save_batch){0};
+	*b = (struct save_batch){};
 }

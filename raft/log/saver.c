@@ -104,7 +104,7 @@ static void compact(struct saver *s, raft_index index)
 	s->compacted(s->context, state.base);
 }
 
-/* Take the first compaction off the list. NULL: there is none before the first
+/* Take the first compaction off the list. nullptr: there is none before the first
  * reset. A compaction after a reset is meant for the log that begins there. */
 static struct work *take_compaction(struct work_list *list)
 {
@@ -112,14 +112,14 @@ static struct work *take_compaction(struct work_list *list)
 
 	STAILQ_FOREACH (w, list, link) {
 		if (w->kind == WORK_RESET) {
-			return NULL;
+			return nullptr;
 		}
 		if (w->kind == WORK_COMPACT) {
 			STAILQ_REMOVE(list, w, work, link);
 			return w;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Carry out the queued compactions. A compaction drops only entries that are
@@ -131,7 +131,7 @@ static bool compact_ahead(struct saver *s)
 	bool has_compacted = false;
 
 	take_queue(s);
-	while ((w = take_compaction(&s->taken)) != NULL) {
+	while ((w = take_compaction(&s->taken)) != nullptr) {
 		compact(s, w->pos.index);
 		mem_free(w);
 		has_compacted = true;
@@ -224,8 +224,8 @@ static bool follow(struct saver *s, struct raft_hard hard)
 	int rc;
 
 	s->hard = hard;
-	while (s->vote_file != NULL && !s->is_dropping) {
-		rc = attempt(s, save_vote_file, (struct raft_pos){0});
+	while (s->vote_file != nullptr && !s->is_dropping) {
+		rc = attempt(s, save_vote_file, (struct raft_pos){});
 		if (rc == 0) {
 			break;
 		}
@@ -244,7 +244,7 @@ static void flush(struct saver *s)
 	bool is_logged;
 
 	trace_entries(TRACE_SAVE_BEGUN, b->record.keep + b->record.count);
-	is_logged = insist(s, "save", save_batch, (struct raft_pos){0});
+	is_logged = insist(s, "save", save_batch, (struct raft_pos){});
 	if (!is_logged) {
 		log_disown(s->log, b->record.keep);
 	} else if (follow(s, b->record.hard)) {
@@ -288,8 +288,8 @@ static void process_saves(struct saver *s)
 {
 	struct work *w;
 
-	while ((w = STAILQ_FIRST(&s->taken)) != NULL && w->kind == WORK_SAVE &&
-	       fits(s, w)) {
+	while ((w = STAILQ_FIRST(&s->taken)) != nullptr &&
+	       w->kind == WORK_SAVE && fits(s, w)) {
 		STAILQ_REMOVE_HEAD(&s->taken, link);
 		save_batch_add(&s->batch, w->seq, &w->record);
 		mem_free(w);
@@ -345,14 +345,14 @@ struct saver *saver_start(struct log *log, struct vote_file *vote_file,
 
 	s->log = log;
 	s->vote_file = vote_file;
-	s->others = vote_file != NULL && vote_file->others;
+	s->others = vote_file != nullptr && vote_file->others;
 	s->done = done;
 	s->compacted = compacted;
 	s->full = full;
 	s->context = context;
 	STAILQ_INIT(&s->queue);
 	STAILQ_INIT(&s->taken);
-	CHECK(pthread_mutex_init(&s->mutex, NULL) == 0);
+	CHECK(pthread_mutex_init(&s->mutex, nullptr) == 0);
 	wait_init(&s->stop_came);
 	log_leave_space(log);
 	s->preparer = preparer_start(log);
@@ -430,7 +430,7 @@ void saver_others(struct saver *s, bool others)
 {
 	struct work *w = mem_alloc(sizeof *w);
 
-	CHECK(s->vote_file != NULL);
+	CHECK(s->vote_file != nullptr);
 	*w = (struct work){.kind = WORK_OTHERS, .others = others};
 	enqueue(s, w);
 }

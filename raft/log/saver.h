@@ -33,7 +33,7 @@ typedef bool (*saver_full)(void *context);
 enum { SAVER_RETRY_MS = 100 };
 
 /* vote_file is saved after each change of the log's term or vote (vote_file.h,
- * VF1). It is lent until saver_stop(); NULL: there is none. */
+ * VF1). It is lent until saver_stop(); nullptr: there is none. */
 struct saver *saver_start(struct log *log, struct vote_file *vote_file,
 			  saver_done done, saver_compacted compacted,
 			  saver_full full, void *context);

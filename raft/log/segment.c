@@ -59,7 +59,7 @@ bool segment_number(const char *name, uint64_t *number)
 	*number = 0;
 	for (name += 4; *name != 0; name++) {
 		digit = strchr(digits, *name);
-		if (digit == NULL) {
+		if (digit == nullptr) {
 			return false;
 		}
 		*number = *number << 4 | (uint64_t)(digit - digits);
@@ -99,7 +99,7 @@ int segment_decode(const uint8_t *block, struct segment_header *h)
 {
 	const size_t end = SEGMENT_HEADER_BYTES - 8;
 
-	*h = (struct segment_header){0};
+	*h = (struct segment_header){};
 	if (memcmp(block, segment_magic, sizeof segment_magic) != 0 ||
 	    get_le64(block + end) != checksum(block, end, 0)) {
 		return STATUS_CORRUPT;

@@ -30,7 +30,7 @@ void tail_deinit(struct tail *t)
 {
 	tail_truncate(t, t->first - 1);
 	mem_free(t->ring);
-	*t = (struct tail){0};
+	*t = (struct tail){};
 }
 
 raft_index tail_last(const struct tail *t)
@@ -98,7 +98,7 @@ void tail_trim(struct tail *t, raft_index pinned)
 struct entry *tail_get(const struct tail *t, raft_index index)
 {
 	if (index < t->first || index > tail_last(t)) {
-		return NULL;
+		return nullptr;
 	}
 	return *place(t, index);
 }

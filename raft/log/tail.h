@@ -41,7 +41,7 @@ void tail_trim(struct tail *t, raft_index pinned);
 void tail_shrink(struct tail *t, raft_index pinned, uint64_t bytes_max);
 
 raft_index tail_last(const struct tail *t);
-/* The entry at index, borrowed until the next change; NULL: not held. */
+/* The entry at index, borrowed until the next change; nullptr: not held. */
 struct entry *tail_get(const struct tail *t, raft_index index);
 
 #endif

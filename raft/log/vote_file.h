@@ -22,7 +22,7 @@
 
 struct vote_file {
 	struct disk *disk;
-	struct disk_file *file; /* NULL: closed */
+	struct disk_file *file; /* nullptr: closed */
 	bool known;		/* the file was valid, or has been saved */
 	/* This process has saved the values. Until then they may be only in
 	 * memory. */

@@ -29,10 +29,10 @@ void configs_truncate(struct configs *c, raft_index keep)
 	c->index = c->before_index;
 	c->now = c->before;
 	c->before_index = 0;
-	c->before = (struct wire_config){0};
+	c->before = (struct wire_config){};
 }
 
 const struct wire_config *configs_now(const struct configs *c)
 {
-	return c->index > 0 ? &c->now : NULL;
+	return c->index > 0 ? &c->now : nullptr;
 }

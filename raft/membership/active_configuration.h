@@ -26,7 +26,7 @@ void configs_append(struct configs *c, raft_index index,
 		    const struct wire_config *config);
 /* The log now ends at keep: forget the configurations after it. */
 void configs_truncate(struct configs *c, raft_index keep);
-/* The configuration in force; NULL: there is none. */
+/* The configuration in force; nullptr: there is none. */
 const struct wire_config *configs_now(const struct configs *c);
 
 #endif

@@ -15,5 +15,5 @@ bool config_entry_has_member(struct bytes members, raft_id id)
 	struct wire_config config;
 
 	return wire_decode_config(members, &config) == 0 &&
-	       config_of(&config, id) != NULL;
+	       config_of(&config, id) != nullptr;
 }

@@ -10,7 +10,7 @@
 static struct wire_member *at(struct wire_config *c,
 			      const struct wire_member *m)
 {
-	return m == NULL ? NULL : &c->members[m - c->members];
+	return m == nullptr ? nullptr : &c->members[m - c->members];
 }
 
 /* Insert m in the order of names, after a member of the same name. */
@@ -33,7 +33,7 @@ static void erase(struct wire_config *c, struct wire_member *m)
 
 	c->count--;
 	memmove(m, m + 1, (c->count - i) * sizeof *m);
-	c->members[c->count] = (struct wire_member){0};
+	c->members[c->count] = (struct wire_member){};
 	for (i = 0; id != 0 && i < c->count; i++) {
 		if (c->members[i].replaces == id) {
 			c->members[i].replaces = 0;
@@ -47,7 +47,7 @@ static bool adds_a_vote(const struct wire_config *c,
 {
 	const struct wire_member *old = config_of(c, m->replaces);
 
-	return !m->stay && !(old != NULL && config_votes_new(old));
+	return !m->stay && !(old != nullptr && config_votes_new(old));
 }
 
 /* The number of voters after all changes that have begun. */
@@ -117,11 +117,11 @@ static int invite(struct wire_config *c, const struct wire_change *change,
 {
 	struct wire_member m = {
 		.standing = WIRE_INVITED,
-		.replaces = old != NULL ? old->id : 0,
-		.stay = old != NULL && old->standing == WIRE_LEARNER
+		.replaces = old != nullptr ? old->id : 0,
+		.stay = old != nullptr && old->standing == WIRE_LEARNER
 				? old->stay
 				: change->stay,
-		.avoids_leading = old != NULL && old->avoids_leading,
+		.avoids_leading = old != nullptr && old->avoids_leading,
 		.invitation = change->invitation,
 	};
 	int rc = check_addresses(c, change, problem);
@@ -161,11 +161,11 @@ static void describe_existing(const struct wire_config *c,
 	if (m->standing == WIRE_INVITED && m->address[0] != 0) {
 		buffer_printf(problem, " at %s", m->address);
 	}
-	if (m->standing == WIRE_INVITED || old != NULL) {
+	if (m->standing == WIRE_INVITED || old != nullptr) {
 		buffer_printf(problem, ", to be a %s",
 			      m->stay ? "learner" : "voter");
 	}
-	if (old != NULL) {
+	if (old != nullptr) {
 		buffer_printf(problem, " in the place of %s", old->name);
 	}
 }
@@ -175,8 +175,8 @@ static int add(struct wire_config *c, const struct wire_change *change,
 {
 	const struct wire_member *m = config_named(c, change->name);
 
-	if (m == NULL) {
-		return invite(c, change, NULL, problem);
+	if (m == nullptr) {
+		return invite(c, change, nullptr, problem);
 	}
 	describe_existing(c, m, problem);
 	return STATUS_EXISTS;
@@ -189,7 +189,7 @@ static int add_or_renew(struct wire_config *c, const struct wire_change *change,
 	struct wire_member *m = at(c, config_invited(c, change->name));
 	int rc;
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		return add(c, change, problem);
 	}
 	if (change->stay && !m->stay) {
@@ -213,7 +213,7 @@ static struct wire_member *find(struct wire_config *c, const char *name,
 {
 	struct wire_member *m = at(c, config_named(c, name));
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		buffer_printf(problem, "there is no member %s", name);
 	}
 	return m;
@@ -229,7 +229,7 @@ static int replace(struct wire_config *c, const struct wire_change *change,
 	struct wire_member *other;
 	int rc;
 
-	if (old == NULL) {
+	if (old == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
 	if (old->replaces != 0 && strcmp(old->name, change->old) == 0 &&
@@ -254,7 +254,7 @@ static int replace(struct wire_config *c, const struct wire_change *change,
 		}
 	}
 	other = at(&draft, config_named(&draft, change->name));
-	if (other != NULL && other != old) {
+	if (other != nullptr && other != old) {
 		describe_existing(&draft, other, problem);
 		return STATUS_EXISTS;
 	}
@@ -270,7 +270,7 @@ static int promote(struct wire_config *c, const struct wire_change *change,
 {
 	struct wire_member *m = find(c, change->name, problem);
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
 	if (config_votes_new(m)) {
@@ -314,7 +314,7 @@ static int demote(struct wire_config *c, const struct wire_change *change,
 {
 	struct wire_member *m = find(c, change->name, problem);
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
 	if (m->stay) {
@@ -339,7 +339,7 @@ static int demote(struct wire_config *c, const struct wire_change *change,
 static int set_mark(struct wire_config *c, const struct wire_change *change,
 		    struct buffer *problem)
 {
-	if (find(c, change->name, problem) == NULL) {
+	if (find(c, change->name, problem) == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
 	for (size_t i = 0; i < c->count; i++) {
@@ -359,17 +359,17 @@ static int take_away(struct wire_config *c, const struct wire_change *change,
 	struct wire_config draft = *c;
 	struct wire_member *m = find(&draft, change->name, problem);
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
-	if (config_successor(&draft, change->name) != NULL) {
+	if (config_successor(&draft, change->name) != nullptr) {
 		buffer_printf(problem,
 			      "%s was just invited to replace itself: repeat "
 			      "the command to withdraw that invitation first",
 			      m->name);
 		return STATUS_INVALID;
 	}
-	while (m != NULL && m->standing != WIRE_OUTGOING) {
+	while (m != nullptr && m->standing != WIRE_OUTGOING) {
 		if (m->standing == WIRE_VOTER) {
 			m->standing = WIRE_OUTGOING;
 			draft.joint = true;
@@ -391,7 +391,7 @@ static int uninvite(struct wire_config *c, const struct wire_change *change,
 {
 	struct wire_member *m = at(c, config_successor(c, change->name));
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		buffer_printf(problem, "%s is not invited any more",
 			      change->name);
 		return STATUS_NOT_FOUND;
@@ -405,7 +405,7 @@ static int readdress(struct wire_config *c, const struct wire_change *change,
 {
 	int rc;
 
-	if (find(c, change->name, problem) == NULL) {
+	if (find(c, change->name, problem) == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
 	rc = check_addresses(c, change, problem);
@@ -461,7 +461,7 @@ bool config_shows(const struct wire_config *c, const struct wire_change *change)
 {
 	const struct wire_member *m = config_named(c, change->name);
 
-	if (change->invitation.expires_s != 0 && m != NULL &&
+	if (change->invitation.expires_s != 0 && m != nullptr &&
 	    m->standing == WIRE_INVITED) {
 		return memcmp(m->invitation.secret, change->invitation.secret,
 			      INVITATION_SECRET_BYTES) == 0;
@@ -469,24 +469,25 @@ bool config_shows(const struct wire_config *c, const struct wire_change *change)
 	switch (change->kind) {
 	case MEMBER_ADD:
 	case MEMBER_ADDRESS:
-		return m != NULL && strcmp(m->address, change->address) == 0;
+		return m != nullptr && strcmp(m->address, change->address) == 0;
 	case MEMBER_PROMOTE:
-		return m != NULL && m->standing == WIRE_VOTER && !c->joint;
+		return m != nullptr && m->standing == WIRE_VOTER && !c->joint;
 	case MEMBER_DEMOTE:
-		return m != NULL && m->stay && m->standing != WIRE_OUTGOING;
+		return m != nullptr && m->stay && m->standing != WIRE_OUTGOING;
 	case MEMBER_MARK:
-		return m != NULL && m->avoids_leading;
+		return m != nullptr && m->avoids_leading;
 	case MEMBER_UNMARK:
-		return m != NULL && !m->avoids_leading;
+		return m != nullptr && !m->avoids_leading;
 	case MEMBER_REMOVE:
-		return m == NULL;
+		return m == nullptr;
 	case MEMBER_REPLACE:
-		return m != NULL && strcmp(m->address, change->address) == 0 &&
+		return m != nullptr &&
+		       strcmp(m->address, change->address) == 0 &&
 		       (m->replaces != 0 ||
 			(strcmp(change->old, change->name) != 0 &&
-			 config_named(c, change->old) == NULL));
+			 config_named(c, change->old) == nullptr));
 	case MEMBER_UNINVITE:
-		return config_successor(c, change->name) == NULL;
+		return config_successor(c, change->name) == nullptr;
 	case MEMBER_LEVEL_HOLD:
 		return c->held;
 	case MEMBER_LEVEL_AUTO:
@@ -506,17 +507,17 @@ int config_bind(struct wire_config *c, const char *name, raft_id id)
 	struct wire_member *m = at(c, config_invited(c, name));
 	const struct wire_member *old;
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
-	if (config_of(c, id) != NULL) {
+	if (config_of(c, id) != nullptr) {
 		return STATUS_EXISTS;
 	}
 	m->id = id;
-	m->invitation = (struct wire_invitation){0};
+	m->invitation = (struct wire_invitation){};
 	m->standing = WIRE_LEARNER;
 	old = config_of(c, m->replaces);
-	if (old != NULL && old->standing == WIRE_LEARNER) {
+	if (old != nullptr && old->standing == WIRE_LEARNER) {
 		erase(c, at(c, old));
 	}
 	return 0;
@@ -528,13 +529,13 @@ int config_promote(struct wire_config *c, raft_id id)
 	struct wire_member *m = at(&draft, config_of(&draft, id));
 	struct wire_member *old;
 
-	if (m == NULL || m->standing != WIRE_LEARNER || m->stay) {
+	if (m == nullptr || m->standing != WIRE_LEARNER || m->stay) {
 		return STATUS_NOT_FOUND;
 	}
 	draft.joint = true;
 	m->standing = WIRE_INCOMING;
 	old = at(&draft, config_of(&draft, m->replaces));
-	if (old != NULL) {
+	if (old != nullptr) {
 		old->standing = WIRE_OUTGOING;
 	}
 	if (config_voter_count(&draft) > LIMIT_VOTERS) {

@@ -65,7 +65,7 @@ MUST_USE int founding_accept(const struct founding *f,
 void founding_waiting(const struct founding *f, struct buffer *out);
 
 /* May this node and the sender of hello exchange messages? expected is the name
- * that was dialed. It is NULL for a peer that has called, or if any node may
+ * that was dialed. It is nullptr for a peer that has called, or if any node may
  * answer at the address. On failure, problem has one line for the user.
  *
  * 0: yes; a node of a cluster then asks admission_check().

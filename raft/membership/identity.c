@@ -107,7 +107,7 @@ const struct wire_member *identity_find(const struct wire_member *members,
 			return &members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 const struct wire_member *identity_member(const struct wire_config *founding,
@@ -148,7 +148,7 @@ static int decode(struct bytes body, struct identity *id)
 		return STATUS_CORRUPT;
 	}
 	self = identity_member(&founding, id->name);
-	if (!message.joined && (self == NULL || self->id != id->self)) {
+	if (!message.joined && (self == nullptr || self->id != id->self)) {
 		return STATUS_CORRUPT;
 	}
 	identity_found(id, record, &founding);
@@ -176,7 +176,7 @@ static int take_line(struct bytes *file, char line[LINE_BYTES_MAX])
 		return 0;
 	}
 	end = memchr(file->data, '\n', most);
-	if (end == NULL) {
+	if (end == nullptr) {
 		return STATUS_CORRUPT;
 	}
 	size = (size_t)(end - file->data);
@@ -235,7 +235,7 @@ int identity_load(struct disk *disk, uint32_t newest, struct identity *id,
 static void encode(struct buffer *out, const struct identity *id)
 {
 	raft_Identity message = raft_Identity_init_zero;
-	struct buffer pinned = {0};
+	struct buffer pinned = {};
 	struct bytes pinned_bytes;
 	size_t start;
 
@@ -271,7 +271,7 @@ static void encode(struct buffer *out, const struct identity *id)
 int identity_save(struct disk *disk, const struct identity *id,
 		  struct buffer *problem)
 {
-	struct buffer data = {0};
+	struct buffer data = {};
 	int rc;
 
 	CHECK(id->self != 0 && id->boot != 0);

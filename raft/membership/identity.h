@@ -77,7 +77,7 @@ void identity_found(struct identity *id, struct bytes record,
 /* The same for a node that joins an existing cluster. */
 void identity_join(struct identity *id, struct bytes record,
 		   const struct wire_config *config);
-/* The member of that name in a list, or in the founding record; NULL: there is none. */
+/* The member of that name in a list, or in the founding record; nullptr: there is none. */
 const struct wire_member *identity_find(const struct wire_member *members,
 					size_t count, const char *name);
 const struct wire_member *identity_member(const struct wire_config *founding,

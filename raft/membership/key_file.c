@@ -28,7 +28,7 @@ int key_file_load(struct disk *disk, struct node_key *key)
 
 int key_file_save(struct disk *disk, const struct node_key *key)
 {
-	struct buffer data = {0};
+	struct buffer data = {};
 	size_t start = frame_begin(&data);
 	int rc;
 

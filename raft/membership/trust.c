@@ -10,16 +10,16 @@
 #define FOR_INVITED "invited"
 #define FOR_INVITER "inviter"
 
-/* NULL: that name has no invitation. */
+/* nullptr: that name has no invitation. */
 static const struct wire_invitation *
 invitation_of(const struct trust_self *self, const char *name)
 {
 	const struct wire_member *m =
-		self->newest != NULL ? config_invited(self->newest, name)
-				     : NULL;
+		self->newest != nullptr ? config_invited(self->newest, name)
+					: nullptr;
 
-	return m != NULL && m->invitation.expires_s != 0 ? &m->invitation
-							 : NULL;
+	return m != nullptr && m->invitation.expires_s != 0 ? &m->invitation
+							    : nullptr;
 }
 
 static struct bytes secret_of(const struct wire_invitation *invitation)
@@ -40,11 +40,11 @@ void trust_prove(const struct trust_self *self, const struct tls *tls,
 		hello->invited_proof =
 			tls_prove(tls, FOR_INVITED, self->invitation);
 	}
-	if (theirs != NULL) {
+	if (theirs != nullptr) {
 		hello->inviter_proof =
 			tls_prove(tls, FOR_INVITER, secret_of(theirs));
 	}
-	if (self->newest != NULL) {
+	if (self->newest != nullptr) {
 		hello->endorsements = self->newest->endorsements;
 	}
 }
@@ -58,9 +58,9 @@ bool trust_shares_secret(const struct trust_self *self, const struct tls *tls,
 
 static bool has_pin(const struct wire_config *c, raft_id id, struct pin pin)
 {
-	const struct wire_member *m = c != NULL ? config_of(c, id) : NULL;
+	const struct wire_member *m = c != nullptr ? config_of(c, id) : nullptr;
 
-	return m != NULL && pin_equal(m->pin, pin);
+	return m != nullptr && pin_equal(m->pin, pin);
 }
 
 bool trust_is_pinned(const struct trust_self *self, raft_id id, struct pin pin)
@@ -68,7 +68,7 @@ bool trust_is_pinned(const struct trust_self *self, raft_id id, struct pin pin)
 	return has_pin(self->pinned, id, pin) || has_pin(self->newest, id, pin);
 }
 
-/* Return the invitation that the sender has proved, expired or not; or NULL. */
+/* Return the invitation that the sender has proved, expired or not; or nullptr. */
 static const struct wire_invitation *
 proved_invitation(const struct trust_self *self, const struct tls *tls,
 		  const struct wire_hello *hello)
@@ -76,7 +76,7 @@ proved_invitation(const struct trust_self *self, const struct tls *tls,
 	const struct wire_invitation *invitation =
 		invitation_of(self, hello->name);
 
-	if (invitation == NULL ||
+	if (invitation == nullptr ||
 	    tls_verify(tls, FOR_INVITED, secret_of(invitation),
 		       &hello->invited_proof)) {
 		return invitation;
@@ -84,7 +84,7 @@ proved_invitation(const struct trust_self *self, const struct tls *tls,
 	return invitation->takes_shared_secret &&
 			       trust_shares_secret(self, tls, hello)
 		       ? invitation
-		       : NULL;
+		       : nullptr;
 }
 
 /* `raftfsctl recover` gives a member another cluster and incarnation, but keeps
@@ -94,7 +94,7 @@ static bool has_left(const struct wire_config *pinned,
 {
 	const struct wire_member *m = config_named(pinned, hello->name);
 
-	return m != NULL && pin_equal(m->pin, pin) && hello->founded &&
+	return m != nullptr && pin_equal(m->pin, pin) && hello->founded &&
 	       memcmp(hello->cluster, pinned->cluster, WIRE_CLUSTER_BYTES) != 0;
 }
 
@@ -104,18 +104,18 @@ bool trust_check(const struct trust_self *self, const struct tls *tls,
 	const struct wire_invitation *invitation;
 	struct pin pin = tls_peer(tls);
 
-	if (self->pinned == NULL) { /* TR4 */
+	if (self->pinned == nullptr) { /* TR4 */
 		return trust_shares_secret(self, tls, hello) ||
 		       (self->invitation.size > 0 &&
 			tls_verify(tls, FOR_INVITER, self->invitation,
 				   &hello->inviter_proof));
 	}
-	if (config_of(self->newest, hello->id) != NULL) {
+	if (config_of(self->newest, hello->id) != nullptr) {
 		return trust_is_pinned(self, hello->id, pin);
 	}
 	invitation = proved_invitation(self, tls, hello);
 	return trust_is_pinned(self, hello->id, pin) ||
-	       (invitation != NULL &&
+	       (invitation != nullptr &&
 		!config_has_expired(invitation, self->now)) ||
 	       has_left(self->pinned, hello, pin) ||
 	       endorsement_leads_to(self->pinned, &hello->endorsements, pin);
@@ -128,18 +128,18 @@ enum wire_denial trust_denial(const struct trust_self *self,
 	const struct wire_member *m = config_named(self->newest, hello->name);
 	bool has_invitation = hello->invited_proof.is_given;
 
-	if (config_of(self->newest, hello->id) != NULL) {
+	if (config_of(self->newest, hello->id) != nullptr) {
 		return WIRE_DENIED_REPLACED; /* it has another key */
 	}
-	if (m != NULL && m->standing == WIRE_INVITED) {
-		return proved_invitation(self, tls, hello) != NULL
+	if (m != nullptr && m->standing == WIRE_INVITED) {
+		return proved_invitation(self, tls, hello) != nullptr
 			       ? WIRE_DENIED_EXPIRED
 			       : WIRE_DENIED_UNINVITED;
 	}
 	if (hello->founded) {
 		return WIRE_DENIED_REMOVED;
 	}
-	if (m != NULL) {
+	if (m != nullptr) {
 		return has_invitation ? WIRE_DENIED_USED : WIRE_DENIED_REPLACED;
 	}
 	return has_invitation ? WIRE_DENIED_UNINVITED : WIRE_DENIED_UNKNOWN;

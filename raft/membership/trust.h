@@ -18,7 +18,7 @@
 #include "raft/transport/wire.h"
 
 struct trust_self {
-	/* identity.h has it. NULL: the node is in no encrypted cluster. */
+	/* identity.h has it. nullptr: the node is in no encrypted cluster. */
 	const struct wire_config *pinned;
 	/* The configuration in force if it is newer, or else `pinned`. */
 	const struct wire_config *newest;

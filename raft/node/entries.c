@@ -11,7 +11,7 @@ static NORETURN void end_damaged(struct node *n, raft_index index)
 {
 	char *what = mem_printf("the log is damaged: entry %llu does not read",
 				(unsigned long long)index);
-	struct buffer why_not = {0};
+	struct buffer why_not = {};
 
 	if (damage_want(n, what, &why_not) == 0) {
 		node_exit_for_repair(n, what);
@@ -24,12 +24,12 @@ struct entry *entries_get(struct node *n, raft_index index)
 	struct entry *e = tail_get(&n->tail, index);
 	int rc;
 
-	if (e != NULL) {
+	if (e != nullptr) {
 		return entry_ref(e);
 	}
 	rc = log_read(n->log, index, &e);
 	if (rc == STATUS_NOT_FOUND) {
-		return NULL;
+		return nullptr;
 	}
 	if (rc == STATUS_CORRUPT) {
 		end_damaged(n, index);
@@ -48,7 +48,7 @@ bool entries_gather(struct node *n, raft_index after, raft_index last)
 	CHECK(last >= after && last - after <= LIMIT_MESSAGE_ENTRIES);
 	for (size_t i = 0; i < count; i++) {
 		n->scratch.gathered[i] = entries_get(n, after + 1 + i);
-		if (n->scratch.gathered[i] == NULL) {
+		if (n->scratch.gathered[i] == nullptr) {
 			while (i > 0) {
 				entry_unref(n->scratch.gathered[--i]);
 			}

@@ -53,8 +53,8 @@ static void run_iteration(struct node *n, unsigned reasons)
 
 static bool must_save(struct node *n)
 {
-	return !n->loop.is_saving && !n->ending.stopped && n->saver != NULL &&
-	       saver_has_work(n->saver);
+	return !n->loop.is_saving && !n->ending.stopped &&
+	       n->saver != nullptr && saver_has_work(n->saver);
 }
 
 static bool must_deliver(struct node *n)
@@ -124,7 +124,7 @@ static void *run(void *context)
 	}
 	pthread_mutex_unlock(&n->loop.mutex);
 	poller_wake(n->loop.poller); /* the next thread exits, too */
-	return NULL;
+	return nullptr;
 }
 
 /* The holder of the mutex may be reading old entries from the disk, so the
@@ -147,7 +147,7 @@ void node_drive(struct node *n)
 
 void event_loop_open(struct node *n)
 {
-	CHECK(pthread_mutex_init(&n->loop.mutex, NULL) == 0);
+	CHECK(pthread_mutex_init(&n->loop.mutex, nullptr) == 0);
 	CHECK(uv_loop_init(&n->loop.uv) == 0);
 	n->loop.poller = poller_open(&n->loop.uv);
 }
@@ -165,13 +165,13 @@ void event_loop_start(struct node *n)
 void event_loop_join(struct node *n)
 {
 	for (size_t i = 0; i < EVENT_LOOP_THREADS; i++) {
-		CHECK(pthread_join(n->loop.threads[i], NULL) == 0);
+		CHECK(pthread_join(n->loop.threads[i], nullptr) == 0);
 	}
 }
 
 void event_loop_close(struct node *n)
 {
-	if (n->loop.poller != NULL) {
+	if (n->loop.poller != nullptr) {
 		poller_close(n->loop.poller);
 		CHECK(uv_loop_close(&n->loop.uv) == 0);
 		CHECK(pthread_mutex_destroy(&n->loop.mutex) == 0);

@@ -31,7 +31,7 @@ enum { EVENT_LOOP_THREADS = 3 };
 
 struct event_loop {
 	pthread_t threads[EVENT_LOOP_THREADS];
-	/* NULL before event_loop_open(). It lasts until node_close(). */
+	/* nullptr before event_loop_open(). It lasts until node_close(). */
 	struct poller *_Atomic poller;
 	pthread_mutex_t mutex; /* for all below */
 	uv_loop_t uv;

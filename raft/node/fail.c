@@ -19,7 +19,7 @@ void fail_node(struct node *n, const char *line)
 void fail_foreign_cluster(struct node *n, const char *address,
 			  const uint8_t *cluster)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 	char own[33], other[33];
 
 	founding_cluster_text(n->identity.founding.cluster, own);

@@ -19,19 +19,19 @@ enum { SEND_BYTES_MAX = 4 << 20 };
 
 void inbox_init(struct inbox *inbox)
 {
-	CHECK(pthread_mutex_init(&inbox->mutex, NULL) == 0);
+	CHECK(pthread_mutex_init(&inbox->mutex, nullptr) == 0);
 	inbox->sends_end = &inbox->sends;
 }
 
 void inbox_deinit(struct inbox *inbox)
 {
-	while (inbox->sends != NULL) {
+	while (inbox->sends != nullptr) {
 		struct inbox_send *first = inbox->sends;
 
 		inbox->sends = first->next;
 		mem_free(first);
 	}
-	while (inbox->changes != NULL) {
+	while (inbox->changes != nullptr) {
 		struct inbox_change *first = inbox->changes;
 
 		inbox->changes = first->next;
@@ -43,7 +43,8 @@ void inbox_deinit(struct inbox *inbox)
 
 void inbox_poke(struct node *n)
 {
-	if (!atomic_exchange(&n->inbox.poked, true) && n->loop.poller != NULL) {
+	if (!atomic_exchange(&n->inbox.poked, true) &&
+	    n->loop.poller != nullptr) {
 		poller_wake(n->loop.poller);
 	}
 }
@@ -106,7 +107,7 @@ void node_send(struct node *n, raft_id to, struct bytes message)
 		*inbox->sends_end = send;
 		inbox->sends_end = &send->next;
 		inbox->send_bytes += send->size;
-		send = NULL;
+		send = nullptr;
 	}
 	pthread_mutex_unlock(&inbox->mutex);
 	mem_free(send); /* the message is lost if the limit is reached */
@@ -115,10 +116,10 @@ void node_send(struct node *n, raft_id to, struct bytes message)
 
 static bool fill(char *to, size_t to_size, const char *from)
 {
-	if (from != NULL && strlen(from) >= to_size) {
+	if (from != nullptr && strlen(from) >= to_size) {
 		return false;
 	}
-	name_copy(to, to_size, from != NULL ? from : "");
+	name_copy(to, to_size, from != nullptr ? from : "");
 	return true;
 }
 
@@ -185,7 +186,7 @@ static void read_one(struct node *n, const struct inbox_read *read)
 		.kind = RAFT_EV_READ,
 		.read = {.ticket = read->ticket, .lease = read->lease},
 	};
-	int rc = n->core != NULL ? driver_step(n, &ev) : STATUS_NOT_LEADER;
+	int rc = n->core != nullptr ? driver_step(n, &ev) : STATUS_NOT_LEADER;
 
 	if (rc != 0) {
 		n->client->read_done(n->context, read->ticket, 0, rc);
@@ -195,13 +196,14 @@ static void read_one(struct node *n, const struct inbox_read *read)
 static void send_one(struct node *n, const struct inbox_send *send)
 {
 	struct peer *p = peers_by_id(n, send->to);
-	struct conn *conn = p != NULL ? peer_send_conn(p) : NULL;
+	struct conn *conn = p != nullptr ? peer_send_conn(p) : nullptr;
 	size_t start;
 
 	if (send->to == n->identity.self) {
 		n->client->message(n->context, send->to,
 				   bytes_of(send->data, send->size));
-	} else if (conn != NULL && conn_queued(conn) < CONN_OUT_BYTES_MAX / 2) {
+	} else if (conn != nullptr &&
+		   conn_queued(conn) < CONN_OUT_BYTES_MAX / 2) {
 		buffer_append(conn_frame(conn, &start), send->data, send->size);
 		conn_send(conn, start, WIRE_OPAQUE);
 	}
@@ -214,7 +216,7 @@ static void hand_over(struct node *n, raft_id to)
 	struct raft_event ev = {.kind = RAFT_EV_TRANSFER, .transfer = {to}};
 	struct raft_peer_status status;
 
-	if (to == 0 || n->core == NULL ||
+	if (to == 0 || n->core == nullptr ||
 	    raft_peer(n->core, to, &status) != 0 || status.heard == 0 ||
 	    n->now - status.heard >= n->options.core.election_ms ||
 	    (status.match + HAND_OVER_ENTRIES < n->raft.commit &&
@@ -235,7 +237,7 @@ void inbox_compacted(struct node *n, struct raft_pos base)
 
 	/* The whole log is dropped when a snapshot is loaded, so a cut that was
 	 * in progress no longer matters. */
-	if (base.index <= n->base || n->core == NULL || n->raft.loading) {
+	if (base.index <= n->base || n->core == nullptr || n->raft.loading) {
 		return;
 	}
 	n->base = base.index;
@@ -256,18 +258,18 @@ void inbox_process(struct node *n)
 	pthread_mutex_lock(&inbox->mutex);
 	reads = inbox->reads;
 	read_count = inbox->read_count;
-	inbox->reads = NULL;
+	inbox->reads = nullptr;
 	inbox->read_count = inbox->read_capacity = 0;
 	sends = inbox->sends;
-	inbox->sends = NULL;
+	inbox->sends = nullptr;
 	inbox->sends_end = &inbox->sends;
 	inbox->send_bytes = 0;
 	changes = inbox->changes;
-	inbox->changes = NULL;
+	inbox->changes = nullptr;
 	base = inbox->base;
 	pthread_mutex_unlock(&inbox->mutex);
 
-	if (n->core != NULL) {
+	if (n->core != nullptr) {
 		driver_saved(n, atomic_load(&inbox->saved));
 	}
 	inbox_compacted(n, base);
@@ -277,14 +279,14 @@ void inbox_process(struct node *n)
 		read_one(n, &reads[i]);
 	}
 	mem_free(reads);
-	while (changes != NULL) {
+	while (changes != nullptr) {
 		struct inbox_change *first = changes;
 
 		changes = first->next;
 		member_request_add(n, &first->change);
 		mem_free(first);
 	}
-	for (; sends != NULL; sends = next) {
+	for (; sends != nullptr; sends = next) {
 		next = sends->next;
 		send_one(n, sends);
 		mem_free(sends);

@@ -16,7 +16,7 @@ void iteration_check_deadline(struct node *n)
 		return;
 	}
 	n->loop.dirty = true;
-	if (n->core != NULL && clock_ms() >= raft_deadline(n->core)) {
+	if (n->core != nullptr && clock_ms() >= raft_deadline(n->core)) {
 		(void)driver_step(n, &ev);
 	}
 }
@@ -42,7 +42,7 @@ static raft_ms next_due(struct node *n)
 {
 	raft_ms due = n->loop.tick_due;
 
-	if (n->core != NULL && raft_deadline(n->core) < due) {
+	if (n->core != nullptr && raft_deadline(n->core) < due) {
 		due = raft_deadline(n->core);
 	}
 	if (n->route.is_gathering && n->route.gather_until < due) {
@@ -118,7 +118,7 @@ static void settle(struct node *n)
 {
 	n->loop.dirty = false;
 	tick(n);
-	if (n->core != NULL) {
+	if (n->core != nullptr) {
 		encryption_iterate(n);
 		if (n->links.outdated) {
 			peers_follow(n);

@@ -29,7 +29,7 @@ static void free_node(struct node *n)
 	committed_file_close(&n->files.committed_file);
 	vote_file_close(&n->files.vote_file);
 	reserve_close(&n->files.reserve);
-	if (n->files.disk != NULL) {
+	if (n->files.disk != nullptr) {
 		n->files.disk->ops->free(n->files.disk);
 	}
 	descriptors_close_one(&n->listener.fd);
@@ -91,11 +91,11 @@ int node_open(const struct node_config *config, struct node **node,
 	int rc;
 
 	n->files.lock_fd = n->listener.fd = -1;
-	n->options.logs_steps = getenv("RAFTFS_TRACE") != NULL;
+	n->options.logs_steps = getenv("RAFTFS_TRACE") != nullptr;
 	inbox_init(&n->inbox);
 	encryption_init(&n->encryption, config);
-	CHECK(pthread_mutex_init(&n->published.mutex, NULL) == 0);
-	CHECK(pthread_mutex_init(&n->repair.mutex, NULL) == 0);
+	CHECK(pthread_mutex_init(&n->published.mutex, nullptr) == 0);
+	CHECK(pthread_mutex_init(&n->repair.mutex, nullptr) == 0);
 	n->repair.enabled = config->repair;
 	stamper_follow(&n->stamper, clock_ns());
 	n->restored.process_nonce = random_id();
@@ -280,13 +280,13 @@ static void stop(struct node *n)
 {
 	n->ending.stopped = true;
 	member_request_stop(n);
-	if (n->saver != NULL) {
+	if (n->saver != nullptr) {
 		saver_stop_waiting(n->saver);
 	}
 	snap_stop(n);
 	peers_stop(n);
 	inbound_stop(n);
-	uv_close((uv_handle_t *)&n->loop.sweep, NULL);
+	uv_close((uv_handle_t *)&n->loop.sweep, nullptr);
 }
 
 /* Begin to hand over if this node leads. False: there is no need to wait. */
@@ -294,7 +294,7 @@ static bool leave(struct node *n)
 {
 	struct raft_event ev = {.kind = RAFT_EV_TRANSFER};
 
-	if (n->core == NULL || n->raft.role != RAFT_LEADER ||
+	if (n->core == nullptr || n->raft.role != RAFT_LEADER ||
 	    n->ending.failed || driver_step(n, &ev) != 0) {
 		return false;
 	}
@@ -367,7 +367,7 @@ static void start_sweeping(struct node *n)
 int node_start(struct node *n, const struct node_state *state)
 {
 	raft_index applied = state->applied;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct log_state log;
 	int rc;
 
@@ -404,14 +404,14 @@ void node_stop(struct node *n)
 	atomic_store(&n->inbox.stop, true);
 	inbox_poke(n);
 	event_loop_join(n);
-	if (n->saver != NULL) {
+	if (n->saver != nullptr) {
 		saver_stop(n->saver);
-		n->saver = NULL;
+		n->saver = nullptr;
 		save_commit(n);
 	}
 	propose_deinit(n);
 	snap_deinit(n);
-	if (n->core != NULL) {
+	if (n->core != nullptr) {
 		driver_deinit(n);
 	}
 }

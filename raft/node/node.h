@@ -44,7 +44,7 @@ struct node_client {
 	void (*commit)(void *context, struct entry **entries, size_t count);
 	/* These entries now end the log, and the client begins to revoke them
 	 * (raft/extensions/read_lease.h). They are borrowed, and may be truncated later.
-	 * Both callbacks may be NULL if the client never wants a read lease. */
+	 * Both callbacks may be nullptr if the client never wants a read lease. */
 	void (*appended)(void *context, struct entry *const *entries,
 			 size_t count);
 	/* Are all entries of the log revoked? If not, the node asks again in a
@@ -64,10 +64,10 @@ struct node_client {
 	void (*role)(void *context, const struct raft_status *status);
 	/* This node had acknowledged the entries up to `lost`, and lacks them
 	 * (raft/extensions/acked_index.h). It is called before they are delivered, and again if a
-	 * peer knows of later ones. The process may exit right after it. NULL: not wanted. */
+	 * peer knows of later ones. The process may exit right after it. nullptr: not wanted. */
 	void (*went_back)(void *context, raft_index lost);
 	/* Answers node_change(). text is a line for the user. If a node has been invited,
-	 * `invited` is not NULL, and text is only a remark or empty. */
+	 * `invited` is not nullptr, and text is only a remark or empty. */
 	void (*changed)(void *context, uint64_t ticket, int status,
 			const char *text, const struct member_invited *invited);
 	/* A timer: return when it should be called next. It is also called at
@@ -78,11 +78,11 @@ struct node_client {
 	void (*failed)(void *context, const char *line);
 
 	/* Return the time of the cluster clock (base/age.h), by which invitations
-	 * expire. 0 or NULL: there is none. */
+	 * expire. 0 or nullptr: there is none. */
 	uint64_t (*cluster_time_ns)(void *context);
-	/* May the state be wrong? No snapshot is offered then. NULL: never. */
+	/* May the state be wrong? No snapshot is offered then. nullptr: never. */
 	bool (*is_suspect)(void *context);
-	/* Is this member known to have a log, but no usable state? NULL: none is. */
+	/* Is this member known to have a log, but no usable state? nullptr: none is. */
 	bool (*lacks_state)(void *context, raft_id id);
 	/* These two are called only after node_erase() or node_withhold(). */
 	/* The log waits for node_flushed() to reach the applied index. */
@@ -92,7 +92,7 @@ struct node_client {
 	 * snapshot has nothing to be erased. Otherwise the node asks again. */
 	bool (*may_snapshot)(void *context, raft_index index,
 			     raft_index *erased);
-	/* node_exit_for_repair() is about to end the process. Any thread. NULL:
+	/* node_exit_for_repair() is about to end the process. Any thread. nullptr:
 	 * not wanted. */
 	void (*repair_wanted)(void *context, const char *what);
 
@@ -111,7 +111,7 @@ struct node_client {
 	/* Verify the checksums of the received state in `directory`.
 	 * Call goes_on(caller, bytes) for each piece, and return STATUS_ENDED if that
 	 * is false. Any error refuses the snapshot; STATUS_CORRUPT: it is damaged.
-	 * NULL: the state has no checksums. */
+	 * nullptr: the state has no checksums. */
 	int (*verify)(void *context, const char *directory,
 		      bool (*goes_on)(void *caller, size_t bytes),
 		      void *caller);
@@ -129,8 +129,9 @@ struct node_client {
 
 struct node_config {
 	const char *name;
-	const char *data;   /* directory, made 0700 if missing */
-	const char *listen; /* NULL: the address is determined by listener.c */
+	const char *data; /* directory, made 0700 if missing */
+	const char
+		*listen; /* nullptr: the address is determined by listener.c */
 	/* Never listen beyond loopback, whatever address is configured. */
 	bool only_loopback;
 	/* Despite a secret, join a cluster that is not encrypted yet. */
@@ -141,7 +142,7 @@ struct node_config {
 	const struct node_peer *peers; /* founding nodes, including this one */
 	size_t peer_count;
 	/* HOST:PORT of a member of the cluster to join, instead of peers. It
-	 * has no effect once the node has joined. NULL: do not join. */
+	 * has no effect once the node has joined. nullptr: do not join. */
 	const char *join;
 	/* The secret of --secret, and that of an invitation. They are copied
 	 * and may be empty (encryption.h). */
@@ -221,7 +222,7 @@ void node_identity(const struct node *node, struct node_identity *identity);
  * already exists in that directory, the client removes its own file instead of
  * moving it. The client then confirms that durably with node_cleared() and
  * begins with an empty state. The log is empty already. Until node_cleared()
- * succeeds, each open begins with this again. NULL: nothing is to be done. */
+ * succeeds, each open begins with this again. nullptr: nothing is to be done. */
 char *node_aside(const struct node *node);
 MUST_USE int node_cleared(struct node *node, struct buffer *problem);
 /* Was a repair in progress when the node was opened? If so, it may lack entries
@@ -268,7 +269,7 @@ MUST_USE int node_reset(struct node *node, struct raft_pos pos,
  * new cluster id and a new incarnation, and saves nothing. record receives the
  * new configuration, which must be stored in the state as that of its last
  * entry. level is the one in force in that state. address is where others will
- * find this node; it may be "", and NULL keeps the old one. */
+ * find this node; it may be "", and nullptr keeps the old one. */
 void node_alone(struct node *node, uint32_t level, const char *address,
 		struct buffer *record);
 /* After node_alone(): make the log empty after pos, and then save the new

@@ -187,7 +187,7 @@ struct node {
 	struct node_scratch scratch;
 
 	/* The core. */
-	struct raft *core; /* NULL: not founded */
+	struct raft *core; /* nullptr: not founded */
 	bool stepping;	   /* N1 */
 	struct raft_out out;
 	struct raft_size_ring size_ring; /* lent to the core */
@@ -210,7 +210,7 @@ struct node {
 	struct retention retention;
 	struct erasure erasure;
 	raft_index base;   /* the log begins after this index */
-	struct snap *snap; /* NULL: there is no core yet */
+	struct snap *snap; /* nullptr: there is no core yet */
 
 	/* The members. */
 	struct founding founding;
@@ -222,7 +222,7 @@ struct node {
 
 static inline bool node_leads(const struct node *n)
 {
-	return n->core != NULL && n->raft.role == RAFT_LEADER;
+	return n->core != nullptr && n->raft.role == RAFT_LEADER;
 }
 
 /* open_data.c */
@@ -240,7 +240,7 @@ void start_on_found(struct node *n, struct conn *c, struct peer *p,
 		    struct bytes record);
 /* The peer p has sent a JOIN over c. */
 void start_on_join(struct node *n, struct conn *c, struct peer *p);
-/* A DENIED has arrived over c. p is the peer that was dialed, or NULL if the
+/* A DENIED has arrived over c. p is the peer that was dialed, or nullptr if the
  * other side had dialed. */
 void start_on_denied(struct node *n, struct conn *c, struct peer *p);
 /* Write entry 1 to an empty log, once. */

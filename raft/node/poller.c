@@ -85,7 +85,7 @@ void poller_alarm(struct poller *p, uint64_t delay_ms)
 	};
 
 	CHECK(delay_ms > 0);
-	CHECK(timerfd_settime(p->alarm_fd, 0, &when, NULL) == 0);
+	CHECK(timerfd_settime(p->alarm_fd, 0, &when, nullptr) == 0);
 }
 
 void poller_wake(struct poller *p)

@@ -33,7 +33,7 @@ static struct conn *leader_conn(struct node *n)
 {
 	struct peer *p = peers_by_id(n, n->raft.leader);
 
-	return p != NULL && peer_link(p) != 0 ? peer_send_conn(p) : NULL;
+	return p != nullptr && peer_link(p) != 0 ? peer_send_conn(p) : nullptr;
 }
 
 static void open_route(struct node *n, bool open)
@@ -63,7 +63,7 @@ static uint64_t link_to(struct node *n, raft_id leader)
 	if (node_leads(n)) {
 		return 1; /* the leader itself: always there, never changes */
 	}
-	return p != NULL ? peer_link(p) : 0;
+	return p != nullptr ? peer_link(p) : 0;
 }
 
 /* A follower forgets its leader if heartbeats wait behind data that TCP has to resend. No
@@ -76,8 +76,8 @@ static raft_id leader_of_route(struct node *n)
 	if (node_leads(n)) {
 		return n->identity.self;
 	}
-	if (n->raft.leader != 0 || n->raft.term != n->route.term || p == NULL ||
-	    peer_link(p) == 0) {
+	if (n->raft.leader != 0 || n->raft.term != n->route.term ||
+	    p == nullptr || peer_link(p) == 0) {
 		return n->raft.leader;
 	}
 	moved = MIN(MAX(p->in->part_moved, p->out->part_moved), node_led(n));
@@ -130,7 +130,7 @@ static void send_refusal(struct peer *p)
 	struct conn *conn = peer_send_conn(p);
 	size_t start;
 
-	if (conn != NULL && p->owed) {
+	if (conn != nullptr && p->owed) {
 		p->owed = false;
 		wire_encode_refused(conn_frame(conn, &start), &p->refused);
 		conn_send(conn, start, WIRE_REFUSED);
@@ -179,7 +179,7 @@ static void bridge_stamps(struct node *n)
 		batch->entries[i] = batch->entries[i - 1];
 		batch->sizes[i] = batch->sizes[i - 1];
 	}
-	batch->entries[0] = entry_new(ENTRY_NOOP, NULL, 0);
+	batch->entries[0] = entry_new(ENTRY_NOOP, nullptr, 0);
 	batch->sizes[0] = 0;
 }
 
@@ -348,7 +348,7 @@ static const uint8_t *const *offer_references(struct node *n,
 	if (!leader->knows_references ||
 	    n->batch.bytes < n->references.bytes_min ||
 	    address_is_loopback(leader->dialed)) {
-		return NULL;
+		return nullptr;
 	}
 	references_offer(&n->references, n->batch.entries, n->batch.count,
 			 n->scratch.digests);
@@ -363,7 +363,7 @@ static void forward(struct node *n)
 
 	for (size_t i = 0; i < EVENTS_MAX; i++) {
 		conn = leader_conn(n);
-		if (conn == NULL || conn_is_full(conn) ||
+		if (conn == nullptr || conn_is_full(conn) ||
 		    n->route.ahead >= FORWARD_BYTES_MAX || /* NP5 */
 		    !atomic_exchange(&n->inbox.proposals, false)) {
 			return;
@@ -394,7 +394,7 @@ void propose_refused(struct node *n, struct peer *p)
 {
 	const struct wire_refused *refused = &n->scratch.message.refused;
 
-	if (n->core == NULL || !n->route.open ||
+	if (n->core == nullptr || !n->route.open ||
 	    n->route.leader != p->member.id || refused->term < n->route.term) {
 		return; /* the refused route does not exist any more */
 	}

@@ -165,7 +165,7 @@ void step_log_action(struct buffer *out, const struct raft_action *action)
 void step_log_write(const struct raft_event *ev, int rc,
 		    const struct raft_out *actions)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	step_log_event(&text, ev);
 	if (rc != 0) {

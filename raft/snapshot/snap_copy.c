@@ -116,10 +116,10 @@ void snap_copy_free(struct snap_copy *copy)
 {
 	int rc;
 
-	if (copy == NULL) {
+	if (copy == nullptr) {
 		return;
 	}
-	if (copy->disk != NULL) {
+	if (copy->disk != nullptr) {
 		copy->disk->ops->free(copy->disk);
 	}
 	rc = directory_remove(copy->path);
@@ -141,7 +141,7 @@ struct snap_reader {
 	struct snap_piece *pieces;
 	size_t piece_count, piece;
 	uint32_t file;		/* the file being read, or the next one */
-	struct disk_file *open; /* NULL: `file` is the next one */
+	struct disk_file *open; /* nullptr: `file` is the next one */
 	uint64_t at;
 	bool is_looking; /* comparing the next piece, `at` bytes so far */
 	uint64_t kept;
@@ -162,19 +162,19 @@ struct snap_reader *snap_reader_new(const struct snap_copy *copy,
 	r->piece_count = count;
 	r->hash = XXH3_createState();
 	r->data = mem_alloc(SNAP_CHUNK_BYTES);
-	CHECK(r->hash != NULL);
+	CHECK(r->hash != nullptr);
 	return r;
 }
 
 static void close_file(struct snap_reader *r)
 {
-	r->copy->disk->ops->close(r->open); /* NULL is fine */
-	r->open = NULL;
+	r->copy->disk->ops->close(r->open); /* nullptr is fine */
+	r->open = nullptr;
 }
 
 void snap_reader_free(struct snap_reader *r)
 {
-	if (r == NULL) {
+	if (r == nullptr) {
 		return;
 	}
 	close_file(r);
@@ -249,7 +249,7 @@ static int begin_file(struct snap_reader *r)
 					  &r->open);
 
 	if (rc != 0) {
-		r->open = NULL;
+		r->open = nullptr;
 		return rc;
 	}
 	rewind_file(r);
@@ -269,11 +269,11 @@ int snap_reader_next(struct snap_reader *r, size_t bytes_max,
 	int rc = 0;
 
 	*what = SNAP_READ_CHUNK;
-	if (r->open == NULL && r->file == r->copy->count) {
+	if (r->open == nullptr && r->file == r->copy->count) {
 		*what = SNAP_READ_END;
 		return 0;
 	}
-	if (r->open == NULL) {
+	if (r->open == nullptr) {
 		rc = begin_file(r);
 	}
 	if (rc == 0 && r->is_looking) {

@@ -33,7 +33,7 @@ typedef int (*snap_copy_fill)(void *context, const char *directory,
  * STATUS_TOO_BIG. */
 MUST_USE int snap_copy_make(snap_copy_fill fill, void *context,
 			    const char *path, struct snap_copy **copy);
-/* Removes the directory, too. NULL is fine. */
+/* Removes the directory, too. nullptr is fine. */
 void snap_copy_free(struct snap_copy *copy);
 
 struct snap_reader;
@@ -43,7 +43,7 @@ struct snap_reader;
 struct snap_reader *snap_reader_new(const struct snap_copy *copy,
 				    const struct snap_piece *pieces,
 				    size_t count);
-void snap_reader_free(struct snap_reader *r); /* NULL is fine */
+void snap_reader_free(struct snap_reader *r); /* nullptr is fine */
 
 enum snap_read {
 	SNAP_READ_CHUNK,

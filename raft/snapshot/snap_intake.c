@@ -64,12 +64,12 @@ struct snap_intake *snap_intake_new(struct snap_work *work,
 
 void snap_intake_free(struct snap_intake *i)
 {
-	if (i == NULL) {
+	if (i == nullptr) {
 		return;
 	}
 	CHECK(i->jobs == 0);
 	snap_stage_free(i->stage);
-	if (i->disk != NULL) {
+	if (i->disk != nullptr) {
 		i->disk->ops->free(i->disk);
 	}
 	mem_free(i->files);

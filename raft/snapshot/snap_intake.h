@@ -37,7 +37,7 @@ struct snap_intake *snap_intake_new(struct snap_work *work,
 				    const struct snap_file *files, size_t count,
 				    const struct snap_intake_answers *answers,
 				    void *context);
-/* The intake must be idle. NULL is fine. The files in the directory remain. */
+/* The intake must be idle. nullptr is fine. The files in the directory remain. */
 void snap_intake_free(struct snap_intake *i);
 /* Is no work of it in progress? */
 bool snap_intake_idle(const struct snap_intake *i);

@@ -26,7 +26,7 @@ struct snap_stage {
 	uint8_t *scratch; /* READ_BYTES */
 
 	/* The file that is being written. */
-	struct disk_file *open; /* NULL: none */
+	struct disk_file *open; /* nullptr: none */
 	uint32_t number;
 	bool begun;	    /* a file was begun; `number` is the last one */
 	XXH3_state_t *hash; /* of the bytes written or found so far */
@@ -48,19 +48,19 @@ struct snap_stage *snap_stage_new(struct disk *disk,
 	s->context = context;
 	s->scratch = mem_alloc(READ_BYTES);
 	s->hash = XXH3_createState();
-	CHECK(s->hash != NULL);
+	CHECK(s->hash != nullptr);
 	return s;
 }
 
 static void close_file(struct snap_stage *s)
 {
-	s->disk->ops->close(s->open); /* NULL is fine */
-	s->open = NULL;
+	s->disk->ops->close(s->open); /* nullptr is fine */
+	s->open = nullptr;
 }
 
 void snap_stage_free(struct snap_stage *s)
 {
-	if (s == NULL) {
+	if (s == nullptr) {
 		return;
 	}
 	close_file(s);
@@ -73,7 +73,7 @@ void snap_stage_free(struct snap_stage *s)
 
 static bool is_stopped(const struct snap_stage *s)
 {
-	return s->stop != NULL && s->stop(s->context);
+	return s->stop != nullptr && s->stop(s->context);
 }
 
 /* Hash the first `size` bytes of a file. The result is in s->hash. */
@@ -114,7 +114,7 @@ static int by_name(const void *name, const void *file)
 
 static int remove_strays(struct snap_stage *s)
 {
-	struct buffer names = {0};
+	struct buffer names = {};
 	int rc = s->disk->ops->list(s->disk, add_name, &names);
 	size_t at = 0;
 
@@ -122,7 +122,7 @@ static int remove_strays(struct snap_stage *s)
 		const char *name = (const char *)names.data + at;
 
 		if (bsearch(name, s->files, s->count, sizeof *s->files,
-			    by_name) == NULL) {
+			    by_name) == nullptr) {
 			rc = s->disk->ops->remove(s->disk, name);
 		}
 		at += strlen(name) + 1;
@@ -135,7 +135,7 @@ static int remove_file(struct snap_stage *s, size_t number)
 {
 	int rc = s->disk->ops->remove(s->disk, s->files[number].name);
 
-	s->staged[number] = (struct staged){0};
+	s->staged[number] = (struct staged){};
 	return rc == STATUS_NOT_FOUND ? 0 : rc;
 }
 
@@ -258,7 +258,7 @@ static bool fits(const struct snap_stage *s, const struct snap_chunk *chunk)
 	if (chunk->data.size == 0 && s->files[chunk->file].size > 0) {
 		return false;
 	}
-	if (s->open != NULL && chunk->file == s->number) {
+	if (s->open != nullptr && chunk->file == s->number) {
 		return chunk->at == to->size;
 	}
 	if (s->begun && chunk->file <= s->number) { /* G4 */
@@ -276,7 +276,7 @@ int snap_stage_write(struct snap_stage *s, const struct snap_chunk *chunk)
 		return STATUS_INVALID;
 	}
 	to = &s->staged[chunk->file];
-	if (s->open == NULL || chunk->file != s->number) {
+	if (s->open == nullptr || chunk->file != s->number) {
 		rc = begin_file(s, chunk);
 	}
 	if (rc == 0) {

@@ -26,11 +26,11 @@ struct snap_stage;
 
 /* disk is the directory, lent until snap_stage_free(). files, as in an offer,
  * are copied. stop is called from time to time and returns true to end a long
- * call early; it may be NULL. */
+ * call early; it may be nullptr. */
 struct snap_stage *snap_stage_new(struct disk *disk,
 				  const struct snap_file *files, size_t count,
 				  bool (*stop)(void *context), void *context);
-void snap_stage_free(struct snap_stage *s); /* NULL is fine */
+void snap_stage_free(struct snap_stage *s); /* nullptr is fine */
 
 /* Examine the files in the directory: remove those that are of no use, and list
  * the others in pieces, which has space for `count` of them. STATUS_ENDED:

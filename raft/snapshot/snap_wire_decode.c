@@ -67,7 +67,7 @@ static bool decode_offer(pb_istream_t *stream, struct bytes body,
 	struct codec_slice members;
 	snap_Offer message = snap_Offer_init_zero;
 
-	out->offer = (struct snap_offer){0};
+	out->offer = (struct snap_offer){};
 	codec_take(&message.members, &members, body);
 	message.files.funcs.decode = decode_file;
 	message.files.arg = out;

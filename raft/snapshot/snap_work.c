@@ -25,7 +25,7 @@ struct snap_work {
 
 static struct snap_job *next(struct snap_work *w)
 {
-	struct snap_job *job = NULL;
+	struct snap_job *job = nullptr;
 
 	pthread_mutex_lock(&w->mutex);
 	while (!atomic_load(&w->stopping) && STAILQ_EMPTY(&w->waiting)) {
@@ -44,14 +44,14 @@ static void *run(void *context)
 	struct snap_work *w = context;
 	struct snap_job *job;
 
-	while ((job = next(w)) != NULL) {
+	while ((job = next(w)) != nullptr) {
 		job->run(job);
 		pthread_mutex_lock(&w->mutex);
 		STAILQ_INSERT_TAIL(&w->ran, job, link);
 		pthread_mutex_unlock(&w->mutex);
 		w->ready(w->context);
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct snap_work *snap_work_start(void (*ready)(void *context), void *context)
@@ -62,8 +62,8 @@ struct snap_work *snap_work_start(void (*ready)(void *context), void *context)
 	w->context = context;
 	STAILQ_INIT(&w->waiting);
 	STAILQ_INIT(&w->ran);
-	CHECK(pthread_mutex_init(&w->mutex, NULL) == 0);
-	CHECK(pthread_cond_init(&w->wake, NULL) == 0);
+	CHECK(pthread_mutex_init(&w->mutex, nullptr) == 0);
+	CHECK(pthread_cond_init(&w->wake, nullptr) == 0);
 	thread_start(&w->thread, "raftfs-snapshot", run, w);
 	return w;
 }
@@ -72,7 +72,7 @@ static void tell(struct job_list *list, bool ran)
 {
 	struct snap_job *job;
 
-	while ((job = STAILQ_FIRST(list)) != NULL) {
+	while ((job = STAILQ_FIRST(list)) != nullptr) {
 		STAILQ_REMOVE_HEAD(list, link);
 		job->done(job, ran);
 	}
@@ -84,7 +84,7 @@ void snap_work_stop(struct snap_work *w)
 	atomic_store(&w->stopping, true);
 	pthread_cond_signal(&w->wake);
 	pthread_mutex_unlock(&w->mutex);
-	pthread_join(w->thread, NULL);
+	pthread_join(w->thread, nullptr);
 
 	tell(&w->ran, true);
 	tell(&w->waiting, false);

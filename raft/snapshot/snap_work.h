@@ -7,7 +7,6 @@
 #ifndef RAFT_SNAPSHOT_SNAP_WORK_H
 #define RAFT_SNAPSHOT_SNAP_WORK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 

@@ -33,7 +33,7 @@ static void drop_first(struct bulk_queue *q)
 	struct bulk_queue_frame *f = q->first;
 
 	q->first = f->next;
-	if (q->first == NULL) {
+	if (q->first == nullptr) {
 		q->last = &q->first;
 	}
 	mem_free(f);
@@ -41,7 +41,7 @@ static void drop_first(struct bulk_queue *q)
 
 void bulk_queue_deinit(struct bulk_queue *q)
 {
-	while (q->first != NULL) {
+	while (q->first != nullptr) {
 		drop_first(q);
 	}
 	q->waiting = 0;
@@ -58,7 +58,7 @@ static uint64_t sendable_bytes(const struct bulk_queue *q, raft_ms now)
 
 bool bulk_queue_passes(struct bulk_queue *q, size_t size, raft_ms now)
 {
-	if (q->first != NULL || sendable_bytes(q, now) < size) {
+	if (q->first != nullptr || sendable_bytes(q, now) < size) {
 		return false;
 	}
 	q->sent += size;
@@ -106,14 +106,14 @@ static bool is_round_trip_due(const struct bulk_queue *q, raft_ms now)
 {
 	return q->sent == q->arrived && q->flight.marked_bytes == 0 &&
 	       (q->tripped == 0 ||
-		(q->first != NULL && now - q->tripped >= TRIP_MS));
+		(q->first != nullptr && now - q->tripped >= TRIP_MS));
 }
 
 static bool is_mark_due(const struct bulk_queue *q, raft_ms now)
 {
 	uint64_t unmarked = q->sent - q->marked;
 
-	return (unmarked > 0 && q->first != NULL) || /* BQ2 */
+	return (unmarked > 0 && q->first != nullptr) || /* BQ2 */
 	       unmarked >= flight_limit(&q->flight, now) / 2;
 }
 
@@ -196,7 +196,7 @@ void bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
 		send_mark(q, to);
 		measure(q, now);
 	}
-	while (q->first != NULL && sendable_bytes(q, now) > 0) {
+	while (q->first != nullptr && sendable_bytes(q, now) > 0) {
 		size_t rest = q->first->size - q->first->sent;
 
 		if (q->first->sent == 0) {

@@ -98,7 +98,7 @@ static void on_echo(struct conn *c, struct bytes body)
 		note_part(c, q->begun, clock_ms());
 	}
 	conn_flush(c);
-	if (!c->closing && c->drained != NULL) {
+	if (!c->closing && c->drained != nullptr) {
 		c->drained(c);
 	}
 }
@@ -209,7 +209,7 @@ static void receive_encrypted(struct conn *c, size_t size)
 		return;
 	}
 	if (!was_established && tls_is_established(c->tls) &&
-	    c->ready != NULL) {
+	    c->ready != nullptr) {
 		c->ready(c);
 	}
 	parse(c);
@@ -228,7 +228,7 @@ static void answer_handshake(struct conn *c)
 	struct tls_context *context = c->handshake(c);
 	size_t size = c->in.size;
 
-	if (context == NULL) {
+	if (context == nullptr) {
 		conn_close(c, STATUS_DENIED, "no handshake is possible now");
 		return;
 	}
@@ -239,12 +239,12 @@ static void answer_handshake(struct conn *c)
 
 static void receive(struct conn *c, size_t size)
 {
-	if (c->tls != NULL) {
+	if (c->tls != nullptr) {
 		receive_encrypted(c, size);
 		return;
 	}
 	buffer_grow(&c->in, size);
-	if (c->in_number == 0 && c->handshake != NULL &&
+	if (c->in_number == 0 && c->handshake != nullptr &&
 	    c->in.size >= TLS_RECOGNIZE_BYTES && tls_recognize(c->in.data)) {
 		answer_handshake(c);
 		return;
@@ -258,7 +258,8 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
 	struct conn *c = stream->data;
 
 	(void)buf;
-	if (size == UV_EOF && c->tls != NULL && !tls_is_established(c->tls)) {
+	if (size == UV_EOF && c->tls != nullptr &&
+	    !tls_is_established(c->tls)) {
 		conn_close(c, STATUS_IO,
 			   "it refuses TLS; it may have been started without "
 			   "--secret");
@@ -302,7 +303,7 @@ void conn_call(struct conn *c, struct tls_context *tls,
 	if (c->closing) {
 		return;
 	}
-	if (tls != NULL) {
+	if (tls != nullptr) {
 		c->tls = tls_new(tls, true);
 		c->ready = ready;
 	} else {
@@ -405,7 +406,7 @@ static bool fill_writing(struct conn *c)
 {
 	struct buffer empty = c->writing;
 
-	if (c->tls != NULL) {
+	if (c->tls != nullptr) {
 		if (tls_send(c->tls, buffer_bytes(&c->filling), &c->writing) !=
 		    0) {
 			conn_close(c, STATUS_IO, "the TLS session has ended");

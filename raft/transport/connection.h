@@ -58,14 +58,14 @@ struct conn {
 	uv_connect_t connect; /* used by the owner if it dials */
 	uv_write_t write;
 	const struct conn_ops *ops;
-	/* May be NULL. Called when waiting data may have been sent: see
+	/* May be nullptr. Called when waiting data may have been sent: see
 	 * conn_is_full(). */
 	void (*drained)(struct conn *c);
-	/* May be NULL. Called when a caller begins a handshake. It returns the
-	 * context for that, or NULL to close the connection. */
+	/* May be nullptr. Called when a caller begins a handshake. It returns the
+	 * context for that, or nullptr to close the connection. */
 	struct tls_context *(*handshake)(struct conn *c);
 	void (*ready)(struct conn *c); /* see conn_call() */
-	struct tls *tls;	       /* NULL: not encrypted */
+	struct tls *tls;	       /* nullptr: not encrypted */
 	size_t handshake_bytes;	       /* C5 */
 	/* For the owner alone, like the next five fields. */
 	void *owner;
@@ -103,7 +103,7 @@ struct conn *conn_new(uv_loop_t *loop, const struct conn_ops *ops, void *owner,
  * the connection on failure. */
 void conn_begin(struct conn *c);
 /* The same for the side that has dialed. ready() is called once frames may be
- * sent: after the handshake, or at once if tls is NULL. */
+ * sent: after the handshake, or at once if tls is nullptr. */
 void conn_call(struct conn *c, struct tls_context *tls,
 	       void (*ready)(struct conn *c));
 

@@ -14,11 +14,12 @@
 static struct addrinfo *find(const char *text)
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_DGRAM};
-	struct addrinfo *list = NULL;
+	struct addrinfo *list = nullptr;
 	struct address address;
 
 	CHECK(address_parse(text, &address) == 0);
-	return getaddrinfo(address.host, "0", &hints, &list) == 0 ? list : NULL;
+	return getaddrinfo(address.host, "0", &hints, &list) == 0 ? list
+								  : nullptr;
 }
 
 bool local_address_is_loopback(const struct sockaddr *at)
@@ -49,10 +50,11 @@ bool local_address_is_here(const char *address)
 	struct addrinfo *list = find(address);
 	bool is = false;
 
-	for (struct addrinfo *at = list; at != NULL && !is; at = at->ai_next) {
+	for (struct addrinfo *at = list; at != nullptr && !is;
+	     at = at->ai_next) {
 		is = can_bind(at);
 	}
-	if (list != NULL) {
+	if (list != nullptr) {
 		freeaddrinfo(list);
 	}
 	return is;
@@ -74,14 +76,15 @@ static bool is_for_others(const struct sockaddr *at)
 
 bool local_address_has_network(void)
 {
-	struct ifaddrs *list = NULL;
+	struct ifaddrs *list = nullptr;
 	bool has = false;
 
 	if (getifaddrs(&list) != 0) {
 		return true; /* unknown, so do not wait for one */
 	}
-	for (struct ifaddrs *at = list; at != NULL && !has; at = at->ifa_next) {
-		has = at->ifa_addr != NULL && is_for_others(at->ifa_addr);
+	for (struct ifaddrs *at = list; at != nullptr && !has;
+	     at = at->ifa_next) {
+		has = at->ifa_addr != nullptr && is_for_others(at->ifa_addr);
 	}
 	freeifaddrs(list);
 	return has;
@@ -89,14 +92,14 @@ bool local_address_has_network(void)
 
 void local_address_of_socket(int fd, const char *port, char *text, size_t size)
 {
-	struct sockaddr_storage own = {0};
+	struct sockaddr_storage own = {};
 	socklen_t own_size = sizeof own;
 	char host[INET6_ADDRSTRLEN];
 
 	text[0] = 0;
 	if (getsockname(fd, (struct sockaddr *)&own, &own_size) != 0 ||
 	    getnameinfo((struct sockaddr *)&own, own_size, host, sizeof host,
-			NULL, 0, NI_NUMERICHOST) != 0) {
+			nullptr, 0, NI_NUMERICHOST) != 0) {
 		return;
 	}
 	(void)snprintf(text, size,

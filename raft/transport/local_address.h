@@ -4,7 +4,6 @@
 #ifndef RAFT_TRANSPORT_LOCAL_ADDRESS_H
 #define RAFT_TRANSPORT_LOCAL_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Each refusal to start for want of an address contains this text. */

@@ -12,7 +12,7 @@ static void init_library(void)
 	 * threads may still use the library while one calls exit(). */
 	CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_LOAD_CONFIG |
 					  OPENSSL_INIT_NO_ATEXIT,
-				  NULL) == 1);
+				  nullptr) == 1);
 }
 
 bool node_key_is_supported(void)
@@ -22,9 +22,9 @@ bool node_key_is_supported(void)
 	bool is_supported;
 
 	init_library();
-	keys = EVP_KEYMGMT_fetch(NULL, "ED25519", NULL);
-	signatures = EVP_SIGNATURE_fetch(NULL, "ED25519", NULL);
-	is_supported = keys != NULL && signatures != NULL;
+	keys = EVP_KEYMGMT_fetch(nullptr, "ED25519", nullptr);
+	signatures = EVP_SIGNATURE_fetch(nullptr, "ED25519", nullptr);
+	is_supported = keys != nullptr && signatures != nullptr;
 	ERR_clear_error();
 	EVP_SIGNATURE_free(signatures);
 	EVP_KEYMGMT_free(keys);
@@ -36,9 +36,9 @@ static EVP_PKEY *pair_of(const uint8_t *private_key)
 	EVP_PKEY *pair;
 
 	init_library();
-	pair = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, private_key,
-					    KEY_BYTES);
-	CHECK(pair != NULL);
+	pair = EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr,
+					    private_key, KEY_BYTES);
+	CHECK(pair != nullptr);
 	return pair;
 }
 
@@ -60,8 +60,8 @@ void node_key_sign(const struct node_key *key, struct bytes message,
 	EVP_MD_CTX *signer = EVP_MD_CTX_new();
 	size_t size = KEY_SIGNATURE_BYTES;
 
-	CHECK(signer != NULL);
-	CHECK(EVP_DigestSignInit(signer, NULL, NULL, NULL, pair) == 1);
+	CHECK(signer != nullptr);
+	CHECK(EVP_DigestSignInit(signer, nullptr, nullptr, nullptr, pair) == 1);
 	CHECK(EVP_DigestSign(signer, signature, &size, message.data,
 			     message.size) == 1);
 	EVP_MD_CTX_free(signer);
@@ -71,12 +71,13 @@ void node_key_sign(const struct node_key *key, struct bytes message,
 bool node_key_verify(const uint8_t *public_key, struct bytes message,
 		     const uint8_t *signature)
 {
-	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL,
+	EVP_PKEY *key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr,
 						    public_key, KEY_BYTES);
 	EVP_MD_CTX *verifier = EVP_MD_CTX_new();
 	bool is_valid =
-		key != NULL && verifier != NULL &&
-		EVP_DigestVerifyInit(verifier, NULL, NULL, NULL, key) == 1 &&
+		key != nullptr && verifier != nullptr &&
+		EVP_DigestVerifyInit(verifier, nullptr, nullptr, nullptr,
+				     key) == 1 &&
 		EVP_DigestVerify(verifier, signature, KEY_SIGNATURE_BYTES,
 				 message.data, message.size) == 1;
 
@@ -90,7 +91,7 @@ struct pin pin_of(const uint8_t *public_key)
 {
 	struct pin pin;
 
-	CHECK(SHA256(public_key, KEY_BYTES, pin.bytes) != NULL);
+	CHECK(SHA256(public_key, KEY_BYTES, pin.bytes) != nullptr);
 	return pin;
 }
 

@@ -36,7 +36,7 @@ static const uint8_t *offer(struct references *r, struct entry *e)
 
 	if (e->size < r->bytes_min || r->count == REFERENCES_MAX ||
 	    !is_shared(e) || r->clock_ns() < r->paused_until_ns) {
-		return NULL;
+		return nullptr;
 	}
 	digest = add(r, e, 0)->digest;
 	CHECK(SHA256_Init(&sha) == 1);
@@ -68,7 +68,7 @@ static struct reference *find_own(struct references *r, const uint8_t *digest)
 			return at;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void on_return(struct references *r, struct reference *own)
@@ -84,7 +84,7 @@ static bool resolve(struct references *r, struct wire_entry *e)
 {
 	struct reference *own = find_own(r, e->digest);
 
-	if (own == NULL) {
+	if (own == nullptr) {
 		return false;
 	}
 	own->is_used = true;
@@ -109,13 +109,13 @@ void references_resolve(struct references *r, struct wire_message *m)
 	for (size_t i = 0; i < m->count; i++) {
 		struct wire_entry *e = &m->entries[i];
 
-		if ((e->digest != NULL && !resolve(r, e)) ||
+		if ((e->digest != nullptr && !resolve(r, e)) ||
 		    m->payload_bytes + e->data.size > LIMIT_MESSAGE_BYTES) {
 			m->count = i;
 			m->core.last = m->core.pos.index + i;
 			return;
 		}
-		if (e->digest == NULL && e->data.size >= r->bytes_min) {
+		if (e->digest == nullptr && e->data.size >= r->bytes_min) {
 			returned_in_full(r, e->data);
 		}
 		m->payload_bytes += e->data.size;
@@ -134,7 +134,7 @@ void references_on_new_route(struct references *r)
 void references_note(struct references *r, struct entry *e, raft_id proposer,
 		     const uint8_t *digest)
 {
-	if (digest != NULL && r->count < REFERENCES_MAX) {
+	if (digest != nullptr && r->count < REFERENCES_MAX) {
 		memcpy(add(r, e, proposer)->digest, digest, WIRE_DIGEST_BYTES);
 	}
 }
@@ -148,7 +148,7 @@ const uint8_t *references_take(struct references *r, const struct entry *e,
 			return at->digest;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- Both sides ----------------------------------------------------------- */

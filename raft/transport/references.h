@@ -58,7 +58,7 @@ struct references {
 };
 
 /* A follower is about to forward these entries in one message, and holds each once. Set
- * digests[i] to the digest to send with entries[i], or to NULL. */
+ * digests[i] to the digest to send with entries[i], or to nullptr. */
 void references_offer(struct references *r, struct entry *const *entries,
 		      size_t count, const uint8_t **digests);
 /* Give the references of a decoded CORE their payloads. Shorten the append if one is missing
@@ -66,10 +66,10 @@ void references_offer(struct references *r, struct entry *const *entries,
 void references_resolve(struct references *r, struct wire_message *m);
 void references_on_new_route(struct references *r);
 
-/* The leader has received e with this digest, which is copied. NULL: it had none. */
+/* The leader has received e with this digest, which is copied. nullptr: it had none. */
 void references_note(struct references *r, struct entry *e, raft_id proposer,
 		     const uint8_t *digest);
-/* Return the digest to send to that member in place of the payload, or NULL. */
+/* Return the digest to send to that member in place of the payload, or nullptr. */
 const uint8_t *references_take(struct references *r, const struct entry *e,
 			       raft_id to);
 

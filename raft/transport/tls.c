@@ -40,7 +40,7 @@ static X509 *certificate_of(EVP_PKEY *pair)
 	X509 *certificate = X509_new();
 	X509_NAME *name;
 
-	CHECK(certificate != NULL);
+	CHECK(certificate != nullptr);
 	name = X509_get_subject_name(certificate);
 	CHECK(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC,
 					 (const uint8_t *)"raftfs", -1, -1,
@@ -51,7 +51,7 @@ static X509 *certificate_of(EVP_PKEY *pair)
 	CHECK(ASN1_TIME_set_string(X509_getm_notAfter(certificate),
 				   "99991231235959Z") == 1);
 	CHECK(X509_set_pubkey(certificate, pair) == 1);
-	CHECK(X509_sign(certificate, pair, NULL) > 0);
+	CHECK(X509_sign(certificate, pair, nullptr) > 0);
 	return certificate;
 }
 
@@ -62,7 +62,7 @@ static int has_node_key(X509_STORE_CTX *store, void *unused)
 	EVP_PKEY *key = X509_get0_pubkey(X509_STORE_CTX_get0_cert(store));
 
 	(void)unused;
-	return key != NULL && EVP_PKEY_get_id(key) == EVP_PKEY_ED25519;
+	return key != nullptr && EVP_PKEY_get_id(key) == EVP_PKEY_ED25519;
 }
 
 static void restrict_protocol(SSL_CTX *ssl)
@@ -74,21 +74,22 @@ static void restrict_protocol(SSL_CTX *ssl)
 	CHECK(SSL_CTX_set_num_tickets(ssl, 0) == 1);
 	SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_max_cert_list(ssl, CERTIFICATES_BYTES_MAX);
-	SSL_CTX_set_verify(
-		ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
-	SSL_CTX_set_cert_verify_callback(ssl, has_node_key, NULL);
+	SSL_CTX_set_verify(ssl,
+			   SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+			   nullptr);
+	SSL_CTX_set_cert_verify_callback(ssl, has_node_key, nullptr);
 }
 
 struct tls_context *tls_context_new(const struct node_key *key)
 {
 	struct tls_context *context = mem_zalloc(sizeof *context);
 	EVP_PKEY *pair = EVP_PKEY_new_raw_private_key(
-		EVP_PKEY_ED25519, NULL, key->private_key, KEY_BYTES);
+		EVP_PKEY_ED25519, nullptr, key->private_key, KEY_BYTES);
 	X509 *certificate = certificate_of(pair);
 
 	context->pin = key->pin;
 	context->ssl = SSL_CTX_new(TLS_method());
-	CHECK(context->ssl != NULL);
+	CHECK(context->ssl != nullptr);
 	restrict_protocol(context->ssl);
 	SSL_CTX_set_mode(context->ssl, SSL_MODE_NO_AUTO_CHAIN);
 	SSL_CTX_set_read_ahead(context->ssl, 1);
@@ -101,7 +102,7 @@ struct tls_context *tls_context_new(const struct node_key *key)
 
 void tls_context_free(struct tls_context *context)
 {
-	if (context != NULL) {
+	if (context != nullptr) {
 		SSL_CTX_free(context->ssl);
 		mem_free(context);
 	}
@@ -120,7 +121,7 @@ static int status_of(const struct tls *t, int result, const char **why)
 		return 0;
 	}
 	reason = ERR_reason_error_string(ERR_peek_error());
-	*why = reason != NULL ? reason : "the TLS session has ended";
+	*why = reason != nullptr ? reason : "the TLS session has ended";
 	ERR_clear_error();
 	return STATUS_MALFORMED;
 }
@@ -137,7 +138,7 @@ static int shake_hands(struct tls *t, const char **why)
 	if (result != 1) {
 		return status_of(t, result, why);
 	}
-	if (shown == NULL ||
+	if (shown == nullptr ||
 	    EVP_PKEY_get_raw_public_key(X509_get0_pubkey(shown), key, &size) !=
 		    1) {
 		ERR_clear_error();
@@ -146,7 +147,7 @@ static int shake_hands(struct tls *t, const char **why)
 	}
 	CHECK(SSL_export_keying_material(t->ssl, t->exported,
 					 sizeof t->exported, label,
-					 strlen(label), NULL, 0, 0) == 1);
+					 strlen(label), nullptr, 0, 0) == 1);
 	t->peer = pin_of(key);
 	t->is_established = true;
 	return 0;
@@ -160,7 +161,7 @@ struct tls *tls_new(struct tls_context *context, bool is_caller)
 	t->ssl = SSL_new(context->ssl);
 	t->in = BIO_new(BIO_s_mem());
 	t->out = BIO_new(BIO_s_mem());
-	CHECK(t->ssl != NULL && t->in != NULL && t->out != NULL);
+	CHECK(t->ssl != nullptr && t->in != nullptr && t->out != nullptr);
 	SSL_set_bio(t->ssl, t->in, t->out);
 	t->own = context->pin;
 	t->is_caller = is_caller;
@@ -175,7 +176,7 @@ struct tls *tls_new(struct tls_context *context, bool is_caller)
 
 void tls_free(struct tls *t)
 {
-	if (t != NULL) {
+	if (t != nullptr) {
 		SSL_free(t->ssl);
 		mem_free(t);
 	}
@@ -269,7 +270,7 @@ static struct tls_proof proof_of(const struct tls *t, bool by_caller,
 				 const char *purpose, struct bytes secret)
 {
 	struct tls_proof proof = {.is_given = true};
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	CHECK(t->is_established && secret.size > 0);
 	buffer_printf(&text, "%s\n%s\n", purpose,
@@ -278,7 +279,7 @@ static struct tls_proof proof_of(const struct tls *t, bool by_caller,
 	buffer_append(&text, t->is_caller ? &t->own : &t->peer, sizeof t->own);
 	buffer_append(&text, t->is_caller ? &t->peer : &t->own, sizeof t->own);
 	CHECK(HMAC(EVP_sha256(), secret.data, (int)secret.size, text.data,
-		   text.size, proof.bytes, NULL) != NULL);
+		   text.size, proof.bytes, nullptr) != nullptr);
 	buffer_deinit(&text);
 	return proof;
 }

@@ -27,7 +27,7 @@ struct tls_proof {
 	uint8_t bytes[TLS_PROOF_BYTES];
 };
 
-/* key is copied. Both free functions accept NULL. */
+/* key is copied. Both free functions accept nullptr. */
 struct tls_context *tls_context_new(const struct node_key *key);
 void tls_context_free(struct tls_context *context);
 /* A caller's first message is ready for tls_send() on return. */

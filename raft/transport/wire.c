@@ -33,10 +33,11 @@ static bool encode_entries(pb_ostream_t *stream, const pb_field_t *field,
 	for (size_t i = 0; i < entries->count; i++) {
 		struct entry *e = entries->at[i];
 		struct bytes data = entry_bytes(e);
-		struct bytes digest = {0};
+		struct bytes digest = {};
 		raft_Entry message = raft_Entry_init_zero;
 
-		if (entries->digests != NULL && entries->digests[i] != NULL) {
+		if (entries->digests != nullptr &&
+		    entries->digests[i] != nullptr) {
 			digest = bytes_of(entries->digests[i],
 					  WIRE_DIGEST_BYTES);
 		}
@@ -100,7 +101,7 @@ static void copy_members(raft_Member *to, const struct wire_member *from,
 		to[i].replaces = from[i].replaces;
 		to[i].stay = from[i].stay;
 		to[i].avoids_leading = from[i].avoids_leading;
-		to[i].has_pin = !pin_equal(from[i].pin, (struct pin){0});
+		to[i].has_pin = !pin_equal(from[i].pin, (struct pin){});
 		memcpy(to[i].pin, from[i].pin.bytes, sizeof to[i].pin);
 		to[i].has_invitation =
 			copy_invitation(&to[i].invitation, &from[i].invitation);

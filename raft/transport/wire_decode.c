@@ -171,7 +171,7 @@ int wire_decode_config(struct bytes body, struct wire_config *out)
 	raft_Config message = raft_Config_init_zero;
 	pb_istream_t stream = pb_istream_from_buffer(body.data, body.size);
 
-	*out = (struct wire_config){0};
+	*out = (struct wire_config){};
 	if (body.size > WIRE_CONFIG_BYTES_MAX ||
 	    !pb_decode(&stream, raft_Config_fields, &message) ||
 	    !cluster_valid(message.cluster) || !number_valid(message.serial) ||
@@ -263,7 +263,7 @@ static bool decode_hello(pb_istream_t *stream, struct wire_hello *out)
 {
 	raft_Hello message = raft_Hello_init_zero;
 
-	*out = (struct wire_hello){0};
+	*out = (struct wire_hello){};
 	if (!pb_decode(stream, raft_Hello_fields, &message) ||
 	    !hello_valid(&message) ||
 	    !read_members(message.members, message.members_count,

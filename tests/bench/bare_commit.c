@@ -156,7 +156,7 @@ void bare_commit_stop(void)
 {
 	for (int i = 0; i < FOLLOWERS; i++) {
 		close(followers[i].fd);
-		waitpid(followers[i].pid, NULL, 0);
+		waitpid(followers[i].pid, nullptr, 0);
 	}
 	close(log_fd);
 	close(large_fd);

@@ -21,7 +21,6 @@
 #define FUSE_USE_VERSION 35
 #include <errno.h>
 #include <fuse_lowlevel.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -58,14 +57,14 @@ static struct inode *inode_of(fuse_ino_t ino)
 	return ino == FUSE_ROOT_ID ? &root : (struct inode *)ino;
 }
 
-/* NULL gives the entry of an absent name. */
+/* nullptr gives the entry of an absent name. */
 static struct fuse_entry_param entry_of(const struct inode *n)
 {
 	struct fuse_entry_param entry = {.ino = (fuse_ino_t)n,
 					 .attr_timeout = CACHE_SECONDS,
 					 .entry_timeout = CACHE_SECONDS};
 
-	if (n != NULL) {
+	if (n != nullptr) {
 		entry.attr = n->st;
 	}
 	return entry;
@@ -165,7 +164,7 @@ static void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t pos,
 	size_t rest = pos < n->st.st_size ? (size_t)(n->st.st_size - pos) : 0;
 
 	(void)fi;
-	fuse_reply_buf(req, rest > 0 ? n->data + pos : NULL,
+	fuse_reply_buf(req, rest > 0 ? n->data + pos : nullptr,
 		       rest < size ? rest : size);
 }
 
@@ -192,7 +191,7 @@ static void on_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size,
 	size_t used = 0;
 
 	(void)fi;
-	for (; n != NULL; n = n->hh.next) {
+	for (; n != nullptr; n = n->hh.next) {
 		struct fuse_entry_param entry = entry_of(n);
 		size_t needed =
 			fuse_add_direntry_plus(req, listing + used, size - used,
@@ -259,7 +258,7 @@ static struct fuse_lowlevel_ops operations = {
 int main(int argc, char **argv)
 {
 	char *words[] = {argv[0], "-o", "default_permissions,allow_other",
-			 NULL};
+			 nullptr};
 	struct fuse_args args = FUSE_ARGS_INIT(3, words);
 	struct fuse_session *session;
 	int rc;
@@ -275,8 +274,9 @@ int main(int argc, char **argv)
 		operations.getxattr = on_getxattr;
 		bare_commit_start(argv[2]);
 	}
-	session = fuse_session_new(&args, &operations, sizeof operations, NULL);
-	if (session == NULL || fuse_session_mount(session, argv[1]) != 0) {
+	session = fuse_session_new(&args, &operations, sizeof operations,
+				   nullptr);
+	if (session == nullptr || fuse_session_mount(session, argv[1]) != 0) {
 		return 1;
 	}
 	rc = fuse_session_loop(session);

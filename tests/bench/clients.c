@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -26,7 +25,7 @@ static atomic_bool is_stopped;
 const struct workload *workload_named(const struct workload *list,
 				      const char *name)
 {
-	for (; list->steps[0].name != NULL; list++) {
+	for (; list->steps[0].name != nullptr; list++) {
 		if (strcmp(list->steps[0].name, name) == 0) {
 			return list;
 		}
@@ -68,7 +67,7 @@ static void *work(void *argument)
 	for (size_t i = 0; i < count; i++) {
 		samples_init(&own[i], SAMPLES_MAX);
 	}
-	if (workload->prepare != NULL) {
+	if (workload->prepare != nullptr) {
 		workload->prepare(&c);
 	}
 	start = await_start();
@@ -90,7 +89,7 @@ static void *work(void *argument)
 		samples[i][c.id] = own[i];
 	}
 	*(struct client *)argument = c;
-	return NULL;
+	return nullptr;
 }
 
 static void print_steps(size_t count, int64_t elapsed_ns)
@@ -121,26 +120,27 @@ void clients_run(const struct workload *w, size_t count, double seconds,
 	}
 	workload = w;
 	step_count = 0;
-	while (step_count < STEPS_MAX && w->steps[step_count].name != NULL) {
+	while (step_count < STEPS_MAX && w->steps[step_count].name != nullptr) {
 		step_count++;
 	}
-	duration_ns = stop_file != NULL ? INT64_MAX : (int64_t)(seconds * 1e9);
+	duration_ns =
+		stop_file != nullptr ? INT64_MAX : (int64_t)(seconds * 1e9);
 	atomic_store(&start_ns, 0);
 	atomic_store(&is_stopped, false);
-	pthread_barrier_init(&all_ready, NULL, (unsigned)count);
+	pthread_barrier_init(&all_ready, nullptr, (unsigned)count);
 	for (size_t i = 0; i < count; i++) {
 		clients[i] = (struct client){.id = i, .fd = -1};
-		errno = pthread_create(&threads[i], NULL, work, &clients[i]);
+		errno = pthread_create(&threads[i], nullptr, work, &clients[i]);
 		if (errno != 0) {
 			die("thread");
 		}
 	}
-	while (stop_file != NULL && !atomic_load(&is_stopped)) {
+	while (stop_file != nullptr && !atomic_load(&is_stopped)) {
 		usleep(10000);
 		atomic_store(&is_stopped, access(stop_file, F_OK) == 0);
 	}
 	for (size_t i = 0; i < count; i++) {
-		pthread_join(threads[i], NULL);
+		pthread_join(threads[i], nullptr);
 	}
 	print_steps(count, clock_ns() - atomic_load(&start_ns));
 	for (size_t i = 0; i < count; i++) {

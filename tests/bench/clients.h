@@ -17,7 +17,7 @@ struct client {
 /* A client does the steps in turn, so all of them are timed under the same
  * conditions. Each function ends the program if it fails. */
 struct workload {
-	void (*prepare)(struct client *c); /* not timed; or NULL */
+	void (*prepare)(struct client *c); /* not timed; or nullptr */
 	struct {
 		const char *name;
 		void (*operate)(struct client *c);
@@ -32,7 +32,7 @@ const struct workload *workload_named(const struct workload *list,
 				      const char *name);
 
 /* Run `count` clients for `seconds`, or until `stop_file` exists if that is not
- * NULL. Each makes at least one pass. Print the samples of each step. */
+ * nullptr. Each makes at least one pass. Print the samples of each step. */
 void clients_run(const struct workload *w, size_t count, double seconds,
 		 const char *stop_file);
 

@@ -71,7 +71,7 @@ static void start_thread(void *(*run)(void *), void *argument)
 {
 	pthread_t thread;
 
-	errno = pthread_create(&thread, NULL, run, argument);
+	errno = pthread_create(&thread, nullptr, run, argument);
 	if (errno != 0) {
 		die("thread");
 	}
@@ -114,12 +114,12 @@ static void stream_step(struct stream *s)
 	struct pollfd input = {.fd = takes_more ? s->from : -1,
 			       .events = POLLIN};
 	int64_t wait_ns =
-		s->queue != NULL ? s->queue->due_ns - clock_ns() : SECOND_NS;
+		s->queue != nullptr ? s->queue->due_ns - clock_ns() : SECOND_NS;
 	struct timespec wait = {wait_ns / SECOND_NS, wait_ns % SECOND_NS};
 
-	if (s->queue != NULL && wait_ns <= 0) {
+	if (s->queue != nullptr && wait_ns <= 0) {
 		stream_deliver(s);
-	} else if (ppoll(&input, 1, &wait, NULL) > 0) {
+	} else if (ppoll(&input, 1, &wait, nullptr) > 0) {
 		stream_receive(s);
 	}
 }
@@ -128,14 +128,14 @@ static void *stream_run(void *argument)
 {
 	struct stream *s = argument;
 
-	while (!s->has_ended || s->queue != NULL) {
+	while (!s->has_ended || s->queue != nullptr) {
 		stream_step(s);
 	}
 	shutdown(s->to, SHUT_WR);
 	close(s->from);
 	close(s->to);
 	free(s);
-	return NULL;
+	return nullptr;
 }
 
 static void stream_start(int from, int to, const _Atomic int64_t *delay_ns)
@@ -166,7 +166,7 @@ static void *serve_node(void *argument)
 		}
 		close(caller);
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Make a stream to a node that ends here. ends[0] is its input. */
@@ -258,7 +258,7 @@ int main(int argc, char **argv)
 	for (int i = 3; i < argc; i++) {
 		add_node(argv[i], atoi(argv[1]), atoi(argv[2]));
 	}
-	while (fgets(line, sizeof line, stdin) != NULL) {
+	while (fgets(line, sizeof line, stdin) != nullptr) {
 		obey(line);
 	}
 	return 0;

@@ -10,7 +10,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -110,7 +109,7 @@ static size_t await_reply(struct client *c)
 	size_t size = 0;
 
 	for (;;) {
-		struct bytes head, payload, out = {0};
+		struct bytes head, payload, out = {};
 		uint8_t type, flags;
 
 		receive(c, &head, FRAME_HEAD_BYTES);
@@ -138,7 +137,7 @@ static size_t await_reply(struct client *c)
 
 static size_t call(struct client *c, const char *path, bool has_value)
 {
-	struct bytes headers = {0}, body = {.size = GRPC_HEAD_BYTES}, out = {0};
+	struct bytes headers = {}, body = {.size = GRPC_HEAD_BYTES}, out = {};
 	uint32_t stream = 2 * call_count[c->id]++ + 1;
 	char key[32];
 
@@ -182,11 +181,11 @@ static void connect_and_put(struct client *c)
 	struct sockaddr_in a = {.sin_family = AF_INET,
 				.sin_port = htons(port),
 				.sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	struct bytes out = {0}, payload = {0};
+	struct bytes out = {}, payload = {};
 
 	c->fd = socket(AF_INET, SOCK_STREAM, 0);
 	replies[c->id] = fdopen(c->fd, "r");
-	if (replies[c->id] == NULL ||
+	if (replies[c->id] == nullptr ||
 	    connect(c->fd, (struct sockaddr *)&a, sizeof a) != 0) {
 		die("connect to etcd");
 	}
@@ -216,6 +215,6 @@ int main(int argc, char **argv)
 	port = (uint16_t)atoi(argv[1]);
 	memset(value, 'x', VALUE_BYTES);
 	clients_run(is_put ? &put : &get, (size_t)atoi(argv[2]), atof(argv[3]),
-		    NULL);
+		    nullptr);
 	return 0;
 }

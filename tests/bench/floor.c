@@ -40,7 +40,7 @@ static const struct workload workloads[] = {
 	{.steps = {{"fdatasync", sync_small}}},
 	{.steps = {{"commit", commit_small}}},
 	{.steps = {{"commit-large", commit_large}}},
-	{0},
+	{},
 };
 
 int main(int argc, char **argv)
@@ -55,7 +55,7 @@ int main(int argc, char **argv)
 	bare_commit_start(argv[1]);
 	for (int i = 3; i < argc; i++) {
 		clients_run(workload_named(workloads, argv[i]), 1,
-			    atof(argv[2]), NULL);
+			    atof(argv[2]), nullptr);
 	}
 	bare_commit_stop();
 	return 0;

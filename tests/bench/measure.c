@@ -23,7 +23,7 @@ void die(const char *what)
 
 void *allocated(void *memory)
 {
-	if (memory == NULL) {
+	if (memory == nullptr) {
 		die("memory");
 	}
 	return memory;
@@ -68,7 +68,7 @@ void samples_print(const char *name, struct samples *all, size_t count,
 		kept += all[i].kept;
 	}
 	ns = malloc((kept + 1) * sizeof *ns);
-	if (ns == NULL || kept == 0) {
+	if (ns == nullptr || kept == 0) {
 		die(name);
 	}
 	kept = 0;

@@ -23,7 +23,7 @@ void samples_print(const char *name, struct samples *all, size_t count,
 		   int64_t elapsed_ns);
 /* Print what went wrong with `what`, and exit. */
 _Noreturn void die(const char *what);
-/* Return `memory`, or exit if it is NULL. */
+/* Return `memory`, or exit if it is nullptr. */
 void *allocated(void *memory);
 
 #endif

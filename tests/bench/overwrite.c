@@ -52,7 +52,7 @@ static void *work(void *argument)
 		file = file < file_count ? file : first;
 	}
 	free(data);
-	return NULL;
+	return nullptr;
 }
 
 static unsigned long number_of(const char *text, unsigned long most)
@@ -94,13 +94,13 @@ int main(int argc, char **argv)
 		}
 	}
 	for (unsigned long i = 0; i < thread_count; i++) {
-		if (pthread_create(&threads[i], NULL, work,
+		if (pthread_create(&threads[i], nullptr, work,
 				   (void *)(uintptr_t)i) != 0) {
 			die("thread");
 		}
 	}
 	for (unsigned long i = 0; i < thread_count; i++) {
-		pthread_join(threads[i], NULL);
+		pthread_join(threads[i], nullptr);
 	}
 	for (unsigned long i = 0; i < file_count; i++) {
 		if (close(files[i]) != 0) {

@@ -16,7 +16,6 @@
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
@@ -93,7 +92,7 @@ static void resume(uint64_t id)
 static void *receive_calls(void *unused)
 {
 	for (;;) {
-		struct seccomp_notif call = {0};
+		struct seccomp_notif call = {};
 		struct delayed_call d;
 
 		if (!ask_kernel(SECCOMP_IOCTL_NOTIF_RECV, &call)) {
@@ -118,7 +117,7 @@ static void *resume_calls(void *unused)
 		struct timespec due = {d.due_ns / 1000000000,
 				       d.due_ns % 1000000000};
 
-		clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &due, NULL);
+		clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &due, nullptr);
 		resume(d.id);
 	}
 	return unused;
@@ -128,7 +127,7 @@ static void start_thread(void *(*run)(void *))
 {
 	pthread_t thread;
 
-	errno = pthread_create(&thread, NULL, run, NULL);
+	errno = pthread_create(&thread, nullptr, run, nullptr);
 	if (errno != 0) {
 		die("thread");
 	}

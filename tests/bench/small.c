@@ -23,7 +23,6 @@
 #include <grp.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -230,7 +229,7 @@ static const struct workload workloads[] = {
 	 .steps = {{"flock", flock_one},
 		   {"unlock", unlock_one},
 		   {"write", write_one}}},
-	{0},
+	{},
 };
 
 /* --- Many files ----------------------------------------------------------- */
@@ -244,7 +243,7 @@ static void spread_path(char path[NAME_BYTES], size_t index)
 
 static void make_parents(char *path)
 {
-	for (char *end = strchr(path, '/'); end != NULL;
+	for (char *end = strchr(path, '/'); end != nullptr;
 	     end = strchr(end + 1, '/')) {
 		*end = '\0';
 		if (mkdir(path, 0755) != 0 && errno != EEXIST) {
@@ -360,12 +359,12 @@ static void enter(const char *directory)
 static void read_as_nobody(double seconds)
 {
 	make_files(&(struct client){.id = 0});
-	if (setgroups(0, NULL) != 0 || setgid(NOBODY) != 0 ||
+	if (setgroups(0, nullptr) != 0 || setgid(NOBODY) != 0 ||
 	    setuid(NOBODY) != 0) {
 		die("become nobody");
 	}
-	clients_run(workload_named(workloads, "stat"), 1, seconds, NULL);
-	clients_run(workload_named(workloads, "read"), 1, seconds, NULL);
+	clients_run(workload_named(workloads, "stat"), 1, seconds, nullptr);
+	clients_run(workload_named(workloads, "read"), 1, seconds, nullptr);
 }
 
 int main(int argc, char **argv)
@@ -376,7 +375,8 @@ int main(int argc, char **argv)
 		enter(argv[2]);
 		for (int i = 5; i < argc; i++) {
 			clients_run(workload_named(workloads, argv[i]),
-				    (size_t)atoi(argv[3]), atof(argv[4]), NULL);
+				    (size_t)atoi(argv[3]), atof(argv[4]),
+				    nullptr);
 		}
 	} else if (argc == 5 && (strcmp(argv[1], "overwrite") == 0 ||
 				 strcmp(argv[1], "watch") == 0)) {

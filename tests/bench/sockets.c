@@ -33,7 +33,7 @@ int socket_listen(struct sockaddr_in *address)
 
 int socket_accept(int listener)
 {
-	return without_nagle(accept(listener, NULL, NULL));
+	return without_nagle(accept(listener, nullptr, nullptr));
 }
 
 int socket_connect(const struct sockaddr_in *address)

@@ -4,7 +4,6 @@
 #define TESTS_BENCH_SOCKETS_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 /* These three end the program if they fail. If the port in *address is 0,

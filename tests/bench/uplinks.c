@@ -106,7 +106,7 @@ static void report_lateness(long long ms)
 /* Return when the next packet is due. */
 static int64_t deliver_packets(struct uplink *u, int64_t now)
 {
-	while (u->packets != NULL && u->packets->due_ns <= now) {
+	while (u->packets != nullptr && u->packets->due_ns <= now) {
 		struct packet *p = u->packets;
 
 		report_lateness((now - p->due_ns) / MS);
@@ -117,12 +117,12 @@ static int64_t deliver_packets(struct uplink *u, int64_t now)
 		DL_DELETE(u->packets, p);
 		free(p);
 	}
-	return u->packets != NULL ? u->packets->due_ns : INT64_MAX;
+	return u->packets != nullptr ? u->packets->due_ns : INT64_MAX;
 }
 
 static void forward(void)
 {
-	struct pollfd fds[NODES_MAX] = {0};
+	struct pollfd fds[NODES_MAX] = {};
 	int64_t now = clock_ns();
 	int64_t next = now + 500 * MS;
 
@@ -133,7 +133,7 @@ static void forward(void)
 		fds[i] = (struct pollfd){.fd = uplinks[i].fd, .events = POLLIN};
 	}
 	if (ppoll(fds, (nfds_t)node_count,
-		  &(struct timespec){.tv_nsec = next - now}, NULL) < 0) {
+		  &(struct timespec){.tv_nsec = next - now}, nullptr) < 0) {
 		die("ppoll");
 	}
 	for (int i = 0; i < node_count; i++) {

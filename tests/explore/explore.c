@@ -62,32 +62,32 @@ static bool set(struct options *o, const char *name, size_t length,
 		uint32_t *number;
 		bool *truth;
 	} known[] = {
-		{"NODES", &o->bounds.nodes, NULL},
-		{"TERMS", &o->bounds.terms, NULL},
-		{"CRASHES", &o->bounds.crashes, NULL},
-		{"PROPOSALS", &o->bounds.proposals, NULL},
-		{"LAG", &o->bounds.lag, NULL},
-		{"ENTRIES", &o->bounds.entries, NULL},
-		{"REWINDS", &o->bounds.rewinds, NULL},
-		{"REPAIRS", &o->bounds.repairs, NULL},
-		{"EXPIRY", NULL, &o->bounds.expiry},
-		{"RECENT", NULL, &o->bounds.recent},
-		{"JOINED", NULL, &o->bounds.joined},
-		{"NOTES", NULL, &o->bounds.notes},
-		{"RIVALS", NULL, &o->bounds.rivals},
-		{"ACKED_INDEXES", NULL, &o->bounds.acked_indexes},
-		{"HEARTBEATS", NULL, &o->bounds.heartbeats},
-		{"OFFERS", NULL, &o->bounds.offers},
-		{"PREVOTES", NULL, &o->bounds.prevotes},
-		{"PROMISES", NULL, &o->bounds.promises},
-		{"SYMMETRY", NULL, &o->bounds.symmetry},
-		{"OPENING", &o->opening, NULL},
-		{"SECONDS", &o->seconds, NULL},
-		{"STATES", &o->states, NULL},
-		{"WALK", &o->walk, NULL},
-		{"SEED", &o->seed, NULL},
-		{"NEAREST", NULL, &o->nearest},
-		{"QUIET", NULL, &o->quiet},
+		{"NODES", &o->bounds.nodes, nullptr},
+		{"TERMS", &o->bounds.terms, nullptr},
+		{"CRASHES", &o->bounds.crashes, nullptr},
+		{"PROPOSALS", &o->bounds.proposals, nullptr},
+		{"LAG", &o->bounds.lag, nullptr},
+		{"ENTRIES", &o->bounds.entries, nullptr},
+		{"REWINDS", &o->bounds.rewinds, nullptr},
+		{"REPAIRS", &o->bounds.repairs, nullptr},
+		{"EXPIRY", nullptr, &o->bounds.expiry},
+		{"RECENT", nullptr, &o->bounds.recent},
+		{"JOINED", nullptr, &o->bounds.joined},
+		{"NOTES", nullptr, &o->bounds.notes},
+		{"RIVALS", nullptr, &o->bounds.rivals},
+		{"ACKED_INDEXES", nullptr, &o->bounds.acked_indexes},
+		{"HEARTBEATS", nullptr, &o->bounds.heartbeats},
+		{"OFFERS", nullptr, &o->bounds.offers},
+		{"PREVOTES", nullptr, &o->bounds.prevotes},
+		{"PROMISES", nullptr, &o->bounds.promises},
+		{"SYMMETRY", nullptr, &o->bounds.symmetry},
+		{"OPENING", &o->opening, nullptr},
+		{"SECONDS", &o->seconds, nullptr},
+		{"STATES", &o->states, nullptr},
+		{"WALK", &o->walk, nullptr},
+		{"SEED", &o->seed, nullptr},
+		{"NEAREST", nullptr, &o->nearest},
+		{"QUIET", nullptr, &o->quiet},
 	};
 	size_t i;
 
@@ -96,7 +96,7 @@ static bool set(struct options *o, const char *name, size_t length,
 		    strncmp(known[i].name, name, length) != 0) {
 			continue;
 		}
-		if (known[i].number != NULL) {
+		if (known[i].number != nullptr) {
 			*known[i].number = value;
 		} else {
 			*known[i].truth = value != 0;
@@ -115,7 +115,7 @@ static bool parse(struct options *o, int count, char **words)
 		char *end;
 		unsigned long value;
 
-		if (sign == NULL || sign[1] < '0' || sign[1] > '9') {
+		if (sign == nullptr || sign[1] < '0' || sign[1] > '9') {
 			return false;
 		}
 		value = strtoul(sign + 1, &end, 10);
@@ -127,7 +127,7 @@ static bool parse(struct options *o, int count, char **words)
 	}
 	return o->bounds.nodes >= 2 && o->bounds.nodes <= NODES_MAX &&
 	       o->bounds.terms <= TERMS_MAX && o->bounds.lag <= LAG_MAX &&
-	       opening_steps(o->opening) != NULL &&
+	       opening_steps(o->opening) != nullptr &&
 	       o->bounds.crashes <= UINT16_MAX &&
 	       o->bounds.rewinds <= UINT8_MAX &&
 	       o->bounds.repairs <= UINT8_MAX &&
@@ -153,7 +153,7 @@ static void print_void_reply(struct model *m)
 {
 	m->say = stdout;
 	step_print(m, m->void_node, m->void_choice);
-	m->say = NULL;
+	m->say = nullptr;
 	printf("broken: a reply matters that comes too late to matter\n");
 }
 
@@ -165,7 +165,7 @@ static int explore(const struct options *o, struct model *m)
 	const char *step = search_begin(s, opening_steps(o->opening));
 	bool going = true, holds;
 
-	if (step != NULL) {
+	if (step != nullptr) {
 		fprintf(stderr,
 			"explore: the step \"%s\" of the opening is not "
 			"possible; see tests/explore/README.md for its "
@@ -187,8 +187,8 @@ static int explore(const struct options *o, struct model *m)
 		printf("after a loss: %u states at risk, %u recovered\n",
 		       s->witnesses.at_risk, s->witnesses.recovered);
 	}
-	holds = s->broken == NULL && m->void_choice == 0;
-	if (s->broken != NULL) {
+	holds = s->broken == nullptr && m->void_choice == 0;
+	if (s->broken != nullptr) {
 		search_story(s, stdout);
 	} else if (!holds) {
 		print_void_reply(m);

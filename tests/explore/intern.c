@@ -16,7 +16,7 @@ enum { FIRST_SLOTS = 1024 };
 
 void pool_open(struct pool *p)
 {
-	p->base = mmap(NULL, POOL_BYTES, PROT_READ | PROT_WRITE,
+	p->base = mmap(nullptr, POOL_BYTES, PROT_READ | PROT_WRITE,
 		       MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 	p->used = 0;
 	if (p->base == MAP_FAILED) {

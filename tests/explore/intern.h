@@ -8,7 +8,6 @@
 #ifndef TESTS_EXPLORE_INTERN_H
 #define TESTS_EXPLORE_INTERN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -65,7 +65,7 @@ struct model *model_new(const struct bounds *bounds)
 	m->image = image_new(m->core);
 	for (id = 1; id <= bounds->nodes; id++) {
 		m->start[id - 1] = site_of(m, node_started(m, id, true),
-					   inbox_of(m, NULL, 0));
+					   inbox_of(m, nullptr, 0));
 	}
 	return m;
 }
@@ -211,7 +211,7 @@ static uint32_t edge_try(struct model *m, struct site *s, struct edge *edge,
 	edge->outcome = number;
 	if (choice_kind(choice) == CHOICE_BACK) {
 		/* New connections start with an empty inbox. */
-		inbox = inbox_of(m, NULL, 0);
+		inbox = inbox_of(m, nullptr, 0);
 	}
 	edge->site = o->node == BROKEN ? 0 : site_of(m, o->node, inbox);
 	return 1;

@@ -247,7 +247,7 @@ struct model {
 	bool has_crashed; /* it must be restarted */
 	struct raft_acked_index notes[NODES_MAX]; /* for that start, by slot */
 	raft_index applied; /* to be reported; 0: nothing */
-	FILE *say;	    /* where steps are printed, or NULL */
+	FILE *say;	    /* where steps are printed, or nullptr */
 
 	struct intern nodes, packets, bundles, inboxes, outcomes, pairs, disks;
 	struct pool sights, mails, sites, edges, boots;

@@ -246,7 +246,7 @@ uint32_t node_started(struct model *m, raft_id self, bool fresh)
 		uint64_t has_copy;
 		struct raft_acked_index notes[NODES_MAX];
 	} key = {self, fresh, m->rest.disk, m->rest.copy, m->rest.has_copy,
-		 {{0}}};
+		 {{}}};
 	uint32_t before = m->disks.count, number;
 	uint32_t *boots;
 

@@ -5,7 +5,7 @@
 
 #include "tests/explore/print_step.h"
 
-static const char *const none[] = {NULL};
+static const char *const none[] = {nullptr};
 
 /* A leads term 1. B votes for C in term 2, and may forget that. */
 static const char *const replaced_leader[] = {
@@ -15,7 +15,7 @@ static const char *const replaced_leader[] = {
 	"C hears A: vote T1",
 	"C has heard no leader",
 	"B's disk is copied; B hears C: vote T2",
-	NULL,
+	nullptr,
 };
 
 /* B commits entry 2 early and loses it. No acked index covers it. */
@@ -35,7 +35,7 @@ static const char *const lost_early_commit[] = {
 	"B's disk is copied; B's disk takes",
 	"B hears A: append T1 after (1,2) commit 1 round 1 offer 2",
 	"B starts again from the copy",
-	NULL,
+	nullptr,
 };
 
 /* B loses entry 1. It gets it again with entry 2 of term 2, and has saved
@@ -70,7 +70,7 @@ static const char *const unsaved_entries[] = {
 	"C's disk takes",
 	"A hears C: vote-reply T3 yes",
 	"A's disk takes",
-	NULL,
+	nullptr,
 };
 
 /* B loses entries 1 and 2 of term 1. C, which has entry 1, knows only of that
@@ -93,7 +93,7 @@ static const char *const partly_known_loss[] = {
 	"C has heard no leader",
 	"B hears C: vote T2",
 	"B crashes",
-	NULL,
+	nullptr,
 };
 
 /* B loses entry 1. C does not know that, and stands in term 2. */
@@ -106,7 +106,7 @@ static const char *const unknown_loss[] = {
 	"C hears A: vote T1",
 	"B starts again from the copy",
 	"C has heard no leader",
-	NULL,
+	nullptr,
 };
 
 /* B is under repair. A has sent it entry 2 of term 1 and lost that entry, so
@@ -122,7 +122,7 @@ static const char *const replaced_target[] = {
 	"A has heard no leader",
 	"C hears A: vote T2",
 	"A hears C: vote-reply T2 yes",
-	NULL,
+	nullptr,
 };
 
 /* A has added C with entry 1. B elects C, and goes back to a disk without that entry. */
@@ -138,7 +138,7 @@ static const char *const forgotten_voter[] = {
 	"B hears C: vote T2",
 	"C hears B: vote-reply T2 yes",
 	"B starts again from the copy",
-	NULL,
+	nullptr,
 };
 
 const char *const *opening_steps(uint32_t number)
@@ -154,7 +154,7 @@ const char *const *opening_steps(uint32_t number)
 		[7] = forgotten_voter,
 	};
 
-	return number < COUNT_OF(all) ? all[number] : NULL;
+	return number < COUNT_OF(all) ? all[number] : nullptr;
 }
 
 bool opening_names(struct model *m, const char *step, raft_id node,
@@ -163,9 +163,9 @@ bool opening_names(struct model *m, const char *step, raft_id node,
 	char text[512] = "";
 
 	m->say = fmemopen(text, sizeof(text), "w");
-	CHECK(m->say != NULL);
+	CHECK(m->say != nullptr);
 	print_choice(m, node, choice);
 	CHECK(fclose(m->say) == 0);
-	m->say = NULL;
+	m->say = nullptr;
 	return strncmp(text, step, strlen(step)) == 0;
 }

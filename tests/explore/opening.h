@@ -11,8 +11,8 @@
 
 #include "tests/explore/model.h"
 
-/* Return the steps of an opening, which end with NULL. Opening 0 is empty.
- * NULL: there is no opening with this number. */
+/* Return the steps of an opening, which end with nullptr. Opening 0 is empty.
+ * nullptr: there is no opening with this number. */
 const char *const *opening_steps(uint32_t number);
 /* Does the step name this choice of this node? */
 bool opening_names(struct model *m, const char *step, raft_id node,

@@ -81,7 +81,7 @@ static const char *check_votes(const struct view *v)
 			}
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- Logs ----------------------------------------------------------------- */
@@ -119,7 +119,7 @@ static const char *check_logs(const struct view *v, uint32_t slot)
 			return "RP3: logs agree at an index, not below";
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool is_behind(uint64_t a, raft_index a_last, uint64_t b,
@@ -187,7 +187,7 @@ static const char *record_commit(const struct sight *s,
 	if (((s->log ^ global->log) & log_mask(s->commit)) != 0) {
 		return "RP5: what was committed has changed";
 	}
-	return NULL;
+	return nullptr;
 }
 
 static const char *check_committed(const struct view *v,
@@ -218,7 +218,7 @@ static const char *check_committed(const struct view *v,
 	if (!v->has_old && disks < v->quorum) {
 		return "RP6: committed, but not on a majority of disks";
 	}
-	return NULL;
+	return nullptr;
 }
 
 static const char *check_match(const struct view *v)
@@ -242,7 +242,7 @@ static const char *check_match(const struct view *v)
 			}
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- Replaced leaders ----------------------------------------------------- */
@@ -252,7 +252,7 @@ static bool has_confirmation(const struct model *m, uint32_t bundle,
 {
 	size_t count = 0;
 	const uint16_t *packets =
-		bundle != 0 ? bundle_at(m, bundle, &count) : NULL;
+		bundle != 0 ? bundle_at(m, bundle, &count) : nullptr;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct raft_msg *msg = &packet_at(m, packets[i])->msg;
@@ -310,7 +310,7 @@ static const char *check_rounds(const struct model *m, const uint32_t *sites,
 			return "E2: a majority would confirm a replaced leader";
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- All invariants ------------------------------------------------------- */
@@ -364,19 +364,19 @@ const char *oracle_check(const struct model *m, const uint32_t *sites,
 	struct view v = view_of(m, sites);
 	const char *broken = record_commit(v.node[slot], global);
 
-	if (broken == NULL) {
+	if (broken == nullptr) {
 		broken = check_votes(&v);
 	}
-	if (broken == NULL) {
+	if (broken == nullptr) {
 		broken = check_logs(&v, slot);
 	}
-	if (broken == NULL && global->count > 0) {
+	if (broken == nullptr && global->count > 0) {
 		broken = check_committed(&v, global);
 	}
-	if (broken == NULL && !v.has_old) {
+	if (broken == nullptr && !v.has_old) {
 		broken = check_match(&v);
 	}
-	if (broken == NULL) {
+	if (broken == nullptr) {
 		broken = check_rounds(m, sites, &v);
 	}
 	return broken;

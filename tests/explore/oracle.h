@@ -41,7 +41,7 @@ struct witnesses {
 };
 
 /* Node `slot` of these sites has taken a step. Add what it has committed to
- * *global. Return NULL, or a static text that says what does not hold. */
+ * *global. Return nullptr, or a static text that says what does not hold. */
 const char *oracle_check(const struct model *m, const uint32_t *sites,
 			 uint32_t slot, struct global_state *global);
 void oracle_count(const struct model *m, const uint32_t *sites,

@@ -100,7 +100,7 @@ void print_choice(const struct model *m, raft_id node, uint32_t choice)
 
 void print_action(const struct model *m, const struct raft_action *action)
 {
-	if (m->say == NULL) {
+	if (m->say == nullptr) {
 		return;
 	}
 	switch (action->kind) {
@@ -130,7 +130,7 @@ void print_action(const struct model *m, const struct raft_action *action)
 
 void print_save(const struct model *m, const struct pending *p)
 {
-	if (m->say == NULL) {
+	if (m->say == nullptr) {
 		return;
 	}
 	fprintf(m->say, "    to save: T%llu vote %c, log", (ull)p->hard.term,
@@ -143,7 +143,7 @@ void print_durable(const struct model *m)
 {
 	const struct disk *d = &m->rest.disk;
 
-	if (m->say == NULL) {
+	if (m->say == nullptr) {
 		return;
 	}
 	fprintf(m->say, "    on disk: T%llu vote %c, log", (ull)d->hard.term,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* print_step.h - prints what a node does to model.say, unless that is NULL. */
+/* print_step.h - prints what a node does to model.say, unless that is nullptr. */
 #ifndef TESTS_EXPLORE_PRINT_STEP_H
 #define TESTS_EXPLORE_PRINT_STEP_H
 

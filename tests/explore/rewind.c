@@ -160,7 +160,7 @@ static const struct outcome *greetings(struct model *m, uint32_t site)
 	return step_outcome(m, step_choice(m, site_at(m, site)->node, choice));
 }
 
-/* Deliver a greeting and return the outcome, or NULL if nothing changes. */
+/* Deliver a greeting and return the outcome, or nullptr if nothing changes. */
 static const struct outcome *receive_greeting(struct model *m, uint32_t site,
 					      uint32_t greeting)
 {
@@ -169,12 +169,12 @@ static const struct outcome *receive_greeting(struct model *m, uint32_t site,
 	uint32_t choice = (uint32_t)CHOICE_DELIVER << CHOICE_SHIFT | packet;
 	uint32_t number = step_choice(m, site_at(m, site)->node, choice);
 
-	return number != 0 ? step_outcome(m, number) : NULL;
+	return number != 0 ? step_outcome(m, number) : nullptr;
 }
 
 const char *rewind_connect(struct model *m, uint32_t *sites, uint32_t slot)
 {
-	const struct outcome *heard[NODES_MAX] = {0};
+	const struct outcome *heard[NODES_MAX] = {};
 	uint32_t i, j;
 	size_t size;
 
@@ -188,22 +188,22 @@ const char *rewind_connect(struct model *m, uint32_t *sites, uint32_t slot)
 		sites[slot] = site_add(m, sites[slot],
 				       greetings(m, sites[i])->sent[slot]);
 		heard[i] = receive_greeting(m, sites[i], greeting);
-		if (heard[i] != NULL && heard[i]->node == BROKEN) {
+		if (heard[i] != nullptr && heard[i]->node == BROKEN) {
 			return intern_at(&m->bundles, heard[i]->sent[0], &size);
 		}
-		if (heard[i] != NULL) {
+		if (heard[i] != nullptr) {
 			s.node = heard[i]->node;
 		}
 		sites[i] =
 			site_of(m, s.node, inbox_without(m, s.inbox, slot + 1));
 	}
 	for (i = 0; i < m->bounds.nodes; i++) {
-		for (j = 0; heard[i] != NULL && j < m->bounds.nodes; j++) {
+		for (j = 0; heard[i] != nullptr && j < m->bounds.nodes; j++) {
 			if (heard[i]->sent[j] != 0) {
 				sites[j] = site_add(m, sites[j],
 						    heard[i]->sent[j]);
 			}
 		}
 	}
-	return NULL;
+	return nullptr;
 }

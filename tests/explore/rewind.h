@@ -57,7 +57,7 @@ void rewind_greet(struct model *m);
 bool rewind_accepts(struct model *m, const struct raft_msg *msg);
 
 /* Connect a node that has just been restored. Return the text of a violation,
- * or NULL. */
+ * or nullptr. */
 const char *rewind_connect(struct model *m, uint32_t *sites, uint32_t slot);
 
 #endif

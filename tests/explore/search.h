@@ -51,7 +51,7 @@ struct search *search_new(struct model *m, bool nearest_first);
 void search_free(struct search *s);
 
 /* Take the steps of an opening (opening.h) from the initial state, and begin the
- * search there. Return the first step that is not possible, or NULL. */
+ * search there. Return the first step that is not possible, or nullptr. */
 const char *search_begin(struct search *s, const char *const *steps);
 /* Expand at most this many states. Return false if none is left or a violation
  * was found. */

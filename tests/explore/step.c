@@ -23,7 +23,7 @@ static size_t rescue_size;
 
 void check_failed(const char *condition, const char *file, int line)
 {
-	if (rescue != NULL) {
+	if (rescue != nullptr) {
 		snprintf(rescue_text, rescue_size, "%s:%d: %s", file, line,
 			 condition);
 		longjmp(*rescue, 1);
@@ -479,7 +479,7 @@ static uint32_t compute(struct model *m, uint32_t node, uint32_t choice)
 	rescue_text = m->broken;
 	rescue_size = sizeof(m->broken);
 	number = setjmp(here) == 0 ? attempt(m, node, choice) : broken(m);
-	rescue = NULL;
+	rescue = nullptr;
 	return number;
 }
 

@@ -34,10 +34,10 @@ static void print_site(struct search *s, uint32_t site, uint32_t choice,
 {
 	s->model->say = out;
 	step_print(s->model, site_at(s->model, site)->node, choice);
-	s->model->say = NULL;
+	s->model->say = nullptr;
 }
 
-/* Take and print the choice that leads from *actual to `next`. If next is NULL,
+/* Take and print the choice that leads from *actual to `next`. If next is nullptr,
  * take the choice that leads to the violation. */
 static void take(struct search *s, uint32_t *actual, const uint32_t *next,
 		 FILE *out)
@@ -51,15 +51,15 @@ static void take(struct search *s, uint32_t *actual, const uint32_t *next,
 		for (i = 0; i < site->edge_count; i++) {
 			const struct edge *edge = &site->edges[i];
 
-			s->broken = NULL;
+			s->broken = nullptr;
 			if (!search_follow(s, actual, slot, edge, to)) {
 				continue;
 			}
-			if (next == NULL && s->broken == NULL) {
+			if (next == nullptr && s->broken == nullptr) {
 				continue;
 			}
-			if (next != NULL) {
-				if (s->broken != NULL) {
+			if (next != nullptr) {
+				if (s->broken != nullptr) {
 					continue;
 				}
 				search_canonical(s, to, least);
@@ -79,7 +79,7 @@ static void take(struct search *s, uint32_t *actual, const uint32_t *next,
 void search_story(struct search *s, FILE *out)
 {
 	struct model *m = s->model;
-	uint32_t actual[STRIDE_MAX] = {0};
+	uint32_t actual[STRIDE_MAX] = {};
 	const char *broken = s->broken;
 	uint32_t *way;
 	uint32_t count = way_to(s, s->broken_parent, &way), i;
@@ -88,7 +88,7 @@ void search_story(struct search *s, FILE *out)
 	actual[m->bounds.nodes] = 1;
 	for (i = 1; i <= count; i++) {
 		fprintf(out, "%u. ", i);
-		take(s, actual, i < count ? search_state(s, way[i]) : NULL,
+		take(s, actual, i < count ? search_state(s, way[i]) : nullptr,
 		     out);
 	}
 	fprintf(out, "broken: %s\n", broken);

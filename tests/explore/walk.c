@@ -59,7 +59,7 @@ static void begin(struct walks *s)
 		struct raft *own;
 
 		w->node = site_at(m, m->start[i])->node;
-		s->inbox[i] = inbox_of(m, NULL, 0);
+		s->inbox[i] = inbox_of(m, nullptr, 0);
 		memset(&w->rest, 0, sizeof(w->rest));
 		/* Each clock differs from the model's and from the others. */
 		w->now = 5000 + random_from(&s->random, 0, 1000);
@@ -195,7 +195,7 @@ static bool complain(struct walks *s, uint32_t slot, uint32_t choice,
 		slot + 1, (unsigned long long)s->taken);
 	m->say = out;
 	step_print(m, s->walker[slot].node, choice);
-	m->say = NULL;
+	m->say = nullptr;
 	return false;
 }
 

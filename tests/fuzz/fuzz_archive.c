@@ -38,8 +38,8 @@ static void directory_begin(void)
 	const char *base = getenv("TMPDIR");
 
 	directory = mem_printf("%s/raftfs-fuzz.XXXXXX",
-			       base != NULL ? base : "/tmp");
-	CHECK(mkdtemp(directory) != NULL);
+			       base != nullptr ? base : "/tmp");
+	CHECK(mkdtemp(directory) != nullptr);
 	file = mem_printf("%s/file", directory);
 	again = mem_printf("%s/again", directory);
 	into = mem_printf("%s/into", directory);
@@ -96,7 +96,8 @@ static void check_again(const struct archive *first, struct buffer *problem)
 	atomic_bool cancelled = false;
 
 	CHECK(archive_save(again, into, &copy, &cancelled, problem) == 0);
-	CHECK(archive_load(again, NULL, &loaded, NULL, NULL, problem) == 0);
+	CHECK(archive_load(again, nullptr, &loaded, nullptr, nullptr,
+			   problem) == 0);
 	CHECK(loaded.index == first->index && loaded.term == first->term &&
 	      loaded.made_ns == first->made_ns &&
 	      loaded.files == first->files && loaded.bytes == first->bytes);
@@ -106,11 +107,11 @@ static void check_again(const struct archive *first, struct buffer *problem)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct buffer content = {0}, problem = {0};
+	struct buffer content = {}, problem = {};
 	struct archive verified, made;
 	int rc;
 
-	if (directory == NULL) {
+	if (directory == nullptr) {
 		directory_begin();
 	}
 	if (size < 1) {
@@ -122,11 +123,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		seal(&content, bytes_of(data + 1, size - 1));
 	}
 	put_file(buffer_bytes(&content));
-	rc = archive_load(file, NULL, &verified, NULL, NULL, &problem);
+	rc = archive_load(file, nullptr, &verified, nullptr, nullptr, &problem);
 	CHECK(rc == 0 || ((rc == STATUS_CORRUPT || rc == STATUS_VERSION) &&
 			  problem.size > 0));
 	buffer_reset(&problem);
-	if (archive_load(file, into, &made, NULL, NULL, &problem) == 0) {
+	if (archive_load(file, into, &made, nullptr, nullptr, &problem) == 0) {
 		CHECK(rc == 0 && verified.bytes == made.bytes);
 		check_again(&made, &problem);
 	} else {

@@ -15,7 +15,7 @@ static void confine_paths(struct config_file *file)
 	for (size_t i = 0; i < file->count; i++) {
 		char *value = file->settings[i].value;
 
-		CHECK(value[0] != '\0' && strpbrk(value, "\r\n") == NULL);
+		CHECK(value[0] != '\0' && strpbrk(value, "\r\n") == nullptr);
 		if (value[0] == '/') {
 			file->settings[i].value =
 				mem_printf("/dev/null%s", value);
@@ -27,7 +27,7 @@ static void confine_paths(struct config_file *file)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct options o = {.data = mem_strdup("/dev/null/data")};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct config_file file;
 	int rc = config_file_parse(&file, "f", bytes_of(data, size), &problem);
 
@@ -37,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	CHECK((rc == 0) == (problem.size == 0));
 	if (rc == 0) {
-		CHECK(o.action == OPTIONS_RUN && o.restore == NULL);
+		CHECK(o.action == OPTIONS_RUN && o.restore == nullptr);
 		CHECK(name_valid(o.id) && o.data[0] == '/');
 		CHECK(o.no_mount || o.mountpoint[0] == '/');
 	}

@@ -29,13 +29,13 @@ static struct bytes body_of(const struct buffer *b)
 
 static void fuzz_args(const struct message_request *request)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct member_change change;
 	struct fs_capacity wanted;
 	struct copy_step step;
 	uint32_t seconds;
 
-	if (member_args_parse(request, &change) == NULL) {
+	if (member_args_parse(request, &change) == nullptr) {
 		CHECK(change.kind != MEMBER_REPLACE ||
 		      (change.old && change.name && change.address));
 	}
@@ -54,7 +54,7 @@ static void fuzz_args(const struct message_request *request)
 static void fuzz_request(struct bytes body)
 {
 	static struct message_request first, again;
-	struct buffer b = {0};
+	struct buffer b = {};
 
 	if (message_decode_request(body, &first) != 0) {
 		return;
@@ -76,7 +76,7 @@ static void fuzz_request(struct bytes body)
 static void fuzz_response(struct bytes body)
 {
 	static struct message_response first, again;
-	struct buffer b = {0};
+	struct buffer b = {};
 
 	if (message_decode_response(body, &first) != 0) {
 		return;

@@ -40,8 +40,8 @@ static void directory_begin(void)
 	const char *base = getenv("TMPDIR");
 
 	directory = mem_printf("%s/raftfs-fuzz.XXXXXX",
-			       base != NULL ? base : "/tmp");
-	CHECK(mkdtemp(directory) != NULL);
+			       base != nullptr ? base : "/tmp");
+	CHECK(mkdtemp(directory) != nullptr);
 	directory_fd = open(directory, O_RDONLY | O_DIRECTORY);
 	CHECK(directory_fd >= 0 && disk_system(directory, &disk) == 0);
 	CHECK(atexit(directory_end) == 0);
@@ -59,7 +59,7 @@ static void put_file(const char *name, struct bytes content)
 static void fuzz_marker(void)
 {
 	struct state_file first, again;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = state_file_load(directory_fd, directory, &first, &problem);
 
 	if (rc != 0) {
@@ -80,7 +80,7 @@ static void fuzz_marker(void)
 static void fuzz_identity(void)
 {
 	static struct identity first, again;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = identity_load(disk, LEVEL_NEWEST, &first, &problem);
 
 	if (rc != 0) {
@@ -166,11 +166,11 @@ static void seal(struct buffer *out, struct bytes body, bool is_vote_file)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct buffer content = {0};
+	struct buffer content = {};
 	struct bytes rest;
 	unsigned which;
 
-	if (directory == NULL) {
+	if (directory == nullptr) {
 		directory_begin();
 	}
 	if (size < 2) {

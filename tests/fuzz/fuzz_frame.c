@@ -57,7 +57,7 @@ static size_t write_stream(struct bytes bodies, struct buffer *out,
 static void flip_one(struct bytes rest, size_t where, uint8_t bit)
 {
 	struct frame frames[FRAMES_MAX];
-	struct buffer out = {0};
+	struct buffer out = {};
 	size_t ends[FRAMES_MAX], count, whole = 0;
 
 	count = write_stream(rest, &out, ends);

@@ -32,7 +32,7 @@ static void disturb(struct buffer *flight, const uint8_t *head,
 
 static void shake_hands(const uint8_t *head, struct bytes rest)
 {
-	struct tls_fixture fixture = {0};
+	struct tls_fixture fixture = {};
 	int rc = 0;
 
 	tls_fixture_begin(&fixture, 0, 1);
@@ -41,7 +41,7 @@ static void shake_hands(const uint8_t *head, struct bytes rest)
 		struct tls *to = i % 2 == 0 ? fixture.called : fixture.caller;
 		struct bytes sent =
 			tls_is_established(from) ? TEXT : bytes_of_text("");
-		struct buffer flight = {0}, arrived = {0};
+		struct buffer flight = {}, arrived = {};
 		const char *why;
 
 		CHECK(tls_send(from, sent, &flight) == 0);
@@ -75,10 +75,10 @@ static void check_unauthenticated(struct bytes body)
 	};
 	static struct wire_message message;
 	static struct tls_fixture fixture;
-	const struct trust_self member = {&pinned, &pinned, TEXT, TEXT, {0}};
-	const struct trust_self empty = {NULL, NULL, TEXT, TEXT, {0}};
+	const struct trust_self member = {&pinned, &pinned, TEXT, TEXT, {}};
+	const struct trust_self empty = {nullptr, nullptr, TEXT, TEXT, {}};
 
-	if (fixture.called == NULL) {
+	if (fixture.called == nullptr) {
 		tls_fixture_connect(&fixture, 0, 1);
 		pinned.members[0].pin = tls_fixture_key(1).pin;
 	}

@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct buffer text = {0}, printed = {0};
+	struct buffer text = {}, printed = {};
 	struct invitation invitation;
 	int rc;
 
@@ -24,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		      0);
 	}
 	invitation_hide(&text);
-	CHECK(rc != 0 || strstr(buffer_text(&text), "********@") != NULL);
+	CHECK(rc != 0 || strstr(buffer_text(&text), "********@") != nullptr);
 	buffer_deinit(&text);
 	buffer_deinit(&printed);
 	return 0;

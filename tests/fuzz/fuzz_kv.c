@@ -32,7 +32,7 @@ static void read_round_report(struct bytes message)
 
 	if (round_report_decode(message, &report, &encoded) == 0 &&
 	    sketch_decode(encoded, &sketch) == 0) {
-		sketch_compare(&sketch, &empty, on_subject, NULL);
+		sketch_compare(&sketch, &empty, on_subject, nullptr);
 	}
 }
 
@@ -63,7 +63,7 @@ static void read_message(struct bytes message)
 /* Take the payloads as the keep-alives of one node. */
 static void receive_reports(struct entry **entries, size_t count)
 {
-	struct report_receiver receiver = {0};
+	struct report_receiver receiver = {};
 	enum peer_kind kind;
 	struct alive a;
 	struct heard h;
@@ -112,10 +112,10 @@ static bool append_item(void *context, struct bytes key, struct bytes value)
 static void run(struct entry **entries, size_t count, size_t part,
 		struct buffer *out)
 {
-	struct store *store = memstore_open(NULL);
-	struct kv_machine machine = test_machine_new(NULL);
+	struct store *store = memstore_open(nullptr);
+	struct kv_machine machine = test_machine_new(nullptr);
 	struct feed feed;
-	struct applier applier = {0};
+	struct applier applier = {};
 
 	feed_init(&feed);
 	CHECK(applier_init(&applier, store, &machine, &feed) == 0);
@@ -136,8 +136,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct entry *entries[ENTRIES_MAX];
 	size_t count = read_entries(bytes_of(data, size), entries);
-	struct buffer one = {0};
-	struct buffer other = {0};
+	struct buffer one = {};
+	struct buffer other = {};
 
 	read_message(bytes_of(data, size));
 	receive_reports(entries, count);

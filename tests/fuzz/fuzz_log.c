@@ -215,7 +215,7 @@ static int reopen(struct disk *disk, struct log **log)
 {
 	struct log_config config = {.disk = disk,
 				    .segment_bytes = SEGMENT_BYTES};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = log_open(&config, log, &problem);
 
 	CHECK(rc == 0 || rc == STATUS_CORRUPT || rc == STATUS_VERSION);

@@ -30,7 +30,7 @@ static void apply(const struct kv_machine *machine, struct kv_batch *b,
 			   .time_ns = index * 1000,
 			   .level = level,
 			   .session = first_session + index % 2};
-	struct buffer result = {0};
+	struct buffer result = {};
 	struct fs_result decoded;
 	int rc = machine->apply(machine->context, b, &at, operation, &result);
 
@@ -60,7 +60,7 @@ static void replace_sessions(const struct kv_machine *machine,
 
 static void check(struct kv_reader *r)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	CHECK(fs_check(r, &problem) == 0);
 	buffer_deinit(&problem);
@@ -68,9 +68,9 @@ static void check(struct kv_reader *r)
 
 static void apply_all(uint32_t level, struct bytes left)
 {
-	struct store *store = memstore_open(NULL);
-	struct kv_batch *b = store->ops->begin(store, ignore, NULL);
-	struct buffer init_root = {0};
+	struct store *store = memstore_open(nullptr);
+	struct kv_batch *b = store->ops->begin(store, ignore, nullptr);
+	struct buffer init_root = {};
 	struct kv_machine machine;
 	uint64_t index = 1;
 

@@ -21,7 +21,7 @@ static void check_offer(const struct snap_message *m, struct bytes body)
 	CHECK(m->offer.count > 0 && m->offer.count <= SNAP_FILES_MAX);
 	for (size_t i = 0; i < m->offer.count; i++) {
 		CHECK(snap_name_valid(m->files[i].name));
-		CHECK(strchr(m->files[i].name, '/') == NULL);
+		CHECK(strchr(m->files[i].name, '/') == nullptr);
 		CHECK(i == 0 ||
 		      strcmp(m->files[i - 1].name, m->files[i].name) < 0);
 		bytes += m->files[i].size;
@@ -74,7 +74,7 @@ static void encode(const struct snap_message *m, struct buffer *out)
 /* After encoding and decoding, the message must encode to the same bytes. */
 static void check_again(const struct snap_message *m)
 {
-	struct buffer once = {0}, twice = {0};
+	struct buffer once = {}, twice = {};
 
 	encode(m, &once);
 	CHECK(once.size > 0 && once.size <= SNAP_FRAME_BYTES_MAX);

@@ -11,7 +11,8 @@ static void check_accepted(const struct volume_request *r)
 {
 	CHECK(r->call < VOLUME_GET ||
 	      (r->name[0] != '\0' && r->name[0] != '.'));
-	CHECK(strpbrk(r->name, "/@") == NULL && strpbrk(r->id, "/@") == NULL);
+	CHECK(strpbrk(r->name, "/@") == nullptr &&
+	      strpbrk(r->id, "/@") == nullptr);
 	CHECK(r->options.uid >= -1 && r->options.uid < UINT32_MAX);
 	CHECK(r->options.gid >= -1 && r->options.gid < UINT32_MAX);
 	CHECK(r->options.mode >= -1 && r->options.mode <= 07777);
@@ -23,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	for (int call = VOLUME_LIST; call <= VOLUME_UNMOUNT; call++) {
 		struct volume_request request;
-		struct buffer problem = {0};
+		struct buffer problem = {};
 
 		if (volume_request_parse((enum volume_call)call,
 					 bytes_of(data, size), &request,

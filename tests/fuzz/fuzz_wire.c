@@ -114,7 +114,7 @@ static void encode(const struct wire_message *m, struct buffer *out)
 /* After encoding and decoding, the message must encode to the same bytes. */
 static void check_again(const struct wire_message *m)
 {
-	struct buffer once = {0}, twice = {0};
+	struct buffer once = {}, twice = {};
 
 	encode(m, &once);
 	if (once.size > 0) {

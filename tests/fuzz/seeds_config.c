@@ -21,7 +21,7 @@ int main(int argc, char **argv)
 
 		snprintf(path, sizeof path, "%s/config-%zu", argv[1], i);
 		file = fopen(path, "w");
-		CHECK(file != NULL && fputs(texts[i], file) >= 0);
+		CHECK(file != nullptr && fputs(texts[i], file) >= 0);
 		CHECK(fclose(file) == 0);
 	}
 	return 0;

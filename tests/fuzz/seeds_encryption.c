@@ -13,7 +13,8 @@ static void save(const char *directory, const char *name, struct buffer *input)
 
 	snprintf(path, sizeof path, "%s/%s", directory, name);
 	file = fopen(path, "w");
-	CHECK(file != NULL && fwrite(input->data, input->size, 1, file) == 1);
+	CHECK(file != nullptr &&
+	      fwrite(input->data, input->size, 1, file) == 1);
 	CHECK(fclose(file) == 0);
 	buffer_deinit(input);
 }
@@ -31,8 +32,8 @@ int main(int argc, char **argv)
 		.inviter_proof.is_given = true,
 	};
 	const struct node_key member = tls_fixture_key(1);
-	struct buffer input = {0};
-	struct tls_fixture fixture = {0};
+	struct buffer input = {};
+	struct tls_fixture fixture = {};
 
 	CHECK(argc == 2);
 	buffer_printf(&input, "n-2-000102030405060708090a0b0c0d0e0f@[::1]:7");
@@ -40,7 +41,7 @@ int main(int argc, char **argv)
 
 	tls_fixture_begin(&fixture, 0, 1);
 	buffer_append(&input, "\0\0\0\0", 4);
-	CHECK(tls_send(fixture.caller, (struct bytes){0}, &input) == 0);
+	CHECK(tls_send(fixture.caller, (struct bytes){}, &input) == 0);
 	save(argv[1], "handshake-flight", &input);
 	tls_fixture_end(&fixture);
 

@@ -20,7 +20,7 @@ static void write_seed(const char *directory, const char *name,
 	char *path = mem_printf("%s/%s", directory, name);
 	FILE *file = fopen(path, "wb");
 
-	CHECK(file != NULL);
+	CHECK(file != nullptr);
 	CHECK(fwrite(seed->data, 1, seed->size, file) == seed->size);
 	CHECK(fclose(file) == 0);
 	mem_free(path);
@@ -30,7 +30,7 @@ static void write_seed(const char *directory, const char *name,
 static void seed_message(const char *directory, const char *name, uint8_t which,
 			 const pb_msgdesc_t *fields, const void *message)
 {
-	struct buffer seed = {0};
+	struct buffer seed = {};
 	uint8_t first = which | SEALED;
 
 	buffer_append(&seed, &first, 1);
@@ -51,7 +51,7 @@ static void seed_identity(const char *directory)
 			    {.name = "n2", .id = 18, .address = "[::1]:7002"}},
 	};
 	static raft_Identity message = {.name = "n1", .id = 17, .boot = 3};
-	struct buffer record = {0};
+	struct buffer record = {};
 
 	seed_message(directory, "files-identity-new", IDENTITY,
 		     raft_Identity_fields, &message);
@@ -70,7 +70,7 @@ static void seed_identity(const char *directory)
 
 static void seed_vote_file(const char *directory)
 {
-	struct buffer seed = {0};
+	struct buffer seed = {};
 	uint8_t content[25] = {VOTE_FILE | SEALED};
 
 	put_le64(content + 1, 5);
@@ -84,7 +84,7 @@ static void seed_vote_file(const char *directory)
 static void add_part(struct buffer *seed, uint8_t kind,
 		     const pb_msgdesc_t *fields, const void *message)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 	uint8_t head[3] = {kind};
 
 	codec_encode(&body, fields, message, BYTES_MAX);
@@ -101,7 +101,7 @@ static void seed_archive(const char *directory)
 	kv_BackupFile table = {.name = "000012.sst", .size = 4};
 	kv_BackupFile empty = {.name = "CURRENT", .size = 0};
 	kv_BackupEnd end = {.files = 2, .bytes = 4};
-	struct buffer seed = {0};
+	struct buffer seed = {};
 
 	buffer_append(&seed, "\1", 1);
 	add_part(&seed, 1, kv_Backup_fields, &begin);
@@ -127,8 +127,8 @@ static void seed_log(const char *directory)
 	uint8_t segment[6] = {1, 1};
 	uint8_t first[9] = {0, 36, 0, 1, 1, 0, 0, 0, 1};
 	uint8_t second[9] = {1, 36, 0, 2, 0, 1, 1, 1, 1};
-	uint8_t entry[36] = {0};
-	struct buffer seed = {0};
+	uint8_t entry[36] = {};
+	struct buffer seed = {};
 
 	put_le64(entry + 8, 1);
 	put_le32(entry + 24, 4);

@@ -11,7 +11,7 @@
 
 static void write_entry(FILE *file, const struct fs_op *op)
 {
-	struct buffer entry = {0};
+	struct buffer entry = {};
 	uint8_t size[2];
 
 	fs_op_encode(op, &entry);
@@ -57,7 +57,7 @@ static void write_reclaim(FILE *file)
 {
 	struct fs_lock lock = {FS_EXCLUSIVE, .owner = 1, .ticket = 1};
 	struct fs_op op = {FS_OP_LOCK, .ino = FS_ROOT};
-	struct buffer data = {0};
+	struct buffer data = {};
 
 	fs_lock_encode(&lock, &data);
 	op.data = buffer_bytes(&data);
@@ -138,7 +138,7 @@ static int write_seed(const char *directory, const char *name,
 
 	(void)snprintf(path, sizeof path, "%s/%s", directory, name);
 	file = fopen(path, "wb");
-	if (file == NULL) {
+	if (file == nullptr) {
 		perror(path);
 		return 1;
 	}

@@ -16,7 +16,7 @@ static void write_seed(const char *directory, enum snap_kind kind,
 	FILE *file = fopen(path, "wb");
 	uint8_t first = (uint8_t)(kind - SNAP_OFFER);
 
-	CHECK(file != NULL);
+	CHECK(file != nullptr);
 	CHECK(fwrite(&first, 1, 1, file) == 1);
 	CHECK(fwrite(body->data, 1, body->size, file) == body->size);
 	CHECK(fclose(file) == 0);
@@ -43,7 +43,7 @@ int main(int argc, char **argv)
 		.data = bytes_of_text("data"),
 	};
 	struct snap_verdict verdict = {STATUS_NO_SPACE, 900};
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	if (argc != 2) {
 		(void)fprintf(stderr, "usage: seeds_snap DIRECTORY\n");

@@ -16,7 +16,7 @@ int main(int argc, char **argv)
 	CHECK(argc == 2);
 	snprintf(path, sizeof path, "%s/volumes-0", argv[1]);
 	file = fopen(path, "w");
-	CHECK(file != NULL && fputs(request, file) >= 0);
+	CHECK(file != nullptr && fputs(request, file) >= 0);
 	CHECK(fclose(file) == 0);
 	return 0;
 }

@@ -15,7 +15,7 @@ static void write_seed(const char *directory, const char *name,
 	char *path = mem_printf("%s/%s", directory, name);
 	FILE *file = fopen(path, "wb");
 
-	CHECK(file != NULL);
+	CHECK(file != nullptr);
 	CHECK(fwrite(seed.data, 1, seed.size, file) == seed.size);
 	CHECK(fclose(file) == 0);
 	mem_free(path);
@@ -25,7 +25,7 @@ static void write_seed(const char *directory, const char *name,
 static void seed(const char *directory, const char *name, enum wire_kind kind,
 		 struct buffer *body)
 {
-	struct buffer wire = {0}, frame = {0};
+	struct buffer wire = {}, frame = {};
 	uint8_t first = (uint8_t)kind;
 	char *wire_name = mem_printf("wire-%s", name);
 	char *frame_name = mem_printf("frame-%s", name);
@@ -117,9 +117,9 @@ static void seed_changes(const char *directory, struct buffer *body)
 static void seed_core(const char *directory, struct buffer *body)
 {
 	static const uint8_t digest[WIRE_DIGEST_BYTES] = {1};
-	const uint8_t *digests[] = {digest, NULL};
+	const uint8_t *digests[] = {digest, nullptr};
 	struct entry *entries[] = {entry_new(ENTRY_COMMAND, "set a", 5),
-				   entry_new(ENTRY_NOOP, NULL, 0)};
+				   entry_new(ENTRY_NOOP, nullptr, 0)};
 	struct raft_msg msg = {
 		.kind = RAFT_APPEND,
 		.from = 17,
@@ -133,15 +133,15 @@ static void seed_core(const char *directory, struct buffer *body)
 
 	entries[0]->term = 2;
 	entries[1]->term = 3;
-	wire_encode_core(body, &msg, entries, 2, NULL);
+	wire_encode_core(body, &msg, entries, 2, nullptr);
 	seed(directory, "append", WIRE_CORE, body);
 	wire_encode_core(body, &msg, entries, 2, digests);
 	seed(directory, "reference", WIRE_CORE, body);
 	msg.kind = RAFT_APPEND_REPLY;
 	msg.reject = true;
-	wire_encode_core(body, &msg, NULL, 0, NULL);
+	wire_encode_core(body, &msg, nullptr, 0, nullptr);
 	seed(directory, "reply", WIRE_CORE, body);
-	wire_encode_propose(body, 3, entries, 1, NULL);
+	wire_encode_propose(body, 3, entries, 1, nullptr);
 	seed(directory, "propose", WIRE_PROPOSE, body);
 	entry_unref(entries[0]);
 	entry_unref(entries[1]);
@@ -150,7 +150,7 @@ static void seed_core(const char *directory, struct buffer *body)
 int main(int argc, char **argv)
 {
 	struct wire_refused refused = {STATUS_FULL, 3, 17};
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	if (argc != 2) {
 		(void)fprintf(stderr, "usage: seeds_wire DIRECTORY\n");

@@ -14,7 +14,7 @@
 static inline int deadline_seconds(void)
 {
 	const char *text = getenv("DEADLINE");
-	long seconds = text != NULL ? strtol(text, NULL, 10) : 0;
+	long seconds = text != nullptr ? strtol(text, nullptr, 10) : 0;
 
 	return seconds > 0 ? (int)seconds : DEADLINE_SECONDS_DEFAULT;
 }

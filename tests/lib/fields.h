@@ -24,8 +24,7 @@ struct field {
 };
 
 #define FIELD_OF(type, name, fate)                                             \
-	{#name, offsetof(type, name), sizeof(__typeof__(((type *)0)->name)),   \
-	 fate}
+	{#name, offsetof(type, name), sizeof(typeof(((type *)0)->name)), fate}
 
 /* Set the bytes of all fields, but not the padding. Only GCC can tell them apart. */
 #if __has_builtin(__builtin_clear_padding)

@@ -5,7 +5,6 @@
 #ifndef TESTS_LIB_KERNEL_H
 #define TESTS_LIB_KERNEL_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/utsname.h>
@@ -21,7 +20,7 @@ static inline bool kernel_is_at_least(long major, long minor)
 	}
 	running = strtol(system.release, &dot, 10);
 	return running > major ||
-	       (running == major && strtol(dot + 1, NULL, 10) >= minor);
+	       (running == major && strtol(dot + 1, nullptr, 10) >= minor);
 }
 
 /* If the kernel is older, prints that the promise is skipped and returns

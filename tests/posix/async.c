@@ -43,7 +43,7 @@ static ssize_t submit(const struct transfer *t, long count)
 		least = -EIO;
 	}
 	while (least >= 0 && count > 0) {
-		if (syscall(SYS_io_getevents, context, 1, 1, &event, NULL) ==
+		if (syscall(SYS_io_getevents, context, 1, 1, &event, nullptr) ==
 		    1) {
 			least = event.res < least ? event.res : least;
 			count--;
@@ -81,7 +81,7 @@ static ssize_t enter(int ring, const struct io_uring_params *p, uint8_t *queues)
 	while (__atomic_load_n(done, __ATOMIC_ACQUIRE) == 0) {
 		if (syscall(SYS_io_uring_enter, ring, count, 1,
 			    IORING_ENTER_GETEVENTS | IORING_ENTER_SQ_WAKEUP,
-			    NULL, 0) < 0 &&
+			    nullptr, 0) < 0 &&
 		    errno != EINTR) {
 			return -1;
 		}
@@ -102,9 +102,9 @@ static ssize_t ring_run(const struct io_uring_sqe *wanted, uint32_t setup_flags)
 	if (ring < 0) {
 		return -1;
 	}
-	queues = mmap(NULL, QUEUES_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED,
+	queues = mmap(nullptr, QUEUES_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED,
 		      ring, IORING_OFF_SQ_RING);
-	entry = mmap(NULL, sizeof *entry, PROT_READ | PROT_WRITE, MAP_SHARED,
+	entry = mmap(nullptr, sizeof *entry, PROT_READ | PROT_WRITE, MAP_SHARED,
 		     ring, IORING_OFF_SQES);
 	if (queues != MAP_FAILED && entry != MAP_FAILED) {
 		*entry = *wanted;

@@ -4,7 +4,6 @@
 #ifndef TESTS_POSIX_ASYNC_H
 #define TESTS_POSIX_ASYNC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -11,7 +11,7 @@
 
 static bool read_path(char path[PATH_MAX])
 {
-	if (fgets(path, PATH_MAX, stdin) == NULL) {
+	if (fgets(path, PATH_MAX, stdin) == nullptr) {
 		return false;
 	}
 	path[strcspn(path, "\n")] = '\0';

@@ -32,7 +32,7 @@ static const struct way {
 
 static ssize_t append(const struct way *way, int fd, size_t size)
 {
-	static _Alignas(4096) char data[SIZE_BYTES_MAX + WORD_BYTES + 1];
+	static alignas(4096) char data[SIZE_BYTES_MAX + WORD_BYTES + 1];
 	static size_t filled;
 
 	if (size > SIZE_BYTES_MAX) {
@@ -59,8 +59,8 @@ static int serve(const struct way *way, const char *path, int flags)
 	}
 	setlinebuf(stdout);
 	puts("open");
-	while (fgets(line, sizeof line, stdin) != NULL) {
-		size_t size = strtoul(line + strcspn(line, " "), NULL, 10);
+	while (fgets(line, sizeof line, stdin) != nullptr) {
+		size_t size = strtoul(line + strcspn(line, " "), nullptr, 10);
 		ssize_t result = strncmp(line, "append ", 7) == 0
 					 ? append(way, fd, size)
 					 : ftruncate(fd, (off_t)size);

@@ -114,7 +114,7 @@ static enum call last_call(const struct run *r)
 /* Take the shorter run if the same kind of call differs in it. */
 static bool try_instead(struct run *r, struct run *shorter)
 {
-	if (shorter->count == r->count || time(NULL) > shrink_end ||
+	if (shorter->count == r->count || time(nullptr) > shrink_end ||
 	    !differs(shorter) || last_call(shorter) != last_call(r)) {
 		return false;
 	}
@@ -151,7 +151,7 @@ static void try_without_calls(struct run *r, enum call first, enum call end)
 
 static void shrink(struct run *r)
 {
-	shrink_end = time(NULL) + SHRINK_SECONDS_MAX;
+	shrink_end = time(nullptr) + SHRINK_SECONDS_MAX;
 	try_without_calls(r, CALL_FSTAT, CALL_PAUSE);
 	for (enum call end = CALL_COUNT; end > 0; end--) {
 		try_without_calls(r, end - 1, end);
@@ -199,7 +199,8 @@ static void on_alarm(int signal)
 
 static void play(struct player *p, unsigned long first, unsigned long end)
 {
-	sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
+	sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm},
+		  nullptr);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	p->pid = getpid();
 	for (p->seed = first; p->seed < end; p->seed += PLAYERS) {
@@ -227,7 +228,7 @@ static void wait_for_players(void)
 
 static bool seeds_pass(unsigned long first, unsigned long count)
 {
-	score = mmap(NULL, sizeof *score, PROT_READ | PROT_WRITE,
+	score = mmap(nullptr, sizeof *score, PROT_READ | PROT_WRITE,
 		     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (score == MAP_FAILED) {
 		err(2, "shared memory");
@@ -277,7 +278,7 @@ int main(int argc, char **argv)
 	for (int i = 5; i < argc; i++) {
 		features &= ~feature_of(argv[i]);
 	}
-	setvbuf(stdout, NULL, _IOLBF, 0);
+	setvbuf(stdout, nullptr, _IOLBF, 0);
 	umask(022);
 	directories = argv + 1;
 	if (!seeds_pass(number_of(argv[3]), number_of(argv[4]))) {

@@ -10,7 +10,6 @@
 #define TESTS_POSIX_RANDOM_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -116,15 +116,15 @@ static long bit_of(const char *name)
 static long list_directory(int root, const char *path)
 {
 	int fd = openat(root, path, O_DIRECTORY | O_NOFOLLOW);
-	DIR *directory = fd >= 0 ? fdopendir(fd) : NULL;
+	DIR *directory = fd >= 0 ? fdopendir(fd) : nullptr;
 	long bits = 0;
 	int error;
 
-	if (directory == NULL) {
+	if (directory == nullptr) {
 		return -1;
 	}
 	errno = 0;
-	for (const struct dirent *e; (e = readdir(directory)) != NULL;) {
+	for (const struct dirent *e; (e = readdir(directory)) != nullptr;) {
 		bits += e->d_name[0] != '.' ? bit_of(e->d_name) : 0;
 	}
 	error = errno;
@@ -298,7 +298,7 @@ static long call(const struct step *s, struct outcome *o)
 
 struct outcome calls_apply(const struct step *s)
 {
-	struct outcome o = {0};
+	struct outcome o = {};
 	long rc = call(s, &o);
 
 	o.result = rc < 0 ? -errno : rc;

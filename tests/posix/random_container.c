@@ -30,7 +30,7 @@ static void must(long rc, const char *what)
 
 static int bind_mount(const char *source, const char *target)
 {
-	return mount(source, target, NULL, MS_BIND, NULL);
+	return mount(source, target, nullptr, MS_BIND, nullptr);
 }
 
 static int make(const char *path, bool is_directory)
@@ -47,13 +47,14 @@ static void enter_namespace(const char *tree)
 	int fd;
 
 	must(unshare(CLONE_NEWNS), "unshare");
-	must(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL),
+	must(mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr),
 	     "make / private");
 	fd = open(tree, O_PATH);
 	own_proc = open("/proc/self", O_PATH);
 	must(fd < 0 || own_proc < 0, "open");
 	snprintf(source, sizeof source, "/proc/self/fd/%d", fd);
-	must(mount("none", "/tmp", "tmpfs", 0, NULL) || chdir("/tmp"), "tmpfs");
+	must(mount("none", "/tmp", "tmpfs", 0, nullptr) || chdir("/tmp"),
+	     "tmpfs");
 	must(make("tree", true) || make("directory", true) ||
 		     make("file", false),
 	     "fill the root");
@@ -103,22 +104,22 @@ static int report_path(const char *path, struct outcome *o)
 {
 	const char *rest = strchr(path + 1, '/');
 
-	snprintf(o->path, sizeof o->path, "%s", rest != NULL ? rest : "/");
+	snprintf(o->path, sizeof o->path, "%s", rest != nullptr ? rest : "/");
 	return 0;
 }
 
-/* Return the mount point that begins with this text, or NULL. */
+/* Return the mount point that begins with this text, or nullptr. */
 static char *find_mount_point(const char *start, char line[PATH_MAX])
 {
 	FILE *table = fdopen(openat(own_proc, "mountinfo", O_RDONLY), "r");
-	char *found = NULL;
+	char *found = nullptr;
 
-	must(table == NULL, "mountinfo");
-	while (found == NULL && fgets(line, PATH_MAX, table) != NULL) {
+	must(table == nullptr, "mountinfo");
+	while (found == nullptr && fgets(line, PATH_MAX, table) != nullptr) {
 		found = strstr(line, start);
 	}
 	fclose(table);
-	return found != NULL ? strsep(&found, " ") : NULL;
+	return found != nullptr ? strsep(&found, " ") : nullptr;
 }
 
 /* ENOENT: the cover is detached. EXDEV: its path leads into the tree. */
@@ -130,7 +131,7 @@ static int find_cover(int slot, struct outcome *o)
 
 	snprintf(start, sizeof start, "/view-%d/", slot);
 	path = find_mount_point(start, line);
-	if (path == NULL) {
+	if (path == nullptr) {
 		errno = ENOENT;
 		return -1;
 	}
@@ -163,14 +164,14 @@ static int call(const struct step *s, struct outcome *o)
 /* The first answer says that the container is ready. */
 static void serve(int socket, const char *tree)
 {
-	struct outcome o = {0};
+	struct outcome o = {};
 	struct step s;
 
 	must(dup2(socket, STDIN_FILENO) < 0 || close_range(3, ~0U, 0), "close");
 	enter_namespace(tree);
 	while (write(STDIN_FILENO, &o, sizeof o) > 0 &&
 	       read(STDIN_FILENO, &s, sizeof s) > 0) {
-		o = (struct outcome){0};
+		o = (struct outcome){};
 		o.result = call(&s, &o) != 0 ? -errno : 0;
 	}
 	_exit(0);
@@ -205,7 +206,7 @@ void container_start(struct container *c, const char *tree)
 void container_stop(struct container *c)
 {
 	kill(c->pid, SIGKILL);
-	waitpid(c->pid, NULL, 0);
+	waitpid(c->pid, nullptr, 0);
 	close(c->socket);
 }
 

@@ -15,7 +15,7 @@ void file_resize(struct file *f, long size)
 {
 	uint8_t *data = realloc(f->data, (size_t)size + 1);
 
-	if (data == NULL) {
+	if (data == nullptr) {
 		abort();
 	}
 	if (size > f->size) {
@@ -100,7 +100,7 @@ static long remove_attribute(struct attribute *a)
 {
 	long rc = a->exists ? 0 : -ENODATA;
 
-	*a = (struct attribute){0};
+	*a = (struct attribute){};
 	return rc;
 }
 
@@ -158,7 +158,7 @@ static bool conflict(enum lock_type a, enum lock_type b)
 static struct outcome blocker(struct file *f, const struct step *s,
 			      const struct outcome *seen)
 {
-	struct outcome found = {0};
+	struct outcome found = {};
 
 	for (int i = 0; i < KIND_COUNT * SLOTS; i++) {
 		const enum lock_type *held = f->locks[i / SLOTS][i % SLOTS];

@@ -22,7 +22,7 @@ static struct map {
 	bool is_open;
 	int fd;
 	uint64_t inode;
-	uint8_t *bytes; /* NULL: not mapped at the moment */
+	uint8_t *bytes; /* nullptr: not mapped at the moment */
 	int locked_count;
 	struct range locked[RANGES_MAX];
 } maps[SLOTS];
@@ -95,23 +95,24 @@ int maps_make_way(const int slots[SLOTS], const struct step *s)
 	int fd = slots[s->slot];
 
 	if (s->call == CALL_OPEN && (s->flags & O_TRUNC)) {
-		return free_range(-1, (struct range){0, LONG_MAX}, NULL);
+		return free_range(-1, (struct range){0, LONG_MAX}, nullptr);
 	}
 	switch (fd < 0 ? CALL_COUNT : s->call) {
 	case CALL_TRUNCATE:
-		return free_range(fd, (struct range){s->size, LONG_MAX}, NULL);
+		return free_range(fd, (struct range){s->size, LONG_MAX},
+				  nullptr);
 	case CALL_LOCK:
 	case CALL_GETLK:
 		r.end = s->size == 0 ? LONG_MAX : r.end;
-		return s->kind == KIND_FLOCK ? 0 : free_range(fd, r, NULL);
+		return s->kind == KIND_FLOCK ? 0 : free_range(fd, r, nullptr);
 	case CALL_COPY:
-		return free_range(fd, r, NULL) != 0
+		return free_range(fd, r, nullptr) != 0
 			       ? -1
-			       : free_range(slots[s->to_slot], to, NULL);
+			       : free_range(slots[s->to_slot], to, nullptr);
 	case CALL_READ:
 	case CALL_WRITE:
 	case CALL_FALLOCATE:
-		return free_range(fd, r, NULL);
+		return free_range(fd, r, nullptr);
 	case CALL_STORE:
 	case CALL_LOAD:
 	case CALL_LOCKED_WRITE:
@@ -133,21 +134,22 @@ static int open_map(struct map *m, int fd)
 		m->is_open = m->fd >= 0;
 		m->inode = inode_of(fd);
 	}
-	if (m->is_open && m->bytes == NULL) {
-		void *bytes = mmap(NULL, SIZE_BYTES_MAX, PROT_READ | PROT_WRITE,
-				   MAP_SHARED, m->fd, 0);
+	if (m->is_open && m->bytes == nullptr) {
+		void *bytes =
+			mmap(nullptr, SIZE_BYTES_MAX, PROT_READ | PROT_WRITE,
+			     MAP_SHARED, m->fd, 0);
 
-		m->bytes = bytes == MAP_FAILED ? NULL : bytes;
+		m->bytes = bytes == MAP_FAILED ? nullptr : bytes;
 	}
-	return m->bytes != NULL ? 0 : -1;
+	return m->bytes != nullptr ? 0 : -1;
 }
 
 static int unmap(struct map *m)
 {
 	uint8_t *bytes = m->bytes;
 
-	m->bytes = NULL;
-	return bytes != NULL ? munmap(bytes, SIZE_BYTES_MAX) : 0;
+	m->bytes = nullptr;
+	return bytes != nullptr ? munmap(bytes, SIZE_BYTES_MAX) : 0;
 }
 
 int maps_close(int slot)
@@ -169,7 +171,8 @@ static void on_sigbus(int signal)
 
 static long copy_bytes(uint8_t *to, const uint8_t *from, long size)
 {
-	sigaction(SIGBUS, &(struct sigaction){.sa_handler = on_sigbus}, NULL);
+	sigaction(SIGBUS, &(struct sigaction){.sa_handler = on_sigbus},
+		  nullptr);
 	if (sigsetjmp(after_sigbus, 1) != 0) {
 		errno = EFAULT;
 		return -1;

@@ -38,7 +38,7 @@ static struct inode **entry_of(struct place p)
 
 static long enter(const struct inode *inode)
 {
-	if (inode == NULL || S_ISLNK(inode->mode)) {
+	if (inode == nullptr || S_ISLNK(inode->mode)) {
 		return -ENOENT; /* all symbolic links dangle */
 	}
 	return S_ISDIR(inode->mode) ? 0 : -ENOTDIR;
@@ -62,7 +62,7 @@ static long list(const struct inode *directory)
 	long bits = 0;
 
 	for (int i = 0; i < NAMES; i++) {
-		bits |= (long)(directory->children[i] != NULL) << i;
+		bits |= (long)(directory->children[i] != nullptr) << i;
 	}
 	return S_ISDIR(directory->mode) ? bits : -ENOTDIR;
 }
@@ -77,7 +77,7 @@ static long get_status(const struct inode *inode, struct outcome *o)
 	for (int name = 0; name < NAMES; name++) {
 		const struct inode *child = inode->children[name];
 
-		o->links += child != NULL && S_ISDIR(child->mode); /* ".." */
+		o->links += child != nullptr && S_ISDIR(child->mode); /* ".." */
 		for (size_t i = 0; i < inode_count; i++) {
 			o->links += inodes[i].children[name] == inode;
 		}
@@ -90,7 +90,7 @@ static long make(struct place p, long mode)
 	if (p.directory->is_removed) {
 		return -ENOENT;
 	}
-	if (*entry_of(p) != NULL) {
+	if (*entry_of(p) != nullptr) {
 		return -EEXIST;
 	}
 	*entry_of(p) = inode_new(mode);
@@ -113,7 +113,7 @@ static long make_directory(struct place p, const struct outcome *seen,
 
 static long set_slot(int slot, struct inode *inode)
 {
-	if (slots[slot] != NULL) {
+	if (slots[slot] != nullptr) {
 		file_close(&slots[slot]->file, slot);
 	}
 	slots[slot] = inode;
@@ -135,7 +135,7 @@ static long remove_entry(struct place p, bool is_directory, int mount)
 {
 	struct inode **entry = entry_of(p);
 
-	if (*entry == NULL) {
+	if (*entry == nullptr) {
 		return -ENOENT;
 	}
 	if (S_ISDIR((*entry)->mode) != is_directory) {
@@ -145,7 +145,7 @@ static long remove_entry(struct place p, bool is_directory, int mount)
 		return -ENOTEMPTY;
 	}
 	places_remove(mount, p);
-	*entry = NULL;
+	*entry = nullptr;
 	return 0;
 }
 
@@ -157,8 +157,8 @@ static long add_link(struct inode *inode, const char *path)
 	if (rc != 0) {
 		return rc;
 	}
-	if (*entry_of(p) != NULL || S_ISDIR(inode->mode)) {
-		return *entry_of(p) != NULL ? -EEXIST : -EPERM;
+	if (*entry_of(p) != nullptr || S_ISDIR(inode->mode)) {
+		return *entry_of(p) != nullptr ? -EEXIST : -EPERM;
 	}
 	*entry_of(p) = inode;
 	return 0;
@@ -181,10 +181,10 @@ static long rename_entry(struct place source, const struct step *s)
 		return rc;
 	}
 	to = entry_of(target);
-	if (moved == NULL || (is_exchange && *to == NULL)) {
+	if (moved == nullptr || (is_exchange && *to == nullptr)) {
 		return -ENOENT;
 	}
-	if (s->flags == RENAME_NOREPLACE && *to != NULL) {
+	if (s->flags == RENAME_NOREPLACE && *to != nullptr) {
 		return -EEXIST;
 	}
 	if (is_above(s->path, s->to_path)) {
@@ -196,7 +196,7 @@ static long rename_entry(struct place source, const struct step *s)
 	if (*to == moved) {
 		return 0;
 	}
-	if (!is_exchange && *to != NULL) {
+	if (!is_exchange && *to != nullptr) {
 		rc = remove_entry(target, S_ISDIR(moved->mode),
 				  s->slot % MOUNTS);
 	}
@@ -212,7 +212,7 @@ static long rename_entry(struct place source, const struct step *s)
 static long apply_to_inode(struct inode *inode, const struct step *s,
 			   const struct outcome *seen, struct outcome *o)
 {
-	if (inode == NULL) {
+	if (inode == nullptr) {
 		return -ENOENT;
 	}
 	if (s->origin == ORIGIN_ROOT) {
@@ -293,20 +293,21 @@ static long apply_to_descriptor(const struct step *s,
 {
 	struct inode *inode = slots[s->slot], *to = slots[s->to_slot];
 
-	if (inode == NULL) {
+	if (inode == nullptr) {
 		return -EBADF;
 	}
 	switch (s->call) {
 	case CALL_CLOSE:
-		return set_slot(s->slot, NULL);
+		return set_slot(s->slot, nullptr);
 	case CALL_FSTAT:
 		return get_status(inode, o);
 	case CALL_CHMOD:
 		inode->mode = S_IFREG | s->flags;
 		return 0;
 	case CALL_COPY:
-		return to != NULL ? file_copy(&inode->file, &to->file, s, seen)
-				  : -EBADF;
+		return to != nullptr
+			       ? file_copy(&inode->file, &to->file, s, seen)
+			       : -EBADF;
 	default:
 		return file_apply(&inode->file, s, seen, o);
 	}
@@ -330,7 +331,7 @@ static long apply(const struct step *s, const struct outcome *seen,
 
 struct outcome model_apply(const struct step *s, const struct outcome *seen)
 {
-	struct outcome o = {0};
+	struct outcome o = {};
 	long rc = apply(s, seen, &o);
 
 	o.result = rc;

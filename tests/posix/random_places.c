@@ -15,7 +15,8 @@ static bool is_exchanged[SLOTS];   /* the cover falls under rule 4 */
  * seven. */
 static struct stale {
 	int mount;
-	const struct inode *directory; /* NULL: it has been looked up since */
+	const struct inode
+		*directory; /* nullptr: it has been looked up since */
 	struct place place;
 } stales[7 * STEPS_MAX];
 static size_t stale_count;
@@ -40,18 +41,18 @@ static bool is_same(struct place a, struct place b)
 
 static bool is_at_or_below(struct place p, struct place top)
 {
-	while (p.directory != NULL && !is_same(p, top)) {
+	while (p.directory != nullptr && !is_same(p, top)) {
 		p = p.directory->place;
 	}
-	return p.directory != NULL;
+	return p.directory != nullptr;
 }
 
-/* Return the directory that is at this place, or NULL. */
+/* Return the directory that is at this place, or nullptr. */
 static struct inode *directory_at(struct place p)
 {
 	struct inode *inode = p.directory->children[p.name];
 
-	return inode != NULL && S_ISDIR(inode->mode) ? inode : NULL;
+	return inode != nullptr && S_ISDIR(inode->mode) ? inode : nullptr;
 }
 
 /* A step on this mount takes something away, which the other one may miss. */
@@ -63,13 +64,13 @@ static void leave(int mount, struct place p)
 	if (cwd->was_covered[other] && is_at_or_below(cwd->place, p)) {
 		stales[stale_count++] = (struct stale){other, cwd, cwd->place};
 	}
-	if (directory_at(p) != NULL) {
+	if (directory_at(p) != nullptr) {
 		stales[stale_count++] =
 			(struct stale){other, directory_at(p), p};
 	}
 	for (int slot = other; slot < SLOTS; slot += MOUNTS) {
 		if (is_at_or_below(covers[slot], p)) {
-			covers[slot].directory = NULL;
+			covers[slot].directory = nullptr;
 		}
 	}
 }
@@ -79,10 +80,10 @@ void places_remove(int mount, struct place p)
 	leave(mount, p);
 	for (int slot = mount; slot < SLOTS; slot += MOUNTS) {
 		if (is_same(covers[slot], p)) {
-			covers[slot].directory = NULL;
+			covers[slot].directory = nullptr;
 		}
 	}
-	if (directory_at(p) != NULL) {
+	if (directory_at(p) != nullptr) {
 		directory_at(p)->is_removed = true;
 	}
 }
@@ -92,7 +93,7 @@ static void expose(int mount, struct place p, struct place to)
 {
 	const struct inode *cwd = working_directories[mount];
 
-	if (directory_at(p) != NULL) {
+	if (directory_at(p) != nullptr) {
 		stales[stale_count++] =
 			(struct stale){mount, directory_at(p), to};
 	}
@@ -107,7 +108,7 @@ static void expose(int mount, struct place p, struct place to)
 
 void places_exchange(int mount, struct place a, struct place b)
 {
-	if (b.directory->children[b.name] != NULL) {
+	if (b.directory->children[b.name] != nullptr) {
 		expose(mount, a, b);
 		expose(mount, b, a);
 	}
@@ -118,10 +119,10 @@ void places_exchange(int mount, struct place a, struct place b)
 			covers[slot] = is_same(covers[slot], a) ? b : a;
 		}
 	}
-	if (directory_at(a) != NULL) {
+	if (directory_at(a) != nullptr) {
 		directory_at(a)->place = b;
 	}
-	if (directory_at(b) != NULL) {
+	if (directory_at(b) != nullptr) {
 		directory_at(b)->place = a;
 	}
 }
@@ -134,10 +135,10 @@ static bool is_about(const struct stale *s, int mount,
 
 void places_look_up(int mount, const struct inode *inode)
 {
-	for (; inode != NULL; inode = inode->place.directory) {
+	for (; inode != nullptr; inode = inode->place.directory) {
 		for (size_t i = 0; i < stale_count; i++) {
 			if (is_about(&stales[i], mount, inode)) {
-				stales[i].directory = NULL;
+				stales[i].directory = nullptr;
 			}
 		}
 	}
@@ -187,7 +188,7 @@ const struct inode *places_parent(int mount, const struct inode *directory,
 static long report_path(struct place p, struct outcome *o)
 {
 	o->path[0] = '/';
-	for (size_t size = 0; p.directory != NULL; p = p.directory->place) {
+	for (size_t size = 0; p.directory != nullptr; p = p.directory->place) {
 		size = size + 2 < PATH_BYTES ? size : PATH_BYTES - 3;
 		memmove(o->path + 2, o->path, size);
 		o->path[0] = '/';
@@ -252,7 +253,7 @@ long places_getcwd(int mount, const struct outcome *seen, struct outcome *o)
 
 long places_find_cover(int slot, const struct outcome *seen, struct outcome *o)
 {
-	if (covers[slot].directory == NULL ||
+	if (covers[slot].directory == nullptr ||
 	    (is_exchanged[slot] && seen->result == -ENOENT)) {
 		*o = *seen;
 		return seen->result;

@@ -52,7 +52,7 @@ void places_look_up(int mount, const struct inode *inode);
 long places_hold(const struct step *s, struct inode *inode);
 void places_cover(int slot, struct place p);
 
-/* NULL: the slot has no bind mount. */
+/* nullptr: the slot has no bind mount. */
 struct inode *places_origin(const struct step *s);
 /* Where several outcomes are right, these prefer `seen`. */
 const struct inode *places_parent(int mount, const struct inode *directory,

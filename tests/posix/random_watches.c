@@ -48,7 +48,7 @@ void watches_start(const int roots[MOUNTS])
 		struct pollfd event = {.fd = queues[i], .events = POLLIN};
 
 		watches_drain();
-		if (futimens(roots[(i + 1) % MOUNTS], NULL) != 0) {
+		if (futimens(roots[(i + 1) % MOUNTS], nullptr) != 0) {
 			err(2, "futimens");
 		}
 		if (poll(&event, 1, deadline_ms()) != 1) {

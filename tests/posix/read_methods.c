@@ -13,7 +13,6 @@
  * be right (raftfs-mmap(7)). A last part waits until they catch up without it. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,7 +48,7 @@ static ssize_t by_sendfile(int fd, char *buf, size_t size)
 static ssize_t by_splice(int fd, char *buf, size_t size)
 {
 	off_t at = 0;
-	ssize_t count = splice(fd, &at, pipe_ends[1], NULL, size, 0);
+	ssize_t count = splice(fd, &at, pipe_ends[1], nullptr, size, 0);
 
 	return count > 0 ? read(pipe_ends[0], buf, size) : count;
 }
@@ -108,8 +107,8 @@ static ssize_t by_map(int fd, char *buf, size_t size)
 	static const char *map;
 	ssize_t count = pread(fd, buf, size, 0);
 
-	if (map == NULL) {
-		map = mmap(NULL, size, PROT_READ, map_flags, fd, 0);
+	if (map == nullptr) {
+		map = mmap(nullptr, size, PROT_READ, map_flags, fd, 0);
 	}
 	if (map == MAP_FAILED) {
 		return -1;
@@ -157,20 +156,20 @@ static size_t change(const char *path, unsigned round, char *content,
 	return (size_t)(at - content) + count;
 }
 
-/* Return NULL, or what is wrong. */
+/* Return nullptr, or what is wrong. */
 static const char *judge(const struct way *way, int fd, const char *content,
 			 size_t size)
 {
-	static _Alignas(4096) char got[BUFFER_BYTES];
+	static alignas(4096) char got[BUFFER_BYTES];
 	static char text[100];
 	ssize_t count = way->read(fd, got, sizeof got);
 
 	if (count < 0) {
 		/* The kernel may not support this. */
-		return errno == ENOSYS ? NULL : strerror(errno);
+		return errno == ENOSYS ? nullptr : strerror(errno);
 	}
 	if (count == (ssize_t)size && memcmp(got, content, size) == 0) {
-		return NULL;
+		return nullptr;
 	}
 	snprintf(text, sizeof text, "%zd bytes '%c...', not %zu '%c...'", count,
 		 count > 0 ? got[0] : ' ', size, content[0]);
@@ -182,7 +181,7 @@ static void check(const struct way *way, int fd, const char *content,
 {
 	const char *wrong = judge(way, fd, content, size);
 
-	if (wrong != NULL) {
+	if (wrong != nullptr) {
 		printf("%s: %s\n", way->name, wrong);
 		exit(1);
 	}
@@ -205,12 +204,12 @@ static void check_cache_catches_up(const struct way *way, int fd,
 	size_t size = 0;
 
 	for (unsigned round = 0; round < KINDS; round++) {
-		time_t end = time(NULL) + deadline_seconds();
+		time_t end = time(nullptr) + deadline_seconds();
 		const char *wrong;
 
 		size = change(other, round, content, size);
-		while ((wrong = judge(way, fd, content, size)) != NULL) {
-			if (time(NULL) > end) {
+		while ((wrong = judge(way, fd, content, size)) != nullptr) {
+			if (time(nullptr) > end) {
 				printf("%s stays behind: %s\n", way->name,
 				       wrong);
 				exit(1);

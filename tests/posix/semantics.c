@@ -63,7 +63,7 @@ bool holds(const char *name, const char *content)
 
 struct stat stat_of(const char *name)
 {
-	struct stat st = {0};
+	struct stat st = {};
 
 	EXPECT(0, lstat(name, &st));
 	return st;
@@ -75,7 +75,7 @@ int as_nobody(int (*run)(const char *name), const char *name)
 	int status = 0;
 
 	if (pid == 0) {
-		if (setgroups(0, NULL) != 0 || setgid(65534) != 0 ||
+		if (setgroups(0, nullptr) != 0 || setgid(65534) != 0 ||
 		    setuid(65534) != 0) {
 			_exit(255);
 		}
@@ -93,7 +93,7 @@ static size_t run_all(const struct promise *p, size_t *count)
 	size_t broken = 0;
 	char directory[64];
 
-	for (; p->name != NULL; p++) {
+	for (; p->name != nullptr; p++) {
 		snprintf(directory, sizeof directory, "p%zu", ++*count);
 		if (mkdir(directory, 0755) != 0 || chdir(directory) != 0) {
 			perror(directory);
@@ -116,7 +116,7 @@ int main(int argc, char **argv)
 {
 	size_t broken = 0, count = 0;
 
-	setvbuf(stdout, NULL, _IOLBF, 0);
+	setvbuf(stdout, nullptr, _IOLBF, 0);
 	if (argc < 2 || chdir(argv[1]) != 0) {
 		fputs("usage: semantics DIRECTORY [raftfs]\n", stderr);
 		return 2;

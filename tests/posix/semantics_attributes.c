@@ -72,12 +72,12 @@ static void times_move_with_changes(void)
 {
 	struct timespec old[2] = {{1000, 0}, {1000, 0}};
 	struct stat before, after;
-	time_t now = time(NULL);
+	time_t now = time(nullptr);
 	char c;
 	int fd;
 
 	GIVEN_FILE("f", "x");
-	EXPECT(0, utimensat(AT_FDCWD, "f", NULL, 0)); /* now */
+	EXPECT(0, utimensat(AT_FDCWD, "f", nullptr, 0)); /* now */
 	TRUE(labs(stat_of("f").st_mtime - now) < 10);
 
 	EXPECT(0, utimensat(AT_FDCWD, "f", old, 0));
@@ -258,7 +258,7 @@ const struct promise promises_attributes[] = {
 	 a_change_by_another_ends_setuid_and_setgid},
 	{"nothing is executable by itself", nothing_is_executable_by_itself},
 	{"space is told", space_is_told},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };
 
 /* The stored bytes are limited. Reaching that limit takes long, so
@@ -312,5 +312,5 @@ static void the_status_directory_stays(void)
 const struct promise promises_raftfs[] = {
 	{"a file with holes may be long", a_file_with_holes_may_be_long},
 	{"the status directory stays", the_status_directory_stays},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };

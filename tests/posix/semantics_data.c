@@ -101,7 +101,7 @@ static void random_writes_read_back(void)
 	size_t size = 0;
 	int fd = open("f", O_RDWR | O_CREAT, 0644);
 
-	TRUE(want != NULL && got != NULL);
+	TRUE(want != nullptr && got != nullptr);
 	for (int i = 0; i < 150; i++) {
 		size_t at = (size_t)rand_r(&seed) % (BIG_BYTES - 70000);
 		size_t n = 1 + (size_t)rand_r(&seed) % 70000;
@@ -245,15 +245,15 @@ static void memory_maps_show_the_file(void)
 
 	GIVEN_FILE("f", "content");
 	fd = open("f", O_RDWR);
-	map = mmap(NULL, 7, PROT_READ, MAP_PRIVATE, fd, 0);
+	map = mmap(nullptr, 7, PROT_READ, MAP_PRIVATE, fd, 0);
 	TRUE(map != MAP_FAILED && memcmp(map, "content", 7) == 0);
 	munmap(map, 7);
 	if (!kernel_allows(6, 6, "a store to a shared map reaches the file")) {
-		EXPECT(ENODEV, mmap(NULL, 7, PROT_READ, MAP_SHARED, fd, 0));
+		EXPECT(ENODEV, mmap(nullptr, 7, PROT_READ, MAP_SHARED, fd, 0));
 		close(fd);
 		return;
 	}
-	map = mmap(NULL, 7, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	map = mmap(nullptr, 7, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	TRUE(map != MAP_FAILED);
 	if (map != MAP_FAILED) {
 		map[0] = 'C';
@@ -272,7 +272,7 @@ static void copies_within_the_kernel_work(void)
 	GIVEN_FILE("a", "some text");
 	from = open("a", O_RDONLY);
 	to = open("b", O_WRONLY | O_CREAT, 0644);
-	TRUE(copy_file_range(from, &at, to, NULL, 9, 0) == 9);
+	TRUE(copy_file_range(from, &at, to, nullptr, 9, 0) == 9);
 	close(from);
 	close(to);
 	TRUE(holds("b", "some text"));
@@ -304,5 +304,5 @@ const struct promise promises_data[] = {
 	{"memory maps show the file", memory_maps_show_the_file},
 	{"copies within the kernel work", copies_within_the_kernel_work},
 	{"space can be asked for", space_can_be_asked_for},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };

@@ -11,7 +11,7 @@ static DIR *open_here(void)
 {
 	DIR *d = opendir(".");
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		perror("opendir");
 		exit(1);
 	}
@@ -100,7 +100,7 @@ static void GIVEN_ENTRIES(const char *prefix)
 
 static void a_listing_is_whole_while_names_come_and_go(void)
 {
-	unsigned char seen[ENTRIES] = {0};
+	unsigned char seen[ENTRIES] = {};
 	int repeated = 0, skipped = 0, count = 0, i;
 	char name[64];
 	struct dirent *e;
@@ -108,7 +108,7 @@ static void a_listing_is_whole_while_names_come_and_go(void)
 
 	GIVEN_ENTRIES("f");
 	d = open_here();
-	while ((e = readdir(d)) != NULL) {
+	while ((e = readdir(d)) != nullptr) {
 		if (sscanf(e->d_name, "f%d", &i) != 1) {
 			continue;
 		}
@@ -134,7 +134,7 @@ static int count_files(DIR *d)
 {
 	int count = 0;
 
-	for (struct dirent *e = readdir(d); e != NULL; e = readdir(d)) {
+	for (struct dirent *e = readdir(d); e != nullptr; e = readdir(d)) {
 		count += e->d_name[0] != '.';
 	}
 	return count;
@@ -182,22 +182,22 @@ static void a_listing_can_be_taken_up_again(void)
 	GIVEN_ENTRIES("f");
 	d = open_here();
 	for (int i = 0; i < ENTRIES / 2; i++) {
-		TRUE(readdir(d) != NULL);
+		TRUE(readdir(d) != nullptr);
 	}
 	at = telldir(d);
 	e = readdir(d);
-	TRUE(e != NULL);
-	if (e != NULL) {
+	TRUE(e != nullptr);
+	if (e != nullptr) {
 		snprintf(second, sizeof second, "%s", e->d_name);
 	}
-	while (readdir(d) != NULL)
+	while (readdir(d) != nullptr)
 		;
 	seekdir(d, at);
 	e = readdir(d);
-	TRUE(e != NULL && strcmp(e->d_name, second) == 0);
+	TRUE(e != nullptr && strcmp(e->d_name, second) == 0);
 	rewinddir(d);
 	at = 0;
-	while (readdir(d) != NULL) {
+	while (readdir(d) != nullptr) {
 		at++;
 	}
 	TRUE(at == ENTRIES + 2);
@@ -213,7 +213,7 @@ static void a_listing_tells_kinds_and_numbers(void)
 	EXPECT(0, mkdir("dir", 0755));
 	EXPECT(0, symlink("x", "link"));
 	d = open_here();
-	while ((e = readdir(d)) != NULL) {
+	while ((e = readdir(d)) != nullptr) {
 		struct stat st = stat_of(e->d_name);
 
 		TRUE(IFTODT(st.st_mode) == e->d_type);
@@ -230,13 +230,13 @@ static void everything_can_be_removed_while_listed(void)
 
 	GIVEN_ENTRIES("f");
 	d = open_here();
-	while ((e = readdir(d)) != NULL) {
+	while ((e = readdir(d)) != nullptr) {
 		if (e->d_name[0] == 'f') {
 			EXPECT(0, unlink(e->d_name));
 		}
 	}
 	rewinddir(d);
-	while ((e = readdir(d)) != NULL) {
+	while ((e = readdir(d)) != nullptr) {
 		left += e->d_name[0] == 'f';
 	}
 	closedir(d);
@@ -260,5 +260,5 @@ const struct promise promises_directories[] = {
 	 a_listing_tells_kinds_and_numbers},
 	{"everything can be removed while listed",
 	 everything_can_be_removed_while_listed},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };

@@ -258,5 +258,5 @@ const struct promise promises_names[] = {
 	{"paths may be deep", paths_may_be_deep},
 	{"special files can be made", special_files_can_be_made},
 	{"a slash behind a file is refused", a_slash_behind_a_file_is_refused},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };

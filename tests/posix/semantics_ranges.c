@@ -111,7 +111,7 @@ static void a_store_to_a_map_is_no_hole(void)
 	}
 	fd = GIVEN_OPEN("f", "");
 	EXPECT(0, ftruncate(fd, MIB));
-	map = mmap(NULL, MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	map = mmap(nullptr, MIB, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	TRUE(map != MAP_FAILED);
 	if (map != MAP_FAILED) {
 		map[MIB / 2] = 'x';
@@ -131,12 +131,13 @@ static void a_long_copy_is_whole_and_truncates_once(void)
 	GIVEN_FILE("to", "old");
 	EXPECT(0, truncate("to", 3 * MIB));
 	to = open("to", O_RDWR | O_TRUNC);
-	TRUE(copy_file_range(from, NULL, to, NULL, 9 * MIB, 0) == 2 * MIB + 3);
-	TRUE(copy_file_range(from, NULL, to, NULL, 9 * MIB, 0) == 0);
+	TRUE(copy_file_range(from, nullptr, to, nullptr, 9 * MIB, 0) ==
+	     2 * MIB + 3);
+	TRUE(copy_file_range(from, nullptr, to, nullptr, 9 * MIB, 0) == 0);
 	TRUE(pread(to, &first, 1, 0) == 1 && first == 's');
 	TRUE(ends_with(to, 2 * MIB, "end", 3));
 	EXPECT(0, fcntl(to, F_SETFL, O_APPEND));
-	EXPECT(EBADF, copy_file_range(from, &(off_t){0}, to, NULL, 1, 0));
+	EXPECT(EBADF, copy_file_range(from, &(off_t){}, to, nullptr, 1, 0));
 	close(from);
 	close(to);
 }
@@ -144,7 +145,7 @@ static void a_long_copy_is_whole_and_truncates_once(void)
 static void what_is_missing_is_refused_as_on_nfs(void)
 {
 	int fd = GIVEN_OPEN("f", "a");
-	struct statx st = {0};
+	struct statx st = {};
 	long flags = 0;
 
 	EXPECT(ENOTTY, ioctl(fd, FS_IOC_GETVERSION, &flags));
@@ -171,5 +172,5 @@ const struct promise promises_ranges[] = {
 	 a_long_copy_is_whole_and_truncates_once},
 	{"what is missing is refused as on NFS",
 	 what_is_missing_is_refused_as_on_nfs},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };

@@ -22,8 +22,8 @@ static void set_alarms(suseconds_t every_us)
 	struct itimerval t = {.it_interval = {.tv_usec = every_us},
 			      .it_value = {.tv_usec = every_us}};
 
-	sigaction(SIGALRM, &action, NULL);
-	setitimer(ITIMER_REAL, &t, NULL);
+	sigaction(SIGALRM, &action, nullptr);
+	setitimer(ITIMER_REAL, &t, nullptr);
 }
 
 static void change_names(void)
@@ -46,9 +46,9 @@ static void look(void)
 	char target[8];
 	DIR *dir = opendir(".");
 
-	TRUE(dir != NULL);
-	TRUE(dir == NULL || readdir(dir) != NULL);
-	TRUE(dir == NULL || closedir(dir) == 0);
+	TRUE(dir != nullptr);
+	TRUE(dir == nullptr || readdir(dir) != nullptr);
+	TRUE(dir == nullptr || closedir(dir) == 0);
 	EXPECT(0, stat("f", &st));
 	EXPECT(ENOENT, stat("absent", &st));
 	EXPECT(0, statvfs(".", &fs));
@@ -86,5 +86,5 @@ static void a_handled_signal_fails_no_call(void)
 
 const struct promise promises_signals[] = {
 	{"a handled signal fails no call", a_handled_signal_fails_no_call},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };

@@ -52,7 +52,7 @@ static void attributes_are_set_listed_and_removed(void)
 	TRUE(getxattr("f", "user.a", text, sizeof text) == 0);
 	EXPECT(EEXIST, setxattr("f", "user.a", "1", 1, XATTR_CREATE));
 	EXPECT(0, setxattr("f", "user.a", "1\0x", 3, XATTR_REPLACE));
-	TRUE(getxattr("f", "user.a", NULL, 0) == 3);
+	TRUE(getxattr("f", "user.a", nullptr, 0) == 3);
 	EXPECT(ERANGE, getxattr("f", "user.a", text, 2));
 	TRUE(getxattr("f", "user.a", text, 3) == 3 &&
 	     memcmp(text, "1\0x", 3) == 0);
@@ -60,7 +60,7 @@ static void attributes_are_set_listed_and_removed(void)
 	     strcmp(text, "user.a") == 0);
 	EXPECT(0, removexattr("f", "user.a"));
 	EXPECT(ENODATA, removexattr("f", "user.a"));
-	EXPECT(ENODATA, getxattr("f", "user.a", NULL, 0));
+	EXPECT(ENODATA, getxattr("f", "user.a", nullptr, 0));
 }
 
 static void attributes_have_limits(void)
@@ -117,9 +117,9 @@ static void changes_remove_file_capabilities(void)
 	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
 		EXPECT(0,
 		       setxattr("f", CAPABILITY, net_raw, sizeof net_raw, 0));
-		EXPECT(0, getxattr("f", CAPABILITY, NULL, 0));
+		EXPECT(0, getxattr("f", CAPABILITY, nullptr, 0));
 		EXPECT(0, changes[i]("f"));
-		EXPECT(ENODATA, getxattr("f", CAPABILITY, NULL, 0));
+		EXPECT(ENODATA, getxattr("f", CAPABILITY, nullptr, 0));
 	}
 }
 
@@ -133,5 +133,5 @@ const struct promise promises_xattrs[] = {
 	 an_acl_grants_rights_up_to_the_mask},
 	{"a default ACL replaces the umask", a_default_acl_replaces_the_umask},
 	{"changes remove file capabilities", changes_remove_file_capabilities},
-	{NULL, NULL},
+	{nullptr, nullptr},
 };

@@ -9,7 +9,7 @@ static uint32_t list_of(struct stage *s, const char *letters, raft_id *list)
 {
 	uint32_t count = 0;
 
-	for (; letters != NULL && *letters != '\0'; letters++) {
+	for (; letters != nullptr && *letters != '\0'; letters++) {
 		list[count++] = node_of(s, letters);
 	}
 	return count;
@@ -17,7 +17,7 @@ static uint32_t list_of(struct stage *s, const char *letters, raft_id *list)
 
 void cmd_change(struct stage *s, const struct words *words)
 {
-	struct raft_members m = {0};
+	struct raft_members m = {};
 
 	m.voter_count = list_of(s, option(words, "voters"), m.voters);
 	m.outgoing_count = list_of(s, option(words, "outgoing"), m.outgoing);

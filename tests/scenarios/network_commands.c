@@ -8,13 +8,13 @@
 
 enum { DELIVERIES_MAX = 20000 };
 
-/* The nth message of a link, or NULL. */
+/* The nth message of a link, or nullptr. */
 static struct core_cluster_message **find(struct stage *s, raft_id from,
 					  raft_id to, uint64_t nth)
 {
 	struct core_cluster_message **at = &s->w->messages;
 
-	for (; *at != NULL; at = &(*at)->next) {
+	for (; *at != nullptr; at = &(*at)->next) {
 		if (from != 0 &&
 		    ((*at)->msg.from != from || (*at)->msg.to != to)) {
 			continue;
@@ -23,7 +23,7 @@ static struct core_cluster_message **find(struct stage *s, raft_id from,
 			return at;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void deliver_at(struct stage *s, struct core_cluster_message **at)
@@ -39,7 +39,7 @@ void cmd_deliver(struct stage *s, const struct words *words)
 {
 	bool deliver = strcmp(words->word[0], "deliver") == 0;
 	bool copy = strcmp(words->word[0], "copy") == 0;
-	const char *nth = words->count > 2 ? words->word[2] : NULL;
+	const char *nth = words->count > 2 ? words->word[2] : nullptr;
 	raft_id from = 0, to = 0;
 	struct core_cluster_message **at;
 	uint64_t count = 0, n;
@@ -48,18 +48,18 @@ void cmd_deliver(struct stage *s, const struct words *words)
 		s->error = "not a link";
 		return;
 	}
-	if (nth == NULL && from != 0) { /* what is there now */
-		while (find(s, from, to, count + 1) != NULL) {
+	if (nth == nullptr && from != 0) { /* what is there now */
+		while (find(s, from, to, count + 1) != nullptr) {
 			count++;
 		}
 	} else {
-		count = nth != NULL ? 1 : DELIVERIES_MAX;
+		count = nth != nullptr ? 1 : DELIVERIES_MAX;
 	}
 	for (n = 0; n < count; n++) {
 		at = find(s, from, to,
-			  nth != NULL ? number_of(s, nth + 1, 1) : 1);
-		if (at == NULL) {
-			if (nth != NULL) {
+			  nth != nullptr ? number_of(s, nth + 1, 1) : 1);
+		if (at == nullptr) {
+			if (nth != nullptr) {
 				s->error = "no such message";
 			}
 			return;
@@ -101,7 +101,7 @@ void cmd_messages(struct stage *s, const struct words *words)
 	const struct core_cluster_message *m;
 	(void)words;
 
-	for (m = s->w->messages; m != NULL; m = m->next) {
+	for (m = s->w->messages; m != nullptr; m = m->next) {
 		fprintf(s->out, "%c -> %c ", letter(m->msg.from),
 			letter(m->msg.to));
 		print_message(s->out, &m->msg);
@@ -129,10 +129,10 @@ void cmd_snap(struct stage *s, const struct words *words)
 		s->error = "not a link";
 		return;
 	}
-	while (*at != NULL && ((*at)->from != from || (*at)->to != to)) {
+	while (*at != nullptr && ((*at)->from != from || (*at)->to != to)) {
 		at = &(*at)->next;
 	}
-	if (*at == NULL) {
+	if (*at == nullptr) {
 		s->error = "no such snapshot";
 	} else if (strcmp(how, "copy") == 0) {
 		core_cluster_snap_copy(s->w, *at);

@@ -21,7 +21,7 @@ void cmd_cluster(struct stage *s, const struct words *words)
 	uint32_t learners =
 		(uint32_t)number_of(s, option(words, "learners"), 0);
 	uint32_t others = (uint32_t)number_of(s, option(words, "others"), 0);
-	struct raft_members members = {0};
+	struct raft_members members = {};
 	raft_id id;
 
 	config.message_entries =
@@ -30,7 +30,7 @@ void cmd_cluster(struct stage *s, const struct words *words)
 		(uint32_t)number_of(s, option(words, "inflight"), 4);
 	config.uncommitted_bytes =
 		number_of(s, option(words, "uncommitted"), 1 << 22);
-	if (s->w != NULL) {
+	if (s->w != nullptr) {
 		core_cluster_free(s->w);
 	}
 	s->w = core_cluster_new(count, &config, 1);
@@ -60,10 +60,10 @@ void cmd_boot(struct stage *s, const struct words *words)
 
 	core_cluster_crash(s->w, id);
 	n->disk.hard.term = number_of(s, option(words, "term"), 0);
-	n->disk.hard.vote = vote != NULL ? node_of(s, vote) : 0;
+	n->disk.hard.vote = vote != nullptr ? node_of(s, vote) : 0;
 	n->disk.commit = number_of(s, option(words, "commit"), 0);
 	n->disk.last = 0;
-	while (log != NULL && *log != '\0') {
+	while (log != nullptr && *log != '\0') {
 		struct core_cluster_entry *e = &n->disk.entry[++n->disk.last];
 		char *end;
 
@@ -77,14 +77,14 @@ void cmd_boot(struct stage *s, const struct words *words)
 		core_cluster_record_committed(s->w, next, &n->disk.entry[next],
 					      0);
 	}
-	if (voters != NULL) { /* the rest are learners */
+	if (voters != nullptr) { /* the rest are learners */
 		struct raft_members *m = &n->disk.base_change.members;
 		raft_id peer;
 
 		m->voter_count = 0;
 		m->learner_count = 0;
 		for (peer = 1; peer <= s->w->node_count; peer++) {
-			if (strchr(voters, letter(peer)) != NULL) {
+			if (strchr(voters, letter(peer)) != nullptr) {
 				m->voters[m->voter_count++] = peer;
 			} else {
 				m->learners[m->learner_count++] = peer;
@@ -97,7 +97,7 @@ void cmd_boot(struct stage *s, const struct words *words)
 void cmd_start(struct stage *s, const struct words *words)
 {
 	core_cluster_start(s->w, node_of(s, words->word[1]),
-			   words->word[2] != NULL);
+			   words->word[2] != nullptr);
 }
 
 void cmd_crash(struct stage *s, const struct words *words)
@@ -126,7 +126,7 @@ void cmd_putback(struct stage *s, const struct words *words)
 	raft_id id = node_of(s, words->word[1]);
 
 	core_cluster_restore_image(s->w, id);
-	s->w->node[id].is_old = words->word[2] != NULL;
+	s->w->node[id].is_old = words->word[2] != nullptr;
 }
 
 static void clock_step(struct stage *s, raft_id id)
@@ -194,7 +194,7 @@ static bool disk_works(struct stage *s, raft_id id)
 
 void disks_work(struct stage *s)
 {
-	bool busy = s->w != NULL;
+	bool busy = s->w != nullptr;
 
 	while (busy) {
 		raft_id id;
@@ -241,20 +241,22 @@ void cmd_load(struct stage *s, const struct words *words)
 
 void cmd_propose(struct stage *s, const struct words *words)
 {
-	print_refusal(
-		s, core_cluster_propose(
-			   s->w, node_of(s, words->word[1]),
-			   number_of(s, words->word[2], 1),
-			   (uint32_t)number_of(
-				   s, words->count > 3 ? words->word[3] : NULL,
-				   10)));
+	print_refusal(s, core_cluster_propose(
+				 s->w, node_of(s, words->word[1]),
+				 number_of(s, words->word[2], 1),
+				 (uint32_t)number_of(s,
+						     words->count > 3
+							     ? words->word[3]
+							     : nullptr,
+						     10)));
 }
 
 void cmd_forward(struct stage *s, const struct words *words)
 {
 	raft_id origin = node_of(s, words->word[1]);
-	raft_id leader = node_of(s, words->count > 2 ? words->word[2] : NULL);
-	const char *count = words->count > 3 ? words->word[3] : NULL;
+	raft_id leader =
+		node_of(s, words->count > 2 ? words->word[2] : nullptr);
+	const char *count = words->count > 3 ? words->word[3] : nullptr;
 
 	print_refusal(s, core_cluster_forward(s->w, leader, origin,
 					      number_of(s, count, 1), 10));

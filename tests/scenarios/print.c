@@ -147,7 +147,7 @@ void print_event(void *context, struct core_cluster *w, raft_id node,
 	if (s->quiet) {
 		return;
 	}
-	if (message != NULL) {
+	if (message != nullptr) {
 		fprintf(s->out, "%c <- %c ", letter(node),
 			letter(message->msg.from));
 		print_message(s->out, &message->msg);

@@ -91,8 +91,8 @@ static void run_words(struct stage *s, struct words *words)
 		memmove(&words->word[0], &words->word[1],
 			--words->count * sizeof(words->word[0]));
 	}
-	words->word[words->count] = NULL;
-	if (s->w == NULL && strcmp(words->word[0], "cluster") != 0) {
+	words->word[words->count] = nullptr;
+	if (s->w == nullptr && strcmp(words->word[0], "cluster") != 0) {
 		s->error = "no cluster yet";
 		return;
 	}
@@ -102,7 +102,7 @@ static void run_words(struct stage *s, struct words *words)
 		}
 		commands[i].run(s, words);
 		disks_work(s);
-		if (s->w != NULL) {
+		if (s->w != nullptr) {
 			core_cluster_check_logs(s->w);
 		}
 		return;
@@ -113,18 +113,18 @@ static void run_words(struct stage *s, struct words *words)
 static void run_line(struct stage *s, const char *line)
 {
 	char *copy = mem_strdup(line), *rest = copy, *word;
-	struct words words = {0};
+	struct words words = {};
 
-	while ((word = strtok_r(rest, " \t", &rest)) != NULL &&
+	while ((word = strtok_r(rest, " \t", &rest)) != nullptr &&
 	       words.count < WORDS_MAX - 1) {
 		words.word[words.count++] = word;
 	}
 	if (words.count > 0 && words.word[0][0] != '#') {
 		run_words(s, &words);
-		if (s->error != NULL) {
+		if (s->error != nullptr) {
 			fprintf(s->out, "error: %s: %s\n", line, s->error);
 		}
-		s->error = NULL;
+		s->error = nullptr;
 	}
 	mem_free(copy);
 }
@@ -140,7 +140,7 @@ struct text {
 static void text_open(struct text *t)
 {
 	t->file = open_memstream(&t->bytes, &t->size);
-	CHECK(t->file != NULL);
+	CHECK(t->file != nullptr);
 }
 
 static void text_close(struct text *t)
@@ -162,12 +162,12 @@ static void end_block(struct text *result, struct text *block, bool open)
 static void play(FILE *script, struct text *result)
 {
 	struct text block;
-	struct stage s = {0};
+	struct stage s = {};
 	char line[512];
 	bool expected = false;
 
 	text_open(&block);
-	while (fgets(line, sizeof(line), script) != NULL) {
+	while (fgets(line, sizeof(line), script) != nullptr) {
 		line[strcspn(line, "\n")] = '\0';
 		if (strcmp(line, "----") == 0) {
 			end_block(result, &block, true);
@@ -184,7 +184,7 @@ static void play(FILE *script, struct text *result)
 	end_block(result, &block, false);
 	text_close(&block);
 	free(block.bytes);
-	if (s.w != NULL) {
+	if (s.w != nullptr) {
 		core_cluster_free(s.w);
 	}
 }
@@ -195,8 +195,8 @@ static char *read_whole(const char *path)
 	struct text t;
 	int c;
 
-	if (file == NULL) {
-		return NULL;
+	if (file == nullptr) {
+		return nullptr;
 	}
 	text_open(&t);
 	while ((c = getc(file)) != EOF) {
@@ -226,18 +226,18 @@ static void print_difference(const char *path, const char *is, const char *want)
 int main(int argc, char **argv)
 {
 	const char *golden = getenv("GOLDEN");
-	bool rewrite = golden != NULL && strcmp(golden, "write") == 0;
+	bool rewrite = golden != nullptr && strcmp(golden, "write") == 0;
 	struct text result;
 	FILE *script;
 	char *want;
 	int rc = 0;
 
-	if (argc != 2 || (want = read_whole(argv[1])) == NULL) {
+	if (argc != 2 || (want = read_whole(argv[1])) == nullptr) {
 		fprintf(stderr, "usage: scenario FILE\n");
 		return 2;
 	}
 	script = fmemopen(want, strlen(want), "r");
-	CHECK(script != NULL);
+	CHECK(script != nullptr);
 	text_open(&result);
 	play(script, &result);
 	text_close(&result);
@@ -245,7 +245,7 @@ int main(int argc, char **argv)
 
 	if (rewrite) {
 		script = fopen(argv[1], "w");
-		CHECK(script != NULL);
+		CHECK(script != nullptr);
 		fputs(result.bytes, script);
 		(void)fclose(script);
 	} else if (strcmp(result.bytes, want) != 0) {

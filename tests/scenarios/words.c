@@ -9,9 +9,9 @@ raft_id node_of(struct stage *s, const char *word)
 {
 	raft_id id;
 
-	if (word != NULL && isupper((unsigned char)word[0])) {
+	if (word != nullptr && isupper((unsigned char)word[0])) {
 		id = (raft_id)word[0] - 'A' + 1;
-		if (s->w != NULL && id <= s->w->node_count) {
+		if (s->w != nullptr && id <= s->w->node_count) {
 			return id;
 		}
 	}
@@ -24,7 +24,7 @@ uint64_t number_of(struct stage *s, const char *word, uint64_t missing)
 	char *end;
 	uint64_t value;
 
-	if (word == NULL) {
+	if (word == nullptr) {
 		return missing;
 	}
 	value = strtoull(word, &end, 10);
@@ -44,12 +44,12 @@ const char *option(const struct words *words, const char *name)
 			return words->word[i] + length + 1;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool link_of(struct stage *s, const char *word, raft_id *from, raft_id *to)
 {
-	if (word == NULL || strlen(word) != 4 ||
+	if (word == nullptr || strlen(word) != 4 ||
 	    strncmp(word + 1, "->", 2) != 0) {
 		return false;
 	}

@@ -10,12 +10,12 @@ enum { WORDS_MAX = 12 };
 
 struct words {
 	size_t count;
-	char *word[WORDS_MAX]; /* NULL after the last */
+	char *word[WORDS_MAX]; /* nullptr after the last */
 };
 
 raft_id node_of(struct stage *s, const char *word);
 uint64_t number_of(struct stage *s, const char *word, uint64_t missing);
-/* The text after "name=" among the words, or NULL. */
+/* The text after "name=" among the words, or nullptr. */
 const char *option(const struct words *words, const char *name);
 /* "A->B" */
 bool link_of(struct stage *s, const char *word, raft_id *from, raft_id *to);

@@ -56,7 +56,7 @@ void *arena_alloc(int owner, size_t size)
 {
 	struct header *h = __real_malloc(sizeof *h + size);
 
-	CHECK(h != NULL);
+	CHECK(h != nullptr);
 	h->size = size;
 	h->mark = HEADER_MARK;
 	LIST_INSERT_HEAD(&blocks[place_of(owner)], h, link);
@@ -70,14 +70,14 @@ header_of(void *block)
 {
 	struct header *h = (struct header *)block - 1;
 
-	return h->mark == HEADER_MARK ? h : NULL;
+	return h->mark == HEADER_MARK ? h : nullptr;
 }
 
 void arena_free(void *block)
 {
 	struct header *h = header_of(block);
 
-	if (h == NULL) {
+	if (h == nullptr) {
 		__real_free(block);
 		return;
 	}
@@ -90,7 +90,7 @@ static size_t size_of(void *block)
 {
 	struct header *h = header_of(block);
 
-	return h != NULL ? h->size : SIZE_MAX;
+	return h != nullptr ? h->size : SIZE_MAX;
 }
 
 void arena_reset(int owner)
@@ -161,7 +161,7 @@ static size_t class_bytes(uint32_t class)
 
 static void map_ranges(void)
 {
-	ranges = mmap(NULL, OWNERS * RANGE_BYTES, PROT_READ | PROT_WRITE,
+	ranges = mmap(nullptr, OWNERS * RANGE_BYTES, PROT_READ | PROT_WRITE,
 		      MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 	CHECK(ranges != MAP_FAILED);
 }
@@ -175,7 +175,7 @@ void *arena_alloc(int owner, size_t size)
 	struct header *h;
 
 	CHECK(class < CLASSES);
-	if (a->free[class] != NULL) {
+	if (a->free[class] != nullptr) {
 		void *block = a->free[class];
 
 		memcpy(&a->free[class], block, sizeof(void *));
@@ -183,7 +183,7 @@ void *arena_alloc(int owner, size_t size)
 		h->size = size;
 		return block;
 	}
-	if (ranges == NULL) {
+	if (ranges == nullptr) {
 		map_ranges();
 	}
 	CHECK(bytes <= RANGE_BYTES - a->used); /* enough for any run */
@@ -197,9 +197,9 @@ static struct header *header_of(void *block)
 {
 	uint8_t *at = block;
 
-	if (ranges == NULL || at < ranges ||
+	if (ranges == nullptr || at < ranges ||
 	    at >= ranges + OWNERS * RANGE_BYTES) {
-		return NULL; /* a library allocated it */
+		return nullptr; /* a library allocated it */
 	}
 	return (struct header *)block - 1;
 }
@@ -209,7 +209,7 @@ void arena_free(void *block)
 	struct header *h = header_of(block);
 	struct arena *a;
 
-	if (h == NULL) {
+	if (h == nullptr) {
 		__real_free(block);
 		return;
 	}
@@ -222,12 +222,12 @@ static size_t size_of(void *block)
 {
 	struct header *h = header_of(block);
 
-	return h != NULL ? h->size : SIZE_MAX;
+	return h != nullptr ? h->size : SIZE_MAX;
 }
 
 void arena_reset(int owner)
 {
-	arenas[place_of(owner)] = (struct arena){0};
+	arenas[place_of(owner)] = (struct arena){};
 }
 
 uint64_t arena_used(int owner)
@@ -257,7 +257,7 @@ void arena_use_devices(int node)
 
 static int current_owner(void)
 {
-	int node = sim.who == SIM_DEVICE && task_current() != NULL
+	int node = sim.who == SIM_DEVICE && task_current() != nullptr
 			   ? task_current()->node
 			   : devices_in_use;
 
@@ -284,14 +284,14 @@ void *__wrap_calloc(size_t count, size_t size)
 
 void *__wrap_realloc(void *block, size_t size)
 {
-	size_t old = block != NULL ? size_of(block) : 0;
+	size_t old = block != nullptr ? size_of(block) : 0;
 	void *fresh;
 
 	if (old == SIZE_MAX) {
 		return __real_realloc(block, size);
 	}
 	fresh = arena_alloc(current_owner(), size);
-	if (block != NULL) {
+	if (block != nullptr) {
 		memcpy(fresh, block, old < size ? old : size);
 		arena_free(block);
 	}
@@ -300,7 +300,7 @@ void *__wrap_realloc(void *block, size_t size)
 
 void __wrap_free(void *block)
 {
-	if (block != NULL) {
+	if (block != nullptr) {
 		life_on_free(block);
 		arena_free(block);
 	}
@@ -312,7 +312,7 @@ int __wrap_vasprintf(char **text, const char *format, va_list args)
 	int size;
 
 	va_copy(again, args);
-	size = vsnprintf(NULL, 0, format, again);
+	size = vsnprintf(nullptr, 0, format, again);
 	va_end(again);
 	if (size >= 0) {
 		*text = arena_alloc(current_owner(), (size_t)size + 1);
@@ -327,7 +327,7 @@ int __wrap_vasprintf(char **text, const char *format, va_list args)
  * snapshot would leak them. The address of the block precedes the state. */
 XXH3_state_t *__wrap_XXH3_createState(void)
 {
-	const size_t alignment = _Alignof(XXH3_state_t);
+	const size_t alignment = alignof(XXH3_state_t);
 	uint8_t *block = __wrap_calloc(1, alignment + sizeof(XXH3_state_t));
 	void *state = block + alignment - (uintptr_t)block % alignment;
 

@@ -49,7 +49,7 @@ struct runner {
 
 static double seconds_of(clockid_t clock)
 {
-	struct timespec t = {0};
+	struct timespec t = {};
 
 	clock_gettime(clock, &t);
 	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
@@ -157,8 +157,8 @@ static void failed(struct runner *f, uint64_t seed, const char *why)
 	if (t->failed < RUNNER_FAILURES_SHOWN) {
 		printf("seed %lu failed: %s\n    make sim SEED=%lu%s%s\n",
 		       (unsigned long)seed, why, (unsigned long)seed,
-		       names != NULL ? " FEATURE=" : "",
-		       names != NULL ? names : "");
+		       names != nullptr ? " FEATURE=" : "",
+		       names != nullptr ? names : "");
 		fflush(stdout);
 	}
 	t->failed++;
@@ -170,7 +170,7 @@ static void play_again(struct runner *f, uint64_t seed, uint64_t hash)
 		f->again_capacity = 2 * f->again_capacity + 16;
 		f->again =
 			realloc(f->again, f->again_capacity * sizeof *f->again);
-		if (f->again == NULL) {
+		if (f->again == nullptr) {
 			die("memory");
 		}
 	}
@@ -207,13 +207,13 @@ static void lost(struct runner *f, struct worker *w, const char *why)
 	char text[128];
 	int status = end_worker(w);
 
-	if (why == NULL && WIFSIGNALED(status)) {
+	if (why == nullptr && WIFSIGNALED(status)) {
 		snprintf(text, sizeof text, "the process ended by signal %d",
 			 WTERMSIG(status));
 		why = text;
 	}
 	f->totals->played += !w->order.again;
-	failed(f, w->order.seed, why != NULL ? why : "the process ended");
+	failed(f, w->order.seed, why != nullptr ? why : "the process ended");
 }
 
 /* --- Distributing seeds --------------------------------------------------- */
@@ -250,7 +250,7 @@ static bool feed(struct runner *f, struct worker *w)
 	w->since = processor_seconds(w);
 	if (write(w->orders, &o.seed, sizeof o.seed) !=
 	    (ssize_t)sizeof o.seed) {
-		lost(f, w, NULL);
+		lost(f, w, nullptr);
 	}
 	return true;
 }
@@ -263,7 +263,7 @@ static void listen_to(struct runner *f, struct worker *w, short events)
 		if (read(w->reports, &r, sizeof r) == (ssize_t)sizeof r) {
 			take_report(f, w, &r);
 		} else {
-			lost(f, w, NULL);
+			lost(f, w, nullptr);
 		}
 	} else if (processor_seconds(w) - w->since > f->options->seed_seconds) {
 		kill(w->pid, SIGKILL);

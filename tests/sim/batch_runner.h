@@ -17,7 +17,7 @@ struct seeds_options {
 	uint64_t count;
 	unsigned workers;
 	uint32_t demanded;	   /* features */
-	const char *feature_names; /* as the user has typed them, or NULL */
+	const char *feature_names; /* as the user has typed them, or nullptr */
 	bool ends_at_failure;	   /* begin no further seed after one */
 	unsigned seed_seconds; /* the limit for one seed, in processor time */
 	unsigned again;	       /* one seed in this many runs twice; 0: none */

@@ -52,8 +52,8 @@ static void write_one(void *context)
 {
 	struct kv *kv = sim_kv(bulk.node);
 	struct fs_op op = {.kind = FS_OP_SET, .dir = FS_ROOT, .mode = 0644};
-	struct buffer operation = {0};
-	struct buffer data = {0};
+	struct buffer operation = {};
+	struct buffer data = {};
 	size_t size = (size_t)sim_below(&bulk.random, bulk.bytes);
 	char name[16];
 
@@ -73,7 +73,7 @@ static void write_one(void *context)
 	}
 	fs_op_encode(&op, &operation);
 	(void)kv_propose(kv, buffer_bytes(&operation),
-			 clock_ms() + sim.plan.timeout_ms, on_written, NULL);
+			 clock_ms() + sim.plan.timeout_ms, on_written, nullptr);
 	buffer_deinit(&operation);
 	buffer_deinit(&data);
 }
@@ -85,7 +85,7 @@ static void run(void *context)
 	     left--) {
 		sim_sleep(1 + sim_below(&bulk.random, 2 * bulk.gap_ns));
 		bulk.node = (int)sim_below(&bulk.random, sim_nodes());
-		(void)sim_call(bulk.node, write_one, NULL);
+		(void)sim_call(bulk.node, write_one, nullptr);
 	}
 }
 
@@ -100,6 +100,6 @@ void bulk_begin(void)
 		      (100 + sim_below(&bulk.random, 1400));
 	if (sim_below(&bulk.random, 2) == 0 &&
 	    !sim_has_feature(FEATURE_SLOW_LINES)) {
-		sim_spawn(SIM_WORLD, "bulk", run, NULL);
+		sim_spawn(SIM_WORLD, "bulk", run, nullptr);
 	}
 }

@@ -59,7 +59,7 @@ static uint64_t caught_up_entries(void)
 	for (int i = 0; i < (int)sim_nodes(); i++) {
 		const struct raft_status *s = invariants_status(i);
 
-		sum += s != NULL ? MIN(s->last, invariants_committed()) : 0;
+		sum += s != nullptr ? MIN(s->last, invariants_committed()) : 0;
 	}
 	return sum;
 }
@@ -107,7 +107,7 @@ static void wait_answer(struct client *c, uint64_t due_ms, uint64_t again_ms)
 
 static void note(const struct operation *d)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	history_text(d, &text);
 	sim_note(d->node, "%lu %s: %s%s, %lu.%lu ms", (unsigned long)d->number,
@@ -193,7 +193,7 @@ int client_look(struct kv_reader *r, const char *name, struct buffer *text)
 	/* On a wrong replica, the name may lead to a huge sparse file. */
 	if (rc == 0) {
 		rc = fs_read(r, attr.ino, 0, MIN(attr.size, LOOK_BYTES_MAX),
-			     text, NULL);
+			     text, nullptr);
 	}
 	return rc == -ESTALE ? -ENOENT : rc;
 }
@@ -261,7 +261,7 @@ static int errno_of_barrier(const struct client *c)
 
 struct kv_cache_keys client_cache_keys(struct bytes name, uint64_t ino)
 {
-	struct kv_cache_keys cache_keys = {0};
+	struct kv_cache_keys cache_keys = {};
 
 	if (ino != 0) {
 		cache_keys = fs_cache_keys_of_inode(ino);
@@ -287,7 +287,7 @@ static bool look_by_keys(struct kv *kv, bool lags, struct bytes name,
 	seen->exists = rc == 0;
 	if (seen->exists) {
 		rc = fs_read(&view->reader, attr.ino, 0,
-			     MIN(attr.size, LOOK_BYTES_MAX), text, NULL);
+			     MIN(attr.size, LOOK_BYTES_MAX), text, nullptr);
 	}
 	cache_keys = client_cache_keys(name, seen->exists ? attr.ino : 0);
 	if (lags && !fs_read_keys(&view->reader, FS_ROOT, name, &cache_keys)) {
@@ -302,7 +302,7 @@ static void finish_leased(struct operation *d, struct name_state *seen,
 			  struct bytes text)
 {
 	int was = sim_enter(SIM_WORLD);
-	struct buffer kept = {0};
+	struct buffer kept = {};
 
 	buffer_append_bytes(&kept, text);
 	seen->text = buffer_bytes(&kept);
@@ -320,7 +320,7 @@ bool client_read_by_lease(struct client *c, struct operation what)
 {
 	const char *name = history_object_of(what.object)->name[what.cell];
 	struct name_state seen = {.last = UINT64_MAX};
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct operation *d;
 	bool is_covered;
 
@@ -347,7 +347,7 @@ static bool read_unchanged(struct client *c, struct operation *d,
 			   const char *name)
 {
 	struct name_state seen = {.last = UINT64_MAX};
-	struct buffer text = {0};
+	struct buffer text = {};
 	bool is_covered;
 
 	if (!client_enter(c)) {
@@ -370,8 +370,8 @@ static bool read_unchanged(struct client *c, struct operation *d,
 bool client_read(struct client *c, struct operation what)
 {
 	const struct object *o = history_object_of(what.object);
-	struct buffer text = {0};
-	struct applied applied = {0};
+	struct buffer text = {};
+	struct applied applied = {};
 	struct kv_view *view;
 	struct operation *d;
 	int rc;
@@ -479,7 +479,7 @@ static void on_done(void *context, int status, struct bytes result)
 	struct client *c = context;
 	int was = sim_enter(SIM_WORLD);
 	struct operation *d = c->operation;
-	struct fs_result decoded = {0};
+	struct fs_result decoded = {};
 	enum operation_end how;
 
 	if (status == 0 && is_result_excused(d, result)) {
@@ -488,7 +488,7 @@ static void on_done(void *context, int status, struct bytes result)
 	}
 	c->answered = true;
 	c->status = status;
-	c->operation = NULL;
+	c->operation = nullptr;
 	if (status == 0 && fs_result_decode(result, &decoded) != 0) {
 		sim_fail("C1 %s: a result is malformed", sim_name(c->node));
 	}
@@ -518,7 +518,7 @@ static void on_done(void *context, int status, struct bytes result)
 static bool propose(struct client *c, struct operation what, struct fs_op *op)
 {
 	uint64_t timeout_ms = sim_plan()->timeout_ms;
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	uint64_t due_ms;
 	uint64_t id;
 	struct operation *d;
@@ -534,7 +534,7 @@ static bool propose(struct client *c, struct operation what, struct fs_op *op)
 	c->operation = d;
 	due_ms = clock_ms() + timeout_ms;
 	id = kv_enqueue(sim_kv(c->node), buffer_bytes(&encoded), due_ms,
-			on_done, c, NULL);
+			on_done, c, nullptr);
 	kv_drive(sim_kv(c->node));
 	buffer_deinit(&encoded);
 	client_leave(c);
@@ -577,7 +577,7 @@ static bool append(struct client *c, struct operation what)
 	const struct object *o = history_object_of(what.object);
 	struct fs_op op = {.kind = FS_OP_WRITE, .flags = FS_APPEND};
 	char path[HISTORY_NAME_BYTES + 2];
-	struct buffer text = {0};
+	struct buffer text = {};
 	uint64_t began_ns = sim_now();
 	struct fs_attr attr;
 	bool done;
@@ -616,7 +616,7 @@ static bool change_name(struct client *c, struct operation what)
 			   .flags = kinds[what.kind].flags,
 			   .dir = FS_ROOT,
 			   .name = bytes_of_text(o->name[what.cell])};
-	struct buffer text = {0};
+	struct buffer text = {};
 	bool done = false;
 
 	if (op.kind == FS_OP_RENAME) {
@@ -651,9 +651,9 @@ void client_died(int node)
 
 void client_gone(struct client *c)
 {
-	if (c->operation != NULL) {
+	if (c->operation != nullptr) {
 		mark_hit(MARK_CHANGES_UNKNOWN);
 		history_abandoned(c->operation);
-		c->operation = NULL;
+		c->operation = nullptr;
 	}
 }

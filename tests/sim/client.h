@@ -33,7 +33,7 @@ struct client {
 	struct sim_random random;
 	const struct client_habits *habits;
 	struct sim_wait wait;
-	struct operation *operation; /* the pending change; NULL: none */
+	struct operation *operation; /* the pending change; nullptr: none */
 	bool answered;
 	bool in_interrupt;
 	int status;

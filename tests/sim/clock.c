@@ -86,10 +86,10 @@ uint64_t sim_time_of(int node, uint64_t clock_ms)
 int __wrap_clock_gettime(clockid_t clock, struct timespec *time)
 {
 	struct sim_task *t = task_current();
-	int node = t != NULL ? t->node : SIM_WORLD;
+	int node = t != nullptr ? t->node : SIM_WORLD;
 	uint64_t ns;
 
-	if (sim.result == NULL) {
+	if (sim.result == nullptr) {
 		return __real_clock_gettime(clock, time); /* no run yet */
 	}
 	if (node == SIM_WORLD) {

@@ -21,10 +21,11 @@ static struct vnode *look(int node, const char *name)
 
 	if (files_walk(h->files, h->files->root, h->directory + strlen("/sim"),
 		       &above, &last) != 0) {
-		return NULL;
+		return nullptr;
 	}
 	data = files_look(above, last);
-	return data == NULL || name == NULL ? data : files_look(data, name);
+	return data == nullptr || name == nullptr ? data
+						  : files_look(data, name);
 }
 
 static void fit(void *context, const char *name, struct vnode *file)
@@ -51,9 +52,9 @@ static bool has(const struct files_names *names, const char *name)
 
 bool disk_is_repaired(int node)
 {
-	const struct vnode *data = look(node, NULL);
+	const struct vnode *data = look(node, nullptr);
 
-	return data != NULL && !has(&data->now, "repair") &&
+	return data != nullptr && !has(&data->now, "repair") &&
 	       !has(&data->durable, "repair") &&
 	       !disk_has_damaged_state(node) &&
 	       !has(&data->durable, "state-damaged");
@@ -61,7 +62,7 @@ bool disk_is_repaired(int node)
 
 bool disk_has_damaged_state(int node)
 {
-	return look(node, "state-damaged") != NULL;
+	return look(node, "state-damaged") != nullptr;
 }
 
 /* Return the state file if it is synced. Corrupting it stands in
@@ -70,10 +71,10 @@ static struct vnode *state_file_of(int node)
 {
 	struct vnode *file = look(node, "state");
 
-	return file != NULL && file->inode != NULL &&
+	return file != nullptr && file->inode != nullptr &&
 			       file->inode->write_count == 0
 		       ? file
-		       : NULL;
+		       : nullptr;
 }
 
 bool disk_corrupt(int node)
@@ -90,7 +91,7 @@ bool disk_corrupt(int node)
 	} else {
 		files_each(sim.hosts[node].files->root, fit, &target);
 	}
-	if (target.file == NULL) {
+	if (target.file == nullptr) {
 		return false;
 	}
 	now = &target.file->inode->now;

@@ -12,7 +12,6 @@
 #ifndef TESTS_SIM_COVERAGE_MARKS_H
 #define TESTS_SIM_COVERAGE_MARKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Each line has a mark, its name, its runs and its hits. With 0 runs it is only counted. */

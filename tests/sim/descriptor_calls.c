@@ -18,7 +18,7 @@ WRAP(int, close, int fd)
 {
 	struct descriptor *d = descriptor_of(fd);
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_close(fd);
 	}
 	CHECK(d->node == task_current()->node);
@@ -30,7 +30,7 @@ WRAP(int, flock, int fd, int operation)
 {
 	struct descriptor *d = descriptor_of(fd);
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_flock(fd, operation);
 	}
 	if (descriptor_is_locked(d)) {
@@ -48,7 +48,7 @@ WRAP(ssize_t, pread, int fd, void *data, size_t size, off_t offset)
 	uint64_t at = (uint64_t)offset;
 	uint64_t end;
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_pread(fd, data, size, offset);
 	}
 	task_point();
@@ -70,7 +70,7 @@ WRAP(ssize_t, read, int fd, void *data, size_t size)
 	struct descriptor *d = descriptor_of(fd);
 	ssize_t got;
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_read(fd, data, size);
 	}
 	got = __wrap_pread(fd, data, size, (off_t)d->at);
@@ -92,7 +92,7 @@ WRAP(ssize_t, pwrite, int fd, const void *data, size_t size, off_t offset)
 	struct call c;
 	int error = 0;
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_pwrite(fd, data, size, offset);
 	}
 	c = call_begin();
@@ -117,7 +117,7 @@ WRAP(ssize_t, write, int fd, const void *data, size_t size)
 	struct descriptor *d = descriptor_of(fd);
 	ssize_t put;
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_write(fd, data, size);
 	}
 	put = __wrap_pwrite(fd, data, size, (off_t)d->at);
@@ -138,11 +138,11 @@ static int sync_one(int fd)
 		c.host->may_end = true;
 		mark_hit(MARK_SYNC_FAILS);
 		report(SIM_EV_DISK, c.node, "a sync fails");
-		if (d->vnode->inode != NULL) {
+		if (d->vnode->inode != nullptr) {
 			files_sync_failed(d->vnode, sim_draw(&sim.disk));
 		}
 		error = EIO;
-	} else if (d->vnode->inode == NULL) {
+	} else if (d->vnode->inode == nullptr) {
 		files_sync_directory(c.host->files, d->vnode);
 	} else {
 		files_sync(d->vnode);
@@ -159,7 +159,7 @@ WRAP(int, posix_fallocate, int fd, off_t offset, off_t bytes)
 	struct call c;
 	int error = 0;
 
-	CHECK(d != NULL);
+	CHECK(d != nullptr);
 	c = call_begin();
 	if (!has_space(c.node, d->vnode, end)) {
 		error = ENOSPC;
@@ -183,7 +183,8 @@ static int space(struct statvfs *st)
 
 WRAP(int, fstatvfs, int fd, struct statvfs *st)
 {
-	return descriptor_of(fd) != NULL ? space(st) : __real_fstatvfs(fd, st);
+	return descriptor_of(fd) != nullptr ? space(st)
+					    : __real_fstatvfs(fd, st);
 }
 
 WRAP(int, statvfs, const char *path, struct statvfs *st)
@@ -194,17 +195,18 @@ WRAP(int, statvfs, const char *path, struct statvfs *st)
 /* This syncs only the directory, which is all that the callers need. */
 WRAP(int, syncfs, int fd)
 {
-	return descriptor_of(fd) != NULL ? sync_one(fd) : __real_syncfs(fd);
+	return descriptor_of(fd) != nullptr ? sync_one(fd) : __real_syncfs(fd);
 }
 
 WRAP(int, fsync, int fd)
 {
-	return descriptor_of(fd) != NULL ? sync_one(fd) : __real_fsync(fd);
+	return descriptor_of(fd) != nullptr ? sync_one(fd) : __real_fsync(fd);
 }
 
 WRAP(int, fdatasync, int fd)
 {
-	return descriptor_of(fd) != NULL ? sync_one(fd) : __real_fdatasync(fd);
+	return descriptor_of(fd) != nullptr ? sync_one(fd)
+					    : __real_fdatasync(fd);
 }
 
 struct addrinfo;
@@ -220,7 +222,7 @@ int __wrap_options_listen(const char *text, int *fd, struct buffer *problem,
 	(void)text;
 	(void)problem;
 	(void)list;
-	*fd = descriptor_new(c.node, NULL);
+	*fd = descriptor_new(c.node, nullptr);
 	return call_end(c, 0, 0);
 }
 

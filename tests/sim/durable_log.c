@@ -12,7 +12,7 @@ void durable_log_reset(struct durable_log *t)
 	}
 	mem_free(t->saves);
 	mem_free(t->terms);
-	*t = (struct durable_log){0};
+	*t = (struct durable_log){};
 }
 
 static raft_term term_at(const struct durable_log *t, raft_index index)
@@ -105,7 +105,7 @@ static void replace(struct durable_log *t)
 	if (t->commit < t->base) {
 		t->commit = t->base;
 	}
-	t->loading = (struct raft_pos){0};
+	t->loading = (struct raft_pos){};
 }
 
 void durable_log_loaded(struct durable_log *t)
@@ -182,10 +182,10 @@ const char *durable_log_boot(struct durable_log *t, raft_id id,
 			found = is_found(t, boot);
 		}
 	}
-	t->loading = (struct raft_pos){0};
+	t->loading = (struct raft_pos){};
 	while (t->save_count > 0) {
 		mem_free(t->saves[--t->save_count].terms);
 	}
 	take_over(t, boot);
-	return found ? NULL : "what was durable is not what the boot found";
+	return found ? nullptr : "what was durable is not what the boot found";
 }

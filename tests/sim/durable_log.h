@@ -49,7 +49,7 @@ void durable_log_load(struct durable_log *t, const struct raft_action *action);
 void durable_log_loaded(struct durable_log *t);
 
 /* Check what a new life of incarnation id has found on its disk. With trust,
- * which is for a damaged disk, anything is accepted. Return NULL, or a static
+ * which is for a damaged disk, anything is accepted. Return nullptr, or a static
  * text that says how D1 is violated. */
 const char *durable_log_boot(struct durable_log *t, raft_id id,
 			     const struct raft_boot *boot, bool trust);

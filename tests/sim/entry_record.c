@@ -26,7 +26,7 @@ static size_t place_capacity;
 
 void entries_reset(void)
 {
-	places = NULL;
+	places = nullptr;
 	place_capacity = 0;
 }
 
@@ -45,7 +45,7 @@ static struct seen_entry *seen_entry_of(raft_index index, raft_term term)
 			return &p->seen[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 void entries_add(int node, raft_index index, raft_term term, raft_term before)
@@ -53,7 +53,7 @@ void entries_add(int node, raft_index index, raft_term term, raft_term before)
 	struct place *p = place_of(index);
 	struct seen_entry *seen = seen_entry_of(index, term);
 
-	if (seen != NULL) {
+	if (seen != nullptr) {
 		if (seen->before != before) {
 			sim_fail("RP3 %s: entry %lu of term %lu follows one of "
 				 "term %lu, elsewhere one of term %lu",
@@ -90,9 +90,9 @@ void entries_add_members(int node, raft_index index, raft_term term,
 {
 	uint64_t hash = hash_members(members);
 	struct seen_entry *seen =
-		index != 0 ? seen_entry_of(index, term) : NULL;
+		index != 0 ? seen_entry_of(index, term) : nullptr;
 
-	if (seen == NULL) {
+	if (seen == nullptr) {
 		return; /* no node had it as an entry since the run began */
 	}
 	if (seen->members != 0 && seen->members != hash) {

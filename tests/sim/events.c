@@ -45,7 +45,7 @@ void emit_event(enum sim_event_kind kind, int node, int other, uint64_t number,
 	if (kind != SIM_EV_SENT) {
 		hash_text(text);
 	}
-	if (sim.oracle->event != NULL) {
+	if (sim.oracle->event != nullptr) {
 		sim.oracle->event(&event);
 	}
 	sim_leave(was);
@@ -85,7 +85,7 @@ __attribute__((format(printf, 1, 0))) static void log_line(const char *format,
 							   va_list args)
 {
 	struct sim_task *t = task_current();
-	int node = t != NULL ? t->node : SIM_WORLD;
+	int node = t != nullptr ? t->node : SIM_WORLD;
 	char text[512];
 
 	(void)vsnprintf(text, sizeof text, format, args);
@@ -122,7 +122,7 @@ void log_error(const char *format, ...)
 
 void log_warn(const char *format, ...)
 {
-	if (task_current() != NULL && task_current()->node != SIM_WORLD) {
+	if (task_current() != nullptr && task_current()->node != SIM_WORLD) {
 		sim.hosts[task_current()->node].warnings++;
 	}
 	LOG_LINE();
@@ -164,7 +164,7 @@ void sim_fail(const char *format, ...)
 		emit_event(SIM_EV_FAILED, SIM_WORLD, SIM_WORLD, 0, r->failure);
 	}
 	sim.over = true;
-	if (task_current() != NULL) {
+	if (task_current() != nullptr) {
 		sim.who = SIM_WORLD;
 		task_abandon();
 	}
@@ -180,8 +180,8 @@ static const char *who_text(void)
 {
 	struct sim_task *t = task_current();
 
-	return t == NULL || t->node == SIM_WORLD ? "the world"
-						 : sim.hosts[t->node].name;
+	return t == nullptr || t->node == SIM_WORLD ? "the world"
+						    : sim.hosts[t->node].name;
 }
 
 /* A failed CHECK in a node fails the run. One in the simulator aborts the
@@ -189,7 +189,7 @@ static const char *who_text(void)
 NORETURN void __wrap_check_failed(const char *condition, const char *file,
 				  int line)
 {
-	if (task_current() == NULL || strncmp(file, "tests/sim/", 10) == 0) {
+	if (task_current() == nullptr || strncmp(file, "tests/sim/", 10) == 0) {
 		fprintf(stderr, "seed %" PRIu64 ": broken: %s (%s:%d), %s\n",
 			sim.plan.seed, condition, file, line, who_text());
 		__real_abort();
@@ -206,7 +206,7 @@ NORETURN void __wrap_abort(void)
 
 NORETURN void __wrap_exit(int code)
 {
-	if (task_current() == NULL) {
+	if (task_current() == nullptr) {
 		__real_exit(code);
 	}
 	life_fatal("exit()");

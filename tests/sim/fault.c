@@ -31,7 +31,7 @@ static bool leads_or_wants_to(int node)
 {
 	struct raft_status status;
 
-	if (sim_core(node) == NULL) {
+	if (sim_core(node) == nullptr) {
 		return false;
 	}
 	raft_status(sim_core(node), &status);
@@ -436,7 +436,7 @@ static void do_cut(void)
 	task_after(sim.plan.election_ms / 4 * SIM_MS +
 			   up_to_ms((uint64_t)sim.plan.election_ms *
 				    (sim_below(r(), 2) == 0 ? 3 : 16)),
-		   on_heal, NULL, partition.number);
+		   on_heal, nullptr, partition.number);
 }
 
 /* Cut the host off until its session has probably expired. Half of the time that
@@ -462,7 +462,7 @@ static void on_lapse(void *host, uint64_t number)
 	mark_hit(MARK_PARTITIONS);
 	report(SIM_EV_CUT, SIM_WORLD, "%s is cut off for a session",
 	       sim_name(node));
-	task_after(ns, on_heal, NULL, partition.number);
+	task_after(ns, on_heal, nullptr, partition.number);
 	ns += up_to_ms(sim.plan.election_ms);
 	partition.lapse_until = sim.now + ns;
 	if (sim_below(r(), 2) == 0) {
@@ -570,7 +570,7 @@ static void found(void)
 
 static void finish(void)
 {
-	if (life_oracle()->end != NULL) {
+	if (life_oracle()->end != nullptr) {
 		life_oracle()->end();
 	}
 	sim.over = true;

@@ -53,10 +53,10 @@ static void prepare(struct fiber *f, void (*entry)(void))
 
 	/* Align the stack as a call of entry() would: 8 bytes off a multiple of
 	 * 16. */
-	*--at = NULL;
+	*--at = nullptr;
 	memcpy(--at, &entry, sizeof entry);
 	for (int i = 0; i < 6; i++) {
-		*--at = NULL;
+		*--at = nullptr;
 	}
 	f->pointer = at;
 }
@@ -73,7 +73,7 @@ static void prepare(struct fiber *f, void (*entry)(void))
 	CHECK(getcontext(context) == 0);
 	context->uc_stack.ss_sp = context + 1;
 	context->uc_stack.ss_size = f->bytes - sizeof *context;
-	context->uc_link = NULL;
+	context->uc_link = nullptr;
 	makecontext(context, entry, 0);
 	f->pointer = context;
 }
@@ -82,7 +82,7 @@ static void swap(struct fiber *from, struct fiber *to)
 {
 	static ucontext_t own;
 
-	if (from->pointer == NULL) {
+	if (from->pointer == nullptr) {
 		from->pointer = &own;
 	}
 	CHECK(swapcontext(from->pointer, to->pointer) == 0);
@@ -99,7 +99,7 @@ void fiber_make(struct fiber *f, void (*entry)(void))
 		__asan_unpoison_memory_region(f->bottom, SIM_STACK_BYTES);
 #endif
 	} else {
-		map = mmap(NULL, GUARD_BYTES + SIM_STACK_BYTES,
+		map = mmap(nullptr, GUARD_BYTES + SIM_STACK_BYTES,
 			   PROT_READ | PROT_WRITE,
 			   MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
 		CHECK(map != MAP_FAILED);
@@ -107,7 +107,7 @@ void fiber_make(struct fiber *f, void (*entry)(void))
 		f->bottom = map + GUARD_BYTES;
 	}
 	f->bytes = SIM_STACK_BYTES;
-	f->fake = NULL;
+	f->fake = nullptr;
 	prepare(f, entry);
 }
 
@@ -122,8 +122,8 @@ static void free_fake_stack(const struct fiber *f)
 
 	__sanitizer_start_switch_fiber(&own, f->bottom, f->bytes);
 	__sanitizer_finish_switch_fiber(f->fake, &bottom, &bytes);
-	__sanitizer_start_switch_fiber(NULL, bottom, bytes);
-	__sanitizer_finish_switch_fiber(own, NULL, NULL);
+	__sanitizer_start_switch_fiber(nullptr, bottom, bytes);
+	__sanitizer_finish_switch_fiber(own, nullptr, nullptr);
 #else
 	(void)f;
 #endif
@@ -134,7 +134,7 @@ void fiber_drop(struct fiber *f)
 	free_fake_stack(f);
 	CHECK(kept_count < STACKS_KEPT);
 	kept[kept_count++] = f->bottom;
-	f->bottom = NULL;
+	f->bottom = nullptr;
 }
 
 void fiber_switch(struct fiber *from, struct fiber *to)
@@ -156,7 +156,7 @@ void fiber_begun(struct fiber *f)
 	__sanitizer_finish_switch_fiber(f->fake, &bottom, &bytes);
 	/* The bounds of the thread's own stack are reported when it is first
 	 * left. */
-	if (before->bottom == NULL) {
+	if (before->bottom == nullptr) {
 		before->bottom = (void *)(uintptr_t)bottom;
 		before->bytes = bytes;
 	}

@@ -22,14 +22,14 @@ static struct files_name *find(struct files_names *names, const char *text)
 			return &names->at[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void drop(struct files_names *names, const char *text)
 {
 	struct files_name *name = find(names, text);
 
-	if (name != NULL) {
+	if (name != nullptr) {
 		*name = names->at[--names->count];
 	}
 }
@@ -56,20 +56,20 @@ static void copy(struct files_names *to, const struct files_names *from)
 
 static void change_now(const struct files_change *c)
 {
-	if (c->from_directory != NULL) {
+	if (c->from_directory != nullptr) {
 		drop(&c->from_directory->now, c->from);
 	}
-	if (c->to_directory != NULL) {
+	if (c->to_directory != nullptr) {
 		put(&c->to_directory->now, c->to, c->vnode);
 	}
 }
 
 static void change_durable(const struct files_change *c)
 {
-	if (c->from_directory != NULL) {
+	if (c->from_directory != nullptr) {
 		drop(&c->from_directory->durable, c->from);
 	}
-	if (c->to_directory != NULL) {
+	if (c->to_directory != nullptr) {
 		put(&c->to_directory->durable, c->to, c->vnode);
 	}
 }
@@ -103,17 +103,17 @@ struct vnode *files_look(struct vnode *directory, const char *name)
 		return directory;
 	}
 	if (strcmp(name, "..") == 0) {
-		return directory->parent != NULL ? directory->parent
-						 : directory;
+		return directory->parent != nullptr ? directory->parent
+						    : directory;
 	}
 	found = find(&directory->now, name);
-	return found != NULL ? found->vnode : NULL;
+	return found != nullptr ? found->vnode : nullptr;
 }
 
 int files_walk(struct files *f, struct vnode *from, const char *path,
 	       struct vnode **directory, const char **last)
 {
-	struct vnode *at = from != NULL && path[0] != '/' ? from : f->root;
+	struct vnode *at = from != nullptr && path[0] != '/' ? from : f->root;
 	char part[FILES_NAME_BYTES];
 
 	while (*path == '/') {
@@ -122,7 +122,7 @@ int files_walk(struct files *f, struct vnode *from, const char *path,
 	for (;;) {
 		const char *slash = strchr(path, '/');
 
-		if (slash == NULL) {
+		if (slash == nullptr) {
 			*directory = at;
 			*last = path;
 			return 0;
@@ -133,10 +133,10 @@ int files_walk(struct files *f, struct vnode *from, const char *path,
 		memcpy(part, path, (size_t)(slash - path));
 		part[slash - path] = 0;
 		at = files_look(at, part);
-		if (at == NULL) {
+		if (at == nullptr) {
 			return ENOENT;
 		}
-		if (at->inode != NULL) {
+		if (at->inode != nullptr) {
 			return ENOTDIR;
 		}
 		path = slash + 1;
@@ -186,7 +186,7 @@ static void forget_writes(struct inode *inode)
 		mem_free(inode->writes[i].data);
 	}
 	mem_free(inode->writes);
-	inode->writes = NULL;
+	inode->writes = nullptr;
 	inode->write_count = 0;
 }
 
@@ -259,7 +259,7 @@ static bool crash_directory(struct vnode *directory, uint64_t *seed)
 	for (size_t i = 0; i < directory->now.count; i++) {
 		struct vnode *v = directory->now.at[i].vnode;
 
-		if (v->inode == NULL) {
+		if (v->inode == nullptr) {
 			is_torn |= crash_directory(v, seed);
 		} else {
 			is_torn |= crash_file(v, seed);
@@ -289,7 +289,7 @@ void files_each(struct vnode *directory,
 	for (size_t i = 0; i < directory->now.count; i++) {
 		struct vnode *v = directory->now.at[i].vnode;
 
-		if (v->inode == NULL) {
+		if (v->inode == nullptr) {
 			files_each(v, visit, context);
 		} else {
 			visit(context, directory->now.at[i].text, v);

@@ -12,7 +12,6 @@
 #ifndef TESTS_SIM_FILES_H
 #define TESTS_SIM_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -33,7 +32,7 @@ struct files_names {
 };
 
 struct vnode {
-	struct inode *inode; /* of a file; NULL: a directory */
+	struct inode *inode; /* of a file; nullptr: a directory */
 	struct vnode *parent;
 	bool is_truncated; /* since the last sync */
 	uint64_t reserved; /* bytes allocated, written or not */
@@ -42,9 +41,9 @@ struct vnode {
 };
 
 struct files_change {
-	struct vnode *from_directory; /* NULL: created */
+	struct vnode *from_directory; /* nullptr: created */
 	char from[FILES_NAME_BYTES];
-	struct vnode *to_directory; /* NULL: removed */
+	struct vnode *to_directory; /* nullptr: removed */
 	char to[FILES_NAME_BYTES];
 	struct vnode *vnode;
 };

@@ -29,7 +29,7 @@ void final_checks_begin(void)
 
 void final_checks_died(int node)
 {
-	proofs.of[node] = (struct proof){0};
+	proofs.of[node] = (struct proof){};
 }
 
 /* --- P1 ------------------------------------------------------------------- */
@@ -82,8 +82,8 @@ static void audit_name(int node, unsigned object, unsigned cell,
 		       struct kv_reader *r)
 {
 	const char *name = history_object_of(object)->name[cell];
-	struct buffer expected = {0};
-	struct buffer found = {0};
+	struct buffer expected = {};
+	struct buffer found = {};
 	bool exists = history_expected(object, cell, &expected);
 	int rc = client_look(r, name, &found);
 
@@ -155,7 +155,7 @@ static bool is_settled(int node, struct buffer *problem)
 	const struct raft_status *s = invariants_status(node);
 	const struct proof *p = &proofs.of[node];
 
-	if (sim_state(node) != SIM_UP || s == NULL) {
+	if (sim_state(node) != SIM_UP || s == nullptr) {
 		buffer_printf(problem, "%s is not up", sim_name(node));
 	} else if (!is_served(node)) {
 		buffer_printf(problem,

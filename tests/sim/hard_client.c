@@ -122,7 +122,7 @@ static int set_lock(struct process *p, const struct locker_call *call)
 {
 	p->call = *call;
 	p->call.done = on_locked;
-	p->call.patience = sim_is_hard(p->node) ? request_patience : NULL;
+	p->call.patience = sim_is_hard(p->node) ? request_patience : nullptr;
 	locker_set(p->locker, &p->call);
 	if (call->may_wait && !p->is_answered && maybe(hard.signal) &&
 	    !sim_wait(&p->wait, sim_below(&hard.random, 3 * SIM_S))) {
@@ -150,7 +150,7 @@ static uint64_t open_file(struct process *p, bool is_own, unsigned index)
 {
 	struct fs_op op = {.kind = FS_OP_CREATE, .dir = FS_ROOT, .mode = 0644};
 	uint64_t *ino = &p->files[is_own][index];
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	char name[32];
 
 	if (*ino != 0 || is_stopping(p->node)) {
@@ -185,8 +185,8 @@ static int change(struct process *p)
 {
 	struct fs_op op = {.kind = FS_OP_WRITE,
 			   .ino = p->files[false][DATA_FILE]};
-	struct buffer encoded = {0};
-	struct buffer data = {0};
+	struct buffer encoded = {};
+	struct buffer data = {};
 	uint32_t number = hard_history_change(p->pid, &data);
 
 	op.data = buffer_bytes(&data);
@@ -386,7 +386,7 @@ static const struct process *running_process(const struct hard_node *n)
 			return &n->processes[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* On a soft node, lock_client.h starts the client of run_client.h. */
@@ -423,7 +423,7 @@ static void locker_main(void *context)
 		}
 	}
 	locker_stop(locker);
-	while (running_process(n) != NULL ||
+	while (running_process(n) != nullptr ||
 	       (has_runs(node) && run_client_busy(node))) {
 		sim_sleep(TICK_MS * SIM_MS);
 	}
@@ -465,7 +465,7 @@ bool hard_client_is_done(struct buffer *problem)
 		if (!sim_healed(n) || !sim_has_feature(FEATURE_HARD_MOUNTS)) {
 			continue;
 		}
-		if (p != NULL) {
+		if (p != nullptr) {
 			buffer_printf(problem, "HW1 process %u on %s waits; ",
 				      p->pid, sim_name(n));
 		}

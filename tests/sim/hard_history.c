@@ -67,7 +67,7 @@ void hard_history_begin(void)
 
 static struct request *request_of(const struct fs_lock *lock)
 {
-	unsigned long number = strtoul(lock->process, NULL, 10);
+	unsigned long number = strtoul(lock->process, nullptr, 10);
 
 	CHECK(number >= 1 && number <= hard.request_count);
 	return &hard.requests[number - 1];
@@ -304,7 +304,7 @@ static void match(void *context, uint64_t ino, const struct fs_lock *lock,
 		lock->first <= r->lock.first && lock->last >= r->lock.last;
 }
 
-/* state is NULL if it cannot be read (sim_batch()). */
+/* state is nullptr if it cannot be read (sim_batch()). */
 static void came_back(struct request *r, const struct kv_at *at,
 		      struct kv_reader *state)
 {
@@ -312,7 +312,8 @@ static void came_back(struct request *r, const struct kv_at *at,
 
 	r->session = at->session;
 	r->session_ended = NEVER;
-	if (state != NULL && fs_locks(state, match, &s) == 0 && !s.is_found) {
+	if (state != nullptr && fs_locks(state, match, &s) == 0 &&
+	    !s.is_found) {
 		sim_fail("HH3 a change of process %u on %s lands at %" PRIu64
 			 ", but the lock of request %u is not held",
 			 r->lock.pid, sim_name(r->node), at->index, r->number);
@@ -377,7 +378,7 @@ static uint32_t change_of(struct bytes data)
 		return 0;
 	}
 	memcpy(text, data.data, data.size);
-	return (uint32_t)strtoul(text + prefix, NULL, 10);
+	return (uint32_t)strtoul(text + prefix, nullptr, 10);
 }
 
 void hard_history_applied(int node, const struct kv_at *at,

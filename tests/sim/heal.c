@@ -175,7 +175,7 @@ void recovery_begin(void)
 		}
 	}
 	report(SIM_EV_PHASE, SIM_WORLD, "recovery");
-	if (sim.oracle->recovery != NULL) {
+	if (sim.oracle->recovery != nullptr) {
 		sim.oracle->recovery();
 	}
 }
@@ -186,7 +186,7 @@ static unsigned count_overdue_erasures(void)
 	unsigned count = 0;
 
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		count += sim.hosts[i].kv != NULL &&
+		count += sim.hosts[i].kv != nullptr &&
 			 sim.hosts[i].kv->eraser.demanded != 0;
 	}
 	return count;
@@ -206,7 +206,7 @@ static uint64_t slow_scans_ns(uint64_t earlier_repairs)
 	for (int i = 0; i < (int)sim_nodes(); i++) {
 		const struct kv *kv = sim.hosts[i].kv;
 
-		if (kv != NULL) {
+		if (kv != nullptr) {
 			work = MAX(work, kv->verifier.round.members[0]
 						 .latest.work_expected);
 		}
@@ -223,7 +223,7 @@ static bool is_voter_awaited(void)
 	struct raft_status status;
 
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		if (sim.healed[i] && sim_core(i) != NULL) {
+		if (sim.healed[i] && sim_core(i) != nullptr) {
 			raft_status(sim_core(i), &status);
 			waits |= status.awaits_voters && status.leader == 0;
 		}
@@ -243,7 +243,7 @@ void recovery_await(void)
 			: 0;
 	uint64_t earlier_repairs = sim.hits[MARK_DISCARDS_BY_VERDICT];
 	uint64_t grace_ns = 0, waited_ms = 0;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	bool is_done = false;
 
 	while (!is_done) {
@@ -255,7 +255,7 @@ void recovery_await(void)
 			waited_ms += LOOK_MS;
 		}
 		if (sim.now > limit && grace_ns == 0 &&
-		    oracle->grace_ns != NULL) {
+		    oracle->grace_ns != nullptr) {
 			grace_ns = MIN(oracle->grace_ns(), jumps_ns);
 		}
 		if (sim.now > limit + grace_ns + waited_ms * SIM_MS +

@@ -198,7 +198,7 @@ void history_read_name(struct operation *d, const struct name_state *seen)
 const struct operation *history_operation(uint64_t number)
 {
 	return number == 0 || number > history.count
-		       ? NULL
+		       ? nullptr
 		       : history.operations[number - 1];
 }
 
@@ -281,7 +281,7 @@ static void judge_object(unsigned object)
 	const struct operation **of =
 		mem_zalloc((history.count + 1) * sizeof *of);
 	struct linear_report report;
-	struct buffer text = {0};
+	struct buffer text = {};
 	size_t count = 0;
 
 	for (size_t i = 0; i < history.count; i++) {
@@ -364,8 +364,8 @@ static void make(const struct operation *d, struct buffer *text, bool *exists)
 bool history_expected(unsigned object, unsigned cell, struct buffer *text)
 {
 	struct operation **by = mem_zalloc((history.count + 1) * sizeof *by);
-	struct buffer texts[LINEAR_CELLS] = {0};
-	bool exists[LINEAR_CELLS] = {0};
+	struct buffer texts[LINEAR_CELLS] = {};
+	bool exists[LINEAR_CELLS] = {};
 	size_t count = 0;
 
 	for (size_t i = 0; i < history.count; i++) {

@@ -91,7 +91,7 @@ const struct object *history_object_of(unsigned object);
 
 /* Record a call and give it a number. `what` and its text are copied. */
 struct operation *history_call(const struct operation *what);
-/* NULL: no operation has this number. */
+/* nullptr: no operation has this number. */
 const struct operation *history_operation(uint64_t number);
 /* Was the change applied, with this result? */
 bool history_is_result(const struct operation *d, struct bytes result);

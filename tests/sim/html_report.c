@@ -45,7 +45,7 @@ void html_report_begin(const struct html_report_window *window)
 	page.window = *window;
 	page.events = open_memstream(&page.events_text, &page.events_size);
 	page.roles = open_memstream(&page.roles_text, &page.roles_size);
-	CHECK(page.events != NULL && page.roles != NULL);
+	CHECK(page.events != nullptr && page.roles != nullptr);
 }
 
 /* Write a JSON string that is safe inside a script element. */
@@ -235,8 +235,8 @@ bool html_report_write(const char *path, const struct sim_options *options,
 	FILE *out = fopen(path, "w");
 	bool good;
 
-	CHECK(at != NULL);
-	if (out == NULL) {
+	CHECK(at != nullptr);
+	if (out == nullptr) {
 		return false;
 	}
 	fclose(page.events);

@@ -17,7 +17,7 @@ struct kernel_inode {
 
 struct kernel_name {
 	const char *text;
-	struct kernel_inode *inode; /* NULL: the name is absent */
+	struct kernel_inode *inode; /* nullptr: the name is absent */
 	uint64_t until_ms;
 	unsigned users;
 	bool is_new;	 /* its first LOOKUP is in progress */
@@ -93,7 +93,7 @@ static struct kernel_inode *find_inode(struct kernel *k, uint64_t ino)
 {
 	struct kernel_inode *inode = LIST_FIRST(&k->inodes);
 
-	while (inode != NULL && inode->attr.ino != ino) {
+	while (inode != nullptr && inode->attr.ino != ino) {
 		inode = LIST_NEXT(inode, link);
 	}
 	return inode;
@@ -103,7 +103,7 @@ static struct kernel_inode *hold_inode(struct kernel *k, uint64_t ino)
 {
 	struct kernel_inode *inode = find_inode(k, ino);
 
-	if (inode == NULL) {
+	if (inode == nullptr) {
 		inode = mem_zalloc(sizeof *inode);
 		inode->attr.ino = ino;
 		LIST_INSERT_HEAD(&k->inodes, inode, link);
@@ -115,7 +115,7 @@ static struct kernel_inode *hold_inode(struct kernel *k, uint64_t ino)
 /* KM4 */
 static void release_inode(struct kernel *k, struct kernel_inode *inode)
 {
-	if (inode != NULL && --inode->names == 0) {
+	if (inode != nullptr && --inode->names == 0) {
 		forget(k, inode->attr.ino, inode->lookups);
 		LIST_REMOVE(inode, link);
 		mem_free(inode);
@@ -144,7 +144,7 @@ static bool get_attr(struct kernel_caller *c, struct kernel_inode *inode,
 		*attr = inode->attr;
 		return true;
 	}
-	if (!ask(c, inode->attr.ino, NULL)) {
+	if (!ask(c, inode->attr.ino, nullptr)) {
 		return false;
 	}
 	keep_attr(c, inode, asked);
@@ -157,7 +157,7 @@ bool kernel_revoke(void *context, uint64_t ino)
 	struct kernel *k = context;
 	struct kernel_inode *inode = find_inode(k, ino);
 
-	if (inode == NULL) {
+	if (inode == nullptr) {
 		mark_hit(MARK_REVOCATIONS_MISSED);
 		return false;
 	}
@@ -173,7 +173,7 @@ static struct kernel_name *find_name(struct kernel *k, const char *text)
 {
 	struct kernel_name *n = LIST_FIRST(&k->names);
 
-	while (n != NULL && (n->is_dropped || strcmp(n->text, text) != 0)) {
+	while (n != nullptr && (n->is_dropped || strcmp(n->text, text) != 0)) {
 		n = LIST_NEXT(n, link);
 	}
 	return n;
@@ -184,10 +184,10 @@ static struct kernel_name *hold_name(struct kernel *k, const char *text)
 {
 	struct kernel_name *n;
 
-	while ((n = find_name(k, text)) != NULL && n->is_new) {
+	while ((n = find_name(k, text)) != nullptr && n->is_new) {
 		sim_wait(&k->looked_up, UINT64_MAX);
 	}
-	if (n == NULL) {
+	if (n == nullptr) {
 		n = mem_zalloc(sizeof *n);
 		n->text = text;
 		n->is_new = true;
@@ -215,7 +215,7 @@ void kernel_shrink(struct kernel *k)
 {
 	struct kernel_name *next;
 
-	for (struct kernel_name *n = LIST_FIRST(&k->names); n != NULL;
+	for (struct kernel_name *n = LIST_FIRST(&k->names); n != nullptr;
 	     n = next) {
 		next = LIST_NEXT(n, link);
 		if (n->users == 0) {
@@ -228,7 +228,7 @@ static void keep_name(struct kernel_caller *c, struct kernel_name *n,
 		      uint64_t asked)
 {
 	n->until_ms = end_of(c->kernel, c->reply.name_ms);
-	if (n->inode != NULL) {
+	if (n->inode != nullptr) {
 		n->inode->lookups++;
 		keep_attr(c, n->inode, asked);
 	}
@@ -260,7 +260,7 @@ static bool revalidate(struct kernel_caller *c, struct kernel_name *n)
 	if (is_valid(k, n->until_ms)) {
 		return true;
 	}
-	if (n->inode == NULL || !ask(c, FS_ROOT, n->text) ||
+	if (n->inode == nullptr || !ask(c, FS_ROOT, n->text) ||
 	    c->reply.attr.ino == 0) {
 		return false;
 	}
@@ -272,7 +272,7 @@ static bool revalidate(struct kernel_caller *c, struct kernel_name *n)
 	return true;
 }
 
-/* Return the name, held for the caller; NULL: its look-up has failed. */
+/* Return the name, held for the caller; nullptr: its look-up has failed. */
 static struct kernel_name *walk(struct kernel_caller *c, const char *text)
 {
 	bool is_new = false;
@@ -287,7 +287,7 @@ static struct kernel_name *walk(struct kernel_caller *c, const char *text)
 		n->is_dropped = true;
 		release_name(c->kernel, n);
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- The mount ------------------------------------------------------------ */
@@ -296,19 +296,20 @@ bool kernel_stat(struct kernel_caller *c, const char *name,
 		 struct fs_attr *attr)
 {
 	c->has_asked = c->fell_back = false;
-	if (c->file == NULL && get_attr(c, c->kernel->root, attr)) { /* KM1 */
+	if (c->file == nullptr &&
+	    get_attr(c, c->kernel->root, attr)) { /* KM1 */
 		c->file = walk(c, name);
 	}
-	*attr = (struct fs_attr){0};
-	return c->file != NULL &&
-	       (c->file->inode == NULL || get_attr(c, c->file->inode, attr));
+	*attr = (struct fs_attr){};
+	return c->file != nullptr &&
+	       (c->file->inode == nullptr || get_attr(c, c->file->inode, attr));
 }
 
 void kernel_close(struct kernel_caller *c)
 {
-	if (c->file != NULL) {
+	if (c->file != nullptr) {
 		release_name(c->kernel, c->file);
-		c->file = NULL;
+		c->file = nullptr;
 	}
 }
 

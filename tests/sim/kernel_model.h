@@ -41,14 +41,14 @@ enum caller_state {
 struct kernel_caller {
 	struct kernel *kernel;
 	enum caller_state state;
-	/* The request: a LOOKUP of name, or a GETATTR of ino if that is NULL. */
+	/* The request: a LOOKUP of name, or a GETATTR of ino if that is nullptr. */
 	const char *name;
 	uint64_t ino;
 	struct kernel_reply reply;
 	struct sim_wait asked, answered;
 	/* These describe the last call. */
 	bool has_asked, fell_back;
-	struct kernel_name *file; /* the one it has open, or NULL */
+	struct kernel_name *file; /* the one it has open, or nullptr */
 };
 
 struct kernel_forget {

@@ -68,7 +68,7 @@ void leader_contact_changed(int node)
 	struct host *h = &sim.hosts[node];
 	struct raft_status status;
 
-	if (h->first_change_index == 0 && sim_core(node) != NULL) {
+	if (h->first_change_index == 0 && sim_core(node) != nullptr) {
 		raft_status(sim_core(node), &status);
 		h->first_change_index = status.commit;
 	}
@@ -79,7 +79,7 @@ bool leader_contact_is_unproven(int node)
 	const struct host *h = &sim.hosts[node];
 	struct raft_status status;
 
-	if (h->repairs || h->is_new || sim_core(node) == NULL) {
+	if (h->repairs || h->is_new || sim_core(node) == nullptr) {
 		return true;
 	}
 	raft_status(sim_core(node), &status);

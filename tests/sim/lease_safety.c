@@ -64,7 +64,7 @@ static void check_commit(void)
 		check(&leases.living[i]);
 		is_leased = is_leased || holds(&leases.living[i]);
 	}
-	for (const struct holder *h = leases.dead; h != NULL; h = h->next) {
+	for (const struct holder *h = leases.dead; h != nullptr; h = h->next) {
 		check(h);
 	}
 	if (is_leased) {
@@ -128,5 +128,5 @@ void lease_safety_died(int node)
 		leases.dead = mem_copy(h, sizeof *h);
 		mark_hit(MARK_LEASES_OF_DEAD);
 	}
-	*h = (struct holder){0};
+	*h = (struct holder){};
 }

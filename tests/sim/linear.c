@@ -195,7 +195,7 @@ static void prefixes_init(struct prefixes *p, const struct linear_op *ops,
 
 struct moment {
 	struct moment *before, *after;
-	struct moment *end; /* of a call; NULL: unknown outcome */
+	struct moment *end; /* of a call; nullptr: unknown outcome */
 	size_t op;
 	uint64_t time;
 	bool is_end;
@@ -213,7 +213,7 @@ struct search {
 	struct prefixes prefixes; /* of what reads saw */
 	/* Optional operations with the same kind and effect form a chain in
 	 * call order. For each, this is the call of the previous one, or
-	 * NULL. */
+	 * nullptr. */
 	struct moment **twin;
 	bool *is_taken;
 	struct moment head; /* of the list */
@@ -305,10 +305,11 @@ static void find_twins(struct search *s, size_t moment_count)
 	for (size_t i = 0; i < moment_count; i++) {
 		struct moment *m = &s->moments[i];
 
-		for (size_t k = i; k-- > 0 && !m->is_end && m->end == NULL;) {
+		for (size_t k = i;
+		     k-- > 0 && !m->is_end && m->end == nullptr;) {
 			struct moment *n = &s->moments[k];
 
-			if (n->is_end || n->end != NULL ||
+			if (n->is_end || n->end != nullptr ||
 			    !is_twin(s, n->op, m->op)) {
 				continue;
 			}
@@ -321,7 +322,7 @@ static void find_twins(struct search *s, size_t moment_count)
 static void unlink_moment(struct moment *m)
 {
 	m->before->after = m->after;
-	if (m->after != NULL) {
+	if (m->after != nullptr) {
 		m->after->before = m->before;
 	}
 }
@@ -329,7 +330,7 @@ static void unlink_moment(struct moment *m)
 static void relink_moment(struct moment *m)
 {
 	m->before->after = m;
-	if (m->after != NULL) {
+	if (m->after != nullptr) {
 		m->after->before = m;
 	}
 }
@@ -345,7 +346,7 @@ static bool matters(const struct search *s, size_t op,
 	unsigned cell = s->ops[op].cell;
 	const struct moment *twin = s->twin[op];
 
-	if (twin != NULL && !s->is_taken[twin->op]) {
+	if (twin != nullptr && !s->is_taken[twin->op]) {
 		return false;
 	}
 	switch (s->ops[op].kind) {
@@ -362,7 +363,7 @@ static bool matters(const struct search *s, size_t op,
 	default:
 		return true;
 	}
-	return first_end == NULL ||
+	return first_end == nullptr ||
 	       prefix_slot(&s->prefixes, next->cell[cell].text)->end >=
 		       first_end->time;
 }
@@ -379,7 +380,7 @@ static bool take(struct search *s, struct moment *call,
 
 	s->report.steps++;
 	if (effect == EFFECT_IMPOSSIBLE ||
-	    (call->end == NULL && !matters(s, call->op, &next, first_end))) {
+	    (call->end == nullptr && !matters(s, call->op, &next, first_end))) {
 		return false;
 	}
 	toggle(&set, call->op);
@@ -394,7 +395,7 @@ static bool take(struct search *s, struct moment *call,
 	s->state = next;
 	s->set = set;
 	unlink_moment(call);
-	if (call->end != NULL) {
+	if (call->end != nullptr) {
 		unlink_moment(call->end);
 		s->left--;
 	}
@@ -402,13 +403,13 @@ static bool take(struct search *s, struct moment *call,
 }
 
 /* Backtrack to the last operation that could have been taken later, and return
- * its call. Return NULL if every order has been tried. */
+ * its call. Return nullptr if every order has been tried. */
 static struct moment *undo(struct search *s)
 {
 	while (s->taken_count > 0) {
 		struct taken *t = &s->taken[--s->taken_count];
 
-		if (t->call->end != NULL) {
+		if (t->call->end != nullptr) {
 			relink_moment(t->call->end);
 			s->left++;
 		}
@@ -420,7 +421,7 @@ static struct moment *undo(struct search *s)
 			return t->call;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Take the first possible call from m on. `optional` selects whether optional
@@ -430,15 +431,15 @@ static bool take_next(struct search *s, struct moment *m, bool optional)
 {
 	struct moment *first_end = m;
 
-	while (first_end != NULL && !first_end->is_end) {
+	while (first_end != nullptr && !first_end->is_end) {
 		first_end = first_end->after;
 	}
 	for (; m != first_end; m = m->after) {
-		if ((m->end == NULL) == optional && take(s, m, first_end)) {
+		if ((m->end == nullptr) == optional && take(s, m, first_end)) {
 			return true;
 		}
 	}
-	if (m != NULL && s->taken_count >= s->deepest) {
+	if (m != nullptr && s->taken_count >= s->deepest) {
 		s->deepest = s->taken_count;
 		s->report.stuck = m->op;
 	}
@@ -462,10 +463,10 @@ static enum linear_verdict search(struct search *s, uint64_t steps)
 			from = s->head.after;
 		} else {
 			from = undo(s);
-			if (from == NULL) {
+			if (from == nullptr) {
 				return LINEAR_NO;
 			}
-			optional = from->end == NULL;
+			optional = from->end == nullptr;
 			from = from->after;
 		}
 	}
@@ -490,7 +491,7 @@ enum linear_verdict linear_check(const struct linear_op *ops, size_t count,
 	prefixes_init(&s.prefixes, ops, count);
 	find_twins(&s, lay_out(&s, count));
 	verdict = search(&s, limits->steps);
-	if (report != NULL) {
+	if (report != nullptr) {
 		*report = s.report;
 	}
 	mem_free(s.memory.slots);

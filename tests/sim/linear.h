@@ -78,7 +78,7 @@ struct linear_report {
 };
 
 /* All names are absent before the first operation. ops need not be sorted.
- * report may be NULL. */
+ * report may be nullptr. */
 enum linear_verdict linear_check(const struct linear_op *ops, size_t count,
 				 const struct linear_limits *limits,
 				 struct linear_report *report);

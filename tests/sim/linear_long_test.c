@@ -81,8 +81,8 @@ static void GIVEN_END(struct history *h, struct pending *p, unsigned now,
 
 static void GIVEN_HISTORY(struct history *h, uint64_t *seed)
 {
-	struct pending clients[CLIENTS] = {0};
-	struct file file = {0};
+	struct pending clients[CLIENTS] = {};
+	struct file file = {};
 
 	h->count = 0;
 	h->ops[h->count++] =
@@ -155,7 +155,7 @@ static void one_wrong_line_in_a_long_history_is_found(void **state)
 		for (old = 1; h.ops[old].kind != LINEAR_READ; old++)
 			;
 		h.ops[at].text = i % 2 ? h.ops[old].text : bytes_of_text("0\n");
-		v = linear_check(h.ops, h.count, &linear_limits, NULL);
+		v = linear_check(h.ops, h.count, &linear_limits, nullptr);
 		assert_int_not_equal(v, LINEAR_YES);
 		undecided += v == LINEAR_UNDECIDED;
 	}
@@ -169,6 +169,6 @@ int main(void)
 		cmocka_unit_test(one_wrong_line_in_a_long_history_is_found),
 	};
 
-	return cmocka_run_group_tests_name("sim/linear_long", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("sim/linear_long", tests, nullptr,
+					   nullptr);
 }

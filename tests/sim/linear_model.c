@@ -60,7 +60,7 @@ static enum linear_effect move(struct linear_cell *from, struct linear_cell *to,
 {
 	struct linear_cell moved = *from;
 
-	*from = exchange ? *to : (struct linear_cell){0};
+	*from = exchange ? *to : (struct linear_cell){};
 	*to = moved;
 	return EFFECT_CHANGE;
 }
@@ -94,7 +94,7 @@ succeed(struct linear_state *s, const struct linear_op *op, struct digest text)
 		if (!c->exists) {
 			return EFFECT_IMPOSSIBLE;
 		}
-		*c = (struct linear_cell){0};
+		*c = (struct linear_cell){};
 		return EFFECT_CHANGE;
 	case LINEAR_RENAME:
 		return c->exists ? move(c, to, false) : EFFECT_IMPOSSIBLE;

@@ -44,7 +44,7 @@ bool linear_holds(const struct linear_op *ops, size_t count)
 {
 	const struct linear_op **order =
 		mem_zalloc((count + 1) * sizeof(struct linear_op *));
-	struct linear_state state = {0};
+	struct linear_state state = {};
 	uint64_t called = 0; /* the latest call so far */
 	size_t placed;
 	bool holds = in_order(ops, count, order, &placed);

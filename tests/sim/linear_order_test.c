@@ -85,6 +85,6 @@ int main(void)
 		cmocka_unit_test(an_order_against_the_model_does_not_hold),
 	};
 
-	return cmocka_run_group_tests_name("sim/linear_order", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("sim/linear_order", tests, nullptr,
+					   nullptr);
 }

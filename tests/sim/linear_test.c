@@ -51,7 +51,7 @@ static struct bytes GIVEN_TEXT(const char *letters) {
 	char *text = ring[next++ % COUNT_OF(ring)];
 	size_t size = 0;
 
-	for (; letters != NULL && *letters != '\0'; letters++) {
+	for (; letters != nullptr && *letters != '\0'; letters++) {
 		text[size++] = *letters;
 		text[size++] = '\n';
 	}
@@ -84,7 +84,7 @@ verdict(const struct line *lines, size_t count, struct linear_report *report)
 
 #define HISTORY(...)                                                           \
 	((const struct line[]){__VA_ARGS__}),                                  \
-		COUNT_OF(((const struct line[]){__VA_ARGS__})), NULL
+		COUNT_OF(((const struct line[]){__VA_ARGS__})), nullptr
 #define LEGAL(...) assert_int_equal(verdict(HISTORY(__VA_ARGS__)), LINEAR_YES)
 #define ILLEGAL(...) assert_int_equal(verdict(HISTORY(__VA_ARGS__)), LINEAR_NO)
 
@@ -93,9 +93,9 @@ verdict(const struct line *lines, size_t count, struct linear_report *report)
 static void one_after_the_other_is_legal(void **state)
 {
 	(void)state;
-	LEGAL(READ(0, NULL, 1, 2, MISSING), SET(0, "a", 3, 4),
+	LEGAL(READ(0, nullptr, 1, 2, MISSING), SET(0, "a", 3, 4),
 	      READ(0, "a", 5, 6), APPEND(0, "b", 7, 8), READ(0, "ab", 9, 10),
-	      REMOVE(0, NULL, 11, 12), READ(0, NULL, 13, 14, MISSING),
+	      REMOVE(0, nullptr, 11, 12), READ(0, nullptr, 13, 14, MISSING),
 	      CREATE(0, "", 15, 16), READ(0, "", 17, 18));
 }
 
@@ -131,9 +131,10 @@ static void an_unknown_change_explains_a_refusal(void **state)
 	(void)state;
 	LEGAL(SET(0, "a", 1, 0), CREATE(0, "", 2, 3, EXISTS),
 	      READ(0, "a", 4, 5));
-	LEGAL(SET(0, "a", 1, 2), REMOVE(0, NULL, 3, 0), CREATE(0, "", 4, 5),
+	LEGAL(SET(0, "a", 1, 2), REMOVE(0, nullptr, 3, 0), CREATE(0, "", 4, 5),
 	      READ(0, "", 6, 7));
-	LEGAL(CREATE(0, "", 1, 0), REMOVE(0, NULL, 2, 3), CREATE(0, "", 4, 5));
+	LEGAL(CREATE(0, "", 1, 0), REMOVE(0, nullptr, 2, 3),
+	      CREATE(0, "", 4, 5));
 }
 
 /* Two appends have an unknown outcome, and the second becomes visible first. */
@@ -148,20 +149,20 @@ static void unknown_appends_show_in_any_order(void **state)
 static void an_append_to_what_is_gone_has_no_effect(void **state)
 {
 	(void)state;
-	LEGAL(SET(0, "a", 1, 2), APPEND(0, "b", 3, 0), REMOVE(0, NULL, 4, 5),
-	      READ(0, NULL, 6, 7, MISSING), APPEND(0, "c", 8, 9, MISSING));
+	LEGAL(SET(0, "a", 1, 2), APPEND(0, "b", 3, 0), REMOVE(0, nullptr, 4, 5),
+	      READ(0, nullptr, 6, 7, MISSING), APPEND(0, "c", 8, 9, MISSING));
 }
 
 static void a_file_moves_between_names(void **state)
 {
 	(void)state;
-	LEGAL(SET(0, "a", 1, 2), RENAME(0, NULL, 3, 4, .to = 1),
-	      READ(0, NULL, 5, 6, MISSING), READ(1, "a", 5, 6),
-	      SET(0, "b", 7, 8), EXCHANGE(0, NULL, 9, 10, .to = 1),
+	LEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 4, .to = 1),
+	      READ(0, nullptr, 5, 6, MISSING), READ(1, "a", 5, 6),
+	      SET(0, "b", 7, 8), EXCHANGE(0, nullptr, 9, 10, .to = 1),
 	      READ(0, "a", 11, 12), READ(1, "b", 11, 12),
-	      RENAME_NEW(0, NULL, 13, 14, EXISTS, .to = 1),
-	      RENAME(2, NULL, 13, 14, MISSING, .to = 1),
-	      RENAME(0, NULL, 15, 16, .to = 1), READ(1, "a", 17, 18));
+	      RENAME_NEW(0, nullptr, 13, 14, EXISTS, .to = 1),
+	      RENAME(2, nullptr, 13, 14, MISSING, .to = 1),
+	      RENAME(0, nullptr, 15, 16, .to = 1), READ(1, "a", 17, 18));
 }
 
 /* Both names seem missing: one is read before the rename, the other after
@@ -169,8 +170,8 @@ static void a_file_moves_between_names(void **state)
 static void a_move_hides_from_two_reads(void **state)
 {
 	(void)state;
-	LEGAL(SET(0, "a", 1, 2), RENAME(0, NULL, 3, 9, .to = 1),
-	      READ(1, NULL, 4, 5, MISSING), READ(0, NULL, 6, 7, MISSING));
+	LEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 9, .to = 1),
+	      READ(1, nullptr, 4, 5, MISSING), READ(0, nullptr, 6, 7, MISSING));
 }
 
 static void equal_times_are_concurrent(void **state)
@@ -186,8 +187,9 @@ static void a_stale_read_is_found(void **state)
 {
 	(void)state;
 	ILLEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 4), READ(0, "a", 5, 6));
-	ILLEGAL(SET(0, "a", 1, 2), READ(0, NULL, 3, 4, MISSING));
-	ILLEGAL(SET(0, "a", 1, 2), REMOVE(0, NULL, 3, 4), READ(0, "a", 5, 6));
+	ILLEGAL(SET(0, "a", 1, 2), READ(0, nullptr, 3, 4, MISSING));
+	ILLEGAL(SET(0, "a", 1, 2), REMOVE(0, nullptr, 3, 4),
+		READ(0, "a", 5, 6));
 }
 
 static void readers_do_not_go_back(void **state)
@@ -223,9 +225,9 @@ static void a_double_apply_is_found(void **state)
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 0), READ(0, "xx", 4, 5));
 	ILLEGAL(SET(0, "a", 1, 0), READ(0, "a", 2, 3), SET(0, "b", 4, 5),
 		READ(0, "b", 6, 7), READ(0, "a", 8, 9));
-	ILLEGAL(CREATE(0, "", 1, 2), REMOVE(0, NULL, 3, 0),
-		READ(0, NULL, 4, 5, MISSING), CREATE(0, "", 6, 7),
-		READ(0, NULL, 8, 9, MISSING));
+	ILLEGAL(CREATE(0, "", 1, 2), REMOVE(0, nullptr, 3, 0),
+		READ(0, nullptr, 4, 5, MISSING), CREATE(0, "", 6, 7),
+		READ(0, nullptr, 8, 9, MISSING));
 }
 
 static void a_value_from_nowhere_is_found(void **state)
@@ -249,20 +251,21 @@ static void a_race_has_one_winner(void **state)
 	(void)state;
 	ILLEGAL(CREATE(0, "", 1, 5), CREATE(0, "", 1, 5));
 	ILLEGAL(CREATE(0, "", 1, 2, EXISTS), CREATE(0, "", 3, 4));
-	ILLEGAL(SET(0, "a", 1, 2), REMOVE(0, NULL, 3, 4),
-		REMOVE(0, NULL, 5, 6));
+	ILLEGAL(SET(0, "a", 1, 2), REMOVE(0, nullptr, 3, 4),
+		REMOVE(0, nullptr, 5, 6));
 }
 
 static void a_file_is_in_one_place(void **state)
 {
 	(void)state;
-	ILLEGAL(SET(0, "a", 1, 2), RENAME(0, NULL, 3, 4, .to = 1),
+	ILLEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 4, .to = 1),
 		READ(0, "a", 5, 6));
-	ILLEGAL(SET(0, "a", 1, 2), RENAME(0, NULL, 3, 9, .to = 1),
-		READ(0, NULL, 4, 5, MISSING), READ(1, NULL, 6, 7, MISSING));
+	ILLEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 9, .to = 1),
+		READ(0, nullptr, 4, 5, MISSING),
+		READ(1, nullptr, 6, 7, MISSING));
 	ILLEGAL(SET(0, "a", 1, 2), SET(1, "b", 1, 2),
-		RENAME_NEW(0, NULL, 3, 4, .to = 1));
-	ILLEGAL(SET(0, "a", 1, 2), EXCHANGE(0, NULL, 3, 4, .to = 1));
+		RENAME_NEW(0, nullptr, 3, 4, .to = 1));
+	ILLEGAL(SET(0, "a", 1, 2), EXCHANGE(0, nullptr, 3, 4, .to = 1));
 }
 
 static void the_operation_that_fits_nowhere_is_named(void **state)
@@ -302,7 +305,7 @@ static void an_exhausted_step_budget_leaves_a_history_undecided(void **state)
 	size_t count = GIVEN_A_HARD_ONE(ops);
 	(void)state;
 
-	assert_int_equal(linear_check(ops, count, &few, NULL),
+	assert_int_equal(linear_check(ops, count, &few, nullptr),
 			 LINEAR_UNDECIDED);
 }
 
@@ -319,10 +322,10 @@ static void the_verdict_is_the_same_without_memoization(void **state)
 	struct linear_op more[5];
 	(void)state;
 
-	assert_int_equal(linear_check(ops, 4, &none, NULL), LINEAR_YES);
+	assert_int_equal(linear_check(ops, 4, &none, nullptr), LINEAR_YES);
 	memcpy(more, ops, sizeof ops);
 	more[4] = GIVEN_OP(&bad);
-	assert_int_equal(linear_check(more, 5, &none, NULL), LINEAR_NO);
+	assert_int_equal(linear_check(more, 5, &none, nullptr), LINEAR_NO);
 }
 
 /* --- Against every order -------------------------------------------------- */
@@ -407,7 +410,7 @@ static bool plays(struct names *n, const struct line *l)
 static bool order_plays(const struct small *s, const size_t *order,
 			unsigned subset)
 {
-	struct names n = {0};
+	struct names n = {};
 
 	for (size_t i = 0; i < s->count; i++) {
 		const struct line *l = &s->lines[order[i]];
@@ -530,7 +533,7 @@ static void it_agrees_with_trying_every_order(void **state)
 		GIVEN_SMALL(&s, &seed);
 		expected = any_order_plays(&s);
 		legal += expected;
-		assert_int_equal(verdict(s.lines, s.count, NULL),
+		assert_int_equal(verdict(s.lines, s.count, nullptr),
 				 expected ? LINEAR_YES : LINEAR_NO);
 	}
 	assert_in_range(legal, 2000, 18000);
@@ -565,5 +568,6 @@ int main(void)
 		cmocka_unit_test(it_agrees_with_trying_every_order),
 	};
 
-	return cmocka_run_group_tests_name("sim/linear", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("sim/linear", tests, nullptr,
+					   nullptr);
 }

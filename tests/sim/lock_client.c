@@ -130,7 +130,7 @@ static void on_changed(void *context, int status, struct bytes encoded)
 
 static void change(struct lock_client *c, const struct fs_op *op)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	fs_op_encode(op, &encoded);
 	c->is_answered = false;
@@ -272,7 +272,7 @@ static const struct lock_client *running_client(const struct lock_node *n)
 			return &n->clients[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void locker_main(void *context)
@@ -303,7 +303,7 @@ static void locker_main(void *context)
 		}
 	}
 	locker_stop(locker);
-	while (running_client(n) != NULL || run_client_busy(node)) {
+	while (running_client(n) != nullptr || run_client_busy(node)) {
 		sim_sleep(TICK_MS * SIM_MS);
 	}
 	locker_free(locker);
@@ -353,7 +353,7 @@ bool lock_client_is_done(struct buffer *problem)
 		if (!sim_healed(n) || !sim_has_feature(FEATURE_LOCKS)) {
 			continue;
 		}
-		if (c != NULL) {
+		if (c != nullptr) {
 			buffer_printf(problem,
 				      "LW1 %s is not done with lock %u; ",
 				      sim_name(n), c->call.lock.pid);

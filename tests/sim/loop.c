@@ -62,7 +62,7 @@ void loop_add(uv_loop_t *uv, void *handle, uv_handle_type type)
 	h->loop = uv;
 	h->type = type;
 	h->flags = 0;
-	h->close_cb = NULL;
+	h->close_cb = nullptr;
 	CHECK(loop->count < HANDLES_MAX);
 	loop->handles[loop->count++] = h;
 }
@@ -85,7 +85,7 @@ void uv_close(uv_handle_t *h, uv_close_cb close_cb)
 
 	CHECK((h->flags & FLAG_CLOSING) == 0);
 	h->flags = FLAG_CLOSING;
-	h->close_cb = close_cb != NULL ? close_cb : on_close_nothing;
+	h->close_cb = close_cb != nullptr ? close_cb : on_close_nothing;
 	if (h->type == UV_TCP) {
 		stream_close((uv_tcp_t *)h);
 	}
@@ -143,7 +143,7 @@ uint64_t uv_now(const uv_loop_t *uv)
 int uv_timer_init(uv_loop_t *uv, uv_timer_t *t)
 {
 	loop_add(uv, t, UV_TIMER);
-	t->timer_cb = NULL;
+	t->timer_cb = nullptr;
 	t->timeout = t->repeat = 0;
 	return 0;
 }
@@ -151,7 +151,7 @@ int uv_timer_init(uv_loop_t *uv, uv_timer_t *t)
 int uv_timer_start(uv_timer_t *t, uv_timer_cb cb, uint64_t timeout,
 		   uint64_t repeat)
 {
-	if (uv_is_closing((uv_handle_t *)t) || cb == NULL) {
+	if (uv_is_closing((uv_handle_t *)t) || cb == nullptr) {
 		return UV_EINVAL;
 	}
 	t->timer_cb = cb;
@@ -170,7 +170,7 @@ int uv_timer_stop(uv_timer_t *t)
 
 static uv_timer_t *next_timer(const struct loop *loop)
 {
-	uv_timer_t *next = NULL;
+	uv_timer_t *next = nullptr;
 
 	for (size_t i = 0; i < loop->count; i++) {
 		uv_timer_t *t = (uv_timer_t *)(void *)loop->handles[i];
@@ -178,7 +178,7 @@ static uv_timer_t *next_timer(const struct loop *loop)
 		if (t->type != UV_TIMER || (t->flags & FLAG_ACTIVE) == 0) {
 			continue;
 		}
-		if (next == NULL || t->timeout < next->timeout ||
+		if (next == nullptr || t->timeout < next->timeout ||
 		    (t->timeout == next->timeout &&
 		     t->start_id < next->start_id)) {
 			next = t;
@@ -191,7 +191,8 @@ static void run_timers(struct loop *loop)
 {
 	uv_timer_t *t;
 
-	while ((t = next_timer(loop)) != NULL && t->timeout <= loop->uv->time) {
+	while ((t = next_timer(loop)) != nullptr &&
+	       t->timeout <= loop->uv->time) {
 		uv_timer_stop(t);
 		if (t->repeat > 0) {
 			CHECK(uv_timer_start(t, t->timer_cb, t->repeat,
@@ -251,7 +252,7 @@ int uv_backend_timeout(const uv_loop_t *uv)
 	if (loop_of(uv)->closing_count > 0 || !uv_loop_alive(uv)) {
 		return 0;
 	}
-	if (t == NULL) {
+	if (t == nullptr) {
 		return -1;
 	}
 	return t->timeout > uv->time ? (int)(t->timeout - uv->time) : 0;
@@ -318,7 +319,7 @@ struct poller *poller_open(uv_loop_t *uv)
 
 void poller_close(struct poller *p)
 {
-	CHECK(p->waiters.first == NULL);
+	CHECK(p->waiters.first == nullptr);
 }
 
 static unsigned take_reasons(struct poller *p)

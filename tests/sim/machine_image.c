@@ -33,7 +33,7 @@ struct machine_image *machine_image_new(int node)
 	struct machine_image *image = mem_alloc(sizeof *image);
 
 	*image = (struct machine_image){node, sim.now, clock_boot_ns(node),
-					NULL};
+					nullptr};
 	arena_save(node, image);
 	arena_save(ARENA_DEVICES(node), image);
 	descriptors_save(node, image);
@@ -47,7 +47,7 @@ void machine_image_free(struct machine_image *image)
 {
 	struct region *r;
 
-	while ((r = image->regions) != NULL) {
+	while ((r = image->regions) != nullptr) {
 		image->regions = r->next;
 		mem_free(r);
 	}
@@ -61,7 +61,8 @@ void machine_image_restore(const struct machine_image *image,
 	struct host *h = &sim.hosts[image->node];
 
 	CHECK(h->state == SIM_DOWN);
-	for (const struct region *r = image->regions; r != NULL; r = r->next) {
+	for (const struct region *r = image->regions; r != nullptr;
+	     r = r->next) {
 		memcpy(r->memory, r->copy, r->size);
 	}
 	if (has_old_clocks) {

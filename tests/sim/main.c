@@ -53,9 +53,10 @@ static int play_one(const struct arguments *a)
 	struct sim_options options = {.seed = a->seed,
 				      .demanded = a->runner.demanded,
 				      .oracle_of = oracle_of,
-				      .has_texts = a->tell || a->html != NULL};
+				      .has_texts =
+					      a->tell || a->html != nullptr};
 
-	if (a->html != NULL) {
+	if (a->html != nullptr) {
 		html_report_begin(&a->window);
 		oracle_set_watch(html_report_event, html_report_role);
 	} else if (a->tell) {
@@ -69,7 +70,8 @@ static int play_one(const struct arguments *a)
 	       (unsigned long)a->seed, result.failed ? "FAILED: " : "passed",
 	       result.failure, (double)result.virtual_ns / 1e9,
 	       (unsigned long)result.hash);
-	if (a->html != NULL && !html_report_write(a->html, &options, &result)) {
+	if (a->html != nullptr &&
+	    !html_report_write(a->html, &options, &result)) {
 		perror(a->html);
 		return 2;
 	}
@@ -142,18 +144,19 @@ enum {
 };
 
 static const struct option names[] = {
-	[SEED] = {"seed", required_argument, NULL, SEED},
-	[TELL] = {"tell", no_argument, NULL, TELL},
-	[HTML] = {"html", required_argument, NULL, HTML},
-	[WINDOW] = {"window", required_argument, NULL, WINDOW},
-	[FROM] = {"from", required_argument, NULL, FROM},
-	[COUNT] = {"count", required_argument, NULL, COUNT},
-	[WORKERS] = {"workers", required_argument, NULL, WORKERS},
-	[FEATURE] = {"feature", required_argument, NULL, FEATURE},
-	[EACH] = {"each", required_argument, NULL, EACH},
-	[UNTIL_FAILURE] = {"until-failure", no_argument, NULL, UNTIL_FAILURE},
-	[MARKS] = {"marks", no_argument, NULL, MARKS},
-	[MARKS + 1] = {NULL, 0, NULL, 0},
+	[SEED] = {"seed", required_argument, nullptr, SEED},
+	[TELL] = {"tell", no_argument, nullptr, TELL},
+	[HTML] = {"html", required_argument, nullptr, HTML},
+	[WINDOW] = {"window", required_argument, nullptr, WINDOW},
+	[FROM] = {"from", required_argument, nullptr, FROM},
+	[COUNT] = {"count", required_argument, nullptr, COUNT},
+	[WORKERS] = {"workers", required_argument, nullptr, WORKERS},
+	[FEATURE] = {"feature", required_argument, nullptr, FEATURE},
+	[EACH] = {"each", required_argument, nullptr, EACH},
+	[UNTIL_FAILURE] = {"until-failure", no_argument, nullptr,
+			   UNTIL_FAILURE},
+	[MARKS] = {"marks", no_argument, nullptr, MARKS},
+	[MARKS + 1] = {nullptr, 0, nullptr, 0},
 };
 
 static void take(struct arguments *a, int name, const char *value)
@@ -210,7 +213,7 @@ int main(int argc, char **argv)
 			      .window.to_ns = UINT64_MAX};
 	int name;
 
-	while ((name = getopt_long(argc, argv, "", names, NULL)) != -1) {
+	while ((name = getopt_long(argc, argv, "", names, nullptr)) != -1) {
 		take(&a, name, optarg);
 	}
 	if (optind != argc || a.runner.workers < 1 ||

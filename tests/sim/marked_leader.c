@@ -31,9 +31,9 @@ static struct {
 
 static struct raft_status status_of(int node)
 {
-	struct raft_status s = {0};
+	struct raft_status s = {};
 
-	if (sim_core(node) != NULL) {
+	if (sim_core(node) != nullptr) {
 		raft_status(sim_core(node), &s);
 	}
 	return s;
@@ -66,7 +66,7 @@ static bool is_voter(int judge, int node, bool is_marked)
 
 static bool runs(int node)
 {
-	return sim_state(node) == SIM_UP && sim_core(node) != NULL;
+	return sim_state(node) == SIM_UP && sim_core(node) != nullptr;
 }
 
 static bool is_network_calm(void)
@@ -83,7 +83,7 @@ static bool is_connected(int node, int other)
 {
 	const struct peer *p = peers_by_id(sim_kv(node)->node, sim_id(other));
 
-	return p != NULL && peer_link(p) != 0 &&
+	return p != nullptr && peer_link(p) != 0 &&
 	       sim_clock_ms(node) - p->heard < 2 * (uint64_t)SWEEP_MS;
 }
 
@@ -340,7 +340,7 @@ void marked_leader_begin(void)
 {
 	memset(&marks, 0, sizeof marks);
 	if (sim_has_feature(FEATURE_MARKED_MEMBERS)) {
-		sim_spawn(SIM_WORLD, "marked leader", watch, NULL);
+		sim_spawn(SIM_WORLD, "marked leader", watch, nullptr);
 	}
 }
 
@@ -378,7 +378,7 @@ static void on_role(int node, const struct raft_action *action)
 void marked_leader_stepped(int node, const struct raft_out *out)
 {
 	if (!sim_has_feature(FEATURE_MARKED_MEMBERS) ||
-	    sim_core(node) == NULL) {
+	    sim_core(node) == nullptr) {
 		return;
 	}
 	check_demoted(node);
@@ -392,7 +392,7 @@ void marked_leader_stepped(int node, const struct raft_out *out)
 void marked_leader_died(int node)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		marks.pairs[node][i] = (struct pair){0};
+		marks.pairs[node][i] = (struct pair){};
 		marks.pairs[i][node].due_ns = 0;
 		marks.pairs[i][node].unable_since_ns = 0;
 	}

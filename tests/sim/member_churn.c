@@ -110,7 +110,7 @@ static int ask(const struct member_change *change)
 	}
 	report(SIM_EV_LIFE, a->node, "is asked to %s %s",
 	       kind_text(change->kind),
-	       change->name != NULL ? change->name : "");
+	       change->name != nullptr ? change->name : "");
 	life = sim_life(a->node);
 	(void)sim_call(a->node, ask_now, a);
 	await_answer(a, life);
@@ -232,7 +232,7 @@ static void hand_over(void)
 	struct host *h = &sim.hosts[draw((int)sim_nodes())];
 	struct member_change change = {
 		.kind = MEMBER_TRANSFER,
-		.name = draw(2) == 0 ? h->name : NULL,
+		.name = draw(2) == 0 ? h->name : nullptr,
 	};
 
 	if (ask(&change) == 0) {
@@ -248,7 +248,7 @@ static int draw_leader(void)
 	struct raft_status s;
 
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		if (sim_core(i) != NULL) {
+		if (sim_core(i) != nullptr) {
 			raft_status(sim_core(i), &s);
 			if (s.role == RAFT_LEADER) {
 				return i;
@@ -431,9 +431,9 @@ void churn_begin(void)
 	memset(promotions, 0, sizeof promotions);
 	memset(demotions, 0, sizeof demotions);
 	if (sim_has_feature(FEATURE_MARKED_MEMBERS)) {
-		sim_spawn(SIM_WORLD, "marks", run_marks, NULL);
+		sim_spawn(SIM_WORLD, "marks", run_marks, nullptr);
 	}
 	if (sim.rates.churn_ms != 0) {
-		sim_spawn(SIM_WORLD, "churn", run, NULL);
+		sim_spawn(SIM_WORLD, "churn", run, nullptr);
 	}
 }

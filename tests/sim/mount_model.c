@@ -144,7 +144,7 @@ static bool look_up(struct server *s, struct bytes name)
 	s->since = kv_applied(kv);
 	rc = fs_lookup(kv_newest(kv), FS_ROOT, name, &s->reply.attr);
 	if (rc != 0) {
-		s->reply.attr = (struct fs_attr){0};
+		s->reply.attr = (struct fs_attr){};
 	}
 	return rc == 0 || rc == -ENOENT;
 }
@@ -223,8 +223,8 @@ static void server_main(void *context)
 			continue;
 		}
 		s->came_ms = clock_ms();
-		s->reply = (struct kernel_reply){0};
-		if (c->name != NULL) {
+		s->reply = (struct kernel_reply){};
+		if (c->name != nullptr) {
 			serve_lookup(s, bytes_of_text(c->name));
 		} else {
 			serve_getattr(s, c->ino);
@@ -238,7 +238,7 @@ static void serve_forgets(struct daemon *d)
 	while (d->running > 0) {
 		const struct kernel_forget *f = d->kernel->forgets;
 
-		if (f == NULL) {
+		if (f == nullptr) {
 			sim_wait(&d->kernel->forgot, UINT64_MAX);
 			continue;
 		}
@@ -261,8 +261,9 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 	struct fs_notification note;
 	bool is_known = fs_notification_decode(encoded, &note) == 0;
 
-	attr_cache_on_notification(d->attrs, is_known ? &note : NULL);
-	dentry_cache_on_notification(d->names, index, is_known ? &note : NULL);
+	attr_cache_on_notification(d->attrs, is_known ? &note : nullptr);
+	dentry_cache_on_notification(d->names, index,
+				     is_known ? &note : nullptr);
 	dentry_cache_look(d->names);
 }
 

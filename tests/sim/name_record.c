@@ -38,7 +38,7 @@ static void update(struct kv_reader *r, const char *name,
 	struct version v = {.state = {.first = record.index,
 				      .last = UINT64_MAX},
 			    .older = *newest};
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct fs_attr attr;
 	int rc = fs_lookup(r, FS_ROOT, bytes_of_text(name), &attr);
 
@@ -51,7 +51,7 @@ static void update(struct kv_reader *r, const char *name,
 		return;
 	}
 	if (rc == 0) {
-		CHECK(fs_read(r, attr.ino, 0, attr.size, &text, NULL) == 0);
+		CHECK(fs_read(r, attr.ino, 0, attr.size, &text, nullptr) == 0);
 		v.state.exists = true;
 		v.state.text = buffer_bytes(&text);
 	}
@@ -69,7 +69,7 @@ void name_record_applied(int node, raft_index index, struct bytes operation)
 	}
 	record.index = index;
 	d = history_operation(agreement_number(operation));
-	if (d == NULL) {
+	if (d == nullptr) {
 		return;
 	}
 	o = history_object_of(d->object);
@@ -84,9 +84,9 @@ const struct name_state *name_record_find(const struct operation *d,
 {
 	const struct version *v = record.newest[d->object][d->cell];
 
-	while (v != NULL &&
+	while (v != nullptr &&
 	       (v->ino != attr->ino || v->version > attr->version)) {
 		v = v->older;
 	}
-	return v != NULL ? &v->state : NULL;
+	return v != nullptr ? &v->state : nullptr;
 }

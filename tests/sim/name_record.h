@@ -13,7 +13,7 @@
 void name_record_begin(void);
 void name_record_applied(int node, raft_index index, struct bytes operation);
 
-/* Return the latest state that explains the answer to the read d; NULL: none
+/* Return the latest state that explains the answer to the read d; nullptr: none
  * does. attr->ino is 0 if the name was absent.
  *
  * As on a local disk, a file may lose its name and change between the look-up

@@ -56,7 +56,7 @@ static uint64_t delay(int from, int to)
 
 static bool is_alive(const struct end *e)
 {
-	return e->handle != NULL && life_is(e->node, e->life);
+	return e->handle != nullptr && life_is(e->node, e->life);
 }
 
 static void poke(const struct end *e)
@@ -82,7 +82,7 @@ static struct end *new_end(int node, bool is_dialler)
 static void fail_end(struct end *e, int error)
 {
 	if (e->is_open && e->error == 0) {
-		if (e->flow != NULL) {
+		if (e->flow != nullptr) {
 			uplink_abort(e->flow);
 		}
 		e->error = error;
@@ -218,12 +218,13 @@ static void arrive_in_order(struct packet *p)
 	struct end *to = p->to;
 	struct packet **at = &to->early;
 
-	while (*at != NULL && (*at)->rank < p->rank) {
+	while (*at != nullptr && (*at)->rank < p->rank) {
 		at = &(*at)->next;
 	}
 	p->next = *at;
 	*at = p;
-	while (to->early != NULL && to->early->rank == to->ranks_arrived + 1) {
+	while (to->early != nullptr &&
+	       to->early->rank == to->ranks_arrived + 1) {
 		p = to->early;
 		to->early = p->next;
 		to->ranks_arrived++;
@@ -238,7 +239,7 @@ static void on_due(void *context, uint64_t number)
 
 	(void)number;
 	if (sim.links.cut[p->to->other->node][p->to->node]) {
-		p->next = NULL;
+		p->next = nullptr;
 		*p->to->held.last = p;
 		p->to->held.last = &p->next;
 	} else if (p->rank != 0) {
@@ -280,7 +281,7 @@ static void on_flow_arrived(void *context, size_t size)
 		reset(from);
 		return;
 	}
-	while (size > 0 && from->in_transit.first != NULL) {
+	while (size > 0 && from->in_transit.first != nullptr) {
 		size -= deliver_piece(from, size);
 	}
 	to->has_fin = size > 0;
@@ -302,7 +303,7 @@ static void on_flow_acknowledged(void *context, size_t size)
 
 static struct flow *flow_of(struct end *from)
 {
-	if (from->flow == NULL) {
+	if (from->flow == nullptr) {
 		from->flow = uplink_open((struct flow_config){
 			.from = from->node,
 			.to = from->other->node,
@@ -316,7 +317,7 @@ static struct flow *flow_of(struct end *from)
 
 static void put_in_transit(struct end *from, struct packet *p)
 {
-	if (from->in_transit.first == NULL) {
+	if (from->in_transit.first == nullptr) {
 		from->in_transit.last = &from->in_transit.first;
 	}
 	*from->in_transit.last = p;
@@ -360,7 +361,7 @@ void net_drop_backlog(int node)
 {
 	const uint64_t latest = sim.now + 5 * SIM_S;
 
-	for (struct end *e = net.ends; e != NULL; e = e->next) {
+	for (struct end *e = net.ends; e != nullptr; e = e->next) {
 		if (e->node == node && e->fifo_due > latest) {
 			fail_end(e->other, UV_ECONNRESET);
 		}
@@ -578,8 +579,8 @@ static void on_dialled(void *context, uint64_t number)
 	if (!sim_reaches(e->node, other->node)) {
 		return; /* no answer */
 	}
-	if (l == NULL || !life_is(l->node, l->life) || l->handle == NULL ||
-	    l->count == COUNT_OF(l->waiting) ||
+	if (l == nullptr || !life_is(l->node, l->life) ||
+	    l->handle == nullptr || l->count == COUNT_OF(l->waiting) ||
 	    sim_chance(&sim.net, sim.rates.refuse)) {
 		task_after(back, on_refused, e, 0);
 		return;
@@ -619,18 +620,18 @@ void net_close(struct end *e, bool silent)
 		}
 	}
 	e->is_open = false;
-	e->handle = NULL;
+	e->handle = nullptr;
 	e->has_answer = true;
 }
 
 void net_life_over(int node, bool silent)
 {
-	for (struct end *e = net.ends; e != NULL; e = e->next) {
-		if (e->node == node && (e->is_open || e->handle != NULL)) {
+	for (struct end *e = net.ends; e != nullptr; e = e->next) {
+		if (e->node == node && (e->is_open || e->handle != nullptr)) {
 			net_close(e, silent);
 		}
 	}
-	sim.hosts[node].listener = NULL;
+	sim.hosts[node].listener = nullptr;
 }
 
 void net_save(int node, struct machine_image *image)
@@ -638,8 +639,8 @@ void net_save(int node, struct machine_image *image)
 	struct listener *l = sim.hosts[node].listener;
 
 	machine_image_add(image, &l->handle, sizeof(uv_tcp_t *));
-	for (struct end *e = net.ends; e != NULL; e = e->next) {
-		if (e->node == node && e->handle != NULL) {
+	for (struct end *e = net.ends; e != nullptr; e = e->next) {
+		if (e->node == node && e->handle != nullptr) {
 			machine_image_add(image, &e->handle,
 					  sizeof(uv_tcp_t *));
 		}
@@ -650,8 +651,8 @@ void net_save(int node, struct machine_image *image)
 void net_restored(int node)
 {
 	sim.hosts[node].listener->count = 0;
-	for (struct end *e = net.ends; e != NULL; e = e->next) {
-		if (e->node == node && e->handle != NULL) {
+	for (struct end *e = net.ends; e != nullptr; e = e->next) {
+		if (e->node == node && e->handle != nullptr) {
 			net_read(e, e->in.size - e->in_start);
 			e->error = UV_ECONNRESET;
 			poke(e);
@@ -666,7 +667,7 @@ static void release(struct end *to)
 	struct packet *p = to->held.first;
 
 	to->held = (struct packets){.last = &to->held.first};
-	while (p != NULL) {
+	while (p != nullptr) {
 		struct packet *next = p->next;
 
 		send_in_order(to->other, p);
@@ -680,7 +681,7 @@ void net_cut(int from, int to, bool cut)
 		return;
 	}
 	sim.links.cut[from][to] = cut;
-	for (struct end *e = net.ends; !cut && e != NULL; e = e->next) {
+	for (struct end *e = net.ends; !cut && e != nullptr; e = e->next) {
 		if (e->node == to && e->other->node == from) {
 			release(e);
 		} else if (e->node == from && e->other->node == to) {
@@ -692,7 +693,7 @@ void net_cut(int from, int to, bool cut)
 
 void net_break(int from, int to)
 {
-	for (struct end *e = net.ends; e != NULL; e = e->next) {
+	for (struct end *e = net.ends; e != nullptr; e = e->next) {
 		if (e->node == from && e->other->node == to && e->is_open &&
 		    e->is_dialler) {
 			fail_end(e, UV_ECONNRESET);
@@ -703,7 +704,7 @@ void net_break(int from, int to)
 
 void net_break_wrong_sizes(void)
 {
-	for (struct end *e = net.ends; e != NULL; e = e->next) {
+	for (struct end *e = net.ends; e != nullptr; e = e->next) {
 		if (e->has_wrong_size) {
 			fail_end(e, UV_ECONNRESET);
 			fail_end(e->other, UV_ECONNRESET);

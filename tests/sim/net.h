@@ -40,7 +40,7 @@ struct end {
 	int node;
 	unsigned life;
 	uint64_t number;  /* of the connection */
-	uv_tcp_t *handle; /* NULL: closed, or not accepted yet */
+	uv_tcp_t *handle; /* nullptr: closed, or not accepted yet */
 	bool is_dialler;
 	bool is_open;	 /* established, and not closed here */
 	bool has_answer; /* the connect has ended; see error */

@@ -88,9 +88,9 @@ static void copy_directory(struct files *f, struct vnode *to,
 		const struct files_name *name = &from->now.at[i];
 		const struct vnode *v = name->vnode;
 		struct vnode *made =
-			files_make(f, to, name->text, v->inode == NULL);
+			files_make(f, to, name->text, v->inode == nullptr);
 
-		if (v->inode == NULL) {
+		if (v->inode == nullptr) {
 			copy_directory(f, made, v);
 			continue;
 		}
@@ -168,9 +168,9 @@ static bool is_new_voter(int host)
 
 static bool leads(int host)
 {
-	struct raft_status status = {0};
+	struct raft_status status = {};
 
-	if (sim_core(host) != NULL) {
+	if (sim_core(host) != nullptr) {
 		raft_status(sim_core(host), &status);
 	}
 	return status.role == RAFT_LEADER;
@@ -264,7 +264,7 @@ static bool may_restore(int node)
 	struct raft_status status;
 
 	if (image->id == 0 || image->id != h->id || h->state != SIM_UP ||
-	    h->is_damaged || h->may_end || sim_core(node) == NULL ||
+	    h->is_damaged || h->may_end || sim_core(node) == nullptr ||
 	    !quorums_can_lose(node)) {
 		return false;
 	}
@@ -288,7 +288,7 @@ static bool has(int node, struct raft_pos pos)
 {
 	struct raft_pos end;
 
-	if (sim_core(node) == NULL) {
+	if (sim_core(node) == nullptr) {
 		return false;
 	}
 	end = end_of(node);
@@ -311,7 +311,7 @@ static void start_later(int node, raft_id id)
 	struct host *h = &sim.hosts[node];
 
 	h->wall_ns += AWAY_S * (int64_t)SIM_S;
-	while (is_still(node, id) && sim_core(node) == NULL) {
+	while (is_still(node, id) && sim_core(node) == nullptr) {
 		pass(SIM_MS);
 	}
 	h->wall_ns -= AWAY_S * (int64_t)SIM_S;
@@ -324,7 +324,7 @@ static void await_caught_up(int node, raft_id id, struct raft_pos end)
 	raft_index saved = 0;
 
 	while (is_still(node, id) && !has(node, end)) {
-		if (sim_core(node) != NULL && end_of(node).index > saved) {
+		if (sim_core(node) != nullptr && end_of(node).index > saved) {
 			saved = end_of(node).index;
 			limit = sim.now + CATCH_UP_MS * SIM_MS;
 		}
@@ -377,7 +377,7 @@ static void await_voters(int node, raft_id id)
 	int voter = 0;
 
 	while (is_still(node, id) && voter < (int)sim_nodes()) {
-		if (sim_core(node) != NULL && !is_awaited(node, voter)) {
+		if (sim_core(node) != nullptr && !is_awaited(node, voter)) {
 			voter++;
 		} else if (sim.now > limit) {
 			sim_fail("%s went back in time, and has not met %s",
@@ -518,7 +518,7 @@ static void await_append(int node, uint64_t limit)
 {
 	raft_ms heard = leader_heard(node);
 
-	while (sim.now < limit && sim_core(node) != NULL &&
+	while (sim.now < limit && sim_core(node) != nullptr &&
 	       leader_heard(node) == heard) {
 		sim_sleep(SIM_MS / 20);
 	}
@@ -540,7 +540,7 @@ static void replace_leader(int node)
 	rewind_state.replaced = leader;
 	heal_links_and_disks();
 	task_hold(leader, true);
-	while (sim.now < limit && sim_core(node) != NULL &&
+	while (sim.now < limit && sim_core(node) != nullptr &&
 	       (leader_of(node) < 0 || leader_of(node) == leader)) {
 		sim_sleep(SIM_MS);
 	}
@@ -591,7 +591,7 @@ static void run(void *context)
 
 		sim_sleep(up_to_ms(2000));
 		if (sim.phase == SIM_FAULTS && sim_state(node) == SIM_UP &&
-		    sim_core(node) != NULL) {
+		    sim_core(node) != nullptr) {
 			take_image(node);
 			let_image_age(node);
 		}
@@ -607,6 +607,6 @@ void old_disks_begin(void)
 	rewind_state.replaced = -1;
 	rewind_state.random = sim_stream();
 	if (sim_has_feature(FEATURE_OLD_DISKS)) {
-		sim_spawn(SIM_WORLD, "rewind", run, NULL);
+		sim_spawn(SIM_WORLD, "rewind", run, nullptr);
 	}
 }

@@ -39,14 +39,14 @@ void oracle_set_watch(oracle_watch watch, oracle_role role)
 
 void oracle_report_event(const struct sim_event *event)
 {
-	if (watch_event != NULL) {
+	if (watch_event != nullptr) {
 		watch_event(event);
 	}
 }
 
 void oracle_report_roles(int node, const struct raft_out *out)
 {
-	for (size_t i = 0; watch_role != NULL && i < out->count; i++) {
+	for (size_t i = 0; watch_role != nullptr && i < out->count; i++) {
 		if (out->actions[i].kind == RAFT_DO_ROLE) {
 			watch_role(node, &out->actions[i]);
 		}
@@ -122,7 +122,7 @@ static void on_stepped(int node, const struct raft *core,
 	lease_safety_stepped(node, core, event);
 	marked_leader_stepped(node, out);
 	/* The snapshot answers its calls before the core learns that it is loaded. */
-	if (invariants_status(node) != NULL &&
+	if (invariants_status(node) != nullptr &&
 	    invariants_status(node)->loading) {
 		takeover_history_skipped(node);
 	}

@@ -31,7 +31,7 @@
 /* Return these checks, or those of rollback_client.h. */
 const struct sim_oracle *oracle_of(const struct sim_plan *plan);
 
-/* A report's callback for every event. It may be NULL. */
+/* A report's callback for every event. It may be nullptr. */
 typedef void (*oracle_watch)(const struct sim_event *event);
 /* A report's callback for every change of a node's role, term or leader. */
 typedef void (*oracle_role)(int node, const struct raft_action *action);

@@ -44,21 +44,21 @@ static int open_in(struct call *c, struct vnode *from, const char *path,
 		return error;
 	}
 	v = files_look(directory, last);
-	if (v == NULL && (flags & O_CREAT) == 0) {
+	if (v == nullptr && (flags & O_CREAT) == 0) {
 		return ENOENT;
 	}
-	if (v != NULL && (flags & O_EXCL) != 0) {
+	if (v != nullptr && (flags & O_EXCL) != 0) {
 		return EEXIST;
 	}
-	if (v == NULL) {
+	if (v == nullptr) {
 		if (disk_free(c->node) == 0) {
 			return ENOSPC;
 		}
 		v = files_make(c->host->files, directory, last, false);
-	} else if (v->inode == NULL && (flags & O_DIRECTORY) == 0 &&
+	} else if (v->inode == nullptr && (flags & O_DIRECTORY) == 0 &&
 		   (flags & O_ACCMODE) != O_RDONLY) {
 		return EISDIR;
-	} else if (v->inode != NULL && (flags & O_TRUNC) != 0) {
+	} else if (v->inode != nullptr && (flags & O_TRUNC) != 0) {
 		files_truncate(v);
 	}
 	*fd = descriptor_new(c->node, v);
@@ -76,7 +76,7 @@ WRAP(int, openat, int from, const char *path, int flags, ...)
 	}
 	c = call_begin();
 	error = open_in(&c,
-			from >= FD_FIRST ? descriptor_of(from)->vnode : NULL,
+			from >= FD_FIRST ? descriptor_of(from)->vnode : nullptr,
 			path, flags, &fd);
 	return call_end(c, error, fd);
 }
@@ -98,8 +98,8 @@ WRAP(int, mkdir, const char *path, mode_t mode)
 		return __real_mkdir(path, mode);
 	}
 	c = call_begin();
-	error = walk(&c, NULL, path, &directory, &last);
-	if (error == 0 && files_look(directory, last) != NULL) {
+	error = walk(&c, nullptr, path, &directory, &last);
+	if (error == 0 && files_look(directory, last) != nullptr) {
 		error = EEXIST;
 	}
 	if (error == 0) {
@@ -118,14 +118,15 @@ static int rename_in(struct call *c, struct vnode *from_base, const char *from,
 	if (error == 0) {
 		error = walk(c, to_base, to, &to_directory, &to_last);
 	}
-	if (error == 0 && files_look(from_directory, from_last) == NULL) {
+	if (error == 0 && files_look(from_directory, from_last) == nullptr) {
 		error = ENOENT;
 	}
 	if (error != 0) {
 		return error;
 	}
 	there = files_look(to_directory, to_last);
-	if (there != NULL && there->inode == NULL && there->now.count > 0) {
+	if (there != nullptr && there->inode == nullptr &&
+	    there->now.count > 0) {
 		return ENOTEMPTY;
 	}
 	files_rename(c->host->files, from_directory, from_last, to_directory,
@@ -141,7 +142,7 @@ WRAP(int, rename, const char *from, const char *to)
 		return __real_rename(from, to);
 	}
 	c = call_begin();
-	return call_end(c, rename_in(&c, NULL, from, NULL, to), 0);
+	return call_end(c, rename_in(&c, nullptr, from, nullptr, to), 0);
 }
 
 WRAP(int, renameat, int from_fd, const char *from, int to_fd, const char *to)
@@ -169,10 +170,10 @@ static int remove_in(struct call *c, struct vnode *from, const char *path,
 		return error;
 	}
 	v = files_look(directory, last);
-	if (v == NULL) {
+	if (v == nullptr) {
 		return ENOENT;
 	}
-	if (is_directory != (v->inode == NULL)) {
+	if (is_directory != (v->inode == nullptr)) {
 		return is_directory ? ENOTDIR : EISDIR;
 	}
 	if (is_directory && v->now.count > 0) {
@@ -193,7 +194,7 @@ WRAP(int, unlinkat, int from, const char *path, int flags)
 	return call_end(c,
 			remove_in(&c,
 				  from >= FD_FIRST ? descriptor_of(from)->vnode
-						   : NULL,
+						   : nullptr,
 				  path, (flags & AT_REMOVEDIR) != 0),
 			0);
 }
@@ -214,14 +215,14 @@ WRAP(int, rmdir, const char *path)
 static void fill(const struct vnode *v, struct stat *st)
 {
 	memset(st, 0, sizeof *st);
-	st->st_mode = v->inode == NULL ? S_IFDIR | 0700 : S_IFREG | 0600;
-	st->st_size = v->inode == NULL ? 0 : (off_t)files_size(v);
+	st->st_mode = v->inode == nullptr ? S_IFDIR | 0700 : S_IFREG | 0600;
+	st->st_size = v->inode == nullptr ? 0 : (off_t)files_size(v);
 	st->st_nlink = 1;
 }
 
 WRAP(int, stat, const char *path, struct stat *st)
 {
-	struct vnode *directory, *v = NULL;
+	struct vnode *directory, *v = nullptr;
 	const char *last;
 	struct call c;
 	int error;
@@ -230,10 +231,10 @@ WRAP(int, stat, const char *path, struct stat *st)
 		return __real_stat(path, st);
 	}
 	c = call_begin();
-	error = walk(&c, NULL, path, &directory, &last);
+	error = walk(&c, nullptr, path, &directory, &last);
 	if (error == 0) {
 		v = files_look(directory, last);
-		error = v == NULL ? ENOENT : 0;
+		error = v == nullptr ? ENOENT : 0;
 	}
 	if (error == 0) {
 		fill(v, st);
@@ -247,7 +248,7 @@ WRAP(int, statx, int from, const char *path, int flags, unsigned mask,
 {
 	struct descriptor *d = descriptor_of(from);
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_statx(from, path, flags, mask, st);
 	}
 	CHECK(mask == STATX_DIOALIGN);
@@ -271,7 +272,7 @@ WRAP(int, fstat, int fd, struct stat *st)
 {
 	struct descriptor *d = descriptor_of(fd);
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_fstat(fd, st);
 	}
 	fill(d->vnode, st);
@@ -283,7 +284,7 @@ WRAP(DIR *, fdopendir, int fd)
 	struct descriptor *d = descriptor_of(fd);
 	struct directory_stream *s;
 
-	if (d == NULL) {
+	if (d == nullptr) {
 		return __real_fdopendir(fd);
 	}
 	s = mem_zalloc(sizeof *s);
@@ -301,7 +302,7 @@ WRAP(DIR *, opendir, const char *path)
 		return __real_opendir(path);
 	}
 	fd = __wrap_open(path, O_RDONLY | O_DIRECTORY);
-	return fd < 0 ? NULL : __wrap_fdopendir(fd);
+	return fd < 0 ? nullptr : __wrap_fdopendir(fd);
 }
 
 WRAP(struct dirent *, readdir, DIR *dir)
@@ -312,7 +313,7 @@ WRAP(struct dirent *, readdir, DIR *dir)
 		return __real_readdir(dir);
 	}
 	if (s->next == s->count) {
-		return NULL;
+		return nullptr;
 	}
 	(void)snprintf(s->item.d_name, sizeof s->item.d_name, "%s",
 		       s->names[s->next++].text);

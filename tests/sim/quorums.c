@@ -139,7 +139,7 @@ void quorums_saw(const struct raft *core)
 static void look_at_all(void)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		if (sim_core(i) != NULL) {
+		if (sim_core(i) != nullptr) {
 			quorums_saw(sim_core(i));
 		}
 	}
@@ -209,7 +209,7 @@ void quorums_answered(int node, bool refused)
 	raft_id id = sim.hosts[node].id;
 
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		if (sim_core(i) != NULL) {
+		if (sim_core(i) != nullptr) {
 			note_committed_term(sim_core(i));
 		}
 	}

@@ -133,7 +133,7 @@ static void propose_one(void *context)
 {
 	struct kv *kv = sim_kv(q.node);
 	struct fs_op op = {.mode = 0755, .uid = OWNER};
-	struct buffer operation = {0};
+	struct buffer operation = {};
 
 	(void)context;
 	if (kv_level(kv) < FS_LEVEL_QUOTAS) {
@@ -143,7 +143,7 @@ static void propose_one(void *context)
 	fs_op_encode(&op, &operation);
 	(void)kv_propose(kv, buffer_bytes(&operation),
 			 clock_ms() + sim_plan()->timeout_ms, nobody_waits,
-			 NULL);
+			 nullptr);
 	buffer_deinit(&operation);
 }
 
@@ -160,7 +160,7 @@ static void run(void *context)
 		}
 		q.node = (int)below(sim_nodes());
 		if (sim_phase() != SIM_RECOVERY) {
-			(void)sim_call(q.node, propose_one, NULL);
+			(void)sim_call(q.node, propose_one, nullptr);
 		}
 	}
 }
@@ -170,7 +170,7 @@ void quota_client_begin(void)
 	memset(&q, 0, sizeof q);
 	q.random = sim_stream();
 	if (sim_has_feature(FEATURE_QUOTAS)) {
-		sim_spawn(SIM_WORLD, "quotas", run, NULL);
+		sim_spawn(SIM_WORLD, "quotas", run, nullptr);
 	}
 }
 
@@ -202,7 +202,7 @@ static void check_top(struct kv_reader *r, size_t i, bool is_own)
 	struct names names = {.r = r};
 
 	if (q.tops[i] == 0 || fs_quota_of(r, q.tops[i], now) != 0) {
-		*now = (struct fs_quota){0};
+		*now = (struct fs_quota){};
 		return;
 	}
 	if (is_own &&
@@ -227,7 +227,7 @@ static void check_refusal(struct kv_reader *r, const struct fs_op *op)
 	uint64_t bytes = op->data.size + (writes ? LIMIT_BLOCK_BYTES : 0);
 	bool adds_name = op->kind == FS_OP_SET || op->kind == FS_OP_MKDIR ||
 			 op->kind == FS_OP_LINK;
-	struct fs_quota quota = {0};
+	struct fs_quota quota = {};
 
 	mark_hit(MARK_QUOTA_REFUSALS);
 	(void)!fs_quota_of(r, writes ? op->ino : op->dir, &quota);
@@ -242,7 +242,7 @@ static void check_refusal(struct kv_reader *r, const struct fs_op *op)
 
 static void check_tree(struct kv_reader *r)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (fs_check(r, &problem) != 0) {
 		sim_fail("QC3 the tree at %lu is broken: %s",
@@ -270,7 +270,7 @@ static void learn(const struct fs_op *op, const struct fs_result *result)
 void quota_client_applied(int node, const struct kv_at *at,
 			  struct bytes operation, struct bytes result)
 {
-	struct fs_result outcome = {0};
+	struct fs_result outcome = {};
 	struct kv_reader *r;
 	struct fs_op op;
 	bool is_own;
@@ -288,13 +288,13 @@ void quota_client_applied(int node, const struct kv_at *at,
 	if (outcome.error == EXDEV) {
 		mark_hit(MARK_QUOTA_CROSSINGS);
 	}
-	for (size_t i = 0; r != NULL && i < TOPS; i++) {
+	for (size_t i = 0; r != nullptr && i < TOPS; i++) {
 		check_top(r, i, is_own);
 	}
-	if (r != NULL && outcome.error == ENOSPC) {
+	if (r != nullptr && outcome.error == ENOSPC) {
 		check_refusal(r, &op);
 	}
-	if (r != NULL && is_own && at->index % 32 == 0) {
+	if (r != nullptr && is_own && at->index % 32 == 0) {
 		check_tree(r);
 	}
 }

@@ -60,7 +60,7 @@ raft_term invariants_term(raft_index index)
 const struct raft_status *invariants_status(int node)
 {
 	return cluster.member[node].is_alive ? &cluster.member[node].status
-					     : NULL;
+					     : nullptr;
 }
 
 raft_index invariants_durable_commit(int node)
@@ -148,7 +148,7 @@ static void check_early_commit(int node, const struct raft *core,
 			       const struct raft_status *s)
 {
 	const struct raft_change *change = &cluster.committed_change;
-	const char *broken = NULL;
+	const char *broken = nullptr;
 
 	if (raft_term_at(core, s->commit) != s->term) {
 		broken = "it is of an earlier term";
@@ -159,7 +159,7 @@ static void check_early_commit(int node, const struct raft *core,
 	} else if (s->members_committed && s->members_index > change->index) {
 		broken = "that commits a configuration";
 	}
-	if (broken != NULL) {
+	if (broken != nullptr) {
 		sim_fail("RP9 %s commits entry %lu before its leader, but %s",
 			 sim_name(node), (unsigned long)s->commit, broken);
 	}
@@ -356,7 +356,7 @@ static void note_removed(const struct raft_members *members,
 		}
 		if ((member_since->index < s->members_index && is_out) ||
 		    (committed != 0 && committed != member_since->term)) {
-			*member_since = (struct raft_pos){0};
+			*member_since = (struct raft_pos){};
 		}
 	}
 }
@@ -431,7 +431,7 @@ static void note_members(int node, const struct raft *core, raft_index index)
 static void check_own(int node, const struct raft_status *was,
 		      const struct raft_status *s)
 {
-	const char *broken = NULL;
+	const char *broken = nullptr;
 
 	if (s->term < was->term) {
 		broken = "its term falls";
@@ -446,7 +446,7 @@ static void check_own(int node, const struct raft_status *was,
 		   s->commit > s->last || s->saved > s->last) {
 		broken = "not base <= applied <= commit <= last";
 	}
-	if (broken != NULL) {
+	if (broken != nullptr) {
 		sim_fail("RI1 %s: %s (term %lu, vote %lx, first %lu, applied "
 			 "%lu, commit %lu, saved %lu, last %lu)",
 			 sim_name(node), broken, (unsigned long)s->term,
@@ -470,9 +470,9 @@ void invariants_booted(int node, const struct raft *core,
 	if (m->log.id != s.self) {
 		durable_log_reset(&m->wiped_log);
 		m->wiped_log = m->log;
-		m->log = (struct durable_log){0};
+		m->log = (struct durable_log){};
 		votes_new_member(node);
-		m->member_since = (struct raft_pos){0};
+		m->member_since = (struct raft_pos){};
 		m->settled_without = 0;
 	} else {
 		votes_check_boot(node, boot); /* also if the disk is damaged */
@@ -482,7 +482,7 @@ void invariants_booted(int node, const struct raft *core,
 					  m->is_restored ||
 					  m->restored_end.index != 0);
 	m->is_restored = false;
-	if (broken != NULL) {
+	if (broken != nullptr) {
 		sim_fail("D1 %s: %s: term %lu, last %lu, commit %lu, was term "
 			 "%lu, last %lu, commit %lu",
 			 sim_name(node), broken, (unsigned long)s.term,
@@ -515,7 +515,7 @@ static void note_caught_up(struct member *m, const struct raft *core,
 	if (term > m->restored_end.term ||
 	    (term == m->restored_end.term &&
 	     s->saved >= m->restored_end.index)) {
-		m->restored_end = (struct raft_pos){0};
+		m->restored_end = (struct raft_pos){};
 	}
 }
 

@@ -44,7 +44,7 @@ raft_term invariants_term(raft_index index);
 
 /* The commit index that the node has on disk. */
 raft_index invariants_durable_commit(int node);
-/* The status of the node's core after its last step; NULL: it does not run. */
+/* The status of the node's core after its last step; nullptr: it does not run. */
 const struct raft_status *invariants_status(int node);
 
 #endif

@@ -73,7 +73,7 @@ static int on_apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	int rc = reference.tree.apply(context, b, at, operation, result);
 
 	reference.batch = b;
-	if (rc == 0 && oracle->applied != NULL) {
+	if (rc == 0 && oracle->applied != nullptr) {
 		oracle->applied(SIM_WORLD, at, operation, buffer_bytes(result));
 	}
 	return rc;
@@ -84,7 +84,7 @@ static int on_end_session(void *context, struct kv_batch *b,
 {
 	const struct sim_oracle *oracle = sim.oracle;
 
-	if (oracle->session_ended != NULL) {
+	if (oracle->session_ended != nullptr) {
 		oracle->session_ended(at);
 	}
 	return reference.tree.end_session(context, b, at);
@@ -126,7 +126,7 @@ void reference_begin(void)
 	reference.machine.apply = on_apply;
 	reference.machine.end_session = on_end_session;
 	feed_init(&reference.feed);
-	CHECK(applier_init(&reference.applier, memstore_open(NULL),
+	CHECK(applier_init(&reference.applier, memstore_open(nullptr),
 			   &reference.machine, &reference.feed) == 0);
 	note_state();
 }

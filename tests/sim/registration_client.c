@@ -88,7 +88,7 @@ static bool change(struct service *s, const struct fs_op *op)
 	uint64_t timeout_ms = below(100) < registry.impatient
 				      ? below(30)
 				      : sim_plan()->timeout_ms;
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	fs_op_encode(op, &encoded);
 	s->is_answered = false;
@@ -212,7 +212,7 @@ static const struct service *running_service(const struct service_node *n)
 			return &n->services[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void registrar_main(void *context)
@@ -243,7 +243,7 @@ static void registrar_main(void *context)
 		}
 	}
 	registrar_stop(registrar);
-	while (running_service(n) != NULL) {
+	while (running_service(n) != nullptr) {
 		sim_sleep(TICK_MS * SIM_MS);
 	}
 	registrar_free(registrar);
@@ -258,7 +258,7 @@ static bool call_stat(struct reader *r, unsigned name, bool keeps_open)
 {
 	raft_index floor = registration_history_newest();
 	struct kernel_caller *c = r->caller;
-	bool was_open = c->file != NULL;
+	bool was_open = c->file != nullptr;
 	struct fs_attr attr;
 	bool is_fresh = kernel_stat(c, registration_name(name), &attr) &&
 			!c->fell_back && !r->has_ended &&
@@ -358,7 +358,7 @@ bool registration_client_busy(int node)
 
 void registration_client_died(int node, enum sim_death why)
 {
-	for (struct reader *r = registry.readers[node]; r != NULL;
+	for (struct reader *r = registry.readers[node]; r != nullptr;
 	     r = r->next) {
 		kernel_abort(r->caller->kernel);
 		r->has_ended = r->has_ended || why == SIM_POWER_CUT;
@@ -372,7 +372,7 @@ bool registration_client_is_done(struct buffer *problem)
 	for (int n = 0; n < (int)sim_nodes(); n++) {
 		const struct service *s = running_service(&registry.nodes[n]);
 
-		if (sim_healed(n) && s != NULL) {
+		if (sim_healed(n) && s != nullptr) {
 			buffer_printf(problem,
 				      "RC1 %s is not done with handle %lu",
 				      sim_name(n), (unsigned long)s->handle);

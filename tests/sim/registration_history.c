@@ -66,7 +66,7 @@ static void set_name(unsigned name, struct file file)
 	struct state *old = model.names[name];
 	struct state now = {file, UINT64_MAX, old};
 
-	if (old != NULL) {
+	if (old != nullptr) {
 		old->next = model.newest;
 		model.handles[old->file.handle].has_left = true;
 	}
@@ -77,7 +77,7 @@ void registration_history_begin(void)
 {
 	memset(&model, 0, sizeof model);
 	for (unsigned name = 0; name < REGISTRATION_NAMES; name++) {
-		set_name(name, (struct file){0});
+		set_name(name, (struct file){});
 	}
 }
 
@@ -118,7 +118,7 @@ static void end_registration(uint64_t handle)
 	h->session = 0;
 	for (unsigned name = 0; name < REGISTRATION_NAMES; name++) {
 		if (model.names[name]->file.handle == handle) {
-			set_name(name, (struct file){0});
+			set_name(name, (struct file){});
 		}
 	}
 	if (h->elections != mark_hits(MARK_ELECTIONS)) {
@@ -151,19 +151,19 @@ static void meddled(const struct fs_op *op, const struct fs_result *result)
 	if (op->kind == FS_OP_SET && result->created) {
 		set_name(name, (struct file){.ino = result->attr.ino});
 	} else if (op->kind == FS_OP_UNLINK) {
-		set_name(name, (struct file){0});
+		set_name(name, (struct file){});
 	} else if (op->kind == FS_OP_RENAME) {
-		set_name(name, (struct file){0});
+		set_name(name, (struct file){});
 		set_name(number_of(op->new_name), file);
 	}
 }
 
 static void compare(struct kv_reader *r)
 {
-	for (unsigned name = 0; r != NULL && name < REGISTRATION_NAMES;
+	for (unsigned name = 0; r != nullptr && name < REGISTRATION_NAMES;
 	     name++) {
 		const char *text = registration_name(name);
-		struct fs_attr attr = {0};
+		struct fs_attr attr = {};
 		int rc = fs_lookup(r, FS_ROOT, bytes_of_text(text), &attr);
 		uint64_t ino = rc == 0 ? attr.ino : 0;
 
@@ -303,7 +303,7 @@ raft_index registration_history_newest(void)
 static bool has_led_to(unsigned name, uint64_t ino, raft_index floor)
 {
 	for (const struct state *s = model.names[name];
-	     s != NULL && s->next > floor; s = s->older) {
+	     s != nullptr && s->next > floor; s = s->older) {
 		if (s->file.ino == ino) {
 			return true;
 		}

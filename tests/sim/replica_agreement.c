@@ -98,7 +98,7 @@ static const char *name_of(int node)
 static void check_same(int node, raft_index index, const struct applied_at *was,
 		       const struct applied_at *now)
 {
-	const char *differs = NULL;
+	const char *differs = nullptr;
 
 	if (was->operation != now->operation) {
 		differs = "operation";
@@ -110,7 +110,7 @@ static void check_same(int node, raft_index index, const struct applied_at *was,
 		   was->state != now->state) {
 		differs = "state";
 	}
-	if (differs != NULL) {
+	if (differs != nullptr) {
 		sim_fail("A1 %s and %s differ at %lu: another %s",
 			 sim_name(node), name_of(was->node),
 			 (unsigned long)index, differs);
@@ -140,7 +140,7 @@ void agreement_applied(int node, const struct kv_at *at, struct bytes operation,
 				 .time_ns = at->time_ns,
 				 .node = node};
 
-	if (batch != NULL) {
+	if (batch != nullptr) {
 		now.state = memstore_hash(batch, record_bytes(&applied)) | 1;
 	}
 	if (invariants_term(at->index) == 0) {
@@ -194,7 +194,7 @@ static uint64_t state_hash(int node, struct kv_reader *r)
 
 raft_index agreement_compare(int node, struct kv_reader *r, bool *compared)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct applied applied;
 	struct applied_at *was;
 	uint64_t hash;

@@ -112,7 +112,7 @@ static bool change(struct process *p, struct fs_op op, uint32_t previous)
 		fs_op_encode(&op, &c.operation);
 		(void)kv_enqueue(sim_kv(m->node), buffer_bytes(&c.operation),
 				 p->called_ms + sim_plan()->timeout_ms,
-				 on_changed, p, NULL);
+				 on_changed, p, nullptr);
 		buffer_deinit(&c.operation);
 	}
 	m->entering_count--;
@@ -272,7 +272,7 @@ bool rollback_client_allows_image(int node)
 {
 	const struct machine *m = sim.hosts[node].client;
 
-	return m != NULL && m->has_had_session && m->entering_count == 0;
+	return m != nullptr && m->has_had_session && m->entering_count == 0;
 }
 
 /* --- Hooks ---------------------------------------------------------------- */
@@ -300,18 +300,18 @@ static void on_stepped(int node, const struct raft *core,
 
 static void on_up(int node)
 {
-	sim.hosts[node].client = NULL;
-	sim_spawn(node, "mount", mount_main, NULL);
+	sim.hosts[node].client = nullptr;
+	sim_spawn(node, "mount", mount_main, nullptr);
 }
 
 static bool on_satisfied(struct buffer *problem)
 {
 	for (int n = 0; n < (int)sim_nodes(); n++) {
 		const struct machine *m =
-			sim_kv(n) != NULL ? sim.hosts[n].client : NULL;
+			sim_kv(n) != nullptr ? sim.hosts[n].client : nullptr;
 
 		if (sim_healed(n) &&
-		    (m == NULL || m->finished_count < PROCESSES)) {
+		    (m == nullptr || m->finished_count < PROCESSES)) {
 			buffer_printf(
 				problem,
 				"a process on %s cannot write under the lock; ",

@@ -47,7 +47,7 @@ void rollback_history_begin(void)
 void rollback_history_restored(int node, bool is_known)
 {
 	past.excuses[node] =
-		is_known ? (struct excuse){0}
+		is_known ? (struct excuse){}
 			 : (struct excuse){past.highest, past.count, false};
 }
 

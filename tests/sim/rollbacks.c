@@ -40,9 +40,9 @@ static void sleep_up_to(uint64_t ms)
 
 static struct raft_status status_of(int node)
 {
-	struct raft_status status = {0};
+	struct raft_status status = {};
 
-	if (sim_core(node) != NULL) {
+	if (sim_core(node) != nullptr) {
 		raft_status(sim_core(node), &status);
 	}
 	return status;
@@ -96,9 +96,9 @@ static void await_progress(int absent)
 static bool is_known_beyond(raft_term term, raft_index index)
 {
 	for (int i = 0; i < (int)sim_nodes(); i++) {
-		struct raft_pos acked = {0};
+		struct raft_pos acked = {};
 
-		if (sim_core(i) != NULL) {
+		if (sim_core(i) != nullptr) {
 			acked = raft_acked_index_of(sim_core(i),
 						    sim_id(back.node))
 					.pos;
@@ -222,14 +222,14 @@ static void demote_fourth(void *context)
 				       .name = sim_name(3)};
 
 	(void)context;
-	(void)kv_change(sim_kv(0), &change, ignore_answer, NULL);
+	(void)kv_change(sim_kv(0), &change, ignore_answer, nullptr);
 }
 
 static void run(void *context)
 {
 	(void)context;
 	await_progress(SIM_WORLD);
-	if (sim_nodes() > 3 && sim_call(0, demote_fourth, NULL)) {
+	if (sim_nodes() > 3 && sim_call(0, demote_fourth, nullptr)) {
 		sim_sleep(SIM_S);
 	}
 	back.is_on = false;
@@ -255,6 +255,6 @@ void rollbacks_begin(void)
 	back.random = sim_stream();
 	if (sim_has_feature(FEATURE_ROLLBACKS) && MACHINE_IMAGES_WORK) {
 		back.is_on = true;
-		sim_spawn(SIM_WORLD, "rollbacks", run, NULL);
+		sim_spawn(SIM_WORLD, "rollbacks", run, nullptr);
 	}
 }

@@ -11,8 +11,6 @@
 #ifndef TESTS_SIM_ROLLBACKS_H
 #define TESTS_SIM_ROLLBACKS_H
 
-#include <stdbool.h>
-
 void rollbacks_begin(void); /* call it when the fault phase begins */
 bool rollbacks_is_on(void); /* is a machine off or catching up? */
 

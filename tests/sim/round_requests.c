@@ -24,7 +24,7 @@ static void request_after(uint64_t ms)
 {
 	sim_sleep(ms * SIM_MS);
 	requests.node = (int)sim_below(&requests.random, sim_nodes());
-	(void)sim_call(requests.node, request, NULL);
+	(void)sim_call(requests.node, request, nullptr);
 }
 
 static bool is_round_running(void)
@@ -32,7 +32,7 @@ static bool is_round_running(void)
 	for (int n = 0; n < (int)sim_nodes(); n++) {
 		const struct verifier *v = sim.hosts[n].verifier;
 
-		if (sim.healed[n] && v != NULL &&
+		if (sim.healed[n] && v != nullptr &&
 		    v->round.index > v->result.index) {
 			return true;
 		}
@@ -61,6 +61,6 @@ void round_requests_begin(void)
 {
 	requests.random = sim_stream();
 	if (sim_has_feature(FEATURE_VERIFICATION)) {
-		sim_spawn(SIM_WORLD, "rounds", run, NULL);
+		sim_spawn(SIM_WORLD, "rounds", run, nullptr);
 	}
 }

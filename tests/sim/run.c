@@ -25,7 +25,7 @@ uint64_t sim_stalled_until(int node)
 
 static void begin(const struct sim_options *options, struct sim_result *result)
 {
-	*result = (struct sim_result){0};
+	*result = (struct sim_result){};
 	sim = (struct sim_run){
 		.options = *options,
 		.result = result,
@@ -80,7 +80,7 @@ void sim_run(const struct sim_options *options, struct sim_result *result)
 	bulk_begin();
 	churn_begin();
 	round_requests_begin();
-	sim_spawn(SIM_WORLD, "director", fault_main, NULL);
+	sim_spawn(SIM_WORLD, "director", fault_main, nullptr);
 	task_run();
 	end(result);
 }

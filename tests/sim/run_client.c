@@ -178,7 +178,7 @@ static void on_applied(void *context, int status, struct bytes encoded)
 
 static bool propose(struct run_client *c, const struct fs_op *op)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	fs_op_encode(op, &encoded);
 	(void)kv_propose(sim_kv(c->node), buffer_bytes(&encoded),

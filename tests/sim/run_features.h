@@ -7,7 +7,6 @@
 #ifndef TESTS_SIM_RUN_FEATURES_H
 #define TESTS_SIM_RUN_FEATURES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -188,11 +188,11 @@ unsigned sim_life(int node);
 unsigned sim_nodes(void); /* numbers are 0 ... sim_nodes() - 1 */
 const char *sim_name(int node);
 bool sim_is_hard(int node); /* has it a hard mount? */
-/* Return the node's kv, or NULL. It is available in SIM_UP and SIM_PAUSED, and
+/* Return the node's kv, or nullptr. It is available in SIM_UP and SIM_PAUSED, and
  * during a clean stop as long as a call is in progress. Only the node's tasks
  * may call it (sim_call()), but the world may also read kv_newest(). */
 struct kv *sim_kv(int node);
-/* The node's Raft core, for inspection. NULL: it has none. */
+/* The node's Raft core, for inspection. nullptr: it has none. */
 const struct raft *sim_core(int node);
 /* Is id among the ids? */
 static inline bool sim_has(const raft_id *ids, uint32_t count, raft_id id)
@@ -213,7 +213,7 @@ uint64_t sim_time_of(int node, uint64_t clock_ms);
 /* The node's disk is stalled until sim_now() reaches this time. */
 uint64_t sim_stalled_until(int node);
 uint64_t sim_parts_sent(void); /* of data that had to wait, on all links */
-/* Return the open batch, which the hook applied() may read. Return NULL if
+/* Return the open batch, which the hook applied() may read. Return nullptr if
  * there is none, or if the state is not in memory (FEATURE_ROCKSDB). */
 struct kv_reader *sim_batch(int node);
 /* Can frames pass now? They can if the link is not cut and both machines have
@@ -272,7 +272,7 @@ struct sim_event {
  * and added to the trace hash. */
 void sim_note(int node, const char *format, ...) PRINTF_LIKE(2, 3);
 
-/* All hooks run as the world. All but begin() and satisfied() may be NULL. */
+/* All hooks run as the world. All but begin() and satisfied() may be nullptr. */
 struct sim_oracle {
 	/* The settings are drawn and no node runs yet. Spawn clients here. */
 	void (*begin)(void);

@@ -98,7 +98,7 @@ void arena_use_devices(int node);
 
 struct fiber {
 	void *pointer;
-	void *bottom; /* NULL: the thread's own stack */
+	void *bottom; /* nullptr: the thread's own stack */
 	size_t bytes;
 	void *fake; /* the fake stack of AddressSanitizer */
 };
@@ -152,7 +152,7 @@ void task_hold(int node, bool hold); /* pauses or resumes the node */
 NORETURN void task_exit(void);
 /* Switch to the scheduler and never run again. A dying node does this. */
 NORETURN void task_abandon(void);
-struct sim_task *task_current(void); /* NULL: the scheduler */
+struct sim_task *task_current(void); /* nullptr: the scheduler */
 /* Run the scheduler until sim.over is set. */
 void task_run(void);
 void task_reset(void);
@@ -194,8 +194,9 @@ struct host {
 	uint64_t
 		turn_until; /* a snapshot has repaired it, but its turn may follow */
 	char last_line[256];
-	uint64_t warnings;		 /* log lines of that level */
-	const struct verifier *verifier; /* of this life; NULL: not known yet */
+	uint64_t warnings; /* log lines of that level */
+	const struct verifier
+		*verifier; /* of this life; nullptr: not known yet */
 	/* See state_faults.h. */
 	bool is_change_due;
 	bool is_wrong;

@@ -55,7 +55,7 @@ static void judge(struct program *p, struct operation *d, const char *name,
 {
 	const struct name_state *state = name_record_find(d, attr);
 
-	if (state == NULL) {
+	if (state == nullptr) {
 		sim_fail("H1 %s: %s never was inode %lu of version %lu",
 			 sim_name(d->node), name, (unsigned long)attr->ino,
 			 (unsigned long)attr->version);
@@ -66,10 +66,10 @@ static void judge(struct program *p, struct operation *d, const char *name,
 			 (unsigned long)d->number, name,
 			 (unsigned long)attr->ino,
 			 (unsigned long)attr->version);
-	} else if (p->repeat != NULL) {
+	} else if (p->repeat != nullptr) {
 		p->repeat->is_implied = true;
 	}
-	p->repeat = state == p->seen ? d : NULL;
+	p->repeat = state == p->seen ? d : nullptr;
 	p->seen = state;
 	history_read_name(d, state);
 	count(p->caller);
@@ -81,7 +81,7 @@ static bool call_stat(struct program *p, const struct operation *what)
 	const char *name = history_object_of(what->object)->name[what->cell];
 	struct operation *d = history_call(what);
 	struct kernel_caller *c = p->caller;
-	bool was_open = c->file != NULL;
+	bool was_open = c->file != nullptr;
 	struct fs_attr attr;
 	bool is_fresh = kernel_stat(c, name, &attr) && !c->fell_back &&
 			!p->has_ended && !kernel_is_misled(c->kernel);
@@ -178,7 +178,7 @@ bool stat_client_busy(int node)
 
 void stat_client_died(int node, enum sim_death why)
 {
-	for (struct program *p = programs.of[node]; p != NULL; p = p->next) {
+	for (struct program *p = programs.of[node]; p != nullptr; p = p->next) {
 		kernel_abort(p->caller->kernel);
 		p->has_ended = p->has_ended || why == SIM_POWER_CUT;
 	}

@@ -36,10 +36,10 @@ struct front {
 	struct store store;
 	struct store *inner;
 	int node;
-	struct state_disk *disk; /* NULL: this is a snapshot */
+	struct state_disk *disk; /* nullptr: this is a snapshot */
 	const struct rot *rot;
 	bool is_wrong;
-	struct front_batch *batch; /* open; NULL: none */
+	struct front_batch *batch; /* open; nullptr: none */
 	LIST_HEAD(, front_view) views;
 	LIST_ENTRY(front) link;
 };
@@ -64,7 +64,7 @@ static void sum_up_faults(int node)
 	struct front *f;
 
 	LIST_FOREACH (f, &state_of(node)->fronts, link) {
-		if (f->disk != NULL) {
+		if (f->disk != nullptr) {
 			is_open = true;
 			is_wrong = is_wrong || f->is_wrong;
 			is_rotten = is_rotten || f->rot->is_present;
@@ -113,7 +113,7 @@ struct kv_reader *state_newest(int node)
 	struct front *f;
 
 	LIST_FOREACH (f, &state_of(node)->fronts, link) {
-		if (f->disk != NULL) {
+		if (f->disk != nullptr) {
 			return &f->inner->reader;
 		}
 	}
@@ -376,7 +376,7 @@ static int front_end(struct store *s, struct kv_batch *batch,
 	was = sim_enter(SIM_DEVICE);
 	rc = end(f, batched(batch));
 	mem_free(f->batch);
-	f->batch = NULL;
+	f->batch = nullptr;
 	sim_leave(was);
 	task_point();
 	return rc;
@@ -398,13 +398,13 @@ static bool is_full(const struct front *f)
 static int drop(struct front *f, struct kv_batch *batch)
 {
 	const struct sim_oracle *oracle = sim.oracle;
-	struct applied applied = {0};
+	struct applied applied = {};
 	int was;
 
 	(void)front_end(&f->store, batch, abort_inner);
 	was = sim_enter(SIM_DEVICE);
 	CHECK(applied_load(&f->inner->reader, &applied) == 0);
-	if (oracle->dropped != NULL) {
+	if (oracle->dropped != nullptr) {
 		oracle->dropped(f->node, applied.index);
 	}
 	sim_leave(was);
@@ -434,11 +434,11 @@ struct kv_reader *sim_batch(int node)
 		return reference_batch();
 	}
 	LIST_FOREACH (f, &state_of(node)->fronts, link) {
-		if (f->batch != NULL && !sim_has_feature(FEATURE_ROCKSDB)) {
+		if (f->batch != nullptr && !sim_has_feature(FEATURE_ROCKSDB)) {
 			return &f->batch->inner->reader;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- Other operations ----------------------------------------------------- */
@@ -538,12 +538,13 @@ static int front_scrub(struct store *s, store_pace pace, void *context)
 	int was, rc;
 
 	task_point();
-	if (pace != NULL && !pace(context, s->ops->bytes(s))) {
+	if (pace != nullptr && !pace(context, s->ops->bytes(s))) {
 		return STATUS_ENDED;
 	}
 	was = sim_enter(SIM_DEVICE);
-	rc = f->rot->is_present ? STATUS_CORRUPT
-				: f->inner->ops->scrub(f->inner, NULL, NULL);
+	rc = f->rot->is_present
+		     ? STATUS_CORRUPT
+		     : f->inner->ops->scrub(f->inner, nullptr, nullptr);
 	sim_leave(was);
 	return rc;
 }
@@ -592,7 +593,7 @@ static void front_close(struct store *s)
 	struct front *f = front_of(s);
 	int was = sim_enter(SIM_DEVICE);
 
-	CHECK(f->batch == NULL && LIST_EMPTY(&f->views));
+	CHECK(f->batch == nullptr && LIST_EMPTY(&f->views));
 	f->inner->ops->close(f->inner);
 	LIST_REMOVE(f, link);
 	sum_up_faults(f->node);
@@ -643,7 +644,7 @@ static struct store *front_open(int node, struct store *inner)
 
 	f->disk = d;
 	compare_with_reference(f);
-	if (f->is_wrong && sim.hosts[node].kv != NULL) {
+	if (f->is_wrong && sim.hosts[node].kv != nullptr) {
 		mark_hit(MARK_WRONG_SNAPSHOTS);
 	}
 	return &f->store;
@@ -703,11 +704,11 @@ void state_life_over(int node)
 	struct state_disk *d;
 	struct front *f, *next;
 
-	for (f = LIST_FIRST(&state_of(node)->fronts); f != NULL; f = next) {
+	for (f = LIST_FIRST(&state_of(node)->fronts); f != nullptr; f = next) {
 		next = LIST_NEXT(f, link);
-		if (f->batch != NULL) {
+		if (f->batch != nullptr) {
 			f->inner->ops->abort(f->inner, f->batch->inner);
-			f->batch = NULL;
+			f->batch = nullptr;
 		}
 		while (!LIST_EMPTY(&f->views)) {
 			close_view(f, LIST_FIRST(&f->views));
@@ -717,7 +718,7 @@ void state_life_over(int node)
 	}
 	LIST_FOREACH (d, &state->disks, link) {
 		size_t most =
-			d->memory != NULL ? memdisk_unflushed(d->memory) : 0;
+			d->memory != nullptr ? memdisk_unflushed(d->memory) : 0;
 
 		if (most == 0) {
 			continue;
@@ -749,7 +750,7 @@ void state_begin(int node)
 			       "%s/raftfs-sim.XXXXXX",
 			       access("/dev/shm", W_OK) == 0 ? "/dev/shm"
 							     : "/tmp");
-		CHECK(mkdtemp(state->directory) != NULL);
+		CHECK(mkdtemp(state->directory) != nullptr);
 	}
 	sim.hosts[node].store = state;
 }

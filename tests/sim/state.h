@@ -18,7 +18,7 @@ struct rot {
 struct state_disk {
 	LIST_ENTRY(state_disk) link;
 	uint64_t id;
-	struct memdisk *memory; /* NULL: in RocksDB */
+	struct memdisk *memory; /* nullptr: in RocksDB */
 	bool is_held;		/* its id is durable in the file `held` */
 	struct rot rot;
 };
@@ -29,7 +29,7 @@ struct state {
 	LIST_HEAD(, front) fronts; /* the open stores */
 	uint64_t ids;		   /* given so far */
 	char directory[64];	   /* the real directory for RocksDB, or "" */
-	struct state_disk *opened; /* last; NULL: none yet */
+	struct state_disk *opened; /* last; nullptr: none yet */
 	/* The last snapshot that was made. */
 	char copy_path[128];
 	struct rot copy_rot;

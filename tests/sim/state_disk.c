@@ -44,7 +44,7 @@ void state_remove_real(const char *path)
 static uint64_t read_id(struct disk *disk)
 {
 	struct disk_file *file;
-	uint8_t data[8] = {0};
+	uint8_t data[8] = {};
 
 	if (disk->ops->open(disk, HELD, false, &file) != 0) {
 		return 0;
@@ -91,7 +91,7 @@ static bool put_one(void *context, struct bytes key, struct bytes value)
 /* Copy all keys into an empty store, and flush it. */
 static int pour(struct kv_reader *from, struct store *to)
 {
-	struct kv_batch *b = to->ops->begin(to, NULL, NULL);
+	struct kv_batch *b = to->ops->begin(to, nullptr, nullptr);
 	struct bytes all = bytes_of("", 0);
 	int rc = kv_scan(from, all, all, put_one, b);
 
@@ -124,7 +124,7 @@ int state_disk_copy(struct store *store, const char *directory)
 		return store->ops->checkpoint(store, directory);
 	}
 	view = store->ops->view(store);
-	copy = memstore_open(NULL);
+	copy = memstore_open(nullptr);
 	rc = pour(&view->reader, copy);
 	store->ops->view_close(store, view);
 	if (rc == 0) {
@@ -145,7 +145,7 @@ static struct state_disk *find(struct state *state, uint64_t id)
 			return d;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static int open_held(const struct state *state, const struct state_disk *d,
@@ -153,7 +153,7 @@ static int open_held(const struct state *state, const struct state_disk *d,
 {
 	char real[160];
 
-	if (d->memory != NULL) {
+	if (d->memory != nullptr) {
 		*store = memstore_open(d->memory);
 		return 0;
 	}
@@ -182,7 +182,7 @@ static int add(struct state *state, const char *path, struct state_disk **added,
 	       struct buffer *problem)
 {
 	struct state_disk *d = mem_zalloc(sizeof *d);
-	struct memdisk *received = NULL;
+	struct memdisk *received = nullptr;
 	int rc = memdisk_load(path, &received);
 
 	if (rc != 0 && rc != STATUS_NOT_FOUND) {
@@ -190,9 +190,9 @@ static int add(struct state *state, const char *path, struct state_disk **added,
 	}
 	d->id = ++state->ids;
 	if (!sim_has_feature(FEATURE_ROCKSDB)) {
-		d->memory = received != NULL ? received : memdisk_new();
+		d->memory = received != nullptr ? received : memdisk_new();
 		memdisk_remember(d->memory);
-	} else if (received != NULL) {
+	} else if (received != nullptr) {
 		rc = pour_in(state, d, received, problem);
 		if (rc != 0) {
 			return rc;
@@ -218,8 +218,8 @@ int state_disk_open(struct state *state, const char *path, struct store **store,
 		return rc;
 	}
 	id = read_id(disk);
-	d = id != 0 ? find(state, id) : NULL;
-	if (d == NULL) {
+	d = id != 0 ? find(state, id) : nullptr;
+	if (d == nullptr) {
 		rc = add(state, path, &d, problem);
 	}
 	/* An earlier life may have ended before the id was durable. */

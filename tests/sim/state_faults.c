@@ -10,7 +10,7 @@
 
 static struct {
 	struct sim_random random;
-	/* The change that each node's next commit gets; NULL: none. */
+	/* The change that each node's next commit gets; nullptr: none. */
 	const struct mutation *due[SIM_NODES_MAX];
 	/* The node has closed a rotten state, and waits for its turn to discard it. */
 	bool has_closed_rot[SIM_NODES_MAX];
@@ -39,18 +39,18 @@ static bool may_strike(int node)
 static void count(int node, enum mark kind, enum mark on_leader)
 {
 	mark_hit(kind);
-	if (sim.hosts[node].kv != NULL && sim.hosts[node].kv->leading) {
+	if (sim.hosts[node].kv != nullptr && sim.hosts[node].kv->leading) {
 		mark_hit(on_leader);
 	}
 }
 
-/* Return NULL if the drawn key is to be spared. */
+/* Return nullptr if the drawn key is to be spared. */
 static const struct mutation *draw(int node, enum mutation_kind kind)
 {
 	struct mutation *m = arena_alloc(SIM_WORLD, sizeof *m);
 
 	mutation_draw(m, state_newest(node), kind, sim_draw(&faults.random));
-	return m->key.data[0] != 'm' ? m : NULL;
+	return m->key.data[0] != 'm' ? m : nullptr;
 }
 
 /* --- Silent changes ------------------------------------------------------- */
@@ -58,7 +58,7 @@ static const struct mutation *draw(int node, enum mutation_kind kind)
 static void make_due(int node, const struct mutation *m)
 {
 	faults.due[node] = m;
-	sim.hosts[node].is_change_due = m != NULL;
+	sim.hosts[node].is_change_due = m != nullptr;
 }
 
 /* A third of the changes have a second one, and most of those are the same. */
@@ -80,10 +80,10 @@ void state_faults_change(int node)
 bool state_faults_strike(int node, struct kv_batch *b)
 {
 	const struct mutation *m = faults.due[node];
-	struct buffer text = {0};
+	struct buffer text = {};
 
-	make_due(node, NULL);
-	if (m == NULL || sim.phase != SIM_FAULTS) {
+	make_due(node, nullptr);
+	if (m == nullptr || sim.phase != SIM_FAULTS) {
 		return false;
 	}
 	mutation_stage(m, b);
@@ -113,10 +113,10 @@ void state_faults_rot(int node)
 	if (!may_strike(node) || !quorums_can_lose(node)) {
 		return;
 	}
-	m = below(2) == 0 ? draw(node, MUTATION_REMOVE) : NULL;
-	state_rot(node, m != NULL ? buffer_bytes(&m->key) : bytes_of("", 0));
+	m = below(2) == 0 ? draw(node, MUTATION_REMOVE) : nullptr;
+	state_rot(node, m != nullptr ? buffer_bytes(&m->key) : bytes_of("", 0));
 	report(SIM_EV_DISK, node, "a block rots%s",
-	       m != NULL ? " that holds a key" : "");
+	       m != nullptr ? " that holds a key" : "");
 	count(node, MARK_ROTS, MARK_ROTS_OF_LEADERS);
 }
 
@@ -133,7 +133,7 @@ static void note_discard(int node, bool by_verdict)
 	struct host *h = &sim.hosts[node];
 	bool has_rot = h->is_rotten || faults.has_closed_rot[node];
 
-	if (oracle->discards != NULL) {
+	if (oracle->discards != nullptr) {
 		oracle->discards(node, by_verdict);
 	}
 	if (!quorums_can_lose_now(node)) {
@@ -152,7 +152,7 @@ int __wrap_node_want_repair(struct node *n, const char *what,
 			    struct buffer *problem)
 {
 	int node = task_current()->node;
-	bool by_verdict = strstr(what, "that of the majority") != NULL;
+	bool by_verdict = strstr(what, "that of the majority") != nullptr;
 	int was = sim_enter(SIM_WORLD);
 
 	if (by_verdict || sim_is_faulty(node) || disk_has_damaged_state(node) ||

@@ -60,7 +60,7 @@ int uv_getaddrinfo(uv_loop_t *uv, uv_getaddrinfo_t *request,
 
 void uv_freeaddrinfo(struct addrinfo *list)
 {
-	CHECK(list == NULL);
+	CHECK(list == nullptr);
 }
 
 int uv_cancel(uv_req_t *request)
@@ -138,7 +138,7 @@ int uv_tcp_getpeername(const uv_tcp_t *tcp, struct sockaddr *name, int *size)
 	const struct end *e = stream_of(tcp)->end;
 	struct sockaddr_in in = {.sin_family = AF_INET};
 
-	if (e == NULL || e->error != 0) {
+	if (e == nullptr || e->error != 0) {
 		return UV_ENOTCONN;
 	}
 	/* The side that connected has an ephemeral port. */
@@ -265,11 +265,11 @@ int uv_try_write(uv_stream_t *stream, const uv_buf_t *bufs, unsigned count)
 
 	CHECK(count == 1);
 	task_point();
-	if (s->end == NULL || s->end->error != 0 || !s->end->is_open) {
-		return s->end != NULL && s->end->error != 0 ? s->end->error
-							    : UV_EPIPE;
+	if (s->end == nullptr || s->end->error != 0 || !s->end->is_open) {
+		return s->end != nullptr && s->end->error != 0 ? s->end->error
+							       : UV_EPIPE;
 	}
-	if (s->write != NULL) {
+	if (s->write != nullptr) {
 		return UV_EAGAIN;
 	}
 	sent = send_bytes(s->end, bufs[0].base, bufs[0].len);
@@ -281,7 +281,7 @@ int uv_write(uv_write_t *request, uv_stream_t *stream, const uv_buf_t *bufs,
 {
 	struct stream *s = stream_of(stream);
 
-	CHECK(count == 1 && s->write == NULL);
+	CHECK(count == 1 && s->write == nullptr);
 	request->cb = cb;
 	request->handle = stream;
 	s->write = request;
@@ -306,7 +306,7 @@ static void write_more(struct stream *s)
 		s->rest_bytes -= sent;
 	}
 	if (s->rest_bytes == 0 || s->end->error != 0) {
-		s->write = NULL;
+		s->write = nullptr;
 		request->cb(request, s->end->error);
 	}
 }
@@ -321,20 +321,20 @@ static bool can_read(const struct stream *s)
 
 static bool can_write(const struct stream *s)
 {
-	return s->write != NULL && (s->end->error != 0 || has_space(s->end));
+	return s->write != nullptr && (s->end->error != 0 || has_space(s->end));
 }
 
 bool stream_has_work(const uv_tcp_t *tcp)
 {
 	const struct stream *s = stream_of(tcp);
 
-	if (s->listener != NULL) {
+	if (s->listener != nullptr) {
 		return s->listener->count > 0;
 	}
-	if (s->end == NULL) {
+	if (s->end == nullptr) {
 		return false;
 	}
-	if (s->connect != NULL) {
+	if (s->connect != nullptr) {
 		return s->end->has_answer;
 	}
 	return can_read(s) || can_write(s);
@@ -344,7 +344,7 @@ static void connected(struct stream *s)
 {
 	uv_connect_t *request = s->connect;
 
-	s->connect = NULL;
+	s->connect = nullptr;
 	request->cb(request, s->end->error);
 }
 
@@ -352,11 +352,11 @@ void stream_work(uv_tcp_t *tcp)
 {
 	struct stream *s = stream_of(tcp);
 
-	if (s->listener != NULL) {
+	if (s->listener != nullptr) {
 		tcp->connection_cb((uv_stream_t *)tcp, 0);
 		return;
 	}
-	if (s->connect != NULL) {
+	if (s->connect != nullptr) {
 		connected(s);
 		return;
 	}
@@ -373,15 +373,15 @@ void stream_close(uv_tcp_t *tcp)
 	struct stream *s = stream_of(tcp);
 	int was = sim_enter(SIM_WORLD);
 
-	if (s->end != NULL) {
+	if (s->end != nullptr) {
 		net_close(s->end, false);
 	}
-	if (s->listener != NULL) {
+	if (s->listener != nullptr) {
 		for (size_t i = 0; i < s->listener->count; i++) {
 			net_close(s->listener->waiting[i], false);
 		}
 		s->listener->count = 0;
-		s->listener->handle = NULL;
+		s->listener->handle = nullptr;
 	}
 	sim_leave(was);
 }
@@ -390,10 +390,10 @@ void stream_closed(uv_tcp_t *tcp)
 {
 	struct stream *s = stream_of(tcp);
 
-	if (s->connect != NULL) {
+	if (s->connect != nullptr) {
 		s->connect->cb(s->connect, UV_ECANCELED);
 	}
-	if (s->write != NULL) {
+	if (s->write != nullptr) {
 		s->write->cb(s->write, UV_ECANCELED);
 	}
 	mem_free(s);

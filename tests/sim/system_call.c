@@ -56,7 +56,7 @@ void call_take_time(struct call *c, uint64_t about_ns)
 struct descriptor *descriptor_of(int fd)
 {
 	if (fd < FD_FIRST) {
-		return NULL;
+		return nullptr;
 	}
 	CHECK(fd - FD_FIRST < table_count && table[fd - FD_FIRST].is_open);
 	return &table[fd - FD_FIRST];
@@ -65,7 +65,7 @@ struct descriptor *descriptor_of(int fd)
 int descriptor_new(int node, struct vnode *vnode)
 {
 	CHECK(table_count < FDS_MAX);
-	if (table == NULL) {
+	if (table == nullptr) {
 		table = arena_alloc(SIM_WORLD, FDS_MAX * sizeof *table);
 	}
 	table[table_count] = (struct descriptor){
@@ -78,7 +78,7 @@ int descriptor_new(int node, struct vnode *vnode)
 
 void descriptors_reset(void)
 {
-	table = NULL;
+	table = nullptr;
 	table_count = 0;
 }
 

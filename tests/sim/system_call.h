@@ -35,7 +35,7 @@ struct descriptor {
 	bool is_open;
 	bool has_lock;
 	bool is_direct;	     /* opened with O_DIRECT */
-	struct vnode *vnode; /* NULL: a listening socket */
+	struct vnode *vnode; /* nullptr: a listening socket */
 	uint64_t at;
 };
 
@@ -48,7 +48,7 @@ int call_end(struct call c, int error, int result);
  * the disk. Other tasks run meanwhile. */
 void call_take_time(struct call *c, uint64_t about_ns);
 
-/* NULL: fd is a real one. */
+/* nullptr: fd is a real one. */
 struct descriptor *descriptor_of(int fd);
 int descriptor_new(int node, struct vnode *vnode);
 /* Does another open descriptor of the same file hold the lock? */

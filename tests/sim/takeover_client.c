@@ -98,7 +98,7 @@ static struct mount *mount_of(const struct process *p)
 
 void takeover_client_unmount(int node)
 {
-	world.mounts[node] = (struct mount){0};
+	world.mounts[node] = (struct mount){};
 	takeover_records_clear(node);
 	takeover_history_unmounted(node);
 }
@@ -591,8 +591,8 @@ struct kv_session_resume takeover_client_inheritance(int node)
 	static uint8_t void_operation[64];
 	struct mount *m = &world.mounts[node];
 	struct takeover_state_head *head;
-	struct kv_session_resume resume = {0};
-	struct buffer encoded = {0};
+	struct kv_session_resume resume = {};
+	struct buffer encoded = {};
 
 	if (!sim_has_feature(FEATURE_TAKEOVERS)) {
 		return resume;
@@ -799,7 +799,7 @@ void takeover_client_died(int node, enum sim_death why)
 	m->is_served = m->has_left = m->is_tick_due = false;
 	for (unsigned i = 0; i < TAKEOVER_PROCESSES; i++) {
 		m->processes[i].has_task = false;
-		m->processes[i].wait = (struct sim_wait){0};
+		m->processes[i].wait = (struct sim_wait){};
 	}
 }
 

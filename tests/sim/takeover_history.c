@@ -86,7 +86,7 @@ void takeover_history_begin(void)
 	}
 }
 
-/* NULL: it has ended. */
+/* nullptr: it has ended. */
 static struct process *find_process(uint64_t pid)
 {
 	for (unsigned i = 0; i < ALL && pid != 0; i++) {
@@ -94,14 +94,14 @@ static struct process *find_process(uint64_t pid)
 			return &history.processes[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static struct process *process_of(uint64_t pid)
 {
 	struct process *p = find_process(pid);
 
-	CHECK(p != NULL);
+	CHECK(p != nullptr);
 	return p;
 }
 
@@ -151,7 +151,7 @@ static struct file *file_of(struct process *p, uint64_t ino)
 			return &p->files[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool may_be_late(int node)
@@ -201,7 +201,7 @@ void takeover_history_calling(const struct locker_call *call)
 	struct process *p = process_of(call->lock.owner >> 32);
 	struct file *f = file_of(p, call->ino);
 
-	if (f == NULL) {
+	if (f == nullptr) {
 		f = &p->files[(uint32_t)call->lock.handle - 1];
 		*f = (struct file){.ino = call->ino};
 	}
@@ -243,9 +243,9 @@ void takeover_history_called(const struct locker_call *call)
 static void take_from(struct process *q, const struct process *p,
 		      const struct locker_call *call)
 {
-	struct file *f = q != p ? file_of(q, call->ino) : NULL;
+	struct file *f = q != p ? file_of(q, call->ino) : nullptr;
 
-	for (unsigned i = 0; i < PLACES && f != NULL; i++) {
+	for (unsigned i = 0; i < PLACES && f != nullptr; i++) {
 		enum fs_lock_type type =
 			strength(&call->lock, i, p->node == q->node);
 		struct place *at = &f->places[i];
@@ -504,7 +504,7 @@ static void change_applied(uint64_t tag, const struct kv_at *at)
 {
 	struct process *p = find_process((uint32_t)tag);
 
-	if (p == NULL) {
+	if (p == nullptr) {
 		return;
 	}
 	if (p->change.number != tag >> 32 || p->change.has_landed ||
@@ -598,7 +598,7 @@ static void mark_all_wanted(void)
 			struct process *p = &history.processes[i];
 			struct file *f = file_of(p, l->ino);
 
-			if (f != NULL && p->node != node) {
+			if (f != nullptr && p->node != node) {
 				mark_wanted(p, f, l);
 			}
 		}
@@ -624,8 +624,8 @@ static void freeing_applied(const struct fs_op *op)
 
 	CHECK(lock_decode(&data, &lock));
 	p = find_process(MAX(lock.owner, lock.handle) >> 32);
-	f = p != NULL ? file_of(p, op->ino) : NULL;
-	if (f != NULL && lock.type != FS_EXCLUSIVE) {
+	f = p != nullptr ? file_of(p, op->ino) : nullptr;
+	if (f != nullptr && lock.type != FS_EXCLUSIVE) {
 		memset(f->under, 0, sizeof f->under);
 	}
 }
@@ -644,7 +644,7 @@ void takeover_history_applied(int node, const struct kv_at *at,
 	CHECK(fs_op_decode(operation, &op) == 0);
 	CHECK(fs_result_decode(result, &outcome) == 0);
 	history.listed_count = 0;
-	CHECK(fs_locks(sim_batch(node), add_listed, NULL) == 0);
+	CHECK(fs_locks(sim_batch(node), add_listed, nullptr) == 0);
 	if (op.kind == FS_OP_LOCK || op.kind == FS_OP_RECLAIM) {
 		learn_session(sim_batch(node), at->session);
 	}

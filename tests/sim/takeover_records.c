@@ -49,7 +49,7 @@ void takeover_state_freeze(struct takeover_state *state)
 
 bool takeover_state_is_frozen(const struct takeover_state *state)
 {
-	return state != NULL && state->is_frozen;
+	return state != nullptr && state->is_frozen;
 }
 
 struct takeover_state_head *
@@ -69,10 +69,10 @@ static struct cell *cell_at(const struct takeover_state *state,
 
 static bool may_write(const struct takeover_state *state)
 {
-	if (state != NULL) {
+	if (state != nullptr) {
 		task_point();
 	}
-	return state != NULL && !state->is_frozen;
+	return state != nullptr && !state->is_frozen;
 }
 
 void *takeover_state_add(struct takeover_state *state,
@@ -82,7 +82,7 @@ void *takeover_state_add(struct takeover_state *state,
 	struct cell *c;
 
 	if (!may_write(state)) {
-		return NULL;
+		return nullptr;
 	}
 	CHECK(record.size <= RECORD_BYTES &&
 	      attachment.size <= ATTACHMENT_BYTES);
@@ -103,7 +103,7 @@ void takeover_state_put(struct takeover_state *state,
 {
 	if (*slot == 0) {
 		(void)takeover_state_add(state, table, slot, record,
-					 bytes_of(NULL, 0));
+					 bytes_of(nullptr, 0));
 	} else if (may_write(state)) {
 		CHECK(record.size <= RECORD_BYTES);
 		memcpy(cell_at(state, table, *slot)->record, record.data,
@@ -127,7 +127,7 @@ void *takeover_state_next(const struct takeover_state *state,
 			return cell_at(state, table, *slot)->record;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 void takeover_state_attachment(const struct takeover_state *state,

@@ -45,7 +45,7 @@ static void *grow(void *array, size_t *capacity, size_t bytes)
 	size_t more = *capacity > 0 ? 2 * *capacity : 64;
 	void *fresh = arena_alloc(SIM_WORLD, more * bytes);
 
-	if (array != NULL) {
+	if (array != nullptr) {
 		memcpy(fresh, array, *capacity * bytes);
 		arena_free(array);
 	}
@@ -137,7 +137,7 @@ static void make_ready(struct sim_task *t)
 void task_hold(int node, bool hold)
 {
 	sim.hosts[node].is_held = hold;
-	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+	for (struct sim_task *t = tasks.all; t != nullptr; t = t->next_of_all) {
 		if (t->node != node || t->state != TASK_READY) {
 			continue;
 		}
@@ -154,9 +154,9 @@ void task_hold(int node, bool hold)
 static void wait_add(struct sim_wait *w, struct sim_task *t)
 {
 	t->waits = w;
-	t->next = NULL;
+	t->next = nullptr;
 	t->previous = w->last;
-	if (w->last != NULL) {
+	if (w->last != nullptr) {
 		w->last->next = t;
 	} else {
 		w->first = t;
@@ -168,20 +168,20 @@ static void wait_remove(struct sim_task *t)
 {
 	struct sim_wait *w = t->waits;
 
-	if (w == NULL) {
+	if (w == nullptr) {
 		return;
 	}
-	if (t->previous != NULL) {
+	if (t->previous != nullptr) {
 		t->previous->next = t->next;
 	} else {
 		w->first = t->next;
 	}
-	if (t->next != NULL) {
+	if (t->next != nullptr) {
 		t->next->previous = t->previous;
 	} else {
 		w->last = t->previous;
 	}
-	t->waits = NULL;
+	t->waits = nullptr;
 }
 
 static void wake(struct sim_task *t, bool woken)
@@ -217,11 +217,11 @@ bool task_wait(struct sim_wait *w, uint64_t ns)
 {
 	struct sim_task *t = tasks.current;
 
-	CHECK(t != NULL); /* hooks and the scheduler do not wait */
+	CHECK(t != nullptr); /* hooks and the scheduler do not wait */
 	t->state = TASK_WAITING;
 	t->woken = false;
-	t->waits = NULL;
-	if (w != NULL) {
+	t->waits = nullptr;
+	if (w != nullptr) {
 		wait_add(w, t);
 	}
 	t->due_ns = ns != UINT64_MAX ? sim.now + ns : ns;
@@ -234,14 +234,14 @@ bool task_wait(struct sim_wait *w, uint64_t ns)
 
 void task_wake_one(struct sim_wait *w)
 {
-	if (w->first != NULL) {
+	if (w->first != nullptr) {
 		wake(w->first, true);
 	}
 }
 
 void sim_wake(struct sim_wait *w)
 {
-	while (w->first != NULL) {
+	while (w->first != nullptr) {
 		wake(w->first, true);
 	}
 }
@@ -253,14 +253,14 @@ bool sim_wait(struct sim_wait *w, uint64_t ns)
 
 void sim_sleep(uint64_t ns)
 {
-	(void)task_wait(NULL, ns);
+	(void)task_wait(nullptr, ns);
 }
 
 void sim_yield(void)
 {
 	struct sim_task *t = tasks.current;
 
-	CHECK(t != NULL);
+	CHECK(t != nullptr);
 	make_ready(t);
 	to_scheduler(t);
 }
@@ -271,7 +271,7 @@ void task_point(void)
 	struct host *h;
 	uint64_t draw;
 
-	if (t == NULL || sim.who < 0) {
+	if (t == nullptr || sim.who < 0) {
 		return;
 	}
 	h = &sim.hosts[t->node];
@@ -408,7 +408,7 @@ struct sim_task *task_current(void)
 
 static void drop_stack(struct sim_task *t)
 {
-	if (t->fiber.bottom != NULL && !t->is_in_image) {
+	if (t->fiber.bottom != nullptr && !t->is_in_image) {
 		fiber_drop(&t->fiber);
 	}
 }
@@ -430,8 +430,9 @@ static void unlink_over(void)
 {
 	struct sim_task **at = &tasks.all;
 
-	while (*at != NULL) {
-		if ((*at)->state == TASK_DONE && (*at)->fiber.bottom == NULL) {
+	while (*at != nullptr) {
+		if ((*at)->state == TASK_DONE &&
+		    (*at)->fiber.bottom == nullptr) {
 			*at = (*at)->next_of_all;
 		} else {
 			at = &(*at)->next_of_all;
@@ -441,7 +442,7 @@ static void unlink_over(void)
 
 void task_kill_all(int node)
 {
-	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+	for (struct sim_task *t = tasks.all; t != nullptr; t = t->next_of_all) {
 		if (t->node == node && t->state != TASK_DONE) {
 			CHECK(t != tasks.current);
 			drop(t);
@@ -456,15 +457,15 @@ bool task_serves_world(int node)
 {
 	const struct sim_task *t = tasks.all;
 
-	while (t != NULL && (t->node != node || t->main != run_call)) {
+	while (t != nullptr && (t->node != node || t->main != run_call)) {
 		t = t->next_of_all;
 	}
-	return t != NULL;
+	return t != nullptr;
 }
 
 void task_save(int node, struct machine_image *image)
 {
-	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+	for (struct sim_task *t = tasks.all; t != nullptr; t = t->next_of_all) {
 		if (t->node == node && t->state != TASK_DONE) {
 			uint8_t *top =
 				(uint8_t *)t->fiber.bottom + t->fiber.bytes;
@@ -482,7 +483,7 @@ void task_save(int node, struct machine_image *image)
 
 void task_restored(uint64_t stopped_ns)
 {
-	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+	for (struct sim_task *t = tasks.all; t != nullptr; t = t->next_of_all) {
 		if (!t->is_in_image) {
 			continue;
 		}
@@ -500,7 +501,7 @@ void task_restored(uint64_t stopped_ns)
 
 void task_forget_image(void)
 {
-	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
+	for (struct sim_task *t = tasks.all; t != nullptr; t = t->next_of_all) {
 		t->is_in_image = false;
 		if (t->state == TASK_DONE) {
 			drop_stack(t);
@@ -519,11 +520,11 @@ static void run_one(void)
 	delist(t);
 	sim_trace(t->number);
 	tasks.current = t;
-	tasks.finished = NULL;
+	tasks.finished = nullptr;
 	fiber_switch(&tasks.fiber, &t->fiber);
-	tasks.current = NULL;
+	tasks.current = nullptr;
 	sim.who = SIM_WORLD;
-	if (tasks.finished != NULL) {
+	if (tasks.finished != nullptr) {
 		drop_stack(tasks.finished);
 		unlink_over();
 	}
@@ -558,8 +559,8 @@ void task_run(void)
 
 void task_reset(void)
 {
-	for (struct sim_task *t = tasks.all; t != NULL; t = t->next_of_all) {
-		if (t->fiber.bottom != NULL) {
+	for (struct sim_task *t = tasks.all; t != nullptr; t = t->next_of_all) {
+		if (t->fiber.bottom != nullptr) {
 			fiber_drop(&t->fiber);
 		}
 	}

@@ -40,7 +40,7 @@ WRAP(int, pthread_mutex_destroy, pthread_mutex_t *m)
 {
 	struct mutex *mutex = (void *)m;
 
-	CHECK(mutex->owner == NULL && mutex->waiters.first == NULL);
+	CHECK(mutex->owner == nullptr && mutex->waiters.first == nullptr);
 	return 0;
 }
 
@@ -48,9 +48,9 @@ static void lock(struct mutex *m)
 {
 	struct sim_task *t = task_current();
 
-	while (m->owner != NULL) {
+	while (m->owner != nullptr) {
 		/* The world never waits for a node. */
-		CHECK(t != NULL && sim.who >= 0 && m->owner != t);
+		CHECK(t != nullptr && sim.who >= 0 && m->owner != t);
 		(void)task_wait(&m->waiters, UINT64_MAX);
 	}
 	m->owner = t;
@@ -59,7 +59,7 @@ static void lock(struct mutex *m)
 static void unlock(struct mutex *m)
 {
 	CHECK(m->owner == task_current());
-	m->owner = NULL;
+	m->owner = nullptr;
 	sim_wake(&m->waiters);
 }
 
@@ -75,7 +75,7 @@ WRAP(int, pthread_mutex_trylock, pthread_mutex_t *m)
 	struct mutex *mutex = (void *)m;
 
 	task_point();
-	if (mutex->owner != NULL) {
+	if (mutex->owner != nullptr) {
 		return EBUSY;
 	}
 	lock(mutex);
@@ -121,7 +121,7 @@ WRAP(int, pthread_cond_destroy, pthread_cond_t *c)
 {
 	struct condition *condition = (void *)c;
 
-	CHECK(condition->waiters.first == NULL);
+	CHECK(condition->waiters.first == nullptr);
 	return 0;
 }
 
@@ -214,7 +214,7 @@ WRAP(int, pthread_join, pthread_t thread, void **result)
 	while (t->state != TASK_DONE) {
 		(void)task_wait(&t->over, UINT64_MAX);
 	}
-	if (result != NULL) {
+	if (result != nullptr) {
 		*result = t->result;
 	}
 	task_point();
@@ -232,7 +232,7 @@ WRAP(int, pthread_sigmask, int how, const sigset_t *set, sigset_t *old)
 {
 	(void)how;
 	(void)set;
-	if (old != NULL) {
+	if (old != nullptr) {
 		sigemptyset(old);
 	}
 	return 0;

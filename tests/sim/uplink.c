@@ -206,7 +206,7 @@ static void on_arrival(void *context, uint64_t number)
 		return;
 	}
 	s->has_arrived = true;
-	while ((first = TAILQ_FIRST(&f->undelivered)) != NULL &&
+	while ((first = TAILQ_FIRST(&f->undelivered)) != nullptr &&
 	       first->has_arrived) {
 		size += first->size;
 		TAILQ_REMOVE(&f->undelivered, first, link);

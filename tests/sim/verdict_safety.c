@@ -35,7 +35,7 @@ struct judgment {
 
 struct replica {
 	struct judgment last;
-	/* Values of sim_database(); NULL: none. */
+	/* Values of sim_database(); nullptr: none. */
 	const void *suspect; /* it was found different or disputed */
 	const void *marked;  /* and the disk says so */
 	const void *once_suspect;
@@ -224,7 +224,7 @@ void verdict_safety_judged(int node, const struct round *r,
 	    v->replicas[0] == KV_REPLICA_DISPUTED) {
 		own->suspect = own->once_suspect = sim_scanned_database(node);
 	} else if (v->prevails) {
-		own->suspect = own->marked = NULL;
+		own->suspect = own->marked = nullptr;
 	}
 }
 
@@ -298,7 +298,7 @@ void verdict_safety_marked(int node, bool is_suspect)
 {
 	struct replica *own = &safety.of[node];
 
-	own->marked = is_suspect ? own->suspect : NULL;
+	own->marked = is_suspect ? own->suspect : nullptr;
 }
 
 void verdict_safety_died(int node)
@@ -306,12 +306,12 @@ void verdict_safety_died(int node)
 	struct replica *own = &safety.of[node];
 
 	own->suspect = own->marked;
-	own->last = (struct judgment){0};
+	own->last = (struct judgment){};
 }
 
 static bool is_suspect(int node)
 {
-	return safety.of[node].suspect != NULL &&
+	return safety.of[node].suspect != nullptr &&
 	       safety.of[node].suspect == sim_database(node);
 }
 
@@ -332,9 +332,9 @@ static int leader_of(int node)
 {
 	const struct raft_status *s = invariants_status(node);
 
-	for (int n = 0; s != NULL && s->leader != 0 && n < (int)sim_nodes();
+	for (int n = 0; s != nullptr && s->leader != 0 && n < (int)sim_nodes();
 	     n++) {
-		if (sim_id(n) == s->leader && invariants_status(n) != NULL) {
+		if (sim_id(n) == s->leader && invariants_status(n) != nullptr) {
 			return n;
 		}
 	}
@@ -346,7 +346,7 @@ static bool withholds_snapshots(int node)
 {
 	return is_suspect(node) ||
 	       (safety.of[node].once_suspect == sim_database(node) &&
-		sim_kv(node) != NULL &&
+		sim_kv(node) != nullptr &&
 		sim_kv(node)->verifier.marks.is_suspect);
 }
 
@@ -355,7 +355,7 @@ static bool is_denied_snapshot(int node)
 {
 	int leader = leader_of(node);
 	bool is_empty =
-		sim_kv(node) != NULL && kv_awaits_repair_turn(sim_kv(node));
+		sim_kv(node) != nullptr && kv_awaits_repair_turn(sim_kv(node));
 
 	return leader >= 0 && withholds_snapshots(leader) &&
 	       (is_empty ? 0 : invariants_status(node)->commit) + 1 <

@@ -18,7 +18,7 @@ struct snap_copy *__wrap_snap_copy_get(struct snap *snap, raft_index withheld,
 
 bool sim_is_leaving(int node)
 {
-	return sim.hosts[node].verifier != NULL &&
+	return sim.hosts[node].verifier != nullptr &&
 	       sim.hosts[node].verifier->is_leaving;
 }
 
@@ -38,7 +38,7 @@ void __wrap_verdict_judge(const struct round *r, struct verdict *v)
 
 	__real_verdict_judge(r, v);
 	was = sim_enter(SIM_WORLD);
-	if (life_oracle()->judged != NULL) {
+	if (life_oracle()->judged != nullptr) {
 		life_oracle()->judged(node, r, v);
 	}
 	sim_leave(was);
@@ -54,7 +54,7 @@ void __wrap_state_marks_save(const char *data, const struct state_file *state,
 
 	__real_state_marks_save(data, state, marks);
 	was = sim_enter(SIM_WORLD);
-	if (life_oracle()->marked != NULL) {
+	if (life_oracle()->marked != nullptr) {
 		life_oracle()->marked(node, marks.is_suspect &&
 						    sim.hosts[node].warnings ==
 							    warnings);
@@ -69,7 +69,7 @@ struct snap_copy *__wrap_snap_copy_get(struct snap *snap, raft_index withheld,
 	int node = task_current()->node;
 	int was = sim_enter(SIM_WORLD);
 
-	if (copy != NULL && life_oracle()->offers != NULL) {
+	if (copy != nullptr && life_oracle()->offers != nullptr) {
 		life_oracle()->offers(node, state_has_rotten_copy(node));
 	}
 	sim_leave(was);

@@ -24,7 +24,7 @@ void votes_new_member(int node)
 
 void votes_disk_restored(int node)
 {
-	nodes[node].sent = (struct raft_hard){0};
+	nodes[node].sent = (struct raft_hard){};
 }
 
 void votes_sent(int node, const struct raft_msg *m)

@@ -71,7 +71,7 @@ void workload_begin(void)
 	load.habits.large = (unsigned)sim_below(&r, 30000);
 	if (sim_has_feature(FEATURE_SLOW_LINES)) {
 		/* Calls are small and patient, and go on however long the copies take. */
-		load.habits = (struct client_habits){0};
+		load.habits = (struct client_habits){};
 		load.operations_max = UINT32_MAX;
 		load.think_ns = MIN(load.think_ns, 2 * SIM_S);
 	}
@@ -192,10 +192,10 @@ void workload_up(int node)
 void workload_died(int node)
 {
 	for (unsigned i = 0; i < CLIENTS_MAX; i++) {
-		if (load.at[node][i] != NULL) {
+		if (load.at[node][i] != nullptr) {
 			client_gone(load.at[node][i]);
 		}
-		load.at[node][i] = NULL;
+		load.at[node][i] = nullptr;
 	}
 	client_died(node);
 }
@@ -206,7 +206,7 @@ bool workload_rests(void)
 		for (unsigned i = 0; i < CLIENTS_MAX; i++) {
 			const struct client *c = load.at[n][i];
 
-			if (c != NULL && c->operation != NULL &&
+			if (c != nullptr && c->operation != nullptr &&
 			    sim_state(n) == SIM_UP) {
 				return false;
 			}

@@ -11,7 +11,7 @@ int stat(const char *file, struct stat *buf)
 {
 	const char *aborted = getenv("ABORTED");
 
-	if (aborted != NULL && strcmp(file, aborted) == 0) {
+	if (aborted != nullptr && strcmp(file, aborted) == 0) {
 		errno = ECONNABORTED;
 		return -1;
 	}

@@ -18,7 +18,7 @@
 #include "kv/apply/session.h"
 #include "kv/propose.h"
 
-#define WRAPPED(name) __typeof__(name) __real_##name, __wrap_##name
+#define WRAPPED(name) typeof(name) __real_##name, __wrap_##name
 
 WRAPPED(kv_open);
 WRAPPED(takeover_state_add);
@@ -44,7 +44,7 @@ static void step(const char *name)
 	int fd, error = errno;
 	char byte;
 
-	if (path == NULL || getpid() != daemon_pid) {
+	if (path == nullptr || getpid() != daemon_pid) {
 		return;
 	}
 	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -120,7 +120,7 @@ struct entry *__wrap_proposals_take(struct proposals *p, size_t bytes_max)
 {
 	struct entry *entry = __real_proposals_take(p, bytes_max);
 
-	if (entry != NULL) {
+	if (entry != nullptr) {
 		step("proposals_take");
 	}
 	return entry;
@@ -133,7 +133,7 @@ struct proposal *__wrap_proposals_applied(struct proposals *p, uint64_t session,
 	struct proposal *own =
 		__real_proposals_applied(p, session, number, result, answers);
 
-	if (own != NULL) {
+	if (own != nullptr) {
 		step("proposals_applied");
 	}
 	return own;

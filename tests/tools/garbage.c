@@ -69,7 +69,7 @@ static int closes(const char *what, const void *data, size_t size, bool end)
 static int framed(const char *what, uint8_t kind, const void *body, size_t size,
 		  unsigned copies, bool renumber)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	int rc;
 
 	for (unsigned i = 0; i < copies; i++) {
@@ -85,7 +85,7 @@ static int framed(const char *what, uint8_t kind, const void *body, size_t size,
 
 static int oversized(uint32_t size)
 {
-	unsigned char head[FRAME_HEADER_BYTES + 1024] = {0};
+	unsigned char head[FRAME_HEADER_BYTES + 1024] = {};
 
 	for (unsigned i = 0; i < 4; i++) {
 		head[i] = (unsigned char)(size >> (8 * i));

@@ -22,7 +22,7 @@ static void hold(const char *step, int sleep_ms)
 	const char *directory = getenv("HELD_START");
 	char wanted[PATH_MAX], held[PATH_MAX];
 
-	if (directory == NULL ||
+	if (directory == nullptr ||
 	    strcmp(program_invocation_short_name, "raftfs") != 0) {
 		return;
 	}
@@ -30,7 +30,7 @@ static void hold(const char *step, int sleep_ms)
 	snprintf(held, sizeof held, "%s/held", directory);
 	if (rename(wanted, held) == 0) {
 		while (access(held, F_OK) == 0) {
-			(void)poll(NULL, 0, sleep_ms);
+			(void)poll(nullptr, 0, sleep_ms);
 		}
 	}
 }
@@ -51,7 +51,7 @@ int flock(int fd, int operation)
 /* raftfs-vacancy begins by blocking all signals. */
 int sigprocmask(int how, const sigset_t *set, sigset_t *oset)
 {
-	if (how == SIG_SETMASK && set != NULL && sigismember(set, SIGSEGV)) {
+	if (how == SIG_SETMASK && set != nullptr && sigismember(set, SIGSEGV)) {
 		hold("vacancy", SLEEP_MS);
 	}
 	errno = pthread_sigmask(how, set, oset);

@@ -40,20 +40,20 @@ static void die(const char *what)
 char *content(const struct judge *j, size_t tree, const char *file,
 	      size_t *size)
 {
-	char path[4096], *data = NULL;
+	char path[4096], *data = nullptr;
 	size_t space = 0, got;
 	FILE *in;
 
 	snprintf(path, sizeof path, "%s/%s", j->trees[tree], file);
 	in = fopen(path, "r");
-	if (in == NULL) {
-		return NULL;
+	if (in == nullptr) {
+		return nullptr;
 	}
 	*size = 0;
 	do {
 		space += 65536;
 		data = realloc(data, space);
-		if (data == NULL) {
+		if (data == nullptr) {
 			die("memory");
 		}
 		got = fread(data + *size, 1, space - *size, in);
@@ -111,15 +111,15 @@ static void load_writer(struct judge *j, const char *path)
 	char line[LINE_BYTES_MAX];
 	FILE *in = fopen(path, "r");
 
-	if (in == NULL) {
+	if (in == nullptr) {
 		return;
 	}
-	while (fgets(line, sizeof line, in) != NULL) {
+	while (fgets(line, sizeof line, in) != nullptr) {
 		if ((j->count & (j->count - 1)) == 0) { /* full: double it */
 			j->events = realloc(j->events, (2 * j->count +
 							1) * sizeof *j->events);
 		}
-		if (j->events == NULL) {
+		if (j->events == nullptr) {
 			die("memory");
 		}
 		if (!event_parse(line, &j->events[j->count])) {
@@ -143,7 +143,7 @@ static size_t load_windows(const char *history, const char *name,
 
 	snprintf(path, sizeof path, "%s/%s", history, name);
 	in = fopen(path, "r");
-	if (in == NULL) {
+	if (in == nullptr) {
 		return 0;
 	}
 	while (count < WINDOWS_MAX &&
@@ -224,7 +224,7 @@ int main(int argc, char **argv)
 	long long calm_ms = -1;
 
 	if (argc > 1 && strncmp(argv[1], "--calm=", 7) == 0) {
-		calm_ms = strtoll(argv[1] + 7, NULL, 10);
+		calm_ms = strtoll(argv[1] + 7, nullptr, 10);
 		argc--;
 		argv++;
 	}
@@ -251,7 +251,7 @@ int main(int argc, char **argv)
 		judge_calm(&j, calm_ms);
 	}
 
-	if (summary(&j) < strtoul(argv[2], NULL, 10)) {
+	if (summary(&j) < strtoul(argv[2], nullptr, 10)) {
 		printf("violation: fewer than %s changes were acknowledged\n",
 		       argv[2]);
 		return 1;

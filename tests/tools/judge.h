@@ -42,7 +42,7 @@ struct judge {
 
 __attribute__((format(printf, 2, 3))) void violation(struct judge *j,
 						     const char *format, ...);
-/* Return the content of a file in a tree, or NULL. The caller frees it. */
+/* Return the content of a file in a tree, or nullptr. The caller frees it. */
 char *content(const struct judge *j, size_t tree, const char *file,
 	      size_t *size);
 /* May this read be stale? */

@@ -19,10 +19,10 @@ static const struct event *append_of(const struct judge *j, const char *file,
 		if (e->action == ACTION_APPEND &&
 		    e->token.writer == token.writer &&
 		    e->token.number == token.number) {
-			return strcmp(e->file, file) == 0 ? e : NULL;
+			return strcmp(e->file, file) == 0 ? e : nullptr;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Split the file into lines. Each must be complete and allowed by the
@@ -42,10 +42,10 @@ static size_t split(struct judge *j, const char *file, const char *data,
 		}
 		at += used;
 		e = append_of(j, file, token);
-		if (e == NULL || e->outcome == OUTCOME_NO) {
+		if (e == nullptr || e->outcome == OUTCOME_NO) {
 			violation(j, "%s: %u.%u is there but was %s", file,
 				  token.writer, token.number,
-				  e == NULL ? "never appended" : "refused");
+				  e == nullptr ? "never appended" : "refused");
 			continue;
 		}
 		if (count < j->count) {
@@ -139,17 +139,17 @@ static void judge_log(struct judge *j, const char *file)
 	char *data = content(j, 0, file, &size), *other;
 	struct line *lines = calloc(j->count + 1, sizeof *lines);
 
-	if (lines == NULL) {
+	if (lines == nullptr) {
 		exit(2);
 	}
-	if (data == NULL) {
+	if (data == nullptr) {
 		violation(j, "%s: node 1 has no such file", file);
 		free(lines);
 		return;
 	}
 	for (size_t t = 1; t < j->tree_count; t++) {
 		other = content(j, t, file, &other_size);
-		if (other == NULL || other_size != size ||
+		if (other == nullptr || other_size != size ||
 		    memcmp(other, data, size) != 0) {
 			violation(j, "%s: nodes 1 and %zu differ", file, t + 1);
 		}

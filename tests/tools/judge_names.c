@@ -86,7 +86,7 @@ static void judge_moves(struct judge *j, unsigned writer)
 
 			snprintf(name, sizeof name, "d%u/t%u", p, writer);
 			data = content(j, t, name, &size);
-			if (data == NULL) {
+			if (data == nullptr) {
 				continue;
 			}
 			found |= 1U << p;

@@ -43,7 +43,7 @@ static struct value *find(struct values *v, struct token token)
 			return &v->all[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void gather_writes(struct judge *j, struct values *v)
@@ -93,7 +93,7 @@ static void gather_read(struct judge *j, struct values *v, struct token token,
 {
 	struct value *value = find(v, token);
 
-	if (value == NULL) {
+	if (value == nullptr) {
 		violation(j, "%s: %s got %u.%u, which was never written there",
 			  v->file, who, token.writer, token.number);
 		return;
@@ -168,7 +168,7 @@ static void gather_end(struct judge *j, struct values *v)
 		char *data = content(j, t, v->file, &size);
 
 		snprintf(who, sizeof who, "node %zu at the end", t + 1);
-		if (data == NULL) {
+		if (data == nullptr) {
 			violation(j, "%s: %s has no such file", v->file, who);
 		} else if (size == 0 && j->end_ns < v->empty_ns) {
 			violation(j, "%s: %s found it empty", v->file, who);
@@ -224,7 +224,7 @@ static void judge_register(struct judge *j, const char *file)
 	struct values v = {.file = file, .empty_ns = INT64_MAX};
 
 	v.all = calloc(j->count + 1, sizeof *v.all);
-	if (v.all == NULL) {
+	if (v.all == nullptr) {
 		exit(2);
 	}
 	gather_writes(j, &v);

@@ -38,7 +38,7 @@ static void reply_entry(fuse_req_t req, struct file *f,
 	};
 
 	f->lookups++;
-	if (fi != NULL) {
+	if (fi != nullptr) {
 		fuse_reply_create(req, &e, fi);
 	} else {
 		fuse_reply_entry(req, &e);
@@ -49,10 +49,10 @@ static void on_lookup(fuse_req_t req, fuse_ino_t parent, const char *text)
 {
 	struct name *n = directory_find(file_of(parent), text);
 
-	if (n == NULL) {
+	if (n == nullptr) {
 		fuse_reply_err(req, ENOENT);
 	} else {
-		reply_entry(req, n->file, NULL);
+		reply_entry(req, n->file, nullptr);
 	}
 }
 
@@ -105,9 +105,9 @@ static struct file *make(fuse_req_t req, fuse_ino_t parent, const char *text,
 	const struct fuse_ctx *who = fuse_req_ctx(req);
 	struct file *f;
 
-	if (directory_find(file_of(parent), text) != NULL) {
+	if (directory_find(file_of(parent), text) != nullptr) {
 		fuse_reply_err(req, EEXIST);
-		return NULL;
+		return nullptr;
 	}
 	f = store_make(&store, mode);
 	f->st.st_uid = who->uid;
@@ -121,11 +121,11 @@ static void on_mknod(fuse_req_t req, fuse_ino_t parent, const char *text,
 {
 	struct file *f = make(req, parent, text, mode);
 
-	if (f == NULL) {
+	if (f == nullptr) {
 		return;
 	}
 	f->st.st_rdev = rdev;
-	reply_entry(req, f, NULL);
+	reply_entry(req, f, nullptr);
 }
 
 static void on_mkdir(fuse_req_t req, fuse_ino_t parent, const char *text,
@@ -142,8 +142,8 @@ static void on_mkdir(fuse_req_t req, fuse_ino_t parent, const char *text,
 			(unsigned long long)store.forgotten_names);
 	}
 	f = make(req, parent, text, S_IFDIR | mode);
-	if (f != NULL) {
-		reply_entry(req, f, NULL);
+	if (f != nullptr) {
+		reply_entry(req, f, nullptr);
 	}
 }
 
@@ -152,7 +152,7 @@ static void on_create(fuse_req_t req, fuse_ino_t parent, const char *text,
 {
 	struct file *f = make(req, parent, text, S_IFREG | (mode & 07777));
 
-	if (f != NULL) {
+	if (f != nullptr) {
 		reply_entry(req, f, fi);
 	}
 }
@@ -160,17 +160,17 @@ static void on_create(fuse_req_t req, fuse_ino_t parent, const char *text,
 static void on_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent,
 		    const char *text)
 {
-	if (directory_find(file_of(parent), text) != NULL) {
+	if (directory_find(file_of(parent), text) != nullptr) {
 		fuse_reply_err(req, EEXIST);
 		return;
 	}
 	directory_add(file_of(parent), text, file_of(ino));
-	reply_entry(req, file_of(ino), NULL);
+	reply_entry(req, file_of(ino), nullptr);
 }
 
 static void on_unlink(fuse_req_t req, fuse_ino_t parent, const char *text)
 {
-	if (directory_find(file_of(parent), text) == NULL) {
+	if (directory_find(file_of(parent), text) == nullptr) {
 		fuse_reply_err(req, ENOENT);
 		return;
 	}
@@ -182,9 +182,9 @@ static void on_rmdir(fuse_req_t req, fuse_ino_t parent, const char *text)
 {
 	struct name *n = directory_find(file_of(parent), text);
 
-	if (n == NULL) {
+	if (n == nullptr) {
 		fuse_reply_err(req, ENOENT);
-	} else if (n->file->names != NULL) {
+	} else if (n->file->names != nullptr) {
 		fuse_reply_err(req, ENOTEMPTY);
 	} else {
 		on_unlink(req, parent, text);
@@ -198,15 +198,15 @@ static void on_rename(fuse_req_t req, fuse_ino_t parent, const char *text,
 	struct file *from = file_of(parent), *to = file_of(new_parent), *f;
 	struct name *there = directory_find(to, new_text);
 
-	if (directory_find(from, text) == NULL) {
+	if (directory_find(from, text) == nullptr) {
 		fuse_reply_err(req, ENOENT);
 		return;
 	}
-	if (flags != 0 || (there != NULL && there->file->names != NULL)) {
+	if (flags != 0 || (there != nullptr && there->file->names != nullptr)) {
 		fuse_reply_err(req, flags != 0 ? EINVAL : ENOTEMPTY);
 		return;
 	}
-	if (there != NULL) {
+	if (there != nullptr) {
 		store_release(&store, directory_remove(to, new_text));
 	}
 	f = directory_remove(from, text);
@@ -230,7 +230,7 @@ static void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t at,
 	(void)fi;
 
 	if (left <= 0) {
-		fuse_reply_buf(req, NULL, 0);
+		fuse_reply_buf(req, nullptr, 0);
 	} else {
 		fuse_reply_buf(req, (char *)f->live + at,
 			       size < (size_t)left ? size : (size_t)left);
@@ -279,11 +279,11 @@ struct listing {
 static void list_one(fuse_req_t req, struct listing *l, const char *text,
 		     const struct stat *st)
 {
-	size_t need = fuse_add_direntry(req, NULL, 0, text, NULL, 0);
+	size_t need = fuse_add_direntry(req, nullptr, 0, text, nullptr, 0);
 
 	l->data = realloc(l->data, l->size + need);
 	l->ends = realloc(l->ends, (l->count + 1) * sizeof *l->ends);
-	if (l->data == NULL || l->ends == NULL) {
+	if (l->data == nullptr || l->ends == nullptr) {
 		abort();
 	}
 	fuse_add_direntry(req, l->data + l->size, need, text, st,
@@ -298,12 +298,12 @@ static void on_opendir(fuse_req_t req, fuse_ino_t ino,
 	struct file *f = file_of(ino);
 	struct listing *l = calloc(1, sizeof *l);
 
-	if (l == NULL) {
+	if (l == nullptr) {
 		abort();
 	}
 	list_one(req, l, ".", &f->st);
 	list_one(req, l, "..", &f->parent->st);
-	for (struct name *n = f->names; n != NULL; n = n->next) {
+	for (struct name *n = f->names; n != nullptr; n = n->next) {
 		list_one(req, l, n->text, &n->file->st);
 	}
 	fi->fh = (uint64_t)(uintptr_t)l;
@@ -378,7 +378,7 @@ static const struct fuse_lowlevel_ops operations = {
 
 int main(int argc, char **argv)
 {
-	char *words[] = {argv[0], (char[]){"-ofsname=forget"}, NULL};
+	char *words[] = {argv[0], (char[]){"-ofsname=forget"}, nullptr};
 	struct fuse_args args = FUSE_ARGS_INIT(2, words);
 	struct fuse_session *session;
 	int rc = 1;
@@ -389,8 +389,9 @@ int main(int argc, char **argv)
 	}
 	store_init(&store);
 	store.ignore_sync = argc == 3 && strcmp(argv[2], "ignore-sync") == 0;
-	session = fuse_session_new(&args, &operations, sizeof operations, NULL);
-	if (session == NULL) {
+	session = fuse_session_new(&args, &operations, sizeof operations,
+				   nullptr);
+	if (session == nullptr) {
 		return 1;
 	}
 	if (fuse_set_signal_handlers(session) == 0 &&

@@ -9,7 +9,7 @@
 
 static void *need(void *p)
 {
-	if (p == NULL) {
+	if (p == nullptr) {
 		abort();
 	}
 	return p;
@@ -31,7 +31,7 @@ struct file *store_make(struct store *s, mode_t mode)
 	clock_gettime(CLOCK_REALTIME, &f->st.st_mtim);
 	f->st.st_atim = f->st.st_ctim = f->st.st_mtim;
 	f->next = s->files;
-	if (f->next != NULL) {
+	if (f->next != nullptr) {
 		f->next->previous = f;
 	}
 	s->files = f;
@@ -47,7 +47,7 @@ void store_init(struct store *s)
 
 static void names_free(struct name **list, bool kept)
 {
-	while (*list != NULL) {
+	while (*list != nullptr) {
 		struct name *n = *list;
 
 		*list = n->next;
@@ -67,12 +67,12 @@ void store_release(struct store *s, struct file *f)
 	}
 	names_free(&f->names, false);
 	names_free(&f->kept_names, true);
-	if (f->previous != NULL) {
+	if (f->previous != nullptr) {
 		f->previous->next = f->next;
 	} else {
 		s->files = f->next;
 	}
-	if (f->next != NULL) {
+	if (f->next != nullptr) {
 		f->next->previous = f->previous;
 	}
 	free(f->live);
@@ -85,7 +85,7 @@ struct name *directory_find(struct file *directory, const char *text)
 {
 	struct name *n = directory->names;
 
-	while (n != NULL && strcmp(n->text, text) != 0) {
+	while (n != nullptr && strcmp(n->text, text) != 0) {
 		n = n->next;
 	}
 	return n;
@@ -223,18 +223,19 @@ void forget_sync(struct store *s, struct file *f)
 	if (!S_ISDIR(f->st.st_mode)) {
 		return;
 	}
-	for (struct name *n = f->names; n != NULL; n = n->next) {
+	for (struct name *n = f->names; n != nullptr; n = n->next) {
 		n->file->kept_links++; /* so that names_free() frees none */
 	}
 	names_free(&f->kept_names, true);
-	for (struct name *n = f->names; n != NULL; n = n->next) {
+	for (struct name *n = f->names; n != nullptr; n = n->next) {
 		f->kept_names = name_make(f->kept_names, n->text, n->file);
 	}
 }
 
 static bool is_kept_name(const struct file *directory, const struct name *n)
 {
-	for (struct name *k = directory->kept_names; k != NULL; k = k->next) {
+	for (struct name *k = directory->kept_names; k != nullptr;
+	     k = k->next) {
 		if (k->file == n->file && strcmp(k->text, n->text) == 0) {
 			return true;
 		}
@@ -244,14 +245,15 @@ static bool is_kept_name(const struct file *directory, const struct name *n)
 
 void forget_cut(struct store *s)
 {
-	for (struct file *f = s->files; f != NULL; f = f->next) {
+	for (struct file *f = s->files; f != nullptr; f = f->next) {
 		copy_pages(f, f->live, f->kept, &s->forgotten_bytes);
 		set_size(f, f->kept_size);
-		for (struct name *n = f->names; n != NULL; n = n->next) {
+		for (struct name *n = f->names; n != nullptr; n = n->next) {
 			s->forgotten_names += !is_kept_name(f, n);
 		}
 		names_free(&f->names, false);
-		for (struct name *k = f->kept_names; k != NULL; k = k->next) {
+		for (struct name *k = f->kept_names; k != nullptr;
+		     k = k->next) {
 			directory_add(f, k->text, k->file);
 		}
 	}

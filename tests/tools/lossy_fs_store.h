@@ -12,7 +12,6 @@
 #ifndef TESTS_TOOLS_LOSSY_FS_STORE_H
 #define TESTS_TOOLS_LOSSY_FS_STORE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>

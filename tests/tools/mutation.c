@@ -106,7 +106,7 @@ static void spoil_key(struct buffer *key, uint64_t *random)
 
 static bool changes_state(const struct mutation *m, struct kv_reader *r)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = kv_get(r, buffer_bytes(&m->key), &value);
 	bool differs =
 		!bytes_equal(buffer_bytes(&value), buffer_bytes(&m->value));

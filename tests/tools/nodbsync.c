@@ -6,7 +6,6 @@
  * other files. Once the log has been compacted after a flush, a power cut must
  * then lose acknowledged writes. */
 #include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -25,8 +24,8 @@ static bool is_of_database(int fd)
 	size = readlink(link, path, sizeof path - 1);
 	path[size < 0 ? 0 : size] = '\0';
 	state = strstr(path, "/state-");
-	return state != NULL && (strstr(state, ".sst") != NULL ||
-				 strstr(state, "/MANIFEST-") != NULL);
+	return state != nullptr && (strstr(state, ".sst") != nullptr ||
+				    strstr(state, "/MANIFEST-") != nullptr);
 }
 
 int fdatasync(int fd)

@@ -3,7 +3,6 @@
  * of the daemon, through the linker's --wrap. Such a write has reached the
  * device, so it is lost only if the device has a volatile cache. */
 #include <fcntl.h>
-#include <stdbool.h>
 #include <unistd.h>
 
 ssize_t __real_pwrite(int fd, const void *data, size_t size, off_t at);
@@ -11,7 +10,7 @@ ssize_t __wrap_pwrite(int fd, const void *data, size_t size, off_t at);
 int __real_fdatasync(int fd);
 int __wrap_fdatasync(int fd);
 
-static _Thread_local bool was_direct;
+static thread_local bool was_direct;
 
 ssize_t __wrap_pwrite(int fd, const void *data, size_t size, off_t at)
 {

@@ -23,11 +23,12 @@ enum { PATH_BYTES = 64, FRAMES_MAX = 16, LINE_BYTES = 512 };
 #define FIND_NEXT(name)                                                        \
 	static void *_Atomic found;                                            \
 	void *address = found;                                                 \
-	found = address = address != NULL ? address : dlsym(RTLD_NEXT, #name); \
-	__typeof__(name) *next;                                                \
+	found = address =                                                      \
+		address != nullptr ? address : dlsym(RTLD_NEXT, #name);        \
+	typeof(name) *next;                                                    \
 	memcpy(&next, &address, sizeof next)
 
-static _Thread_local int held_count;
+static thread_local int held_count;
 
 int pthread_mutex_lock(pthread_mutex_t *mutex)
 {
@@ -62,7 +63,7 @@ static int print_callers(char *text)
 
 	for (int i = 0; i < count; i++) {
 		if (dladdr(frames[i], &info) != 0 &&
-		    strstr(info.dli_fname, ".so") == NULL) {
+		    strstr(info.dli_fname, ".so") == nullptr) {
 			size += sprintf(text + size, " %tx",
 					(char *)frames[i] -
 						(char *)info.dli_fbase - 1);
@@ -78,7 +79,7 @@ static void record(const char *path)
 	char line[LINE_BYTES];
 	int size, fd;
 
-	if (report == NULL || strncmp(path, "/proc/", 6) != 0 ||
+	if (report == nullptr || strncmp(path, "/proc/", 6) != 0 ||
 	    !isdigit((unsigned char)path[6]) || gettid() == getpid()) {
 		return;
 	}

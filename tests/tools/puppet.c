@@ -24,7 +24,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,7 +61,7 @@ static int choice(const char *word, const char *a, const char *b, const char *c)
 
 static int *slot(const char *word)
 {
-	return &slots[strtoul(word, NULL, 10) % SLOTS];
+	return &slots[strtoul(word, nullptr, 10) % SLOTS];
 }
 
 static long give(long number)
@@ -98,8 +97,8 @@ static long lock(const char **words)
 	int kind = choice(words[1], "posix", "ofd", "flock");
 	int type = choice(words[2], "sh", "ex", "un");
 	struct flock range = {.l_type = types[type],
-			      .l_start = strtoll(words[3], NULL, 10),
-			      .l_len = strtoll(words[4], NULL, 10)};
+			      .l_start = strtoll(words[3], nullptr, 10),
+			      .l_len = strtoll(words[4], nullptr, 10)};
 
 	if (kind == FLOCK) {
 		return flock(*fd,
@@ -116,7 +115,8 @@ static long lock(const char **words)
 
 static int store(const char *word)
 {
-	char *map = mmap(NULL, 1, PROT_READ | PROT_WRITE, MAP_SHARED, *fd, 0);
+	char *map =
+		mmap(nullptr, 1, PROT_READ | PROT_WRITE, MAP_SHARED, *fd, 0);
 
 	if (map == MAP_FAILED) {
 		return -1;
@@ -132,7 +132,7 @@ static long read_lines(void)
 	ssize_t size = pread(*fd, value, sizeof value - 1, 0);
 
 	value[size > 0 ? size - 1 : 0] = 0;
-	for (char *c = value; (c = strchr(c, '\n')) != NULL;) {
+	for (char *c = value; (c = strchr(c, '\n')) != nullptr;) {
 		*c = ' ';
 	}
 	return size;
@@ -219,9 +219,9 @@ static long run(char *command)
 
 	for (int i = 0; i < WORDS_MAX; i++) {
 		const char *word =
-			strtok_r(i == 0 ? command : NULL, " \n", &rest);
+			strtok_r(i == 0 ? command : nullptr, " \n", &rest);
 
-		words[i] = word != NULL ? word : "";
+		words[i] = word != nullptr ? word : "";
 	}
 	if (is(words[0], "repeat")) {
 		while (call(words + 1) >= 0) {
@@ -243,22 +243,22 @@ int main(void)
 	struct sigaction action = {.sa_handler = on_signal};
 	char line[LINE_BYTES];
 
-	sigaction(SIGUSR1, &action, NULL);
+	sigaction(SIGUSR1, &action, nullptr);
 	action.sa_flags = SA_RESTART;
-	sigaction(SIGUSR2, &action, NULL);
-	setvbuf(stdout, NULL, _IOLBF, 0);
+	sigaction(SIGUSR2, &action, nullptr);
+	setvbuf(stdout, nullptr, _IOLBF, 0);
 	while (!feof(stdin)) {
 		char *rest = fgets(line, sizeof line, stdin);
 		long rc = 0;
 
-		if (rest == NULL && errno == EINTR) {
+		if (rest == nullptr && errno == EINTR) {
 			continue; /* the call was faster than its signal */
 		}
-		if (rest == NULL) {
+		if (rest == nullptr) {
 			break;
 		}
 		snprintf(value, sizeof value, "ok");
-		while (rest != NULL && rc >= 0) {
+		while (rest != nullptr && rc >= 0) {
 			rc = run(strsep(&rest, ","));
 		}
 		puts(rc < 0 ? strerrorname_np(errno) : value);

@@ -4,8 +4,6 @@
 #ifndef TESTS_TOOLS_QUOTA_H
 #define TESTS_TOOLS_QUOTA_H
 
-#include <stdbool.h>
-
 /* While the quota is used up, no file can be extended or created. */
 void quota_use_up(bool used_up);
 /* Behave like NFS: a write succeeds, and the next sync reports the error. */

@@ -11,7 +11,7 @@ static void *writer(void *arg)
 	for (int i = 0; i < 100000; i++) {
 		shared += *(const int *)arg;
 	}
-	return NULL;
+	return nullptr;
 }
 
 int main(void)
@@ -19,11 +19,11 @@ int main(void)
 	int one = 1, two = 2;
 	pthread_t thread;
 
-	if (pthread_create(&thread, NULL, writer, &two) != 0) {
+	if (pthread_create(&thread, nullptr, writer, &two) != 0) {
 		return 2;
 	}
 	writer(&one);
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 	printf("%ld\n", shared);
 	return 0;
 }

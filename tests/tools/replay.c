@@ -41,7 +41,7 @@ struct replica {
 
 static void open_replica(struct replica *r)
 {
-	*r = (struct replica){.store = memstore_open(NULL)};
+	*r = (struct replica){.store = memstore_open(nullptr)};
 	feed_init(&r->feed);
 	fs_machine(0, 0, &r->machine);
 	CHECK(applier_init(&r->applier, r->store, &r->machine, &r->feed) == 0);
@@ -100,7 +100,7 @@ static struct entry *configuration(uint32_t level)
 		.count = 1,
 		.members = {{.name = "n1", .id = 7, .address = "a:1"}},
 	};
-	struct buffer record = {0};
+	struct buffer record = {};
 	struct entry *e;
 
 	config.cluster[0] = 1;
@@ -169,7 +169,7 @@ static void add_operation(struct maker *m)
 	struct fs_op op =
 		replay_ops_next(&m->generate, &m->replica.store->reader,
 				m->level, m->sessions[i]);
-	struct buffer operation = {0};
+	struct buffer operation = {};
 	struct fs_result result;
 	struct entry *e;
 
@@ -199,7 +199,7 @@ static void add_any(struct maker *m)
 	if (chance == 0) {
 		open_session(m, below(m, SESSIONS));
 	} else if (chance == 1) {
-		add(m, entry_new(ENTRY_NOOP, NULL, 0));
+		add(m, entry_new(ENTRY_NOOP, nullptr, 0));
 	} else if (chance == 2 && m->level == 1) { /* of no known kind */
 		add(m, entry_new(ENTRY_COMMAND, "\x42\x01x", 3));
 	} else if (chance == 3) {
@@ -217,7 +217,7 @@ static void add_any(struct maker *m)
 static bool make(uint64_t seed, uint64_t count, uint64_t last_level)
 {
 	struct maker m = {.level = 1, .time_ns = 1700000000ULL * 1000000000};
-	struct buffer init_root = {0};
+	struct buffer init_root = {};
 	int missed;
 
 	open_replica(&m.replica);
@@ -256,7 +256,7 @@ static bool next_entry(struct entry **e)
 	}
 	size = (size_t)get_le64(head + 12);
 	CHECK(size <= LIMIT_ENTRY_BYTES);
-	*e = entry_new((enum entry_kind)get_le32(head), NULL, size);
+	*e = entry_new((enum entry_kind)get_le32(head), nullptr, size);
 	(*e)->time_ns = get_le64(head + 4);
 	return size == 0 || fread((*e)->data, size, 1, stdin) == 1;
 }
@@ -278,9 +278,9 @@ static void play(void)
 int main(int argc, char **argv)
 {
 	if (argc == 5 && strcmp(argv[1], "make") == 0) {
-		return !make(strtoull(argv[2], NULL, 10),
-			     strtoull(argv[3], NULL, 10),
-			     strtoull(argv[4], NULL, 10));
+		return !make(strtoull(argv[2], nullptr, 10),
+			     strtoull(argv[3], nullptr, 10),
+			     strtoull(argv[4], nullptr, 10));
 	}
 	if (argc == 2 && strcmp(argv[1], "play") == 0) {
 		play();

@@ -7,7 +7,7 @@ enum { SIZE_MAX_BYTES = 12 << 20, QUOTA_BYTES = 100000 };
 
 void replay_ops_init(struct replay_ops *g, uint64_t seed)
 {
-	*g = (struct replay_ops){0};
+	*g = (struct replay_ops){};
 	treegen_init(&g->tree, seed, SIZE_MAX_BYTES);
 }
 
@@ -98,7 +98,7 @@ static void fill_xattr(struct replay_ops *g, struct fs_op *op, uint64_t dir)
 static void fill_limits(struct replay_ops *g, struct fs_op *op, uint32_t level)
 {
 	static const uint64_t most[FS_HISTORY_LIMITS] = {30, 6, 8 << 20, 30};
-	struct fs_capacity capacity = {0};
+	struct fs_capacity capacity = {};
 
 	capacity.file_bytes = below(g, 8) << 20;
 	capacity.bytes = below(g, 32) << 20;
@@ -145,7 +145,7 @@ static void fill_patch(struct replay_ops *g, struct fs_op *op)
 	op->length = 4 + below(g, 5000);
 	fs_patch_begin(&g->data, op->length);
 	(void)fs_patch_add(&g->data, below(g, op->length - 3),
-			   bytes_of_text("abcd"), NULL);
+			   bytes_of_text("abcd"), nullptr);
 	op->data = buffer_bytes(&g->data);
 }
 
@@ -185,7 +185,7 @@ static bool on_kept(void *context, const struct session *kept)
 static bool on_dormant(void *context, struct bytes key, struct bytes value)
 {
 	struct dormant_search *s = context;
-	struct dormant d = {0};
+	struct dormant d = {};
 
 	(void)!dormant_decode(key, value, &d); /* a test may have damaged it */
 	for (size_t i = 0; i < d.intact.count + d.defeated.count; i++) {
@@ -261,7 +261,7 @@ static void aim_at_quota(struct replay_ops *g, struct fs_op *op)
 static void fill_limited_hole(struct replay_ops *g, struct fs_op *op)
 {
 	struct bytes name = bytes_of_text("sparse");
-	struct fs_attr file = {0};
+	struct fs_attr file = {};
 	int rc = fs_lookup(g->state, g->limited, name, &file);
 
 	*op = (struct fs_op){.ino = file.ino};
@@ -322,7 +322,7 @@ static void fill_level_6(struct replay_ops *g, struct fs_op *op)
 			fill_quota_limits(g, op);
 		}
 	} else if (op->kind == FS_OP_DISCARD && below(g, 2) == 0) {
-		struct staging record = {0};
+		struct staging record = {};
 
 		(void)!staging_get(g->state, op->staging_dir, &record);
 		op->dir = record.target;
@@ -420,7 +420,7 @@ static void fill_run(struct replay_ops *g, struct fs_op *op, uint64_t session)
 	struct fs_run_lock lost = any_flock(g, 0);
 	struct fs_run_lock lock =
 		wants_lost && lost.ino != 0 ? lost : any_flock(g, session);
-	struct fs_run run = {0};
+	struct fs_run run = {};
 	bool has_run = fs_run_get(g->state, lock.ino, &run) == 0;
 
 	if (lock.ino == 0 || below(g, 8) == 0) {
@@ -490,7 +490,7 @@ static void fill_counted_orphans(struct replay_ops *g, struct fs_op *op)
 static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 			  uint64_t session)
 {
-	struct kv_forgotten forgotten = {0};
+	struct kv_forgotten forgotten = {};
 
 	if (op->kind == FS_OP_PATCH) {
 		fill_patch(g, op);
@@ -513,7 +513,7 @@ static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 static bool on_waivable(void *context, struct bytes key, struct bytes value)
 {
 	struct dormant_search *s = context;
-	struct dormant d = {0};
+	struct dormant d = {};
 	bool is_nameless = below(s->g, 2) == 0;
 
 	(void)!dormant_decode(key, value, &d);
@@ -559,7 +559,7 @@ static void fill_excess(struct replay_ops *g, struct fs_op *op)
 	struct bytes name = bytes_of_text("excess");
 	struct fs_attr file;
 
-	*op = (struct fs_op){0};
+	*op = (struct fs_op){};
 	if (g->deleted != 0 && below(g, 2) == 0) {
 		op->kind = FS_OP_QUOTA;
 		op->ino = g->limited;

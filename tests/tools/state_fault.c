@@ -32,7 +32,7 @@ static void parse_hex(const char *text, struct buffer *out)
 
 static int get(struct store *store, char **words)
 {
-	struct buffer key = {0}, value = {0};
+	struct buffer key = {}, value = {};
 	int rc;
 
 	parse_hex(words[0], &key);
@@ -48,7 +48,7 @@ static int get(struct store *store, char **words)
 
 static int plant(struct store *store, struct mutation *m)
 {
-	struct kv_batch *b = store->ops->begin(store, NULL, NULL);
+	struct kv_batch *b = store->ops->begin(store, nullptr, nullptr);
 	int rc;
 
 	mutation_stage(m, b);
@@ -68,8 +68,8 @@ static int put(struct store *store, char **words)
 
 static int draw(struct store *store, char **words)
 {
-	uint64_t seed = strtoull(words[0], NULL, 10);
-	struct buffer text = {0};
+	uint64_t seed = strtoull(words[0], nullptr, 10);
+	struct buffer text = {};
 	struct mutation m;
 
 	mutation_draw(&m, &store->reader, seed % MUTATION_KINDS, seed);
@@ -116,12 +116,12 @@ static const struct command {
 
 static int run(int argc, char **argv, struct buffer *problem)
 {
-	struct archive archive = {0};
+	struct archive archive = {};
 	struct store *store;
 
 	if (argc == 4 && strcmp(argv[2], "unpack") == 0) {
-		return archive_load(argv[3], argv[1], &archive, NULL, NULL,
-				    problem);
+		return archive_load(argv[3], argv[1], &archive, nullptr,
+				    nullptr, problem);
 	}
 	for (size_t i = 0; i < COUNT_OF(commands); i++) {
 		if (argc == 3 + commands[i].word_count &&
@@ -140,7 +140,7 @@ static int run(int argc, char **argv, struct buffer *problem)
 
 int main(int argc, char **argv)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = run(argc, argv, &problem);
 
 	if (rc != 0) {

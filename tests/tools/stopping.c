@@ -17,7 +17,7 @@ int __wrap_fuse_reply_attr(struct fuse_req *req, const struct stat *attr,
 {
 	const char *path = getenv("STOP_ONCE");
 
-	if (S_ISREG(attr->st_mode) && attr->st_size == 0 && path != NULL &&
+	if (S_ISREG(attr->st_mode) && attr->st_size == 0 && path != nullptr &&
 	    unlink(path) == 0) {
 		raise(SIGSTOP);
 	}

@@ -22,7 +22,7 @@ static int print_inodes(struct store *store)
 	struct key key;
 	struct bytes prefix = key_all(&key, KEY_INODE);
 	struct kv_view *view = store->ops->view(store);
-	int rc = kv_scan(&view->reader, prefix, prefix, print_number, NULL);
+	int rc = kv_scan(&view->reader, prefix, prefix, print_number, nullptr);
 
 	store->ops->view_close(store, view);
 	return rc;
@@ -30,8 +30,8 @@ static int print_inodes(struct store *store)
 
 int main(int argc, char **argv)
 {
-	struct buffer problem = {0};
-	struct archive archive = {0};
+	struct buffer problem = {};
+	struct archive archive = {};
 	struct store *store;
 	int rc;
 
@@ -39,8 +39,8 @@ int main(int argc, char **argv)
 		fputs("usage: stored_inodes BACKUP DIRECTORY\n", stderr);
 		return 2;
 	}
-	if (archive_load(argv[1], argv[2], &archive, NULL, NULL, &problem) !=
-		    0 ||
+	if (archive_load(argv[1], argv[2], &archive, nullptr, nullptr,
+			 &problem) != 0 ||
 	    store_peek_rocksdb(argv[2], &store, &problem) != 0) {
 		fprintf(stderr, "%s\n", buffer_text(&problem));
 		buffer_deinit(&problem);

@@ -61,7 +61,7 @@ size_t token_text(struct token token, char *out)
 
 bool token_parse(const char *in, size_t size, struct token *token, size_t *used)
 {
-	char head[32] = {0}, text[TOKEN_BYTES_MAX];
+	char head[32] = {}, text[TOKEN_BYTES_MAX];
 	size_t want;
 
 	memcpy(head, in, size < sizeof head - 1 ? size : sizeof head - 1);
@@ -101,7 +101,7 @@ bool event_parse(const char *line, struct event *e)
 	unsigned long long hash;
 	long long from, until, write;
 
-	*e = (struct event){0};
+	*e = (struct event){};
 	if (sscanf(line,
 		   "%u %u %15s %15s %lld %63s %63s %u.%u %llx %lld %lld %d",
 		   &e->writer, &e->node, action, outcome, &write, e->file,

@@ -7,7 +7,6 @@
 #ifndef TESTS_TOOLS_TOKEN_H
 #define TESTS_TOOLS_TOKEN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -67,7 +67,7 @@ static void disk_open(struct disk *d, const char *path)
 		err(1, "%s", path);
 	}
 	d->size = lseek(d->image, 0, SEEK_END);
-	d->content = mmap(NULL, (size_t)d->size, PROT_READ | PROT_WRITE,
+	d->content = mmap(nullptr, (size_t)d->size, PROT_READ | PROT_WRITE,
 			  MAP_PRIVATE | MAP_NORESERVE, d->image, 0);
 	if (d->content == MAP_FAILED) {
 		err(1, "%s", path);
@@ -79,7 +79,8 @@ static struct disk *disk_of(const char *path)
 {
 	int i = path[1] - '1';
 
-	return i >= 0 && i < disk_count && path[2] == '\0' ? &disks[i] : NULL;
+	return i >= 0 && i < disk_count && path[2] == '\0' ? &disks[i]
+							   : nullptr;
 }
 
 static void keep(struct disk *d, const char *data, size_t size, off_t at)
@@ -118,9 +119,9 @@ static int on_getattr(const char *path, struct stat *st,
 
 	(void)fi;
 	st->st_nlink = 1;
-	st->st_mode = d != NULL ? S_IFREG | 0600 : S_IFDIR | 0700;
-	st->st_size = d != NULL ? d->size : 0;
-	return d != NULL || path[1] == '\0' ? 0 : -ENOENT;
+	st->st_mode = d != nullptr ? S_IFREG | 0600 : S_IFDIR | 0700;
+	st->st_size = d != nullptr ? d->size : 0;
+	return d != nullptr || path[1] == '\0' ? 0 : -ENOENT;
 }
 
 static int on_read(const char *path, char *data, size_t size, off_t at,
@@ -129,7 +130,7 @@ static int on_read(const char *path, char *data, size_t size, off_t at,
 	const struct disk *d = disk_of(path);
 
 	(void)fi;
-	if (d == NULL || at + (off_t)size > d->size) {
+	if (d == nullptr || at + (off_t)size > d->size) {
 		return -EIO;
 	}
 	memcpy(data, d->content + at, size);
@@ -142,7 +143,7 @@ static int on_write(const char *path, const char *data, size_t size, off_t at,
 	struct disk *d = disk_of(path);
 
 	(void)fi;
-	if (d == NULL || at + (off_t)size > d->size) {
+	if (d == nullptr || at + (off_t)size > d->size) {
 		return -EIO;
 	}
 	if (mb_per_s != 0) {
@@ -152,7 +153,7 @@ static int on_write(const char *path, const char *data, size_t size, off_t at,
 	if (!is_cut) {
 		struct cached_write *w = malloc(sizeof *w + size);
 
-		if (w == NULL) {
+		if (w == nullptr) {
 			err(1, "cannot cache a write");
 		}
 		w->at = at;
@@ -179,7 +180,7 @@ static int on_fsync(const char *path, int data_only, struct fuse_file_info *fi)
 
 	(void)data_only;
 	(void)fi;
-	if (d == NULL || STAILQ_EMPTY(&d->cache)) {
+	if (d == nullptr || STAILQ_EMPTY(&d->cache)) {
 		return 0;
 	}
 	if (must_stall && flushes_before_stall-- == 0) {
@@ -214,11 +215,11 @@ static int serve(char *program, char *mountpoint)
 		.fsync = on_fsync,
 	};
 	char *words[] = {program, (char[]){"-f"}, (char[]){"-s"}, mountpoint,
-			 NULL};
+			 nullptr};
 
 	(void)signal(SIGUSR1, on_signal);
 	(void)signal(SIGUSR2, on_signal);
-	return fuse_main(4, words, &operations, NULL);
+	return fuse_main(4, words, &operations, nullptr);
 }
 
 int main(int argc, char **argv)
@@ -226,7 +227,7 @@ int main(int argc, char **argv)
 	const char *rate = getenv("DISK_MB_PER_S");
 	const struct cached_write *w;
 
-	mb_per_s = rate != NULL ? strtoul(rate, NULL, 10) : 0;
+	mb_per_s = rate != nullptr ? strtoul(rate, nullptr, 10) : 0;
 	disk_count = argc - 4;
 	if (disk_count < 1 || disk_count > DISKS_MAX) {
 		errx(2, "usage: MOUNTPOINT SEED PIECE_BYTES IMAGE...");
@@ -234,14 +235,14 @@ int main(int argc, char **argv)
 	for (int i = 0; i < disk_count; i++) {
 		disk_open(&disks[i], argv[4 + i]);
 	}
-	srandom((unsigned)strtoul(argv[2], NULL, 10));
+	srandom((unsigned)strtoul(argv[2], nullptr, 10));
 	flushes_before_stall = random() % ((long)disk_count * STALL_FLUSHES);
 	if (serve(argv[0], argv[1]) != 0) {
 		return 1;
 	}
 	for (int i = 0; i < disk_count; i++) {
 		STAILQ_FOREACH (w, &disks[i].cache, link) {
-			tear(&disks[i], w, strtoul(argv[3], NULL, 10));
+			tear(&disks[i], w, strtoul(argv[3], nullptr, 10));
 		}
 	}
 	printf("%zu cached bytes kept, %zu lost\n", kept_bytes, lost_bytes);

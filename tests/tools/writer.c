@@ -71,7 +71,7 @@ static void rest_ms(unsigned ms)
 	struct timespec t = {.tv_sec = ms / 1000,
 			     .tv_nsec = (long)(ms % 1000) * 1000000};
 
-	nanosleep(&t, NULL);
+	nanosleep(&t, nullptr);
 }
 
 static enum outcome outcome_of(int error)
@@ -396,7 +396,7 @@ static void write_file(struct writer *w, double seconds, const char *kept)
 	snprintf(part, sizeof part, "%s/part%u", kept, w->id);
 	snprintf(whole, sizeof whole, "%s/w%u", kept, w->id);
 	w->out = fopen(part, "w");
-	if (w->out == NULL) {
+	if (w->out == nullptr) {
 		die(part);
 	}
 	write_round(w, seconds);
@@ -460,7 +460,7 @@ static bool is_fresh(const char *status)
 		return false;
 	}
 	text[size] = '\0';
-	return strstr(text, "cut off") == NULL;
+	return strstr(text, "cut off") == nullptr;
 }
 
 /* Have all writers from *next on ended? *next becomes the first that has
@@ -511,7 +511,7 @@ static void watch(const char *status, const char *node, unsigned writers,
 
 int main(int argc, char **argv)
 {
-	struct writer w = {0};
+	struct writer w = {};
 
 	if (argc == 6 && strcmp(argv[1], "watch") == 0) {
 		watch(argv[2], argv[3], (unsigned)atoi(argv[4]), argv[5]);
@@ -533,7 +533,7 @@ int main(int argc, char **argv)
 	w.id = (unsigned)atoi(argv[3]);
 	w.writers = (unsigned)atoi(argv[4]);
 	w.node = (unsigned)atoi(argv[5]);
-	w.random = strtoull(argv[6], NULL, 10) * 1000003 + w.id;
+	w.random = strtoull(argv[6], nullptr, 10) * 1000003 + w.id;
 	w.least = (unsigned)atoi(argv[8]);
 	if (w.id == 0 || w.id >= WRITERS_MAX) {
 		fputs("history: no such writer\n", stderr);

@@ -13,7 +13,7 @@
 
 static long seconds_of(const char *text)
 {
-	return text != NULL ? strtol(text, NULL, 10) : 0;
+	return text != nullptr ? strtol(text, nullptr, 10) : 0;
 }
 
 static long seconds_of_link(const char *variable)
@@ -22,7 +22,7 @@ static long seconds_of_link(const char *variable)
 	char target[24] = "";
 	int error = errno;
 
-	if (path != NULL && readlink(path, target, sizeof target - 1) < 0) {
+	if (path != nullptr && readlink(path, target, sizeof target - 1) < 0) {
 		errno = error;
 	}
 	return seconds_of(target);
@@ -43,10 +43,10 @@ int clock_gettime(clockid_t clock, struct timespec *now)
 
 time_t time(time_t *now)
 {
-	struct timespec ts = {0};
+	struct timespec ts = {};
 
 	(void)clock_gettime(CLOCK_REALTIME, &ts);
-	if (now != NULL) {
+	if (now != nullptr) {
 		*now = ts.tv_sec;
 	}
 	return ts.tv_sec;

@@ -29,7 +29,7 @@ static int run_restore(const struct arguments *a)
 	exit_code = tree_path_take(&run, a->args[0],
 				   TREE_PATH_VERSIONED | TREE_PATH_CHANGED);
 	if (exit_code == EXIT_SUCCESS) {
-		exit_code = preview_confirm(&run, NULL);
+		exit_code = preview_confirm(&run, nullptr);
 	}
 	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }

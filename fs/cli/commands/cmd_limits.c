@@ -19,7 +19,7 @@ static int convert_durations(struct run *run)
 
 static int check_options(const struct run *run)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct fs_capacity of_tree;
 	struct usage_part of_directory;
 	int rc = run->a->arg_count == 0

@@ -35,27 +35,27 @@ static int check_change(const struct message_request *request)
 	struct member_change change;
 	const char *usage = member_args_parse(request, &change);
 
-	if (usage != NULL) {
+	if (usage != nullptr) {
 		return error_usage("usage: raftfsctl %s", usage);
 	}
-	if (change.kind == MEMBER_INVITE && change.address == NULL &&
+	if (change.kind == MEMBER_INVITE && change.address == nullptr &&
 	    check_invited_name(change.name) != EXIT_SUCCESS) {
 		return EXIT_USAGE;
 	}
 	for (int i = 0; i < 2; i++) {
 		const char *id = i == 0 ? change.old : change.name;
 
-		if (id != NULL && !name_valid(id)) {
+		if (id != nullptr && !name_valid(id)) {
 			return error_usage("bad ID '%s': " NAME_RULE, id,
 					   LIMIT_NODE_NAME_BYTES);
 		}
 	}
-	if (change.address != NULL && !address_valid(change.address)) {
+	if (change.address != nullptr && !address_valid(change.address)) {
 		return error_usage(
 			"bad address '%s': expected HOST:PORT or [IPv6]:PORT",
 			change.address);
 	}
-	if (change.address != NULL && ip_typo_in_address(change.address)) {
+	if (change.address != nullptr && ip_typo_in_address(change.address)) {
 		return error_usage(
 			"bad address '%s': that is not a valid IP address",
 			change.address);
@@ -68,7 +68,7 @@ static int check_change(const struct message_request *request)
 static const char *address_in(const json_t *status, const char *id)
 {
 	const json_t *members = json_object_get(status, "members");
-	const char *found = NULL;
+	const char *found = nullptr;
 
 	for (size_t i = 0; i < json_array_size(members); i++) {
 		const char *name, *address;
@@ -85,7 +85,7 @@ static const char *address_in(const json_t *status, const char *id)
 /* Call json_decref() on *status in any case. */
 static int fetch_status(const struct arguments *a, json_t **status)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct run ask;
 	int exit_code;
 
@@ -94,7 +94,7 @@ static int fetch_status(const struct arguments *a, json_t **status)
 		(struct message_request){.command = "status", .json = true};
 	ask.collected = &text;
 	exit_code = run_send(&ask);
-	*status = json_loads(buffer_text(&text), 0, NULL);
+	*status = json_loads(buffer_text(&text), 0, nullptr);
 	buffer_deinit(&text);
 	return exit_code;
 }
@@ -104,7 +104,7 @@ static int add_address_of(struct run *run, const char *id)
 	json_t *status;
 	int exit_code = fetch_status(run->a, &status);
 
-	if (exit_code == EXIT_SUCCESS && address_in(status, id) != NULL) {
+	if (exit_code == EXIT_SUCCESS && address_in(status, id) != nullptr) {
 		exit_code = run_add_arg(run, address_in(status, id));
 	} else if (exit_code == EXIT_SUCCESS) {
 		error_print("member replace %s: there is no such member with "
@@ -121,7 +121,7 @@ static bool is_short_replace(const struct arguments *a)
 	return a->command == &cli_member && a->arg_count >= 2 &&
 	       strcmp(a->args[0], "replace") == 0 && name_valid(a->args[1]) &&
 	       (a->arg_count == 2 ||
-		(a->arg_count == 3 && strchr(a->args[2], ':') != NULL));
+		(a->arg_count == 3 && strchr(a->args[2], ':') != nullptr));
 }
 
 /* `member replace ID [HOST:PORT]` is sent in the long form, which every daemon knows. */
@@ -149,7 +149,7 @@ static void find_released_invitation(const char *line,
 				     struct message_invitation *out)
 {
 	struct invitation invitation;
-	struct buffer word = {0};
+	struct buffer word = {};
 	const char *remark;
 
 	if (invitation_find(line, &invitation) == 0) {
@@ -157,7 +157,7 @@ static void find_released_invitation(const char *line,
 		(void)snprintf(out->word, sizeof out->word, "%s",
 			       buffer_text(&word));
 		remark = strstr(strchr(line, '@'), "; ");
-		remark = remark != NULL ? remark + 2 : "";
+		remark = remark != nullptr ? remark + 2 : "";
 		(void)snprintf(out->remark, sizeof out->remark, "%.*s",
 			       (int)strcspn(remark, "\n"), remark);
 	}
@@ -207,7 +207,7 @@ static void print_for_terminal(const struct arguments *a, const char *line,
 
 static int send_change(struct run *run)
 {
-	struct buffer answer = {0};
+	struct buffer answer = {};
 	int exit_code;
 
 	if (!isatty(STDOUT_FILENO)) {
@@ -215,7 +215,7 @@ static int send_change(struct run *run)
 	}
 	run->collected = &answer;
 	exit_code = run_send(run);
-	run->collected = NULL;
+	run->collected = nullptr;
 	print_for_terminal(run->a, buffer_text(&answer), &run->invitation);
 	buffer_deinit(&answer);
 	return exit_code == EXIT_SUCCESS ? error_check_stdout() : exit_code;
@@ -231,7 +231,7 @@ static int run_change(const struct arguments *a)
 	run.shows_wait = a->command != &cli_invite;
 	exit_code = add_args(&run);
 	if (exit_code == EXIT_SUCCESS &&
-	    arguments_option(a, "--learner") != NULL) {
+	    arguments_option(a, "--learner") != nullptr) {
 		exit_code = run_add_arg(&run, "--learner");
 	}
 	if (exit_code == EXIT_SUCCESS && !member_args_only_show(&run.request)) {
@@ -261,7 +261,7 @@ static int run_member(const struct arguments *a)
 	bool is_ls = strcmp(action, "ls") == 0;
 	bool lists = (is_ls || strcmp(action, "list") == 0) &&
 		     a->arg_count <= 1 &&
-		     arguments_option(a, "--learner") == NULL;
+		     arguments_option(a, "--learner") == nullptr;
 
 	if (a->json) {
 		return lists ? list_as_json(a)

@@ -14,7 +14,7 @@
 #include "fs/cli/daemon_program.h"
 #include "fs/cli/error.h"
 
-/* Return the arguments for raftfs, with a NULL after the last; mem_free() them. */
+/* Return the arguments for raftfs, with a nullptr after the last; mem_free() them. */
 static const char **daemon_args(const struct arguments *a, const char *program,
 				const char *mode)
 {
@@ -25,7 +25,7 @@ static const char **daemon_args(const struct arguments *a, const char *program,
 	*next++ = program;
 	*next++ = "--recover";
 	*next++ = mode;
-	if (a->data != NULL) {
+	if (a->data != nullptr) {
 		*next++ = "--data";
 		*next++ = a->data;
 	}
@@ -86,21 +86,21 @@ static bool is_agreed(void)
 
 static int run_recover(const struct arguments *a)
 {
-	bool is_again = arguments_option(a, "--again") != NULL;
+	bool is_again = arguments_option(a, "--again") != nullptr;
 	int exit_code;
 
-	if (a->mountpoint != NULL || a->socket != NULL) {
+	if (a->mountpoint != nullptr || a->socket != nullptr) {
 		return error_usage(
 			"recover takes --data DIR, the directory of a "
 			"stopped node, and not %s %s",
-			a->socket != NULL ? "--socket" : "the mount point",
-			a->socket != NULL ? a->socket : a->mountpoint);
+			a->socket != nullptr ? "--socket" : "the mount point",
+			a->socket != nullptr ? a->socket : a->mountpoint);
 	}
 	exit_code = run_daemon(a, is_again ? "look-again" : "look");
 	if (exit_code != EXIT_SUCCESS) {
 		return exit_code;
 	}
-	return arguments_option(a, "--yes") != NULL || is_agreed()
+	return arguments_option(a, "--yes") != nullptr || is_agreed()
 		       ? run_daemon(a, "go")
 		       : EXIT_FAILURE;
 }

@@ -25,12 +25,13 @@ static int register_value(const struct arguments *a, struct buffer *content)
 		return EXIT_FAILURE;
 	}
 	return keep_registered_run(file, buffer_bytes(content),
-				   a->has_dashes ? &a->args[OWN_ARGS] : NULL);
+				   a->has_dashes ? &a->args[OWN_ARGS]
+						 : nullptr);
 }
 
 static int run_register(const struct arguments *a)
 {
-	struct buffer content = {0};
+	struct buffer content = {};
 	int exit_code;
 
 	if (a->arg_count - a->dashed_count != OWN_ARGS) {

@@ -12,7 +12,7 @@ static bool read_duration(const struct arguments *a, const char *name,
 {
 	const char *text = arguments_option(a, name);
 
-	if (text != NULL && !duration_parse(text, duration_ms)) {
+	if (text != nullptr && !duration_parse(text, duration_ms)) {
 		error_usage("%s needs a time such as 10, 0.5, 90s, 5m or 23h, "
 			    "and not '%s'",
 			    name, text);

@@ -19,7 +19,7 @@
 /* Return 0 or an errno. */
 static int write_secret(int fd)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	uint8_t secret[32];
 	struct stat st;
 	int error = 0;
@@ -58,15 +58,15 @@ static int run_secret(const struct arguments *a)
 	const char *path = a->args[0];
 	int error;
 
-	if (path != NULL && strcmp(path, "-") == 0) {
+	if (path != nullptr && strcmp(path, "-") == 0) {
 		return error_usage(
 			"secret writes to stdout if no FILE is given");
 	}
-	error = path != NULL ? cmd_secret_make_file(path)
-			     : write_secret(STDOUT_FILENO);
+	error = path != nullptr ? cmd_secret_make_file(path)
+				: write_secret(STDOUT_FILENO);
 	if (error != 0) {
 		error_print("secret: writing %s: %s",
-			    path != NULL ? path : "stdout", strerror(error));
+			    path != nullptr ? path : "stdout", strerror(error));
 		return EXIT_FAILURE;
 	}
 	return EXIT_SUCCESS;

@@ -23,7 +23,7 @@ struct invocation {
 	const struct arguments *a;
 	const struct subcommand *sub;
 	bool has_option;
-	const char *operands[OPERANDS_MAX]; /* NULL: not given */
+	const char *operands[OPERANDS_MAX]; /* nullptr: not given */
 	size_t operand_count;
 };
 
@@ -54,7 +54,7 @@ static int run_save(const struct invocation *in)
 
 static int run_reader(const struct invocation *in)
 {
-	const char *path = in->operands[1] != NULL ? in->operands[1] : "/";
+	const char *path = in->operands[1] != nullptr ? in->operands[1] : "/";
 	const char *args[BACKUP_ARG_COUNT + 1] = {
 		[BACKUP_ARG_MODE] = BACKUP_ARGS_MODE,
 		[BACKUP_ARG_COMMAND] = in->sub->name,
@@ -62,7 +62,7 @@ static int run_reader(const struct invocation *in)
 		[BACKUP_ARG_FILE] = in->operands[0],
 		[BACKUP_ARG_PATH] = path,
 		[BACKUP_ARG_DESTINATION] =
-			in->operands[2] != NULL ? in->operands[2] : "",
+			in->operands[2] != nullptr ? in->operands[2] : "",
 	};
 	char *program;
 
@@ -95,12 +95,12 @@ static bool looks_like_option(const struct arguments *a, size_t i)
 
 static const struct subcommand *find_subcommand(const char *name)
 {
-	for (size_t i = 0; name != NULL && i < COUNT_OF(subcommands); i++) {
+	for (size_t i = 0; name != nullptr && i < COUNT_OF(subcommands); i++) {
 		if (strcmp(subcommands[i].name, name) == 0) {
 			return &subcommands[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static int take_argument(struct invocation *in, size_t i)
@@ -131,7 +131,7 @@ static int run_snapshot(const struct arguments *a)
 		name_at++;
 	}
 	in.sub = find_subcommand(a->args[name_at]);
-	if (in.sub == NULL) {
+	if (in.sub == nullptr) {
 		return error_usage("usage: raftfsctl snapshot save FILE, or "
 				   "snapshot verify|ls|extract FILE ...");
 	}

@@ -25,9 +25,9 @@ const struct cli_command cli_status = {
  * monitoring expects. */
 static int run_health(const struct arguments *a)
 {
-	struct buffer socket = {0};
-	struct buffer problem = {0};
-	struct buffer text = {0};
+	struct buffer socket = {};
+	struct buffer problem = {};
+	struct buffer text = {};
 	enum health_severity severity = HEALTH_UNKNOWN;
 	int rc = find_socket(a, &socket, &problem);
 

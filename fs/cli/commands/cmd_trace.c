@@ -6,7 +6,7 @@
 
 static int run_trace(const struct arguments *a)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	uint32_t seconds = 0;
 	struct run run;
 	int exit_code;

@@ -45,7 +45,7 @@ static int run_get(const struct arguments *a)
 	if (exit_code != EXIT_SUCCESS) {
 		return exit_code;
 	}
-	return value != NULL ? get_or_default(&run, value) : run_send(&run);
+	return value != nullptr ? get_or_default(&run, value) : run_send(&run);
 }
 
 const struct cli_command cli_get = {
@@ -98,8 +98,8 @@ static int run_mkdir(const struct arguments *a)
 	run_init(&run, a);
 	run.needs_release = "0.3.0";
 	run.reports_doubt = true;
-	run.request.makes_parents = arguments_option(a, "-p") != NULL ||
-				    arguments_option(a, "--parents") != NULL;
+	run.request.makes_parents = arguments_option(a, "-p") != nullptr ||
+				    arguments_option(a, "--parents") != nullptr;
 	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_CHANGED);
 	if (exit_code != EXIT_SUCCESS) {
 		return exit_code;
@@ -183,7 +183,7 @@ static int send_value(struct run *run, const char *value,
 static void warn_of_late_option(const struct arguments *a)
 {
 	if (a->arg_count == 2 && a->dashed_count == 0 &&
-	    arguments_find_option(a->command, a->args[1]) != NULL) {
+	    arguments_find_option(a->command, a->args[1]) != nullptr) {
 		error_print("set: warning: %s follows the path, so it is the "
 			    "value and not a condition",
 			    a->args[1]);
@@ -192,7 +192,7 @@ static void warn_of_late_option(const struct arguments *a)
 
 static int run_set(const struct arguments *a)
 {
-	struct buffer content = {0};
+	struct buffer content = {};
 	struct run run;
 	int exit_code = begin_change(&run, a);
 
@@ -226,13 +226,13 @@ const struct cli_command cli_set = {
 
 static int print_names(const struct run *run, const struct buffer *names)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	int exit_code;
 
 	names_print(buffer_bytes(names),
-		    arguments_option(run->a, "-0") != NULL ? NAMES_NUL
-		    : isatty(STDOUT_FILENO)		   ? NAMES_TERMINAL
-							   : NAMES_LINES,
+		    arguments_option(run->a, "-0") != nullptr ? NAMES_NUL
+		    : isatty(STDOUT_FILENO)		      ? NAMES_TERMINAL
+							      : NAMES_LINES,
 		    &text);
 	exit_code = run_print(run, buffer_bytes(&text));
 	buffer_deinit(&text);
@@ -241,7 +241,7 @@ static int print_names(const struct run *run, const struct buffer *names)
 
 static int run_ls(const struct arguments *a)
 {
-	struct buffer names = {0};
+	struct buffer names = {};
 	struct run run;
 	int exit_code;
 

@@ -61,7 +61,7 @@ static const char *explain(int error)
 		return "the daemon has no room for the content; see "
 		       ".raftfs/health in the mount";
 	default:
-		return NULL;
+		return nullptr;
 	}
 }
 
@@ -79,7 +79,7 @@ static int fail(const struct update *u, int error)
 	if (error == EAGAIN) {
 		return AGAIN;
 	}
-	if (explain(error) != NULL) {
+	if (explain(error) != nullptr) {
 		error_print("update %s: %s", path->typed, explain(error));
 		return EXIT_FAILURE;
 	}
@@ -106,12 +106,12 @@ static void obey_terminal(const struct update *u)
 
 	sigemptyset(&interrupt);
 	sigaddset(&interrupt, SIGINT);
-	if (sigtimedwait(&interrupt, &info, &(struct timespec){0}) == SIGINT &&
+	if (sigtimedwait(&interrupt, &info, &(struct timespec){}) == SIGINT &&
 	    info.si_code == SI_KERNEL) {
 		error_print("update %s: interrupted, but the new content is "
 			    "stored",
 			    u->filter.path);
-		sigprocmask(SIG_UNBLOCK, &interrupt, NULL);
+		sigprocmask(SIG_UNBLOCK, &interrupt, nullptr);
 		(void)raise(SIGINT);
 	}
 }
@@ -131,7 +131,7 @@ static int store(struct update *u)
 		return EXIT_SUCCESS;
 	}
 	if (!u->file.is_in_doubt) {
-		sigprocmask(SIG_SETMASK, &mask, NULL);
+		sigprocmask(SIG_SETMASK, &mask, nullptr);
 	}
 	return fail(u, error);
 }
@@ -141,9 +141,9 @@ static bool names_file(const struct filter *f)
 {
 	const char *name = basename(f->path);
 
-	for (size_t i = 1; f->argv[i] != NULL && name[0] != '\0'; i++) {
+	for (size_t i = 1; f->argv[i] != nullptr && name[0] != '\0'; i++) {
 		for (const char *at = f->argv[i];
-		     (at = strstr(at, name)) != NULL; at++) {
+		     (at = strstr(at, name)) != nullptr; at++) {
 			if ((at == f->argv[i] ||
 			     !isalnum((unsigned char)at[-1])) &&
 			    !isalnum((unsigned char)at[strlen(name)])) {
@@ -233,7 +233,8 @@ static void back_off(const struct update *u)
 	uint64_t range_ms = MIN((u->attempt_ms + 1) * u->losses, PAUSE_MS_MAX);
 
 	if (u->turn.fd < 0) {
-		(void)poll(NULL, 0, (int)(clock_ns() / 1000 % (range_ms + 1)));
+		(void)poll(nullptr, 0,
+			   (int)(clock_ns() / 1000 % (range_ms + 1)));
 	}
 }
 
@@ -247,7 +248,7 @@ static bool stays_quiet(struct update *u)
 	struct stat before = f->st;
 
 	while (is_quiet && clock_ms() < end_ms) {
-		(void)poll(NULL, 0, WATCH_STEP_MS);
+		(void)poll(nullptr, 0, WATCH_STEP_MS);
 		is_quiet = update_file_open(f) == 0 &&
 			   f->st.st_ino == before.st_ino &&
 			   f->st.st_ctim.tv_sec == before.st_ctim.tv_sec &&
@@ -318,7 +319,7 @@ static int update(const struct arguments *a)
 	turn_end(&u.turn);
 	update_file_deinit(&u.file);
 	if (exit_code == EXIT_SUCCESS &&
-	    arguments_option(a, "--print") != NULL) {
+	    arguments_option(a, "--print") != nullptr) {
 		exit_code = print_output(&u);
 	}
 	buffer_deinit(&u.output);

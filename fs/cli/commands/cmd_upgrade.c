@@ -23,7 +23,7 @@ static int confirm(struct run *run)
 				run, ETIMEDOUT,
 				"the new program does not serve; see its log");
 		}
-		(void)poll(NULL, 0, RECONNECT_MS);
+		(void)poll(nullptr, 0, RECONNECT_MS);
 		if (client_open(run->socket, run->timeout_s, &client) == 0) {
 			if (client_send(client, &request) == 0) {
 				exit_code = run_receive(run, client);
@@ -40,13 +40,13 @@ static int run_upgrade(const struct arguments *a)
 	int exit_code = EXIT_SUCCESS;
 	struct run run;
 
-	if (program != NULL && (program[0] == '\0' || program[0] == '-')) {
+	if (program != nullptr && (program[0] == '\0' || program[0] == '-')) {
 		return error_usage("usage: raftfsctl upgrade [PROGRAM]");
 	}
 	run_init(&run, a);
 	run.shows_wait = true;
 	run.expects_close = true;
-	if (program != NULL) {
+	if (program != nullptr) {
 		exit_code = run_set_file(&run, program);
 	}
 	if (exit_code == EXIT_SUCCESS) {

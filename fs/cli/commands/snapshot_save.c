@@ -25,7 +25,7 @@ enum { POLL_MS = 200 };
 static bool draw(struct progress_bar *bar, const char *socket, bool is_saved)
 {
 	struct progress p = {.task = PROGRESS_BACKUP};
-	struct buffer metrics = {0};
+	struct buffer metrics = {};
 	int rc = client_fetch(socket, CLI_AT_ONCE_S, "metrics", &metrics);
 
 	if (rc == 0 &&
@@ -52,11 +52,11 @@ static void catch_interrupt(void)
 {
 	struct sigaction action;
 
-	if (sigaction(SIGINT, NULL, &action) == 0 &&
+	if (sigaction(SIGINT, nullptr, &action) == 0 &&
 	    action.sa_handler != SIG_IGN) {
 		action = (struct sigaction){.sa_handler = on_interrupt,
 					    .sa_flags = (int)SA_RESETHAND};
-		(void)sigaction(SIGINT, &action, NULL);
+		(void)sigaction(SIGINT, &action, nullptr);
 	}
 }
 
@@ -80,7 +80,7 @@ static int receive_with_bar(struct client *client,
 			    struct message_response *response)
 {
 	uint64_t until_ms = clock_ms() + (uint64_t)CLI_BULK_S * 1000;
-	struct progress_bar bar = {0};
+	struct progress_bar bar = {};
 	bool is_shown = isatty(STDERR_FILENO);
 	int rc;
 
@@ -146,7 +146,7 @@ static bool is_stdout_in_tree(void)
 	       path[0] == '/' && path_walk_enters(path, MOUNT_TABLE_OWN_TYPE);
 }
 
-/* NULL: there is none. */
+/* nullptr: there is none. */
 static const char *objection_to_stdout(void)
 {
 	struct stat out;
@@ -166,7 +166,7 @@ static const char *objection_to_stdout(void)
 		       "would "
 		       "contain the previous one: save it outside";
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct stream {
@@ -261,11 +261,11 @@ static int run_stream(struct run *run, struct client *client)
 int snapshot_save_stdout(const struct arguments *a)
 {
 	const char *objection = objection_to_stdout();
-	struct client *client = NULL;
+	struct client *client = nullptr;
 	struct run run;
 	int exit_code;
 
-	if (objection != NULL) {
+	if (objection != nullptr) {
 		error_print(STDOUT_COMMAND ": %s", objection);
 		return EXIT_FAILURE;
 	}

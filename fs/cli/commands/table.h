@@ -54,10 +54,10 @@
 CLI_COMMANDS(CLI_DECLARE)
 #undef CLI_DECLARE
 
-/* A NULL follows the last. */
+/* A nullptr follows the last. */
 extern const struct cli_command *const cli_commands[];
 
-/* NULL: there is no such command. */
+/* nullptr: there is no such command. */
 const struct cli_command *cli_command_find(const char *name);
 
 #endif

@@ -6,7 +6,6 @@
 
 #include <signal.h>
 #include <spawn.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -25,7 +24,7 @@ static void add_signal(sigset_t *set, int number)
 {
 	struct sigaction action;
 
-	if (sigaction(number, NULL, &action) == 0 &&
+	if (sigaction(number, nullptr, &action) == 0 &&
 	    action.sa_handler != SIG_IGN) {
 		sigaddset(set, number);
 	}
@@ -48,7 +47,7 @@ static void choose_signals(bool has_group, sigset_t *set)
 static int spawn(const char *command, bool has_group, const sigset_t *mask,
 		 pid_t *pid)
 {
-	char *args[] = {"sh", "-c", (char *)command, NULL};
+	char *args[] = {"sh", "-c", (char *)command, nullptr};
 	posix_spawnattr_t attr;
 	int error;
 
@@ -58,7 +57,7 @@ static int spawn(const char *command, bool has_group, const sigset_t *mask,
 						? POSIX_SPAWN_SETSIGMASK |
 							  POSIX_SPAWN_SETPGROUP
 						: POSIX_SPAWN_SETSIGMASK);
-	error = posix_spawn(pid, "/bin/sh", NULL, &attr, args, environ);
+	error = posix_spawn(pid, "/bin/sh", nullptr, &attr, args, environ);
 	posix_spawnattr_destroy(&attr);
 	return error;
 }
@@ -72,7 +71,7 @@ static void stop_command(pid_t pid, bool has_group, int number)
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 	(void)kill(target, number);
 	(void)kill(target, SIGCONT);
-	while (waitpid(has_group ? target : -1, NULL, 0) > 0) {
+	while (waitpid(has_group ? target : -1, nullptr, 0) > 0) {
 	}
 	(void)raise(number);
 }
@@ -83,7 +82,7 @@ static int await(pid_t pid, bool has_group, const sigset_t *signals)
 	int status = 0;
 
 	while (waitpid(pid, &status, WNOHANG) == 0) {
-		int number = sigwaitinfo(signals, NULL);
+		int number = sigwaitinfo(signals, nullptr);
 
 		if (number > 0 && number != SIGCHLD) {
 			stop_command(pid, has_group, number);
@@ -107,7 +106,7 @@ void watch_command_run(const char *command)
 	if (error == 0) {
 		status = await(pid, has_group, &signals);
 	}
-	sigprocmask(SIG_SETMASK, &mask, NULL);
+	sigprocmask(SIG_SETMASK, &mask, nullptr);
 	if (error != 0) {
 		error_print("watch: cannot run /bin/sh: %s", strerror(error));
 	} else if (status != 0) {

@@ -45,7 +45,7 @@ int listing_fetch(struct listing *l, const struct run *run, bool is_for_restore)
 	struct message_request request = {.command = "inventory",
 					  .args = {"restore"},
 					  .arg_count = is_for_restore};
-	struct message_response response = {0};
+	struct message_response response = {};
 	int rc;
 
 	memcpy(request.path, run->request.path, sizeof request.path);
@@ -60,10 +60,10 @@ int listing_fetch(struct listing *l, const struct run *run, bool is_for_restore)
 	if (response.error != 0) {
 		const char *hint = response.error == ENOENT
 					   ? run_explain_absence(run)
-					   : NULL;
+					   : nullptr;
 
 		return run_fail(run, response.error,
-				hint != NULL ? hint : response.reason);
+				hint != nullptr ? hint : response.reason);
 	}
 	return decode(l) ? EXIT_SUCCESS : run_fail(run, EPROTO, "");
 }
@@ -87,7 +87,7 @@ struct inventory_entry listing_entry_of(const struct stat *st)
 	return entry;
 }
 
-/* Return why the file cannot be copied, or NULL. */
+/* Return why the file cannot be copied, or nullptr. */
 static const char *add_local(struct listing *l, const FTSENT *file,
 			     size_t top_size)
 {
@@ -98,7 +98,7 @@ static const char *add_local(struct listing *l, const FTSENT *file,
 		return strerror(file->fts_errno);
 	}
 	if (file->fts_info == FTS_DP) {
-		return NULL;
+		return nullptr;
 	}
 	if (file->fts_info == FTS_DEFAULT) {
 		return "only files, directories and symbolic links are copied";
@@ -115,29 +115,29 @@ static const char *add_local(struct listing *l, const FTSENT *file,
 	entry.path = file->fts_path + top_size;
 	entry.target = target;
 	inventory_encode(&entry, &l->encoded);
-	return NULL;
+	return nullptr;
 }
 
 static void walk(struct listing *l, const char *directory,
 		 struct buffer *problem)
 {
-	char *tops[] = {mem_printf("%s/.", directory), NULL};
+	char *tops[] = {mem_printf("%s/.", directory), nullptr};
 	size_t top_size = strlen(tops[0]);
-	FTS *files = fts_open(tops, FTS_PHYSICAL, NULL);
-	const char *reason = NULL;
-	const FTSENT *file = NULL;
+	FTS *files = fts_open(tops, FTS_PHYSICAL, nullptr);
+	const char *reason = nullptr;
+	const FTSENT *file = nullptr;
 
-	while (files != NULL && reason == NULL &&
-	       (file = fts_read(files)) != NULL) {
+	while (files != nullptr && reason == nullptr &&
+	       (file = fts_read(files)) != nullptr) {
 		reason = add_local(l, file, top_size);
 	}
-	if (reason != NULL) {
+	if (reason != nullptr) {
 		buffer_printf(problem, "%s%s: %s", directory,
 			      file->fts_path + top_size, reason);
 	} else if (errno != 0) {
 		buffer_printf(problem, "%s: %s", directory, strerror(errno));
 	}
-	if (files != NULL) {
+	if (files != nullptr) {
 		(void)fts_close(files);
 	}
 	mem_free(tops[0]);
@@ -146,7 +146,7 @@ static void walk(struct listing *l, const char *directory,
 bool listing_read(struct listing *l, const char *directory,
 		  struct buffer *problem)
 {
-	struct buffer refusal = {0};
+	struct buffer refusal = {};
 	int fd = trusted_links_open(directory, &refusal);
 
 	if (fd < 0) {

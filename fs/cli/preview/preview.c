@@ -18,7 +18,7 @@ enum effect { ADD, CHANGE, REMOVE, EFFECTS };
 
 struct preview {
 	const struct run *run;
-	const char *directory; /* NULL: the command is restore */
+	const char *directory; /* nullptr: the command is restore */
 	bool lists;	       /* otherwise only the losses are of interest */
 	char *top;	       /* the path, without a final slash */
 	struct listing old;
@@ -42,7 +42,7 @@ static void record(struct preview *p, enum effect effect,
 		   const struct inventory_entry *entry, bool is_loss)
 {
 	static const char *const verbs[] = {"add", "change", "remove"};
-	struct buffer name = {0};
+	struct buffer name = {};
 
 	names_escape(p->top, &name);
 	names_escape(entry->path, &name);
@@ -124,18 +124,18 @@ static bool is_too_wide(const struct listing *l)
 	size_t count = 0;
 
 	for (size_t i = 1; i < l->count; i++) {
-		count += strchr(l->entries[i].path + 1, '/') == NULL;
+		count += strchr(l->entries[i].path + 1, '/') == nullptr;
 	}
 	return count > LIMIT_REPLACE_NAMES;
 }
 
-/* Return why the daemon is sure to refuse the apply, or NULL. */
+/* Return why the daemon is sure to refuse the apply, or nullptr. */
 static const char *find_obstacle(const struct preview *p)
 {
 	static_assert(LIMIT_REPLACE_NAMES == 1024, "a message names it");
 
-	if (p->directory == NULL || p->old.count == 0) {
-		return NULL;
+	if (p->directory == nullptr || p->old.count == 0) {
+		return nullptr;
 	}
 	if (!S_ISDIR(p->old.entries[0].mode)) {
 		return "it is not a directory";
@@ -148,27 +148,27 @@ static const char *find_obstacle(const struct preview *p)
 	return is_too_wide(&p->old) || is_too_wide(&p->new)
 		       ? "the old and the new directory may each have 1024 "
 			 "names; use subdirectories for more"
-		       : NULL;
+		       : nullptr;
 }
 
 /* Return an exit code, or LISTING_OLD_DAEMON. */
 static int load(struct preview *p)
 {
 	const char *path = p->run->request.path;
-	const char *end = strrchr(path, p->directory != NULL ? '\0' : '@');
-	struct buffer problem = {0};
+	const char *end = strrchr(path, p->directory != nullptr ? '\0' : '@');
+	struct buffer problem = {};
 
 	while (end > path && end[-1] == '/') {
 		end--;
 	}
 	p->top = mem_printf("%.*s", (int)(end - path), path);
-	if (p->directory != NULL &&
+	if (p->directory != nullptr &&
 	    !listing_read(&p->new, p->directory, &problem)) {
 		error_print("apply %s; " RUN_UNCHANGED, buffer_text(&problem));
 		buffer_deinit(&problem);
 		return EXIT_FAILURE;
 	}
-	return listing_fetch(&p->old, p->run, p->directory == NULL);
+	return listing_fetch(&p->old, p->run, p->directory == nullptr);
 }
 
 static void deinit(struct preview *p)
@@ -190,7 +190,7 @@ int preview_list(const struct run *run, const char *directory)
 		exit_code = run_fail(run, EOPNOTSUPP,
 				     "--dry-run needs raftfs 0.5.0 or later, "
 				     "and the daemon is older");
-	} else if (exit_code == EXIT_SUCCESS && find_obstacle(&p) != NULL) {
+	} else if (exit_code == EXIT_SUCCESS && find_obstacle(&p) != nullptr) {
 		error_print("apply %s would be refused: %s", run->path,
 			    find_obstacle(&p));
 		exit_code = EXIT_FAILURE;
@@ -208,7 +208,7 @@ static void describe_danger(struct preview *p, struct buffer *out)
 {
 	bool overflows = (p->old.flags & INVENTORY_OVERFLOWS) != 0;
 
-	if (p->directory != NULL && (p->old.flags & INVENTORY_ROOT) != 0) {
+	if (p->directory != nullptr && (p->old.flags & INVENTORY_ROOT) != 0) {
 		shell_quote_into(
 			out,
 			"This replaces the whole tree with the content of "
@@ -238,14 +238,14 @@ static bool is_confirmed(const struct arguments *a)
 {
 	const char *variable = getenv("RAFTFS_YES");
 
-	return arguments_option(a, "--yes") != NULL ||
-	       (variable != NULL && strcmp(variable, "1") == 0);
+	return arguments_option(a, "--yes") != nullptr ||
+	       (variable != nullptr && strcmp(variable, "1") == 0);
 }
 
 int preview_confirm(const struct run *run, const char *directory)
 {
 	struct preview p = {.run = run, .directory = directory};
-	struct buffer danger = {0};
+	struct buffer danger = {};
 	enum person_presence presence = person_presence();
 	int exit_code;
 
@@ -260,7 +260,7 @@ int preview_confirm(const struct run *run, const char *directory)
 			"old to tell\nwhether that can be undone.\n",
 			p.top[0] != '\0' ? p.top : "/");
 		exit_code = EXIT_SUCCESS;
-	} else if (exit_code == EXIT_SUCCESS && find_obstacle(&p) == NULL) {
+	} else if (exit_code == EXIT_SUCCESS && find_obstacle(&p) == nullptr) {
 		compare(&p);
 		describe_danger(&p, &danger);
 	}

@@ -38,7 +38,7 @@ void filter_ending_signals(sigset_t *set)
 
 	sigemptyset(set);
 	for (size_t i = 0; i < COUNT_OF(numbers); i++) {
-		if (sigaction(numbers[i], NULL, &action) == 0 &&
+		if (sigaction(numbers[i], nullptr, &action) == 0 &&
 		    action.sa_handler != SIG_IGN) {
 			sigaddset(set, numbers[i]);
 		}
@@ -61,7 +61,7 @@ static _Noreturn void execute(const struct child *c, pid_t parent)
 	    dup2(c->output[1], STDOUT_FILENO) < 0) {
 		_exit(EXIT_FAILURE);
 	}
-	sigprocmask(SIG_SETMASK, &c->mask, NULL);
+	sigprocmask(SIG_SETMASK, &c->mask, nullptr);
 	_exit(program_execute("update", c->filter->argv));
 }
 
@@ -94,7 +94,7 @@ static int start(struct child *c, const sigset_t *signals, struct bytes input)
  * listed first, because they get another parent. */
 static void signal_all(const struct child *c, int number)
 {
-	struct pid_set below = {0};
+	struct pid_set below = {};
 
 	if (c->pid == 0) {
 		return;
@@ -127,7 +127,7 @@ static void stop(struct child *c, const struct signalfd_siginfo *cause)
 	}
 	for (reap(c, WNOHANG); c->pid != 0 && clock_ms() < end_ms;
 	     reap(c, WNOHANG)) {
-		(void)poll(NULL, 0, 5);
+		(void)poll(nullptr, 0, 5);
 	}
 	signal_all(c, SIGKILL);
 	(void)raise((int)cause->ssi_signo);
@@ -229,6 +229,6 @@ int filter_run(struct filter *f, struct bytes input, struct buffer *output)
 	descriptors_close_one(&c.input);
 	descriptors_close_one(&c.output[0]);
 	descriptors_close_one(&c.output[1]);
-	sigprocmask(SIG_SETMASK, &c.mask, NULL);
+	sigprocmask(SIG_SETMASK, &c.mask, nullptr);
 	return report(&c, error);
 }

@@ -13,7 +13,7 @@
 
 struct filter {
 	const char *path;	 /* of the file, for messages */
-	const char *const *argv; /* a NULL follows the last */
+	const char *const *argv; /* a nullptr follows the last */
 	bool has_ignored_input; /* its last run had some, and has read nothing */
 };
 

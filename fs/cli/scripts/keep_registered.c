@@ -142,7 +142,7 @@ static int create_again(struct registration *r, int last_error)
 
 static void pause_for(int ms)
 {
-	(void)poll(NULL, 0, ms);
+	(void)poll(nullptr, 0, ms);
 }
 
 /* These errors of the wait say nothing about the file. */
@@ -216,7 +216,7 @@ static void *watch(void *context)
 		wait_until_gone(context);
 		bring_back(context);
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- The agent's main thread ---------------------------------------------- */
@@ -244,7 +244,8 @@ static void remember_file(struct registration *r)
 
 	memcpy(r->file, r->path.file, sizeof r->file);
 	snprintf(r->absolute, sizeof r->absolute, "%s/%s",
-		 getcwd(directory, sizeof directory) != NULL ? directory : ".",
+		 getcwd(directory, sizeof directory) != nullptr ? directory
+								: ".",
 		 r->file);
 }
 
@@ -286,7 +287,7 @@ static void *remove_file(void *context)
 	r->is_removed = r->handle < 0 ||
 			ioctl(r->handle, RAFTFS_REGISTER_END) == 0 ||
 			mount_path_lacks_daemon(errno);
-	return NULL;
+	return nullptr;
 }
 
 /* A frozen daemon keeps the watcher, and so this process, from exiting. Whoever reads
@@ -296,8 +297,9 @@ static void end(struct registration *r, const struct agent *agent)
 	struct timespec until = wait_until(REMOVAL_MS);
 	pthread_t remover;
 
-	thread_start(&remover, NULL, remove_file, r);
-	if (pthread_clockjoin_np(remover, NULL, CLOCK_MONOTONIC, &until) != 0 ||
+	thread_start(&remover, nullptr, remove_file, r);
+	if (pthread_clockjoin_np(remover, nullptr, CLOCK_MONOTONIC, &until) !=
+		    0 ||
 	    !r->is_removed) {
 		error_print(
 			"register %s: the removal is not confirmed; the file "
@@ -316,8 +318,8 @@ static int serve(struct agent *agent, void *context)
 	if (error != 0) {
 		return refuse(r, error);
 	}
-	thread_start(&watcher, NULL, watch, r);
-	agent_start(agent, -1, NULL, AGENT_NEVER);
+	thread_start(&watcher, nullptr, watch, r);
+	agent_start(agent, -1, nullptr, AGENT_NEVER);
 	/* If nobody supervises the command any more, nobody would remove the file
 	 * after its end. So the file goes in that case, too. */
 	(void)agent_wait(agent, AGENT_NEVER);

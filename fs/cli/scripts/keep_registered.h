@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 
-/* Register the file, run the command, and remove the file. argv is NULL if there is
+/* Register the file, run the command, and remove the file. argv is nullptr if there is
  * no command; then a signal ends the registration. Return the exit code. The rules
  * of supervisor_run() apply. */
 MUST_USE int keep_registered_run(const char *file, struct bytes content,

@@ -110,13 +110,13 @@ int lock_file_wait(const struct lock_file *f, uint64_t wait_ms)
 	sigaddset(&alarms, SIGALRM);
 	if (wait_ms != UINT64_MAX) {
 		sigaction(SIGALRM, &(struct sigaction){.sa_handler = interrupt},
-			  NULL);
-		sigprocmask(SIG_UNBLOCK, &alarms, NULL);
-		setitimer(ITIMER_REAL, &timer, NULL);
+			  nullptr);
+		sigprocmask(SIG_UNBLOCK, &alarms, nullptr);
+		setitimer(ITIMER_REAL, &timer, nullptr);
 	}
 	error = flock(f->fd, LOCK_EX) == 0 ? 0 : errno;
-	setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
-	sigprocmask(SIG_BLOCK, &alarms, NULL);
+	setitimer(ITIMER_REAL, &(struct itimerval){}, nullptr);
+	sigprocmask(SIG_BLOCK, &alarms, nullptr);
 	return error;
 }
 

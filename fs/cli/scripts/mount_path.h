@@ -9,7 +9,6 @@
 #define FS_CLI_SCRIPTS_MOUNT_PATH_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/check.h"

@@ -168,7 +168,7 @@ static int take_lock(struct runner *r)
 static void describe_command(const char *const *argv,
 			     char text[RAFTFS_COMMAND_BYTES])
 {
-	for (size_t i = 0; argv[i] != NULL; i++) {
+	for (size_t i = 0; argv[i] != nullptr; i++) {
 		size_t size = strlen(text);
 
 		snprintf(text + size, RAFTFS_COMMAND_BYTES - size, "%s%s",
@@ -187,7 +187,7 @@ static int begin_once(struct runner *r)
 	expect_answer(r);
 	r->confirmed_ms = clock_ms();
 	if (r->fence != 0) {
-		error = call(r, RAFTFS_RUN_CONFIRM, NULL);
+		error = call(r, RAFTFS_RUN_CONFIRM, nullptr);
 	} else if ((error = call(r, RAFTFS_RUN_BEGIN, &run)) == 0) {
 		r->fence = run.fence;
 	}
@@ -254,7 +254,7 @@ static void release(struct runner *r)
 {
 	if (r->is_locked) {
 		expect_answer(r);
-		(void)call(r, RAFTFS_RUN_END, NULL);
+		(void)call(r, RAFTFS_RUN_END, nullptr);
 	}
 	r->is_locked = false;
 	lock_file_close(&r->file);
@@ -328,7 +328,7 @@ static int explain(const struct runner *r, int error)
 
 /* --- Holding the lock ----------------------------------------------------- */
 
-/* Return why the lock is lost; NULL: the error does not say that it is. */
+/* Return why the lock is lost; nullptr: the error does not say that it is. */
 static const char *reason_of(int error)
 {
 	if (error == ESTALE) {
@@ -337,12 +337,12 @@ static const char *reason_of(int error)
 	if (is_disconnected(error)) {
 		return "the daemon has stopped";
 	}
-	return error == EIO || error == ENOLCK ? "the lock was lost" : NULL;
+	return error == EIO || error == ENOLCK ? "the lock was lost" : nullptr;
 }
 
 static int confirm(struct runner *r, uint64_t now_ms)
 {
-	int error = call(r, RAFTFS_RUN_CONFIRM, NULL);
+	int error = call(r, RAFTFS_RUN_CONFIRM, nullptr);
 
 	if (error != 0) {
 		return error;
@@ -355,9 +355,9 @@ static int confirm(struct runner *r, uint64_t now_ms)
 static void hold(struct runner *r)
 {
 	uint64_t next_ms = r->confirmed_ms + interval_ms(r);
-	const char *reason = NULL;
+	const char *reason = nullptr;
 
-	while (reason == NULL &&
+	while (reason == nullptr &&
 	       agent_wait(r->agent, next_ms) == AGENT_RUNNING) {
 		uint64_t now_ms = clock_ms();
 		int error = confirm(r, now_ms);
@@ -365,7 +365,7 @@ static void hold(struct runner *r)
 		reason = reason_of(error);
 		next_ms = now_ms + interval_ms(r) / (error == 0 ? 1 : 5);
 	}
-	if (reason != NULL) {
+	if (reason != nullptr) {
 		agent_revoke(r->agent, reason);
 	}
 	if (agent_wait(r->agent, AGENT_NEVER) == AGENT_ENDED) {
@@ -399,7 +399,7 @@ static const char *enroll(int fd, void *context)
 			    ? 0
 			    : errno;
 
-	if (reason_of(error) != NULL) {
+	if (reason_of(error) != nullptr) {
 		return reason_of(error);
 	}
 	if (error != 0 && !r->has_warned) {
@@ -412,7 +412,7 @@ static const char *enroll(int fd, void *context)
 				: strerror(error));
 		r->has_warned = true;
 	}
-	return NULL;
+	return nullptr;
 }
 
 int runner_run(const struct runner_options *options)

@@ -23,7 +23,7 @@ enum { RUNNER_GRACE_MS_MAX = 3600 * 1000 };
 
 struct runner_options {
 	const char *lock_file;
-	const char *const *argv; /* a NULL follows the last */
+	const char *const *argv; /* a nullptr follows the last */
 	uint64_t wait_ms;	 /* or RUNNER_FOR_EVER */
 	uint64_t cooldown_ms;	 /* 0: none */
 	uint32_t grace_ms;

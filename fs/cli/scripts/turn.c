@@ -82,14 +82,15 @@ static int wait_for_lock(struct turn *t, uint64_t need_ms)
 	timer_t timer;
 	int error;
 
-	sigaction(SIGRTMIN, &(struct sigaction){.sa_handler = on_timer}, NULL);
+	sigaction(SIGRTMIN, &(struct sigaction){.sa_handler = on_timer},
+		  nullptr);
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGRTMIN);
-	sigprocmask(SIG_UNBLOCK, &signals, NULL);
+	sigprocmask(SIG_UNBLOCK, &signals, nullptr);
 	if (timer_create(CLOCK_MONOTONIC, &event, &timer) != 0) {
 		return errno;
 	}
-	(void)timer_settime(timer, 0, &period, NULL);
+	(void)timer_settime(timer, 0, &period, nullptr);
 	error = fcntl(t->fd, F_OFD_SETLKW, &lock) == 0 ? 0 : errno;
 	timer_delete(timer);
 	return error;

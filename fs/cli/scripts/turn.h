@@ -15,7 +15,6 @@
 #ifndef FS_CLI_SCRIPTS_TURN_H
 #define FS_CLI_SCRIPTS_TURN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

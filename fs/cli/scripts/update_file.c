@@ -38,10 +38,10 @@ static bool create_timer(timer_t *timer)
 	sigaction(number,
 		  &(struct sigaction){.sa_handler = on_expiry,
 				      .sa_flags = SA_RESTART},
-		  NULL);
+		  nullptr);
 	sigemptyset(&signals);
 	sigaddset(&signals, number);
-	sigprocmask(SIG_UNBLOCK, &signals, NULL);
+	sigprocmask(SIG_UNBLOCK, &signals, nullptr);
 	return timer_create(CLOCK_MONOTONIC, &event, timer) == 0;
 }
 
@@ -52,9 +52,10 @@ static void restart_timer(const struct update_file *f)
 	time_t seconds = (ms != 0 ? ms : LIMIT_TIMEOUT_MS) / 1000 + 1;
 
 	if (f->has_timer) {
-		(void)timer_settime(
-			f->timer, 0,
-			&(struct itimerspec){{seconds, 0}, {seconds, 0}}, NULL);
+		(void)timer_settime(f->timer, 0,
+				    &(struct itimerspec){{seconds, 0},
+							 {seconds, 0}},
+				    nullptr);
 		has_expired = false;
 	}
 }

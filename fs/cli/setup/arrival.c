@@ -13,13 +13,13 @@
 
 enum { POLL_MS = 50, PATIENCE_MS = 15000, SLOW_MS = 3000 };
 
-/* NULL: the daemon has exited, or is too busy to answer. */
+/* nullptr: the daemon has exited, or is too busy to answer. */
 static json_t *fetch_status(const char *socket, struct arrival *a)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	int rc = client_fetch(socket, CLI_QUICK_S, "status", &text);
 	json_t *status =
-		rc == 0 ? json_loads(buffer_text(&text), 0, NULL) : NULL;
+		rc == 0 ? json_loads(buffer_text(&text), 0, nullptr) : nullptr;
 
 	a->has_exited = rc == -ENOENT || rc == -ECONNREFUSED;
 	buffer_deinit(&text);
@@ -30,7 +30,7 @@ static json_t *fetch_status(const char *socket, struct arrival *a)
 static bool judge(const json_t *status, struct arrival *a)
 {
 	const json_t *members = json_object_get(status, "members");
-	const json_t *self = NULL;
+	const json_t *self = nullptr;
 
 	a->member_count = json_array_size(members);
 	for (size_t i = 0; i < a->member_count; i++) {
@@ -65,7 +65,7 @@ static void explain(const json_t *status, struct buffer *problem)
 	const char *port = strrchr(sample_text(status, "listen"), ':');
 	const char *why = sample_text(status, "why");
 
-	if (port != NULL && sample_number(status, "last") == 0 &&
+	if (port != nullptr && sample_number(status, "last") == 0 &&
 	    sample_number(status, "snapshot_bytes_taken") == 0) {
 		buffer_printf(problem,
 			      "the cluster cannot call this machine at %s; "
@@ -93,8 +93,8 @@ struct arrival arrival_await(const char *socket,
 			     struct buffer *problem)
 {
 	uint64_t until_ms = clock_ms() + PATIENCE_MS;
-	struct progress_bar bar = {0};
-	struct arrival a = {0};
+	struct progress_bar bar = {};
+	struct arrival a = {};
 	json_t *status = fetch_status(socket, &a);
 
 	for (int ms = 0;
@@ -109,7 +109,7 @@ struct arrival arrival_await(const char *socket,
 		} else if (ms > SLOW_MS) {
 			show_snapshot(status, &bar);
 		}
-		(void)poll(NULL, 0, POLL_MS);
+		(void)poll(nullptr, 0, POLL_MS);
 		status = fetch_status(socket, &a);
 		if (makes_progress(before, status, &a)) {
 			until_ms = clock_ms() + PATIENCE_MS;

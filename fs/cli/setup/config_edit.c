@@ -45,7 +45,7 @@ static void end_last_line(struct buffer *text)
 
 void config_edit_parse(const struct buffer *text, struct config_file *file)
 {
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 
 	if (config_file_parse(file, "", buffer_bytes(text), &ignored) != 0) {
 		buffer_deinit(&ignored);
@@ -61,7 +61,8 @@ static int find(const struct buffer *text, const char *key, const char *value)
 
 	config_edit_parse(text, &file);
 	s = config_file_find(&file, key);
-	line = s != NULL && (value == NULL || strcmp(s->value, value) == 0)
+	line = s != nullptr && (value == nullptr ||
+				strcmp(s->value, value) == 0)
 		       ? s->line
 		       : 0;
 	config_file_deinit(&file);
@@ -73,10 +74,10 @@ bool config_edit_set(struct buffer *text, const char *key, const char *value)
 	const char *quote;
 	int line;
 
-	if (value != NULL && find(text, key, value) != 0) {
+	if (value != nullptr && find(text, key, value) != 0) {
 		return true;
 	}
-	while ((line = find(text, key, NULL)) != 0) {
+	while ((line = find(text, key, nullptr)) != 0) {
 		size_t pos = 0;
 
 		while (--line > 0) {
@@ -84,10 +85,10 @@ bool config_edit_set(struct buffer *text, const char *key, const char *value)
 		}
 		remove_line_at(text, pos);
 	}
-	if (value == NULL) {
+	if (value == nullptr) {
 		return true;
 	}
-	quote = strchr(value, '#') != NULL ? "\"" : "";
+	quote = strchr(value, '#') != nullptr ? "\"" : "";
 	end_last_line(text);
 	buffer_printf(text, "%s = %s%s%s\n", key, quote, value, quote);
 	return find(text, key, value) != 0;
@@ -112,7 +113,7 @@ static const uint8_t *find_origin(const struct buffer *text)
 {
 	return text->size > 0
 		       ? memmem(text->data, text->size, ORIGIN, strlen(ORIGIN))
-		       : NULL;
+		       : nullptr;
 }
 
 char *config_edit_get_origin(const struct buffer *text)
@@ -121,14 +122,14 @@ char *config_edit_get_origin(const struct buffer *text)
 	char *origin;
 	size_t size;
 
-	if (at == NULL) {
-		return NULL;
+	if (at == nullptr) {
+		return nullptr;
 	}
 	at += strlen(ORIGIN);
 	size = text->size - (size_t)(at - text->data);
 	origin = mem_printf("%.*s", (int)size, (const char *)at);
 	size = strcspn(origin, "\r\n");
-	while (size > 0 && strchr(" \t", origin[size - 1]) != NULL) {
+	while (size > 0 && strchr(" \t", origin[size - 1]) != nullptr) {
 		size--;
 	}
 	origin[size] = '\0';
@@ -139,10 +140,10 @@ void config_edit_set_origin(struct buffer *text, const char *origin)
 {
 	const uint8_t *at = find_origin(text);
 
-	if (at != NULL) {
+	if (at != nullptr) {
 		remove_line_at(text, (size_t)(at - text->data));
 	}
 	end_last_line(text);
 	buffer_printf(text, "%s" ORIGIN "%s\n",
-		      at == NULL && text->size > 0 ? "\n" : "", origin);
+		      at == nullptr && text->size > 0 ? "\n" : "", origin);
 }

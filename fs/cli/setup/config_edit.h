@@ -10,12 +10,12 @@
 /* Read the settings up to the first bad line. Call config_file_deinit(). */
 void config_edit_parse(const struct buffer *text, struct config_file *file);
 /* Append the setting, and remove other lines with that key, unless the key has this
- * value already. A value of NULL only removes. False: a file cannot hold this key or
+ * value already. A value of nullptr only removes. False: a file cannot hold this key or
  * value, and the text must be discarded. */
 bool config_edit_set(struct buffer *text, const char *key, const char *value);
 
 /* A comment records the command that has set the node up, such as "init HOST:PORT".
- * Return that command, or NULL; mem_free() it. */
+ * Return that command, or nullptr; mem_free() it. */
 char *config_edit_get_origin(const struct buffer *text);
 void config_edit_set_origin(struct buffer *text, const char *origin);
 

@@ -21,7 +21,7 @@ void network_add_port(const char *text, const char *port, struct buffer *out)
 
 	if (text[0] != '[' && colon != strchr(text, ':')) {
 		buffer_printf(out, "[%s]:%s", text, port);
-	} else if (colon == NULL || strchr(colon, ']') != NULL) {
+	} else if (colon == nullptr || strchr(colon, ']') != nullptr) {
 		buffer_printf(out, "%s:%s", text, port);
 	} else {
 		buffer_printf(out, "%s", text);
@@ -53,10 +53,10 @@ static bool append_host(const struct sockaddr *at, const char *before,
 {
 	char host[NI_MAXHOST];
 
-	if (at == NULL ||
+	if (at == nullptr ||
 	    getnameinfo(at, sizeof(struct sockaddr_in6), host, sizeof host,
-			NULL, 0, NI_NUMERICHOST) != 0 ||
-	    strchr(host, '%') != NULL || strcmp(host, "::1") == 0 ||
+			nullptr, 0, NI_NUMERICHOST) != 0 ||
+	    strchr(host, '%') != nullptr || strcmp(host, "::1") == 0 ||
 	    strncmp(host, "127.", 4) == 0 || strcmp(host, "0.0.0.0") == 0) {
 		return false;
 	}
@@ -71,7 +71,7 @@ static bool append_source(const char *target, struct buffer *host)
 	const int preference = 2;
 	struct sockaddr_storage own;
 	socklen_t size = sizeof own;
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	struct addrinfo *to;
 	bool is_found = false;
 	int fd;
@@ -102,7 +102,7 @@ static size_t append_all_hosts(struct buffer *hosts)
 	if (getifaddrs(&list) != 0) {
 		return 0;
 	}
-	for (const struct ifaddrs *i = list; i != NULL; i = i->ifa_next) {
+	for (const struct ifaddrs *i = list; i != nullptr; i = i->ifa_next) {
 		count += (i->ifa_flags & IFF_UP) != 0 &&
 			 append_host(i->ifa_addr, count > 0 ? ", " : "", hosts);
 	}
@@ -146,7 +146,7 @@ static int try_each(const struct addrinfo *list, bool listens)
 	const int on = 1;
 	int error = EADDRNOTAVAIL;
 
-	for (const struct addrinfo *at = list; at != NULL && error != 0;
+	for (const struct addrinfo *at = list; at != nullptr && error != 0;
 	     at = at->ai_next) {
 		int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
@@ -170,7 +170,7 @@ static int try_each(const struct addrinfo *list, bool listens)
 static const char *listen_obstacle(const char *address,
 				   const struct addrinfo *list)
 {
-	struct buffer host = {0};
+	struct buffer host = {};
 	bool is_callable = append_host(list->ai_addr, "", &host);
 	int error = try_each(list, true);
 
@@ -187,7 +187,7 @@ static const char *listen_obstacle(const char *address,
 		return "that is a loopback or link-local address here, which "
 		       "other nodes cannot call; give the machine's IP address";
 	}
-	return error != 0 ? strerror(error) : NULL;
+	return error != 0 ? strerror(error) : nullptr;
 }
 
 int network_try_listen(const char *address, struct buffer *problem)
@@ -201,7 +201,7 @@ int network_try_listen(const char *address, struct buffer *problem)
 	}
 	obstacle = listen_obstacle(address, list);
 	freeaddrinfo(list);
-	return obstacle == NULL
+	return obstacle == nullptr
 		       ? 0
 		       : status_invalid(problem, "cannot listen on %s: %s",
 					address, obstacle);

@@ -39,14 +39,14 @@ static const char *mountpoint_of(const struct config_file *file)
 static void describe_command(const struct plan_request *r, const char *address,
 			     struct buffer *out)
 {
-	if (r->invitation != NULL) {
+	if (r->invitation != nullptr) {
 		buffer_printf(out, "join, as %s through %s (checksum %08x)",
 			      r->invitation->name, r->invitation->address,
 			      invitation_checksum(r->invitation));
 		return;
 	}
 	buffer_printf(out, "init ");
-	if (address != NULL) {
+	if (address != nullptr) {
 		network_add_port(address, NETWORK_PORT, out);
 	}
 }
@@ -54,10 +54,10 @@ static void describe_command(const struct plan_request *r, const char *address,
 static enum precedent find_precedent(const struct plan *p,
 				     const struct plan_request *r)
 {
-	struct buffer own = {0};
+	struct buffer own = {};
 	enum precedent found;
 
-	if (p->origin == NULL) {
+	if (p->origin == nullptr) {
 		return NO_COMMAND;
 	}
 	describe_command(r, r->address, &own);
@@ -75,7 +75,7 @@ static enum precedent find_precedent(const struct plan *p,
 /* Append the command that moves a file or a directory to an unused name. */
 static int advise_move(const char *path, struct buffer *problem)
 {
-	struct buffer to = {0};
+	struct buffer to = {};
 
 	buffer_printf(&to, "%s.old", path);
 	for (int i = 2; access(buffer_text(&to), F_OK) == 0; i++) {
@@ -128,7 +128,7 @@ static int refuse_edited(const struct plan *p, struct buffer *problem)
 	buffer_printf(problem,
 		      "%s has been edited (line %d), and is left alone",
 		      p->config, config_edit_first_edit(&p->old));
-	if (plan_has_data(data) || data_disk_is_missing(data, NULL)) {
+	if (plan_has_data(data) || data_disk_is_missing(data, nullptr)) {
 		buffer_printf(problem, ". This machine has a node already; to "
 				       "add another: raftfsctl invite NAME. ");
 		return refuse_data(p, data, problem);
@@ -151,7 +151,7 @@ static int refuse_lost(const struct plan *p, struct buffer *problem)
 static int check_complete(struct plan *p, const struct plan_request *r,
 			  enum precedent precedent, struct buffer *problem)
 {
-	if (precedent != SAME_COMMAND && r->invitation != NULL) {
+	if (precedent != SAME_COMMAND && r->invitation != nullptr) {
 		if (plan_has_data(p->data) &&
 		    strcmp(p->name, r->invitation->name) != 0) {
 			buffer_printf(
@@ -226,7 +226,7 @@ static int check_mountpoint(const char *path, bool may_be_kept,
 						      : "a filesystem",
 					 path);
 	}
-	if (directory_list(path, refuse_name, NULL) == STATUS_EXISTS) {
+	if (directory_list(path, refuse_name, nullptr) == STATUS_EXISTS) {
 		return status_invalid(problem,
 				      "the mount point %s is not empty; move "
 				      "its files away, or give mountpoint=DIR",
@@ -237,9 +237,9 @@ static int check_mountpoint(const char *path, bool may_be_kept,
 
 static bool was_named(const struct plan *p, const char *name)
 {
-	const char *old = config_file_value(&p->old, "id", NULL);
+	const char *old = config_file_value(&p->old, "id", nullptr);
 
-	return old != NULL && strcmp(old, name) == 0;
+	return old != nullptr && strcmp(old, name) == 0;
 }
 
 /* The data of a join that was begun may go on with another invitation for its name,
@@ -248,13 +248,13 @@ static int check_machine(struct plan *p, const struct plan_request *r,
 			 struct buffer *problem)
 {
 	enum precedent precedent = find_precedent(p, r);
-	bool is_complete = config_file_find(&p->old, "never-found") != NULL;
+	bool is_complete = config_file_find(&p->old, "never-found") != nullptr;
 	bool continues =
 		!is_complete &&
-		was_named(p, r->invitation != NULL ? r->invitation->name
-						   : p->name) &&
+		was_named(p, r->invitation != nullptr ? r->invitation->name
+						      : p->name) &&
 		(precedent == SAME_COMMAND ||
-		 (precedent == OTHER_JOIN && r->invitation != NULL));
+		 (precedent == OTHER_JOIN && r->invitation != nullptr));
 	int rc = 0;
 
 	if (precedent == NO_COMMAND && config_edit_first_edit(&p->old) != 0) {
@@ -275,7 +275,7 @@ static int check_machine(struct plan *p, const struct plan_request *r,
 				    "than %s; see: systemctl status raftfs",
 				    p->data);
 	}
-	if (rc == 0 && !p->is_complete && p->mountpoint != NULL) {
+	if (rc == 0 && !p->is_complete && p->mountpoint != nullptr) {
 		rc = check_mountpoint(p->mountpoint, precedent != NO_COMMAND,
 				      problem);
 	}
@@ -289,11 +289,11 @@ static char *read_origin(const struct buffer *text)
 {
 	char *origin = config_edit_get_origin(text);
 	struct invitation used;
-	struct buffer line = {0};
+	struct buffer line = {};
 
-	if (origin != NULL && invitation_find(origin, &used) == 0) {
+	if (origin != nullptr && invitation_find(origin, &used) == 0) {
 		describe_command(&(struct plan_request){.invitation = &used},
-				 NULL, &line);
+				 nullptr, &line);
 		mem_free(origin);
 		origin = mem_strdup(buffer_text(&line));
 	}
@@ -331,7 +331,7 @@ static int take_setting(struct plan *p, const char *setting,
 	    strcmp(key, "never-found") == 0) {
 		rc = status_invalid(problem, "the command sets '%s' itself",
 				    key);
-	} else if (strpbrk(setting, "\r\n") != NULL || size == 0 ||
+	} else if (strpbrk(setting, "\r\n") != nullptr || size == 0 ||
 		   setting[size + 1] == '\0' ||
 		   !config_edit_set(&p->text, key, setting + size + 1)) {
 		rc = status_invalid(problem,
@@ -348,13 +348,13 @@ static const char *default_name(struct plan *p, const struct plan_request *r)
 {
 	(void)gethostname(p->host, sizeof p->host - 1);
 	p->host[strcspn(p->host, ".")] = '\0';
-	return r->invitation != NULL ? r->invitation->name : p->host;
+	return r->invitation != nullptr ? r->invitation->name : p->host;
 }
 
 static int take_settings(struct plan *p, const struct plan_request *r,
 			 struct buffer *problem)
 {
-	for (size_t i = 0; r->settings[i] != NULL; i++) {
+	for (size_t i = 0; r->settings[i] != nullptr; i++) {
 		if (take_setting(p, r->settings[i], problem) != 0) {
 			return STATUS_INVALID;
 		}
@@ -374,20 +374,20 @@ static int take_settings(struct plan *p, const struct plan_request *r,
 static int choose_address(struct plan *p, const char *given,
 			  struct buffer *problem)
 {
-	const char *listen = config_file_value(&p->given, "listen", NULL);
+	const char *listen = config_file_value(&p->given, "listen", nullptr);
 	struct address parts = {.port = NETWORK_PORT};
-	struct buffer host = {0};
+	struct buffer host = {};
 	int rc = 0;
 
-	if (given == NULL && listen != NULL &&
+	if (given == nullptr && listen != nullptr &&
 	    address_parse(listen, &parts) == 0 && address_is_callable(listen)) {
 		given = listen;
 	}
-	if (given == NULL) {
+	if (given == nullptr) {
 		rc = network_own_host(&host, problem);
 	}
-	network_add_port(given != NULL ? given : buffer_text(&host), parts.port,
-			 &p->address);
+	network_add_port(given != nullptr ? given : buffer_text(&host),
+			 parts.port, &p->address);
 	if (rc == 0 && !address_is_callable(buffer_text(&p->address))) {
 		rc = status_invalid(problem,
 				    "bad address '%s': expected HOST or "
@@ -395,7 +395,7 @@ static int choose_address(struct plan *p, const char *given,
 				    "this machine",
 				    given);
 	}
-	if (rc == 0 && listen == NULL && !plan_has_data(p->data)) {
+	if (rc == 0 && listen == nullptr && !plan_has_data(p->data)) {
 		rc = network_try_listen(buffer_text(&p->address), problem);
 	}
 	buffer_deinit(&host);
@@ -406,35 +406,35 @@ static int choose_address(struct plan *p, const char *given,
 static int find_address(struct plan *p, const char *given,
 			struct buffer *problem)
 {
-	const char *begun = p->origin != NULL && plan_has_data(p->data)
+	const char *begun = p->origin != nullptr && plan_has_data(p->data)
 				    ? strchr(p->origin, ' ')
-				    : NULL;
+				    : nullptr;
 
-	return choose_address(p, begun != NULL ? begun + 1 : given, problem);
+	return choose_address(p, begun != nullptr ? begun + 1 : given, problem);
 }
 
 /* An id in the old text is that of an earlier node, so the invitation replaces it. */
 static int add_cluster(struct plan *p, const struct plan_request *r,
 		       struct buffer *problem)
 {
-	struct buffer origin = {0};
-	struct buffer invitation = {0};
+	struct buffer origin = {};
+	struct buffer invitation = {};
 	char *peers = mem_printf("%s=%s", p->name, buffer_text(&p->address));
-	bool joins = r->invitation != NULL;
+	bool joins = r->invitation != nullptr;
 
 	if (joins && was_named(p, p->name)) {
 		p->name = r->invitation->name;
 	}
 	describe_command(r, buffer_text(&p->address), &origin);
 	config_edit_set_origin(&p->text, buffer_text(&origin));
-	config_edit_set(&p->text, "never-found", NULL);
+	config_edit_set(&p->text, "never-found", nullptr);
 	config_edit_set(&p->text, "id", p->name);
-	config_edit_set(&p->text, "peers", joins ? NULL : peers);
+	config_edit_set(&p->text, "peers", joins ? nullptr : peers);
 	if (joins) {
 		invitation_print(r->invitation, &invitation);
 	}
 	config_edit_set(&p->text, "join",
-			joins ? buffer_text(&invitation) : NULL);
+			joins ? buffer_text(&invitation) : nullptr);
 	buffer_deinit(&invitation);
 	buffer_deinit(&origin);
 	mem_free(peers);
@@ -458,7 +458,8 @@ static int check_and_add_secret(struct plan *p, const char *directory,
 	if (strcmp(path, own) == 0 && access(own, F_OK) != 0) {
 		p->secret = mem_strdup(own);
 	}
-	config_edit_set(&p->text, "secret", p->secret != NULL ? NULL : path);
+	config_edit_set(&p->text, "secret",
+			p->secret != nullptr ? nullptr : path);
 	rc = service_check(buffer_bytes(&p->text), problem);
 	config_edit_set(&p->text, "secret", path);
 	mem_free(own);
@@ -476,13 +477,13 @@ int plan_make(struct plan *p, const struct plan_request *r,
 	if (p->is_complete) {
 		return 0;
 	}
-	if ((r->invitation == NULL &&
+	if ((r->invitation == nullptr &&
 	     find_address(p, r->address, problem) != 0) ||
 	    add_cluster(p, r, problem) != 0 ||
 	    check_and_add_secret(p, directory, problem) != 0) {
 		return STATUS_INVALID;
 	}
-	return r->invitation != NULL
+	return r->invitation != nullptr
 		       ? network_try_connect(r->invitation->address, problem)
 		       : 0;
 }

@@ -18,9 +18,9 @@
 
 /* Everything is borrowed. */
 struct plan_request {
-	const struct invitation *invitation; /* NULL: init */
-	const char *address;		     /* of init, as typed; or NULL */
-	const char *const *settings;	     /* KEY=VALUE; a NULL follows */
+	const struct invitation *invitation; /* nullptr: init */
+	const char *address;		     /* of init, as typed; or nullptr */
+	const char *const *settings;	     /* KEY=VALUE; a nullptr follows */
 };
 
 /* It begins as all zeros, and owns everything but the name that an invitation gives. */
@@ -28,17 +28,17 @@ struct plan {
 	char *config; /* the path of the file */
 	struct buffer old_text;
 	struct config_file old; /* its settings */
-	char *origin;		/* the command that it names, or NULL */
+	char *origin;		/* the command that it names, or nullptr */
 	struct config_file
 		given;	    /* the same, and the settings of the command */
 	struct buffer text; /* for the first start */
 	char host[HOST_NAME_MAX + 1];
 	const char *name;
 	const char *data;
-	const char *mountpoint; /* NULL: the node has no mount */
-	char *secret;		/* the file to make; NULL: it is not needed */
-	struct buffer address;	/* with which init founds */
-	bool is_complete;	/* this command has succeeded before */
+	const char *mountpoint; /* nullptr: the node has no mount */
+	char *secret;	       /* the file to make; nullptr: it is not needed */
+	struct buffer address; /* with which init founds */
+	bool is_complete;      /* this command has succeeded before */
 };
 
 /* directory: of the configuration, with a final slash. Return 0, or STATUS_INVALID with

@@ -41,10 +41,10 @@ static char *directory_of_prefix(void)
 	char *bin = strstr(prefix, "/bin/raftfs");
 	char *directory;
 
-	while (bin != NULL && strcmp(bin, "/bin/raftfs") != 0) {
+	while (bin != nullptr && strcmp(bin, "/bin/raftfs") != 0) {
 		bin = strstr(bin + 1, "/bin/raftfs");
 	}
-	*(bin != NULL ? bin : prefix) = '\0';
+	*(bin != nullptr ? bin : prefix) = '\0';
 	directory = mem_printf("%s" CONFIG_FILE_DIRECTORY, prefix);
 	if (strcmp(prefix, "/usr") == 0 || strcmp(prefix, "/usr/local") == 0 ||
 	    access(directory, F_OK) != 0) {
@@ -116,7 +116,7 @@ static bool run(const char *const *argv, struct bytes input, struct buffer *out)
 static bool quote_line(struct buffer *text, const char *head,
 		       struct buffer *problem)
 {
-	const char *last = NULL;
+	const char *last = nullptr;
 
 	for (const char *at = buffer_text(text); *at != '\0';) {
 		last = strncmp(at, head, strlen(head)) == 0 ? at + strlen(head)
@@ -124,10 +124,10 @@ static bool quote_line(struct buffer *text, const char *head,
 		at += strcspn(at, "\n");
 		at += strspn(at, "\n");
 	}
-	if (last != NULL) {
+	if (last != nullptr) {
 		buffer_printf(problem, "%.*s", (int)strcspn(last, "\n"), last);
 	}
-	return last != NULL;
+	return last != nullptr;
 }
 
 static int run_daemon(const char *const *options, struct bytes input,
@@ -135,8 +135,8 @@ static int run_daemon(const char *const *options, struct bytes input,
 {
 	char *program = daemon_program();
 	const char *argv[] = {program, options[0], options[1], options[2],
-			      NULL};
-	struct buffer out = {0};
+			      nullptr};
+	struct buffer out = {};
 	bool is_done = run(argv, input, &out);
 
 	if (!is_done && !quote_line(&out, DAEMON_PREFIX, problem) &&
@@ -150,11 +150,11 @@ static int run_daemon(const char *const *options, struct bytes input,
 
 static int systemctl(const char *verb, struct buffer *problem)
 {
-	const char *argv[] = {"systemctl", verb, "raftfs", NULL};
-	struct buffer out = {0};
+	const char *argv[] = {"systemctl", verb, "raftfs", nullptr};
+	struct buffer out = {};
 	bool is_done = run(argv, bytes_of_text(""), &out);
 
-	if (!is_done && problem != NULL) {
+	if (!is_done && problem != nullptr) {
 		buffer_printf(problem, "systemctl %s raftfs: %.*s", verb,
 			      (int)strcspn(buffer_text(&out), "\n"),
 			      buffer_text(&out));
@@ -170,22 +170,23 @@ static bool show_unit(struct buffer *out)
 {
 	const char *argv[] = {"systemctl", "show", "raftfs",
 			      "--property=LoadState,ActiveState,ExecStart",
-			      NULL};
+			      nullptr};
 
 	return service_has_systemd() && run(argv, bytes_of_text(""), out) &&
-	       strstr(buffer_text(out), "LoadState=") != NULL;
+	       strstr(buffer_text(out), "LoadState=") != nullptr;
 }
 
 char *service_config_directory(struct buffer *problem)
 {
-	struct buffer out = {0};
-	char *directory = NULL;
+	struct buffer out = {};
+	char *directory = nullptr;
 	const char *path, *name;
 
 	if (!show_unit(&out)) {
 		directory = directory_of_prefix();
-	} else if ((path = strstr(buffer_text(&out), " --config /")) != NULL &&
-		   (name = strstr(path, "/raftfs.conf ")) != NULL) {
+	} else if ((path = strstr(buffer_text(&out), " --config /")) !=
+			   nullptr &&
+		   (name = strstr(path, "/raftfs.conf ")) != nullptr) {
 		path = strchr(path, '/');
 		directory = mem_printf("%.*s/", (int)(name - path), path);
 	} else {
@@ -202,7 +203,7 @@ char *service_config_directory(struct buffer *problem)
 int service_check(struct bytes text, struct buffer *problem)
 {
 	const char *options[] = {"--check-config", INPUT_PATH, "--insecure"};
-	struct buffer line = {0};
+	struct buffer line = {};
 	int rc = run_daemon(options, text, &line);
 	const char *cause = buffer_text(&line);
 
@@ -219,7 +220,7 @@ int service_check(struct bytes text, struct buffer *problem)
 static pid_t find_daemon(const char *data)
 {
 	char *socket = mem_printf("%s/control", data);
-	struct ucred peer = {0};
+	struct ucred peer = {};
 	socklen_t size = sizeof peer;
 	struct client *client;
 
@@ -234,10 +235,10 @@ static pid_t find_daemon(const char *data)
 
 bool service_runs_elsewhere(const char *data)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	bool is_active =
 		show_unit(&out) &&
-		strstr(buffer_text(&out), "ActiveState=active") != NULL;
+		strstr(buffer_text(&out), "ActiveState=active") != nullptr;
 
 	buffer_deinit(&out);
 	return is_active && find_daemon(data) == 0;
@@ -248,8 +249,8 @@ static bool quote_journal(struct buffer *problem)
 	char *since = mem_printf("--since=@%llu.%06llu", started_us / 1000000,
 				 started_us % 1000000);
 	const char *argv[] = {"journalctl", "--unit=raftfs", "--output=cat",
-			      since, NULL};
-	struct buffer out = {0};
+			      since, nullptr};
+	struct buffer out = {};
 	bool has_line = run(argv, bytes_of_text(""), &out) &&
 			quote_line(&out, DAEMON_PREFIX, problem);
 
@@ -260,8 +261,8 @@ static bool quote_journal(struct buffer *problem)
 
 int service_start(const char *config, const char *data, struct buffer *problem)
 {
-	const char *options[] = {"--config", config, NULL};
-	struct buffer refusal = {0};
+	const char *options[] = {"--config", config, nullptr};
+	struct buffer refusal = {};
 	int rc;
 
 	started_us = clock_wall_ns() / 1000;
@@ -271,7 +272,7 @@ int service_start(const char *config, const char *data, struct buffer *problem)
 	if (!service_has_systemd()) {
 		return run_daemon(options, bytes_of_text(""), problem);
 	}
-	(void)systemctl("reset-failed", NULL);
+	(void)systemctl("reset-failed", nullptr);
 	rc = systemctl("start", &refusal);
 	if (rc != 0 && !quote_journal(problem)) {
 		buffer_append_bytes(problem, buffer_bytes(&refusal));
@@ -307,7 +308,7 @@ static void await_lock(const char *data)
 	}
 	for (int ms = 0; ms < STOP_MS && flock(fd, LOCK_EX | LOCK_NB) != 0;
 	     ms += POLL_MS) {
-		(void)poll(NULL, 0, POLL_MS);
+		(void)poll(nullptr, 0, POLL_MS);
 	}
 	close(fd);
 }
@@ -317,7 +318,7 @@ void service_stop(const char *data)
 	pid_t daemon;
 
 	if (service_has_systemd()) {
-		(void)systemctl("stop", NULL);
+		(void)systemctl("stop", nullptr);
 	} else if ((daemon = find_daemon(data)) > 0) {
 		(void)kill(daemon, SIGTERM);
 	}

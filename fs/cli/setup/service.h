@@ -12,7 +12,7 @@
 
 bool service_has_systemd(void);
 /* Return the directory of the raftfs.conf that the unit names, or without systemd that
- * of this program's prefix; mem_free() it. NULL: problem has a line. */
+ * of this program's prefix; mem_free() it. nullptr: problem has a line. */
 char *service_config_directory(struct buffer *problem);
 
 /* Let the daemon judge the text of a configuration. Its secret is not read. */

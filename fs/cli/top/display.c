@@ -57,9 +57,9 @@ static void lay_out(void *context, struct page *page)
 static void print_frame(struct top *t)
 {
 	struct page page = {.columns = progress_columns(STDOUT_FILENO)};
-	struct buffer text = {0};
+	struct buffer text = {};
 
-	(void)poll(NULL, 0, FRAME_MS);
+	(void)poll(nullptr, 0, FRAME_MS);
 	advance(t);
 	lay_out(t, &page);
 	page_render(&page, false, &text);

@@ -48,7 +48,7 @@ static struct event *begin_event(struct event_list *list, long long time_ms,
 {
 	struct event *e = &list->at[list->count];
 	time_t time_s = (time_t)(time_ms / 1000);
-	struct tm local = {0};
+	struct tm local = {};
 	char text[32] = "";
 
 	*e = (struct event){.time_ms = time_ms,
@@ -57,7 +57,8 @@ static struct event *begin_event(struct event_list *list, long long time_ms,
 			    .lines.columns = list->columns};
 	(void)localtime_r(&time_s, &local);
 	(void)strftime(text, sizeof text,
-		       time(NULL) - time_s > DATED_AFTER_S ? "%b %d %T" : "%T",
+		       time(nullptr) - time_s > DATED_AFTER_S ? "%b %d %T"
+							      : "%T",
 		       &local);
 	buffer_printf(&e->lines.text, "%s  ", text);
 	return e;
@@ -80,11 +81,12 @@ static void add_cluster_event(struct event_list *list, const json_t *event)
 
 static long long time_of_change(const json_t *change)
 {
-	struct tm utc = {0};
+	struct tm utc = {};
 	const char *ms =
 		strptime(sample_text(change, "time"), "%Y-%m-%dT%T.", &utc);
 
-	return ms != NULL ? timegm(&utc) * 1000LL + strtol(ms, NULL, 10) : 0;
+	return ms != nullptr ? timegm(&utc) * 1000LL + strtol(ms, nullptr, 10)
+			     : 0;
 }
 
 static const char *verb_of(const json_t *change)
@@ -112,7 +114,7 @@ static const char *verb_of(const json_t *change)
 static void add_name(struct buffer *out, const char *name, long columns)
 {
 	size_t width_max = (size_t)MAX(columns, NAME_COLUMNS_MIN), width;
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct bytes rest;
 
 	letters_escape(&text, bytes_of_text(name[0] != '\0' ? name : "?"));
@@ -138,7 +140,7 @@ static void add_change(struct event_list *list, const json_t *change,
 	struct buffer *out =
 		&begin_event(list, time_of_change(change), rank)->lines.text;
 	const char *old_path = sample_text(change, "old_path");
-	struct buffer index = {0};
+	struct buffer index = {};
 	long end;
 
 	buffer_printf(&index, " (index %.0f)\n",
@@ -247,7 +249,7 @@ void event_table(struct page *p, const struct sample *s)
 	size_t rows, end_row;
 
 	page_cell(p, TONE_HEADING, 0, "TIME      EVENT\n");
-	if (s->overview == NULL) {
+	if (s->overview == nullptr) {
 		buffer_printf(
 			&p->text,
 			"This daemon reports no elections; see its log.\n");

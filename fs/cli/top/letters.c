@@ -14,7 +14,7 @@ static bool is_set(const char *variable)
 {
 	const char *value = getenv(variable);
 
-	return value != NULL && value[0] != '\0';
+	return value != nullptr && value[0] != '\0';
 }
 
 /* `docker exec` passes no locale, and ssh may pass one that this machine lacks. Such
@@ -22,7 +22,7 @@ static bool is_set(const char *variable)
 void letters_enable(void)
 {
 	if (!(is_set("LC_ALL") || is_set("LC_CTYPE") || is_set("LANG")) ||
-	    setlocale(LC_CTYPE, "") == NULL) {
+	    setlocale(LC_CTYPE, "") == nullptr) {
 		(void)setlocale(LC_CTYPE, "C.UTF-8");
 	}
 	if (!letters_are_enabled()) {
@@ -37,7 +37,7 @@ bool letters_are_enabled(void)
 
 struct letter letters_first(struct bytes text)
 {
-	mbstate_t state = {0};
+	mbstate_t state = {};
 	wchar_t code = 0;
 	size_t size =
 		mbrtowc(&code, (const char *)text.data, text.size, &state);
@@ -82,7 +82,7 @@ void letters_escape(struct buffer *out, struct bytes text)
 /* Only \200 to \377 are decoded, so an escaped backslash or separator stays as it is. */
 void letters_restore(struct buffer *out, const char *message)
 {
-	struct buffer raw = {0};
+	struct buffer raw = {};
 
 	for (const char *at = message; *at != '\0'; at++) {
 		uint8_t byte = (uint8_t)*at;

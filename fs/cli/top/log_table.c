@@ -40,7 +40,7 @@ static bool is_self(const struct sample *s, const json_t *m)
 	       0;
 }
 
-/* Return what the member says about itself, or NULL. The last report of a member that is
+/* Return what the member says about itself, or nullptr. The last report of a member that is
  * down still tells where its log ended. */
 static const json_t *report_of(const struct sample *s, const json_t *m)
 {
@@ -57,7 +57,7 @@ static const json_t *report_of(const struct sample *s, const json_t *m)
 			return r;
 		}
 	}
-	return is_self(s, m) ? s->status : NULL;
+	return is_self(s, m) ? s->status : nullptr;
 }
 
 /* Without a report, only a leader knows something: what the member has acknowledged. */
@@ -76,7 +76,7 @@ static struct log_row row_of(const struct sample *s, const json_t *m)
 		.snapshot.task = PROGRESS_SNAPSHOT,
 	};
 
-	if (report == NULL) {
+	if (report == nullptr) {
 		return r;
 	}
 	r.term = sample_number(report, "term");
@@ -111,7 +111,7 @@ static long long lag_of(const struct log_row *r, const struct layout *l)
 
 static int digits(long long number)
 {
-	return snprintf(NULL, 0, "%lld", number);
+	return snprintf(nullptr, 0, "%lld", number);
 }
 
 /* Choose the finest scale at which both indexes are within the bars. The range moves by a
@@ -210,7 +210,7 @@ static void add_row(struct page *p, const struct log_row *r,
 		    const struct layout *l)
 {
 	const char *activity =
-		lag_of(r, l) >= PROGRESS_LAG_ENTRIES ? "catching up" : NULL;
+		lag_of(r, l) >= PROGRESS_LAG_ENTRIES ? "catching up" : nullptr;
 
 	buffer_printf(&p->text, "%-*s", l->name_columns,
 		      sample_text(r->member, "name"));
@@ -260,7 +260,7 @@ void log_table(struct page *p, const struct sample *s)
 {
 	const json_t *members = json_object_get(s->status, "members");
 	size_t count = MIN(json_array_size(members), LIMIT_PEERS);
-	struct log_row rows[LIMIT_PEERS] = {0};
+	struct log_row rows[LIMIT_PEERS] = {};
 	struct layout l;
 
 	for (size_t i = 0; i < count; i++) {

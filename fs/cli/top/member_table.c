@@ -39,14 +39,14 @@ void member_add_state(struct page *p, const json_t *m, int columns,
 {
 	if (strcmp(sample_text(m, "standing"), "invited") == 0) {
 		page_cell(p, TONE_PLAIN, columns,
-			  activity != NULL ? activity : "-");
+			  activity != nullptr ? activity : "-");
 	} else if (sample_flag(m, "diverged")) {
 		page_cell(p, TONE_BAD, columns, "diverged");
 	} else if (!member_is_up(m)) {
 		page_cell(p, TONE_BAD, columns, "no link");
 	} else if (sample_flag(m, "repairing")) {
 		page_cell(p, TONE_WARNING, columns, "repairing");
-	} else if (activity != NULL) {
+	} else if (activity != nullptr) {
 		page_cell(p, TONE_WARNING, columns, activity);
 	} else {
 		page_cell(p, TONE_GOOD, columns, "up");
@@ -99,7 +99,7 @@ static void add_member(struct page *p, const struct sample *s, const json_t *m,
 	}
 	buffer_printf(&p->text, "%-*s%-14s", name_columns, name,
 		      member_role(s, m));
-	member_add_state(p, m, STATE_COLUMNS, NULL);
+	member_add_state(p, m, STATE_COLUMNS, nullptr);
 	buffer_printf(&p->text, "%7s ", lag_text);
 	add_contact(p, m);
 }

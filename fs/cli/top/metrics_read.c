@@ -27,7 +27,7 @@ double metrics_value(const char *text, const char *format, ...)
 	va_end(arguments);
 	(void)snprintf(start, sizeof start, "\nraftfs_%s ", series);
 	line = strstr(text, start);
-	return line != NULL ? strtod(line + strlen(start), NULL) : NAN;
+	return line != nullptr ? strtod(line + strlen(start), nullptr) : NAN;
 }
 
 static uint64_t transfer_value(const char *text, const char *name,
@@ -50,10 +50,12 @@ bool metrics_transfer(const char *text, struct progress *p)
 /* The bounds come from the text, because the daemon may be of another release. */
 static void read_buckets(const char *text, const char *start, struct buckets *b)
 {
-	while (b->count < BUCKETS_MAX && (text = strstr(text, start)) != NULL) {
+	while (b->count < BUCKETS_MAX &&
+	       (text = strstr(text, start)) != nullptr) {
 		text += strlen(start);
-		b->bounds[b->count] = strtod(text, NULL);
-		b->sums[b->count++] = strtod(text + strcspn(text, " "), NULL);
+		b->bounds[b->count] = strtod(text, nullptr);
+		b->sums[b->count++] =
+			strtod(text + strcspn(text, " "), nullptr);
 	}
 }
 
@@ -78,11 +80,11 @@ static double time_at(const struct buckets *b, double rank)
 struct metrics_latency metrics_latency(const char *before, const char *text,
 				       const char *name, const char *op)
 {
-	struct buckets old = {0}, now = {0};
+	struct buckets old = {}, now = {};
 	char start[SERIES_BYTES];
 	double count = 0;
 
-	if (op != NULL) {
+	if (op != nullptr) {
 		(void)snprintf(start, sizeof start,
 			       "\nraftfs_%s_bucket{op=\"%s\",le=\"", name, op);
 	} else {

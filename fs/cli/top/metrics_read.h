@@ -19,7 +19,7 @@ bool metrics_transfer(const char *text, struct progress *p);
 struct metrics_latency {
 	double count, median_s, p99_s;
 };
-/* before is "" to count from the daemon's start. op may be NULL. */
+/* before is "" to count from the daemon's start. op may be nullptr. */
 struct metrics_latency metrics_latency(const char *before, const char *text,
 				       const char *name, const char *op);
 

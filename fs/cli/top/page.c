@@ -29,7 +29,7 @@ void page_cell(struct page *p, enum tone tone, int width, const char *text)
 
 void page_wrap(struct page *p, size_t indent, const char *text)
 {
-	struct buffer shown = {0};
+	struct buffer shown = {};
 	size_t column = indent;
 
 	letters_restore(&shown, text);
@@ -57,7 +57,7 @@ bool page_has_terminal(void)
 {
 	const char *type = getenv("TERM");
 
-	return isatty(STDOUT_FILENO) && type != NULL && type[0] != '\0' &&
+	return isatty(STDOUT_FILENO) && type != nullptr && type[0] != '\0' &&
 	       strcmp(type, "dumb") != 0;
 }
 
@@ -65,7 +65,8 @@ bool page_has_colors(void)
 {
 	const char *no_color = getenv("NO_COLOR");
 
-	return page_has_terminal() && (no_color == NULL || no_color[0] == '\0');
+	return page_has_terminal() &&
+	       (no_color == nullptr || no_color[0] == '\0');
 }
 
 void page_render(const struct page *p, bool has_colors, struct buffer *out)

@@ -16,7 +16,7 @@ struct interval {
 static struct interval interval_of(const struct sample *before,
 				   const struct sample *s)
 {
-	if (before->metrics == NULL || s->taken_ms <= before->taken_ms ||
+	if (before->metrics == nullptr || s->taken_ms <= before->taken_ms ||
 	    metrics_value(before->metrics, "start_time_seconds") !=
 		    metrics_value(s->metrics, "start_time_seconds")) {
 		return (struct interval){s->metrics, s->metrics, NAN};
@@ -64,7 +64,7 @@ static void add_histogram(struct page *p, const struct interval *in,
 {
 	double total = metrics_latency("", in->after, name, op).count;
 
-	if (op == NULL || total > 0) {
+	if (op == nullptr || total > 0) {
 		add_row(p, in, label, total,
 			metrics_latency(in->before, in->after, name, op));
 	}
@@ -100,8 +100,8 @@ void rate_table(struct page *p, const struct sample *before,
 		  "\nON THIS NODE          TOTAL PER SECOND  MEDIAN ms     P99 "
 		  "ms\n");
 	add_counter(p, &in, "entries applied", applied);
-	add_histogram(p, &in, "log syncs", "log_sync_seconds", NULL);
-	add_histogram(p, &in, "changes", "commit_seconds", NULL);
+	add_histogram(p, &in, "log syncs", "log_sync_seconds", nullptr);
+	add_histogram(p, &in, "changes", "commit_seconds", nullptr);
 	add_counter(p, &in, "changes failed", failed);
 	for (size_t i = 1; i <= METRIC_OPS; i++) {
 		const char *op =

@@ -30,7 +30,7 @@ static int look(struct journal *j, const char *position)
 					  .path = "/",
 					  .json = true,
 					  .arg_count = COUNT_OF(args)};
-	struct message_response response = {0};
+	struct message_response response = {};
 	int rc;
 
 	for (size_t i = 0; i < COUNT_OF(args); i++) {
@@ -45,7 +45,7 @@ static int look(struct journal *j, const char *position)
 
 static uint64_t index_reached(struct journal *j)
 {
-	return strtoull(buffer_text(&j->answer), NULL, 10);
+	return strtoull(buffer_text(&j->answer), nullptr, 10);
 }
 
 /* The span shrinks if the journal is shorter, or if its events do not fit in one answer. */
@@ -75,7 +75,7 @@ json_t *recent_changes_fetch(const char *socket, unsigned timeout_s,
 	if (look(&j, "now") == 0 && look_back(&j, index_reached(&j))) {
 		const char *end = strchr(buffer_text(&j.answer), '\n');
 
-		for (; end != NULL && end[1] != '\0';
+		for (; end != nullptr && end[1] != '\0';
 		     end = strchr(end + 1, '\n')) {
 			/* The number of an inode may be too large for an integer of jansson. */
 			json_array_append_new(
@@ -83,7 +83,7 @@ json_t *recent_changes_fetch(const char *socket, unsigned timeout_s,
 				json_loads(end + 1,
 					   JSON_DISABLE_EOF_CHECK |
 						   JSON_DECODE_INT_AS_REAL,
-					   NULL));
+					   nullptr));
 		}
 	}
 	buffer_deinit(&j.answer);

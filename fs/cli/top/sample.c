@@ -16,7 +16,7 @@ enum { PAUSE_MS_MIN = 2, PAUSE_MS_MAX = 256 };
 
 static json_t *consume_json(struct buffer *text)
 {
-	json_t *value = json_loads(buffer_text(text), 0, NULL);
+	json_t *value = json_loads(buffer_text(text), 0, nullptr);
 
 	buffer_reset(text);
 	return value;
@@ -27,7 +27,7 @@ void sample_take(struct sample *s, const struct arguments *a,
 {
 	unsigned timeout_s = a->command->timeout_s;
 	struct arguments as_json = *a;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	as_json.json = true;
 	as_json.keeps_letters = letters_are_enabled();
@@ -48,9 +48,9 @@ static json_t *fetch_overview(const char *socket, unsigned timeout_s, bool asks)
 	struct message_request request = {.command = "overview",
 					  .args = {"ask"},
 					  .arg_count = asks ? 1 : 0};
-	struct message_response response = {0};
-	struct buffer text = {0};
-	json_t *overview = NULL;
+	struct message_response response = {};
+	struct buffer text = {};
+	json_t *overview = nullptr;
 
 	if (client_ask(socket, timeout_s, &request, &response, &text) == 0 &&
 	    response.error == 0) {
@@ -65,14 +65,14 @@ void sample_add_activity(struct sample *s, const struct arguments *a,
 {
 	unsigned timeout_s = a->command->timeout_s;
 
-	if (s->status == NULL) {
+	if (s->status == nullptr) {
 		return;
 	}
 	s->overview = fetch_overview(socket, timeout_s, true);
 	for (int pause_ms = PAUSE_MS_MIN;
 	     pause_ms <= PAUSE_MS_MAX && sample_flag(s->overview, "awaited");
 	     pause_ms *= 2) {
-		(void)poll(NULL, 0, pause_ms);
+		(void)poll(nullptr, 0, pause_ms);
 		json_decref(s->overview);
 		s->overview = fetch_overview(socket, timeout_s, false);
 	}
@@ -87,7 +87,7 @@ void sample_deinit(struct sample *s)
 	json_decref(s->overview);
 	json_decref(s->changes);
 	mem_free(s->metrics);
-	*s = (struct sample){0};
+	*s = (struct sample){};
 }
 
 bool sample_has_problem(const struct sample *s, const char *about)
@@ -108,7 +108,7 @@ const char *sample_text(const json_t *object, const char *key)
 {
 	const char *text = json_string_value(json_object_get(object, key));
 
-	return text != NULL ? text : "";
+	return text != nullptr ? text : "";
 }
 
 long long sample_number(const json_t *object, const char *key)

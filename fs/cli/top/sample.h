@@ -12,9 +12,9 @@ struct sample {
 	uint64_t taken_ms;
 	enum health_severity severity;
 	json_t *health; /* as from `health --json`, even if no daemon answers */
-	json_t *status; /* as from `status --json`; NULL: no daemon answers */
+	json_t *status; /* as from `status --json`; nullptr: no daemon answers */
 	char *metrics;	/* "": the daemon has none */
-	/* Only after sample_add_activity(). Either may be NULL. */
+	/* Only after sample_add_activity(). Either may be nullptr. */
 	json_t *overview; /* see fs/server/commands/cmd_overview.c */
 	json_t *changes;  /* see recent_changes.h */
 };

@@ -121,10 +121,10 @@ static void show(const struct screen_source *source, bool is_colored)
  * type "unknown" is different: like "dumb", it says that there may be no screen. */
 static bool open_terminal(const char *type)
 {
-	return type != NULL && page_has_terminal() &&
+	return type != nullptr && page_has_terminal() &&
 	       strcmp(type, "unknown") != 0 &&
-	       (newterm(type, stdout, stdin) != NULL ||
-		newterm("xterm", stdout, stdin) != NULL);
+	       (newterm(type, stdout, stdin) != nullptr ||
+		newterm("xterm", stdout, stdin) != nullptr);
 }
 
 bool screen_run(const struct screen_source *source)
@@ -138,7 +138,7 @@ bool screen_run(const struct screen_source *source)
 		error_print("top: cannot draw on a terminal of type '%s', so "
 			    "only one frame follows; set TERM to a type that "
 			    "this machine's terminfo has",
-			    type != NULL ? type : "");
+			    type != nullptr ? type : "");
 		return false;
 	}
 	cbreak();

@@ -24,7 +24,7 @@ static void add_title(struct page *p, const struct sample *s)
 {
 	const char *health = sample_text(s->health, "health");
 
-	if (s->status != NULL) {
+	if (s->status != nullptr) {
 		buffer_printf(&p->text, "%s: %s in term %lld, raftfs %s, ",
 			      sample_text(s->status, "name"),
 			      sample_text(s->status, "role"),
@@ -111,7 +111,7 @@ static void add_last_round(const struct sample *s, struct buffer *text)
 static void add_ok(struct page *p, const struct sample *s,
 		   const struct health_check *c)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	buffer_printf(&text, "%s", c->passed);
 	if (strcmp(c->about, "replica") == 0) {
@@ -129,7 +129,7 @@ static void add_passed(struct page *p, const struct sample *s)
 	bool has_quorum = !sample_has_problem(s, "quorum");
 
 	for (const struct health_check *c = health_checks; c->about; c++) {
-		if (c->passed != NULL && (has_quorum || !c->needs_quorum) &&
+		if (c->passed != nullptr && (has_quorum || !c->needs_quorum) &&
 		    !sample_has_problem(s, c->about)) {
 			add_ok(p, s, c);
 		}
@@ -154,7 +154,7 @@ void tables_health(struct page *p, const struct sample *s)
 
 	add_title(p, s);
 	add_bars(p, s, &lag_max);
-	if (s->status != NULL) {
+	if (s->status != nullptr) {
 		add_heading(p);
 		add_passed(p, s);
 		add_notes(p, s);
@@ -217,11 +217,11 @@ void tables_top(struct page *p, const struct sample *before,
 		const struct sample *s, uint64_t *lag_max)
 {
 	add_title(p, s);
-	if (s->status != NULL) {
+	if (s->status != nullptr) {
 		add_sizes(p, s);
 	}
 	add_bars(p, s, lag_max);
-	if (s->status != NULL) {
+	if (s->status != nullptr) {
 		log_table(p, s);
 		add_worst_problem(p, s);
 		event_table(p, s);
@@ -231,7 +231,7 @@ void tables_top(struct page *p, const struct sample *before,
 		add_problems(p, s, false);
 		add_problems(p, s, true);
 	}
-	if (s->status != NULL) {
+	if (s->status != nullptr) {
 		address_table(p, s);
 		rate_table(p, before, s);
 	}

@@ -25,7 +25,7 @@ void rate_table(struct page *p, const struct sample *before,
 bool member_is_up(const json_t *m);
 const char *member_role(const struct sample *s, const json_t *m);
 int member_name_columns(const struct sample *s); /* with the gap that follows */
-/* Unless `activity` is NULL, it is shown instead of "up". */
+/* Unless `activity` is nullptr, it is shown instead of "up". */
 void member_add_state(struct page *p, const json_t *m, int columns,
 		      const char *activity);
 

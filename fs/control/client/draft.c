@@ -55,7 +55,7 @@ static bool may_repeat(int rc, unsigned attempts)
 	if ((rc != -ENODATA && rc != -ENOBUFS) || attempts == ATTEMPTS_MAX) {
 		return false;
 	}
-	(void)poll(NULL, 0, PAUSE_MS);
+	(void)poll(nullptr, 0, PAUSE_MS);
 	return true;
 }
 
@@ -74,7 +74,7 @@ static int try_create(const struct draft_target *t, struct bytes content)
 {
 	struct raftfs_create create = {.size = (uint32_t)content.size,
 				       .flags = t->flags};
-	struct raftfs_draft part = {0};
+	struct raftfs_draft part = {};
 	int rc;
 
 	if (strlen(t->name) >= sizeof create.name) {
@@ -106,7 +106,7 @@ int draft_replace(int fd, uint64_t version, struct bytes content)
 {
 	struct raftfs_replace replace = {.version = version,
 					 .size = (uint32_t)content.size};
-	struct raftfs_draft part = {0};
+	struct raftfs_draft part = {};
 	unsigned attempts = 0;
 	int rc;
 

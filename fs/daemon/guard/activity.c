@@ -14,7 +14,7 @@ static const char *read_text(pid_t process, const char *name, char *text)
 	snprintf(text, TEXT_BYTES, "/proc/%d/%s", process, name);
 	file = fopen(text, "re");
 	text[0] = '\0';
-	if (file != NULL) {
+	if (file != nullptr) {
 		text[fread(text, 1, TEXT_BYTES - 1, file)] = '\0';
 		(void)fclose(file);
 	}
@@ -26,7 +26,7 @@ enum activity activity_of(pid_t process)
 	char text[TEXT_BYTES];
 	const char *end = strrchr(read_text(process, "stat", text), ')');
 
-	if (end == NULL || strchr("RDTt", end[2]) == NULL) {
+	if (end == nullptr || strchr("RDTt", end[2]) == nullptr) {
 		return ACTIVITY_IDLE;
 	}
 	return end[2] == 'T' ? ACTIVITY_STOPPED : ACTIVITY_BUSY;
@@ -41,7 +41,7 @@ static bool counts(pid_t process)
 {
 	char own[TEXT_BYTES], text[TEXT_BYTES];
 
-	return strstr(read_text(process, "comm", text), "raftfs-") == NULL &&
+	return strstr(read_text(process, "comm", text), "raftfs-") == nullptr &&
 	       strcmp(read_text(process, "cgroup", text),
 		      read_text(getpid(), "cgroup", own)) == 0;
 }
@@ -56,7 +56,7 @@ bool activity_below(pid_t process)
 	snprintf(path, sizeof path, "/proc/%d/task/%d/children", process,
 		 process);
 	children = fopen(path, "re");
-	if (children == NULL) {
+	if (children == nullptr) {
 		return false;
 	}
 	while (!is_found && fscanf(children, "%d", &child) == 1) {

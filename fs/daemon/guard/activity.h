@@ -6,7 +6,6 @@
 #ifndef FS_DAEMON_GUARD_ACTIVITY_H
 #define FS_DAEMON_GUARD_ACTIVITY_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 enum activity {

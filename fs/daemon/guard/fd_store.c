@@ -58,9 +58,9 @@ static void derive(struct fd_store *s, bool finds_holder)
 {
 	s->keeping = fd_store_derive((struct keeping_facts){
 		.has_guard = s->reexec->guard >= 0,
-		.has_systemd = getenv("NOTIFY_SOCKET") != NULL,
+		.has_systemd = getenv("NOTIFY_SOCKET") != nullptr,
 		.keeps_mount = s->options->keeps_mount,
-		.has_inherited = s->takeover_state != NULL,
+		.has_inherited = s->takeover_state != nullptr,
 		.finds_holder = finds_holder});
 }
 
@@ -91,11 +91,11 @@ void fd_store_forked(struct fd_store *s)
 
 struct descriptors fd_store_descriptors(const struct fd_store *s)
 {
-	if (s->link != NULL && s->keeping.keeper == KEEPER_HOLDER) {
+	if (s->link != nullptr && s->keeping.keeper == KEEPER_HOLDER) {
 		return holder_link_descriptors(s->link);
 	}
-	if (s->takeover_state == NULL) {
-		return (struct descriptors){0};
+	if (s->takeover_state == nullptr) {
+		return (struct descriptors){};
 	}
 	return (struct descriptors){REEXEC_STORED_COUNT,
 				    {s->device,
@@ -106,7 +106,7 @@ static void remove_stored(const struct fd_store *s, char message)
 {
 	if (s->keeping.restarter == RESTARTER_GUARD) {
 		(void)descriptors_send(s->reexec->guard, bytes_of(&message, 1),
-				       &(struct descriptors){0});
+				       &(struct descriptors){});
 	} else {
 		(void)sd_notify(0,
 				"FDSTOREREMOVE=1\nFDNAME=" REEXEC_DEVICE_NAME);
@@ -131,8 +131,8 @@ static void send_to_guard(const struct fd_store *s, char message)
 {
 	bool is_held = s->keeping.keeper == KEEPER_HOLDER || !s->is_stored;
 	struct descriptors stored =
-		is_held ? (struct descriptors){0} : fd_store_descriptors(s);
-	struct buffer text = {0};
+		is_held ? (struct descriptors){} : fd_store_descriptors(s);
+	struct buffer text = {};
 
 	buffer_printf(&text, "%c%u %s", message, successor_ms(s),
 		      s->reexec->program);
@@ -194,7 +194,7 @@ static void record_config(const struct fd_store *s)
 				 bytes_of("", 0),
 				 buffer_bytes(&s->options->config_text));
 	while (takeover_state_next(s->takeover_state, TAKEOVER_STATE_CONFIG,
-				   &slot) != NULL) {
+				   &slot) != nullptr) {
 		if (slot != own) {
 			takeover_state_remove(s->takeover_state,
 					      TAKEOVER_STATE_CONFIG, slot);
@@ -207,13 +207,13 @@ void fd_store_load_config(const struct reexec *r, struct options *o)
 	bool has_crashed = r->stored.count > 0 && r->cause != REEXEC_UPGRADE;
 	int fd = has_crashed ? dup(r->stored.at[REEXEC_TAKEOVER_STATE]) : -1;
 	struct takeover_state *takeover_state =
-		fd >= 0 ? takeover_state_open(fd) : NULL;
+		fd >= 0 ? takeover_state_open(fd) : nullptr;
 	uint32_t slot = 0;
 
-	if (takeover_state != NULL) {
+	if (takeover_state != nullptr) {
 		o->has_config_text = takeover_state_next(takeover_state,
 							 TAKEOVER_STATE_CONFIG,
-							 &slot) != NULL;
+							 &slot) != nullptr;
 		if (o->has_config_text) {
 			takeover_state_attachment(takeover_state,
 						  TAKEOVER_STATE_CONFIG, slot,
@@ -254,7 +254,7 @@ static void give_up(const struct fd_store *s, const char *why)
 	log_error("cannot take over the mount: %s; programs that use it get "
 		  "errors until they open their files again",
 		  why);
-	if (s->takeover_state != NULL) {
+	if (s->takeover_state != nullptr) {
 		takeover_abort(s->takeover_state, s->device);
 	}
 	remove_stored(s, GUARD_GIVEN_UP);
@@ -303,7 +303,7 @@ bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 	}
 	s->takeover_state =
 		takeover_state_open(r->stored.at[REEXEC_TAKEOVER_STATE]);
-	if (s->takeover_state == NULL) {
+	if (s->takeover_state == nullptr) {
 		give_up(s, "the last daemon was of another release");
 		descriptors_close(&r->stored);
 		return true;
@@ -320,11 +320,11 @@ bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 		return true;
 	}
 	obstacle = find_obstacle(s);
-	if (obstacle != NULL) {
+	if (obstacle != nullptr) {
 		give_up(s, obstacle);
 		takeover_state_close(s->takeover_state);
 		close(s->device);
-		s->takeover_state = NULL;
+		s->takeover_state = nullptr;
 		s->device = 0;
 	}
 	derive(s, false);
@@ -367,7 +367,7 @@ static void *await_deadline(void *context)
 
 		if (TEMP_FAILURE_RETRY(sem_clockwait(
 			    &s->is_in_time, CLOCK_MONOTONIC, &until)) == 0) {
-			return NULL;
+			return nullptr;
 		}
 	} while (absence_lets_wait(&watch, clock_ms()) ||
 		 clock_ms() < head_of(s)->unserved_ms + s->options->timeout_ms);
@@ -378,7 +378,7 @@ static void stop_alarm(struct fd_store *s)
 {
 	if (s->has_alarm) {
 		sem_post(&s->is_in_time);
-		pthread_join(s->alarm, NULL);
+		pthread_join(s->alarm, nullptr);
 		sem_destroy(&s->is_in_time);
 	}
 	s->has_alarm = false;
@@ -391,7 +391,7 @@ static void create_takeover_state(struct fd_store *s)
 	struct takeover_state_head *head;
 
 	s->takeover_state = takeover_state_create();
-	if (s->takeover_state == NULL) {
+	if (s->takeover_state == nullptr) {
 		log_warn("the mount will not outlive this daemon, because a "
 			 "file in memory cannot be made: %s; see ulimit -f and "
 			 "-v",
@@ -416,7 +416,7 @@ static void end_with_guard(const struct fd_store *s)
 
 struct kv_session_resume fd_store_begin(struct fd_store *s)
 {
-	struct kv_session_resume resume = {0};
+	struct kv_session_resume resume = {};
 	const struct keeping k = s->keeping;
 
 	if (k.restarter == RESTARTER_GUARD && s->options->foreground) {
@@ -427,7 +427,7 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 	    !s->options->no_mount) {
 		create_takeover_state(s);
 	}
-	if (s->takeover_state != NULL) {
+	if (s->takeover_state != nullptr) {
 		resume.resume_point = &head_of(s)->resume_point;
 		shutdown_set_signal_flag(&head_of(s)->is_told_to_end);
 	}
@@ -470,7 +470,7 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 void fd_store_node_opened(struct fd_store *s)
 {
 	vacancy_allow_sleep(&s->vacancy, false);
-	if (s->vacancy.state == NULL || s->reexec->cause != REEXEC_RESTART) {
+	if (s->vacancy.state == nullptr || s->reexec->cause != REEXEC_RESTART) {
 		stop_alarm(s);
 	}
 	buffer_deinit(&s->saved_results);
@@ -478,7 +478,7 @@ void fd_store_node_opened(struct fd_store *s)
 
 void fd_store_take_device(const struct fd_store *s, struct kv *kv)
 {
-	if (s->vacancy.state == NULL) {
+	if (s->vacancy.state == nullptr) {
 		return;
 	}
 	vacancy_allow_sleep(&s->vacancy, true);
@@ -511,7 +511,7 @@ void fd_store_put(struct fd_store *s, int device)
 	const struct keeping k = s->keeping;
 
 	s->device = device;
-	if (s->takeover_state != NULL) {
+	if (s->takeover_state != nullptr) {
 		sentry_arm(k.keeper == KEEPER_SYSTEMD ? s->sentry : 0,
 			   s->takeover_state, device);
 		record_config(s);
@@ -524,20 +524,20 @@ void fd_store_put(struct fd_store *s, int device)
 	s->is_stored = true;
 	if (k.restarter == RESTARTER_GUARD) {
 		send_to_guard(s, GUARD_SERVING);
-	} else if (s->takeover_state != NULL && k.keeper == KEEPER_SYSTEMD &&
+	} else if (s->takeover_state != nullptr && k.keeper == KEEPER_SYSTEMD &&
 		   k.origin != ORIGIN_PREDECESSOR) {
 		send_to_systemd(s);
 	}
-	while (k.keeper != KEEPER_NOBODY && waitpid(-1, NULL, WNOHANG) > 0) {
+	while (k.keeper != KEEPER_NOBODY && waitpid(-1, nullptr, WNOHANG) > 0) {
 		/* Reap the children that the program had before an upgrade. */
 	}
 }
 
 void fd_store_expect_successor(const struct fd_store *s, bool expects)
 {
-	if (s->takeover_state != NULL && expects) {
+	if (s->takeover_state != nullptr && expects) {
 		vacancy_mark(s->takeover_state, head_of(s)->serving_generation);
-	} else if (s->takeover_state != NULL) {
+	} else if (s->takeover_state != nullptr) {
 		head_of(s)->vacant_generation = 0;
 	}
 	if (s->keeping.restarter == RESTARTER_GUARD) {
@@ -555,15 +555,15 @@ void fd_store_remove(const struct fd_store *s)
 
 void fd_store_end(struct fd_store *s)
 {
-	if (s->reexec != NULL && s->reexec->config >= 0) {
+	if (s->reexec != nullptr && s->reexec->config >= 0) {
 		remove_config_copy(); /* a start that has failed is no crash */
 	}
 	holder_link_close(s->link);
 	if (invalidate_process_stop()) {
 		sentry_stop(s->sentry);
 	}
-	shutdown_set_signal_flag(NULL);
-	if (s->takeover_state != NULL) {
+	shutdown_set_signal_flag(nullptr);
+	if (s->takeover_state != nullptr) {
 		takeover_state_close(s->takeover_state);
 	}
 }

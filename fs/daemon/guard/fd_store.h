@@ -64,13 +64,13 @@ struct fd_store {
 	const struct reexec *reexec;
 	const struct options *options;
 	struct keeping keeping; /* constant after fd_store_forked() */
-	struct takeover_state *takeover_state; /* NULL: no mount is stored */
+	struct takeover_state *takeover_state; /* nullptr: no mount is stored */
 	/* Of the mount; 0: there is none yet. A repair reads it on any thread, also
 	 * during the start. */
 	atomic_int device;
 	int sentry;		  /* its socket; 0: there is none */
 	bool has_renewed;	  /* the holder has replaced the mount */
-	struct holder_link *link; /* NULL: there is none */
+	struct holder_link *link; /* nullptr: there is none */
 	bool is_announced; /* the guard knows that this daemon has started */
 	atomic_bool is_stored; /* fd_store_put() has been called */
 	uint64_t deadline_ms;  /* of the takeover */

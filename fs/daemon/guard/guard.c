@@ -57,9 +57,9 @@ static void give_up_mount(struct guard *g)
 	struct takeover_state *state =
 		stored->count > 0
 			? takeover_state_open(stored->at[REEXEC_TAKEOVER_STATE])
-			: NULL;
+			: nullptr;
 
-	if (state != NULL) {
+	if (state != nullptr) {
 		takeover_abort(state, stored->at[REEXEC_DEVICE]);
 		takeover_state_close(state);
 		stored->count--;
@@ -120,7 +120,7 @@ static void mark_vacancy(struct guard *g)
 	int fd = dup(g->next->stored.at[REEXEC_TAKEOVER_STATE]);
 	struct takeover_state *state = takeover_state_open(fd);
 
-	if (state == NULL) {
+	if (state == nullptr) {
 		close(fd);
 		return;
 	}
@@ -278,7 +278,7 @@ static int catch_signals(void)
 	for (size_t i = 0; i < COUNT_OF(caught); i++) {
 		sigaddset(&set, caught[i]);
 	}
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
+	(void)sigprocmask(SIG_BLOCK, &set, nullptr);
 	(void)signal(SIGPIPE, SIG_IGN);
 	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }

@@ -24,7 +24,7 @@ enum { VARIABLES = 3 };
 
 static void read_systemd(struct reexec *r)
 {
-	char **names = NULL;
+	char **names = nullptr;
 	int count = sd_listen_fds_with_names(0, &names);
 
 	for (int i = 0; i < count; i++) {
@@ -45,7 +45,7 @@ static size_t count_of(char **texts)
 {
 	size_t count = 0;
 
-	while (texts[count] != NULL) {
+	while (texts[count] != nullptr) {
 		count++;
 	}
 	return count;
@@ -55,7 +55,7 @@ static char **copy_of(char **texts)
 {
 	char **copy = mem_zalloc((count_of(texts) + 1) * sizeof(char *));
 
-	for (size_t i = 0; texts[i] != NULL; i++) {
+	for (size_t i = 0; texts[i] != nullptr; i++) {
 		copy[i] = mem_strdup(texts[i]);
 	}
 	return copy;
@@ -65,8 +65,8 @@ static void read_repairs(struct reexec *r)
 {
 	const char *text = getenv(REPAIRS);
 
-	if (text == NULL || sscanf(text, "%u %" SCNu64, &r->repair_count,
-				   &r->repaired_ms) != 2) {
+	if (text == nullptr || sscanf(text, "%u %" SCNu64, &r->repair_count,
+				      &r->repaired_ms) != 2) {
 		r->repair_count = 0;
 	}
 	(void)unsetenv(REPAIRS);
@@ -85,7 +85,7 @@ void reexec_init(struct reexec *r, char **argv)
 			     .guard = -1,
 			     .config = -1,
 			     .stored.at = {-1, -1}};
-	if (successor != NULL &&
+	if (successor != nullptr &&
 	    sscanf(successor, "%d %d %d %d %d", &cause, &r->guard,
 		   &stored[REEXEC_DEVICE], &stored[REEXEC_TAKEOVER_STATE],
 		   &r->config) >= 4) {
@@ -97,7 +97,7 @@ void reexec_init(struct reexec *r, char **argv)
 	if (stored[REEXEC_DEVICE] >= 0 && stored[REEXEC_TAKEOVER_STATE] >= 0) {
 		r->stored.count = REEXEC_STORED_COUNT;
 	}
-	r->directory = mem_strdup(directory != NULL ? directory : ".");
+	r->directory = mem_strdup(directory != nullptr ? directory : ".");
 	r->program = path_absolute(program);
 	read_repairs(r);
 	(void)unsetenv(SUCCESSOR);
@@ -106,7 +106,7 @@ void reexec_init(struct reexec *r, char **argv)
 
 void reexec_deinit(struct reexec *r)
 {
-	for (size_t i = 0; r->argv[i] != NULL; i++) {
+	for (size_t i = 0; r->argv[i] != nullptr; i++) {
 		mem_free(r->argv[i]);
 	}
 	mem_free(r->argv);

@@ -15,7 +15,6 @@
 #ifndef FS_DAEMON_GUARD_REEXEC_H
 #define FS_DAEMON_GUARD_REEXEC_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/os/descriptors.h"

@@ -31,7 +31,7 @@ static void restart(const struct fd_store *s, const char *what, bool is_counted)
 	next.cause = REEXEC_RESTART;
 	next.stored = s->keeping.origin != ORIGIN_SELF || s->is_stored
 			      ? fd_store_descriptors(s)
-			      : (struct descriptors){0};
+			      : (struct descriptors){};
 	log_error("%s: the daemon starts again, to be repaired from its peers",
 		  what);
 	log_flush();

@@ -78,7 +78,7 @@ static void await_successor(const struct task *task,
 static void run(int socket, const void *context)
 {
 	const struct task *task = context;
-	struct descriptors stored = {0}, next;
+	struct descriptors stored = {}, next;
 	uint32_t message = CANCEL;
 
 	(void)setsid(); /* to survive a SIGKILL for the daemon's process group */
@@ -102,7 +102,7 @@ static void run(int socket, const void *context)
 	}
 	descriptors_close(&stored);
 	do {
-		(void)poll(NULL, 0, WAITERS_POLL_MS);
+		(void)poll(nullptr, 0, WAITERS_POLL_MS);
 	} while (fuse_connection_abort_abandoned(task->mountpoint));
 }
 

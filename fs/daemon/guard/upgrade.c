@@ -30,7 +30,7 @@ static const char *find_obstacle(const struct fd_store *s, const char *program)
 		return "it lies in a raftfs mount";
 	}
 	if (s->options->no_mount) {
-		return NULL;
+		return nullptr;
 	}
 	if (!s->is_stored) {
 		return "the daemon does not serve its mount yet";
@@ -39,7 +39,7 @@ static const char *find_obstacle(const struct fd_store *s, const char *program)
 		return "the daemon runs without systemd and without "
 		       "--supervise";
 	}
-	if (s->takeover_state == NULL) {
+	if (s->takeover_state == nullptr) {
 		return "the daemon runs with ulimit -f or -v";
 	}
 	return takeover_obstacle(s->takeover_state, s->device);
@@ -64,7 +64,7 @@ static const char *replace(const struct upgrade *u, const struct reexec *next,
 {
 	const char *why = find_obstacle(u->fd_store, next->program);
 
-	if (why != NULL) {
+	if (why != nullptr) {
 		return why;
 	}
 	if (!upgrade_check_run(next, u->fd_store->options, level_of(u->kv),
@@ -73,12 +73,12 @@ static const char *replace(const struct upgrade *u, const struct reexec *next,
 	}
 	log_info("upgrading to %s", next->program);
 	kv_prepare_exit(u->kv);
-	if (u->mount != NULL) {
+	if (u->mount != nullptr) {
 		mount_write_back(u->mount);
 	}
 	log_flush();
 	why = find_obstacle(u->fd_store, next->program);
-	if (why == NULL) {
+	if (why == nullptr) {
 		fd_store_expect_successor(u->fd_store, true);
 		why = strerror(reexec_exec(next));
 		fd_store_expect_successor(u->fd_store, false);
@@ -92,7 +92,7 @@ static void try_upgrade(struct upgrade *u, const char *program,
 {
 	struct reexec next = *u->fd_store->reexec;
 	const char *why = "another upgrade is in progress";
-	struct buffer answer = {0};
+	struct buffer answer = {};
 
 	next.cause = REEXEC_UPGRADE;
 	next.program = mem_strdup(program[0] != '\0' ? program : next.program);
@@ -124,7 +124,7 @@ static int confirm(const struct fd_store *s, struct buffer *line)
 static void *run(void *context)
 {
 	struct attempt *a = context;
-	struct buffer line = {0};
+	struct buffer line = {};
 	int rc = STATUS_INVALID;
 
 	if (!readiness_await(a->upgrade->readiness)) {
@@ -138,7 +138,7 @@ static void *run(void *context)
 	a->request.done(a->request.context, rc, buffer_text(&line));
 	buffer_deinit(&line);
 	mem_free(a);
-	return NULL;
+	return nullptr;
 }
 
 void upgrade_start(void *context, const struct control_upgrade *request)

@@ -18,7 +18,7 @@ struct upgrade {
 	const struct fd_store *fd_store;
 	const struct readiness *readiness;
 	struct kv *kv;
-	struct mount *mount;  /* or NULL */
+	struct mount *mount;  /* or nullptr */
 	pthread_mutex_t lock; /* held during an upgrade */
 };
 

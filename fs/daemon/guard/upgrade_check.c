@@ -42,8 +42,8 @@ static struct fixed_setting setting_at(const struct options *o, size_t i)
 		{"options", o->fuse_options},
 	};
 
-	return (struct fixed_setting){all[i].name,
-				      all[i].value != NULL ? all[i].value : ""};
+	return (struct fixed_setting){
+		all[i].name, all[i].value != nullptr ? all[i].value : ""};
 }
 
 /* --- The new program ------------------------------------------------------ */
@@ -66,7 +66,7 @@ static void check(char **argv, const struct options *o, struct buffer *line)
 			return;
 		}
 	}
-	if (o->config != NULL && !o->no_mount &&
+	if (o->config != nullptr && !o->no_mount &&
 	    path_walk_enters_own(o->config, o->mountpoint)) {
 		buffer_printf(
 			line,
@@ -80,7 +80,7 @@ static void check(char **argv, const struct options *o, struct buffer *line)
 int upgrade_check_main(int argc, char **argv)
 {
 	struct options o = {.is_successor = true};
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	if (argc < OWN) {
 		fputs("raftfs: " UPGRADE_CHECK_OPTION
@@ -162,7 +162,7 @@ static int run(const struct reexec *next, char **argv, struct buffer *line)
 	if (error == 0) {
 		read_line(ends[0], line);
 		(void)kill(-pid, SIGKILL);
-		(void)waitpid(pid, NULL, 0);
+		(void)waitpid(pid, nullptr, 0);
 	}
 	close(ends[0]);
 	return error;
@@ -174,7 +174,7 @@ bool upgrade_check_run(const struct reexec *next, const struct options *o,
 	char format_text[16], level_text[16];
 	const char *head[SETTINGS] = {next->program, UPGRADE_CHECK_OPTION,
 				      format_text, level_text};
-	struct buffer args = {0};
+	struct buffer args = {};
 	int error;
 
 	snprintf(format_text, sizeof format_text, "%d", TAKEOVER_STATE_FORMAT);
@@ -183,17 +183,17 @@ bool upgrade_check_run(const struct reexec *next, const struct options *o,
 	for (size_t i = 0; i < SETTING_COUNT; i++) {
 		add_arg(&args, setting_at(o, i).value);
 	}
-	for (size_t i = 1; next->argv[i] != NULL; i++) {
+	for (size_t i = 1; next->argv[i] != nullptr; i++) {
 		add_arg(&args, next->argv[i]);
 	}
-	add_arg(&args, NULL);
+	add_arg(&args, nullptr);
 	error = run(next, (void *)args.data, why);
 	buffer_deinit(&args);
 	if (why->size == 0) {
 		buffer_printf(why, "%s",
 			      error != 0 ? strerror(error)
 					 : "it gives no answer");
-	} else if (strstr(buffer_text(why), UPGRADE_CHECK_OPTION) != NULL) {
+	} else if (strstr(buffer_text(why), UPGRADE_CHECK_OPTION) != nullptr) {
 		buffer_reset(why);
 		buffer_printf(why,
 			      "it is too old for that, or it is not raftfs");

@@ -43,15 +43,15 @@ static bool lock(const struct takeover_state *state, int command)
 		     &(struct flock){.l_type = F_WRLCK}) == 0;
 }
 
-/* Wait for one turn, and fail all calls meanwhile unless `calls` is NULL. False: the mount
+/* Wait for one turn, and fail all calls meanwhile unless `calls` is nullptr. False: the mount
  * has ended, or wake_fd can be read. */
 static bool take_turn(struct waiting_calls *calls, int device, int wake_fd)
 {
-	struct pollfd wait[] = {{device, calls != NULL ? POLLIN : 0, 0},
+	struct pollfd wait[] = {{device, calls != nullptr ? POLLIN : 0, 0},
 				{wake_fd, POLLIN, 0}};
 	uint64_t until_ms = clock_ms() + TURN_MS;
 
-	if (calls != NULL) {
+	if (calls != nullptr) {
 		(void)waiting_calls_expire(calls, clock_ms());
 	}
 	do {
@@ -83,7 +83,7 @@ static uint64_t answer_during_load(struct takeover_state *state,
 	struct takeover_state_head *head = takeover_state_head(state);
 	uint64_t until_ms = clock_ms() + FIRST_SIGN_MS;
 	int device = load->stored->at[REEXEC_DEVICE];
-	struct waiting_calls *calls = NULL;
+	struct waiting_calls *calls = nullptr;
 	uint64_t deadline_ms = 0;
 
 	head->unrecorded |= TAKEOVER_STATE_HAS_READER;
@@ -94,12 +94,13 @@ static uint64_t answer_during_load(struct takeover_state *state,
 		}
 		if (load->is_active(load->process)) {
 			until_ms = clock_ms() + load->timeout_ms;
-			if (calls == NULL) {
+			if (calls == nullptr) {
 				calls = waiting_calls_new(state, device, 0);
 			}
 		}
 		if (!take_turn(calls, device, load->wake_fd)) {
-			deadline_ms = calls != NULL ? clock_ms() + TURN_MS : 0;
+			deadline_ms =
+				calls != nullptr ? clock_ms() + TURN_MS : 0;
 			break;
 		}
 	} while (clock_ms() < until_ms && may_last(head));
@@ -116,7 +117,7 @@ uint64_t vacancy_await_load(const struct vacancy_load *load)
 	const struct takeover_state_head *head;
 	uint64_t deadline_ms = 0;
 
-	if (state == NULL) {
+	if (state == nullptr) {
 		close(fd);
 		return 0;
 	}
@@ -184,11 +185,11 @@ static void answer_during_start(const struct vacancy *v, pid_t successor,
 {
 	struct takeover_state_head *head = takeover_state_head(v->state);
 	struct pollfd aborted = {.fd = v->device};
-	struct waiting_calls *calls = NULL;
+	struct waiting_calls *calls = nullptr;
 	bool may_sleep = false;
 
 	while (poll(&aborted, 1, 0) <= 0) {
-		bool begins = calls == NULL &&
+		bool begins = calls == nullptr &&
 			      clock_ms() >= head->vacant_ms + v->timeout_ms;
 
 		if (begins) { /* a kill would leave the flag behind */
@@ -226,7 +227,7 @@ void vacancy_start(struct vacancy *v)
 	if (pid == 0) {
 		close(ends[0]);
 		sigfillset(&all);
-		(void)sigprocmask(SIG_SETMASK, &all, NULL);
+		(void)sigprocmask(SIG_SETMASK, &all, nullptr);
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		process_title_set(TITLE);
 		if (lock(v->state, F_SETLKW)) {
@@ -269,7 +270,7 @@ bool vacancy_await_device(const struct takeover_state *state,
 				(void)kill(found.l_pid, SIGKILL);
 			}
 		}
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 	takeover_state_head(state)->unrecorded &= ~TAKEOVER_STATE_HAS_READER;
 	return true;
@@ -303,9 +304,9 @@ void vacancy_end(struct vacancy *v)
 	}
 	(void)!vacancy_stop(v);
 	(void)kill(v->child.pid, SIGKILL);
-	while (waitpid(v->child.pid, NULL, WNOHANG) == 0 &&
+	while (waitpid(v->child.pid, nullptr, WNOHANG) == 0 &&
 	       clock_ms() < until_ms) {
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 	close(v->child.socket);
 	v->child.pid = 0;

@@ -35,7 +35,7 @@ static _Atomic uint64_t *fed_ms;
 static void send_datagram(const char *path, const char *text)
 {
 	struct sockaddr_un to = {.sun_family = AF_UNIX};
-	size_t size = path != NULL ? strlen(path) : 0;
+	size_t size = path != nullptr ? strlen(path) : 0;
 	int fd;
 
 	if (size == 0 || size >= sizeof to.sun_path ||
@@ -63,9 +63,9 @@ void watchdog_init(void)
 	}
 	period_ms = MAX(period_us / 1000, 1);
 	daemon_pid = getpid();
-	shared = mmap(NULL, sizeof *fed_ms, PROT_READ | PROT_WRITE,
+	shared = mmap(nullptr, sizeof *fed_ms, PROT_READ | PROT_WRITE,
 		      MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	fed_ms = shared != MAP_FAILED ? shared : NULL;
+	fed_ms = shared != MAP_FAILED ? shared : nullptr;
 }
 
 int watchdog_gap_ms(void)
@@ -77,7 +77,7 @@ void watchdog_feed(void)
 {
 	uint64_t now_ms = clock_ms();
 
-	if (fed_ms != NULL) {
+	if (fed_ms != nullptr) {
 		*fed_ms = now_ms;
 	}
 	if (now_ms - notified_ms >= (uint64_t)watchdog_gap_ms() / 2) {
@@ -88,7 +88,7 @@ void watchdog_feed(void)
 
 void watchdog_disarm(void)
 {
-	if (fed_ms != NULL) {
+	if (fed_ms != nullptr) {
 		*fed_ms = 0;
 	}
 }
@@ -118,7 +118,7 @@ void watchdog_watch(int socket)
 	struct pollfd daemon = {.fd = socket, .events = POLLIN};
 	uint64_t seen_ms = 0, turns = 0;
 
-	while (fed_ms != NULL && poll(&daemon, 1, TURN_MS) <= 0) {
+	while (fed_ms != nullptr && poll(&daemon, 1, TURN_MS) <= 0) {
 		uint64_t found_ms = *fed_ms;
 
 		turns = found_ms != 0 && found_ms == seen_ms ? turns + 1 : 0;

@@ -47,7 +47,7 @@ static int mount_at(struct held_mount *m, const char *place,
 	};
 	int rc;
 
-	if (config.takeover_state == NULL) {
+	if (config.takeover_state == nullptr) {
 		buffer_printf(problem,
 			      "the mount cannot be kept, because a file in "
 			      "memory cannot be made: %s; see ulimit -f and -v",
@@ -71,7 +71,7 @@ static bool replace_dead_mount(struct held_mount *m, const struct options *o)
 {
 	char *named = mem_printf("%s.new", o->holder);
 	char *place = path_resolved(named);
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 
 	(void)mkdir(place, 0700);
 	if (mount_at(m, place, o, &ignored) == 0) {
@@ -88,7 +88,7 @@ static bool replace_dead_mount(struct held_mount *m, const struct options *o)
 	buffer_deinit(&ignored);
 	mem_free(place);
 	mem_free(named);
-	return m->state != NULL;
+	return m->state != nullptr;
 }
 
 int held_mount_make(struct held_mount *m, const struct options *o,
@@ -112,7 +112,7 @@ int held_mount_adopt(struct held_mount *m, struct descriptors *mount,
 	int state = dup(mount->at[REEXEC_TAKEOVER_STATE]);
 
 	m->state = takeover_state_open(state);
-	if (m->state == NULL) {
+	if (m->state == nullptr) {
 		close(state);
 		return status_invalid(problem, "the mount is of a release that "
 					       "the holder does not know");
@@ -155,7 +155,7 @@ void held_mount_remove(struct held_mount *m, const struct options *o)
 {
 	struct mount_table_mount top;
 
-	if (m->state != NULL && mount_table_at(o->mountpoint, &top) &&
+	if (m->state != nullptr && mount_table_at(o->mountpoint, &top) &&
 	    strcmp(top.device, m->watch.mount.device) == 0 &&
 	    mount_point_detach(o->mountpoint) != 0) {
 		log_warn("cannot unmount; run: umount -l %s", o->mountpoint);
@@ -165,18 +165,18 @@ void held_mount_remove(struct held_mount *m, const struct options *o)
 
 void held_mount_close(struct held_mount *m)
 {
-	if (m->state != NULL) {
+	if (m->state != nullptr) {
 		mount_table_unwatch(&m->watch);
 		takeover_state_close(m->state);
 		close(m->device);
 	}
-	*m = (struct held_mount){0};
+	*m = (struct held_mount){};
 }
 
 struct descriptors held_mount_descriptors(const struct held_mount *m)
 {
-	if (m->state == NULL) {
-		return (struct descriptors){0};
+	if (m->state == nullptr) {
+		return (struct descriptors){};
 	}
 	return (struct descriptors){REEXEC_STORED_COUNT,
 				    {m->device, takeover_state_fd(m->state)}};

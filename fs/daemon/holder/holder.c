@@ -34,7 +34,7 @@ struct holder {
 	uint32_t timeout_ms; /* that of the last daemon */
 	struct holder_socket socket;
 	struct held_mount mount;
-	struct waiting_calls *calls; /* NULL: this process does not answer */
+	struct waiting_calls *calls; /* nullptr: this process does not answer */
 	/* These descriptors are -1 while there is none. */
 	int probe;
 	int daemon;
@@ -60,7 +60,7 @@ static void start_answering(struct holder *h)
 {
 	struct takeover_state_head *head;
 
-	if (h->mount.state == NULL || h->calls != NULL) {
+	if (h->mount.state == nullptr || h->calls != nullptr) {
 		return;
 	}
 	head = takeover_state_head(h->mount.state);
@@ -74,7 +74,7 @@ static void start_answering(struct holder *h)
 static void stop_answering(struct holder *h)
 {
 	waiting_calls_free(h->calls);
-	h->calls = NULL;
+	h->calls = nullptr;
 }
 
 static bool is_question(struct bytes request, const char *name)
@@ -129,7 +129,7 @@ static void read_probe(struct holder *h)
  * open too, for as long as that waits for a write-back (serve/leave.h). */
 static void remove_mount(struct holder *h)
 {
-	if (h->mount.state != NULL && h->daemon < 0 &&
+	if (h->mount.state != nullptr && h->daemon < 0 &&
 	    takeover_state_head(h->mount.state)->is_hard) {
 		takeover_abort(h->mount.state, h->mount.device);
 	}
@@ -138,14 +138,14 @@ static void remove_mount(struct holder *h)
 
 static void check_mount(struct holder *h)
 {
-	if (h->mount.state == NULL || !held_mount_has_ended(&h->mount)) {
+	if (h->mount.state == nullptr || !held_mount_has_ended(&h->mount)) {
 		return;
 	}
 	log_info("the mount has ended");
 	stop_answering(h);
 	remove_mount(h);
 	if (h->daemon >= 0) {
-		(void)holder_send(h->daemon, HOLDER_UNMOUNTED, "", NULL);
+		(void)holder_send(h->daemon, HOLDER_UNMOUNTED, "", nullptr);
 	}
 	h->is_done = true;
 }
@@ -174,7 +174,7 @@ static int agree_on_mount(struct holder *h, struct holder_message *m,
 {
 	int rc;
 
-	if (h->mount.state != NULL) {
+	if (h->mount.state != nullptr) {
 		return m->mount.count == 0 ||
 				       held_mount_is(&h->mount, &m->mount)
 			       ? 0
@@ -198,7 +198,7 @@ static int agree_on_mount(struct holder *h, struct holder_message *m,
 static int on_claim(struct holder *h, int client, struct holder_message *m,
 		    struct buffer *problem)
 {
-	unsigned long timeout_ms = strtoul(m->text, NULL, 10);
+	unsigned long timeout_ms = strtoul(m->text, nullptr, 10);
 	bool is_new = client != h->daemon;
 	int rc;
 
@@ -246,7 +246,7 @@ static int on_replace(struct holder *h, int client, struct buffer *problem)
 	log_info("another holder replaces this one");
 	stop_answering(h);
 	if (h->daemon >= 0) {
-		(void)holder_send(client, HOLDER_LEAVING, "", NULL);
+		(void)holder_send(client, HOLDER_LEAVING, "", nullptr);
 	} else {
 		reply_done(h, client);
 	}
@@ -278,7 +278,7 @@ static int serve(struct holder *h, int client, struct holder_message *m,
 /* Serve one request if there is one. Return what holder_receive() does. */
 static int read_client(struct holder *h, int client)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct holder_message m;
 	int received = holder_receive(client, &m);
 	int rc = 0;
@@ -290,7 +290,7 @@ static int read_client(struct holder *h, int client)
 		(void)holder_send(client,
 				  rc == STATUS_BUSY ? HOLDER_BUSY
 						    : HOLDER_REFUSED,
-				  buffer_text(&problem), NULL);
+				  buffer_text(&problem), nullptr);
 	}
 	descriptors_close(&m.mount);
 	buffer_deinit(&problem);
@@ -337,7 +337,7 @@ static void accept_client(struct holder *h)
 /* Without its socket, no daemon could ever take the mount over. */
 static void check_socket(struct holder *h)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc;
 
 	if (holder_socket_is_reachable(&h->socket)) {
@@ -358,19 +358,19 @@ enum { STOP, DEVICE, TABLE, PROBE, DAEMON, LISTENER, CLIENTS };
 
 static void await_events(struct holder *h, int stop_fd, struct pollfd *wait)
 {
-	bool has_mount = h->mount.state != NULL;
+	bool has_mount = h->mount.state != nullptr;
 	uint64_t now_ms = clock_ms();
 	uint64_t due_ms = h->tick_ms;
 
-	if (h->calls != NULL) {
+	if (h->calls != nullptr) {
 		uint64_t next_ms = waiting_calls_expire(h->calls, now_ms);
 
 		due_ms = MIN(due_ms, next_ms);
 	}
 	wait[STOP] = (struct pollfd){stop_fd, POLLIN, 0};
 	/* While a daemon serves, each of its requests would wake the holder. */
-	wait[DEVICE] = (struct pollfd){h->calls != NULL ? h->mount.device : -1,
-				       POLLIN, 0};
+	wait[DEVICE] = (struct pollfd){
+		h->calls != nullptr ? h->mount.device : -1, POLLIN, 0};
 	wait[TABLE] =
 		(struct pollfd){has_mount ? h->mount.watch.fd : -1, POLLPRI, 0};
 	wait[PROBE] = (struct pollfd){h->probe, POLLIN, 0};
@@ -414,7 +414,7 @@ static void handle_events(struct holder *h, const struct pollfd *wait)
 
 int holder_run(struct holder *h, int stop_fd, struct buffer *problem)
 {
-	struct pollfd wait[CLIENTS + CLIENTS_MAX] = {0};
+	struct pollfd wait[CLIENTS + CLIENTS_MAX] = {};
 
 	while (!h->is_done && wait[STOP].revents == 0) {
 		await_events(h, stop_fd, wait);
@@ -431,15 +431,15 @@ int holder_run(struct holder *h, int stop_fd, struct buffer *problem)
 static bool replace_stand_in(struct holder *h)
 {
 	struct pollfd reply = {.events = POLLIN};
-	struct holder_message m = {0};
-	struct buffer problem = {0};
+	struct holder_message m = {};
+	struct buffer problem = {};
 
 	if (holder_socket_connect(h->options->holder, &reply.fd, &problem) ==
 	    0) {
-		if (holder_send(reply.fd, HOLDER_REPLACE, "", NULL) &&
+		if (holder_send(reply.fd, HOLDER_REPLACE, "", nullptr) &&
 		    poll(&reply, 1, REPLACE_MS) > 0 &&
 		    holder_receive(reply.fd, &m) == 0 && m.mount.count > 0 &&
-		    h->mount.state == NULL &&
+		    h->mount.state == nullptr &&
 		    held_mount_adopt(&h->mount, &m.mount, &problem) != 0) {
 			log_error("%s", buffer_text(&problem));
 		}
@@ -460,7 +460,7 @@ static int open_socket(struct holder *h, struct buffer *problem)
 
 	while (rc == STATUS_BUSY && !h->is_stand_in && clock_ms() < until_ms &&
 	       replace_stand_in(h)) {
-		(void)poll(NULL, 0, RETRY_MS);
+		(void)poll(nullptr, 0, RETRY_MS);
 		buffer_reset(problem);
 		rc = holder_socket_open(&h->socket, h->options->holder,
 					problem);
@@ -482,7 +482,7 @@ int holder_open(const struct options *o, bool is_stand_in,
 		h->clients[i] = -1;
 	}
 	rc = open_socket(h, problem);
-	if (rc == 0 && h->mount.state == NULL) {
+	if (rc == 0 && h->mount.state == nullptr) {
 		h->probe = held_mount_probe(o->mountpoint);
 		rc = h->probe < 0 ? held_mount_make(&h->mount, o, problem) : 0;
 	}
@@ -503,7 +503,7 @@ void holder_close(struct holder *h)
 	stop_answering(h);
 	if (h->daemon >= 0) {
 		held_mount_close(&h->mount);
-		(void)holder_send(h->daemon, HOLDER_LEAVING, "", NULL);
+		(void)holder_send(h->daemon, HOLDER_LEAVING, "", nullptr);
 	}
 	remove_mount(h);
 	holder_socket_close(&h->socket);

@@ -23,7 +23,7 @@ bool holder_link_is_possible(const char *path);
 
 /* Claim a holder, which goes on answering the kernel. It is started if there is
  * none. mount: the descriptors that the daemon already has, or none; borrowed.
- * previous: the socket of the holder that has had them, or NULL for o->holder. o
+ * previous: the socket of the holder that has had them, or nullptr for o->holder. o
  * is lent until holder_link_close(). This may fork. */
 MUST_USE int holder_link_open(const char *previous, const struct options *o,
 			      const struct descriptors *mount,
@@ -48,6 +48,6 @@ bool holder_link_stop(struct holder_link *l,
 		      const struct takeover_state *state);
 /* Give up the claim. Call it when no thread reads the device any more. */
 void holder_link_release(struct holder_link *l);
-void holder_link_close(struct holder_link *l); /* l may be NULL */
+void holder_link_close(struct holder_link *l); /* l may be nullptr */
 
 #endif

@@ -36,7 +36,7 @@ static int catch_signals(void)
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
 	sigaddset(&set, SIGHUP);
-	(void)sigprocmask(SIG_BLOCK, &set, NULL);
+	(void)sigprocmask(SIG_BLOCK, &set, nullptr);
 	(void)signal(SIGPIPE, SIG_IGN);
 	return signalfd(-1, &set, SFD_CLOEXEC);
 }
@@ -57,12 +57,12 @@ static int hold(const struct options *o, bool is_stand_in,
 		rc = holder_open(o, is_stand_in, &h, problem);
 	}
 	if (rc == 0) {
-		daemonize_ready(daemonize, NULL);
+		daemonize_ready(daemonize, nullptr);
 		(void)sd_notify(0, "READY=1");
 		rc = holder_run(h, signals, problem);
 		holder_close(h);
 	} else if (rc == STATUS_BUSY && is_stand_in) {
-		daemonize_ready(daemonize, NULL); /* another was faster */
+		daemonize_ready(daemonize, nullptr); /* another was faster */
 		rc = 0;
 	}
 	close(signals);
@@ -71,12 +71,12 @@ static int hold(const struct options *o, bool is_stand_in,
 
 int holder_main(const struct options *o, const struct reexec *r)
 {
-	bool is_stand_in = getenv(HOLDER_STAND_IN) != NULL;
-	struct daemonize daemonize = {0};
-	struct buffer problem = {0};
+	bool is_stand_in = getenv(HOLDER_STAND_IN) != nullptr;
+	struct daemonize daemonize = {};
+	struct buffer problem = {};
 	int rc;
 
-	daemonize_drop_inherited(r, NULL);
+	daemonize_drop_inherited(r, nullptr);
 	log_setup("holder", o->debug ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO);
 	if (!o->foreground && daemonize_begin(&daemonize, &rc)) {
 		return rc;
@@ -118,20 +118,20 @@ static bool is_from_systemd(const char *variable)
 /* The path of the program may lead to another release by now, or to none. */
 static int spawn(char **argv, int output, pid_t *pid)
 {
-	struct buffer environment = {0};
+	struct buffer environment = {};
 	posix_spawn_file_actions_t actions;
 	int error;
 
 	add_text(&environment, HOLDER_STAND_IN "=1");
-	for (char **variable = environ; *variable != NULL; variable++) {
+	for (char **variable = environ; *variable != nullptr; variable++) {
 		if (!is_from_systemd(*variable)) {
 			add_text(&environment, *variable);
 		}
 	}
-	add_text(&environment, NULL);
+	add_text(&environment, nullptr);
 	posix_spawn_file_actions_init(&actions);
 	posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
-	error = posix_spawn(pid, "/proc/self/exe", &actions, NULL, argv,
+	error = posix_spawn(pid, "/proc/self/exe", &actions, nullptr, argv,
 			    (void *)environment.data);
 	posix_spawn_file_actions_destroy(&actions);
 	buffer_deinit(&environment);
@@ -151,7 +151,7 @@ static void read_report(int from, struct buffer *problem)
 		used += (size_t)size;
 	}
 	line = strstr(text, LINE_PREFIX);
-	if (line != NULL) {
+	if (line != nullptr) {
 		line += strlen(LINE_PREFIX);
 		buffer_printf(problem, "%.*s", (int)strcspn(line, "\n"), line);
 	}
@@ -174,7 +174,7 @@ static int run(char **argv, struct buffer *problem)
 	}
 	close(ends[0]);
 	if (error == 0) {
-		(void)TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+		(void)TEMP_FAILURE_RETRY(waitpid(pid, nullptr, 0));
 	}
 	return error;
 }
@@ -183,10 +183,10 @@ void holder_main_start_stand_in(const struct options *o, struct buffer *problem)
 {
 	char *timeout = mem_printf("%u.%03u", o->timeout_ms / 1000,
 				   o->timeout_ms % 1000);
-	const char *options = o->fuse_options != NULL ? o->fuse_options : "";
+	const char *options = o->fuse_options != nullptr ? o->fuse_options : "";
 	const char *argv[] = {TITLE,	   "--hold",  "--holder",    o->holder,
 			      "--timeout", timeout,   "-o",	     options,
-			      "--",	   o->source, o->mountpoint, NULL};
+			      "--",	   o->source, o->mountpoint, nullptr};
 	int error = run((void *)argv, problem);
 
 	if (error != 0) {

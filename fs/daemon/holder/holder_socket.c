@@ -36,7 +36,7 @@ static bool is_runtime_directory(const char *path)
 {
 	struct stat st;
 
-	return path != NULL && path[0] == '/' &&
+	return path != nullptr && path[0] == '/' &&
 	       strlen(path) <= DIRECTORY_BYTES_MAX && stat(path, &st) == 0 &&
 	       st.st_uid == geteuid();
 }
@@ -88,7 +88,7 @@ static int make_directory(const char *path, struct buffer *problem)
 {
 	char *directory =
 		mem_printf("%.*s", (int)(strrchr(path, '/') - path), path);
-	struct stat st = {0};
+	struct stat st = {};
 	int rc = 0;
 
 	if (directory[0] != '\0' && lstat(directory, &st) != 0 &&
@@ -222,7 +222,8 @@ bool holder_socket_is_reachable(const struct holder_socket *s)
 
 int holder_socket_accept(const struct holder_socket *s)
 {
-	int fd = accept4(s->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	int fd = accept4(s->listener, nullptr, nullptr,
+			 SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 	if (fd >= 0 && !is_same_user(fd)) {
 		close(fd);

@@ -25,7 +25,7 @@ static void record_holder(const struct fd_store *s, const char *path)
 }
 
 /* Use copies of the link's descriptors, in place of those so far. kv may be
- * NULL. */
+ * nullptr. */
 static int open_descriptors(struct fd_store *s, struct kv *kv,
 			    struct buffer *problem)
 {
@@ -33,20 +33,20 @@ static int open_descriptors(struct fd_store *s, struct kv *kv,
 	int fd = fcntl(mount.at[REEXEC_TAKEOVER_STATE], F_DUPFD_CLOEXEC, 0);
 	struct takeover_state *state = takeover_state_open(fd);
 
-	if (state == NULL) {
+	if (state == nullptr) {
 		close(fd);
 		return status_invalid(problem,
 				      "the mount at %s is of a release that "
 				      "this one cannot take over; unmount it",
 				      s->options->mountpoint);
 	}
-	if (kv != NULL) {
+	if (kv != nullptr) {
 		kv_restart_resume_point(
 			kv, &takeover_state_head(state)->resume_point);
 		shutdown_set_signal_flag(
 			&takeover_state_head(state)->is_told_to_end);
 	}
-	if (s->takeover_state != NULL) {
+	if (s->takeover_state != nullptr) {
 		takeover_state_close(s->takeover_state);
 		close(s->device);
 	}
@@ -95,23 +95,23 @@ static int renew(struct fd_store *s, struct kv *kv, const char *why,
 	return rc == 0 ? find_mount(s, problem) : rc;
 }
 
-/* That holder answers, even if an upgrade has changed the options. NULL: the
+/* That holder answers, even if an upgrade has changed the options. nullptr: the
  * daemon has inherited no mount that had one. */
 static const char *previous_holder(const struct fd_store *s)
 {
 	const char *recorded =
-		s->takeover_state != NULL
+		s->takeover_state != nullptr
 			? takeover_state_head(s->takeover_state)->holder
 			: "";
 
-	return recorded[0] != '\0' ? recorded : NULL;
+	return recorded[0] != '\0' ? recorded : nullptr;
 }
 
 static int refuse_obstacle(const struct fd_store *s, struct buffer *problem)
 {
 	const char *obstacle = takeover_obstacle(s->takeover_state, s->device);
 
-	return obstacle == NULL
+	return obstacle == nullptr
 		       ? 0
 		       : status_invalid(problem,
 					"cannot take over the mount "
@@ -126,8 +126,8 @@ int kept_mount_claim(struct fd_store *s, struct buffer *problem)
 				  &s->link, problem);
 	const char *obstacle;
 
-	if (rc == 0 && s->takeover_state == NULL) {
-		rc = open_descriptors(s, NULL, problem);
+	if (rc == 0 && s->takeover_state == nullptr) {
+		rc = open_descriptors(s, nullptr, problem);
 	}
 	if (rc == 0) {
 		rc = find_mount(s, problem);
@@ -136,7 +136,8 @@ int kept_mount_claim(struct fd_store *s, struct buffer *problem)
 		return rc;
 	}
 	obstacle = takeover_obstacle(s->takeover_state, s->device);
-	if (obstacle != NULL && (rc = renew(s, NULL, obstacle, problem)) != 0) {
+	if (obstacle != nullptr &&
+	    (rc = renew(s, nullptr, obstacle, problem)) != 0) {
 		return rc;
 	}
 	record_holder(s, holder_link_path(s->link));
@@ -191,7 +192,7 @@ bool kept_mount_stays(const struct fd_store *s)
 {
 	struct pollfd device = {.fd = s->device};
 
-	return s->link != NULL &&
+	return s->link != nullptr &&
 	       holder_link_stop(s->link, s->takeover_state) &&
 	       !(poll(&device, 1, 0) > 0 &&
 		 takeover_is_unmounted(s->takeover_state));
@@ -200,7 +201,7 @@ bool kept_mount_stays(const struct fd_store *s)
 /* The holder may have exited or been replaced since kept_mount_stays(). */
 void kept_mount_release(const struct fd_store *s)
 {
-	if (s->link != NULL) {
+	if (s->link != nullptr) {
 		(void)holder_link_stop(s->link, s->takeover_state);
 		holder_link_release(s->link);
 	}

@@ -17,15 +17,15 @@ static uint64_t own_pid_namespace(void)
 static void describe(const struct options *o, char *text, size_t size)
 {
 	snprintf(text, size, "%s",
-		 o->fuse_options != NULL ? o->fuse_options : "defaults");
+		 o->fuse_options != nullptr ? o->fuse_options : "defaults");
 }
 
 static bool is_set(const char *sysctl)
 {
 	FILE *file = fopen(sysctl, "re");
-	bool is = file != NULL && fgetc(file) > '0';
+	bool is = file != nullptr && fgetc(file) > '0';
 
-	if (file != NULL) {
+	if (file != nullptr) {
 		(void)fclose(file);
 	}
 	return is;
@@ -33,7 +33,7 @@ static bool is_set(const char *sysctl)
 
 bool mount_facts_have_request_timeout(const struct takeover_state *state)
 {
-	return (state != NULL &&
+	return (state != nullptr &&
 		takeover_state_head(state)->has_request_timeout) ||
 	       is_set("/proc/sys/fs/fuse/default_request_timeout") ||
 	       is_set("/proc/sys/fs/fuse/max_request_timeout");
@@ -46,7 +46,7 @@ void mount_facts_record(struct takeover_state_head *head,
 		 o->mountpoint);
 	describe(o, head->options, sizeof head->options);
 	head->pid_namespace = own_pid_namespace();
-	head->has_request_timeout = mount_facts_have_request_timeout(NULL);
+	head->has_request_timeout = mount_facts_have_request_timeout(nullptr);
 }
 
 bool mount_facts_have_other_options(const struct takeover_state_head *head,

@@ -17,7 +17,7 @@ bool mount_facts_have_other_options(const struct takeover_state_head *head,
 bool mount_facts_have_other_pids(const struct takeover_state_head *head);
 /* Does the kernel abort the mount when a request has waited too long (Linux 6.15)?
  * The present settings count too, because older releases have recorded nothing. state
- * may be NULL. */
+ * may be nullptr. */
 bool mount_facts_have_request_timeout(const struct takeover_state *state);
 
 #endif

@@ -16,8 +16,8 @@ bool holder_send(int socket, enum holder_letter letter, const char *text,
 
 	snprintf(packet, sizeof packet, "%c%s", letter, text);
 	return descriptors_send(socket, bytes_of_text(packet),
-				mount != NULL ? mount
-					      : &(struct descriptors){0});
+				mount != nullptr ? mount
+						 : &(struct descriptors){});
 }
 
 /* An empty packet reads like the end of the connection. */
@@ -35,7 +35,7 @@ int holder_receive(int socket, struct holder_message *m)
 	char packet[HOLDER_TEXT_BYTES];
 	ssize_t size;
 
-	*m = (struct holder_message){0};
+	*m = (struct holder_message){};
 	do {
 		size = descriptors_receive(socket, packet, sizeof packet,
 					   &m->mount);

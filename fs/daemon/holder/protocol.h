@@ -54,7 +54,7 @@ struct holder_message {
 	struct descriptors mount;     /* the receiver closes them */
 };
 
-/* Neither of these blocks. mount may be NULL, and a long text is cut. False: the
+/* Neither of these blocks. mount may be nullptr, and a long text is cut. False: the
  * other side has gone, or does not read. */
 bool holder_send(int socket, enum holder_letter letter, const char *text,
 		 const struct descriptors *mount);

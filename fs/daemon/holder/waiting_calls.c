@@ -104,7 +104,7 @@ static struct call call_of(const struct waiting_calls *w, struct pending p,
 
 bool waiting_calls_is_hard(const struct waiting_calls *w, struct bytes request)
 {
-	return call_of(w, (struct pending){0}, request).is_hard;
+	return call_of(w, (struct pending){}, request).is_hard;
 }
 
 static void enqueue(struct waiting_calls *w, const struct call *call,
@@ -127,8 +127,8 @@ static void catch_alarm(void)
 
 	sigemptyset(&action.sa_mask);
 	sigaddset(&action.sa_mask, SIGALRM);
-	sigaction(SIGALRM, &action, NULL); /* no SA_RESTART */
-	pthread_sigmask(SIG_UNBLOCK, &action.sa_mask, NULL);
+	sigaction(SIGALRM, &action, nullptr); /* no SA_RESTART */
+	pthread_sigmask(SIG_UNBLOCK, &action.sa_mask, nullptr);
 }
 
 struct waiting_calls *waiting_calls_new(struct takeover_state *state,
@@ -136,7 +136,7 @@ struct waiting_calls *waiting_calls_new(struct takeover_state *state,
 {
 	const struct takeover_state_head *head = takeover_state_head(state);
 	struct waiting_calls *w = mem_zalloc(sizeof *w);
-	struct buffer request = {0};
+	struct buffer request = {};
 	struct pending *left;
 	size_t count;
 
@@ -165,7 +165,7 @@ struct waiting_calls *waiting_calls_new(struct takeover_state *state,
 
 void waiting_calls_free(struct waiting_calls *w)
 {
-	if (w != NULL) {
+	if (w != nullptr) {
 		absence_end(w->absence);
 		buffer_deinit(&w->calls);
 		mem_free(w);
@@ -181,9 +181,9 @@ struct bytes waiting_calls_read(const struct waiting_calls *w)
 	void *inbox = takeover_state_inbox(w->state, 0);
 	ssize_t size;
 
-	(void)setitimer(ITIMER_REAL, &on, NULL);
+	(void)setitimer(ITIMER_REAL, &on, nullptr);
 	size = read(w->device, inbox, TAKEOVER_STATE_INBOX_BYTES);
-	(void)setitimer(ITIMER_REAL, &off, NULL);
+	(void)setitimer(ITIMER_REAL, &off, nullptr);
 	return bytes_of(inbox, size > 0 ? (size_t)size : 0);
 }
 
@@ -228,7 +228,7 @@ static void begin(struct waiting_calls *w, struct bytes request,
 	struct call call =
 		call_of(w, pending_begin(w->state, request), request);
 
-	if (call.pending.record == NULL ||
+	if (call.pending.record == nullptr ||
 	    (call.due_ms <= now_ms &&
 	     !(call.is_hard && absence_lets_wait(&w->watch, now_ms)))) {
 		absence_answer(w->absence, call.pending, request, call.error,
@@ -263,7 +263,7 @@ void waiting_calls_add(struct waiting_calls *w, struct bytes request,
 /* A program cannot exit before the pages of its maps are written back. */
 static bool has_killed_mapper(const struct waiting_calls *w, uint64_t ino)
 {
-	struct buffer processes = {0};
+	struct buffer processes = {};
 	bool has = false;
 	pid_t process;
 
@@ -293,14 +293,14 @@ static bool holds_up_exit(const struct waiting_calls *w, struct call *call,
 uint64_t waiting_calls_expire(struct waiting_calls *w, uint64_t now_ms)
 {
 	struct buffer all = w->calls;
-	struct buffer request = {0};
+	struct buffer request = {};
 	bool lets_wait;
 
 	if (now_ms < w->next_due_ms) {
 		return w->next_due_ms;
 	}
 	lets_wait = absence_lets_wait(&w->watch, now_ms);
-	w->calls = (struct buffer){0};
+	w->calls = (struct buffer){};
 	w->next_due_ms = UINT64_MAX;
 	for (size_t pos = 0; pos < all.size; pos += sizeof(struct call)) {
 		struct call *call = (void *)(all.data + pos);

@@ -27,7 +27,7 @@ struct waiting_calls;
  * after the present unserved_ms of the state. */
 struct waiting_calls *waiting_calls_new(struct takeover_state *state,
 					int device, uint32_t timeout_ms);
-/* What still waits stays recorded. w may be NULL. */
+/* What still waits stays recorded. w may be nullptr. */
 void waiting_calls_free(struct waiting_calls *w);
 
 /* Could this request outlast the deadline? */

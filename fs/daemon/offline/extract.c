@@ -63,8 +63,8 @@ int extract_omit_or_fail(struct extract *x, const struct tree_walk_entry *entry,
 static int leave_out(struct extract *x, const struct tree_walk_entry *entry,
 		     const char *what)
 {
-	int rc = entry->name != NULL ? extract_omit_or_fail(x, entry, what)
-				     : extract_fail(x, entry);
+	int rc = entry->name != nullptr ? extract_omit_or_fail(x, entry, what)
+					: extract_fail(x, entry);
 
 	return rc == 0 ? LEFT_OUT : rc;
 }
@@ -83,8 +83,8 @@ static int copy_range(struct extract *x, const struct tree_walk_entry *entry,
 		size_t size = end - at < PIECE_BYTES ? end - at : PIECE_BYTES;
 
 		buffer_reset(&x->data);
-		if (fs_read(x->r, entry->attr.ino, at, size, &x->data, NULL) !=
-			    0 ||
+		if (fs_read(x->r, entry->attr.ino, at, size, &x->data,
+			    nullptr) != 0 ||
 		    x->data.size != size) {
 			return fail_damaged(x, entry);
 		}
@@ -205,7 +205,7 @@ static int make_link(struct extract *x, const struct tree_walk_entry *entry)
 {
 	char first[NUMBER_BYTES];
 
-	CHECK(entry->name != NULL); /* the top is no further link */
+	CHECK(entry->name != nullptr); /* the top is no further link */
 	link_name(first, entry);
 	if (linkat(x->links, first, x->directory, entry->name, 0) == 0) {
 		return 0;
@@ -228,7 +228,7 @@ static int change_directory(struct extract *x,
 	if (fd < 0) {
 		return extract_fail(x, entry);
 	}
-	if (entry->name == NULL && strcmp(name, "..") == 0) {
+	if (entry->name == nullptr && strcmp(name, "..") == 0) {
 		x->top = x->directory;
 	} else {
 		close(x->directory);
@@ -252,7 +252,7 @@ static int finish_file(struct extract *x, const struct tree_walk_entry *entry)
 	char name[NUMBER_BYTES];
 	int rc = 0;
 
-	if (entry->attr.nlink > 1 && entry->name != NULL &&
+	if (entry->attr.nlink > 1 && entry->name != nullptr &&
 	    linkat(x->directory, entry->name, x->links, link_name(name, entry),
 		   0) != 0) {
 		rc = end_links(x, entry);
@@ -266,7 +266,7 @@ static int enter(void *context, const struct tree_walk_entry *entry)
 	uint32_t mode = entry->attr.mode;
 	int rc = 0;
 
-	if (entry->name == NULL && x->needs_directory && !S_ISDIR(mode)) {
+	if (entry->name == nullptr && x->needs_directory && !S_ISDIR(mode)) {
 		buffer_printf(x->problem,
 			      "%s is no directory: give the name of the copy, "
 			      "without a slash at its end",

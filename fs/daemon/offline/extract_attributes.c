@@ -77,7 +77,7 @@ static int set_xattr(struct extract *x, const struct tree_walk_entry *entry,
 static int set_xattrs(struct extract *x, const struct tree_walk_entry *entry,
 		      mode_t *mode)
 {
-	struct buffer keys = {0};
+	struct buffer keys = {};
 	bool has_acl = false;
 	int rc = fs_listxattr(x->r, entry->attr.ino, &keys) == 0
 			 ? 0

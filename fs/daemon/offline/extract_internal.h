@@ -11,7 +11,7 @@
 /* Return the name that the entry has in x->directory. */
 static inline const char *extract_name(const struct tree_walk_entry *entry)
 {
-	return entry->name != NULL ? entry->name : EXTRACT_TOP;
+	return entry->name != nullptr ? entry->name : EXTRACT_TOP;
 }
 
 /* Both report errno. The first ends the copy and returns the status. */

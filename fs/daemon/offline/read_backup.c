@@ -40,7 +40,7 @@ typedef int (*reading_work)(struct reading *r);
 static void print_line(void *context, const char *text)
 {
 	struct reading *r = context;
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	progress_bar_end(&r->bar);
 	names_escape(text, &line);
@@ -129,7 +129,7 @@ static int with_contents(struct reading *r, reading_work work)
 {
 	const char *tmpdir = getenv("TMPDIR");
 	const char *parent =
-		tmpdir != NULL && tmpdir[0] != '\0' ? tmpdir : "/tmp";
+		tmpdir != nullptr && tmpdir[0] != '\0' ? tmpdir : "/tmp";
 	struct scratch scratch;
 	char *directory;
 	int rc =
@@ -154,7 +154,7 @@ static int with_contents(struct reading *r, reading_work work)
 
 static int verify(struct reading *r)
 {
-	struct tree_counts counts = {0};
+	struct tree_counts counts = {};
 	int rc = verify_backup(&r->contents, r->source.name, &r->bar, &counts,
 			       &r->problem);
 
@@ -177,7 +177,7 @@ static bool add_name(void *names, const struct fs_dirent *entry)
 static int list(struct reading *r)
 {
 	struct kv_reader *tree = &r->contents.store->reader;
-	struct buffer names = {0};
+	struct buffer names = {};
 	struct fs_attr attr;
 	int error = tree_walk_resolve(tree, r->path, &attr);
 
@@ -208,7 +208,7 @@ static void on_extracted(void *context, uint64_t done_bytes)
 static int copy(struct reading *r)
 {
 	struct kv_reader *tree = &r->contents.store->reader;
-	struct tree_counts counts = {0};
+	struct tree_counts counts = {};
 	int rc = isatty(STDERR_FILENO)
 			 ? tree_walk_count(tree, r->path, &counts, &r->problem)
 			 : 0;

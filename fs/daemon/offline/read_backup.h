@@ -6,8 +6,6 @@
 #ifndef FS_DAEMON_OFFLINE_READ_BACKUP_H
 #define FS_DAEMON_OFFLINE_READ_BACKUP_H
 
-#include <stdbool.h>
-
 /* Is this such a command line? */
 bool read_backup_is_wanted(int argc, char **argv);
 /* Do the work, print any error as raftfsctl does, and return the exit code. */

@@ -60,13 +60,13 @@ static void empty(struct removal *r, const char *name)
 {
 	bool is_top = is_dots(name);
 	int fd = openat(r->top, name, OPEN_DIRECTORY);
-	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+	DIR *dir = fd >= 0 ? fdopendir(fd) : nullptr;
 	const struct dirent *d;
 
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		return;
 	}
-	while ((d = readdir(dir)) != NULL) {
+	while ((d = readdir(dir)) != nullptr) {
 		if (is_top ? d->d_name[0] != '.' : !is_dots(d->d_name)) {
 			remove_or_queue(r, fd, d->d_name);
 		}
@@ -108,12 +108,12 @@ static void remove_when_closed(int socket, const void *context)
 static void await_removal(const struct scratch *s)
 {
 	(void)shutdown(s->remover.socket, SHUT_RDWR);
-	(void)TEMP_FAILURE_RETRY(waitpid(s->remover.pid, NULL, 0));
+	(void)TEMP_FAILURE_RETRY(waitpid(s->remover.pid, nullptr, 0));
 }
 
 static void on_signal(int number)
 {
-	for (const struct scratch *s = newest; s != NULL; s = s->older) {
+	for (const struct scratch *s = newest; s != nullptr; s = s->older) {
 		await_removal(s);
 	}
 	(void)signal(number, SIG_DFL);
@@ -131,9 +131,9 @@ static void catch_signals(void)
 	for (size_t i = 0; i < COUNT_OF(numbers); i++) {
 		struct sigaction old;
 
-		if (sigaction(numbers[i], NULL, &old) == 0 &&
+		if (sigaction(numbers[i], nullptr, &old) == 0 &&
 		    old.sa_handler != SIG_IGN) {
-			(void)sigaction(numbers[i], &action, NULL);
+			(void)sigaction(numbers[i], &action, nullptr);
 		}
 	}
 }
@@ -143,17 +143,17 @@ static void catch_signals(void)
 static bool is_empty(int fd)
 {
 	int copy = openat(fd, ".", OPEN_DIRECTORY);
-	DIR *dir = copy >= 0 ? fdopendir(copy) : NULL;
+	DIR *dir = copy >= 0 ? fdopendir(copy) : nullptr;
 	const struct dirent *d;
 
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		return false;
 	}
 	do {
 		d = readdir(dir);
-	} while (d != NULL && is_dots(d->d_name));
+	} while (d != nullptr && is_dots(d->d_name));
 	closedir(dir);
-	return d == NULL;
+	return d == nullptr;
 }
 
 /* Check that this is the directory just made, and make it private. False: errno is
@@ -177,7 +177,7 @@ static int make(struct scratch *s, const char *parent, struct buffer *problem)
 {
 	const struct subprocess_task task = {"raftfs-scratch",
 					     remove_when_closed, s};
-	bool is_made = mkdtemp(s->path) != NULL;
+	bool is_made = mkdtemp(s->path) != nullptr;
 	int rc;
 
 	if (is_made && take(s)) {
@@ -214,7 +214,7 @@ int scratch_open(struct scratch *s, const char *parent, const char *prefix,
 		newest = s;
 		catch_signals();
 	}
-	(void)sigprocmask(SIG_SETMASK, &before, NULL);
+	(void)sigprocmask(SIG_SETMASK, &before, nullptr);
 	return rc;
 }
 

@@ -63,10 +63,11 @@ static int by_number(const void *a, const void *b)
 /* Remember the inode, and return whether it was known. */
 static bool was_seen(struct walk *w, uint64_t ino)
 {
-	if (tfind(&ino, &w->seen, by_number) != NULL) {
+	if (tfind(&ino, &w->seen, by_number) != nullptr) {
 		return true;
 	}
-	CHECK(tsearch(mem_copy(&ino, sizeof ino), &w->seen, by_number) != NULL);
+	CHECK(tsearch(mem_copy(&ino, sizeof ino), &w->seen, by_number) !=
+	      nullptr);
 	return false;
 }
 
@@ -79,7 +80,7 @@ static struct tree_walk_entry entry_of(struct walk *w, struct fs_attr attr)
 		.path = path[0] != '\0' ? path : "/",
 		.name = w->depth > 0
 				? path + w->levels[w->depth - 1].path_size + 1
-				: NULL,
+				: nullptr,
 		.attr = attr,
 	};
 }
@@ -107,7 +108,7 @@ static int leave(struct walk *w)
 	struct fs_attr attr = w->levels[--w->depth].attr;
 	struct tree_walk_entry entry = entry_of(w, attr);
 
-	return w->visitor->leave != NULL
+	return w->visitor->leave != nullptr
 		       ? w->visitor->leave(w->visitor->context, &entry)
 		       : 0;
 }
@@ -115,8 +116,8 @@ static int leave(struct walk *w)
 static bool is_plain(struct bytes name)
 {
 	return name.size > 0 && name.size <= LIMIT_NAME_BYTES &&
-	       memchr(name.data, '/', name.size) == NULL &&
-	       memchr(name.data, '\0', name.size) == NULL &&
+	       memchr(name.data, '/', name.size) == nullptr &&
+	       memchr(name.data, '\0', name.size) == nullptr &&
 	       !bytes_equal(name, bytes_of_text(".")) &&
 	       !bytes_equal(name, bytes_of_text(".."));
 }
@@ -211,7 +212,7 @@ static int count(void *context, const struct tree_walk_entry *entry)
 int tree_walk_count(struct kv_reader *r, const char *path,
 		    struct tree_counts *counts, struct buffer *problem)
 {
-	const struct tree_walk_visitor visitor = {count, NULL, counts};
+	const struct tree_walk_visitor visitor = {count, nullptr, counts};
 
 	return tree_walk(r, path, &visitor, problem);
 }

@@ -14,7 +14,7 @@
 /* It is borrowed for one call. */
 struct tree_walk_entry {
 	const char *path; /* in the tree, for messages; of any length */
-	const char *name; /* NULL: the walk began here */
+	const char *name; /* nullptr: the walk began here */
 	struct fs_attr attr;
 	bool is_repeated; /* an earlier entry was a hard link to the same file */
 };
@@ -22,7 +22,7 @@ struct tree_walk_entry {
 /* A result other than 0 ends the walk, which returns it. */
 struct tree_walk_visitor {
 	int (*enter)(void *context, const struct tree_walk_entry *entry);
-	/* For a directory, after its entries; may be NULL. */
+	/* For a directory, after its entries; may be nullptr. */
 	int (*leave)(void *context, const struct tree_walk_entry *entry);
 	void *context;
 };

@@ -17,7 +17,7 @@ enum { NS_PER_S = 1000000000 };
 struct check {
 	struct kv_reader reader;
 	struct kv_reader *inner;
-	struct progress_bar *bar; /* NULL: there is no terminal */
+	struct progress_bar *bar; /* nullptr: there is no terminal */
 	struct progress progress;
 };
 
@@ -32,7 +32,7 @@ static bool advance(void *context, size_t bytes)
 	struct check *c = context;
 
 	c->progress.done += bytes;
-	if (c->bar != NULL) {
+	if (c->bar != nullptr) {
 		progress_bar_draw(c->bar, c->progress);
 	}
 	return true;
@@ -84,7 +84,7 @@ static int check_checksums(struct check *c, struct store *store,
 static int check_tree(struct kv_reader *r, const char *name,
 		      struct buffer *problem)
 {
-	struct buffer violation = {0};
+	struct buffer violation = {};
 	int error = fs_check(r, &violation);
 
 	if (error == -EUCLEAN && violation.size > 0) {
@@ -108,7 +108,7 @@ int verify_backup(const struct backup_contents *contents, const char *name,
 	struct check c = {
 		.reader.ops = &ops,
 		.inner = &contents->store->reader,
-		.bar = isatty(STDERR_FILENO) ? bar : NULL,
+		.bar = isatty(STDERR_FILENO) ? bar : nullptr,
 		.progress = {PROGRESS_CHECK, 0, contents->archive.bytes},
 	};
 	int rc = check_checksums(&c, contents->store, name, problem);
@@ -132,7 +132,7 @@ static void describe_as_json(const struct backup_contents *c,
 {
 	struct json_writer w = {.out = out};
 
-	json_begin_object(&w, NULL, JSON_INDENTED);
+	json_begin_object(&w, nullptr, JSON_INDENTED);
 	json_put_text(&w, "time", time);
 	json_put_name(&w, "node", bytes_of_text(c->archive.name), 0);
 	json_put_text(&w, "cluster", cluster);
@@ -176,7 +176,7 @@ void verify_backup_describe(const struct backup_contents *c,
 			    struct buffer *out)
 {
 	char time[FORMAT_TIME_BYTES];
-	struct buffer cluster = {0};
+	struct buffer cluster = {};
 
 	format_time(time, (int64_t)(c->archive.made_ns / NS_PER_S));
 	buffer_append_hex(&cluster, c->archive.cluster,

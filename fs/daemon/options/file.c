@@ -27,7 +27,7 @@ static bool is_overridden(const struct command_line *line, const char *key)
 	if (strcmp(key, "mountpoint") == 0 || strcmp(key, "no-mount") == 0) {
 		return line->has_place;
 	}
-	return setting != NULL &&
+	return setting != nullptr &&
 	       (line->given & options_table_bit(setting)) != 0;
 }
 
@@ -72,7 +72,7 @@ static int set_mountpoint(struct options *o, const struct config_setting *s,
 static int set_mount_options(struct options *o, const char *list,
 			     struct buffer *cause)
 {
-	struct options read = {0};
+	struct options read = {};
 	int rc = mount_options_read(&read, list, cause);
 
 	if (rc == 0 && (read.given != 0 || read.debug)) {
@@ -83,24 +83,24 @@ static int set_mount_options(struct options *o, const char *list,
 	mount_options_pass_on(&read, o->fuse_options);
 	mem_free(o->fuse_options);
 	o->fuse_options = read.fuse_options;
-	read.fuse_options = NULL;
+	read.fuse_options = nullptr;
 	o->auto_unmount = o->auto_unmount || read.auto_unmount;
 	options_deinit(&read);
 	return rc;
 }
 
-/* Return the key that the user may have meant, or NULL. */
+/* Return the key that the user may have meant, or nullptr. */
 static const char *key_near(const char *typed)
 {
-	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		if (s->name != NULL && (s->flags & SETTING_IN_FILE) != 0 &&
+	for (const struct setting *s = options_table; s->set != nullptr; s++) {
+		if (s->name != nullptr && (s->flags & SETTING_IN_FILE) != 0 &&
 		    typo_is_near(typed, s->name)) {
 			return s->name;
 		}
 	}
 	return typo_is_near(typed, "mountpoint") ? "mountpoint"
 	       : typo_is_near(typed, "options")	 ? "options"
-						 : NULL;
+						 : nullptr;
 }
 
 static int refuse_key(const struct options *o, const struct config_setting *s,
@@ -109,10 +109,10 @@ static int refuse_key(const struct options *o, const struct config_setting *s,
 	const char *near = key_near(s->key);
 
 	buffer_printf(cause, "unknown key '%s'; ", s->key);
-	if (near != NULL) {
+	if (near != nullptr) {
 		return status_invalid(cause, "did you mean '%s'?", near);
 	}
-	if (o->peer_count > 0 && strchr(s->value, ':') != NULL) {
+	if (o->peer_count > 0 && strchr(s->value, ':') != nullptr) {
 		buffer_printf(cause, "if it is a peer, begin the line with "
 				     "'peers ='; ");
 	}
@@ -130,7 +130,7 @@ static int set(struct options *o, const struct config_setting *s,
 	if (strcmp(s->key, "options") == 0) {
 		return set_mount_options(o, s->value, cause);
 	}
-	if (setting == NULL) {
+	if (setting == nullptr) {
 		return refuse_key(o, s, cause);
 	}
 	if ((setting->flags & SETTING_IN_FILE) == 0) {
@@ -140,7 +140,7 @@ static int set(struct options *o, const struct config_setting *s,
 	if ((setting->flags & SETTING_PATH) != 0 && check_path(s, cause) != 0) {
 		return STATUS_INVALID;
 	}
-	return setting->value != NULL
+	return setting->value != nullptr
 		       ? options_table_set(o, setting, s->value, cause)
 		       : set_switch(o, setting, s, cause);
 }
@@ -172,16 +172,16 @@ static int refuse_repeat(const struct config_file *f,
 
 /* --- The whole file ------------------------------------------------------- */
 
-/* Put the file and the line before the cause. s: NULL if the cause is not in a
+/* Put the file and the line before the cause. s: nullptr if the cause is not in a
  * single line. */
 static int locate(const struct config_file *f, const struct config_setting *s,
 		  struct buffer *problem)
 {
 	struct buffer cause = *problem;
 
-	*problem = (struct buffer){0};
+	*problem = (struct buffer){};
 	buffer_printf(problem, "%s", f->path);
-	if (s != NULL) {
+	if (s != nullptr) {
 		buffer_printf(problem, ":%d", s->line);
 	}
 	buffer_printf(problem, ": %s", buffer_text(&cause));
@@ -209,7 +209,7 @@ static int set_all(struct options *o, const struct config_file *f,
 static int check_place(const struct options *o, const struct config_file *f,
 		       struct buffer *problem)
 {
-	if (o->no_mount == (o->mountpoint == NULL)) {
+	if (o->no_mount == (o->mountpoint == nullptr)) {
 		return 0;
 	}
 	buffer_printf(problem, "%s",
@@ -228,11 +228,11 @@ static int locate_invalid(const char *key, const struct config_file *f,
 {
 	const struct config_setting *s = config_file_find(f, key);
 
-	if (s == NULL &&
+	if (s == nullptr &&
 	    (strcmp(key, "id") == 0 || strcmp(key, "listen") == 0)) {
 		s = config_file_find(f, "peers");
 	}
-	if (s == NULL || is_overridden(line, key) ||
+	if (s == nullptr || is_overridden(line, key) ||
 	    is_overridden(line, s->key)) {
 		return STATUS_INVALID;
 	}
@@ -243,7 +243,7 @@ static struct command_line command_line_of(const struct options *o)
 {
 	return (struct command_line){
 		.given = o->given,
-		.has_place = o->no_mount || o->mountpoint != NULL,
+		.has_place = o->no_mount || o->mountpoint != nullptr,
 	};
 }
 
@@ -256,10 +256,10 @@ int options_file_apply(struct options *o, const struct config_file *f,
 	    check_place(o, f, problem) != 0) {
 		return STATUS_INVALID;
 	}
-	if (o->data == NULL) {
+	if (o->data == nullptr) {
 		o->data = config_file_data(f);
 	}
-	if (o->source == NULL) {
+	if (o->source == nullptr) {
 		o->source = mem_strdup("raftfs");
 	}
 	if (options_validate(o, problem) != 0) {
@@ -291,7 +291,7 @@ struct holder_reader {
 /* line: 0 if the cause is not in a single line, or names its place itself. */
 static void warn_holder(struct options *o, int line, const char *cause)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	if (line > 0) {
 		buffer_printf(&text, "%s:%d: ", o->config, line);
@@ -310,13 +310,13 @@ static void warn_holder(struct options *o, int line, const char *cause)
 static void set_good_mount_options(struct options *o,
 				   const struct config_setting *s)
 {
-	struct buffer good = {0}, cause = {0};
+	struct buffer good = {}, cause = {};
 	char *copy = mem_strdup(s->value);
 	char *rest = copy;
 	char *item;
 
-	while ((item = strsep(&rest, ",")) != NULL) {
-		struct options trial = {0};
+	while ((item = strsep(&rest, ",")) != nullptr) {
+		struct options trial = {};
 
 		if (set_mount_options(&trial, item, &cause) == 0) {
 			buffer_printf(&good, "%s,", item);
@@ -339,19 +339,19 @@ static void set_for_holder(struct options *o, const struct config_setting *s,
 			   char **first)
 {
 	bool is_keep_mount = strcmp(s->key, "keep-mount") == 0;
-	struct buffer cause = {0};
+	struct buffer cause = {};
 
-	if (*first != NULL) {
+	if (*first != nullptr) {
 		warn_holder(o, s->line, "this key is already set");
 	}
 	if (strcmp(s->key, "options") == 0) {
 		set_good_mount_options(o, s);
-	} else if ((*first == NULL || is_keep_mount) &&
+	} else if ((*first == nullptr || is_keep_mount) &&
 		   set(o, s, &cause) != 0) {
 		warn_holder(o, s->line, buffer_text(&cause));
 		o->keeps_mount = o->keeps_mount || is_keep_mount;
 	}
-	if (*first == NULL && cause.size == 0) {
+	if (*first == nullptr && cause.size == 0) {
 		*first = mem_strdup(s->value);
 	}
 	buffer_deinit(&cause);
@@ -363,7 +363,7 @@ static void read_for_holder(void *context, const struct config_setting *s,
 	struct holder_reader *r = context;
 	struct options *o = r->options;
 
-	if (problem != NULL) {
+	if (problem != nullptr) {
 		warn_holder(o, 0, problem);
 		o->keeps_mount =
 			o->keeps_mount || strcmp(s->key, "keep-mount") == 0;
@@ -372,7 +372,7 @@ static void read_for_holder(void *context, const struct config_setting *s,
 	for (size_t i = 0; i < COUNT_OF(holder_keys); i++) {
 		if (strcmp(s->key, holder_keys[i]) == 0 &&
 		    !is_overridden(&r->line, s->key) &&
-		    (r->values[i] == NULL ||
+		    (r->values[i] == nullptr ||
 		     strcmp(r->values[i], s->value) != 0)) {
 			set_for_holder(o, s, &r->values[i]);
 		}
@@ -383,9 +383,9 @@ static void read_for_holder(void *context, const struct config_setting *s,
 static void drop_conflicts(struct options *o, const struct command_line *line,
 			   bool had_auto_unmount)
 {
-	struct buffer cause = {0};
+	struct buffer cause = {};
 
-	if (o->no_mount && o->mountpoint != NULL && o->keeps_mount) {
+	if (o->no_mount && o->mountpoint != nullptr && o->keeps_mount) {
 		warn_holder(o, 0, "no-mount takes no mount point");
 		o->no_mount = false;
 	}
@@ -393,12 +393,12 @@ static void drop_conflicts(struct options *o, const struct command_line *line,
 		warn_holder(o, 0, "a mount with auto_unmount cannot be kept");
 		o->auto_unmount = false;
 	}
-	if (o->mountpoint != NULL && !is_overridden(line, "holder") &&
+	if (o->mountpoint != nullptr && !is_overridden(line, "holder") &&
 	    options_validate(o, &cause) != 0 &&
 	    strcmp(o->checked_key, "holder") == 0) {
 		warn_holder(o, 0, buffer_text(&cause));
 		mem_free(o->holder);
-		o->holder = NULL;
+		o->holder = nullptr;
 	}
 	buffer_deinit(&cause);
 }
@@ -415,7 +415,7 @@ static int apply_for_holder(struct options *o, struct buffer *problem)
 		mem_free(r.values[i]);
 	}
 	drop_conflicts(o, &r.line, had_auto_unmount);
-	if (o->source == NULL) {
+	if (o->source == nullptr) {
 		o->source = mem_strdup("raftfs");
 	}
 	return check_place(o, &place, problem) == 0
@@ -427,7 +427,7 @@ static int apply_for_holder(struct options *o, struct buffer *problem)
 
 int options_file_read(struct options *o, struct buffer *problem)
 {
-	struct config_file file = {0};
+	struct config_file file = {};
 	int rc = 0;
 
 	if (!o->has_config_text) {
@@ -465,7 +465,7 @@ void options_summarize(const struct options *o, struct buffer *line)
 		buffer_printf(line, "%s%s=%s", i == 0 ? ", peers " : ",",
 			      o->peers[i].name, o->peers[i].address);
 	}
-	if (o->join != NULL) {
+	if (o->join != nullptr) {
 		buffer_printf(line, ", joins at %s", o->join);
 	} else if (o->peer_count == 0) {
 		buffer_printf(line, ", neither peers nor join");

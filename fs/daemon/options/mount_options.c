@@ -61,8 +61,8 @@ void mount_options_pass_on(struct options *o, const char *list)
 {
 	char *earlier = o->fuse_options;
 
-	if (list != NULL) {
-		o->fuse_options = earlier != NULL
+	if (list != nullptr) {
+		o->fuse_options = earlier != nullptr
 					  ? mem_printf("%s,%s", earlier, list)
 					  : mem_strdup(list);
 		mem_free(earlier);
@@ -90,25 +90,26 @@ static bool has_key(const char *item, const char *name)
 	return strlen(name) == size && strncasecmp(name, item, size) == 0;
 }
 
-/* Return the setting that has the key of the item, or NULL. Its long name will
+/* Return the setting that has the key of the item, or nullptr. Its long name will
  * do, too. */
 static const struct setting *find_setting(const char *item)
 {
-	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		if (s->mount_name != NULL &&
+	for (const struct setting *s = options_table; s->set != nullptr; s++) {
+		if (s->mount_name != nullptr &&
 		    (has_key(item, s->mount_name) ||
-		     (s->name != NULL && has_key(item, s->name)))) {
+		     (s->name != nullptr && has_key(item, s->name)))) {
 			return s;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool mount_options_is_setting(const char *item)
 {
 	const struct setting *s = find_setting(item);
 
-	return s != NULL && (s->value != NULL) == (strchr(item, '=') != NULL);
+	return s != nullptr &&
+	       (s->value != nullptr) == (strchr(item, '=') != nullptr);
 }
 
 /* A peer without a key continues the list of peers before it. */
@@ -119,13 +120,13 @@ static int read_item(struct options *o, const char *item,
 	const char *equals = strchr(item, '=');
 
 	if (mount_options_is_setting(item)) {
-		return options_table_set(o, s, equals != NULL ? equals + 1 : "",
-					 problem);
+		return options_table_set(
+			o, s, equals != nullptr ? equals + 1 : "", problem);
 	}
-	if (s != NULL) {
+	if (s != nullptr) {
 		return status_invalid(problem, "mount option '%s' %s", item,
-				      equals == NULL ? "needs a value"
-						     : "takes no value");
+				      equals == nullptr ? "needs a value"
+							: "takes no value");
 	}
 	if (strcmp(item, "debug") == 0) {
 		o->debug = true;
@@ -149,7 +150,7 @@ int mount_options_read(struct options *o, const char *list,
 	char *item;
 	int rc = 0;
 
-	while (rc == 0 && (item = strsep(&rest, ",")) != NULL) {
+	while (rc == 0 && (item = strsep(&rest, ",")) != nullptr) {
 		item = peer_list_trim(item);
 		if (*item != '\0') {
 			rc = read_item(o, item, problem);

@@ -13,7 +13,7 @@ MUST_USE int mount_options_read(struct options *o, const char *list,
 bool mount_options_is_setting(const char *item);
 /* Is it for libfuse or the kernel? */
 bool mount_options_is_for_fuse(const char *item);
-/* Append a list to o->fuse_options. NULL: an empty one. */
+/* Append a list to o->fuse_options. nullptr: an empty one. */
 void mount_options_pass_on(struct options *o, const char *list);
 
 #endif

@@ -93,7 +93,7 @@ static int read_operands(struct options *o, int argc, char **argv,
 			"--no-mount takes no mount point, but '%s' was given",
 			argv[optind]);
 	}
-	if (count == 0 && (o->no_mount || o->config != NULL)) {
+	if (count == 0 && (o->no_mount || o->config != nullptr)) {
 		return 0;
 	}
 	if (count > 2) {
@@ -105,12 +105,12 @@ static int read_operands(struct options *o, int argc, char **argv,
 		return status_invalid(problem,
 				      "no mount point; see raftfs --help");
 	}
-	if (strpbrk(argv[argc - 1], "\r\n") != NULL) {
+	if (strpbrk(argv[argc - 1], "\r\n") != nullptr) {
 		return status_invalid(
 			problem, "bad mount point '%s': it contains a newline",
 			argv[argc - 1]);
 	}
-	if (o->source == NULL) {
+	if (o->source == nullptr) {
 		o->source = mem_strdup(count == 2 ? argv[optind] : "raftfs");
 	}
 	o->mountpoint = path_resolved(argv[argc - 1]);
@@ -155,10 +155,10 @@ static int read_option(struct options *o, int argc, char **argv, int code,
 	char *value;
 	int rc;
 
-	while (s->set != NULL && code_of(s) != code) {
+	while (s->set != nullptr && code_of(s) != code) {
 		s++;
 	}
-	if (s->set == NULL) {
+	if (s->set == nullptr) {
 		return refuse(argc, argv, code, problem);
 	}
 	if ((s->flags & SETTING_LIST) != 0) {
@@ -166,7 +166,7 @@ static int read_option(struct options *o, int argc, char **argv, int code,
 				  code == 'o' ? is_mount_option
 					      : peer_list_is_peer);
 	} else {
-		value = mem_strdup(optarg != NULL ? optarg : "");
+		value = mem_strdup(optarg != nullptr ? optarg : "");
 	}
 	rc = options_table_set(o, s, value, problem);
 	mem_free(value);
@@ -177,18 +177,18 @@ static int read_option(struct options *o, int argc, char **argv, int code,
 static void list_options(struct buffer *letters, struct option *names)
 {
 	buffer_printf(letters, ":");
-	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		bool has_value = s->value != NULL;
+	for (const struct setting *s = options_table; s->set != nullptr; s++) {
+		bool has_value = s->value != nullptr;
 
 		if (s->letter != 0) {
 			buffer_printf(letters, "%c%s", s->letter,
 				      has_value ? ":" : "");
 		}
-		if (s->name != NULL) {
+		if (s->name != nullptr) {
 			*names++ = (struct option){s->name,
 						   has_value ? required_argument
 							     : no_argument,
-						   NULL, code_of(s)};
+						   nullptr, code_of(s)};
 		}
 	}
 }
@@ -201,8 +201,8 @@ static bool only_prints(const struct options *o)
 static int parse(struct options *o, int argc, char **argv,
 		 struct buffer *problem)
 {
-	struct option names[SETTINGS_MAX + 1] = {0};
-	struct buffer letters = {0};
+	struct option names[SETTINGS_MAX + 1] = {};
+	struct buffer letters = {};
 	int code;
 	int rc = 0;
 
@@ -211,7 +211,7 @@ static int parse(struct options *o, int argc, char **argv,
 	optind = 0; /* makes glibc start over */
 	while (rc == 0 && !only_prints(o) &&
 	       (code = getopt_long(argc, argv, buffer_text(&letters), names,
-				   NULL)) != -1) {
+				   nullptr)) != -1) {
 		rc = read_option(o, argc, argv, code, problem);
 	}
 	buffer_deinit(&letters);
@@ -219,7 +219,7 @@ static int parse(struct options *o, int argc, char **argv,
 		return rc;
 	}
 	o->foreground = o->foreground || o->debug;
-	if (o->action == OPTIONS_CHECK && o->config == NULL) {
+	if (o->action == OPTIONS_CHECK && o->config == nullptr) {
 		o->config = mem_strdup(optind < argc ? argv[optind++]
 						     : CONFIG_FILE_DEFAULT);
 	}
@@ -227,15 +227,15 @@ static int parse(struct options *o, int argc, char **argv,
 	if (rc != 0) {
 		return rc;
 	}
-	return o->config != NULL ? options_file_read(o, problem)
-				 : options_validate(o, problem);
+	return o->config != nullptr ? options_file_read(o, problem)
+				    : options_validate(o, problem);
 }
 
 /* Escape control characters: the message repeats arguments, which may contain
  * line ends. */
 static void make_one_line(struct buffer *problem)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	escape_append(&line, buffer_bytes(problem),
 		      ESCAPE_HEX | ESCAPE_KEEP_BACKSLASHES);
@@ -263,7 +263,7 @@ int options_recheck(struct options *o, struct buffer *problem)
 
 	mem_free(o->data);
 	o->data = o->data_as_given;
-	o->data_as_given = NULL;
+	o->data_as_given = nullptr;
 	rc = options_validate(o, problem);
 	if (rc != 0) {
 		invitation_hide(problem);
@@ -294,5 +294,5 @@ void options_deinit(struct options *o)
 	mem_free(o->config);
 	buffer_deinit(&o->config_text);
 	buffer_deinit(&o->warnings);
-	*o = (struct options){0};
+	*o = (struct options){};
 }

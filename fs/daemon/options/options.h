@@ -31,16 +31,16 @@ enum options_guard {
 struct options {
 	enum options_action action;
 	bool again; /* preview a recovery even if none is needed */
-	char *id;   /* in a recovery, NULL if the data directory decides */
+	char *id;   /* in a recovery, nullptr if the data directory decides */
 	char *data; /* absolute */
 	char *data_as_given; /* absolute, with its symbolic links */
-	char *listen;	     /* NULL: as in the configuration or --peers */
+	char *listen;	     /* nullptr: as in the configuration or --peers */
 	char *source;	     /* first field of mtab */
-	char *mountpoint;    /* absolute; NULL with no_mount */
+	char *mountpoint;    /* absolute; nullptr with no_mount */
 	struct kv_peer peers[LIMIT_PEERS];
 	size_t peer_count;
-	char *join;    /* address of a member, or NULL */
-	char *restore; /* absolute path of the backup to start from, or NULL */
+	char *join;    /* address of a member, or nullptr */
+	char *restore; /* absolute path of the backup to start from, or nullptr */
 	enum kv_reads reads;
 	enum mount_inotify inotify;
 	uint32_t timeout_ms;
@@ -63,7 +63,7 @@ struct options {
 	bool keeps_mount;
 	bool is_hard;
 	bool holds;   /* only the settings of the mount are valid then */
-	char *holder; /* its socket; absolute; NULL with no_mount */
+	char *holder; /* its socket; absolute; nullptr with no_mount */
 	enum options_guard guard;
 	bool avoids_leading;
 	bool never_founds;
@@ -71,11 +71,11 @@ struct options {
 	bool is_encrypted;    /* the node will require TLS of every caller */
 	bool is_lone;	      /* see node_is_lone() */
 	bool has_wrong_data;  /* refused only for what the directory holds */
-	char *secret_file;    /* as given, or NULL */
+	char *secret_file;    /* as given, or nullptr */
 	struct buffer secret; /* from that file or a credential; may be empty */
 	struct buffer invitation; /* the secret in --join; may be empty */
-	char *fuse_options;	  /* for libfuse, comma-separated; NULL: none */
-	char *config; /* the configuration file, as given; NULL: none */
+	char *fuse_options; /* for libfuse, comma-separated; nullptr: none */
+	char *config; /* the configuration file, as given; nullptr: none */
 	bool makes_mountpoint;	 /* create it if it is missing */
 	struct buffer warnings;	 /* lines for the user, each with a NUL */
 	uint64_t given;		 /* the settings so far: options_table_bit() */
@@ -98,7 +98,7 @@ void options_summarize(const struct options *o, struct buffer *line);
 void options_help(struct buffer *out);
 
 /* Return the name of the node that owns this data directory; mem_free() it.
- * NULL: none. */
+ * nullptr: none. */
 char *options_owner_of(const char *data);
 
 #endif

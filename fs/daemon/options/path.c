@@ -13,7 +13,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 
-static const char *first_directory; /* NULL: the working directory */
+static const char *first_directory; /* nullptr: the working directory */
 
 void path_set_directory(const char *directory)
 {
@@ -41,9 +41,9 @@ char *path_absolute(const char *path)
 	if (path[0] == '/') {
 		return mem_strdup(path);
 	}
-	if (first_directory != NULL) {
+	if (first_directory != nullptr) {
 		snprintf(here, sizeof here, "%s", first_directory);
-	} else if (getcwd(here, sizeof here) == NULL) {
+	} else if (getcwd(here, sizeof here) == nullptr) {
 		return mem_strdup(path);
 	}
 	while (skip_name(&path, ".")) {
@@ -56,7 +56,8 @@ char *path_absolute(const char *path)
 
 char *path_reachable(const char *path)
 {
-	return first_directory != NULL ? path_absolute(path) : mem_strdup(path);
+	return first_directory != nullptr ? path_absolute(path)
+					  : mem_strdup(path);
 }
 
 /* realpath(3) may send a request to the mount at the end of the path, so the
@@ -73,7 +74,7 @@ static bool resolve(const char *path, char real[PATH_MAX])
 		close(fd);
 	}
 	if (size <= 0) {
-		return realpath(path, real) != NULL;
+		return realpath(path, real) != nullptr;
 	}
 	real[size] = '\0';
 	return true;
@@ -86,7 +87,7 @@ char *path_resolved(const char *path)
 	char *whole = path_absolute(path);
 	char real[PATH_MAX];
 	size_t size = strlen(whole);
-	char *result = NULL;
+	char *result = nullptr;
 
 	while (size > 1 && (whole[size - 1] == '/' ||
 			    strcmp(whole + size - 2, "/.") == 0)) {
@@ -95,7 +96,7 @@ char *path_resolved(const char *path)
 	if (resolve(whole, real)) {
 		result = mem_strdup(real);
 	}
-	for (; result == NULL && size > 0; size--) {
+	for (; result == nullptr && size > 0; size--) {
 		if (whole[size] != '/' || whole[size + 1] == '\0') {
 			continue;
 		}
@@ -107,7 +108,7 @@ char *path_resolved(const char *path)
 		}
 		whole[size] = '/';
 	}
-	if (result == NULL) {
+	if (result == nullptr) {
 		return whole; /* nothing of it exists but the root */
 	}
 	mem_free(whole);
@@ -120,7 +121,7 @@ int path_make_parents(const char *path, struct buffer *problem)
 	char *slash = copy;
 	int rc = 0;
 
-	while (rc == 0 && (slash = strchr(slash + 1, '/')) != NULL) {
+	while (rc == 0 && (slash = strchr(slash + 1, '/')) != nullptr) {
 		*slash = '\0';
 		if (mkdir(copy, 0755) != 0 && errno != EEXIST &&
 		    access(copy, F_OK) != 0) {

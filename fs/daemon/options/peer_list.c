@@ -17,7 +17,7 @@ static char *trim(char *text, const char *what)
 
 	text += strspn(text, what);
 	size = strlen(text);
-	while (size > 0 && strchr(what, text[size - 1]) != NULL) {
+	while (size > 0 && strchr(what, text[size - 1]) != nullptr) {
 		size--;
 	}
 	text[size] = '\0';
@@ -30,7 +30,7 @@ char *peer_list_trim(char *text)
 
 	text = trim(text, blanks);
 	size = strlen(text);
-	if (size >= 2 && strchr(quotes, text[0]) != NULL &&
+	if (size >= 2 && strchr(quotes, text[0]) != nullptr &&
 	    strchr(text + 1, text[0]) == text + size - 1) {
 		text[size - 1] = '\0';
 		text = trim(text + 1, blanks);
@@ -42,7 +42,7 @@ char *peer_list_trim(char *text)
 
 const struct kv_peer *peer_list_find(const struct options *o, const char *name)
 {
-	const struct kv_peer *like = NULL;
+	const struct kv_peer *like = nullptr;
 	size_t alike = 0;
 
 	for (size_t i = 0; i < o->peer_count; i++) {
@@ -54,7 +54,7 @@ const struct kv_peer *peer_list_find(const struct options *o, const char *name)
 			alike++;
 		}
 	}
-	return alike == 1 ? like : NULL;
+	return alike == 1 ? like : nullptr;
 }
 
 static int refuse_repeats(const struct options *o, const char *name,
@@ -75,13 +75,13 @@ static int refuse_repeats(const struct options *o, const char *name,
 	return 0;
 }
 
-/* Return the address in item, and a copy of the name. NULL: item has no '='. */
+/* Return the address in item, and a copy of the name. nullptr: item has no '='. */
 static const char *split(const char *item, char **name)
 {
 	const char *equals = strchr(item, '=');
 
-	if (equals == NULL) {
-		return NULL;
+	if (equals == nullptr) {
+		return nullptr;
 	}
 	*name = mem_strdup(item);
 	(*name)[equals - item] = '\0';
@@ -90,9 +90,10 @@ static const char *split(const char *item, char **name)
 
 bool peer_list_is_peer(const char *text)
 {
-	char *name = NULL;
+	char *name = nullptr;
 	const char *address = split(text, &name);
-	bool is = address != NULL && name_valid(name) && address_valid(address);
+	bool is = address != nullptr && name_valid(name) &&
+		  address_valid(address);
 
 	mem_free(name);
 	return is;
@@ -124,11 +125,11 @@ static int check_peer(const struct options *o, const char *item,
 
 int peer_list_add(struct options *o, const char *item, struct buffer *problem)
 {
-	char *name = NULL;
+	char *name = nullptr;
 	const char *address = split(item, &name);
 	int rc;
 
-	if (address == NULL) {
+	if (address == nullptr) {
 		return status_invalid(
 			problem, "bad peer '%s': expected ID=HOST:PORT", item);
 	}
@@ -150,7 +151,7 @@ static char *copy_plain(const char *list)
 	char *copy = mem_strdup(list);
 	char *at = copy;
 
-	while ((at = strstr(at, "\xc2\xa0")) != NULL) {
+	while ((at = strstr(at, "\xc2\xa0")) != nullptr) {
 		at[0] = at[1] = ' ';
 	}
 	return copy;

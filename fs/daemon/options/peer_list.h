@@ -24,7 +24,7 @@ MUST_USE int peer_list_add_all(struct options *o, const char *list,
 			       struct buffer *problem);
 
 /* Return the peer with this name, lent by o. If no name matches exactly, case
- * is ignored, provided that only one peer matches then. NULL: none. */
+ * is ignored, provided that only one peer matches then. nullptr: none. */
 const struct kv_peer *peer_list_find(const struct options *o, const char *name);
 
 #endif

@@ -22,7 +22,7 @@ static int take_invitation(struct options *o, struct buffer *problem)
 {
 	struct invitation invitation;
 
-	if (o->join == NULL || strchr(o->join, '@') == NULL) {
+	if (o->join == nullptr || strchr(o->join, '@') == nullptr) {
 		return 0;
 	}
 	if (invitation_parse(o->join, &invitation) != 0) {
@@ -32,7 +32,7 @@ static int take_invitation(struct options *o, struct buffer *problem)
 			"as raftfsctl invite prints it; copy it again, in one "
 			"piece");
 	}
-	if (o->id != NULL && strcmp(o->id, invitation.name) != 0) {
+	if (o->id != nullptr && strcmp(o->id, invitation.name) != 0) {
 		return status_invalid(
 			problem,
 			"the invitation is for %s, but this node's id is '%s'; "
@@ -54,12 +54,13 @@ static int take_invitation(struct options *o, struct buffer *problem)
 	"; copy the file of the other nodes, or make one for all with "        \
 	"raftfsctl secret"
 
-/* NULL: systemd has passed none. */
+/* nullptr: systemd has passed none. */
 static const char *credentials_directory(void)
 {
 	const char *directory = getenv("CREDENTIALS_DIRECTORY");
 
-	return directory != NULL && directory[0] == '/' ? directory : NULL;
+	return directory != nullptr && directory[0] == '/' ? directory
+							   : nullptr;
 }
 
 bool secret_is_managed(const char *path)
@@ -67,7 +68,7 @@ bool secret_is_managed(const char *path)
 	const char *credentials = credentials_directory();
 
 	return path_is_within(path, "/run/secrets") ||
-	       (credentials != NULL && path_is_within(path, credentials));
+	       (credentials != nullptr && path_is_within(path, credentials));
 }
 
 /* A file that was copied through an editor must give the same secret. */
@@ -98,7 +99,7 @@ static bool is_utf16(struct bytes text)
 		bytes_starts_with(text, bytes_of_text("\xfe\xff")));
 }
 
-/* Return what is wrong with the open file, or NULL. */
+/* Return what is wrong with the open file, or nullptr. */
 static const char *read_open(int fd, const char *path, struct buffer *secret)
 {
 	uint8_t data[LIMIT_SECRET_BYTES + 1];
@@ -125,14 +126,14 @@ static const char *read_open(int fd, const char *path, struct buffer *secret)
 	buffer_append_bytes(secret, trimmed(bytes_of(data, (size_t)size)));
 	return secret->size < LIMIT_SECRET_BYTES_MIN
 		       ? "it is too short" COPY_OR_MAKE
-		       : NULL;
+		       : nullptr;
 }
 
 static int read_file(const char *path, bool may_be_missing,
 		     struct buffer *secret, struct buffer *problem)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-	const char *wrong = NULL;
+	const char *wrong = nullptr;
 
 	if (fd >= 0) {
 		wrong = read_open(fd, path, secret);
@@ -142,7 +143,7 @@ static int read_file(const char *path, bool may_be_missing,
 	} else if (!may_be_missing) {
 		wrong = "No such file or directory" COPY_OR_MAKE;
 	}
-	if (wrong != NULL) {
+	if (wrong != nullptr) {
 		return status_invalid(problem,
 				      "cannot use the secret file '%s': %s",
 				      path, wrong);
@@ -155,8 +156,8 @@ static bool will_encrypt(const struct options *o)
 {
 	bool has_secret = o->secret.size > 0 || o->invitation.size > 0;
 
-	return o->restore != NULL ? has_secret
-				  : node_will_encrypt(o->data, has_secret);
+	return o->restore != nullptr ? has_secret
+				     : node_will_encrypt(o->data, has_secret);
 }
 
 /* Nobody serves that mount yet. */
@@ -175,7 +176,7 @@ static int take_secret(struct options *o, struct buffer *problem)
 	char *path;
 	int rc;
 
-	if (o->secret_file != NULL && is_in_own_mount(o)) {
+	if (o->secret_file != nullptr && is_in_own_mount(o)) {
 		return will_encrypt(o)
 			       ? 0
 			       : status_invalid(problem,
@@ -184,11 +185,11 @@ static int take_secret(struct options *o, struct buffer *problem)
 						"a local disk",
 						o->secret_file);
 	}
-	if (o->secret_file != NULL) {
+	if (o->secret_file != nullptr) {
 		return read_file(o->secret_file, will_encrypt(o), &o->secret,
 				 problem);
 	}
-	if (credentials_directory() == NULL) {
+	if (credentials_directory() == nullptr) {
 		return 0;
 	}
 	path = mem_printf("%s/secret", credentials_directory());
@@ -216,7 +217,7 @@ int secret_read(struct options *o, struct buffer *problem)
 bool secret_allows_address(const struct options *o, const char *address)
 {
 	return o->is_encrypted || o->insecure || address_is_loopback(address) ||
-	       (o->is_lone && o->secret.size > 0 && o->join == NULL &&
+	       (o->is_lone && o->secret.size > 0 && o->join == nullptr &&
 		o->peer_count < 2);
 }
 
@@ -224,7 +225,7 @@ bool secret_allows_address(const struct options *o, const char *address)
  * cluster of its own. */
 static const char *way_to_encrypt(const struct options *o)
 {
-	if (o->join != NULL) {
+	if (o->join != nullptr) {
 		return "run raftfsctl invite on a member, and raftfsctl join "
 		       "with that invitation here";
 	}

@@ -60,7 +60,7 @@ static int set_absolute(const struct assignment *a)
 static int set_restore(const struct assignment *a)
 {
 	return replace(&a->options->restore, a->options->is_successor
-						     ? NULL
+						     ? nullptr
 						     : path_resolved(a->value));
 }
 
@@ -112,7 +112,7 @@ static int set_session_timeout(const struct assignment *a)
 static int set_snapshot_rate(const struct assignment *a)
 {
 	size_t digits = strspn(a->value, "0123456789");
-	unsigned long mib = strtoul(a->value, NULL, 10);
+	unsigned long mib = strtoul(a->value, nullptr, 10);
 
 	if (digits == 0 || digits > 5 || a->value[digits] != '\0' || mib == 0) {
 		return status_invalid(a->problem,
@@ -218,51 +218,54 @@ const struct setting options_table[] = {
 	{0, "id", "id", "NAME", SETTING_IN_FILE, set_text, FIELD(id),
 	 "this node's name (the one in its data directory; for a new node, the "
 	 "short host name)",
-	 NULL},
+	 nullptr},
 	{0, "data", "data", "DIR", SETTING_IN_FILE | SETTING_PATH, set_text,
 	 FIELD(data),
 	 "its data directory, made if missing (" DEFAULT_DATA_OF_ROOT
 	 "; ~/" DEFAULT_DATA_IN_HOME " for users other than root)",
-	 NULL},
+	 nullptr},
 	/* With -o, the value ends at the next comma. */
 	{0, "peers", "peers", "ID=HOST:PORT,...",
 	 SETTING_IN_FILE | SETTING_CLUSTER | SETTING_LIST, set_peers, 0,
-	 "the initial members, this one included (none: a single node)", NULL},
-	{0, NULL, "peer", "ID=HOST:PORT", SETTING_CLUSTER, set_peer, 0, NULL,
-	 NULL},
+	 "the initial members, this one included (none: a single node)",
+	 nullptr},
+	{0, nullptr, "peer", "ID=HOST:PORT", SETTING_CLUSTER, set_peer, 0,
+	 nullptr, nullptr},
 	{0, "join", "join", "[NAME-SECRET@]HOST:PORT",
 	 SETTING_IN_FILE | SETTING_CLUSTER, set_text, FIELD(join),
 	 "join a cluster with the line from raftfsctl invite, or at the "
 	 "address of a member after raftfsctl member add there",
-	 NULL},
+	 nullptr},
 	{0, "secret", "secret", "FILE", SETTING_IN_FILE | SETTING_PATH,
 	 set_file, FIELD(secret_file),
 	 "encrypt; all initial members have the same file, made by "
 	 "raftfsctl secret",
-	 NULL},
-	{0, "never-found", "never_found", NULL, SETTING_IN_FILE, set_flag,
+	 nullptr},
+	{0, "never-found", "never_found", nullptr, SETTING_IN_FILE, set_flag,
 	 FIELD(never_founds),
-	 "refuse to create a cluster if the data directory is empty", NULL},
-	{0, "restore", NULL, "FILE", SETTING_PATH, set_restore, 0,
+	 "refuse to create a cluster if the data directory is empty", nullptr},
+	{0, "restore", nullptr, "FILE", SETTING_PATH, set_restore, 0,
 	 "make a new single-node cluster from a backup; the data directory "
 	 "must be empty",
-	 NULL},
+	 nullptr},
 	{0, "listen", "listen", "HOST:PORT", SETTING_IN_FILE, set_text,
 	 FIELD(listen),
 	 "where to listen (this node's address in the cluster, or in --peers)",
-	 NULL},
-	{0, "insecure", "insecure", NULL, SETTING_IN_FILE, set_flag,
-	 FIELD(insecure), "allow listening beyond loopback without TLS", NULL},
-	{0, "avoid-leading", "avoid_leading", NULL, SETTING_IN_FILE, set_flag,
-	 FIELD(avoids_leading),
+	 nullptr},
+	{0, "insecure", "insecure", nullptr, SETTING_IN_FILE, set_flag,
+	 FIELD(insecure), "allow listening beyond loopback without TLS",
+	 nullptr},
+	{0, "avoid-leading", "avoid_leading", nullptr, SETTING_IN_FILE,
+	 set_flag, FIELD(avoids_leading),
 	 "mark this node as one that leads only while no other voter can",
-	 NULL},
+	 nullptr},
 	{0, "reads", "reads", "MODE", SETTING_IN_FILE, set_reads, 0,
 	 "fresh, strict or local", "fresh"},
 	{0, "timeout", "timeout", "DURATION", SETTING_IN_FILE, set_timeout,
 	 FIELD(timeout_ms), "how long a change waits for a quorum", "5s"},
-	{0, "hard", "hard", NULL, SETTING_IN_FILE, set_flag, FIELD(is_hard),
-	 "let calls wait for a quorum instead of failing, for services", NULL},
+	{0, "hard", "hard", nullptr, SETTING_IN_FILE, set_flag, FIELD(is_hard),
+	 "let calls wait for a quorum instead of failing, for services",
+	 nullptr},
 	{0, "session-timeout", "session_timeout", "DURATION", SETTING_IN_FILE,
 	 set_session_timeout, FIELD(session_ms),
 	 "when the cluster gives up on a silent node", "10s"},
@@ -271,61 +274,64 @@ const struct setting options_table[] = {
 	 "64"},
 	{0, "inotify", "inotify", "MODE", SETTING_IN_FILE, set_inotify, 0,
 	 "events for changes of other nodes: watched, all or off", "watched"},
-	{0, "hide-history", "hide_history", NULL, SETTING_IN_FILE, set_flag,
-	 FIELD(hides_history), "leave .raftfs/history out of this mount", NULL},
-	{0, "no-mount", NULL, NULL, SETTING_IN_FILE, set_flag, FIELD(no_mount),
-	 "serve without a mount", NULL},
-	{0, "keep-mount", "keep_mount", NULL, SETTING_IN_FILE, set_flag,
+	{0, "hide-history", "hide_history", nullptr, SETTING_IN_FILE, set_flag,
+	 FIELD(hides_history), "leave .raftfs/history out of this mount",
+	 nullptr},
+	{0, "no-mount", nullptr, nullptr, SETTING_IN_FILE, set_flag,
+	 FIELD(no_mount), "serve without a mount", nullptr},
+	{0, "keep-mount", "keep_mount", nullptr, SETTING_IN_FILE, set_flag,
 	 FIELD(keeps_mount),
-	 "keep the mount while this node is stopped, for containers", NULL},
+	 "keep the mount while this node is stopped, for containers", nullptr},
 	{0, "holder", "holder", "SOCKET", SETTING_IN_FILE | SETTING_PATH,
 	 set_absolute, FIELD(holder),
-	 "where the process listens that keeps it (in /run/raftfs)", NULL},
-	{0, "hold", NULL, NULL, 0, set_flag, FIELD(holds),
-	 "be only that process: mount now, for a node that starts later", NULL},
+	 "where the process listens that keeps it (in /run/raftfs)", nullptr},
+	{0, "hold", nullptr, nullptr, 0, set_flag, FIELD(holds),
+	 "be only that process: mount now, for a node that starts later",
+	 nullptr},
 	{0, "config", "config", "FILE", SETTING_PATH, set_file, FIELD(config),
-	 "take further options from FILE: raftfs.conf(5)", NULL},
-	{0, "check-config", NULL, NULL, 0, set_action, OPTIONS_CHECK,
+	 "take further options from FILE: raftfs.conf(5)", nullptr},
+	{0, "check-config", nullptr, nullptr, 0, set_action, OPTIONS_CHECK,
 	 "only check that file, or the FILE given as an argument "
 	 "(" CONFIG_FILE_DEFAULT ")",
-	 NULL},
-	{0, "supervise", "supervise", NULL, 0, set_guard, OPTIONS_GUARD_ALWAYS,
-	 "keep the mount and restart a crashed daemon", NULL},
-	{0, "no-supervise", "nosupervise", NULL, 0, set_guard,
-	 OPTIONS_GUARD_NEVER, "do not (the default with -f)", NULL},
-	{'f', NULL, NULL, NULL, 0, set_flag, FIELD(foreground),
-	 "stay in the foreground, log to stderr", NULL},
-	{'d', NULL, NULL, NULL, 0, set_flag, FIELD(debug),
-	 "like -f, and log each request", NULL},
-	{'o', NULL, NULL, "OPTION[,OPTION...]", SETTING_LIST, set_mount_options,
-	 0,
+	 nullptr},
+	{0, "supervise", "supervise", nullptr, 0, set_guard,
+	 OPTIONS_GUARD_ALWAYS, "keep the mount and restart a crashed daemon",
+	 nullptr},
+	{0, "no-supervise", "nosupervise", nullptr, 0, set_guard,
+	 OPTIONS_GUARD_NEVER, "do not (the default with -f)", nullptr},
+	{'f', nullptr, nullptr, nullptr, 0, set_flag, FIELD(foreground),
+	 "stay in the foreground, log to stderr", nullptr},
+	{'d', nullptr, nullptr, nullptr, 0, set_flag, FIELD(debug),
+	 "like -f, and log each request", nullptr},
+	{'o', nullptr, nullptr, "OPTION[,OPTION...]", SETTING_LIST,
+	 set_mount_options, 0,
 	 "mount options; peer=ID=HOST:PORT adds an initial member; settings of "
 	 "raftfs:",
-	 NULL},
-	{'h', "help", NULL, NULL, 0, set_action, OPTIONS_HELP, "this text",
-	 NULL},
-	{'V', "version", NULL, NULL, 0, set_action, OPTIONS_VERSION,
-	 "the version", NULL},
-	{0, NULL, "fsname", "SOURCE", SETTING_PATH, set_source, FIELD(source),
-	 NULL, NULL},
+	 nullptr},
+	{'h', "help", nullptr, nullptr, 0, set_action, OPTIONS_HELP,
+	 "this text", nullptr},
+	{'V', "version", nullptr, nullptr, 0, set_action, OPTIONS_VERSION,
+	 "the version", nullptr},
+	{0, nullptr, "fsname", "SOURCE", SETTING_PATH, set_source,
+	 FIELD(source), nullptr, nullptr},
 	/* raftfsctl recover runs raftfs with this option. */
-	{0, "recover", NULL, "STEP", 0, set_recover, 0, NULL, NULL},
+	{0, "recover", nullptr, "STEP", 0, set_recover, 0, nullptr, nullptr},
 	/* mount(8) passes these two on; neither means anything here. */
-	{'s', NULL, NULL, NULL, 0, ignore, 0, NULL, NULL},
-	{'n', NULL, NULL, NULL, 0, ignore, 0, NULL, NULL},
-	{0},
+	{'s', nullptr, nullptr, nullptr, 0, ignore, 0, nullptr, nullptr},
+	{'n', nullptr, nullptr, nullptr, 0, ignore, 0, nullptr, nullptr},
+	{},
 };
 
 static_assert(COUNT_OF(options_table) - 1 <= SETTINGS_MAX, "a bit for each");
 
 const struct setting *options_table_find(const char *name)
 {
-	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		if (s->name != NULL && strcmp(s->name, name) == 0) {
+	for (const struct setting *s = options_table; s->set != nullptr; s++) {
+		if (s->name != nullptr && strcmp(s->name, name) == 0) {
 			return s;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 uint64_t options_table_bit(const struct setting *s)
@@ -339,11 +345,12 @@ uint64_t options_table_bit(const struct setting *s)
 int options_table_set(struct options *o, const struct setting *s,
 		      const char *value, struct buffer *problem)
 {
-	struct assignment a = {o, s, (char *)o + s->operand, NULL, problem};
+	struct assignment a = {o, s, (char *)o + s->operand, nullptr, problem};
 	char *copy;
 	int rc;
 
-	if ((s->flags & SETTING_PATH) != 0 && strpbrk(value, "\r\n") != NULL) {
+	if ((s->flags & SETTING_PATH) != 0 &&
+	    strpbrk(value, "\r\n") != nullptr) {
 		return status_invalid(
 			problem, "bad path '%s': it contains a newline", value);
 	}
@@ -359,8 +366,8 @@ int options_table_set(struct options *o, const struct setting *s,
 
 void options_table_preset(struct options *o, struct buffer *problem)
 {
-	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		CHECK(s->preset == NULL ||
+	for (const struct setting *s = options_table; s->set != nullptr; s++) {
+		CHECK(s->preset == nullptr ||
 		      options_table_set(o, s, s->preset, problem) == 0);
 	}
 	o->given = 0;
@@ -373,12 +380,12 @@ static void describe_option(const struct setting *s, struct buffer *out)
 	buffer_printf(out, "  ");
 	if (s->letter != 0) {
 		buffer_printf(out, "-%c%s", s->letter,
-			      s->name != NULL ? ", " : "");
+			      s->name != nullptr ? ", " : "");
 	}
-	if (s->name != NULL) {
+	if (s->name != nullptr) {
 		buffer_printf(out, "--%s", s->name);
 	}
-	if (s->value != NULL) {
+	if (s->value != nullptr) {
 		buffer_printf(out, " %s", s->value);
 	}
 }
@@ -408,10 +415,10 @@ static void wrap(const char *text, size_t column, struct buffer *out)
 
 static void list_mount_names(struct buffer *out)
 {
-	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		if (s->mount_name != NULL) {
+	for (const struct setting *s = options_table; s->set != nullptr; s++) {
+		if (s->mount_name != nullptr) {
 			buffer_printf(out, " %s%s", s->mount_name,
-				      s->value != NULL ? "=" : "");
+				      s->value != nullptr ? "=" : "");
 		}
 	}
 }
@@ -426,15 +433,15 @@ void options_help(struct buffer *out)
 		      "       raftfs [options] --check-config [FILE]\n"
 		      "Run one node of a raftfs cluster and mount its tree.\n"
 		      "Defaults are in parentheses.\n\n");
-	for (const struct setting *s = options_table; s->set != NULL; s++) {
-		struct buffer text = {0};
+	for (const struct setting *s = options_table; s->set != nullptr; s++) {
+		struct buffer text = {};
 		size_t start = out->size;
 
-		if (s->help == NULL) {
+		if (s->help == nullptr) {
 			continue;
 		}
 		buffer_printf(&text, "%s", s->help);
-		if (s->preset != NULL) {
+		if (s->preset != nullptr) {
 			buffer_printf(&text, " (%s)", s->preset);
 		} else if (s->set == set_mount_options) {
 			list_mount_names(&text);

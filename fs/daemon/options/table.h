@@ -19,14 +19,14 @@ struct assignment;
 
 struct setting {
 	char letter;		/* the short option; 0: none */
-	const char *name;	/* the long option; NULL: none */
-	const char *mount_name; /* the key for -o; NULL: none */
-	const char *value;	/* its name in --help; NULL: it takes none */
+	const char *name;	/* the long option; nullptr: none */
+	const char *mount_name; /* the key for -o; nullptr: none */
+	const char *value;	/* its name in --help; nullptr: it takes none */
 	unsigned flags;
 	int (*set)(const struct assignment *a);
 	size_t operand;	  /* for set(): a FIELD(), or the value to store */
-	const char *help; /* NULL: not in --help */
-	/* The default, as a user would write it. NULL: it depends on the machine or
+	const char *help; /* nullptr: not in --help */
+	/* The default, as a user would write it. nullptr: it depends on the machine or
 	 * on other settings (validate.c), or there is none. */
 	const char *preset;
 };
@@ -34,7 +34,7 @@ struct setting {
 /* The last row has no set(). */
 extern const struct setting options_table[];
 
-/* Return the setting with this long name, or NULL. */
+/* Return the setting with this long name, or nullptr. */
 const struct setting *options_table_find(const char *name);
 /* value: "" if it takes none. STATUS_INVALID: problem has one line. */
 MUST_USE int options_table_set(struct options *o, const struct setting *s,

@@ -39,13 +39,13 @@ static int check_id(const struct options *o, struct buffer *problem)
 char *options_owner_of(const char *data)
 {
 	char name[LIMIT_NODE_NAME_BYTES + 1] = "";
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	int rc = node_name_in(data, name, &ignored);
 
 	buffer_deinit(&ignored);
 	return (rc == 0 || rc == STATUS_NOT_READY) && name[0] != '\0'
 		       ? mem_strdup(name)
-		       : NULL;
+		       : nullptr;
 }
 
 static char *name_of_host(void)
@@ -92,7 +92,7 @@ static int find_own(struct options *o, enum source source,
 	if (o->peer_count == 0) {
 		return 0;
 	}
-	if (own == NULL ||
+	if (own == nullptr ||
 	    (source == FROM_DIRECTORY && strcmp(own->name, o->id) != 0)) {
 		return refuse_unlisted(o, source, problem);
 	}
@@ -106,11 +106,11 @@ static int default_id(struct options *o, struct buffer *problem)
 	enum source source = GIVEN;
 
 	o->checked_key = "id";
-	if (o->id == NULL) {
+	if (o->id == nullptr) {
 		source = FROM_DIRECTORY;
 		o->id = options_owner_of(o->data);
 	}
-	if (o->id == NULL) {
+	if (o->id == nullptr) {
 		source = FROM_HOST;
 		o->id = name_of_host();
 	}
@@ -125,13 +125,14 @@ static int default_id(struct options *o, struct buffer *problem)
 
 static int default_data(struct options *o, struct buffer *problem)
 {
-	char *path = o->data != NULL ? o->data : default_data_directory();
+	char *path = o->data != nullptr ? o->data : default_data_directory();
 
 	o->checked_key = "data";
-	o->data = path != NULL && *path != '\0' ? path_resolved(path) : NULL;
-	o->data_as_given = o->data != NULL ? path_absolute(path) : NULL;
+	o->data = path != nullptr && *path != '\0' ? path_resolved(path)
+						   : nullptr;
+	o->data_as_given = o->data != nullptr ? path_absolute(path) : nullptr;
 	mem_free(path);
-	if (o->data == NULL) {
+	if (o->data == nullptr) {
 		return status_invalid(problem,
 				      "no data directory: give --data");
 	}
@@ -142,7 +143,7 @@ static int default_data(struct options *o, struct buffer *problem)
  * that it is in the same network as the member that is asked. */
 static int check_join(const struct options *o, struct buffer *problem)
 {
-	if (o->join == NULL) {
+	if (o->join == nullptr) {
 		return 0;
 	}
 	if (o->peer_count > 0) {
@@ -170,7 +171,8 @@ static int check_join(const struct options *o, struct buffer *problem)
 /* A cluster that is restored from a backup begins with one node. */
 static int check_restore(const struct options *o, struct buffer *problem)
 {
-	if (o->restore != NULL && (o->join != NULL || o->peer_count > 1)) {
+	if (o->restore != nullptr &&
+	    (o->join != nullptr || o->peer_count > 1)) {
 		return status_invalid(
 			problem,
 			"--restore makes a cluster of this node alone; "
@@ -197,16 +199,16 @@ static int check_address(const char *listen, struct buffer *problem)
 static int check_listen(struct options *o, struct buffer *problem)
 {
 	const struct kv_peer *own = peer_list_find(o, o->id);
-	const char *at = o->listen != NULL ? o->listen
-			 : own != NULL	   ? own->address
-					   : NULL;
+	const char *at = o->listen != nullptr ? o->listen
+			 : own != nullptr     ? own->address
+					      : nullptr;
 
 	o->checked_key = "join";
 	if (check_join(o, problem) != 0 || check_restore(o, problem) != 0) {
 		return STATUS_INVALID;
 	}
 	o->checked_key = "listen";
-	if (at == NULL) {
+	if (at == nullptr) {
 		return 0;
 	}
 	if (check_address(at, problem) != 0) {
@@ -228,13 +230,13 @@ static int check_recovery(struct options *o, struct buffer *problem)
 {
 	int rc = default_data(o, problem);
 
-	if (rc == 0 && o->id != NULL) {
+	if (rc == 0 && o->id != nullptr) {
 		rc = check_id(o, problem);
 	}
-	if (rc == 0 && o->listen != NULL) {
+	if (rc == 0 && o->listen != nullptr) {
 		rc = check_address(o->listen, problem);
 	}
-	if (rc == 0 && o->listen != NULL &&
+	if (rc == 0 && o->listen != nullptr &&
 	    (!address_is_callable(o->listen) ||
 	     ip_typo_in_address(o->listen))) {
 		rc = status_invalid(
@@ -244,7 +246,7 @@ static int check_recovery(struct options *o, struct buffer *problem)
 			o->listen);
 	}
 	warn_of_ip(o, o->listen);
-	if (rc == 0 && (o->peer_count > 0 || o->join != NULL)) {
+	if (rc == 0 && (o->peer_count > 0 || o->join != nullptr)) {
 		rc = status_invalid(
 			problem, "--recover makes a cluster of this node alone "
 				 "and takes neither --peers nor --join");
@@ -270,7 +272,7 @@ static int check_holder(struct options *o, struct buffer *problem)
 					       "option");
 	}
 	o->checked_key = "holder";
-	if (o->holder == NULL) {
+	if (o->holder == nullptr) {
 		o->holder = holder_socket_default(o->mountpoint);
 		if (!o->keeps_mount && !o->holds) {
 			return 0;
@@ -295,8 +297,8 @@ static int check_holder(struct options *o, struct buffer *problem)
 /* A successor goes on where its node is, even if /etc/fstab has changed. */
 static bool continues_node(const struct options *o)
 {
-	char *name = o->follows_node ? options_owner_of(o->data) : NULL;
-	bool is_there = name != NULL;
+	char *name = o->follows_node ? options_owner_of(o->data) : nullptr;
+	bool is_there = name != nullptr;
 
 	mem_free(name);
 	return is_there;
@@ -306,13 +308,13 @@ static bool continues_node(const struct options *o)
  * successor would skip it. */
 static int check_disk(struct options *o, struct buffer *problem)
 {
-	struct buffer what = {0};
+	struct buffer what = {};
 	int rc = 0;
 
 	o->lacks_disk = o->looks_for_disk && o->action == OPTIONS_RUN &&
 			!continues_node(o) &&
 			data_disk_is_missing(o->data_as_given, &what);
-	if (o->lacks_disk && o->restore != NULL) {
+	if (o->lacks_disk && o->restore != nullptr) {
 		rc = status_invalid(problem, "%s; mount it first",
 				    buffer_text(&what));
 	}
@@ -324,11 +326,11 @@ static int check_disk(struct options *o, struct buffer *problem)
 static int check_founding(struct options *o, struct buffer *problem)
 {
 	char name[LIMIT_NODE_NAME_BYTES + 1];
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	int rc;
 
-	if (!o->never_founds || o->action != OPTIONS_RUN || o->join != NULL ||
-	    o->restore != NULL) {
+	if (!o->never_founds || o->action != OPTIONS_RUN ||
+	    o->join != nullptr || o->restore != nullptr) {
 		return 0;
 	}
 	rc = node_name_in(o->data, name, &ignored);
@@ -346,12 +348,12 @@ static int check_founding(struct options *o, struct buffer *problem)
 static bool may_meet_others(const struct options *o, const char *name)
 {
 	const struct kv_peer *own = peer_list_find(o, name);
-	const char *at = own != NULL ? own->address : o->join;
+	const char *at = own != nullptr ? own->address : o->join;
 
-	if (own != NULL && o->listen != NULL) {
+	if (own != nullptr && o->listen != nullptr) {
 		at = o->listen;
 	}
-	return at != NULL &&
+	return at != nullptr &&
 	       (!address_valid(at) || secret_allows_address(o, at));
 }
 
@@ -363,12 +365,12 @@ static int check_lone(struct options *o, int rc, struct buffer *problem)
 	char *owner;
 	bool may_start;
 
-	if (!o->is_lone || (o->join == NULL && o->peer_count < 2)) {
+	if (!o->is_lone || (o->join == nullptr && o->peer_count < 2)) {
 		return rc;
 	}
 	owner = options_owner_of(o->data);
-	may_start = owner != NULL && o->invitation.size == 0 &&
-		    (o->id == NULL || strcasecmp(o->id, owner) == 0) &&
+	may_start = owner != nullptr && o->invitation.size == 0 &&
+		    (o->id == nullptr || strcasecmp(o->id, owner) == 0) &&
 		    may_meet_others(o, owner);
 	mem_free(owner);
 	if (may_start) {
@@ -376,7 +378,7 @@ static int check_lone(struct options *o, int rc, struct buffer *problem)
 	}
 	o->has_wrong_data = rc == 0 && o->action == OPTIONS_RUN;
 	buffer_reset(problem);
-	o->checked_key = o->join != NULL ? "join" : "peers";
+	o->checked_key = o->join != nullptr ? "join" : "peers";
 	node_describe_lone(o->data, problem);
 	return STATUS_INVALID;
 }
@@ -389,7 +391,7 @@ static int check_ip(struct options *o, const char *key, const char *address,
 	bool has_run;
 
 	warn_of_ip(o, address);
-	if (address == NULL || !ip_typo_in_address(address)) {
+	if (address == nullptr || !ip_typo_in_address(address)) {
 		return 0;
 	}
 	has_run = directory_has(o->data, "identity");
@@ -425,7 +427,7 @@ static int check_node(struct options *o, struct buffer *problem)
 	if (rc != 0) {
 		return rc;
 	}
-	o->is_lone = o->restore == NULL && node_is_lone(o->data);
+	o->is_lone = o->restore == nullptr && node_is_lone(o->data);
 	rc = default_id(o, problem);
 	if (rc == 0) {
 		rc = check_founding(o, problem);

@@ -14,16 +14,16 @@
 
 static bool has_item(const char *list, const char *item)
 {
-	char *all = mem_printf(",%s,", list != NULL ? list : "");
+	char *all = mem_printf(",%s,", list != nullptr ? list : "");
 	char *one = mem_printf(",%s,", item);
-	bool has = strstr(all, one) != NULL;
+	bool has = strstr(all, one) != nullptr;
 
 	mem_free(all);
 	mem_free(one);
 	return has;
 }
 
-/* These return the name of what the piece would have added, or NULL. */
+/* These return the name of what the piece would have added, or nullptr. */
 static char *lost_peer(const struct options *o, const char *piece)
 {
 	char *word = mem_strdup(piece + strspn(piece, "\"'"));
@@ -32,12 +32,12 @@ static char *lost_peer(const struct options *o, const char *piece)
 	word[strcspn(word, " \t\"'")] = '\0';
 	is_peer = peer_list_is_peer(word);
 	word[strcspn(word, "=")] = '\0';
-	if (is_peer && peer_list_find(o, word) == NULL &&
-	    options_table_find(word) == NULL) {
+	if (is_peer && peer_list_find(o, word) == nullptr &&
+	    options_table_find(word) == nullptr) {
 		return word;
 	}
 	mem_free(word);
-	return NULL;
+	return nullptr;
 }
 
 static char *lost_mount_option(const struct options *o, const char *piece)
@@ -47,7 +47,7 @@ static char *lost_mount_option(const struct options *o, const char *piece)
 			       : mount_options_is_for_fuse(piece) &&
 					 !has_item(o->fuse_options, piece);
 
-	return is_lost ? mem_strdup(piece) : NULL;
+	return is_lost ? mem_strdup(piece) : nullptr;
 }
 
 static char *lost_key(const struct config_file *f, const char *piece)
@@ -56,17 +56,18 @@ static char *lost_key(const struct config_file *f, const char *piece)
 	char *name = mem_printf("%.*s", (int)size, piece);
 	char *key = config_file_key(name);
 	const struct setting *setting = options_table_find(key);
-	bool is_key = setting != NULL ? (setting->flags & SETTING_IN_FILE) != 0
-				      : strcmp(key, "mountpoint") == 0 ||
-						strcmp(key, "options") == 0;
+	bool is_key = setting != nullptr
+			      ? (setting->flags & SETTING_IN_FILE) != 0
+			      : strcmp(key, "mountpoint") == 0 ||
+					strcmp(key, "options") == 0;
 
 	mem_free(name);
 	if (is_key && piece[size + strspn(piece + size, " \t")] == '=' &&
-	    config_file_find(f, key) == NULL) {
+	    config_file_find(f, key) == nullptr) {
 		return key;
 	}
 	mem_free(key);
-	return NULL;
+	return nullptr;
 }
 
 /* False: the piece is only a comment. */
@@ -74,18 +75,18 @@ static bool check_piece(struct options *o, const struct config_file *f,
 			const struct config_setting *s, const char *piece)
 {
 	const char *remedy = "separate the items with commas";
-	char *lost = NULL;
+	char *lost = nullptr;
 
 	if (strcmp(s->key, "peers") == 0) {
 		lost = lost_peer(o, piece);
 	} else if (strcmp(s->key, "options") == 0) {
 		lost = lost_mount_option(o, piece);
 	}
-	if (lost == NULL) {
+	if (lost == nullptr) {
 		lost = lost_key(f, piece);
 		remedy = "write one setting a line";
 	}
-	if (lost == NULL) {
+	if (lost == nullptr) {
 		return false;
 	}
 	buffer_printf(
@@ -104,7 +105,7 @@ void warnings_check_comment(struct options *o, const struct config_file *f,
 	char *rest = copy;
 	char *piece;
 
-	while ((piece = strsep(&rest, ",;#")) != NULL &&
+	while ((piece = strsep(&rest, ",;#")) != nullptr &&
 	       !check_piece(o, f, s, peer_list_trim(piece))) {
 	}
 	mem_free(copy);
@@ -115,7 +116,7 @@ void warnings_check_mode(struct options *o, const struct config_file *f)
 	const struct config_setting *join = config_file_find(f, "join");
 	struct stat st;
 
-	if (join != NULL && strchr(join->value, '@') != NULL &&
+	if (join != nullptr && strchr(join->value, '@') != nullptr &&
 	    stat(f->path, &st) == 0 && S_ISREG(st.st_mode) &&
 	    (st.st_mode & (S_IRGRP | S_IROTH)) != 0 &&
 	    !secret_is_managed(f->path)) {

@@ -48,7 +48,7 @@ struct attr_cache {
 	attr_revoke revoke;
 	void *context;
 	pthread_mutex_t lock; /* protects all below; held during revoke() */
-	struct dentry_cache *names; /* or NULL */
+	struct dentry_cache *names; /* or nullptr */
 	bool is_inherited;	    /* AC6 */
 	struct known *known;
 	struct known *cached;
@@ -80,7 +80,7 @@ static void end_timeout(struct attr_cache *c, struct known *k)
 		k->is_missed = false;
 	}
 	if (k->until_ms != 0) {
-		CHECK(c->cached != NULL);
+		CHECK(c->cached != nullptr);
 		HASH_DELETE(by_cache_key, c->cached, k);
 		k->until_ms = 0;
 	}
@@ -90,7 +90,7 @@ static void revoke_known(struct attr_cache *c, struct known *k)
 {
 	uint64_t now_ms;
 
-	if (k == NULL || k->until_ms == 0) {
+	if (k == nullptr || k->until_ms == 0) {
 		return;
 	}
 	now_ms = clock_ms();
@@ -106,7 +106,7 @@ static void revoke_known(struct attr_cache *c, struct known *k)
 /* dentry_cache.h, NC4 */
 static void mark_name_stale(struct attr_cache *c, const struct known *k)
 {
-	if (k != NULL && k->name != NULL && c->names != NULL &&
+	if (k != nullptr && k->name != nullptr && c->names != nullptr &&
 	    dentry_cache_rights_change(c->names, k->dir,
 				       bytes_of(k->name, k->name_size))) {
 		revoke_known(c, find(c, k->dir));
@@ -118,7 +118,7 @@ static void revoke_for_session_end(struct attr_cache *c)
 {
 	struct known *next;
 
-	for (struct known *k = c->cached; k != NULL; k = next) {
+	for (struct known *k = c->cached; k != nullptr; k = next) {
 		next = k->by_cache_key.next;
 		if (k->depends_on_sessions) {
 			revoke_known(c, k);
@@ -150,7 +150,7 @@ static bool has_revoked(void *context)
 	bool has;
 
 	pthread_mutex_lock(&c->lock);
-	for (struct known *k = LIST_FIRST(&c->missed); k != NULL; k = next) {
+	for (struct known *k = LIST_FIRST(&c->missed); k != nullptr; k = next) {
 		next = LIST_NEXT(k, missed_link);
 		revoke_known(c, k);
 	}
@@ -183,8 +183,8 @@ static struct sent_attr sent_attr_of(const struct fs_attr *attr)
 
 static void mark_changed(struct known *k)
 {
-	if (k != NULL) {
-		k->sent = (struct sent_attr){0};
+	if (k != nullptr) {
+		k->sent = (struct sent_attr){};
 		k->acl_may_be_stale = true;
 	}
 }
@@ -192,7 +192,7 @@ static void mark_changed(struct known *k)
 static bool has_other_name(const struct known *k, uint64_t dir,
 			   struct bytes name)
 {
-	return k->name != NULL &&
+	return k->name != nullptr &&
 	       (k->dir != dir ||
 		!bytes_equal(name, bytes_of(k->name, k->name_size)));
 }
@@ -204,7 +204,7 @@ void attr_cache_learn(struct attr_cache *c, const struct fs_attr *attr,
 
 	pthread_mutex_lock(&c->lock);
 	k = find(c, attr->ino);
-	if (k == NULL) {
+	if (k == nullptr) {
 		k = mem_zalloc(sizeof *k);
 		k->ino = attr->ino;
 		k->sent = sent_attr_of(attr);
@@ -232,9 +232,9 @@ void attr_cache_forget(struct attr_cache *c, uint64_t ino, uint64_t count)
 
 	pthread_mutex_lock(&c->lock);
 	k = find(c, ino);
-	if (k != NULL && k->lookups > count) {
+	if (k != nullptr && k->lookups > count) {
 		k->lookups -= count;
-	} else if (k != NULL) {
+	} else if (k != nullptr) {
 		if (c->is_inherited) {
 			revoke_known(c, k);
 		}
@@ -249,15 +249,15 @@ void attr_cache_forget(struct attr_cache *c, uint64_t ino, uint64_t count)
 void attr_cache_on_notification(struct attr_cache *c,
 				const struct fs_notification *notification)
 {
-	if (notification != NULL &&
+	if (notification != nullptr &&
 	    notification->kind != FS_NOTIFICATION_ATTR) {
 		return;
 	}
 	pthread_mutex_lock(&c->lock);
-	if (notification != NULL) {
+	if (notification != nullptr) {
 		mark_changed(find(c, notification->ino));
 	} else {
-		for (struct known *k = c->known; k != NULL;
+		for (struct known *k = c->known; k != nullptr;
 		     k = k->by_ino.next) {
 			mark_changed(k);
 		}
@@ -300,7 +300,7 @@ static uint64_t find_name(struct attr_cache *c, const struct attr_reply *r)
 	}
 	pthread_mutex_lock(&c->lock);
 	k = find(c, r->attr->ino);
-	if (k != NULL && k->name != NULL && is_settled(k, r)) {
+	if (k != nullptr && k->name != nullptr && is_settled(k, r)) {
 		dir = k->dir;
 		name.size = k->name_size;
 		memcpy(text, k->name, name.size);
@@ -326,7 +326,7 @@ static uint32_t grant_timeout(struct attr_cache *c, struct known *k,
 	if (until_ms <= from_ms || k->is_missed) {
 		return 0;
 	}
-	if (other != NULL && other != k) {
+	if (other != nullptr && other != k) {
 		/* A snapshot has changed the name, or two names have the same
 		 * key. */
 		revoke_known(c, other);
@@ -355,7 +355,7 @@ uint32_t attr_cache_timeout(struct attr_cache *c, const struct attr_reply *r)
 	}
 	pthread_mutex_lock(&c->lock);
 	k = find(c, r->attr->ino);
-	if (k != NULL && is_settled(k, r) && name != 0) {
+	if (k != nullptr && is_settled(k, r) && name != 0) {
 		k->depends_on_sessions =
 			S_ISDIR(r->attr->mode) || r->attr->is_registered;
 		timeout_ms = grant_timeout(c, k, name, r->since);
@@ -375,10 +375,10 @@ struct attr_cache *attr_cache_new(struct kv *kv, attr_revoke revoke,
 	c->callbacks = (struct kv_cache){c, on_revoke, has_revoked};
 	c->revoke = revoke;
 	c->context = context;
-	pthread_mutex_init(&c->lock, NULL);
+	pthread_mutex_init(&c->lock, nullptr);
 	LIST_INIT(&c->missed);
 	attr_cache_learn(c, &(struct fs_attr){.ino = FS_ROOT}, 0,
-			 bytes_of(NULL, 0));
+			 bytes_of(nullptr, 0));
 	kv_set_cache(kv, &c->callbacks);
 	return c;
 }
@@ -406,9 +406,9 @@ static void revoke_all(struct attr_cache *c)
 
 	wait_init(&never);
 	pthread_mutex_lock(&c->lock);
-	while (c->cached != NULL) {
+	while (c->cached != nullptr) {
 		revoke_known(c, c->cached);
-		if (c->cached != NULL && c->cached->is_missed) {
+		if (c->cached != nullptr && c->cached->is_missed) {
 			wait_at_most(&never, &c->lock, 1);
 		}
 	}
@@ -421,10 +421,10 @@ static void revoke_all(struct attr_cache *c)
 void attr_cache_free(struct attr_cache *c)
 {
 	revoke_all(c);
-	while (c->known != NULL) {
+	while (c->known != nullptr) {
 		attr_cache_forget(c, c->known->ino, UINT64_MAX);
 	}
-	kv_set_cache(c->kv, NULL);
+	kv_set_cache(c->kv, nullptr);
 	pthread_mutex_destroy(&c->lock);
 	mem_free(c);
 }

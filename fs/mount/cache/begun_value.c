@@ -79,19 +79,19 @@ static uint64_t begin_pause(struct begun_values *all)
 
 static void value_free(struct begun_value *v)
 {
-	if (v != NULL) {
+	if (v != nullptr) {
 		buffer_deinit(&v->content);
 		mem_free(v);
 	}
 }
 
-/* Take the value from the handle; NULL: it has none. The lock is held. */
+/* Take the value from the handle; nullptr: it has none. The lock is held. */
 static struct begun_value *take(struct begun_values *all, struct handle *handle)
 {
 	struct begun_value *v = handle->begun.value;
 
-	if (v != NULL) {
-		handle->begun.value = NULL;
+	if (v != nullptr) {
+		handle->begun.value = nullptr;
 		TAILQ_REMOVE(&all->by_use, v, link);
 		all->size_bytes -= sizeof *v + v->content.capacity;
 	}
@@ -126,12 +126,12 @@ static bool follow_change(struct begun_value *v, struct kv_reader *view,
 			  const struct fs_attr *attr, uint64_t offset,
 			  struct bytes piece)
 {
-	struct buffer present = {0};
+	struct buffer present = {};
 
 	if (piece.size == attr->size) {
 		buffer_append_bytes(&present, piece);
 	} else if (fs_read(view, attr->ino, 0, LIMIT_BEGUN_BYTES, &present,
-			   NULL) != 0) {
+			   nullptr) != 0) {
 		buffer_deinit(&present);
 		return false;
 	}
@@ -183,9 +183,9 @@ bool begun_value_on_arrival(struct begun_values *all, struct handle *handle)
 
 	pthread_mutex_lock(&all->lock);
 	v = handle->begun.value;
-	has_value = v != NULL && running_ms(all, clock_ms()) <
-					 v->read_ms + LIMIT_BEGUN_PAUSE_MS;
-	if (v != NULL && !has_value) {
+	has_value = v != nullptr && running_ms(all, clock_ms()) <
+					    v->read_ms + LIMIT_BEGUN_PAUSE_MS;
+	if (v != nullptr && !has_value) {
 		value_free(take(all, handle));
 	}
 	pthread_mutex_unlock(&all->lock);
@@ -210,12 +210,12 @@ int begun_value_read(struct begun_values *all, struct handle *handle,
 	view = kv_view_open(all->common->kv);
 	rc = fs_read(&view->reader, handle->inode->ino, offset, size, out,
 		     attr);
-	if (rc == 0 && v == NULL && offset == 0 &&
+	if (rc == 0 && v == nullptr && offset == 0 &&
 	    attr->size <= LIMIT_BEGUN_BYTES) {
 		v = mem_zalloc(sizeof *v);
 		v->handle = handle;
 	}
-	if (rc == 0 && v != NULL &&
+	if (rc == 0 && v != nullptr &&
 	    continue_value(v, &view->reader, attr, offset, size, out)) {
 		put(all, v, turn);
 	} else {
@@ -238,7 +238,7 @@ struct begun_values *begun_values_new(struct mount_common *common)
 
 	all->common = common;
 	all->tick.run = tick;
-	pthread_mutex_init(&all->lock, NULL);
+	pthread_mutex_init(&all->lock, nullptr);
 	TAILQ_INIT(&all->by_use);
 	return all;
 }

@@ -36,7 +36,7 @@ struct name {
 /* A reply with a timeout whose caller has not been seen to run (NC2). A thread
  * waits for one reply at a time, so it has at most one. */
 struct grant {
-	struct name *name; /* NULL: the slot is free */
+	struct name *name; /* nullptr: the slot is free */
 	uint64_t number;
 	pid_t caller;
 	uint32_t timeout_ms;
@@ -68,7 +68,7 @@ struct dentry_cache *dentry_cache_new(struct kv *kv, name_progress progress)
 
 	c->kv = kv;
 	c->progress = progress;
-	pthread_mutex_init(&c->lock, NULL);
+	pthread_mutex_init(&c->lock, nullptr);
 	LIST_INIT(&c->stale);
 	return c;
 }
@@ -92,13 +92,13 @@ static void count_from(struct grant *g, uint64_t ran_ms)
 	g->name->until_ms =
 		MAX(g->name->until_ms, ran_ms + g->timeout_ms + NAME_TICKS_MS);
 	LIST_REMOVE(g, link);
-	g->name = NULL;
+	g->name = nullptr;
 }
 
 /* A look can be put off, because the name stays cached for now whatever it finds. */
 static void want_look(struct dentry_cache *c, struct grant *g)
 {
-	if (g->name == NULL || !g->is_sent) {
+	if (g->name == nullptr || !g->is_sent) {
 		return;
 	}
 	if (clock_ms() >= g->sent_ms + NAME_RUN_MS) {
@@ -119,7 +119,7 @@ static void look_at_caller(struct dentry_cache *c, struct grant *g)
 	pthread_mutex_unlock(&c->lock);
 	progress = c->progress(caller);
 	pthread_mutex_lock(&c->lock);
-	if (g->name == NULL || g->number != number) {
+	if (g->name == nullptr || g->number != number) {
 		return;
 	}
 	if (progress < g->progress) {
@@ -142,7 +142,7 @@ void dentry_cache_look(struct dentry_cache *c)
 	pthread_mutex_lock(&c->lock);
 	c->wants_looks = false;
 	for (size_t i = 0; i < CALLERS; i++) {
-		if (c->grants[i].name != NULL && c->grants[i].wants_look) {
+		if (c->grants[i].name != nullptr && c->grants[i].wants_look) {
 			look_at_caller(c, &c->grants[i]);
 		}
 	}
@@ -155,7 +155,7 @@ static void notice_caller(struct dentry_cache *c, pid_t caller)
 	struct grant *g = grant_of(c, caller);
 	uint64_t now_ms = clock_ms();
 
-	if (g->name != NULL && g->caller == caller) {
+	if (g->name != nullptr && g->caller == caller) {
 		count_from(g, g->is_sent ? MIN(now_ms, g->sent_ms + NAME_RUN_MS)
 					 : now_ms);
 	}
@@ -165,7 +165,7 @@ static bool may_be_cached(struct dentry_cache *c, struct name *n)
 {
 	struct grant *next;
 
-	for (struct grant *g = LIST_FIRST(&n->grants); g != NULL; g = next) {
+	for (struct grant *g = LIST_FIRST(&n->grants); g != nullptr; g = next) {
 		next = LIST_NEXT(g, link);
 		want_look(c, g);
 	}
@@ -188,7 +188,7 @@ static struct name *find(struct dentry_cache *c, uint64_t cache_key)
 			return &ways[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* NC5 */
@@ -203,13 +203,13 @@ static bool is_idle(const struct dentry_cache *c, const struct name *n)
 	       (is_favored(c, n) ? NAME_DIRECTORY_GAP_MS : NAME_GAP_MS);
 }
 
-/* Return NULL if all its slots are taken. */
+/* Return nullptr if all its slots are taken. */
 static struct name *find_or_add(struct dentry_cache *c, uint64_t cache_key)
 {
 	struct name *ways = ways_of(c, cache_key);
 	struct name *n = find(c, cache_key);
 
-	for (size_t i = 0; n == NULL && i < WAYS; i++) {
+	for (size_t i = 0; n == nullptr && i < WAYS; i++) {
 		if (!ways[i].is_stale && is_idle(c, &ways[i]) &&
 		    !may_be_cached(c, &ways[i])) {
 			n = &ways[i];
@@ -219,15 +219,15 @@ static struct name *find_or_add(struct dentry_cache *c, uint64_t cache_key)
 	return n;
 }
 
-/* Count a use. Return the name if it is in constant use, or else NULL. */
+/* Count a use. Return the name if it is in constant use, or else nullptr. */
 static struct name *count_use(struct dentry_cache *c, uint64_t cache_key,
 			      bool is_directory)
 {
 	struct name *n = find_or_add(c, cache_key);
 	uint64_t now_ms = clock_ms();
 
-	if (n == NULL || n->is_stale) {
-		return NULL;
+	if (n == nullptr || n->is_stale) {
+		return nullptr;
 	}
 	n->is_directory = is_directory;
 	if (n->uses == 0 || is_idle(c, n)) {
@@ -238,7 +238,7 @@ static struct name *count_use(struct dentry_cache *c, uint64_t cache_key,
 	if (n->uses < NAME_USES && now_ms >= c->paused_until_ms) {
 		n->uses++;
 	}
-	return n->uses == NAME_USES ? n : NULL;
+	return n->uses == NAME_USES ? n : nullptr;
 }
 
 /* The same for a part of a listing, which can only prolong a constant use. */
@@ -246,8 +246,8 @@ static struct name *count_listing(struct dentry_cache *c, uint64_t dir)
 {
 	const struct name *n = find(c, dir);
 
-	return n != NULL && n->uses == NAME_USES ? count_use(c, dir, false)
-						 : NULL;
+	return n != nullptr && n->uses == NAME_USES ? count_use(c, dir, false)
+						    : nullptr;
 }
 
 /* --- Granting timeouts ---------------------------------------------------- */
@@ -275,7 +275,7 @@ static void try_to_free_slot(struct dentry_cache *c, pid_t caller)
 
 	notice_caller(c, caller);
 	want_look(c, g);
-	if (g->name != NULL && g->wants_look) {
+	if (g->name != nullptr && g->wants_look) {
 		look_at_caller(c, g);
 	}
 }
@@ -302,7 +302,7 @@ uint32_t dentry_cache_timeout(struct dentry_cache *c, struct dentry_reply *r)
 	struct kv_cache_keys cache_keys = {
 		2, {r->cache_key, fs_cache_key_of_names(r->dir)}};
 	uint32_t timeout_ms = 0;
-	struct name *n = NULL;
+	struct name *n = nullptr;
 
 	pthread_mutex_lock(&c->lock);
 	if (r->cache_key != r->dir) {
@@ -316,8 +316,8 @@ uint32_t dentry_cache_timeout(struct dentry_cache *c, struct dentry_reply *r)
 	}
 	/* kv_read_lease() shows that the notification of any newer change is
 	 * yet to come. */
-	if (n != NULL && kv_read_lease(c->kv, &cache_keys, r->since) != 0 &&
-	    grant_of(c, r->caller)->name == NULL) {
+	if (n != nullptr && kv_read_lease(c->kv, &cache_keys, r->since) != 0 &&
+	    grant_of(c, r->caller)->name == nullptr) {
 		timeout_ms = grant_timeout(c, n, r);
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -345,7 +345,7 @@ static bool change(struct dentry_cache *c, uint64_t cache_key, uint64_t index)
 {
 	struct name *n = find(c, cache_key);
 
-	if (n == NULL) {
+	if (n == nullptr) {
 		return false;
 	}
 	n->uses = 0;
@@ -375,12 +375,12 @@ bool dentry_cache_rights_change(struct dentry_cache *c, uint64_t dir,
 void dentry_cache_on_notification(struct dentry_cache *c, uint64_t index,
 				  const struct fs_notification *notification)
 {
-	if (notification != NULL &&
+	if (notification != nullptr &&
 	    notification->kind != FS_NOTIFICATION_ENTRY) {
 		return;
 	}
 	pthread_mutex_lock(&c->lock);
-	if (notification != NULL) {
+	if (notification != nullptr) {
 		change(c,
 		       fs_cache_key_of_name(notification->dir,
 					    notification->name),
@@ -411,7 +411,7 @@ bool dentry_cache_is_closed(struct dentry_cache *c, const struct fs_attr *attr)
 	}
 	pthread_mutex_lock(&c->lock);
 	is_closed = clock_ms() < c->inherited_until_ms;
-	for (struct name *n = LIST_FIRST(&c->stale); n != NULL; n = next) {
+	for (struct name *n = LIST_FIRST(&c->stale); n != nullptr; n = next) {
 		next = LIST_NEXT(n, stale_link);
 		if (!may_be_cached(c, n)) {
 			n->is_stale = false;

@@ -97,7 +97,7 @@ bool dentry_cache_is_closed(struct dentry_cache *c, const struct fs_attr *attr);
  * closes dir, return true; its attributes must then be revoked. */
 bool dentry_cache_rights_change(struct dentry_cache *c, uint64_t dir,
 				struct bytes name);
-/* The entry at index was applied (kv_watch()). NULL: anything may have
+/* The entry at index was applied (kv_watch()). nullptr: anything may have
  * changed. */
 void dentry_cache_on_notification(struct dentry_cache *c, uint64_t index,
 				  const struct fs_notification *notification);

@@ -51,7 +51,7 @@ static int drop(int device, uint64_t ino, uint64_t offset, int64_t size)
 /* Raise the size that the kernel caches, by a STORE of the last byte.
  *
  * The byte itself must not arrive: it would overwrite what a program has just
- * put there through a shared memory map. So its address is NULL. The kernel
+ * put there through a shared memory map. So its address is nullptr. The kernel
  * raises the size first, and then fails with EFAULT (fuse_notify_store() in
  * Linux; tests/cluster/coherence/read_methods.sh fails otherwise). The empty
  * page that the kernel has made is dropped at once (handle.h, H4). */
@@ -63,7 +63,7 @@ static int grow(int device, uint64_t ino, uint64_t size)
 						1,
 					 .error = FUSE_NOTIFY_STORE};
 	struct iovec parts[] = {
-		{&header, sizeof header}, {&store, sizeof store}, {NULL, 1}};
+		{&header, sizeof header}, {&store, sizeof store}, {nullptr, 1}};
 
 	if (syscall(SYS_writev, device, parts, COUNT_OF(parts)) < 0 &&
 	    errno != EFAULT) {
@@ -108,10 +108,10 @@ static int refresh(struct order order)
 
 	snprintf(path, sizeof path, "/proc/%d/fd", order.thread);
 	fds = opendir(path);
-	if (fds == NULL) {
+	if (fds == nullptr) {
 		return -errno;
 	}
-	while (rc == -EBADF && (entry = readdir(fds)) != NULL) {
+	while (rc == -EBADF && (entry = readdir(fds)) != nullptr) {
 		if (stat_file(fds, entry->d_name, AT_STATX_DONT_SYNC, order,
 			      &st)) {
 			rc = refresh_through(fds, entry->d_name, order);
@@ -207,7 +207,7 @@ static bool ask(const struct subprocess *process, int device,
 static int send_order(int device, struct order order)
 {
 	static atomic_size_t thread_count;
-	static _Thread_local size_t own = SIZE_MAX;
+	static thread_local size_t own = SIZE_MAX;
 	int rc;
 
 	if (own == SIZE_MAX) {

@@ -11,7 +11,6 @@
 #ifndef FS_MOUNT_CACHE_INVALIDATE_PROCESS_H
 #define FS_MOUNT_CACHE_INVALIDATE_PROCESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -35,7 +35,7 @@ static void resume_all(struct waiter_queue *waiters, int error)
 {
 	struct drop_waiter *w;
 
-	while ((w = STAILQ_FIRST(waiters)) != NULL) {
+	while ((w = STAILQ_FIRST(waiters)) != nullptr) {
 		STAILQ_REMOVE_HEAD(waiters, link);
 		w->done(w, error);
 	}
@@ -72,7 +72,7 @@ static void list_callers(const struct drop_queue *drops, struct buffer *callers)
 /* Append the callers of waiters that are killed. The lock is released meanwhile. */
 static void find_killed(struct invalidate_queue *q, struct buffer *killed)
 {
-	struct buffer callers = {0};
+	struct buffer callers = {};
 	pid_t caller;
 
 	list_callers(&q->running, &callers);
@@ -107,10 +107,10 @@ static bool take_killed(struct drop_queue *drops, const struct buffer *callers,
 	struct drop *d;
 
 	STAILQ_FOREACH (d, drops, link) {
-		for (w = STAILQ_FIRST(&d->waiters); w != NULL; w = next) {
+		for (w = STAILQ_FIRST(&d->waiters); w != nullptr; w = next) {
 			next = STAILQ_NEXT(w, link);
 			if (has_caller(callers, w->caller) ||
-			    (w->gives_up != NULL && w->gives_up(w))) {
+			    (w->gives_up != nullptr && w->gives_up(w))) {
 				STAILQ_REMOVE(&d->waiters, w, drop_waiter,
 					      link);
 				STAILQ_INSERT_TAIL(killed, w, link);
@@ -133,7 +133,7 @@ static void kills_run(struct work *work)
 	pthread_mutex_lock(&q->lock);
 	goes_on = !q->stopping;
 	if (goes_on && clock_ms() >= q->kills_ms) {
-		struct buffer callers = {0};
+		struct buffer callers = {};
 
 		find_killed(q, &callers);
 		goes_on = take_killed(&q->running, &callers, &killed);
@@ -155,20 +155,20 @@ static struct drop *drop_find(struct drop_queue *queue, uint64_t ino)
 {
 	struct drop *d = STAILQ_FIRST(queue);
 
-	while (d != NULL && d->ino != ino) {
+	while (d != nullptr && d->ino != ino) {
 		d = STAILQ_NEXT(d, link);
 	}
 	return d;
 }
 
-/* Return the first drop that may begin, or NULL. A running refresh may wait for a drop, so
+/* Return the first drop that may begin, or nullptr. A running refresh may wait for a drop, so
  * a pause takes effect only after it. The lock is held. */
 static struct drop *drop_next(struct invalidate_queue *q)
 {
-	bool is_paused = q->is_paused && drop_find(&q->running, 0) == NULL;
-	struct drop *d = is_paused ? NULL : STAILQ_FIRST(&q->drops);
+	bool is_paused = q->is_paused && drop_find(&q->running, 0) == nullptr;
+	struct drop *d = is_paused ? nullptr : STAILQ_FIRST(&q->drops);
 
-	while (d != NULL && drop_find(&q->running, d->ino) != NULL) {
+	while (d != nullptr && drop_find(&q->running, d->ino) != nullptr) {
 		d = STAILQ_NEXT(d, link);
 	}
 	return d;
@@ -182,7 +182,7 @@ static uint64_t expire(struct invalidate_queue *q)
 	uint64_t wait_ms = 0;
 	struct drop *d = STAILQ_FIRST(&q->expiries);
 
-	while (d != NULL) {
+	while (d != nullptr) {
 		struct drop *next = STAILQ_NEXT(d, link);
 
 		if (d->due_ms <= now_ms) {
@@ -205,7 +205,7 @@ static void *run_thread(void *context)
 		uint64_t wait_ms = expire(q);
 		struct drop *d = drop_next(q);
 
-		if (d != NULL) {
+		if (d != nullptr) {
 			STAILQ_REMOVE(&q->drops, d, drop, link);
 			STAILQ_INSERT_TAIL(&q->running, d, link);
 			pthread_mutex_unlock(&q->lock);
@@ -223,7 +223,7 @@ static void *run_thread(void *context)
 		}
 	}
 	pthread_mutex_unlock(&q->lock);
-	return NULL;
+	return nullptr;
 }
 
 void invalidate_queue_start(struct invalidate_queue *q,
@@ -235,7 +235,7 @@ void invalidate_queue_start(struct invalidate_queue *q,
 	q->common = invalidator->common;
 	q->is_paused = false;
 	q->stopping = false;
-	pthread_mutex_init(&q->lock, NULL);
+	pthread_mutex_init(&q->lock, nullptr);
 	wait_init(&q->wake);
 	wait_init(&q->ended);
 	STAILQ_INIT(&q->drops);
@@ -267,7 +267,7 @@ static struct drop *drop_in(struct invalidate_queue *q,
 {
 	struct drop *d = drop_find(queue, ino);
 
-	return d != NULL ? d : drop_add(q, queue, ino);
+	return d != nullptr ? d : drop_add(q, queue, ino);
 }
 
 void invalidate_queue_add_waiter(struct invalidate_queue *q, uint64_t ino,
@@ -289,7 +289,7 @@ void invalidate_queue_add_waiter(struct invalidate_queue *q, uint64_t ino,
 		d->version = version;
 	}
 	STAILQ_INSERT_TAIL(&d->waiters, w, link);
-	if (q->kills_ms == 0 && (w->caller != 0 || w->gives_up != NULL)) {
+	if (q->kills_ms == 0 && (w->caller != 0 || w->gives_up != nullptr)) {
 		q->kills_ms = clock_ms() + KILLS_MS;
 		q->kills_work.run = kills_run;
 		mount_busy(q->common);
@@ -352,10 +352,10 @@ static bool has_up_to(const struct drop_queue *queue, uint64_t number)
 {
 	const struct drop *d = STAILQ_FIRST(queue);
 
-	while (d != NULL && d->number > number) {
+	while (d != nullptr && d->number > number) {
 		d = STAILQ_NEXT(d, link);
 	}
-	return d != NULL;
+	return d != nullptr;
 }
 
 void invalidate_queue_await(struct invalidate_queue *q, uint32_t timeout_ms)
@@ -377,10 +377,10 @@ bool invalidate_queue_is_behind(struct invalidate_queue *q, uint64_t index,
 				void *context)
 {
 	const struct drop_queue *queues[] = {&q->running, &q->drops};
-	const struct drop *d = NULL;
+	const struct drop *d = nullptr;
 
 	pthread_mutex_lock(&q->lock);
-	for (size_t i = 0; i < COUNT_OF(queues) && d == NULL; i++) {
+	for (size_t i = 0; i < COUNT_OF(queues) && d == nullptr; i++) {
 		STAILQ_FOREACH (d, queues[i], link) {
 			if (d->missed_index != 0 && d->missed_index <= index &&
 			    matters(context, d->ino)) {
@@ -389,7 +389,7 @@ bool invalidate_queue_is_behind(struct invalidate_queue *q, uint64_t index,
 		}
 	}
 	pthread_mutex_unlock(&q->lock);
-	return d != NULL;
+	return d != nullptr;
 }
 
 static void add_missed(struct invalidate_queue *q, uint64_t ino, uint64_t index)
@@ -471,10 +471,10 @@ void invalidate_queue_stop(struct invalidate_queue *q)
 	pthread_cond_broadcast(&q->wake);
 	pthread_mutex_unlock(&q->lock);
 	for (i = 0; i < INVALIDATE_THREADS; i++) {
-		pthread_join(q->threads[i], NULL);
+		pthread_join(q->threads[i], nullptr);
 	}
 	CHECK(STAILQ_EMPTY(&q->drops));
-	while ((d = STAILQ_FIRST(&q->expiries)) != NULL) {
+	while ((d = STAILQ_FIRST(&q->expiries)) != nullptr) {
 		STAILQ_REMOVE_HEAD(&q->expiries, link);
 		mem_free(d); /* nobody waits for it */
 	}

@@ -23,7 +23,6 @@
 #define FS_MOUNT_CACHE_INVALIDATE_QUEUE_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
 
@@ -36,7 +35,7 @@ enum { INVALIDATE_THREADS = 2 };
 struct drop_waiter {
 	void (*done)(struct drop_waiter *w, int error);
 	pid_t caller; /* if it is killed, the wait ends with EINTR; 0: none */
-	/* The wait also ends once this, which may be NULL, returns true. It is
+	/* The wait also ends once this, which may be nullptr, returns true. It is
 	 * called with the lock of the queue held. */
 	bool (*gives_up)(struct drop_waiter *w);
 	/* Not 0: it waits for invalidate_refresh_size() with this thread instead. */

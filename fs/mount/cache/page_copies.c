@@ -19,7 +19,7 @@ struct bypass {
 struct page {
 	uint64_t offset;
 	uint64_t version;  /* of the file when the page was read */
-	struct copy *copy; /* or NULL */
+	struct copy *copy; /* or nullptr */
 	bool is_in_doubt;  /* page_copies_doubt() */
 	struct file *file;
 	TAILQ_ENTRY(page) link;
@@ -77,12 +77,12 @@ static struct file *find(const struct page_copies *c, uint64_t ino)
 	return f;
 }
 
-/* f may be NULL. */
+/* f may be nullptr. */
 static struct page *find_page(const struct file *f, uint64_t offset)
 {
-	struct page *p = NULL;
+	struct page *p = nullptr;
 
-	if (f != NULL) {
+	if (f != nullptr) {
 		HASH_FIND(hh, f->pages, &offset, sizeof offset, p);
 	}
 	return p;
@@ -93,7 +93,7 @@ static struct user *use_user(struct page_copies *c, uint32_t uid)
 	struct user *u;
 
 	HASH_FIND(hh, c->users, &uid, sizeof uid, u);
-	if (u == NULL) {
+	if (u == nullptr) {
 		u = mem_zalloc(sizeof *u);
 		u->uid = uid;
 		TAILQ_INIT(&u->pages);
@@ -109,22 +109,22 @@ static struct user *largest_user(const struct page_copies *c, bool by_copies)
 {
 	struct user *largest = c->users;
 
-	for (struct user *u = c->users; u != NULL; u = u->hh.next) {
+	for (struct user *u = c->users; u != nullptr; u = u->hh.next) {
 		if (by_copies ? u->copy_count > largest->copy_count
 			      : u->page_count > largest->page_count) {
 			largest = u;
 		}
 	}
-	CHECK(largest != NULL);
+	CHECK(largest != nullptr);
 	return largest;
 }
 
 static void drop_copy(struct page_copies *c, struct page *p)
 {
-	if (p->copy != NULL) {
+	if (p->copy != nullptr) {
 		TAILQ_REMOVE(&p->file->user->copies, p->copy, link);
 		mem_free(p->copy);
-		p->copy = NULL;
+		p->copy = nullptr;
 		p->file->user->copy_count--;
 		c->copy_count--;
 	}
@@ -135,7 +135,7 @@ static uint8_t *use_copy(struct page_copies *c, struct page *p)
 {
 	struct user *u = p->file->user;
 
-	if (p->copy != NULL) {
+	if (p->copy != nullptr) {
 		TAILQ_REMOVE(&u->copies, p->copy, link);
 	} else {
 		if (c->copy_count == PAGE_COPIES_BYTES / PAGE_BYTES) {
@@ -153,7 +153,7 @@ static uint8_t *use_copy(struct page_copies *c, struct page *p)
 
 static void remove_page(struct page_copies *c, struct file *f, struct page *p)
 {
-	CHECK(f->pages != NULL);
+	CHECK(f->pages != nullptr);
 	drop_copy(c, p);
 	HASH_DEL(f->pages, p);
 	TAILQ_REMOVE(&f->user->pages, p, link);
@@ -168,7 +168,7 @@ static struct page *use_page(struct page_copies *c, struct file *f,
 {
 	struct page *p = find_page(f, offset);
 
-	if (p != NULL) {
+	if (p != nullptr) {
 		TAILQ_REMOVE(&f->user->pages, p, link);
 	} else {
 		if (c->page_count == PAGE_RECORDS_MAX) {
@@ -227,13 +227,13 @@ struct page_copies *page_copies_new(void)
 {
 	struct page_copies *c = mem_zalloc(sizeof *c);
 
-	pthread_mutex_init(&c->lock, NULL);
+	pthread_mutex_init(&c->lock, nullptr);
 	return c;
 }
 
 void page_copies_free(struct page_copies *c)
 {
-	while (c->files != NULL) {
+	while (c->files != nullptr) {
 		remove_file(c, c->files);
 	}
 	pthread_mutex_destroy(&c->lock);
@@ -247,7 +247,7 @@ void page_copies_open(struct page_copies *c, uint64_t ino, uint64_t index,
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	if (f == NULL) {
+	if (f == nullptr) {
 		f = mem_zalloc(sizeof *f);
 		f->ino = ino;
 		f->user = use_user(c, uid);
@@ -264,7 +264,7 @@ void page_copies_close(struct page_copies *c, uint64_t ino)
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	CHECK(f != NULL);
+	CHECK(f != nullptr);
 	if (--f->opens == 0) {
 		remove_file(c, f);
 	}
@@ -278,7 +278,7 @@ void page_copies_changed(struct page_copies *c, uint64_t ino, uint64_t index,
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	if (f != NULL) {
+	if (f != nullptr) {
 		uint64_t *last = is_own ? &f->own_index : &f->foreign_index;
 
 		*last = MAX(*last, index);
@@ -292,7 +292,7 @@ void page_copies_dropped(struct page_copies *c, uint64_t ino, uint64_t index)
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	if (f != NULL) {
+	if (f != nullptr) {
 		f->dropped_index = MAX(f->dropped_index, index);
 		f->is_inherited = false;
 	}
@@ -305,7 +305,7 @@ void page_copies_inherit(struct page_copies *c, uint64_t ino)
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	if (f != NULL) {
+	if (f != nullptr) {
 		f->is_inherited = true;
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -318,7 +318,7 @@ void page_copies_bypass(struct page_copies *c, uint64_t ino, uint64_t request,
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	if (f != NULL && f->is_inherited && f->bypass_count < BYPASSES_MAX) {
+	if (f != nullptr && f->is_inherited && f->bypass_count < BYPASSES_MAX) {
 		f->bypasses =
 			mem_grow(f->bypasses, &f->bypass_capacity,
 				 f->bypass_count + 1, sizeof f->bypasses[0]);
@@ -335,7 +335,7 @@ void page_copies_cancel_bypass(struct page_copies *c, uint64_t ino,
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	for (size_t i = f != NULL ? f->bypass_count : 0; i-- > 0;) {
+	for (size_t i = f != nullptr ? f->bypass_count : 0; i-- > 0;) {
 		if (f->bypasses[i].request == request) {
 			f->bypasses[i] = f->bypasses[--f->bypass_count];
 		}
@@ -349,9 +349,9 @@ void page_copies_doubt(struct page_copies *c, uint64_t ino)
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	if (f != NULL) {
+	if (f != nullptr) {
 		f->doubts++;
-		for (struct page *p = f->pages; p != NULL; p = p->hh.next) {
+		for (struct page *p = f->pages; p != nullptr; p = p->hh.next) {
 			p->is_in_doubt = true;
 		}
 	}
@@ -365,7 +365,7 @@ unsigned page_copies_doubts(struct page_copies *c, uint64_t ino)
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	doubts = f != NULL ? f->doubts : 0;
+	doubts = f != nullptr ? f->doubts : 0;
 	pthread_mutex_unlock(&c->lock);
 	return doubts;
 }
@@ -377,7 +377,7 @@ uint64_t page_copies_valid_index(struct page_copies *c, uint64_t ino)
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	index = f != NULL ? own_until(f, f->dropped_index) : 0;
+	index = f != nullptr ? own_until(f, f->dropped_index) : 0;
 	pthread_mutex_unlock(&c->lock);
 	return index;
 }
@@ -408,7 +408,8 @@ void page_copies_fill(struct page_copies *c, const struct page_fill *fill)
 
 	pthread_mutex_lock(&c->lock);
 	f = find(c, fill->ino);
-	for (size_t pos = 0; f != NULL && pos < fill->size; pos += PAGE_BYTES) {
+	for (size_t pos = 0; f != nullptr && pos < fill->size;
+	     pos += PAGE_BYTES) {
 		fill_page(c, f, fill, pos);
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -418,12 +419,12 @@ void page_copies_fill(struct page_copies *c, const struct page_fill *fill)
  * the file it can never hold. */
 static uint64_t condition_of(const struct file *f, const struct page *p)
 {
-	return f != NULL
-		       ? own_until(f, p != NULL ? p->version : f->opened_index)
-		       : 1;
+	return f != nullptr ? own_until(f, p != nullptr ? p->version
+							: f->opened_index)
+			    : 1;
 }
 
-/* Return what the page at offset is compared with; NULL: all of it is written. For PC5,
+/* Return what the page at offset is compared with; nullptr: all of it is written. For PC5,
  * `memory` gets a content that differs in all bytes but the bypassed ones. */
 static const uint8_t *base_of(const struct file *f, uint64_t offset,
 			      struct bytes page, struct buffer *memory)
@@ -431,8 +432,9 @@ static const uint8_t *base_of(const struct file *f, uint64_t offset,
 	const struct page *p = find_page(f, offset);
 	uint8_t *base;
 
-	if (p != NULL || f == NULL || f->bypass_count == 0) {
-		return p != NULL && p->copy != NULL ? p->copy->data : NULL;
+	if (p != nullptr || f == nullptr || f->bypass_count == 0) {
+		return p != nullptr && p->copy != nullptr ? p->copy->data
+							  : nullptr;
 	}
 	base = buffer_reserve(memory, page.size);
 	for (size_t i = 0; i < page.size; i++) {
@@ -456,17 +458,17 @@ struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 				      struct buffer *data)
 {
 	struct page_patch patch = {.is_empty = true};
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	const struct file *f;
 
 	content.size = MIN(content.size, FS_PATCH_BYTES_MAX);
 	pthread_mutex_lock(&c->lock);
 	f = find(c, ino);
-	patch.doubts = f != NULL ? f->doubts : 0;
+	patch.doubts = f != nullptr ? f->doubts : 0;
 	while (patch.size < content.size) {
 		const struct page *p = find_page(f, offset + patch.size);
 		uint64_t version =
-			p != NULL && p->copy != NULL && !p->is_in_doubt
+			p != nullptr && p->copy != nullptr && !p->is_in_doubt
 				? 0
 				: condition_of(f, p);
 
@@ -502,9 +504,9 @@ void page_copies_written(struct page_copies *c, uint64_t ino, uint64_t offset,
 		struct page *p = find_page(f, offset + pos);
 		struct bytes page = page_of(content, pos);
 
-		if (p != NULL && p->copy != NULL && is_applied) {
+		if (p != nullptr && p->copy != nullptr && is_applied) {
 			memcpy(use_copy(c, p), page.data, page.size);
-		} else if (p != NULL) {
+		} else if (p != nullptr) {
 			drop_copy(c, p);
 		}
 	}

@@ -25,7 +25,6 @@
 #ifndef FS_MOUNT_CACHE_PAGE_COPIES_H
 #define FS_MOUNT_CACHE_PAGE_COPIES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/bytes.h"

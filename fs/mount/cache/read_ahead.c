@@ -64,7 +64,7 @@ struct read_ahead {
 static int map_content(struct buffer *content)
 {
 	void *memory =
-		mmap(NULL, READ_AHEAD_PIECE_BYTES, PROT_READ | PROT_WRITE,
+		mmap(nullptr, READ_AHEAD_PIECE_BYTES, PROT_READ | PROT_WRITE,
 		     MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
 
 	if (memory == MAP_FAILED) {
@@ -96,7 +96,7 @@ void read_ahead_expire(struct read_ahead *a, uint64_t now_ms)
 	for (size_t i = 0; i < a->piece_count; i++) {
 		struct read_piece *p = &a->pieces[i];
 
-		if (!is_busy(p) && p->content.data == NULL) {
+		if (!is_busy(p) && p->content.data == nullptr) {
 			continue;
 		}
 		if (is_busy(p) || now_ms < p->wanted_ms + READ_AHEAD_KEEP_MS) {
@@ -104,7 +104,7 @@ void read_ahead_expire(struct read_ahead *a, uint64_t now_ms)
 			continue;
 		}
 		expired[count++] = p->content.data;
-		p->content = (struct buffer){0};
+		p->content = (struct buffer){};
 		drop(p);
 	}
 	pthread_mutex_unlock(&a->lock);
@@ -129,7 +129,7 @@ static void *run_expiry(void *context)
 		}
 	}
 	pthread_mutex_unlock(&a->lock);
-	return NULL;
+	return nullptr;
 }
 
 /* --- Life cycle ----------------------------------------------------------- */
@@ -139,7 +139,7 @@ static void load_piece(struct work *work)
 	struct read_piece *p = CONTAINER_OF(work, struct read_piece, work);
 	struct read_ahead *a = p->owner;
 	struct fs_attr attr;
-	int rc = p->content.data == NULL ? map_content(&p->content) : 0;
+	int rc = p->content.data == nullptr ? map_content(&p->content) : 0;
 
 	if (rc == 0) {
 		buffer_reset(&p->content);
@@ -166,8 +166,8 @@ struct read_ahead *read_ahead_new(read_ahead_load load, void *context,
 				  READ_AHEAD_PIECE_BYTES,
 			  READ_AHEAD_KEPT_MAX);
 	a->piece_count = a->kept_max + READ_AHEAD_PIECES; /* RA5 */
-	pthread_mutex_init(&a->lock, NULL);
-	pthread_cond_init(&a->loaded, NULL);
+	pthread_mutex_init(&a->lock, nullptr);
+	pthread_cond_init(&a->loaded, nullptr);
 	wait_init(&a->expiry_wake);
 	for (size_t i = 0; i < a->piece_count; i++) {
 		a->pieces[i].owner = a;
@@ -185,7 +185,7 @@ void read_ahead_free(struct read_ahead *a)
 	a->is_stopping = true;
 	pthread_cond_signal(&a->expiry_wake);
 	pthread_mutex_unlock(&a->lock);
-	pthread_join(a->expiry, NULL);
+	pthread_join(a->expiry, nullptr);
 	read_ahead_expire(a, UINT64_MAX);
 	CHECK(!a->has_memory);
 	pthread_cond_destroy(&a->expiry_wake);
@@ -196,7 +196,7 @@ void read_ahead_free(struct read_ahead *a)
 
 /* --- Loading ahead -------------------------------------------------------- */
 
-/* Return the piece of this version that contains offset, or NULL. */
+/* Return the piece of this version that contains offset, or nullptr. */
 static struct read_piece *find(struct read_ahead *a, const struct fs_attr *attr,
 			       uint64_t offset)
 {
@@ -208,7 +208,7 @@ static struct read_piece *find(struct read_ahead *a, const struct fs_attr *attr,
 			return p;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool is_idle(const struct read_piece *p, uint64_t now_ms)
@@ -220,16 +220,16 @@ static bool is_idle(const struct read_piece *p, uint64_t now_ms)
  * one. */
 static struct read_piece *find_free(struct read_ahead *a, uint64_t now_ms)
 {
-	struct read_piece *found = NULL;
+	struct read_piece *found = nullptr;
 
 	for (size_t i = 0; i < a->piece_count; i++) {
 		struct read_piece *p = &a->pieces[i];
 		bool is_empty = !is_busy(p) && p->ino == 0;
 
-		if (is_empty && p->content.data != NULL) {
+		if (is_empty && p->content.data != nullptr) {
 			return p;
 		}
-		if (is_empty || (found == NULL && is_idle(p, now_ms))) {
+		if (is_empty || (found == nullptr && is_idle(p, now_ms))) {
 			found = p;
 		}
 	}
@@ -271,10 +271,10 @@ static void want(struct read_ahead *a, const struct fs_attr *attr,
 {
 	struct read_piece *p = find(a, attr, offset);
 
-	if (p == NULL) {
+	if (p == nullptr) {
 		drop_outdated(a, attr);
 		p = find_free(a, now_ms);
-		if (p == NULL) {
+		if (p == nullptr) {
 			return;
 		}
 		p->ino = attr->ino;
@@ -303,7 +303,7 @@ void read_ahead_advise(struct read_ahead *a, struct read_run *run,
 
 	pthread_mutex_lock(&a->lock);
 	present = find(a, attr, offset);
-	if (present != NULL) {
+	if (present != nullptr) {
 		present->wanted_ms = now_ms;
 	}
 	if (run->version != attr->version || run->end != offset) {
@@ -330,7 +330,7 @@ static bool lend(struct read_ahead *a, const struct fs_attr *attr,
 	size_t pos = *offset % READ_AHEAD_PIECE_BYTES;
 	size_t size = MIN(end - *offset, READ_AHEAD_PIECE_BYTES - pos);
 
-	if (p == NULL || loan->count == (int)COUNT_OF(loan->parts)) {
+	if (p == nullptr || loan->count == (int)COUNT_OF(loan->parts)) {
 		return false;
 	}
 	p->users++;
@@ -370,7 +370,7 @@ bool read_ahead_borrow(struct read_ahead *a, const struct fs_attr *attr,
  * is needed (RA4). */
 static bool make_room(struct read_ahead *a, uint64_t now_ms)
 {
-	struct read_piece *idle = NULL;
+	struct read_piece *idle = nullptr;
 	size_t count = 0;
 
 	for (size_t i = 0; i < a->piece_count; i++) {
@@ -381,7 +381,7 @@ static bool make_room(struct read_ahead *a, uint64_t now_ms)
 			idle = p;
 		}
 	}
-	if (count == a->kept_max && idle != NULL) {
+	if (count == a->kept_max && idle != nullptr) {
 		drop(idle);
 		count--;
 	}

@@ -17,7 +17,7 @@ struct mount_config {
 	struct enrollments *enrollments; /* lent in the same way */
 	const char *mountpoint;		 /* absolute */
 	const char *source;		 /* first field of mtab; "raftfs" */
-	const char *options; /* for FUSE, comma-separated; may be NULL */
+	const char *options; /* for FUSE, comma-separated; may be nullptr */
 	enum kv_reads reads;
 	enum mount_inotify inotify;
 	bool hides_history; /* .raftfs has no directory `history` */
@@ -28,7 +28,7 @@ struct mount_config {
 	uint32_t timeout_ms;
 	uint32_t session_ms; /* only to tell programs */
 	bool debug;	     /* libfuse's own request log */
-	/* For the next daemon; lent until mount_close(). NULL: none follows. */
+	/* For the next daemon; lent until mount_close(). nullptr: none follows. */
 	struct takeover_state *takeover_state;
 	/* Continue the mount of this descriptor of /dev/fuse, which is given
 	 * (takeover.h). 0: make a new mount. */

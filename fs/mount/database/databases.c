@@ -100,7 +100,7 @@ int databases_fenced_read_error(const struct request *r)
 static bool inherit_fence(struct request *r)
 {
 	struct mount *m = r->mount;
-	struct buffer source = {0};
+	struct buffer source = {};
 	struct kernel_name name;
 	uint64_t fence = 0;
 
@@ -146,7 +146,7 @@ static void open_locked(struct locker_call *call)
 {
 	struct request *r = CONTAINER_OF(call, struct request, call);
 
-	fuse_req_interrupt_func(r->req, NULL, NULL);
+	fuse_req_interrupt_func(r->req, nullptr, nullptr);
 	if (call->error == 0) {
 		handle_make_fence_source(&r->mount->handles, r->handle);
 	}
@@ -328,7 +328,7 @@ static bool keeps_memory(const struct request *r)
  * a hard mount, a lock that may come back counts. */
 static bool is_memory_in_use(struct mount *m, uint64_t ino)
 {
-	struct buffer ids = {0};
+	struct buffer ids = {};
 	bool is_used = false;
 	uint64_t id;
 
@@ -367,18 +367,18 @@ static bool is_memory_outdated(const struct request *r)
 {
 	struct database_memory *memory = r->handle->inode->memory;
 	struct kv_view *view = kv_view_open(r->mount->kv);
-	struct buffer head = {0};
+	struct buffer head = {};
 	struct fs_attr attr;
 	bool is = fs_read(&view->reader, r->ino, 0, DATABASE_HEAD_BYTES, &head,
 			  &attr) != 0;
 
 	kv_view_close(r->mount->kv, view);
-	if (!is && memory != NULL) {
+	if (!is && memory != nullptr) {
 		database_memory_read(memory, 0, &head);
 	}
 	is = is ||
 	     (database_file_is_built(r->handle->kind, buffer_bytes(&head)) &&
-	      (memory == NULL ||
+	      (memory == nullptr ||
 	       database_memory_version(memory) != attr.version));
 	buffer_deinit(&head);
 	return is;
@@ -401,7 +401,7 @@ static void rebuild_announced(struct request *r, int error)
 {
 	struct database_memory *memory = r->handle->inode->memory;
 
-	if (error == 0 && memory != NULL) {
+	if (error == 0 && memory != nullptr) {
 		database_memory_set_version(memory, r->result.attr.version);
 	}
 	if (error == 0) {
@@ -466,7 +466,7 @@ static void begin_use(struct request *r)
 	if (is_exclusive) {
 		handles_set_stores_lost(h, r->ino, false); /* DB3 */
 	}
-	if (is_exclusive && handle->inode->memory != NULL) {
+	if (is_exclusive && handle->inode->memory != nullptr) {
 		database_memory_set_version(handle->inode->memory, 0);
 	}
 	set_role(r, is_exclusive ? MEMORY_BUILDER : MEMORY_USER);
@@ -550,7 +550,7 @@ static enum blocker find_blocker(const struct request *r)
 {
 	enum blocker found = BLOCKER_NONE;
 	uint8_t locks = conflicting_locks(r);
-	struct buffer ids = {0};
+	struct buffer ids = {};
 	uint64_t id;
 
 	if (locks != 0) {
@@ -609,10 +609,10 @@ void databases_prepare_lock(struct request *r, request_next prepared)
 static void begin_transaction(const struct request *r)
 {
 	struct kernel_name name;
-	char *suffix = find_name(r, &name) ? strrchr(name.text, '-') : NULL;
+	char *suffix = find_name(r, &name) ? strrchr(name.text, '-') : nullptr;
 	uint64_t wal;
 
-	if (suffix == NULL || strcmp(suffix, "-shm") != 0) {
+	if (suffix == nullptr || strcmp(suffix, "-shm") != 0) {
 		return;
 	}
 	memcpy(suffix, "-wal", sizeof "-wal");

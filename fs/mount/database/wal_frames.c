@@ -7,13 +7,13 @@
 #include "fs/mount/request/caller_fence.h"
 #include "fs/mount/request/fences.h"
 
-/* Return the newest transaction of the file, or NULL. An older one has lost its
+/* Return the newest transaction of the file, or nullptr. An older one has lost its
  * write lock, or has released it without a quorum. The lock is held. */
 static struct wal_transaction *find(struct mount *m, uint64_t ino)
 {
 	struct wal_transaction *t = LIST_FIRST(&m->wal->all);
 
-	while (t != NULL && t->op.ino != ino) {
+	while (t != nullptr && t->op.ino != ino) {
 		t = LIST_NEXT(t, link);
 	}
 	return t;
@@ -26,7 +26,7 @@ void wal_frames_begin(const struct request *r, uint64_t ino)
 
 	pthread_mutex_lock(&m->wal->lock);
 	older = find(m, ino);
-	if (older == NULL ||
+	if (older == nullptr ||
 	    (older->error != 0 && older->lock.handle != r->handle->id)) {
 		wal_transaction_begin(m, ino,
 				      (struct wal_lock){r->ino, r->handle->id,
@@ -44,7 +44,7 @@ void wal_frames_release(struct mount *m, uint64_t handle)
 		return;
 	}
 	pthread_mutex_lock(&m->wal->lock);
-	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all); t != NULL;
+	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all); t != nullptr;
 	     t = next) {
 		next = LIST_NEXT(t, link);
 		if (t->lock.handle == handle) {
@@ -62,7 +62,7 @@ bool wal_frames_may_keep(struct mount *m, uint64_t ino)
 		return false;
 	}
 	pthread_mutex_lock(&m->wal->lock);
-	may = find(m, ino) != NULL;
+	may = find(m, ino) != nullptr;
 	pthread_mutex_unlock(&m->wal->lock);
 	return may;
 }
@@ -71,7 +71,7 @@ bool wal_frames_may_keep(struct mount *m, uint64_t ino)
 
 static bool is_writer(const struct wal_transaction *t, const struct request *r)
 {
-	return r->handle != NULL && r->handle->id == t->handle;
+	return r->handle != nullptr && r->handle->id == t->handle;
 }
 
 /* WF1. The writer of an older transaction has no write lock any more. If the kernel
@@ -82,11 +82,11 @@ static bool is_plain_write(const struct wal_transaction *t, struct request *r)
 	uint64_t session = locker_fence(m->locker, t->lock.ino, t->lock.handle);
 	const struct wal_transaction *older = LIST_NEXT(t, link);
 
-	while (older != NULL && !is_writer(older, r)) {
+	while (older != nullptr && !is_writer(older, r)) {
 		older = LIST_NEXT(older, link);
 	}
-	return older == NULL && !r->fi.writepage && !(r->fi.flags & O_DSYNC) &&
-	       !(r->op.flags & FS_APPEND) &&
+	return older == nullptr && !r->fi.writepage &&
+	       !(r->fi.flags & O_DSYNC) && !(r->op.flags & FS_APPEND) &&
 	       (r->op.fence == 0 || r->op.fence == session) &&
 	       kv_session_is_confirmed(m->kv, session) &&
 	       !handle_has_pages(&m->handles, r->handle) &&
@@ -98,7 +98,7 @@ static void adopt(struct wal_transaction *t, struct request *r,
 		  const struct fs_origin *origin)
 {
 	struct kv_view *view = kv_view_open(r->mount->kv);
-	struct buffer header = {0};
+	struct buffer header = {};
 	struct fs_attr attr;
 
 	if (fs_read(&view->reader, r->ino, 0, WAL_HEADER_BYTES, &header,
@@ -153,14 +153,14 @@ static bool keep(struct wal_transaction *t, struct request *r,
 		return false;
 	}
 	t->cursor = next;
-	return r->wal.carried == NULL;
+	return r->wal.carried == nullptr;
 }
 
 bool wal_frames_keep(struct request *r)
 {
 	struct mount *m = r->mount;
 	struct wal_transaction *t;
-	struct fs_origin origin = {0};
+	struct fs_origin origin = {};
 	bool is_kept;
 
 	if (m->wal->count == 0 || fences_stop(r, FENCES_OF_LOCKS)) {
@@ -168,7 +168,7 @@ bool wal_frames_keep(struct request *r)
 	}
 	pthread_mutex_lock(&m->wal->lock);
 	t = find(m, r->ino);
-	if (t != NULL && t->handle == 0 && !r->fi.writepage) {
+	if (t != nullptr && t->handle == 0 && !r->fi.writepage) {
 		/* Read from /proc what adopt() needs. */
 		pthread_mutex_unlock(&m->wal->lock);
 		origin = request_origin(r);
@@ -176,7 +176,7 @@ bool wal_frames_keep(struct request *r)
 		pthread_mutex_lock(&m->wal->lock);
 		t = find(m, r->ino);
 	}
-	is_kept = t != NULL && !t->is_in_flight && t->error == 0 &&
+	is_kept = t != nullptr && !t->is_in_flight && t->error == 0 &&
 		  keep(t, r, &origin);
 	pthread_mutex_unlock(&m->wal->lock);
 	return is_kept;
@@ -186,8 +186,8 @@ void wal_frames_written(struct request *r, int error)
 {
 	struct wal_transaction *t = r->wal.carried;
 
-	if (t != NULL) {
-		r->wal.carried = NULL;
+	if (t != nullptr) {
+		r->wal.carried = nullptr;
 		r->op.offset = r->offset;
 		r->op.data = (struct bytes){.size = t->cursor.page_bytes};
 		pthread_mutex_lock(&r->mount->wal->lock);
@@ -264,7 +264,7 @@ static void examine(struct wal_transaction *t, struct request *r,
 {
 	if (t->bytes.size > 0 && (needs_bytes(t, r) || !r->wal.lacks_quorum)) {
 		r->wal.needs_bytes = needs_bytes(t, r);
-		o->to_send = t->is_in_flight ? NULL : t;
+		o->to_send = t->is_in_flight ? nullptr : t;
 		o->must_wait = t->is_in_flight = true;
 		t->keeps_more = false;
 	} else if (ends(t, r)) {
@@ -303,14 +303,14 @@ static void try_to_pass(struct request *r, int error)
 		request_is_late(r);
 	pthread_mutex_lock(&m->wal->lock);
 	for (struct wal_transaction *t = LIST_FIRST(&m->wal->all);
-	     t != NULL && !o.must_wait && o.error == 0; t = next) {
+	     t != nullptr && !o.must_wait && o.error == 0; t = next) {
 		next = LIST_NEXT(t, link);
 		if (t->number <= r->wal.last_number && concerns(t, r)) {
 			examine(t, r, &o);
 		}
 	}
 	pthread_mutex_unlock(&m->wal->lock);
-	if (o.to_send != NULL) {
+	if (o.to_send != nullptr) {
 		wal_transaction_send(o.to_send);
 	}
 	if (o.must_wait) {

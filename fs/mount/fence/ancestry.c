@@ -30,10 +30,10 @@ int process_open(pid_t thread)
 
 static bool read_once(int fd, struct process_status *status)
 {
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	const char *text = proc_status_read(fd, &memory);
 
-	if (text != NULL) {
+	if (text != nullptr) {
 		*status = (struct process_status){
 			.process =
 				(pid_t)proc_status_number(text, "\nTgid:", 10),
@@ -46,7 +46,7 @@ static bool read_once(int fd, struct process_status *status)
 		};
 	}
 	buffer_deinit(&memory);
-	return text != NULL && status->process != 0;
+	return text != nullptr && status->process != 0;
 }
 
 /* A process that is reaped during the read shows no parent. */
@@ -78,7 +78,7 @@ bool process_all_are_visible(void)
 	int fd = process_open(1);
 	bool are = fd >= 0 && process_read(fd, &status) &&
 		   readlink("/proc/self", self, sizeof self - 1) > 0 &&
-		   strtol(self, NULL, 10) == getpid();
+		   strtol(self, nullptr, 10) == getpid();
 
 	if (fd >= 0) {
 		close(fd);
@@ -103,7 +103,7 @@ static struct ancestry_entry *exchange(struct ancestry *a, pid_t thread,
 
 static void discard(struct ancestry_entry *e)
 {
-	if (e != NULL) {
+	if (e != nullptr) {
 		close(e->fd);
 		mem_free(e);
 	}
@@ -113,7 +113,7 @@ void ancestry_forget(struct ancestry *a)
 {
 	a->forgotten_number = ++a->last_number;
 	for (pid_t i = 0; i < ANCESTRY_CACHED; i++) {
-		discard(exchange(a, i, NULL));
+		discard(exchange(a, i, nullptr));
 	}
 }
 
@@ -121,12 +121,12 @@ void ancestry_forget(struct ancestry *a)
 static bool find_cached(struct ancestry *a, pid_t thread, uint64_t number,
 			struct lineage *lineage)
 {
-	struct ancestry_entry *e = exchange(a, thread, NULL);
-	bool is_found =
-		e != NULL && e->thread == thread && e->cached_number < number;
+	struct ancestry_entry *e = exchange(a, thread, nullptr);
+	bool is_found = e != nullptr && e->thread == thread &&
+			e->cached_number < number;
 	struct process_status status;
 
-	if (e == NULL || e->walk_number < a->forgotten_number ||
+	if (e == nullptr || e->walk_number < a->forgotten_number ||
 	    (is_found && !process_read(e->fd, &status))) {
 		discard(e);
 		return false;

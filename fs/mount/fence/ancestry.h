@@ -17,7 +17,6 @@
 #define FS_MOUNT_FENCE_ANCESTRY_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -119,7 +119,7 @@ static void discard(struct enrollments *e, struct enrollment *n)
 static void selection_init(struct selection *s, struct enrollments *e,
 			   const struct lineage *lineage)
 {
-	struct buffer found = {0};
+	struct buffer found = {};
 	struct enrollment *n;
 
 	s->count = 0;
@@ -229,7 +229,7 @@ static void add_locks_of_user(struct enrollments *e, uint32_t uid,
 /* Would a child of the lineage's first process have too many locks? */
 static bool is_too_deep(const struct selection *s, struct fs_run_lock lock)
 {
-	struct fs_caller_fence fence = {0};
+	struct fs_caller_fence fence = {};
 
 	for (size_t i = 0; i < s->count; i++) {
 		if (is_current(s->at[i])) {
@@ -330,7 +330,7 @@ bool enrollments_end(struct enrollments *e, uint64_t handle)
 	}
 	pthread_mutex_lock(&e->lock);
 	for (struct enrollment *n = LIST_FIRST(near_handle(e, handle));
-	     n != NULL; n = next) {
+	     n != nullptr; n = next) {
 		next = LIST_NEXT(n, handle_link);
 		if (n->record.lock.handle == handle) {
 			takeover_state_remove(
@@ -349,11 +349,11 @@ bool enrollments_has(struct enrollments *e, uint64_t handle)
 
 	pthread_mutex_lock(&e->lock);
 	n = LIST_FIRST(near_handle(e, handle));
-	while (n != NULL && n->record.lock.handle != handle) {
+	while (n != nullptr && n->record.lock.handle != handle) {
 		n = LIST_NEXT(n, handle_link);
 	}
 	pthread_mutex_unlock(&e->lock);
-	return n != NULL;
+	return n != nullptr;
 }
 
 void enrollments_fence(struct enrollments *e, pid_t thread, uint32_t uid,
@@ -406,11 +406,11 @@ struct enrollments *enrollments_new(struct takeover_state *state)
 	uint32_t slot = 0;
 
 	e->state = state;
-	pthread_mutex_init(&e->lock, NULL);
+	pthread_mutex_init(&e->lock, nullptr);
 	holding_set_limits(HOLDING_ENROLLMENTS, affordable_limits());
-	while (state != NULL &&
+	while (state != nullptr &&
 	       (record = takeover_state_next(state, TAKEOVER_STATE_ENROLLMENTS,
-					     &slot)) != NULL) {
+					     &slot)) != nullptr) {
 		restore(e, record, slot);
 	}
 	return e;
@@ -420,12 +420,12 @@ void enrollments_free(struct enrollments *e)
 {
 	struct enrollment *next;
 
-	if (e == NULL) {
+	if (e == nullptr) {
 		return;
 	}
 	for (size_t i = 0; i < BUCKETS; i++) {
 		for (struct enrollment *n = LIST_FIRST(&e->by_handle[i]);
-		     n != NULL; n = next) {
+		     n != nullptr; n = next) {
 			next = LIST_NEXT(n, handle_link);
 			discard(e, n);
 		}

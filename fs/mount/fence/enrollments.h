@@ -25,9 +25,9 @@
 #include "fs/mount/saved/takeover_state.h"
 #include "fs/tree/tree.h"
 
-/* Continue with the records of the takeover state, which may be NULL. */
+/* Continue with the records of the takeover state, which may be nullptr. */
 struct enrollments *enrollments_new(struct takeover_state *state);
-void enrollments_free(struct enrollments *e); /* e may be NULL */
+void enrollments_free(struct enrollments *e); /* e may be nullptr */
 
 /* Enroll the process of a thread, which waits for this call. A second time
  * changes nothing. Return 0 or a positive errno.

@@ -20,14 +20,14 @@ enum {
 /* With more than count_max openers, the answer is yes. */
 static bool has_any_opener_exited(struct handles *h, size_t count_max)
 {
-	struct buffer openers = {0};
+	struct buffer openers = {};
 	bool has_exited;
 	pid_t opener;
 
 	pthread_mutex_lock(&h->lock);
 	has_exited = HASH_COUNT(h->lost_openers) > count_max;
 	for (const struct lost_opener *o = h->lost_openers;
-	     o != NULL && !has_exited; o = o->hh.next) {
+	     o != nullptr && !has_exited; o = o->hh.next) {
 		buffer_append(&openers, &o->process, sizeof o->process);
 	}
 	pthread_mutex_unlock(&h->lock);
@@ -53,7 +53,7 @@ static bool has_lost_lock(void *context, uint64_t ino)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	has = inode != NULL && inode->lost_lock_count > 0;
+	has = inode != nullptr && inode->lost_lock_count > 0;
 	pthread_mutex_unlock(&h->lock);
 	return has;
 }
@@ -98,7 +98,7 @@ static struct candidate describe(const struct heir_query *q,
 {
 	struct candidate c = {.id = handle->id,
 			      .lost_opener =
-				      handle->lost_opener != NULL
+				      handle->lost_opener != nullptr
 					      ? handle->lost_opener->process
 					      : 0,
 			      .is_own = is_own(q, f->processes[0], handle)};
@@ -118,8 +118,8 @@ static void list_candidates(const struct heir_query *q, const struct family *f,
 
 	pthread_mutex_lock(&q->handles->lock);
 	inode = handles_find(q->handles, kind.ino);
-	handle = inode != NULL ? LIST_FIRST(&inode->handles) : NULL;
-	for (; handle != NULL; handle = LIST_NEXT(handle, inode_link)) {
+	handle = inode != nullptr ? LIST_FIRST(&inode->handles) : nullptr;
+	for (; handle != nullptr; handle = LIST_NEXT(handle, inode_link)) {
 		if (handle->id != 0 && access_of(handle) == kind.access) {
 			struct candidate c = describe(q, f, handle);
 
@@ -150,7 +150,7 @@ static bool is_lock_of_family(const struct heir_query *q,
 static bool may_have_orphan(const struct heir_query *q, const struct family *f,
 			    struct descriptor kind, size_t count)
 {
-	struct buffer candidates = {0};
+	struct buffer candidates = {};
 	bool has_orphan = false;
 	size_t accounted = 0;
 	struct candidate c;
@@ -225,7 +225,7 @@ bool lock_heirs_include(const struct heir_query *q)
 void lock_heirs_note_close(const struct heir_query *q, struct handle *handle)
 {
 	uint64_t ino = handle->inode->ino;
-	struct buffer children = {0};
+	struct buffer children = {};
 	pid_t child;
 
 	if (q->handles->lost_lock_count == 0 || q->thread == 0 ||

@@ -36,7 +36,7 @@ static struct clue *find(struct clue *clues, long key)
 
 static void add(struct clue **clues, long key, pid_t loser)
 {
-	if (find(*clues, key) == NULL) {
+	if (find(*clues, key) == nullptr) {
 		struct clue *c = mem_zalloc(sizeof *c);
 
 		c->key = key;
@@ -55,7 +55,7 @@ static void free_clues(struct clue *clues)
 	struct clue *c = clues;
 
 	HASH_CLEAR(hh, clues);
-	for (struct clue *next; c != NULL; c = next) {
+	for (struct clue *next; c != nullptr; c = next) {
 		next = c->hh.next;
 		mem_free(c);
 	}
@@ -87,7 +87,7 @@ static void begin_round(struct lost_mappers *l, struct round *r)
 
 static void examine_processes(struct round *r)
 {
-	for (const struct clue *c = r->losers; c != NULL; c = c->hh.next) {
+	for (const struct clue *c = r->losers; c != nullptr; c = c->hh.next) {
 		long program = caller_program(c->loser);
 		pid_t parent = caller_forked_from(c->loser);
 
@@ -102,7 +102,7 @@ static void examine_processes(struct round *r)
 			parent = caller_forked_from(parent);
 		}
 	}
-	for (struct clue *c = r->sources; c != NULL; c = c->hh.next) {
+	for (struct clue *c = r->sources; c != nullptr; c = c->hh.next) {
 		c->has_exited = caller_has_exited((pid_t)c->key);
 	}
 }
@@ -124,9 +124,10 @@ static void doubt_pages(const struct lost_mappers *l)
 static const struct clue *find_sharer(struct clue *clues,
 				      const struct handle *handle)
 {
-	const struct clue *c = NULL;
+	const struct clue *c = nullptr;
 
-	for (size_t i = 0; i < handle_sharer_count(handle) && c == NULL; i++) {
+	for (size_t i = 0; i < handle_sharer_count(handle) && c == nullptr;
+	     i++) {
 		c = find(clues, handle_sharer(handle, i));
 	}
 	return c;
@@ -136,7 +137,7 @@ static bool has_exited(const struct round *r, pid_t source)
 {
 	const struct clue *c = find(r->sources, source);
 
-	return c != NULL && c->has_exited;
+	return c != nullptr && c->has_exited;
 }
 
 static bool may_have_unknown_sharers(const struct round *r,
@@ -144,7 +145,7 @@ static bool may_have_unknown_sharers(const struct round *r,
 {
 	return has_exited(r, handle_sharer(handle, 0)) ||
 	       has_exited(r, handle->process) ||
-	       (handle->sharers != NULL && handle->sharers->is_incomplete);
+	       (handle->sharers != nullptr && handle->sharers->is_incomplete);
 }
 
 /* What is not known of the handle or of a loser matches anything. */
@@ -160,20 +161,21 @@ static const struct clue *find_by_program(const struct round *r,
 		return find(r->programs, handle->program);
 	}
 	c = find(r->images, image_key(handle->program, handle->image));
-	return c != NULL ? c : find(r->images, image_key(handle->program, 0));
+	return c != nullptr ? c
+			    : find(r->images, image_key(handle->program, 0));
 }
 
-/* Return the clue to a fenced process that may store through the handle, or NULL. */
+/* Return the clue to a fenced process that may store through the handle, or nullptr. */
 static const struct clue *find_loser(const struct round *r,
 				     const struct handle *handle)
 {
 	const struct clue *c = find_sharer(r->losers, handle); /* LM2 */
 
-	if (c != NULL || handle->inode->filled == 0) {
+	if (c != nullptr || handle->inode->filled == 0) {
 		return c;
 	}
 	c = find_sharer(r->ancestors, handle); /* LM3 */
-	if (c != NULL || !may_have_unknown_sharers(r, handle)) {
+	if (c != nullptr || !may_have_unknown_sharers(r, handle)) {
 		return c;
 	}
 	return find_by_program(r, handle);
@@ -187,9 +189,9 @@ static void mark_handles(struct handles *h, const struct round *r)
 	LIST_FOREACH (handle, &h->all, all_link) {
 		const struct clue *c = handle->may_map && !handle->fenced.is_set
 					       ? find_loser(r, handle)
-					       : NULL;
+					       : nullptr;
 
-		if (c != NULL) {
+		if (c != nullptr) {
 			handle_fence_stores_locked(h, handle, c->loser);
 		}
 	}

@@ -53,7 +53,7 @@ static struct database_memory *make(struct takeover_state *state,
 {
 	struct database_memory *d = mem_zalloc(sizeof *d);
 
-	pthread_mutex_init(&d->lock, NULL);
+	pthread_mutex_init(&d->lock, nullptr);
 	d->state = state;
 	d->record = record;
 	return d;
@@ -62,7 +62,7 @@ static struct database_memory *make(struct takeover_state *state,
 struct database_memory *database_memory_new(struct takeover_state *state,
 					    uint64_t ino, uint32_t uid)
 {
-	struct database_memory *d = NULL;
+	struct database_memory *d = nullptr;
 
 	if (holding_take(HOLDING_DATABASES, uid, 1)) {
 		d = make(state, (struct memory_record){.ino = ino, .uid = uid});
@@ -96,8 +96,8 @@ struct database_memory *database_memory_restore(struct takeover_state *state,
 	const struct memory_record *record =
 		takeover_state_next(state, TAKEOVER_STATE_DATABASES, slot);
 
-	if (record == NULL) {
-		return NULL;
+	if (record == nullptr) {
+		return nullptr;
 	}
 	holding_add(HOLDING_DATABASES, record->uid, 1);
 	*ino = record->ino;
@@ -106,7 +106,7 @@ struct database_memory *database_memory_restore(struct takeover_state *state,
 
 void database_memory_free(struct database_memory *d)
 {
-	if (d != NULL) {
+	if (d != nullptr) {
 		takeover_state_remove(d->state, TAKEOVER_STATE_DATABASES,
 				      d->slot);
 		holding_release(HOLDING_DATABASES, d->record.uid, 1);
@@ -198,8 +198,8 @@ bool database_memory_write_recorded(struct takeover_state *state, uint64_t ino,
 	do {
 		record = takeover_state_next(state, TAKEOVER_STATE_DATABASES,
 					     &slot);
-	} while (record != NULL && record->ino != ino);
-	if (record == NULL) {
+	} while (record != nullptr && record->ino != ino);
+	if (record == nullptr) {
 		return false;
 	}
 	d = load(state, record, slot);

@@ -30,14 +30,14 @@ enum {
 struct database_memory;
 
 void database_memory_set_limits(void);
-/* state may be NULL. NULL: the user or the node has too many. */
+/* state may be nullptr. nullptr: the user or the node has too many. */
 struct database_memory *database_memory_new(struct takeover_state *state,
 					    uint64_t ino, uint32_t uid);
-/* Continue with the next record of the takeover state; *slot begins at 0. NULL: there
+/* Continue with the next record of the takeover state; *slot begins at 0. nullptr: there
  * is none. */
 struct database_memory *database_memory_restore(struct takeover_state *state,
 						uint32_t *slot, uint64_t *ino);
-void database_memory_free(struct database_memory *d); /* or NULL */
+void database_memory_free(struct database_memory *d); /* or nullptr */
 
 /* Keep a write-back, which begins at the start of a page, and set *kept to how many of
  * its first bytes that covers (DM3). False: the system refuses the memory. */

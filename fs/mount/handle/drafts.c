@@ -56,7 +56,7 @@ static struct draft *draft_new(struct draft_caller caller)
 
 static void draft_free(struct draft *draft)
 {
-	if (draft == NULL) {
+	if (draft == nullptr) {
 		return;
 	}
 	if (draft->held_bytes > 0) {
@@ -89,12 +89,12 @@ static int draft_append(struct draft *draft, size_t offset, struct bytes part)
 static int give_content(struct draft *draft, size_t size,
 			struct buffer *content)
 {
-	if (draft == NULL || draft->content.size != size) {
+	if (draft == nullptr || draft->content.size != size) {
 		return ENODATA;
 	}
 	buffer_deinit(content);
 	*content = draft->content;
-	draft->content = (struct buffer){0};
+	draft->content = (struct buffer){};
 	return 0;
 }
 
@@ -110,7 +110,7 @@ static struct draft *find(const struct drafts *d, uint64_t handle)
 }
 
 /* Put `next` in the place of the handle's draft, and return that. Either may be
- * NULL. */
+ * nullptr. */
 static struct draft *exchange(struct drafts *d, uint64_t handle,
 			      struct draft *next)
 {
@@ -118,10 +118,10 @@ static struct draft *exchange(struct drafts *d, uint64_t handle,
 
 	pthread_mutex_lock(&d->lock);
 	draft = find(d, handle);
-	if (draft != NULL) {
+	if (draft != nullptr) {
 		HASH_DEL(d->all, draft);
 	}
-	if (next != NULL) {
+	if (next != nullptr) {
 		HASH_ADD(hh, d->all, handle, sizeof next->handle, next);
 	}
 	pthread_mutex_unlock(&d->lock);
@@ -132,7 +132,7 @@ struct drafts *drafts_new(void)
 {
 	struct drafts *d = mem_zalloc(sizeof *d);
 
-	pthread_mutex_init(&d->lock, NULL);
+	pthread_mutex_init(&d->lock, nullptr);
 	holding_set_limits(HOLDING_DRAFT_BYTES,
 			   (struct holding_limits){LIMIT_DRAFT_BYTES,
 						   LIMIT_DRAFT_USER_BYTES,
@@ -142,7 +142,7 @@ struct drafts *drafts_new(void)
 
 void drafts_free(struct drafts *d)
 {
-	while (d->all != NULL) {
+	while (d->all != nullptr) {
 		drafts_discard(d, d->all->handle);
 	}
 	pthread_mutex_destroy(&d->lock);
@@ -152,14 +152,14 @@ void drafts_free(struct drafts *d)
 int drafts_add(struct drafts *d, struct draft_caller caller, size_t offset,
 	       struct bytes part, char token[RAFTFS_TOKEN_BYTES])
 {
-	struct draft *draft = exchange(d, caller.handle, NULL);
+	struct draft *draft = exchange(d, caller.handle, nullptr);
 	int error;
 
 	if (offset == 0) {
 		draft_free(draft);
 		draft = draft_new(caller);
 	}
-	error = draft != NULL ? draft_append(draft, offset, part) : ENODATA;
+	error = draft != nullptr ? draft_append(draft, offset, part) : ENODATA;
 	if (error == 0) {
 		memcpy(token, draft->token, sizeof draft->token);
 		draft = exchange(d, caller.handle, draft);
@@ -170,13 +170,13 @@ int drafts_add(struct drafts *d, struct draft_caller caller, size_t offset,
 
 void drafts_discard(struct drafts *d, uint64_t handle)
 {
-	draft_free(exchange(d, handle, NULL));
+	draft_free(exchange(d, handle, nullptr));
 }
 
 int drafts_take(struct drafts *d, uint64_t handle, size_t size,
 		struct buffer *content)
 {
-	struct draft *draft = exchange(d, handle, NULL);
+	struct draft *draft = exchange(d, handle, nullptr);
 	int error = give_content(draft, size, content);
 
 	draft_free(draft);
@@ -198,7 +198,7 @@ static uint64_t handle_of(const char *token)
 	char digits[16 + 1] = "";
 
 	memcpy(digits, token + PREFIX_BYTES, sizeof digits - 1);
-	return strtoull(digits, NULL, 16);
+	return strtoull(digits, nullptr, 16);
 }
 
 int drafts_permit(struct drafts *d, const char *token,
@@ -210,7 +210,7 @@ int drafts_permit(struct drafts *d, const char *token,
 	CHECK(drafts_is_token(token));
 	pthread_mutex_lock(&d->lock);
 	draft = find(d, handle_of(token));
-	if (draft != NULL && draft->uid == permit->uid &&
+	if (draft != nullptr && draft->uid == permit->uid &&
 	    strcmp(draft->token, token) == 0) {
 		draft->permit = *permit;
 		error = 0;
@@ -232,10 +232,10 @@ int drafts_take_permitted(struct drafts *d, struct draft_caller caller,
 			  size_t size, uint64_t now_ms, struct buffer *content,
 			  struct draft_permit *permit)
 {
-	struct draft *draft = exchange(d, caller.handle, NULL);
+	struct draft *draft = exchange(d, caller.handle, nullptr);
 	int error = ENODATA;
 
-	if (draft != NULL) {
+	if (draft != nullptr) {
 		*permit = draft->permit;
 		error = check_permit(permit, caller.uid, now_ms);
 	}

@@ -57,8 +57,8 @@ static void restore(struct generated_files *g)
 
 	while ((record = takeover_state_next(g->takeover_state,
 					     TAKEOVER_STATE_TEXTS, &slot)) !=
-	       NULL) {
-		struct buffer content = {0};
+	       nullptr) {
+		struct buffer content = {};
 		struct generated_file *file;
 
 		takeover_state_attachment(g->takeover_state,
@@ -75,13 +75,13 @@ void generated_files_init(struct generated_files *g,
 			  struct takeover_state *takeover_state)
 {
 	*g = (struct generated_files){.takeover_state = takeover_state};
-	pthread_mutex_init(&g->lock, NULL);
+	pthread_mutex_init(&g->lock, nullptr);
 	TAILQ_INIT(&g->all);
 	holding_set_limits(HOLDING_STATUS_BYTES,
 			   (struct holding_limits){LIMIT_STATUS_BYTES,
 						   LIMIT_STATUS_USER_BYTES,
 						   LIMIT_STATUS_RESERVE_BYTES});
-	if (takeover_state != NULL) {
+	if (takeover_state != nullptr) {
 		restore(g);
 	}
 }
@@ -97,10 +97,10 @@ void generated_files_deinit(struct generated_files *g)
 {
 	struct generated_file *file;
 
-	while (g->open != NULL) {
+	while (g->open != nullptr) {
 		generated_files_close(g, g->open->id);
 	}
-	while ((file = TAILQ_FIRST(&g->all)) != NULL) {
+	while ((file = TAILQ_FIRST(&g->all)) != nullptr) {
 		file_free(g, file);
 	}
 	pthread_mutex_destroy(&g->lock);
@@ -116,7 +116,7 @@ struct generated_file *generated_files_add(struct generated_files *g,
 	clock_gettime(CLOCK_REALTIME, &now);
 	file->node = node;
 	file->content = *content;
-	*content = (struct buffer){0};
+	*content = (struct buffer){};
 	file->made_ns = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
 	file->users = 1;
 	pthread_mutex_lock(&g->lock);
@@ -136,10 +136,10 @@ struct generated_file *generated_files_use(struct generated_files *g,
 			break;
 		}
 	}
-	if (file != NULL && file->made_ns < oldest_ns) {
-		file = NULL;
+	if (file != nullptr && file->made_ns < oldest_ns) {
+		file = nullptr;
 	}
-	if (file != NULL) {
+	if (file != nullptr) {
 		g->idle -= file->users == 0 ? 1 : 0;
 		file->users++;
 	}
@@ -202,7 +202,7 @@ const struct generated_file *generated_files_get(struct generated_files *g,
 	pthread_mutex_lock(&g->lock);
 	HASH_FIND(hh, g->open, &id, sizeof id, opened);
 	pthread_mutex_unlock(&g->lock);
-	CHECK(opened != NULL);
+	CHECK(opened != nullptr);
 	return opened->file;
 }
 
@@ -212,11 +212,11 @@ void generated_files_close(struct generated_files *g, uint64_t id)
 
 	pthread_mutex_lock(&g->lock);
 	HASH_FIND(hh, g->open, &id, sizeof id, opened);
-	if (opened != NULL) {
+	if (opened != nullptr) {
 		HASH_DEL(g->open, opened);
 	}
 	pthread_mutex_unlock(&g->lock);
-	if (opened != NULL) {
+	if (opened != nullptr) {
 		takeover_state_remove(g->takeover_state, TAKEOVER_STATE_TEXTS,
 				      opened->slot);
 		holding_release(HOLDING_STATUS_BYTES, opened->uid,

@@ -37,7 +37,7 @@ struct generated_files {
 	TAILQ_HEAD(generated_file_queue, generated_file) all; /* latest first */
 	size_t idle;			       /* how many have no users */
 	struct open_generated_file *open;      /* uthash by id */
-	struct takeover_state *takeover_state; /* or NULL */
+	struct takeover_state *takeover_state; /* or nullptr */
 };
 
 /* The files that are open according to the takeover state are open again. */
@@ -51,7 +51,7 @@ void generated_files_deinit(struct generated_files *g);
 struct generated_file *generated_files_add(struct generated_files *g,
 					   uint64_t node,
 					   struct buffer *content);
-/* Return the latest file of node; generated_files_unuse() it. NULL: there is
+/* Return the latest file of node; generated_files_unuse() it. nullptr: there is
  * none any more, or it was made before oldest_ns. */
 struct generated_file *generated_files_use(struct generated_files *g,
 					   uint64_t node, int64_t oldest_ns);

@@ -18,7 +18,7 @@ bool handles_must_drop(struct handles *h, uint64_t ino, uint64_t version)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL && version > inode->pages_version) {
+	if (inode != nullptr && version > inode->pages_version) {
 		must = may_have_pages(inode);
 		if (!must) {
 			inode->pages_version = version;
@@ -45,7 +45,7 @@ uint64_t handles_filling(struct handles *h, uint64_t ino, uint64_t now_ms)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL) {
+	if (inode != nullptr) {
 		h->filled_count += inode->filled == 0;
 		inode->filled = ++h->fills;
 		dropped_ms = inode->dropped_ms;
@@ -62,7 +62,7 @@ bool handles_dropping(struct handles *h, uint64_t ino, uint64_t *fills)
 	pthread_mutex_lock(&h->lock);
 	*fills = h->fills;
 	inode = handles_find(h, ino);
-	if (inode != NULL) {
+	if (inode != nullptr) {
 		may = may_have_pages(inode);
 	}
 	handles_unlock(h);
@@ -76,7 +76,7 @@ void handles_dropped(struct handles *h, uint64_t ino, uint64_t version,
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL) {
+	if (inode != nullptr) {
 		if (fills > inode->dropped) {
 			inode->dropped = fills;
 			inode->dropped_ms = now_ms;
@@ -94,7 +94,7 @@ void handles_distrust_pages(struct handles *h, uint64_t ino)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL) {
+	if (inode != nullptr) {
 		inode->pages_version = 0;
 	}
 	handles_unlock(h);
@@ -118,7 +118,7 @@ void handles_sized(struct handles *h, uint64_t ino, uint64_t size)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL) {
+	if (inode != nullptr) {
 		inode->kernel_size_min = least(inode->kernel_size_min, size);
 	}
 	handles_unlock(h);
@@ -131,7 +131,7 @@ bool handles_has_memory(struct handles *h, uint64_t ino)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	has = inode != NULL && inode->memory != NULL;
+	has = inode != nullptr && inode->memory != nullptr;
 	handles_unlock(h);
 	return has;
 }
@@ -141,7 +141,7 @@ bool handles_is_open(struct handles *h, uint64_t ino)
 	bool is_open;
 
 	pthread_mutex_lock(&h->lock);
-	is_open = handles_find(h, ino) != NULL;
+	is_open = handles_find(h, ino) != nullptr;
 	handles_unlock(h);
 	return is_open;
 }
@@ -155,9 +155,9 @@ bool handles_changed(struct handles *h, uint64_t ino)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL && inode->writes > 0) {
+	if (inode != nullptr && inode->writes > 0) {
 		inode->changes_seen++; /* for handle_write_end() */
-	} else if (inode != NULL) {
+	} else if (inode != nullptr) {
 		must = true;
 	}
 	handles_unlock(h);
@@ -215,7 +215,7 @@ void handles_save_valid_index(struct handles *h, uint64_t ino, uint64_t index)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL && index > inode->valid_index) {
+	if (inode != nullptr && index > inode->valid_index) {
 		inode->valid_index = index;
 		handles_save_latest_locked(h, inode);
 	}

@@ -68,7 +68,7 @@ static void collect(const struct handle *handle, enum handle_fence_use use,
 static bool add(struct handles *h, struct handle *handle,
 		const struct handle_fence_record *record)
 {
-	struct fs_caller_fence present = {0};
+	struct fs_caller_fence present = {};
 
 	collect(handle, record->use, &present);
 	if (fs_caller_fence_has(&present, record->lock) ||
@@ -88,7 +88,7 @@ void handle_fence_free_locked(struct handles *h, struct handle *handle)
 {
 	struct handle_fence *next;
 
-	for (struct handle_fence *f = LIST_FIRST(&handle->fences); f != NULL;
+	for (struct handle_fence *f = LIST_FIRST(&handle->fences); f != nullptr;
 	     f = next) {
 		next = LIST_NEXT(f, handle_link);
 		discard(h, f);
@@ -129,10 +129,10 @@ void handle_fence_list_mapped(struct handles *h, const struct handle *handle,
 	const struct handle *any;
 
 	pthread_mutex_lock(&h->lock);
-	any = LIST_EMPTY(&h->fences) ? NULL
+	any = LIST_EMPTY(&h->fences) ? nullptr
 				     : LIST_FIRST(&handle->inode->handles);
-	for (; any != NULL; any = LIST_NEXT(any, inode_link)) {
-		struct fs_caller_fence own = {0};
+	for (; any != nullptr; any = LIST_NEXT(any, inode_link)) {
+		struct fs_caller_fence own = {};
 
 		collect(any, HANDLE_FENCE_MAPS, &own);
 		if (own.count > 0) {
@@ -157,7 +157,7 @@ bool handle_fence_is_mapped(struct handles *h, struct fs_run_lock lock)
 		}
 	}
 	pthread_mutex_unlock(&h->lock);
-	return f != NULL;
+	return f != nullptr;
 }
 
 void handle_fence_end_run(struct handles *h, uint64_t lock_handle)
@@ -165,7 +165,7 @@ void handle_fence_end_run(struct handles *h, uint64_t lock_handle)
 	struct handle_fence *next;
 
 	pthread_mutex_lock(&h->lock);
-	for (struct handle_fence *f = LIST_FIRST(&h->fences); f != NULL;
+	for (struct handle_fence *f = LIST_FIRST(&h->fences); f != nullptr;
 	     f = next) {
 		next = LIST_NEXT(f, all_link);
 		if (f->record.use == HANDLE_FENCE_MAPS &&
@@ -184,12 +184,12 @@ void handle_fence_restore(struct handles *h)
 
 	while ((record = takeover_state_next(h->takeover_state,
 					     TAKEOVER_STATE_HANDLE_FENCES,
-					     &slot)) != NULL) {
+					     &slot)) != nullptr) {
 		struct handle *handle;
 
 		HASH_FIND(hh, h->published, &record->handle,
 			  sizeof record->handle, handle);
-		if (handle != NULL) {
+		if (handle != nullptr) {
 			holding_add(HOLDING_FILE_FENCES, record->uid, 1);
 			insert(h, handle, record)->slot = slot;
 		} else {

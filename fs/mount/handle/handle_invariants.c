@@ -79,7 +79,7 @@ static unsigned check_inode(const struct handles *h, struct open_inode *inode)
 		CHECK(handle->inode == inode && handle->users > 0); /* H1 */
 		CHECK(handle->is_dir || !handle->opening.is_fresh ||
 		      handle->opening.is_listed); /* H5 */
-		CHECK(!handle->may_map || handle->sharers == NULL ||
+		CHECK(!handle->may_map || handle->sharers == nullptr ||
 		      handle_has_sharer(handle, handle->process)); /* SH1 */
 		if (h->was_checked) {
 			check_transition(handle);
@@ -99,14 +99,14 @@ void handle_invariants_check(struct handles *h)
 	const struct handle *handle = LIST_FIRST(&h->all);
 	unsigned count = 0;
 
-	for (; handle != NULL && count < CHECKED_HANDLES_MAX; count++) {
+	for (; handle != nullptr && count < CHECKED_HANDLES_MAX; count++) {
 		handle = LIST_NEXT(handle, all_link);
 	}
-	if (handle != NULL || h->is_restoring) {
+	if (handle != nullptr || h->is_restoring) {
 		h->was_checked = false;
 		return;
 	}
-	for (struct open_inode *inode = h->inodes; inode != NULL;
+	for (struct open_inode *inode = h->inodes; inode != nullptr;
 	     inode = inode->hh.next) {
 		count -= check_inode(h, inode);
 	}

@@ -23,7 +23,7 @@
  * while they are restored, or while there are so many that the checks would slow
  * a test down. The lock is held. */
 void handle_invariants_check(struct handles *h);
-/* A change of the inode passes through the handle `own`, which may be NULL. The
+/* A change of the inode passes through the handle `own`, which may be nullptr. The
  * lock is held. */
 void handle_invariants_check_change(const struct open_inode *inode,
 				    const struct handle *own, bool carries);

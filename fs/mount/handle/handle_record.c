@@ -205,10 +205,10 @@ void handles_save_latest_locked(struct handles *h, struct open_inode *inode)
 {
 	struct handle *handle = LIST_FIRST(&inode->handles);
 
-	while (handle != NULL && handle->id == 0) {
+	while (handle != nullptr && handle->id == 0) {
 		handle = LIST_NEXT(handle, inode_link);
 	}
-	if (handle != NULL && inode->valid_index != 0) {
+	if (handle != nullptr && inode->valid_index != 0) {
 		handles_save_locked(h, handle);
 	}
 }
@@ -223,7 +223,7 @@ static enum kv_outcome outcome_of_truncation(const struct takeover_state *state,
 	uint32_t slot = 0;
 
 	while ((p = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
-					&slot)) != NULL) {
+					&slot)) != nullptr) {
 		if (p->truncates == id && pending_outcome(p, 0) > best) {
 			best = pending_outcome(p, 0);
 		}
@@ -300,12 +300,12 @@ static void restore_extras(struct handles *h)
 
 	while ((record = takeover_state_next(h->takeover_state,
 					     TAKEOVER_STATE_HANDLE_EXTRAS,
-					     &slot)) != NULL) {
+					     &slot)) != nullptr) {
 		struct handle *handle;
 
 		HASH_FIND(hh, h->published, &record->id, sizeof record->id,
 			  handle);
-		if (handle != NULL) {
+		if (handle != nullptr) {
 			handle->extra_slot = slot;
 			handle->deferred.seen = record->seen;
 			handle->deferred.opened_ms = record->opened_ms;
@@ -332,10 +332,10 @@ static void restore_memories(struct handles *h)
 	uint64_t ino;
 
 	while ((memory = database_memory_restore(h->takeover_state, &slot,
-						 &ino)) != NULL) {
+						 &ino)) != nullptr) {
 		struct open_inode *inode = handles_find(h, ino);
 
-		if (inode != NULL) {
+		if (inode != nullptr) {
 			inode->memory = memory;
 		} else {
 			database_memory_free(memory);
@@ -349,11 +349,11 @@ static void undo_open(struct handles *h, const struct pending_record *p)
 	struct handle *made = handles_get(h, p->unique);
 	struct handle *truncated = handles_get(h, p->opens);
 
-	if (made != NULL) {
+	if (made != nullptr) {
 		truncate_state_abandon(&made->trunc);
 		handle_unuse(h, made);
 	}
-	if (truncated != NULL) {
+	if (truncated != nullptr) {
 		truncate_state_abandon(&truncated->trunc);
 		handle_make_fresh_locked(truncated);
 		handle_save(h, truncated);
@@ -367,7 +367,7 @@ void handles_list_recorded_mappers(const struct takeover_state *state,
 	uint32_t slot = 0;
 
 	while ((record = takeover_state_next(state, TAKEOVER_STATE_HANDLES,
-					     &slot)) != NULL) {
+					     &slot)) != nullptr) {
 		if (record->ino == ino && decode_flags(record->flags).may_map) {
 			buffer_append(processes, &record->process,
 				      sizeof record->process);
@@ -386,7 +386,7 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 	handles_unlock(h);
 	while ((record = takeover_state_next(h->takeover_state,
 					     TAKEOVER_STATE_HANDLES, &slot)) !=
-	       NULL) {
+	       nullptr) {
 		kernel_inodes_open(inodes, record->ino, record->kind);
 		restore(h, record, slot);
 	}
@@ -396,7 +396,7 @@ void handles_restore(struct handles *h, struct kernel_inodes *inodes)
 	slot = 0;
 	while ((p = takeover_state_next(h->takeover_state,
 					TAKEOVER_STATE_REQUESTS, &slot)) !=
-	       NULL) {
+	       nullptr) {
 		undo_open(h, p);
 		generated_files_close(&h->generated_files, p->unique);
 	}

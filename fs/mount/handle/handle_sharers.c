@@ -8,13 +8,13 @@
 
 size_t handle_sharer_count(const struct handle *handle)
 {
-	return handle->sharers != NULL ? handle->sharers->count : 1;
+	return handle->sharers != nullptr ? handle->sharers->count : 1;
 }
 
 pid_t handle_sharer(const struct handle *handle, size_t i)
 {
-	return handle->sharers != NULL ? handle->sharers->processes[i]
-				       : handle->process;
+	return handle->sharers != nullptr ? handle->sharers->processes[i]
+					  : handle->process;
 }
 
 bool handle_has_sharer(const struct handle *handle, pid_t process)
@@ -77,7 +77,7 @@ void handle_add_sharer(struct handles *h, struct handle *handle, pid_t process,
 		return;
 	}
 	pthread_mutex_lock(&h->lock);
-	if (handle->sharers == NULL) {
+	if (handle->sharers == nullptr) {
 		begin_list(handle, handle->process);
 	}
 	add(h, handle, process);
@@ -101,7 +101,7 @@ static void count_lost_lock(struct handles *h, struct handle *handle)
 				  .caller; /* it has locked on a soft mount */
 	}
 	HASH_FIND(hh, h->lost_openers, &process, sizeof process, opener);
-	if (opener == NULL) {
+	if (opener == nullptr) {
 		opener = mem_zalloc(sizeof *opener);
 		opener->process = process;
 		HASH_ADD(hh, h->lost_openers, process, sizeof process, opener);
@@ -118,7 +118,7 @@ void handles_note_lost_lock(struct handles *h, uint64_t id)
 
 	pthread_mutex_lock(&h->lock);
 	HASH_FIND(hh, h->published, &id, sizeof id, handle);
-	if (handle != NULL && handle->lost_opener == NULL) {
+	if (handle != nullptr && handle->lost_opener == nullptr) {
 		count_lost_lock(h, handle);
 	}
 	handles_unlock(h);
@@ -131,7 +131,7 @@ void handle_sharers_free_locked(struct handles *h, struct handle *handle)
 	takeover_state_remove(h->takeover_state, TAKEOVER_STATE_SHARERS,
 			      handle->sharers_slot);
 	mem_free(handle->sharers);
-	if (opener == NULL) {
+	if (opener == nullptr) {
 		return;
 	}
 	handle->inode->lost_lock_count--;
@@ -153,11 +153,11 @@ static void complete_list(struct handles *h, struct handle *handle)
 			       ? caller_process(handle->opening.caller)
 			       : 0;
 
-	if (handle->sharers == NULL && handle->opening.caller != 0 &&
+	if (handle->sharers == nullptr && handle->opening.caller != 0 &&
 	    opener != handle->process) {
 		begin_list(handle, opener);
 	}
-	if (handle->sharers != NULL &&
+	if (handle->sharers != nullptr &&
 	    !handle_has_sharer(handle, handle->process)) {
 		handle->sharers->is_incomplete = true;
 		handle->program = PROGRAM_ANY;
@@ -173,10 +173,10 @@ void handle_sharers_restore(struct handles *h)
 
 	while ((record = takeover_state_next(h->takeover_state,
 					     TAKEOVER_STATE_SHARERS, &slot)) !=
-	       NULL) {
+	       nullptr) {
 		HASH_FIND(hh, h->published, &record->id, sizeof record->id,
 			  handle);
-		if (handle != NULL) {
+		if (handle != nullptr) {
 			handle->sharers = mem_alloc(sizeof *record);
 			*handle->sharers = *record;
 			handle->sharers_slot = slot;
@@ -191,7 +191,7 @@ void handle_sharers_restore(struct handles *h)
 		if (handle->may_map && handle->is_shared) {
 			complete_list(h, handle);
 		}
-		handle->is_shared = handle->sharers != NULL;
+		handle->is_shared = handle->sharers != nullptr;
 		handle_save(h, handle);
 	}
 }

@@ -36,14 +36,14 @@ struct listing_head *listing_head_new(struct kv_reader *r, uint64_t dir,
 	struct fs_attr attr;
 
 	if (!holding_take(HOLDING_LISTINGS, uid, 1)) {
-		return NULL;
+		return nullptr;
 	}
 	head = mem_zalloc(sizeof *head);
 	head->uid = uid;
 	if (fs_getattr(r, dir, &attr) != 0 ||
 	    fs_readdir(r, dir, 0, end, add_entry, head) != 0) {
 		listing_head_free(head);
-		return NULL;
+		return nullptr;
 	}
 	head->version = attr.version;
 	return head;
@@ -51,7 +51,7 @@ struct listing_head *listing_head_new(struct kv_reader *r, uint64_t dir,
 
 void listing_head_free(struct listing_head *head)
 {
-	if (head != NULL) {
+	if (head != nullptr) {
 		buffer_deinit(&head->entries);
 		holding_release(HOLDING_LISTINGS, head->uid, 1);
 		mem_free(head);

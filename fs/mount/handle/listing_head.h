@@ -23,10 +23,10 @@ struct listing_head {
 };
 
 /* Copy the first entries of dir, whose highest cookie is `end`. r must not change
- * meanwhile. NULL: the user has too many heads, or dir cannot be read. */
+ * meanwhile. nullptr: the user has too many heads, or dir cannot be read. */
 struct listing_head *listing_head_new(struct kv_reader *r, uint64_t dir,
 				      uint64_t end, uint32_t uid);
-void listing_head_free(struct listing_head *head); /* or NULL */
+void listing_head_free(struct listing_head *head); /* or nullptr */
 
 /* Visit the entries whose cookie is above `after`. False: the visitor has stopped. */
 bool listing_head_read(const struct listing_head *head, uint64_t after,

@@ -10,7 +10,7 @@ void handle_keep_memory(struct handles *h, struct handle *handle)
 	struct open_inode *inode = handle->inode;
 
 	pthread_mutex_lock(&h->lock);
-	if (inode->memory == NULL) {
+	if (inode->memory == nullptr) {
 		inode->memory = database_memory_new(h->takeover_state,
 						    inode->ino, handle->uid);
 	}
@@ -23,7 +23,7 @@ void handles_cut_memory(struct handles *h, uint64_t ino, uint64_t size)
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL && inode->memory != NULL) {
+	if (inode != nullptr && inode->memory != nullptr) {
 		database_memory_cut(inode->memory, size);
 	}
 	handles_unlock(h);
@@ -51,7 +51,7 @@ void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL) {
+	if (inode != nullptr) {
 		LIST_FOREACH (handle, &inode->handles, inode_link) {
 			if ((handle->is_fence_source ||
 			     handle->kind == DATABASE_SQLITE_MEMORY) &&
@@ -68,7 +68,7 @@ void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
  * newest fence counts. */
 uint64_t memory_users_fence(struct handles *h, struct locker *l, uint64_t ino)
 {
-	struct buffer ids = {0};
+	struct buffer ids = {};
 	uint64_t newest = 0;
 	uint64_t id;
 
@@ -89,6 +89,6 @@ uint64_t memory_users_fence(struct handles *h, struct locker *l, uint64_t ino)
 bool memory_users_exist(struct handles *h, struct locker *l,
 			const struct handle *handle)
 {
-	return handle->inode->memory != NULL ||
+	return handle->inode->memory != nullptr ||
 	       memory_users_fence(h, l, handle->inode->ino) != 0;
 }

@@ -46,8 +46,6 @@
 #ifndef FS_MOUNT_HANDLE_TRUNCATE_STATE_H
 #define FS_MOUNT_HANDLE_TRUNCATE_STATE_H
 
-#include <stdbool.h>
-
 enum truncate_state {
 	TRUNC_NONE,
 	TRUNC_PENDING,

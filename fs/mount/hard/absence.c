@@ -44,11 +44,11 @@ static bool init_awaits_reply(void)
 	FILE *file = fopen("/proc/1/wchan", "re");
 	char function[32] = "";
 
-	if (file != NULL) {
+	if (file != nullptr) {
 		(void)!fread(function, 1, sizeof function - 1, file);
 		fclose(file);
 	}
-	return strstr(function, "request_wait_answer") != NULL;
+	return strstr(function, "request_wait_answer") != nullptr;
 }
 
 /* Only a holder can fail the call of process 1 and let the others wait. */
@@ -78,7 +78,7 @@ static bool add_refused(struct absence *a, struct bytes request)
 	}
 	key = 2 * in.fh + is_write_back;
 	HASH_FIND(hh, a->refused, &key, sizeof key, found);
-	if (found != NULL) {
+	if (found != nullptr) {
 		return false;
 	}
 	found = mem_zalloc(sizeof *found);
@@ -100,7 +100,7 @@ static bool keep(struct absence *a, struct bytes request)
 
 static bool is_inherited(const struct absence *a, struct pending p)
 {
-	return p.record != NULL && a->is_inherited[p.slot];
+	return p.record != nullptr && a->is_inherited[p.slot];
 }
 
 /* AB4 */
@@ -201,7 +201,7 @@ void absence_answer(struct absence *a, struct pending p, struct bytes request,
 		p.record->replays = PENDING_FAILED;
 		return;
 	}
-	if (p.record != NULL) {
+	if (p.record != nullptr) {
 		a->is_inherited[p.slot] = false;
 	}
 	pending_end(a->state, &p);
@@ -227,7 +227,7 @@ struct absence *absence_begin(struct takeover_state *state, int device)
 {
 	struct takeover_state_head *head = takeover_state_head(state);
 	struct absence *a = mem_zalloc(sizeof *a);
-	struct buffer request = {0};
+	struct buffer request = {};
 	uint32_t slot = 0;
 
 	a->state = state;
@@ -235,7 +235,7 @@ struct absence *absence_begin(struct takeover_state *state, int device)
 	takeover_state_reload(state);
 	kernel_requests_reconcile(state, device);
 	while (takeover_state_next(state, TAKEOVER_STATE_REQUESTS, &slot) !=
-	       NULL) {
+	       nullptr) {
 		a->is_inherited[slot] = true;
 	}
 	for (uint64_t i = 0; takeover_state_kept(state, i, &request); i++) {
@@ -253,7 +253,7 @@ void absence_end(struct absence *a)
 	struct refused_handle *each = a->refused;
 
 	HASH_CLEAR(hh, a->refused);
-	while (each != NULL) {
+	while (each != nullptr) {
 		struct refused_handle *next = each->hh.next;
 
 		mem_free(each);

@@ -12,7 +12,6 @@
 #ifndef FS_MOUNT_HARD_SOFT_CALLERS_H
 #define FS_MOUNT_HARD_SOFT_CALLERS_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Is this the name of a soft caller? */

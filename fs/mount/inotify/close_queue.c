@@ -93,7 +93,7 @@ static bool send_some(struct close_queue *q)
 	struct fs_op op = {.kind = FS_OP_CLOSE,
 			   .origin = {.uid = FS_UID_UNKNOWN, .is_mount = true}};
 	struct sending s = {.queue = q};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	if (!take(q, &op, &s.inos)) {
 		return false;
@@ -165,14 +165,14 @@ void close_queue_load(struct close_queue *q, struct close_load *load,
 	struct mount_common *c = q->common;
 	bool marks = op->kind == FS_OP_CREATE;
 
-	if (handle != NULL && writes(op)) {
+	if (handle != nullptr && writes(op)) {
 		marks = handle_record_write(q->handles, handle,
 					    kv_session(c->kv));
 	}
 	if (kv_level(c->kv) >= FS_LEVEL_CONDITIONS) {
 		op->flags |=
 			marks && handles_may_mark(q->handles) ? FS_UNCLOSED : 0;
-		load->marked = marks ? handle : NULL;
+		load->marked = marks ? handle : nullptr;
 		(void)take(q, op, &load->closes);
 	}
 }
@@ -180,11 +180,11 @@ void close_queue_load(struct close_queue *q, struct close_load *load,
 void close_queue_unload(struct close_queue *q, struct close_load *load,
 			int status, int error)
 {
-	if (load->marked != NULL && error == 0) {
+	if (load->marked != nullptr && error == 0) {
 		handle_record_mark(q->handles, load->marked,
 				   kv_session(q->common->kv));
 	}
-	load->marked = NULL;
+	load->marked = nullptr;
 	settle(q, &load->closes, status);
 }
 
@@ -198,7 +198,7 @@ struct close_queue *close_queue_new(struct mount_common *common,
 	q->common = common;
 	q->handles = handles;
 	q->work.run = run;
-	pthread_mutex_init(&q->lock, NULL);
+	pthread_mutex_init(&q->lock, nullptr);
 	return q;
 }
 
@@ -212,7 +212,7 @@ void close_queue_free(struct close_queue *q)
 void close_queue_resume(struct close_queue *q)
 {
 	struct mount_common *c = q->common;
-	struct buffer inos = {0};
+	struct buffer inos = {};
 	uint64_t ino;
 	int rc = fs_unclosed(kv_newest(c->kv), kv_session(c->kv), &inos);
 

@@ -17,7 +17,7 @@
 /* What one proposal carries. All zeros at first. */
 struct close_load {
 	struct buffer closes;
-	struct handle *marked; /* it marks that file as unclosed; or NULL */
+	struct handle *marked; /* it marks that file as unclosed; or nullptr */
 };
 
 struct close_queue *close_queue_new(struct mount_common *common,
@@ -32,7 +32,7 @@ void close_queue_add(struct close_queue *q, uint64_t ino);
 /* Propose the waiting closes now, ahead of an operation that cannot carry them
  * because its origin is not this mount. */
 void close_queue_flush(struct close_queue *q);
-/* op is about to be proposed through this handle, which may be NULL. Let it carry closes,
+/* op is about to be proposed through this handle, which may be nullptr. Let it carry closes,
  * and mark its file if necessary. */
 void close_queue_load(struct close_queue *q, struct close_load *load,
 		      struct handle *handle, struct fs_op *op);

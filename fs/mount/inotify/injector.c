@@ -6,7 +6,6 @@
 #include <linux/mount.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -219,7 +218,7 @@ static int remount(int root)
 			   : close_after(context,
 					 (int)syscall(SYS_fsconfig, context,
 						      FSCONFIG_CMD_RECONFIGURE,
-						      NULL, NULL, 0));
+						      nullptr, nullptr, 0));
 }
 
 static int call(const struct injector_order *o, int dir)
@@ -277,7 +276,7 @@ void injector_restart(void)
 	own_pid = 0;
 	subprocess_stop(&process);
 	process = subprocess_start(
-		&(struct subprocess_task){INJECTOR_NAME, serve, NULL});
+		&(struct subprocess_task){INJECTOR_NAME, serve, nullptr});
 	own_pid = process.pid;
 }
 
@@ -323,7 +322,7 @@ void injector_disconnect(void)
 static void kill_if_stuck(void)
 {
 	enum { STUCK_MS = 10000 };
-	siginfo_t exited = {0};
+	siginfo_t exited = {};
 
 	for (int ms = 0; waitid(P_PID, (id_t)process.pid, &exited,
 				WEXITED | WNOHANG | WNOWAIT) == 0 &&
@@ -333,7 +332,7 @@ static void kill_if_stuck(void)
 			(void)kill(process.pid, SIGKILL);
 			return;
 		}
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 }
 

@@ -13,7 +13,6 @@
 #define FS_MOUNT_INOTIFY_INJECTOR_H
 
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

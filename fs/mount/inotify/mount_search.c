@@ -44,7 +44,7 @@ static bool has_name(const char *path, const char *name)
 {
 	size_t size = strlen(name);
 
-	for (; (path = strchr(path, '/')) != NULL; path++) {
+	for (; (path = strchr(path, '/')) != nullptr; path++) {
 		if (strncmp(path + 1, name, size) == 0 &&
 		    (path[1 + size] == '/' || path[1 + size] == '\0')) {
 			return true;
@@ -62,7 +62,7 @@ static const struct mount_row *parent_of(const struct mount_row *rows,
 			return &rows[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* A process in a chroot does not see the mount that has its root. */
@@ -72,10 +72,10 @@ static bool search_rows(const struct mount_row *rows, size_t count,
 	for (const struct mount_row *row = rows; row < rows + count; row++) {
 		const struct mount_row *parent = parent_of(rows, count, row);
 
-		if (parent != NULL ? parent->is_tree : !row->is_at_root) {
+		if (parent != nullptr ? parent->is_tree : !row->is_at_root) {
 			*is_suspect = true;
 			if (row->place_has_name ||
-			    (parent != NULL && parent->root_has_name)) {
+			    (parent != nullptr && parent->root_has_name)) {
 				return true;
 			}
 		}
@@ -86,7 +86,7 @@ static bool search_rows(const struct mount_row *rows, size_t count,
 static bool search_table(const struct search *s, struct mount_table *table,
 			 bool *is_suspect)
 {
-	struct buffer rows = {0};
+	struct buffer rows = {};
 	struct mount_table_line line;
 	bool found;
 
@@ -134,19 +134,20 @@ static struct known_table *table_at(const struct buffer *tables, size_t i)
 {
 	return i < tables->size / sizeof(struct known_table)
 		       ? (struct known_table *)(void *)tables->data + i
-		       : NULL;
+		       : nullptr;
 }
 
 static struct known_table *find_table(const struct buffer *tables, uint64_t key)
 {
 	struct known_table *t;
 
-	for (size_t i = 0; key != 0 && (t = table_at(tables, i)) != NULL; i++) {
+	for (size_t i = 0; key != 0 && (t = table_at(tables, i)) != nullptr;
+	     i++) {
 		if (t->key == key) {
 			return t;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Return 0 or an errno. */
@@ -173,7 +174,7 @@ static bool search_process(const struct search *s, pid_t pid)
 	bool found = false;
 	int error;
 
-	if (find_table(s->tables, t.key) != NULL) {
+	if (find_table(s->tables, t.key) != nullptr) {
 		return false;
 	}
 	error = read_table(s, &t, &found);
@@ -188,14 +189,14 @@ static bool search_all(const struct search *s)
 {
 	DIR *processes = opendir("/proc");
 	const struct dirent *entry;
-	bool found = processes == NULL;
+	bool found = processes == nullptr;
 
 	buffer_reset(s->tables);
-	while (!found && (entry = readdir(processes)) != NULL) {
+	while (!found && (entry = readdir(processes)) != nullptr) {
 		found = isdigit((unsigned char)entry->d_name[0]) &&
 			search_process(s, atoi(entry->d_name));
 	}
-	if (processes != NULL) {
+	if (processes != nullptr) {
 		(void)closedir(processes);
 	}
 	return found;
@@ -203,7 +204,7 @@ static bool search_all(const struct search *s)
 
 bool mount_search_name(const char *device, const char *name)
 {
-	struct buffer tables = {0};
+	struct buffer tables = {};
 	bool found = search_all(&(struct search){device, name, &tables});
 
 	buffer_deinit(&tables);
@@ -214,8 +215,8 @@ bool mount_search_name(const char *device, const char *name)
 
 void mount_search_cache_init(struct mount_search_cache *c)
 {
-	*c = (struct mount_search_cache){0};
-	pthread_mutex_init(&c->lock, NULL);
+	*c = (struct mount_search_cache){};
+	pthread_mutex_init(&c->lock, nullptr);
 }
 
 void mount_search_cache_deinit(struct mount_search_cache *c)
@@ -237,7 +238,7 @@ void mount_search_on_lookup(struct mount_search_cache *c, pid_t caller)
 	pthread_mutex_lock(&c->lock);
 	if (c->callers.size >= CALLERS_MAX * sizeof t) {
 		c->until_ms = 0;
-	} else if (find_table(&c->callers, t.key) == NULL) {
+	} else if (find_table(&c->callers, t.key) == nullptr) {
 		buffer_append(&c->callers, &t, sizeof t);
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -252,10 +253,10 @@ static bool suspect_callers(struct mount_search_cache *c)
 	pthread_mutex_lock(&c->lock);
 	is_valid = clock_ms() < c->until_ms;
 	for (size_t i = 0;
-	     is_valid && (caller = table_at(&c->callers, i)) != NULL; i++) {
+	     is_valid && (caller = table_at(&c->callers, i)) != nullptr; i++) {
 		struct known_table *t = find_table(&c->tables, caller->key);
 
-		is_valid = t != NULL;
+		is_valid = t != nullptr;
 		if (is_valid) {
 			t->is_suspect = true;
 		}
@@ -269,7 +270,7 @@ static bool search_suspects(const struct search *s, bool *found)
 {
 	struct known_table *t;
 
-	for (size_t i = 0; !*found && (t = table_at(s->tables, i)) != NULL;
+	for (size_t i = 0; !*found && (t = table_at(s->tables, i)) != nullptr;
 	     i++) {
 		if (t->is_suspect && (read_table(s, t, found) != 0 ||
 				      table_key(t->pid) != t->key)) {

@@ -51,7 +51,7 @@ bool moved_directories_collect(struct inotify *inotify, uint64_t first,
 			       uint64_t end)
 {
 	size_t before = inotify->moved.moves.size;
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct fs_event e;
 
 	for (uint64_t number = first; number < end; number++) {
@@ -144,7 +144,7 @@ static bool is_needed(struct inotify *inotify, const struct move *move)
  * mount, or for its new parent, which the kernel still has below it. */
 static void follow_all(struct inotify *inotify)
 {
-	struct buffer all = {0};
+	struct buffer all = {};
 	struct kernel_name current;
 	size_t before;
 

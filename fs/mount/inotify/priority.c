@@ -26,11 +26,11 @@ static void renice_all(pid_t injector, int from, int to)
 	DIR *threads = opendir("/proc/self/task");
 	const struct dirent *entry;
 
-	if (threads == NULL) {
+	if (threads == nullptr) {
 		return;
 	}
 	renice(injector, from, to);
-	while ((entry = readdir(threads)) != NULL) {
+	while ((entry = readdir(threads)) != nullptr) {
 		renice(atoi(entry->d_name), from, to);
 	}
 	(void)closedir(threads);

@@ -56,7 +56,7 @@ void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
 	struct walk w = {.event = {.kind = FS_EVENT_DELETE,
 				   .index = replace->index,
 				   .ino = replace->ino}};
-	struct buffer above = {0}; /* struct level */
+	struct buffer above = {}; /* struct level */
 	uint64_t emptied = 0;
 
 	while (!inotify->is_stopping) {

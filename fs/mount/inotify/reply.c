@@ -86,7 +86,7 @@ static const struct script_name *name_of(const struct script *s, uint64_t ino)
 			return name_at(s, i);
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static struct fs_attr made_up_attr(uint64_t ino, uint32_t type)
@@ -108,7 +108,7 @@ static struct fs_attr get_attr(struct inotify *inotify, uint64_t ino,
 	const struct script_name *name = name_of(&inotify->script, ino);
 	struct fs_attr attr;
 
-	type = name != NULL ? name->type : type;
+	type = name != nullptr ? name->type : type;
 	if (ino >= PLACEHOLDER_INO_MIN ||
 	    fs_getattr(kv_newest(inotify->kv), ino, &attr) != 0) {
 		attr = made_up_attr(ino, type);
@@ -118,7 +118,7 @@ static struct fs_attr get_attr(struct inotify *inotify, uint64_t ino,
 	}
 	kernel_inodes_set_unlinked(inotify->inodes, ino, false);
 	if ((attr.nlink == 0 && ino != inotify->script.unlinked) ||
-	    (name != NULL && name->is_removed && !inotify->script.is_done)) {
+	    (name != nullptr && name->is_removed && !inotify->script.is_done)) {
 		attr.nlink++;
 	}
 	if (S_ISREG(attr.mode)) {
@@ -159,7 +159,7 @@ static void fill_attr(struct inotify *inotify, const struct fuse_in_header *in,
 	struct fs_attr attr;
 
 	if ((in->nodeid != FS_ROOT &&
-	     name_of(&inotify->script, in->nodeid) == NULL) ||
+	     name_of(&inotify->script, in->nodeid) == nullptr) ||
 	    !pass_barrier(inotify, in->nodeid)) {
 		r->error = EINTR;
 		return;
@@ -198,7 +198,8 @@ static void fill_entry(struct inotify *inotify, const struct script_name *name,
 	if (name->ino < PLACEHOLDER_INO_MIN) {
 		kernel_inodes_learn(inotify->inodes, &attr, name->at.dir, text,
 				    false);
-		attr_cache_learn(inotify->attrs, &attr, 0, bytes_of(NULL, 0));
+		attr_cache_learn(inotify->attrs, &attr, 0,
+				 bytes_of(nullptr, 0));
 	}
 	r->entry.nodeid = name->ino;
 	r->entry.attr = encode(&attr);
@@ -214,7 +215,7 @@ static void look_up(struct inotify *inotify, uint64_t dir, const char *text,
 		    struct reply *r)
 {
 	struct script *s = &inotify->script;
-	struct script_name *name = NULL;
+	struct script_name *name = nullptr;
 
 	if (strcmp(text, ".") == 0 || strcmp(text, "..") == 0) {
 		/* An open by handle has found no inode in use, and must not
@@ -222,20 +223,20 @@ static void look_up(struct inotify *inotify, uint64_t dir, const char *text,
 		r->error = EINTR;
 		return;
 	}
-	for (size_t i = 0; i < name_count(s) && name == NULL && !s->is_done;
+	for (size_t i = 0; i < name_count(s) && name == nullptr && !s->is_done;
 	     i++) {
 		if (name_at(s, i)->at.dir == dir &&
 		    strcmp(name_at(s, i)->at.text, text) == 0) {
 			name = name_at(s, i);
 		}
 	}
-	if (name == NULL) {
+	if (name == nullptr) {
 		s->refusal = REFUSAL_OUTDATED;
 	} else if (s->refusal == REFUSAL_NONE &&
 		   pass_barrier(inotify, name->ino)) {
 		s->refusal = rules_check(inotify, s, name);
 	}
-	if (name == NULL || s->refusal != REFUSAL_NONE) {
+	if (name == nullptr || s->refusal != REFUSAL_NONE) {
 		r->error = EINTR;
 		return;
 	}
@@ -379,7 +380,7 @@ static bool serve_empty_file(struct inotify *inotify,
 			     const struct fuse_in_header *in)
 {
 	struct fs_attr attr = made_up_attr(in->nodeid, S_IFREG);
-	struct reply r = {0};
+	struct reply r = {};
 
 	switch (in->opcode) {
 	case FUSE_FORGET:
@@ -415,7 +416,7 @@ bool inotify_serve(struct inotify *inotify, struct bytes request)
 		inotify->common->config->takeover_state;
 	pid_t pid = (pid_t)in->pid;
 	bool is_own = pid == injector_pid();
-	struct reply r = {0};
+	struct reply r = {};
 
 	if (in->nodeid >= READABLE_INO_MIN && in->nodeid < VIRTUAL_DIRECTORY &&
 	    (pid == 0 || !is_own || !is_part_of_a_call(in->opcode))) {
@@ -424,8 +425,8 @@ bool inotify_serve(struct inotify *inotify, struct bytes request)
 	if (!is_part_of_a_call(in->opcode)) {
 		return false;
 	}
-	if (pid == 0 ||
-	    !(is_own || (state != NULL && is_of_earlier_daemon(state, pid)))) {
+	if (pid == 0 || !(is_own || (state != nullptr &&
+				     is_of_earlier_daemon(state, pid)))) {
 		atomic_store_explicit(&inotify->used_ms, clock_ms(),
 				      memory_order_relaxed);
 		if (in->opcode == FUSE_LOOKUP && pid != 0) {

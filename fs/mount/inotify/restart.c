@@ -10,7 +10,7 @@ enum { RESTART_MS = 100, LOG_MS = 60000, LOSSES_MAX = 10 };
 
 void restart_record_pid(struct inotify *inotify, bool is_first)
 {
-	if (inotify->common->config->takeover_state != NULL) {
+	if (inotify->common->config->takeover_state != nullptr) {
 		struct takeover_state_head *head = takeover_state_head(
 			inotify->common->config->takeover_state);
 
@@ -29,7 +29,7 @@ static void restart(struct inotify *inotify)
 		log_warn("the process " INJECTOR_NAME
 			 " is gone; starting another");
 	} else if (age_ms < RESTART_MS) {
-		(void)poll(NULL, 0, (int)(RESTART_MS - age_ms));
+		(void)poll(nullptr, 0, (int)(RESTART_MS - age_ms));
 	}
 	/* inotify_stop() must disconnect the last injector. */
 	pthread_mutex_lock(&inotify->lock);

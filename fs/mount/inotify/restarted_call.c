@@ -14,10 +14,10 @@ enum {
 	HIDDEN_WAIT_MS = 50,
 };
 
-/* Return the record of this thread, or else a free one, or NULL. The lock is held. */
+/* Return the record of this thread, or else a free one, or nullptr. The lock is held. */
 static struct restarted_call *find(struct restarted_calls *all, pid_t thread)
 {
-	struct restarted_call *unused = NULL;
+	struct restarted_call *unused = nullptr;
 
 	for (size_t i = 0; i < RESTARTED_CALLS_MAX; i++) {
 		struct restarted_call *call = &all->calls[i];
@@ -25,7 +25,8 @@ static struct restarted_call *find(struct restarted_calls *all, pid_t thread)
 		if (call->ino != 0 && call->thread == thread) {
 			return call;
 		}
-		if (!call->is_waiting && (unused == NULL || call->ino == 0)) {
+		if (!call->is_waiting &&
+		    (unused == nullptr || call->ino == 0)) {
 			unused = call;
 		}
 	}
@@ -46,7 +47,7 @@ bool inotify_restarts_lookup(struct inotify *inotify, uint64_t dir,
 
 	pthread_mutex_lock(&inotify->lock);
 	call = find(all, thread);
-	if (call == NULL || all->is_late) {
+	if (call == nullptr || all->is_late) {
 		restarts = false;
 	} else if (call->thread == thread && call->ino == ino &&
 		   !call->is_waiting) {
@@ -71,8 +72,8 @@ bool restarted_call_waits(struct inotify *inotify, pid_t thread,
 	bool waits;
 
 	pthread_mutex_lock(&inotify->lock);
-	call = all->waiting_count > 0 ? find(all, thread) : NULL;
-	waits = call != NULL && call->is_waiting && !all->is_late;
+	call = all->waiting_count > 0 ? find(all, thread) : nullptr;
+	waits = call != nullptr && call->is_waiting && !all->is_late;
 	all->is_late |= waits && clock_ms() >= due_ms;
 	pthread_mutex_unlock(&inotify->lock);
 	return waits;

@@ -32,10 +32,10 @@ static uint64_t event_key_of(const struct fs_event *e)
 {
 	const uint8_t *slash =
 		e->path.size > 0 ? memrchr(e->path.data, '/', e->path.size)
-				 : NULL;
+				 : nullptr;
 
 	if (e->kind == FS_EVENT_WRITE || e->kind == FS_EVENT_ATTRIB ||
-	    slash == NULL) {
+	    slash == nullptr) {
 		return e->ino;
 	}
 	return fs_cache_key_of_name(
@@ -92,7 +92,7 @@ static bool resolve(struct inotify *inotify, struct unknown_outcome *u,
 void unknown_outcomes_resolve(struct inotify *inotify)
 {
 	struct buffer *all = &inotify->unknown_outcomes;
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct unknown_outcome u;
 	size_t kept = 0;
 

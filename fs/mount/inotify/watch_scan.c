@@ -25,7 +25,8 @@ static uint64_t field_of(const char *line, const char *key)
 {
 	const char *found = strstr(line, key);
 
-	return found != NULL ? strtoull(found + strlen(key), NULL, 16) : 0;
+	return found != nullptr ? strtoull(found + strlen(key), nullptr, 16)
+				: 0;
 }
 
 /* The major number of a FUSE mount is 0, so sdev is the minor. */
@@ -36,10 +37,10 @@ static void read_marks(struct watch_scan *s, int fd)
 
 	snprintf(text, sizeof text, "/proc/%d/fdinfo/%d", s->pid, fd);
 	info = fopen(text, "re");
-	if (info == NULL) {
+	if (info == nullptr) {
 		return;
 	}
-	while (fgets(text, sizeof text, info) != NULL) {
+	while (fgets(text, sizeof text, info) != nullptr) {
 		uint64_t ino = field_of(text, " ino:");
 
 		if (ino == 0 && (field_of(text, " mask:") & FAN_CLOSE_WRITE)) {
@@ -64,22 +65,22 @@ static bool is_notifier(DIR *fds, const char *name)
 }
 
 /* Return the next name that is a number, or close the directory and return
- * NULL. */
+ * nullptr. */
 static const char *next_number(DIR **directory)
 {
 	const struct dirent *entry;
 
-	if (*directory == NULL) {
-		return NULL;
+	if (*directory == nullptr) {
+		return nullptr;
 	}
-	while ((entry = readdir(*directory)) != NULL) {
+	while ((entry = readdir(*directory)) != nullptr) {
 		if (isdigit((unsigned char)entry->d_name[0])) {
 			return entry->d_name;
 		}
 	}
 	(void)closedir(*directory);
-	*directory = NULL;
-	return NULL;
+	*directory = nullptr;
+	return nullptr;
 }
 
 /* Examine one descriptor, or go to the next process. False: there is none. */
@@ -88,19 +89,19 @@ static bool scan_next(struct watch_scan *s)
 	const char *name = next_number(&s->descriptors);
 	char path[32];
 
-	if (name != NULL) {
+	if (name != nullptr) {
 		if (is_notifier(s->descriptors, name)) {
 			read_marks(s, atoi(name));
 		}
 		return true;
 	}
 	name = next_number(&s->processes);
-	if (name != NULL && atoi(name) != getpid()) {
+	if (name != nullptr && atoi(name) != getpid()) {
 		s->pid = atoi(name);
 		snprintf(path, sizeof path, "/proc/%d/fd", s->pid);
 		s->descriptors = opendir(path);
 	}
-	return name != NULL;
+	return name != nullptr;
 }
 
 static uint64_t processor_us(void)
@@ -145,14 +146,14 @@ bool watch_scan_continue(struct watch_scan *s)
 
 void watch_scan_deinit(struct watch_scan *s)
 {
-	if (s->descriptors != NULL) {
+	if (s->descriptors != nullptr) {
 		(void)closedir(s->descriptors);
 	}
-	if (s->processes != NULL) {
+	if (s->processes != nullptr) {
 		(void)closedir(s->processes);
 	}
 	buffer_deinit(&s->found);
-	*s = (struct watch_scan){0};
+	*s = (struct watch_scan){};
 }
 
 bool watch_scan_has(const struct buffer *watched, uint64_t ino)
@@ -162,5 +163,5 @@ bool watch_scan_has(const struct buffer *watched, uint64_t ino)
 
 	return count > 0 &&
 	       (inos[count - 1] == EVERY_INODE ||
-		bsearch(&ino, inos, count, sizeof ino, by_number) != NULL);
+		bsearch(&ino, inos, count, sizeof ino, by_number) != nullptr);
 }

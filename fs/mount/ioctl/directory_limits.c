@@ -21,7 +21,7 @@ static int refusal(const struct request *r)
 
 static void get_ready(struct request *r, int error)
 {
-	struct fs_quota q = {0};
+	struct fs_quota q = {};
 	struct raftfs_limits limits;
 
 	if (error == 0) {
@@ -56,7 +56,7 @@ static void set_applied(struct request *r, int error)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		request_reply_ioctl(r, NULL, 0);
+		request_reply_ioctl(r, nullptr, 0);
 	}
 }
 

@@ -40,7 +40,7 @@ static ioctl_handler find_handler(unsigned command)
 			return rows[i].handler;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void reply_info(fuse_req_t req)
@@ -64,7 +64,7 @@ void ioctl_dispatch(fuse_req_t req, fuse_ino_t ino, unsigned command,
 	(void)address, (void)flags, (void)out_size;
 	if (command == RAFTFS_INFO) {
 		reply_info(req);
-	} else if (handler == NULL) {
+	} else if (handler == nullptr) {
 		fuse_reply_err(req, ENOTTY);
 	} else if (kv_level(mount_of(req)->kv) < RAFTFS_IOCTL_LEVEL) {
 		fuse_reply_err(req, EOPNOTSUPP);

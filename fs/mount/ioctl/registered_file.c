@@ -15,7 +15,7 @@ enum { UNREGISTER_MS = 200 };
 static void reply(struct request *r, int error)
 {
 	if (error == 0) {
-		request_reply_ioctl(r, NULL, 0);
+		request_reply_ioctl(r, nullptr, 0);
 	} else {
 		request_reply_error(r, error);
 	}
@@ -46,7 +46,8 @@ static void on_wake(void *context)
 
 static bool is_open(void *context, uint64_t handle)
 {
-	return handles_get(&((struct mount *)context)->handles, handle) != NULL;
+	return handles_get(&((struct mount *)context)->handles, handle) !=
+	       nullptr;
 }
 
 void registered_file_start(struct mount *m)
@@ -126,7 +127,7 @@ static void wait_done(struct registrar_wait *wait)
 {
 	struct request *r = CONTAINER_OF(wait, struct request, wait);
 
-	fuse_req_interrupt_func(r->req, NULL, NULL);
+	fuse_req_interrupt_func(r->req, nullptr, nullptr);
 	holding_release(HOLDING_LOCK_WAITS, fuse_req_ctx(r->req)->uid, 1);
 	reply(r, wait->error);
 }
@@ -153,7 +154,7 @@ void registered_file_wait(struct request *r, const void *argument)
 static void end_applied(struct request *r, int error)
 {
 	if (error == EAGAIN && has_time(r)) {
-		registered_file_end(r, NULL);
+		registered_file_end(r, nullptr);
 	} else {
 		reply(r, error);
 	}

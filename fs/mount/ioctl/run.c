@@ -26,7 +26,7 @@ static void reply(struct request *r, int error)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		request_reply_ioctl(r, NULL, 0);
+		request_reply_ioctl(r, nullptr, 0);
 	}
 }
 
@@ -93,7 +93,7 @@ void ioctl_run_begin(struct request *r, const void *argument)
 
 	memcpy(&run, argument, sizeof run);
 	if (run.flags != 0 || run.delay_ms > RAFTFS_DELAY_MS_MAX ||
-	    memchr(run.command, 0, sizeof run.command) == NULL) {
+	    memchr(run.command, 0, sizeof run.command) == nullptr) {
 		request_reply_error(r, EINVAL);
 		return;
 	}
@@ -159,7 +159,7 @@ static void end_done(struct locker_call *call)
 {
 	struct request *r = CONTAINER_OF(call, struct request, call);
 
-	fuse_req_interrupt_func(r->req, NULL, NULL);
+	fuse_req_interrupt_func(r->req, nullptr, nullptr);
 	caller_fence_end(r->mount, r->handle->id);
 	reply(r, call->error);
 }

@@ -14,7 +14,7 @@ static void reply(struct request *r, int error)
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {
-		request_reply_ioctl(r, NULL, 0);
+		request_reply_ioctl(r, nullptr, 0);
 	}
 }
 
@@ -140,11 +140,11 @@ static int check_create(const struct raftfs_create *create)
 {
 	const char *name = create->name;
 
-	if (memchr(name, '\0', sizeof create->name) == NULL) {
+	if (memchr(name, '\0', sizeof create->name) == nullptr) {
 		return ENAMETOOLONG;
 	}
 	if ((create->flags & ~(uint32_t)RAFTFS_CREATE_REGISTER) != 0 ||
-	    name[0] == '\0' || strchr(name, '/') != NULL ||
+	    name[0] == '\0' || strchr(name, '/') != nullptr ||
 	    strcmp(name, ".") == 0 || strcmp(name, "..") == 0) {
 		return EINVAL;
 	}
@@ -156,7 +156,7 @@ static int check_create(const struct raftfs_create *create)
 static int describe_create(struct request *r,
 			   const struct raftfs_create *create)
 {
-	struct draft_permit permit = {0};
+	struct draft_permit permit = {};
 	size_t size;
 	int error =
 		was_proposed(r)

@@ -45,7 +45,7 @@ static void *inquire(void *context)
 	pthread_cond_signal(&q->answered);
 	leave(q);
 	pthread_mutex_unlock(&lock);
-	return NULL;
+	return nullptr;
 }
 
 /* Time alone ends no wait, because a busy machine must not change the answer. The lock is
@@ -83,7 +83,7 @@ bool async_caller_ask(pid_t pid, caller_question question)
 
 	*q = (struct inquiry){.pid = pid, .question = question};
 	wait_init(&q->answered);
-	if (pthread_create(&thread, NULL, inquire, q) == 0) {
+	if (pthread_create(&thread, nullptr, inquire, q) == 0) {
 		pthread_detach(thread);
 	} else {
 		inquire(q);

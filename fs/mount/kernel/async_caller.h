@@ -9,7 +9,6 @@
 #ifndef FS_MOUNT_KERNEL_ASYNC_CALLER_H
 #define FS_MOUNT_KERNEL_ASYNC_CALLER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 typedef bool (*caller_question)(pid_t pid); /* of caller.h */

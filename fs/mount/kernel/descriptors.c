@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/kcmp.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -72,7 +71,7 @@ static int count_in(DIR *dir, uint32_t connection, uint64_t ino, int count_max)
 	const struct dirent *entry;
 
 	while (count < count_max && examined < EXAMINED_MAX &&
-	       (entry = readdir(dir)) != NULL) {
+	       (entry = readdir(dir)) != nullptr) {
 		if (entry->d_name[0] != '.') {
 			int found = examine(dirfd(dir), entry->d_name,
 					    connection, ino);
@@ -103,7 +102,7 @@ int descriptors_count_writable(pid_t thread, uint32_t connection, uint64_t ino,
 	}
 	snprintf(path, sizeof path, "/proc/%d/fd", (int)thread);
 	dir = opendir(path);
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		return DESCRIPTORS_HIDDEN;
 	}
 	count = count_in(dir, connection, ino, count_max);
@@ -156,7 +155,7 @@ static void add_unless_duplicate(pid_t thread, struct descriptor_search *s,
 static bool add_if_wanted(pid_t thread, int dir, const char *name,
 			  struct descriptor_search *s)
 {
-	int number = (int)strtol(name, NULL, 10);
+	int number = (int)strtol(name, nullptr, 10);
 	int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
 	char info[128] = "";
 	ssize_t size = fd >= 0 ? read(fd, info, sizeof info - 1) : -1;
@@ -187,10 +186,10 @@ bool descriptors_find(pid_t thread, struct descriptor_search *s)
 
 	snprintf(path, sizeof path, "/proc/%d/fdinfo", (int)thread);
 	dir = opendir(path);
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		return false;
 	}
-	while (is_visible && (entry = readdir(dir)) != NULL) {
+	while (is_visible && (entry = readdir(dir)) != nullptr) {
 		is_visible =
 			entry->d_name[0] == '.' ||
 			add_if_wanted(thread, dirfd(dir), entry->d_name, s);

@@ -6,7 +6,6 @@
 #ifndef FS_MOUNT_KERNEL_DESCRIPTORS_H
 #define FS_MOUNT_KERNEL_DESCRIPTORS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -10,7 +10,6 @@
 #ifndef FS_MOUNT_KERNEL_KUBELET_H
 #define FS_MOUNT_KERNEL_KUBELET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

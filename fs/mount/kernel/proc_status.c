@@ -17,12 +17,13 @@ const char *proc_status_read(int fd, struct buffer *text)
 			      PIECE_BYTES, (off_t)text->size);
 		buffer_grow(text, count > 0 ? (size_t)count : 0);
 	} while (count == PIECE_BYTES);
-	return count >= 0 && text->size > 0 ? buffer_text(text) : NULL;
+	return count >= 0 && text->size > 0 ? buffer_text(text) : nullptr;
 }
 
 uint64_t proc_status_number(const char *status, const char *key, int base)
 {
 	const char *line = strstr(status, key);
 
-	return line != NULL ? strtoull(line + strlen(key), NULL, base) : 0;
+	return line != nullptr ? strtoull(line + strlen(key), nullptr, base)
+			       : 0;
 }

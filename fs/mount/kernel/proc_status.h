@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 
 /* Read the whole file into `text`, which the caller frees, and return it as a string.
- * NULL: the thread is gone. */
+ * nullptr: the thread is gone. */
 const char *proc_status_read(int fd, struct buffer *text);
 /* Return the number after a key such as "\nPPid:", or 0 if there is no such line. The
  * kernel escapes line breaks in the name of the program, so that cannot fake one. */

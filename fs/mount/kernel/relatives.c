@@ -33,11 +33,11 @@ void relatives_list_children(pid_t process, struct buffer *children)
 	DIR *dir = opendir("/proc");
 	const struct dirent *entry;
 
-	if (dir == NULL) {
+	if (dir == nullptr) {
 		return;
 	}
-	while ((entry = readdir(dir)) != NULL) {
-		pid_t other = (pid_t)strtol(entry->d_name, NULL, 10);
+	while ((entry = readdir(dir)) != nullptr) {
+		pid_t other = (pid_t)strtol(entry->d_name, nullptr, 10);
 
 		if (other > 0 && relatives_parent(other) == process) {
 			buffer_append(children, &other, sizeof other);

@@ -28,12 +28,12 @@ static bool is_busybox(pid_t pid)
 
 	snprintf(link, sizeof link, "/proc/%d/exe", (int)pid);
 	return readlink(link, program, sizeof program - 1) > 0 &&
-	       strstr(basename(program), "busybox") != NULL;
+	       strstr(basename(program), "busybox") != nullptr;
 }
 
 /* All commands of BusyBox share one loop, which survives any failure of its
- * sendfile(out, in, NULL, BUSYBOX_BYTES). Other cats survive only that of their first
- * splice(in, NULL, ...). */
+ * sendfile(out, in, nullptr, BUSYBOX_BYTES). Other cats survive only that of their first
+ * splice(in, nullptr, ...). */
 bool spliced_cat_falls_back(pid_t pid)
 {
 	struct system_call call = caller_system_call(pid);

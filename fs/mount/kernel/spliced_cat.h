@@ -12,7 +12,6 @@
 #ifndef FS_MOUNT_KERNEL_SPLICED_CAT_H
 #define FS_MOUNT_KERNEL_SPLICED_CAT_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Is the thread in a call after whose failure it will use read(2)? If hidden: no. */

@@ -41,7 +41,7 @@ static struct holder_group *find_or_add(struct holder_group **groups,
 {
 	struct holder_group *g = find(*groups, key);
 
-	if (g == NULL) {
+	if (g == nullptr) {
 		g = mem_zalloc(sizeof *g);
 		g->key = key;
 		HASH_ADD(hh, *groups, key, sizeof key, g);
@@ -53,7 +53,7 @@ static void free_if_empty(struct holder_group **groups, struct key key)
 {
 	struct holder_group *g = find(*groups, key);
 
-	CHECK(*groups != NULL && g != NULL);
+	CHECK(*groups != nullptr && g != nullptr);
 	if (LIST_EMPTY(&g->holders)) {
 		HASH_DEL(*groups, g);
 		mem_free(g);
@@ -80,7 +80,7 @@ void holder_groups_remove(struct holder_group **groups, struct holder *h)
 
 static struct holder *first_of(const struct holder_group *g)
 {
-	return g != NULL ? LIST_FIRST(&g->holders) : NULL;
+	return g != nullptr ? LIST_FIRST(&g->holders) : nullptr;
 }
 
 struct holder *holder_groups_of_handle(struct holder_group *groups,

@@ -6,11 +6,11 @@
 
 #include "fs/mount/lock/lock_holder.h"
 
-struct holder_group; /* a uthash of them begins as NULL */
+struct holder_group; /* a uthash of them begins as nullptr */
 
 void holder_groups_add(struct holder_group **groups, struct holder *h);
 void holder_groups_remove(struct holder_group **groups, struct holder *h);
-/* Return the latest holder, or NULL. handle_link and owner_link lead to the others. */
+/* Return the latest holder, or nullptr. handle_link and owner_link lead to the others. */
 struct holder *holder_groups_of_handle(struct holder_group *groups,
 				       uint64_t ino, uint64_t handle);
 struct holder *holder_groups_of_owner(struct holder_group *groups, uint64_t ino,

@@ -14,8 +14,6 @@
 #ifndef FS_MOUNT_LOCK_HOLDER_RECORD_H
 #define FS_MOUNT_LOCK_HOLDER_RECORD_H
 
-#include <assert.h>
-
 #include "fs/mount/lock/lock_holder.h"
 
 /* Release 0.4.0 takes CLAIMED for LOST, because it cannot find such locks. */

@@ -31,7 +31,7 @@ static void join_process(struct lock_processes *all, struct holder *h)
 {
 	struct lock_process *p = lock_process_find(all, h->pid);
 
-	if (p == NULL) {
+	if (p == nullptr) {
 		p = mem_zalloc(sizeof *p);
 		p->pid = h->pid;
 		p->all = all;

@@ -61,7 +61,6 @@
 #ifndef FS_MOUNT_LOCK_LOCK_HOLDER_H
 #define FS_MOUNT_LOCK_LOCK_HOLDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>
@@ -163,7 +162,7 @@ void holder_step(struct holder *h, enum holder_event event, uint64_t session);
 void holder_set_freed(struct holder *h, uint64_t freed_ms);
 void holder_set_process(struct holder *h, uint32_t pid);
 void holder_check(const struct holder *h);
-/* NULL: the process has no holder. */
+/* nullptr: the process has no holder. */
 struct lock_process *lock_process_find(const struct lock_processes *all,
 				       uint32_t pid);
 

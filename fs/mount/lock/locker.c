@@ -18,7 +18,7 @@ struct lock_file *lock_file_get(struct locker *l, uint64_t ino)
 {
 	struct lock_file *f = lock_file_find(l, ino);
 
-	if (f == NULL) {
+	if (f == nullptr) {
 		f = mem_zalloc(sizeof *f);
 		f->locker = l;
 		f->ino = ino;
@@ -134,13 +134,13 @@ static void propose(struct lock_file *f)
 	struct buffer operation = f->operation;
 	struct kv *kv = config->kv;
 
-	f->operation = (struct buffer){0};
+	f->operation = (struct buffer){};
 	if (f->session == 0) {
 		(void)kv_propose(kv, buffer_bytes(&operation),
 				 clock_ms() + config->timeout_ms, on_done, f);
 	} else {
 		(void)kv_enqueue_in(kv, f->session, buffer_bytes(&operation),
-				    KV_NO_DEADLINE, on_done, f, NULL);
+				    KV_NO_DEADLINE, on_done, f, nullptr);
 		kv_wake(kv);
 	}
 	buffer_deinit(&operation);
@@ -160,11 +160,11 @@ void locker_unlock_and_act(struct locker *l)
 	STAILQ_CONCAT(&reclaiming, &l->reclaiming);
 	pthread_mutex_unlock(&l->mutex);
 	reclaim_propose_all(&reclaiming);
-	while ((f = STAILQ_FIRST(&proposing)) != NULL) {
+	while ((f = STAILQ_FIRST(&proposing)) != nullptr) {
 		STAILQ_REMOVE_HEAD(&proposing, proposing_link);
 		propose(f);
 	}
-	while ((call = STAILQ_FIRST(&answers)) != NULL) {
+	while ((call = STAILQ_FIRST(&answers)) != nullptr) {
 		STAILQ_REMOVE_HEAD(&answers, link);
 		call->done(call);
 	}
@@ -190,7 +190,7 @@ static void on_done(void *context, int status, struct bytes encoded)
 /* The end of a session changes its locks, so a notification reports it. */
 void locker_watch_session(struct locker *l)
 {
-	if (l->is_hard && l->files != NULL) {
+	if (l->is_hard && l->files != nullptr) {
 		locker_want_tick(l);
 	}
 }
@@ -211,7 +211,7 @@ static void on_file_changed(struct lock_file *f,
 		f->may_be_nameless = true;
 	}
 	if (n->kind == FS_NOTIFICATION_ENTRY) {
-		f->needs_no_name = name != NULL &&
+		f->needs_no_name = name != nullptr &&
 				   bytes_equal(n->mount, bytes_of_text(name)) &&
 				   is_nameless(f);
 		holders_touch_all(f);
@@ -238,7 +238,7 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 
 		pthread_mutex_lock(&l->mutex);
 		f = lock_file_find(l, n.ino);
-		if (f != NULL) {
+		if (f != nullptr) {
 			on_file_changed(f, &n);
 		}
 		locker_unlock_and_act(l);
@@ -253,7 +253,7 @@ struct locker *locker_new(const struct locker_config *config)
 
 	l->config = *config;
 	l->users = 1;
-	pthread_mutex_init(&l->mutex, NULL);
+	pthread_mutex_init(&l->mutex, nullptr);
 	STAILQ_INIT(&l->answers);
 	STAILQ_INIT(&l->proposing);
 	STAILQ_INIT(&l->reclaiming);
@@ -270,7 +270,7 @@ void locker_set_hard(struct locker *l, bool is_hard)
 		l->settled_session = 0;
 		loss_of_dormant_locks(l);
 		locker_watch_session(l);
-		for (struct lock_file *f = l->files; f != NULL && is_hard;
+		for (struct lock_file *f = l->files; f != nullptr && is_hard;
 		     f = f->hh.next) {
 			f->may_be_nameless = true;
 			lock_file_want_tick(f);
@@ -324,7 +324,7 @@ void locker_tick(struct locker *l)
 	    kv_session_has_ended(l->config.kv, reclaim_settled_session(l))) {
 		locker_watch_session(l);
 	}
-	for (struct lock_file *f = LIST_FIRST(&l->ticking); f != NULL;
+	for (struct lock_file *f = LIST_FIRST(&l->ticking); f != nullptr;
 	     f = next) {
 		next = LIST_NEXT(f, ticking_link);
 		f->has_failed = false;
@@ -338,7 +338,7 @@ void locker_recheck(struct locker *l)
 	struct lock_file *next;
 
 	pthread_mutex_lock(&l->mutex);
-	for (struct lock_file *f = LIST_FIRST(&l->ticking); f != NULL;
+	for (struct lock_file *f = LIST_FIRST(&l->ticking); f != nullptr;
 	     f = next) {
 		next = LIST_NEXT(f, ticking_link);
 		if (!TAILQ_EMPTY(&f->waiting)) {
@@ -362,7 +362,7 @@ void locker_set(struct locker *l, struct locker_call *call)
 	holder = is_unlock && !(call->lock.flags & FS_LOCK_RUN)
 			 ? holders_to_unlock(f, &call->lock)
 			 : holders_get(f, &call->lock);
-	if (holder != NULL) {
+	if (holder != nullptr) {
 		command_add(f, is_unlock ? COMMAND_UNLOCK : COMMAND_ACQUIRE,
 			    holder, call);
 	} else {
@@ -378,7 +378,7 @@ void locker_test(struct locker *l, struct locker_call *call)
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_get(l, call->ino);
-	command_add(f, COMMAND_TEST, NULL, call);
+	command_add(f, COMMAND_TEST, nullptr, call);
 	lock_file_advance(f);
 	locker_unlock_and_act(l);
 }
@@ -392,7 +392,7 @@ void locker_interrupt(struct locker *l, struct locker_call *call)
 		call->interrupted_ms = clock_ms();
 	}
 	f = lock_file_find(l, call->ino);
-	if (f != NULL) {
+	if (f != nullptr) {
 		set_ticking(f, true);
 	}
 	pthread_mutex_unlock(&l->mutex);
@@ -406,15 +406,15 @@ bool locker_closing(struct locker *l, uint64_t ino, uint64_t handle,
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	if (f != NULL) {
+	if (f != nullptr) {
 		const struct holder *h = holders_close(f, handle);
 
-		if (h != NULL && holder_is_lost(h)) {
+		if (h != nullptr && holder_is_lost(h)) {
 			l->lost_closing_ms = h->closed_ms + RELEASE_MS;
 		}
-		may_hold =
-			holders_to_unlock(
-				f, &(struct fs_lock){.owner = owner}) != NULL;
+		may_hold = holders_to_unlock(
+				   f, &(struct fs_lock){.owner = owner}) !=
+			   nullptr;
 	}
 	pthread_mutex_unlock(&l->mutex);
 	return may_hold;
@@ -427,11 +427,11 @@ void locker_closed(struct locker *l, uint64_t ino, uint64_t owner)
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	holder = f != NULL
+	holder = f != nullptr
 			 ? holders_to_unlock(f,
 					     &(struct fs_lock){.owner = owner})
-			 : NULL;
-	if (holder != NULL) {
+			 : nullptr;
+	if (holder != nullptr) {
 		holder_free_locks(f, holder);
 		lock_file_advance(f);
 	}
@@ -444,7 +444,7 @@ void locker_release(struct locker *l, uint64_t ino, uint64_t handle)
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	if (f != NULL && holders_release(f, handle)) {
+	if (f != nullptr && holders_release(f, handle)) {
 		lock_file_advance(f);
 	}
 	locker_unlock_and_act(l);
@@ -460,8 +460,8 @@ uint64_t locker_fence(struct locker *l, uint64_t ino, uint64_t handle)
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	h = f != NULL ? holders_fenced(f, handle) : NULL;
-	fence = h != NULL ? h->fence : 0;
+	h = f != nullptr ? holders_fenced(f, handle) : nullptr;
+	fence = h != nullptr ? h->fence : 0;
 	pthread_mutex_unlock(&l->mutex);
 	return fence;
 }
@@ -496,7 +496,7 @@ bool locker_uses_handle(struct locker *l, uint64_t ino, uint64_t handle,
 
 	pthread_mutex_lock(&l->mutex);
 	h = holder_groups_of_handle(l->groups, ino, handle);
-	uses = h != NULL && !h->is_released;
+	uses = h != nullptr && !h->is_released;
 	*pid = uses ? h->pid : 0;
 	pthread_mutex_unlock(&l->mutex);
 	return uses;
@@ -509,12 +509,12 @@ bool locker_fences_processes(struct locker *l, uint64_t ino)
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
-	while (h != NULL && !h->fences_process) {
+	h = f != nullptr ? LIST_FIRST(&f->holders) : nullptr;
+	while (h != nullptr && !h->fences_process) {
 		h = LIST_NEXT(h, link);
 	}
 	pthread_mutex_unlock(&l->mutex);
-	return h != NULL;
+	return h != nullptr;
 }
 
 bool locker_process_has_record_lock(struct locker *l, uint32_t pid,
@@ -525,12 +525,12 @@ bool locker_process_has_record_lock(struct locker *l, uint32_t pid,
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
-	while (h != NULL && (h->is_flock || h->pid != pid)) {
+	h = f != nullptr ? LIST_FIRST(&f->holders) : nullptr;
+	while (h != nullptr && (h->is_flock || h->pid != pid)) {
 		h = LIST_NEXT(h, link);
 	}
 	pthread_mutex_unlock(&l->mutex);
-	return h != NULL;
+	return h != nullptr;
 }
 
 uint64_t locker_fence_of_process(struct locker *l, uint32_t pid, uint64_t ino)
@@ -541,8 +541,8 @@ uint64_t locker_fence_of_process(struct locker *l, uint32_t pid, uint64_t ino)
 
 	pthread_mutex_lock(&l->mutex);
 	p = lock_process_find(&l->processes, pid);
-	h = p != NULL ? LIST_FIRST(&p->holders) : NULL;
-	for (; h != NULL; h = LIST_NEXT(h, process_link)) {
+	h = p != nullptr ? LIST_FIRST(&p->holders) : nullptr;
+	for (; h != nullptr; h = LIST_NEXT(h, process_link)) {
 		if (h->fences_process && (ino == 0 || h->ino == ino) &&
 		    h->fence != 0 && !h->is_released &&
 		    (fence == 0 || h->fence < fence)) {

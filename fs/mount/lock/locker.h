@@ -72,8 +72,8 @@ enum { RELEASE_MS = 100 }; /* from the last close to the RELEASE, at most */
 struct locker_config {
 	struct kv *kv;
 	uint32_t timeout_ms;
-	struct takeover_state *takeover_state; /* or NULL */
-	/* As in the notifications of this mount's changes; lent. NULL: LC14 misses a
+	struct takeover_state *takeover_state; /* or nullptr */
+	/* As in the notifications of this mount's changes; lent. nullptr: LC14 misses a
 	 * removal that was in flight when the outage began. */
 	const char *node_name;
 	/* The callbacks run under the locker's mutex and must not call it.
@@ -84,7 +84,7 @@ struct locker_config {
 	bool (*holds_back)(void *context, uint64_t since_ms);
 	/* On a hard mount, process pid has lost a lock that it has not freed, so it
 	 * is fenced (LC9). This precedes the judgement of any change in the new
-	 * session, and may be repeated, as by locker_resume(). NULL: not wanted. */
+	 * session, and may be repeated, as by locker_resume(). nullptr: not wanted. */
 	void (*lost)(void *context, uint32_t pid, uint64_t handle);
 	/* The same for a lock that pid had freed before its loss was found (LC13). */
 	void (*overtaken)(void *context, uint32_t pid);
@@ -105,11 +105,11 @@ struct locker_call {
 	/* A lock of another node that is in the way may belong to a file that
 	 * was just closed, so wait a moment for its release. */
 	bool expects_release;
-	/* As in struct locker_change, for a request that lacks a quorum. NULL:
+	/* As in struct locker_change, for a request that lacks a quorum. nullptr:
 	 * it waits for at most timeout_ms. */
 	int (*patience)(struct locker_call *call);
 	/* The state has granted the request. Must the answer still wait (LC6)? This runs
-	 * under the mutex, and again at each tick and locker_recheck(). NULL: no. */
+	 * under the mutex, and again at each tick and locker_recheck(). nullptr: no. */
 	bool (*delays_grant)(struct locker_call *call);
 	void (*done)(struct locker_call *call);
 	/* delays_grant() sets these at its first call for a grant, when granted_ms is 0. */

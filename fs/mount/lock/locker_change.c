@@ -55,10 +55,11 @@ bool changes_lag(const struct locker *l, uint64_t session)
 {
 	const struct change *c = TAILQ_FIRST(&l->changes);
 
-	while (c != NULL && (c->state != PROPOSED || c->session == session)) {
+	while (c != nullptr &&
+	       (c->state != PROPOSED || c->session == session)) {
 		c = TAILQ_NEXT(c, link);
 	}
-	return c != NULL;
+	return c != nullptr;
 }
 
 uint64_t changes_first_session(const struct locker *l, uint64_t session)
@@ -282,7 +283,7 @@ static void end_proposals(struct kv *kv, struct bytes endings)
 void changes_advance(struct locker *l)
 {
 	struct change_queue due = STAILQ_HEAD_INITIALIZER(due);
-	struct buffer endings = {0};
+	struct buffer endings = {};
 	struct kv *kv = l->config.kv;
 	uint64_t session = 0;
 	struct change *c;
@@ -298,7 +299,7 @@ void changes_advance(struct locker *l)
 	locker_unlock_and_act(l);
 	end_proposals(kv, buffer_bytes(&endings));
 	buffer_deinit(&endings);
-	while ((c = STAILQ_FIRST(&due)) != NULL) {
+	while ((c = STAILQ_FIRST(&due)) != nullptr) {
 		STAILQ_REMOVE_HEAD(&due, tick_link);
 		if (c->status != 0) {
 			refuse(c, c->status);

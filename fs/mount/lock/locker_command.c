@@ -25,7 +25,7 @@ static void move(struct lock_command *c, struct command_list *list)
 /* The owner takes its exclusive lock for held, but only a shared one came back. */
 static void fail_downgrade(struct lock_file *f, const struct lock_command *c)
 {
-	for (struct holder *h = holders_of_owner(f, &c->lock); h != NULL;
+	for (struct holder *h = holders_of_owner(f, &c->lock); h != nullptr;
 	     h = LIST_NEXT(h, owner_link)) {
 		holder_give_up(f, h);
 	}
@@ -36,24 +36,24 @@ static void answer(struct lock_file *f, struct lock_command *c, int error)
 	if (c->kind == COMMAND_UNLOCK && c->refusals > 0 && error == 0) {
 		error = EAGAIN; /* see is_refused_upgrade() */
 	}
-	if (c->call != NULL && c->frees_loss && !f->locker->is_stopped) {
+	if (c->call != nullptr && c->frees_loss && !f->locker->is_stopped) {
 		if (error != 0) {
 			fail_downgrade(f, c);
 		}
 		c->holder->must_downgrade = false;
 		holder_touch(f, c->holder);
 	}
-	if (c->call != NULL) {
+	if (c->call != nullptr) {
 		c->call->error = error;
 		STAILQ_INSERT_TAIL(&f->locker->answers, c->call, link);
-		c->call = NULL;
+		c->call = nullptr;
 	}
 }
 
 static void finish(struct lock_file *f, struct lock_command *c, int error)
 {
 	answer(f, c, error);
-	if (c->holder != NULL) {
+	if (c->holder != nullptr) {
 		CHECK(c->holder->commands > 0);
 		c->holder->commands--;
 		holder_touch(f, c->holder);
@@ -73,17 +73,17 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 	c->kind = kind;
 	c->holder = holder;
 	c->call = call;
-	if (holder != NULL) {
+	if (holder != nullptr) {
 		holder->commands++;
 		holder_touch(f, holder);
 		c->lock.handle = holder->handle;
 	}
-	if (call != NULL) {
+	if (call != nullptr) {
 		c->lock = call->lock;
 		c->may_wait = call->may_wait;
 		c->may_be_stored = call->is_repeated;
 		c->has_waited = call->is_repeated && call->may_wait;
-		c->frees_loss = call->is_repeated && holder != NULL &&
+		c->frees_loss = call->is_repeated && holder != nullptr &&
 				holder->must_downgrade &&
 				c->lock.type == FS_SHARED;
 	}
@@ -91,7 +91,7 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 		c->lock.ticket = ++f->locker->last_ticket;
 	}
 	c->began_ms = clock_ms();
-	c->freed_ms = holder != NULL && kind == COMMAND_RELEASE
+	c->freed_ms = holder != nullptr && kind == COMMAND_RELEASE
 			      ? holder->closed_ms
 			      : c->began_ms;
 	c->list = kind == COMMAND_TEST ? &f->lingering : &f->queue;
@@ -102,9 +102,9 @@ struct lock_command *command_add(struct lock_file *f, enum command_kind kind,
 void command_withdraw_first(struct lock_file *f, const struct lock_command *c)
 {
 	struct lock_command *first =
-		command_add(f, COMMAND_WITHDRAW, c->holder, NULL);
+		command_add(f, COMMAND_WITHDRAW, c->holder, nullptr);
 
-	CHECK(f->proposed == NULL);
+	CHECK(f->proposed == nullptr);
 	first->lock = c->lock;
 	command_save(f, first);
 	TAILQ_REMOVE(&f->queue, first, link);
@@ -119,7 +119,7 @@ static bool is_delayed(const struct lock_command *c)
 			    c->holder->fence != 0 &&
 			    (c->holder->is_flock || c->call->fences_process);
 
-	return !is_downgrade && c->call->delays_grant != NULL &&
+	return !is_downgrade && c->call->delays_grant != nullptr &&
 	       c->call->delays_grant(c->call);
 }
 
@@ -144,7 +144,7 @@ static void grant(struct lock_file *f, struct lock_command *c)
 /* Answer a command of the queue before its result is known. */
 static void give_up(struct lock_file *f, struct lock_command *c, int error)
 {
-	if (c->call != NULL) {
+	if (c->call != nullptr) {
 		command_save(f, c);
 	}
 	if (c->kind == COMMAND_ACQUIRE) {
@@ -160,7 +160,7 @@ static bool repeats_unlock(struct lock_command *c)
 {
 	const struct lock_command *before = TAILQ_PREV(c, command_list, link);
 
-	return before != NULL && before->kind == COMMAND_UNLOCK &&
+	return before != nullptr && before->kind == COMMAND_UNLOCK &&
 	       c->kind == COMMAND_UNLOCK && before->holder == c->holder &&
 	       before->lock.handle == c->lock.handle &&
 	       before->lock.flags == c->lock.flags &&
@@ -172,7 +172,7 @@ static bool repeats_unlock(struct lock_command *c)
 static bool is_patient(struct lock_command *c)
 {
 	return c->kind == COMMAND_ACQUIRE && !c->has_waited &&
-	       c->call != NULL && c->call->patience != NULL &&
+	       c->call != nullptr && c->call->patience != nullptr &&
 	       c->call->patience(c->call) == 0;
 }
 
@@ -184,7 +184,7 @@ static bool is_late(const struct lock_file *f, const struct lock_command *c,
 	const struct locker *l = f->locker;
 	uint64_t deadline_ms = c->began_ms + l->config.timeout_ms;
 
-	return (now_ms >= deadline_ms || (l->is_hard && c->call != NULL)) &&
+	return (now_ms >= deadline_ms || (l->is_hard && c->call != nullptr)) &&
 	       now_ms >= kv_deadline(l->config.kv, deadline_ms);
 }
 
@@ -202,13 +202,13 @@ static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 	if (is_patient(c)) {
 		return;
 	}
-	if (c->call != NULL && c->call->interrupted_ms != 0 &&
+	if (c->call != nullptr && c->call->interrupted_ms != 0 &&
 	    now_ms >= c->call->interrupted_ms + INTERRUPT_MS) {
 		give_up(f, c, may_have_downgraded(f, c) ? ETIMEDOUT : EINTR);
 	} else if (!c->has_waited && is_late(f, c, now_ms)) {
 		give_up(f, c, c == f->proposed ? ETIMEDOUT : EROFS);
 	}
-	if (c->call != NULL || c == f->proposed) {
+	if (c->call != nullptr || c == f->proposed) {
 		return;
 	}
 	if (c->kind == COMMAND_ACQUIRE && c->may_be_stored) {
@@ -221,7 +221,7 @@ static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 static void encode_lock(struct fs_op op, const struct fs_lock *lock,
 			struct buffer *out)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	fs_lock_encode(lock, &encoded);
 	op.uid = lock->uid;
@@ -270,11 +270,11 @@ static void serve_locally(struct lock_file *f)
 {
 	struct lock_command *next;
 
-	if (TAILQ_EMPTY(&f->queue) || f->proposed != NULL ||
+	if (TAILQ_EMPTY(&f->queue) || f->proposed != nullptr ||
 	    is_held_up(f->locker)) {
 		return;
 	}
-	for (struct lock_command *c = TAILQ_FIRST(&f->queue); c != NULL;
+	for (struct lock_command *c = TAILQ_FIRST(&f->queue); c != nullptr;
 	     c = next) {
 		enum local_verdict verdict = local_serve(f, c);
 
@@ -290,10 +290,10 @@ static bool has_losses(const struct lock_file *f)
 {
 	const struct holder *h = LIST_FIRST(&f->holders);
 
-	while (h != NULL && !holder_has_loss(h)) {
+	while (h != nullptr && !holder_has_loss(h)) {
 		h = LIST_NEXT(h, link);
 	}
-	return h != NULL;
+	return h != nullptr;
 }
 
 static void propose_next(struct lock_file *f)
@@ -302,7 +302,7 @@ static void propose_next(struct lock_file *f)
 	struct lock_command *c;
 	struct fs_lock local;
 
-	if (TAILQ_EMPTY(&f->queue) || f->proposed != NULL || f->has_failed) {
+	if (TAILQ_EMPTY(&f->queue) || f->proposed != nullptr || f->has_failed) {
 		return;
 	}
 	/* This may put a command in front of the queue. */
@@ -342,7 +342,7 @@ static void applied(struct lock_file *f, struct lock_command *c,
 	c->may_be_stored = true;
 	if (c->kind != COMMAND_ACQUIRE) {
 		finish(f, c, c->kind == COMMAND_WITHDRAW ? EINTR : 0);
-	} else if (c->call == NULL) {
+	} else if (c->call == nullptr) {
 		c->kind = COMMAND_WITHDRAW;
 	} else if (result->waits ||
 		   !kv_session_is_confirmed(f->locker->config.kv,
@@ -378,8 +378,8 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 	struct lock_command *c = f->proposed;
 	struct fs_result result;
 
-	CHECK(c != NULL && c == TAILQ_FIRST(&f->queue)); /* locker.h, LC1 */
-	f->proposed = NULL;
+	CHECK(c != nullptr && c == TAILQ_FIRST(&f->queue)); /* locker.h, LC1 */
+	f->proposed = nullptr;
 	if (status == 0 && fs_result_decode(encoded, &result) != 0) {
 		status = STATUS_UNKNOWN;
 	}
@@ -390,7 +390,7 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 	} else if (f->is_publishing &&
 		   (result.error == 0 || result.error == EIO)) {
 		f->has_failed = result.error != 0; /* that lock is lost */
-	} else if (result.error == EAGAIN && c->call != NULL) {
+	} else if (result.error == EAGAIN && c->call != nullptr) {
 		c->refusals++;
 		c->refused_ms = clock_ms();
 		move(c, &f->lingering);
@@ -503,7 +503,7 @@ static void find_granted(struct lock_file *f)
 {
 	struct kv *kv = f->locker->config.kv;
 	struct lock_command *c = TAILQ_FIRST(&f->waiting);
-	struct buffer tickets = {0};
+	struct buffer tickets = {};
 	bool has_delayed = false;
 	size_t count;
 
@@ -512,13 +512,13 @@ static void find_granted(struct lock_file *f)
 		fs_lock_waits(kv_newest(kv), f->ino, add_ticket, &tickets) != 0;
 	count = tickets.size / sizeof(struct ticket);
 	qsort(tickets.data, count, sizeof(struct ticket), by_ticket);
-	for (struct lock_command *next; c != NULL && !f->has_changed;
+	for (struct lock_command *next; c != nullptr && !f->has_changed;
 	     c = next) {
 		struct ticket own = {c->lock.session, c->lock.ticket};
 
 		next = TAILQ_NEXT(c, link);
 		if (bsearch(&own, tickets.data, count, sizeof own, by_ticket) !=
-		    NULL) {
+		    nullptr) {
 			continue;
 		}
 		if (kv_session_has_ended(kv, own.session)) {
@@ -570,7 +570,8 @@ static void each(struct lock_file *f, struct command_list *list,
 	uint64_t now_ms = clock_ms();
 	struct lock_command *next;
 
-	for (struct lock_command *c = TAILQ_FIRST(list); c != NULL; c = next) {
+	for (struct lock_command *c = TAILQ_FIRST(list); c != nullptr;
+	     c = next) {
 		next = TAILQ_NEXT(c, link);
 		step(f, c, now_ms);
 	}
@@ -587,7 +588,7 @@ void commands_advance(struct lock_file *f)
 	each(f, &f->waiting, withdraw_if_interrupted);
 	/* The result of a proposal in progress may be older than a grant, and
 	 * would then take the fence of the grant away. */
-	if (f->has_changed && f->proposed == NULL &&
+	if (f->has_changed && f->proposed == nullptr &&
 	    !TAILQ_EMPTY(&f->waiting)) {
 		find_granted(f);
 	}

@@ -48,10 +48,10 @@ struct holder *holders_get(struct lock_file *f, const struct fs_lock *lock)
 {
 	struct holder *h = holders_of_owner(f, lock);
 
-	while (h != NULL && h->handle != lock->handle) {
+	while (h != nullptr && h->handle != lock->handle) {
 		h = LIST_NEXT(h, owner_link);
 	}
-	if (h != NULL) {
+	if (h != nullptr) {
 		return h;
 	}
 	return holders_add(f,
@@ -67,7 +67,7 @@ struct holder *holders_to_unlock(struct lock_file *f,
 {
 	struct holder *h = holders_of_owner(f, lock);
 
-	while (h != NULL && !holder_may_hold(h) && h->commands == 0 &&
+	while (h != nullptr && !holder_may_hold(h) && h->commands == 0 &&
 	       !(h->fences_process && h->fence != 0)) {
 		h = LIST_NEXT(h, owner_link);
 	}
@@ -79,9 +79,9 @@ struct holder *holders_to_unlock(struct lock_file *f,
 struct holder *holders_close(struct lock_file *f, uint64_t handle)
 {
 	uint64_t now_ms = clock_ms();
-	struct holder *found = NULL;
+	struct holder *found = nullptr;
 
-	for (struct holder *h = holders_of_handle(f, handle); h != NULL;
+	for (struct holder *h = holders_of_handle(f, handle); h != nullptr;
 	     h = LIST_NEXT(h, handle_link)) {
 		h->closed_ms = h->is_released ? h->closed_ms : now_ms;
 		found = h;
@@ -91,19 +91,19 @@ struct holder *holders_close(struct lock_file *f, uint64_t handle)
 
 bool holders_release(struct lock_file *f, uint64_t handle)
 {
-	struct holder *found = NULL;
+	struct holder *found = nullptr;
 
-	for (struct holder *h = holders_of_handle(f, handle); h != NULL;
+	for (struct holder *h = holders_of_handle(f, handle); h != nullptr;
 	     h = LIST_NEXT(h, handle_link)) {
 		h->closed_ms = h->closed_ms != 0 ? h->closed_ms : clock_ms();
 		h->is_released = true;
 		holder_touch(f, h);
 		found = h;
 	}
-	if (found != NULL) {
-		command_add(f, COMMAND_RELEASE, found, NULL);
+	if (found != nullptr) {
+		command_add(f, COMMAND_RELEASE, found, nullptr);
 	}
-	return found != NULL;
+	return found != nullptr;
 }
 
 bool holders_is_closing(const struct lock_file *f, uint64_t handle,
@@ -111,11 +111,11 @@ bool holders_is_closing(const struct lock_file *f, uint64_t handle,
 {
 	const struct holder *h = holders_of_handle(f, handle);
 
-	while (h != NULL && !h->is_released &&
+	while (h != nullptr && !h->is_released &&
 	       (h->closed_ms == 0 || now_ms >= h->closed_ms + RELEASE_MS)) {
 		h = LIST_NEXT(h, handle_link);
 	}
-	return h != NULL;
+	return h != nullptr;
 }
 
 /* --- Fences --------------------------------------------------------------- */
@@ -124,7 +124,7 @@ const struct holder *holders_fenced(const struct lock_file *f, uint64_t handle)
 {
 	const struct holder *h = holders_of_handle(f, handle);
 
-	while (h != NULL && h->fence == 0) {
+	while (h != nullptr && h->fence == 0) {
 		h = LIST_NEXT(h, handle_link);
 	}
 	return h;
@@ -135,7 +135,7 @@ const struct holder *holders_fenced(const struct lock_file *f, uint64_t handle)
 static uint64_t fence_of_owner(const struct lock_file *f,
 			       const struct fs_lock *lock)
 {
-	for (const struct holder *h = holders_of_owner(f, lock); h != NULL;
+	for (const struct holder *h = holders_of_owner(f, lock); h != nullptr;
 	     h = LIST_NEXT(h, owner_link)) {
 		if (h->fences_process && h->fence != 0 && h->pid == lock->pid &&
 		    !h->is_released) {
@@ -150,9 +150,9 @@ uint64_t holders_fence(const struct lock_file *f, const struct lock_command *c)
 	const struct holder *h = holders_fenced(f, c->lock.handle);
 
 	if (c->kind == COMMAND_UNLOCK) {
-		return h != NULL && !h->fences_process ? h->fence : 0;
+		return h != nullptr && !h->fences_process ? h->fence : 0;
 	}
-	return h != NULL ? h->fence : fence_of_owner(f, &c->lock);
+	return h != nullptr ? h->fence : fence_of_owner(f, &c->lock);
 }
 
 /* --- Results -------------------------------------------------------------- */
@@ -186,13 +186,13 @@ void holders_update(struct lock_file *f, const struct lock_command *c,
 
 	if (c->kind == COMMAND_RELEASE) {
 		h = holders_of_handle(f, c->lock.handle);
-		for (; h != NULL; h = LIST_NEXT(h, handle_link)) {
+		for (; h != nullptr; h = LIST_NEXT(h, handle_link)) {
 			holder_step(h, HOLDER_ON_FREED, 0);
 			holder_touch(f, h);
 		}
 	} else {
 		h = holders_of_owner(f, &c->lock);
-		for (; h != NULL; h = LIST_NEXT(h, owner_link)) {
+		for (; h != nullptr; h = LIST_NEXT(h, owner_link)) {
 			learn_result(f, h, c, result);
 			holder_touch(f, h);
 		}
@@ -265,7 +265,7 @@ bool holders_sweep(struct lock_file *f)
 	struct holder *h =
 		has_few ? LIST_FIRST(&f->holders) : LIST_FIRST(&f->touched);
 
-	for (struct holder *next; h != NULL; h = next) {
+	for (struct holder *next; h != nullptr; h = next) {
 		next = has_few ? LIST_NEXT(h, link)
 			       : LIST_NEXT(h, touched_link);
 		sweep(f, h);

@@ -33,7 +33,7 @@ struct lock_command {
 	enum command_kind kind;
 	struct fs_lock lock;
 	struct holder *holder;
-	struct locker_call *call; /* NULL: nobody waits for an answer */
+	struct locker_call *call; /* nullptr: nobody waits for an answer */
 	bool may_wait;
 	bool has_waited;    /* so it has no deadline (locker.h, LC4) */
 	bool may_be_stored; /* so it has to be withdrawn (locker.h, LC3) */
@@ -59,7 +59,7 @@ struct lock_file {
 	struct command_list queue;
 	struct command_list waiting;
 	struct command_list lingering;
-	struct lock_command *proposed; /* the head of the queue, or NULL */
+	struct lock_command *proposed; /* the head of the queue, or nullptr */
 	struct buffer operation;       /* that is about to be proposed */
 	uint64_t session;   /* for that operation; 0: any, with a deadline */
 	bool is_publishing; /* it precedes that of `proposed` (LC12) */
@@ -140,12 +140,12 @@ struct holder *holders_of_owner(const struct lock_file *f,
 /* Return the holder of lock's owner and handle; it is added if necessary. */
 struct holder *holders_get(struct lock_file *f, const struct fs_lock *lock);
 /* Return a holder of lock's owner that may have something to unlock, or a fence
- * that an unlock can end. NULL: there is none. */
+ * that an unlock can end. nullptr: there is none. */
 struct holder *holders_to_unlock(struct lock_file *f,
 				 const struct fs_lock *lock);
-/* Return a holder of the handle that has a fence, or NULL. */
+/* Return a holder of the handle that has a fence, or nullptr. */
 const struct holder *holders_fenced(const struct lock_file *f, uint64_t handle);
-/* A descriptor of the handle is closed. Return one of its holders, or NULL. */
+/* A descriptor of the handle is closed. Return one of its holders, or nullptr. */
 struct holder *holders_close(struct lock_file *f, uint64_t handle);
 /* That was the last one, so free its locks. Return false if it has no holder. */
 bool holders_release(struct lock_file *f, uint64_t handle);

@@ -133,7 +133,7 @@ static struct stored stored_of(const struct lock_file *f,
 	int rc = fs_locks_of(kv_newest(f->locker->config.kv), f->ino,
 			     add_stored, &s);
 
-	return rc == 0 ? s : (struct stored){0};
+	return rc == 0 ? s : (struct stored){};
 }
 
 static void add_foreign(void *context, uint64_t ino, const struct fs_lock *lock,
@@ -206,7 +206,7 @@ enum local_verdict local_serve(struct lock_file *f, struct lock_command *c)
 
 	if (c->kind == COMMAND_UNLOCK) {
 		h = holders_of_owner(f, &c->lock);
-		for (; h != NULL; h = LIST_NEXT(h, owner_link)) {
+		for (; h != nullptr; h = LIST_NEXT(h, owner_link)) {
 			if (h->local.held != 0) {
 				set_bits(&h->local, bits_of(&c->lock),
 					 FS_UNLOCKED);
@@ -284,13 +284,13 @@ void locker_list_local(struct locker *l, uint64_t ino,
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	h = f != NULL ? LIST_FIRST(&f->holders) : NULL;
-	while (h != NULL &&
+	h = f != nullptr ? LIST_FIRST(&f->holders) : nullptr;
+	while (h != nullptr &&
 	       (h->fence != node_lock->session ||
 		h->owner != node_lock->owner || h->local.held == 0)) {
 		h = LIST_NEXT(h, link);
 	}
-	for (uint8_t left = h != NULL ? h->local.held : 0; left != 0;
+	for (uint8_t left = h != nullptr ? h->local.held : 0; left != 0;
 	     left ^= bits_of(&lock)) {
 		describe(h, left, &lock);
 		visit(context, ino, &lock, false);

@@ -17,9 +17,9 @@ void holder_announce_loss(const struct locker *l, const struct holder *h)
 	    holder_has_borrowed(h)) {
 		return;
 	}
-	if (is_fenced && config->lost != NULL) {
+	if (is_fenced && config->lost != nullptr) {
 		config->lost(config->context, h->pid, h->handle);
-	} else if (!is_fenced && config->overtaken != NULL) {
+	} else if (!is_fenced && config->overtaken != nullptr) {
 		config->overtaken(config->context, h->pid);
 	}
 }
@@ -39,7 +39,7 @@ void holder_lose(struct lock_file *f, struct holder *h)
 /* The unlock names no handle, so no fence stops it, and the fence stays. */
 void holder_free_locks(struct lock_file *f, struct holder *h)
 {
-	struct lock_command *c = command_add(f, COMMAND_UNLOCK, h, NULL);
+	struct lock_command *c = command_add(f, COMMAND_UNLOCK, h, nullptr);
 
 	c->lock.handle = 0;
 	c->lock.owner = h->owner;
@@ -71,7 +71,7 @@ void loss_of_dormant_locks(struct locker *l)
 	uint64_t session = kv_session_in_use(l->config.kv);
 	struct holder *h;
 
-	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
+	for (struct lock_file *f = l->files; f != nullptr; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
 			if (h->fence != 0 && h->fence != session) {
 				holder_lose(f, h);
@@ -87,7 +87,7 @@ void locker_lose(struct locker *l, uint64_t ino)
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	if (f != NULL && !l->is_stopped) {
+	if (f != nullptr && !l->is_stopped) {
 		LIST_FOREACH (h, &f->holders, link) {
 			holder_give_up(f, h);
 		}
@@ -116,12 +116,12 @@ bool locker_handle_has_lost(struct locker *l, uint64_t ino, uint64_t handle,
 
 	pthread_mutex_lock(&l->mutex);
 	f = lock_file_find(l, ino);
-	h = f != NULL ? holders_of_handle(f, handle) : NULL;
-	while (h != NULL && !holder_is_lost(h) && h->freed_ms <= since_ms) {
+	h = f != nullptr ? holders_of_handle(f, handle) : nullptr;
+	while (h != nullptr && !holder_is_lost(h) && h->freed_ms <= since_ms) {
 		h = LIST_NEXT(h, handle_link);
 	}
 	pthread_mutex_unlock(&l->mutex);
-	return h != NULL;
+	return h != nullptr;
 }
 
 bool locker_has_lost(struct locker *l, uint64_t ino, uint64_t handle)
@@ -145,10 +145,11 @@ bool locker_process_has_lost(struct locker *l, uint32_t pid, uint64_t since_ms)
 
 	pthread_mutex_lock(&l->mutex);
 	p = lock_process_find(&l->processes, pid);
-	h = p != NULL && p->loss_count > 0 ? LIST_FIRST(&p->holders) : NULL;
-	while (h != NULL && !fences_change(h, since_ms)) {
+	h = p != nullptr && p->loss_count > 0 ? LIST_FIRST(&p->holders)
+					      : nullptr;
+	while (h != nullptr && !fences_change(h, since_ms)) {
 		h = LIST_NEXT(h, process_link);
 	}
 	pthread_mutex_unlock(&l->mutex);
-	return h != NULL;
+	return h != nullptr;
 }

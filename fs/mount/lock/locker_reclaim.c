@@ -82,7 +82,7 @@ void reclaim_propose_all(struct reclaim_queue *reclaims)
 {
 	struct reclaim *r;
 
-	while ((r = STAILQ_FIRST(reclaims)) != NULL) {
+	while ((r = STAILQ_FIRST(reclaims)) != nullptr) {
 		struct kv *kv = r->locker->config.kv;
 		struct buffer operation = r->operation;
 
@@ -94,7 +94,8 @@ void reclaim_propose_all(struct reclaim_queue *reclaims)
 		} else {
 			(void)kv_enqueue_in(kv, r->session,
 					    buffer_bytes(&operation),
-					    KV_NO_DEADLINE, on_done, r, NULL);
+					    KV_NO_DEADLINE, on_done, r,
+					    nullptr);
 			kv_wake(kv);
 		}
 		buffer_deinit(&operation);
@@ -186,7 +187,7 @@ static bool frees_loss(struct lock_file *f, struct lock_command *c,
 		return claim_release(claim, c->lock.handle);
 	case COMMAND_ACQUIRE:
 		take_back_grant(f, c, claim);
-		if (c->call == NULL || c->lock.type != FS_SHARED ||
+		if (c->call == nullptr || c->lock.type != FS_SHARED ||
 		    !claim_downgrade(claim, &c->lock)) {
 			return false;
 		}
@@ -243,7 +244,7 @@ static bool judge(struct claimant c, struct claim *claim)
 		return false;
 	}
 	if (lacks_node_lock) {
-		h->local = (struct local_locks){0};
+		h->local = (struct local_locks){};
 	}
 	freed_ms = MAX(h->freed_ms, freed_ms);
 	if (was_armed) {
@@ -284,7 +285,7 @@ static bool needs_name(struct claimant c, const struct claim *claim)
 static bool add_claimant(struct attempt *a, struct claimant c)
 {
 	const struct claim_file *file = c.file->claimed;
-	struct claim claim = {0};
+	struct claim claim = {};
 	bool is_nameless;
 	bool needs_waiver;
 	bool may_go_on;
@@ -319,7 +320,7 @@ static void lose_process(const struct attempt *a, bool is_known)
 		struct claimant c = a->claimants[i];
 		bool may_be_back = c.holder->state == HOLDER_CLAIMED ||
 				   holder_is_lost(c.holder);
-		struct claim claim = {0};
+		struct claim claim = {};
 
 		if (is_known) {
 			begin_claim(a, c, &claim);
@@ -383,8 +384,9 @@ static bool find_source(struct attempt *a)
 		const struct claim_file *file = a->claimants[i].file->claimed;
 		struct fs_lock owner = owner_of(a->claimants[i].holder);
 
-		if (file == NULL || kv_session_find_kept(file->r, owner.session,
-							 a->session) != 0) {
+		if (file == nullptr ||
+		    kv_session_find_kept(file->r, owner.session, a->session) !=
+			    0) {
 			return false;
 		}
 		a->source = MAX(a->source, claim_last_session(file, &owner));
@@ -418,10 +420,10 @@ bool reclaim_is_due(const struct lock_file *f)
 	uint64_t session = kv_session_in_use(f->locker->config.kv);
 	const struct holder *h = LIST_FIRST(&f->holders);
 
-	while (h != NULL && !holder_is_dormant(h, session)) {
+	while (h != nullptr && !holder_is_dormant(h, session)) {
 		h = LIST_NEXT(h, link);
 	}
-	return h != NULL && f->locker->is_hard;
+	return h != nullptr && f->locker->is_hard;
 }
 
 static int by_process(const void *a, const void *b)
@@ -439,12 +441,12 @@ static int by_process(const void *a, const void *b)
 static struct claimant *list_claimants(struct locker *l, uint64_t session,
 				       size_t *count)
 {
-	struct claimant *all = NULL;
+	struct claimant *all = nullptr;
 	size_t capacity = 0;
 	struct holder *h;
 
 	*count = 0;
-	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
+	for (struct lock_file *f = l->files; f != nullptr; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
 			if (holder_is_dormant(h, session) &&
 			    !holder_has_borrowed(h)) {
@@ -462,17 +464,17 @@ static struct claimant *list_claimants(struct locker *l, uint64_t session,
 
 static void forget_file(struct lock_file *f)
 {
-	if (f->claimed != NULL) {
+	if (f->claimed != nullptr) {
 		claim_file_deinit(f->claimed);
 		mem_free(f->claimed);
-		f->claimed = NULL;
+		f->claimed = nullptr;
 	}
 }
 
 static void read_file(struct lock_file *f, struct kv_reader *r,
 		      uint64_t session)
 {
-	if (f->claimed == NULL) {
+	if (f->claimed == nullptr) {
 		f->claimed = mem_zalloc(sizeof *f->claimed);
 		if (claim_file_get(r, f->ino, session, f->claimed) != 0) {
 			forget_file(f);
@@ -538,7 +540,7 @@ static void settle_fences(struct locker *l, uint64_t session)
 {
 	struct holder *h;
 
-	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
+	for (struct lock_file *f = l->files; f != nullptr; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
 			if (!holder_is_dormant(h, session)) {
 				continue;
@@ -565,7 +567,7 @@ static bool claim_all(struct locker *l, uint64_t session)
 		!l->is_resuming && (count == 0 || !changes_lag(l, session));
 
 	for (size_t i = 0; i < count; i++) {
-		is_ready = is_ready && all[i].file->proposed == NULL;
+		is_ready = is_ready && all[i].file->proposed == nullptr;
 	}
 	is_ready =
 		is_ready && (count == 0 || claim_each(l, session, all, count));
@@ -578,7 +580,7 @@ static bool claim_all(struct locker *l, uint64_t session)
 
 void reclaim_keep_sessions(struct locker *l, uint64_t first)
 {
-	if (l->config.takeover_state != NULL &&
+	if (l->config.takeover_state != nullptr &&
 	    !takeover_state_is_frozen(l->config.takeover_state)) {
 		takeover_state_head(l->config.takeover_state)->kept_session =
 			first;

@@ -35,14 +35,14 @@ bool holder_is_saved(const struct lock_file *f, const struct holder *h)
 	uint32_t slot = h->slot - 1;
 	const void *saved;
 
-	if (state == NULL) {
+	if (state == nullptr) {
 		return true;
 	}
 	saved = h->slot != 0
 			? takeover_state_next(state, TAKEOVER_STATE_HOLDERS,
 					      &slot)
-			: NULL;
-	return saved == NULL ||
+			: nullptr;
+	return saved == nullptr ||
 	       bytes_equal(bytes_of(saved, sizeof record),
 			   bytes_of(&record, sizeof record)) ||
 	       takeover_state_is_frozen(state);
@@ -102,7 +102,7 @@ static void restore_holder(struct lock_file *f, struct holder_record record,
 static uint64_t restore_freed_ms(struct locker *l, uint32_t slot,
 				 uint64_t otherwise)
 {
-	struct buffer attachment = {0};
+	struct buffer attachment = {};
 	uint64_t freed_ms = otherwise;
 
 	takeover_state_attachment(l->config.takeover_state,
@@ -125,7 +125,7 @@ static void restore_unlock(struct lock_file *f,
 			       .flags = record->flags};
 	struct lock_command *c = command_add(
 		f, record->withdraws ? COMMAND_WITHDRAW : COMMAND_UNLOCK,
-		holders_get(f, &lock), NULL);
+		holders_get(f, &lock), nullptr);
 
 	c->lock = lock;
 	c->slot = slot;
@@ -142,13 +142,13 @@ static void restore(struct locker *l)
 	l->kept_session = takeover_state_head(takeover_state)->kept_session;
 	while ((holder = takeover_state_next(takeover_state,
 					     TAKEOVER_STATE_HOLDERS, &slot)) !=
-	       NULL) {
+	       nullptr) {
 		restore_holder(lock_file_get(l, holder->ino), *holder, slot);
 	}
 	slot = 0;
 	while ((unlock = takeover_state_next(takeover_state,
 					     TAKEOVER_STATE_UNLOCKS, &slot)) !=
-	       NULL) {
+	       nullptr) {
 		restore_unlock(lock_file_get(l, unlock->ino), unlock, slot);
 	}
 }
@@ -168,7 +168,7 @@ static void resume_holder(struct lock_file *f, struct holder *h, bool is_open)
 		holder_free_locks(f, h);
 	}
 	if (!is_open) {
-		command_add(f, COMMAND_RELEASE, h, NULL);
+		command_add(f, COMMAND_RELEASE, h, nullptr);
 	}
 }
 
@@ -177,7 +177,7 @@ static void resume_holders(struct locker *l,
 {
 	struct holder *h;
 
-	for (struct lock_file *f = l->files; f != NULL; f = f->hh.next) {
+	for (struct lock_file *f = l->files; f != nullptr; f = f->hh.next) {
 		LIST_FOREACH (h, &f->holders, link) {
 			if (h->slot != 0) {
 				resume_holder(f, h,

@@ -41,7 +41,7 @@ static bool take_turn(struct handles *h, struct request *r)
 	return has_turn;
 }
 
-/* Return the request that has the turn now, or NULL. */
+/* Return the request that has the turn now, or nullptr. */
 static struct request *pass_turn(struct handles *h, struct request *r)
 {
 	struct open_inode *inode = r->handle->inode;
@@ -49,8 +49,8 @@ static struct request *pass_turn(struct handles *h, struct request *r)
 
 	pthread_mutex_lock(&h->lock);
 	next = STAILQ_FIRST(&inode->turns);
-	inode->is_turn_taken = next != NULL;
-	if (next != NULL) {
+	inode->is_turn_taken = next != nullptr;
+	if (next != nullptr) {
 		STAILQ_REMOVE_HEAD(&inode->turns, queue);
 		next->write_back.has_turn = true;
 	}
@@ -69,7 +69,7 @@ static void finish(struct request *r, int error)
 {
 	struct request *next = r->write_back.has_turn
 				       ? pass_turn(&r->mount->handles, r)
-				       : NULL;
+				       : nullptr;
 
 	caller_fence_end_write_back(&r->mount->handles, r);
 	if (error != 0) {
@@ -82,7 +82,7 @@ static void finish(struct request *r, int error)
 	} else {
 		request_reply_written(r, r->done_bytes);
 	}
-	if (next != NULL) {
+	if (next != nullptr) {
 		next->work.run = turn_run;
 		workers_submit(&next->mount->common.workers, &next->work);
 	}
@@ -141,7 +141,7 @@ static void advance(struct request *r)
 {
 	struct mount *m = r->mount;
 	struct page_patch patch = {.is_empty = true};
-	struct buffer data = {0};
+	struct buffer data = {};
 
 	while (patch.is_empty &&
 	       (r->done_bytes += patch.size) < r->write_back.pages.size) {
@@ -164,7 +164,7 @@ static void advance(struct request *r)
 
 static void passed(struct request *r, int error)
 {
-	r->op.data = bytes_of(NULL, 0);
+	r->op.data = bytes_of(nullptr, 0);
 	if (error != 0) {
 		finish(r, error);
 	} else {
@@ -180,7 +180,7 @@ void dirty_pages_serve(struct request *r)
 
 	caller_fence_begin_write_back(&r->mount->handles, r);
 	if (map_fence_is_set(r->mount, r->handle, &process) ||
-	    (memory != NULL &&
+	    (memory != nullptr &&
 	     !database_memory_write(memory, r->offset, r->op.data, &kept))) {
 		finish(r, EIO);
 		return;

@@ -25,12 +25,12 @@ static bool matters(void *context, uint64_t ino)
 	}
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	handle = inode != NULL ? LIST_FIRST(&inode->handles) : NULL;
-	while (handle != NULL && is_of_stranger(r, handle)) {
+	handle = inode != nullptr ? LIST_FIRST(&inode->handles) : nullptr;
+	while (handle != nullptr && is_of_stranger(r, handle)) {
 		handle = LIST_NEXT(handle, inode_link);
 	}
 	handles_unlock(h);
-	return handle != NULL;
+	return handle != nullptr;
 }
 
 static void recheck_run(struct work *work)

@@ -23,9 +23,10 @@ static void report(struct mount *m, uint64_t ino, const struct handle *handle)
 {
 	pid_t process = 0;
 
-	if (handle != NULL && has_mapper_lost(m, handle, &process)) {
+	if (handle != nullptr && has_mapper_lost(m, handle, &process)) {
 		loss_report_add(LOSS_FENCED, ino, process);
-	} else if (handle != NULL && handle->kind == DATABASE_BERKELEY_MEMORY) {
+	} else if (handle != nullptr &&
+		   handle->kind == DATABASE_BERKELEY_MEMORY) {
 		loss_report_add(LOSS_BERKELEY, ino, 0);
 	} else {
 		loss_report_add(LOSS_STORES, ino, 0);
@@ -97,12 +98,12 @@ static pid_t find_keeper(struct handles *h, uint64_t ino)
 {
 	const struct open_inode *inode;
 	const struct handle *handle;
-	struct buffer pids = {0};
+	struct buffer pids = {};
 	pid_t keeper = 0;
 
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
-	if (inode != NULL && inode->has_lost_stores) {
+	if (inode != nullptr && inode->has_lost_stores) {
 		LIST_FOREACH (handle, &inode->handles, inode_link) {
 			if (handle->id != 0 && handle->may_map) {
 				append_sharers(handle, &pids);

@@ -24,7 +24,7 @@
 #include "fs/mount/request/request.h"
 
 /* A write-back through this handle is about to fail, or has failed while no daemon
- * ran. handle may be NULL if the file is closed by now. error: a positive errno;
+ * ran. handle may be nullptr if the file is closed by now. error: a positive errno;
  * ECANCELED for a conflict. */
 void lost_stores_record(struct mount *m, uint64_t ino, struct handle *handle,
 			int error);

@@ -19,7 +19,7 @@ enum { TEXT_BYTES = 512 };
 
 uint32_t fuse_connection_of(const struct mount_table_mount *mount)
 {
-	return (uint32_t)strtoul(mount->device + strlen("0:"), NULL, 10);
+	return (uint32_t)strtoul(mount->device + strlen("0:"), nullptr, 10);
 }
 
 /* Return the directory with the controls of FUSE. A container may have none
@@ -30,8 +30,8 @@ static int open_controls(void)
 	int directory = -1;
 
 	if (context >= 0) {
-		(void)syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, NULL,
-			      NULL, 0);
+		(void)syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE,
+			      nullptr, nullptr, 0);
 		directory =
 			(int)syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC, 0);
 		close(context);
@@ -83,8 +83,7 @@ void fuse_connection_clone(int device, uint32_t connection,
 		return;
 	}
 	if (ioctl(clone, FUSE_DEV_IOC_CLONE, &device) == 0 &&
-	    epoll_ctl(0, EPOLL_CTL_ADD, device, &(struct epoll_event){0}) ==
-		    0 &&
+	    epoll_ctl(0, EPOLL_CTL_ADD, device, &(struct epoll_event){}) == 0 &&
 	    epoll_ctl(0, EPOLL_CTL_ADD, clone, &label) == 0) {
 		(void)dup2(clone, device);
 	}
@@ -118,7 +117,7 @@ static bool is_own_waiter(const char *pid)
 	snprintf(program, sizeof program, "/proc/%s/exe", pid);
 	return strcmp(read_text(pid, "comm", text),
 		      FUSE_CONNECTION_WAITER "\n") == 0 &&
-	       strstr(read_text(pid, "status", text), user) != NULL &&
+	       strstr(read_text(pid, "status", text), user) != nullptr &&
 	       stat(program, &st) == 0 && (st.st_mode & S_ISUID) == 0;
 }
 
@@ -129,9 +128,9 @@ static size_t read_set(const char *pid, uint64_t *label)
 	const char *at = read_text(pid, "fdinfo/0", text);
 	size_t count = 0;
 
-	for (*label = 0; (at = strstr(at, " data:")) != NULL; count++) {
+	for (*label = 0; (at = strstr(at, " data:")) != nullptr; count++) {
 		at += strlen(" data:");
-		*label |= strtoull(at, NULL, 16);
+		*label |= strtoull(at, nullptr, 16);
 	}
 	return count;
 }
@@ -146,7 +145,7 @@ static bool try_abort(const char *pid, uint32_t connection)
 
 	if (is_possible) {
 		if (is_own_waiter(pid) && strstr(read_text(pid, "status", text),
-						 "\nState:\tD") != NULL) {
+						 "\nState:\tD") != nullptr) {
 			is_possible = write(fd, "1", 1) == 1;
 		}
 		close(fd);
@@ -162,7 +161,7 @@ bool fuse_connection_abort_abandoned(const char *mountpoint)
 	const struct dirent *entry;
 	bool is_left = false;
 
-	while (all != NULL && (entry = readdir(all)) != NULL) {
+	while (all != nullptr && (entry = readdir(all)) != nullptr) {
 		const char *pid = entry->d_name;
 		uint64_t label = 0;
 		size_t devices = isdigit(pid[0]) && is_own_waiter(pid)
@@ -175,7 +174,7 @@ bool fuse_connection_abort_abandoned(const char *mountpoint)
 			is_left |= devices > 1 || try_abort(pid, connection);
 		}
 	}
-	if (all != NULL) {
+	if (all != nullptr) {
 		(void)closedir(all);
 	}
 	return is_left;

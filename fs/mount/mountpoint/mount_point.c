@@ -94,7 +94,7 @@ bool mount_point_is_dead(const char *mountpoint)
 int mount_point_detach(const char *mountpoint)
 {
 	char *argv[] = {(char[]){"fusermount3"}, (char[]){"-u"}, (char[]){"-z"},
-			mem_strdup(mountpoint), NULL};
+			mem_strdup(mountpoint), nullptr};
 	extern char **environ;
 	pid_t pid;
 	int rc;
@@ -102,7 +102,8 @@ int mount_point_detach(const char *mountpoint)
 
 	rc = umount2(mountpoint, MNT_DETACH | UMOUNT_NOFOLLOW);
 	if (rc != 0) { /* not root */
-		rc = posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ);
+		rc = posix_spawnp(&pid, argv[0], nullptr, nullptr, argv,
+				  environ);
 		while (rc == 0 && waitpid(pid, &wstatus, 0) < 0) {
 			rc = errno == EINTR ? 0 : -1;
 		}

@@ -7,8 +7,6 @@
 #ifndef FS_MOUNT_MOUNTPOINT_MOUNT_SWAP_H
 #define FS_MOUNT_MOUNTPOINT_MOUNT_SWAP_H
 
-#include <stdbool.h>
-
 #include "base/check.h"
 
 /* Move the mount at `from` to the place of the one at `to`, which is detached.

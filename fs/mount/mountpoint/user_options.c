@@ -13,11 +13,11 @@
 static bool allows_others(const char *path)
 {
 	FILE *f = fopen(path, "re");
-	char *line = NULL;
+	char *line = nullptr;
 	size_t size = 0;
 	bool allows = false;
 
-	if (f == NULL) {
+	if (f == nullptr) {
 		return false;
 	}
 	while (!allows && getline(&line, &size, f) > 0) {
@@ -25,7 +25,7 @@ static bool allows_others(const char *path)
 
 		option[strcspn(option, "#\n")] = '\0';
 		while (*option != '\0' &&
-		       strchr(" \t\r", option[strlen(option) - 1]) != NULL) {
+		       strchr(" \t\r", option[strlen(option) - 1]) != nullptr) {
 			option[strlen(option) - 1] = '\0';
 		}
 		allows = strcmp(option, "user_allow_other") == 0;
@@ -38,7 +38,7 @@ static bool allows_others(const char *path)
 static int check_option(const struct mount_user *user, const char *option,
 			struct buffer *problem)
 {
-	if (!user->has_selinux && strstr(option, "context=") != NULL) {
+	if (!user->has_selinux && strstr(option, "context=") != nullptr) {
 		return status_invalid(
 			problem,
 			"mount option '%s' needs SELinux, which this "
@@ -59,7 +59,7 @@ static int check_option(const struct mount_user *user, const char *option,
 		return STATUS_DENIED;
 	}
 	if (strcmp(option, "dev") == 0 || strcmp(option, "suid") == 0 ||
-	    strstr(option, "context=") != NULL) {
+	    strstr(option, "context=") != nullptr) {
 		buffer_printf(problem, "mount option '%s' needs root", option);
 		return STATUS_DENIED;
 	}
@@ -69,12 +69,12 @@ static int check_option(const struct mount_user *user, const char *option,
 int user_options_check(const struct mount_user *user, const char *options,
 		       struct buffer *problem)
 {
-	char *copy = mem_strdup(options != NULL ? options : "");
+	char *copy = mem_strdup(options != nullptr ? options : "");
 	char *rest = copy;
 	char *option;
 	int rc = 0;
 
-	while (rc == 0 && (option = strsep(&rest, ",")) != NULL) {
+	while (rc == 0 && (option = strsep(&rest, ",")) != nullptr) {
 		rc = check_option(user, option, problem);
 	}
 	mem_free(copy);

@@ -7,8 +7,6 @@
 #ifndef FS_MOUNT_MOUNTPOINT_USER_OPTIONS_H
 #define FS_MOUNT_MOUNTPOINT_USER_OPTIONS_H
 
-#include <stdbool.h>
-
 #include "base/bytes.h"
 #include "base/check.h"
 
@@ -18,7 +16,7 @@ struct mount_user {
 	const char *fuse_conf; /* path: /etc/fuse.conf */
 };
 
-/* options: comma-separated; may be NULL. STATUS_DENIED: this user may not use
+/* options: comma-separated; may be nullptr. STATUS_DENIED: this user may not use
  * one of them. STATUS_INVALID: this machine does not support one. problem: one
  * line. */
 MUST_USE int user_options_check(const struct mount_user *user,

@@ -22,7 +22,7 @@ void ops_set_creator(fuse_req_t req, struct fs_op *op);
 /* r opens the handle with O_TRUNC, and r->attr is of its file. */
 void ops_describe_truncation(const struct request *r, struct handle *handle);
 
-/* Return fs_op.fence for a change through r->handle, which may be NULL. */
+/* Return fs_op.fence for a change through r->handle, which may be nullptr. */
 uint64_t ops_fence(const struct request *r);
 /* Has r->handle lost a lock? A request that changes nothing asks this after its
  * barrier, and then fails. */

@@ -111,7 +111,7 @@ static void write_applied(struct request *r, int error)
 	if (r->fi.writepage) {
 		page_copies_written(m->copies, r->ino, r->offset, r->op.data,
 				    true);
-	} else if (r->text.size > 0 && r->handle->inode->memory != NULL) {
+	} else if (r->text.size > 0 && r->handle->inode->memory != nullptr) {
 		database_memory_update(r->handle->inode->memory,
 				       r->result.offset, r->op.data);
 	}
@@ -277,7 +277,7 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 		return;
 	}
 	(void)caller_fence_of(r); /* an asynchronous writer may exit */
-	if (fi->writepage || r->handle->inode->memory != NULL) {
+	if (fi->writepage || r->handle->inode->memory != nullptr) {
 		/* write_applied() needs the data. */
 		request_keep_data(r);
 	}

@@ -48,8 +48,8 @@ static int refusal(struct mount *m, uint64_t ino, const char *name)
 bool ops_lacks_xattr(struct mount *m, uint64_t ino, const char *name)
 {
 	return !supports_xattrs(m, ino) ||
-	       fs_getxattr(kv_newest(m->kv), ino, bytes_of_text(name), NULL) ==
-		       -ENODATA;
+	       fs_getxattr(kv_newest(m->kv), ino, bytes_of_text(name),
+			   nullptr) == -ENODATA;
 }
 
 /* --- Reading -------------------------------------------------------------- */
@@ -95,17 +95,17 @@ static void keep_visible(const struct request *r, struct buffer *visible)
 	}
 }
 
-/* name is NULL for the list. */
+/* name is nullptr for the list. */
 static void reply_from_history(fuse_req_t req, uint64_t node, const char *name,
 			       size_t size)
 {
 	struct request *r = request_new(req);
-	struct buffer answer = {0};
-	int error = -history_directory_xattr(req, node, name,
-					     name != NULL ? &answer : &r->text);
+	struct buffer answer = {};
+	int error = -history_directory_xattr(
+		req, node, name, name != nullptr ? &answer : &r->text);
 
 	r->size = size;
-	if (name == NULL) {
+	if (name == nullptr) {
 		keep_visible(r, &answer);
 	} else {
 		error = error_of_reading(r->mount, name, error);
@@ -116,7 +116,7 @@ static void reply_from_history(fuse_req_t req, uint64_t node, const char *name,
 
 static void get_ready(struct request *r, int error)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	error = late_refusal(r, error);
 	if (error == 0) {
@@ -175,7 +175,7 @@ void ops_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 
 static void list_ready(struct request *r, int error)
 {
-	struct buffer visible = {0};
+	struct buffer visible = {};
 
 	error = late_refusal(r, error);
 	if (error == 0) {
@@ -195,7 +195,7 @@ void ops_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	struct request *r;
 
 	if (history_directory_owns(ino)) {
-		reply_from_history(req, ino, NULL, size);
+		reply_from_history(req, ino, nullptr, size);
 		return;
 	}
 	if (!may_support_xattrs(m, ino)) {

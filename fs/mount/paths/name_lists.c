@@ -29,7 +29,7 @@ void name_lists_init(struct name_lists *all, struct takeover_state *state)
 
 void name_lists_deinit(struct name_lists *all)
 {
-	while (all->by_owner != NULL) {
+	while (all->by_owner != nullptr) {
 		name_lists_remove(all, all->by_owner);
 	}
 }
@@ -44,7 +44,7 @@ struct name_list *name_lists_find(const struct name_lists *all, uint64_t owner)
 
 void name_lists_remove(struct name_lists *all, struct name_list *list)
 {
-	if (list == NULL) {
+	if (list == nullptr) {
 		return;
 	}
 	takeover_state_remove(all->state, TAKEOVER_STATE_OLD_NAMES, list->slot);
@@ -126,7 +126,7 @@ static void put_record(struct name_lists *all, struct name_list *list,
 static void save(struct name_lists *all, struct name_list *list, size_t pos,
 		 struct bytes names)
 {
-	if (all->state == NULL || takeover_state_is_frozen(all->state)) {
+	if (all->state == nullptr || takeover_state_is_frozen(all->state)) {
 		return;
 	}
 	if (list->slot == 0) {
@@ -161,8 +161,9 @@ void name_lists_restore(struct name_lists *all)
 	const struct name_list_record *record;
 	uint32_t slot = 0;
 
-	while ((record = takeover_state_next(
-			all->state, TAKEOVER_STATE_OLD_NAMES, &slot)) != NULL) {
+	while ((record = takeover_state_next(all->state,
+					     TAKEOVER_STATE_OLD_NAMES,
+					     &slot)) != nullptr) {
 		struct name_list *list =
 			name_lists_add(all, record->owner, record->uid);
 
@@ -209,7 +210,7 @@ void name_lists_put(struct name_lists *all, struct name_list *list,
 		record->count++;
 	} else if (i == record->count) {
 		record->is_incomplete = true;
-		save(all, list, 0, bytes_of(NULL, 0));
+		save(all, list, 0, bytes_of(nullptr, 0));
 		i = old_names_oldest(&list->names);
 	}
 	if (i < record->count) {

@@ -40,7 +40,7 @@ struct old_name {
 	char text[LIMIT_NAME_BYTES + 1];
 };
 
-/* Describe a look-up that has found attr, or nothing if that is NULL. */
+/* Describe a look-up that has found attr, or nothing if that is nullptr. */
 struct old_name old_name_of(struct kv_reader *state, uint64_t dir,
 			    struct bytes text, const struct fs_attr *attr);
 /* Set name->present. A name that cannot be read counts as absent. */

@@ -70,7 +70,7 @@ bool old_paths_has_handle(struct old_paths *p, const struct handle *handle);
 bool old_paths_is_stale_handle(struct old_paths *p,
 			       const struct handle *handle);
 /* For the log: return why the handle with this id is stale, and append the path of its file ino.
- * NULL: it has no old names. */
+ * nullptr: it has no old names. */
 const char *old_paths_explain(struct old_paths *p, uint64_t id, uint64_t ino,
 			      struct buffer *path);
 void old_paths_close(struct old_paths *p, const struct handle *handle);

@@ -100,7 +100,8 @@ static struct registrant *find_by_ino(struct registrar *g, uint64_t ino)
 
 static void registrant_free(struct registrar *g, struct registrant *h)
 {
-	CHECK(LIST_EMPTY(&h->waits) && g->handles != NULL && g->inos != NULL);
+	CHECK(LIST_EMPTY(&h->waits) && g->handles != nullptr &&
+	      g->inos != nullptr);
 	HASH_DELETE(by_handle, g->handles, h);
 	HASH_DELETE(by_ino, g->inos, h);
 	mem_free(h);
@@ -108,7 +109,7 @@ static void registrant_free(struct registrar *g, struct registrant *h)
 
 static void close_registrant(struct registrar *g, struct registrant *h)
 {
-	if (h != NULL && !h->is_closed) {
+	if (h != nullptr && !h->is_closed) {
 		h->is_closed = true;
 		STAILQ_INSERT_TAIL(&g->due, h, link);
 	}
@@ -121,13 +122,13 @@ static struct registrant *adopt(struct registrar *g,
 {
 	struct registrant *h = find_by_handle(g, found->registrant);
 
-	if (h == NULL) {
+	if (h == nullptr) {
 		h = mem_zalloc(sizeof *h);
 		h->registrar = g;
 		h->handle = found->registrant;
 		HASH_ADD(by_handle, g->handles, handle, sizeof h->handle, h);
 	} else {
-		CHECK(g->inos != NULL);
+		CHECK(g->inos != nullptr);
 		HASH_DELETE(by_ino, g->inos, h);
 	}
 	h->ino = found->ino;
@@ -159,7 +160,7 @@ static void learn(struct registrar *g, uint64_t handle)
 static void scan(struct registrar *g)
 {
 	struct kv *kv = g->config.kv;
-	struct buffer handles = {0};
+	struct buffer handles = {};
 	uint64_t handle;
 
 	g->needs_scan = false;
@@ -230,7 +231,7 @@ static void examine(struct registrar *g, struct registrant *h)
 	struct fs_registration found;
 	int rc;
 
-	if (h == NULL || LIST_EMPTY(&h->waits)) {
+	if (h == nullptr || LIST_EMPTY(&h->waits)) {
 		return;
 	}
 	rc = read_registration(g, h->handle, &found);
@@ -245,7 +246,7 @@ static void review(struct registrar *g)
 {
 	g->needs_review = false;
 	memset(g->ancestors, 0, sizeof g->ancestors);
-	for (struct registrant *h = g->handles; h != NULL;
+	for (struct registrant *h = g->handles; h != nullptr;
 	     h = h->by_handle.next) {
 		examine(g, h);
 	}
@@ -277,7 +278,7 @@ static void take_due(struct registrar *g)
 
 	while (!g->is_paused && !g->is_stopped &&
 	       g->proposal_count < PROPOSALS_MAX &&
-	       (h = STAILQ_FIRST(&g->due)) != NULL) {
+	       (h = STAILQ_FIRST(&g->due)) != nullptr) {
 		int rc = read_registration(g, h->handle, &found);
 
 		STAILQ_REMOVE_HEAD(&g->due, link);
@@ -301,7 +302,7 @@ static void propose(struct registrant *h)
 	const struct registrar_config *config = &h->registrar->config;
 	struct buffer operation = h->operation;
 
-	h->operation = (struct buffer){0};
+	h->operation = (struct buffer){};
 	(void)kv_propose(config->kv, buffer_bytes(&operation),
 			 clock_ms() + config->timeout_ms, on_done, h);
 	buffer_deinit(&operation);
@@ -309,7 +310,7 @@ static void propose(struct registrant *h)
 
 static void destroy(struct registrar *g)
 {
-	while (g->handles != NULL) {
+	while (g->handles != nullptr) {
 		registrant_free(g, g->handles);
 	}
 	pthread_mutex_destroy(&g->mutex);
@@ -328,11 +329,11 @@ static void unlock_and_act(struct registrar *g)
 	STAILQ_CONCAT(&proposing, &g->proposing);
 	LIST_INIT(&g->answers);
 	pthread_mutex_unlock(&g->mutex);
-	while ((h = STAILQ_FIRST(&proposing)) != NULL) {
+	while ((h = STAILQ_FIRST(&proposing)) != nullptr) {
 		STAILQ_REMOVE_HEAD(&proposing, link);
 		propose(h);
 	}
-	for (struct registrar_wait *next; wait != NULL; wait = next) {
+	for (struct registrar_wait *next; wait != nullptr; wait = next) {
 		next = LIST_NEXT(wait, link);
 		wait->done(wait);
 	}
@@ -401,7 +402,7 @@ struct registrar *registrar_new(const struct registrar_config *config)
 	struct registrar *g = mem_zalloc(sizeof *g);
 
 	g->config = *config;
-	pthread_mutex_init(&g->mutex, NULL);
+	pthread_mutex_init(&g->mutex, nullptr);
 	STAILQ_INIT(&g->due);
 	STAILQ_INIT(&g->proposing);
 	return g;
@@ -420,7 +421,7 @@ void registrar_stop(struct registrar *g)
 	kv_unwatch(g->config.kv, on_notification, g);
 	pthread_mutex_lock(&g->mutex);
 	g->is_stopped = true;
-	for (struct registrant *h = g->handles; h != NULL;
+	for (struct registrant *h = g->handles; h != nullptr;
 	     h = h->by_handle.next) {
 		answer_all(g, h, ENOTCONN);
 	}
@@ -464,7 +465,7 @@ bool registrar_is_removing(struct registrar *g, uint64_t ino)
 
 	pthread_mutex_lock(&g->mutex);
 	h = find_by_ino(g, ino);
-	is = h != NULL && h->is_closed;
+	is = h != nullptr && h->is_closed;
 	pthread_mutex_unlock(&g->mutex);
 	return is;
 }

@@ -43,7 +43,7 @@ void caller_fence_end(struct mount *m, uint64_t handle)
 static void find_fence_of_write_back(struct request *r)
 {
 	struct fs_caller_fence *fence = &r->caller_fence;
-	struct buffer locks = {0};
+	struct buffer locks = {};
 	struct fs_run_lock lock;
 
 	handle_fence_list_mapped(&r->mount->handles, r->handle, &locks);
@@ -94,7 +94,7 @@ bool caller_fence_is_lost(struct request *r)
 bool caller_fence_refuses_stores(const struct request *r)
 {
 	struct fs_caller_fence fence = {.count = 1};
-	struct buffer locks = {0};
+	struct buffer locks = {};
 	bool refuses = false;
 
 	if (r->mount->maps_direct_io) {
@@ -216,5 +216,5 @@ bool caller_fence_is_writing_back(struct handles *h, struct fs_run_lock lock)
 		}
 	}
 	pthread_mutex_unlock(&h->lock);
-	return r != NULL;
+	return r != nullptr;
 }

@@ -58,8 +58,8 @@ static bool admits_caller(fuse_req_t req, const struct acl_rights *rights)
 bool caller_rights_may_write(fuse_req_t req, uint64_t ino)
 {
 	struct kv_view *view = kv_view_open(mount_of(req)->kv);
-	struct fs_attr attr = {0};
-	struct buffer acl = {0};
+	struct fs_attr attr = {};
+	struct buffer acl = {};
 	int rc = fs_getattr(&view->reader, ino, &attr);
 	struct acl_rights rights = {attr.mode, attr.uid, attr.gid,
 				    .permissions = S_IWOTH};

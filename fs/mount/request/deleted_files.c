@@ -54,14 +54,14 @@ static void remove_file(struct deleted_files *d, uint64_t ino)
 static void propose(struct deleted_files *d, const struct fs_op *op)
 {
 	struct mount *m = d->mount;
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	for (size_t i = 0; i < op->ino_count; i++) {
 		remove_file(d, op->inos[i]);
 	}
 	fs_op_encode(op, &encoded);
 	(void)kv_propose(m->kv, buffer_bytes(&encoded),
-			 clock_ms() + m->config.timeout_ms, NULL, NULL);
+			 clock_ms() + m->config.timeout_ms, nullptr, nullptr);
 	buffer_deinit(&encoded);
 }
 
@@ -90,7 +90,7 @@ static void count_if_above_limit(struct deleted_files *d,
 				 const struct fs_quota *quota)
 {
 	struct fs_op op = {.kind = FS_OP_COUNT_ORPHANS};
-	struct usage_part older = {0};
+	struct usage_part older = {};
 
 	for (size_t i = 0; i < d->count; i++) {
 		if (d->at[i].quota != quota->number ||

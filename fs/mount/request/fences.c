@@ -36,7 +36,7 @@ static pid_t process_of(const struct request *r)
 {
 	pid_t caller = fuse_req_ctx(r->req)->pid;
 
-	if (caller != 0 && r->handle != NULL && caller_is_hidden(caller)) {
+	if (caller != 0 && r->handle != nullptr && caller_is_hidden(caller)) {
 		caller = r->handle->process;
 	}
 	return caller_process(caller);
@@ -71,7 +71,7 @@ void fences_on_overtaken(void *context, uint32_t process)
 static bool has_handle_lost(struct mount *m, const struct handle *handle,
 			    uint64_t since_ms)
 {
-	return handle != NULL &&
+	return handle != nullptr &&
 	       locker_handle_has_lost(m->locker, handle->inode->ino, handle->id,
 				      since_ms);
 }

@@ -13,7 +13,7 @@ atomic_uint *kernel_user_begin(struct kernel_user *u, enum metric_op kind)
 
 	if (kind != METRIC_LOOKUP && kind != METRIC_CREATE &&
 	    kind != METRIC_READDIR) {
-		return NULL;
+		return nullptr;
 	}
 	++*counter;
 	return counter;
@@ -21,7 +21,7 @@ atomic_uint *kernel_user_begin(struct kernel_user *u, enum metric_op kind)
 
 void kernel_user_end(atomic_uint *counter)
 {
-	if (counter != NULL) {
+	if (counter != nullptr) {
 		--*counter;
 	}
 }
@@ -64,5 +64,5 @@ void kernel_user_start(struct mount *m)
 void kernel_user_stop(struct mount *m)
 {
 	deleted_files_stop(m->user.deleted);
-	kv_set_user(m->kv, NULL);
+	kv_set_user(m->kv, nullptr);
 }

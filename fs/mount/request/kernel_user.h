@@ -43,7 +43,7 @@ void kernel_user_start(struct mount *m);
 void kernel_user_stop(struct mount *m); /* when no request is served any more */
 
 /* A request of this kind begins. Return a counter for kernel_user_end(), or
- * NULL. */
+ * nullptr. */
 atomic_uint *kernel_user_begin(struct kernel_user *u, enum metric_op kind);
 void kernel_user_end(atomic_uint *counter); /* after its reply */
 

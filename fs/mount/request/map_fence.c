@@ -106,7 +106,7 @@ static void mark_if_open(struct handles *h, struct mapper mapper)
 	pthread_mutex_lock(&h->lock);
 	HASH_FIND(hh, h->published, &mapper.handle, sizeof mapper.handle,
 		  handle);
-	if (handle != NULL) {
+	if (handle != nullptr) {
 		handle_fence_stores_locked(h, handle, mapper.process);
 	}
 	handles_unlock(h);
@@ -116,7 +116,7 @@ static void mark_if_open(struct handles *h, struct mapper mapper)
 static void mark_handles_of_heirs(struct mount *m,
 				  const struct open_inode *inode)
 {
-	struct buffer mappers = {0};
+	struct buffer mappers = {};
 	struct mapper mapper;
 
 	list_sharers(&m->handles, inode, &mappers);
@@ -155,7 +155,7 @@ bool map_fence_is_set(struct mount *m, const struct handle *handle,
 uint64_t map_fence_session(struct mount *m, const struct handle *handle,
 			   pid_t *process)
 {
-	struct buffer mappers = {0};
+	struct buffer mappers = {};
 	struct mapper mapper;
 	uint64_t oldest = 0;
 

@@ -66,7 +66,7 @@ static bool may_be_locked(struct mount *m, uint64_t ino)
 		}
 	}
 	pthread_mutex_unlock(&m->lock);
-	return change != NULL || handles_is_truncating(&m->handles, ino);
+	return change != nullptr || handles_is_truncating(&m->handles, ino);
 }
 
 void outage_reads_open(struct request *r)

@@ -26,7 +26,7 @@ struct examination {
 /* Thousands of write-backs may ask about the same few processes. */
 static bool was_killed_lately(pid_t process)
 {
-	static _Thread_local struct look {
+	static thread_local struct look {
 		pid_t process;
 		uint64_t ms;
 		bool is_killed;
@@ -125,7 +125,7 @@ static struct work *begin_examination(struct request *r)
 				     &e->mappers);
 	} else if (r->opcode == FUSE_FLUSH || r->opcode == FUSE_WRITE) {
 		e->substitute =
-			r->handle != NULL ? r->handle->process : e->caller;
+			r->handle != nullptr ? r->handle->process : e->caller;
 	}
 	r->look_due_ms = next_look_ms(r, clock_ms());
 	return &e->work;

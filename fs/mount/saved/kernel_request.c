@@ -86,13 +86,13 @@ static bool is_recorded(const struct takeover_state *state, uint64_t unique)
 	do {
 		record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
 					     &slot);
-	} while (record != NULL && record->unique != unique);
-	return record != NULL;
+	} while (record != nullptr && record->unique != unique);
+	return record != nullptr;
 }
 
 void kernel_requests_reconcile(struct takeover_state *state, int device)
 {
-	struct pending p = {0};
+	struct pending p = {};
 
 	for (size_t i = 0; i < TAKEOVER_STATE_INBOXES; i++) {
 		const struct fuse_in_header *request =
@@ -105,7 +105,7 @@ void kernel_requests_reconcile(struct takeover_state *state, int device)
 		}
 	}
 	while ((p.record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
-					       &p.slot)) != NULL) {
+					       &p.slot)) != nullptr) {
 		if (pending_needs_reply(p.record) &&
 		    !kernel_request_is_awaited(device, p.record->unique)) {
 			pending_end(state, &p);

@@ -33,7 +33,7 @@ struct pending pending_begin(struct takeover_state *state, struct bytes request)
 	struct fuse_in_header header;
 
 	memcpy(&header, request.data, sizeof header);
-	if (state == NULL || !needs_reply(header.opcode)) {
+	if (state == nullptr || !needs_reply(header.opcode)) {
 		return (struct pending){.unique = header.unique};
 	}
 	return add(state,
@@ -46,12 +46,12 @@ struct pending pending_begin_truncation(struct takeover_state *state,
 					uint64_t handle)
 {
 	return add(state, &(struct pending_record){.truncates = handle},
-		   bytes_of(NULL, 0));
+		   bytes_of(nullptr, 0));
 }
 
 void pending_end(struct takeover_state *state, const struct pending *p)
 {
-	if (p->record == NULL || p->record->opcode != FUSE_INIT) {
+	if (p->record == nullptr || p->record->opcode != FUSE_INIT) {
 		takeover_state_remove(state, TAKEOVER_STATE_REQUESTS, p->slot);
 	}
 }
@@ -67,11 +67,11 @@ struct pending *pending_list(const struct takeover_state *state, size_t *count)
 {
 	size_t used = takeover_state_head(state)->used[TAKEOVER_STATE_REQUESTS];
 	struct pending *all = mem_alloc((used + 1) * sizeof *all);
-	struct pending p = {0};
+	struct pending p = {};
 
 	*count = 0;
 	while ((p.record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
-					       &p.slot)) != NULL) {
+					       &p.slot)) != nullptr) {
 		p.unique = p.record->unique;
 		all[(*count)++] = p;
 	}
@@ -87,19 +87,19 @@ bool pending_needs_reply(const struct pending_record *record)
 
 bool pending_is_replayed(const struct pending *p)
 {
-	return p->record != NULL && p->record->replays > 0;
+	return p->record != nullptr && p->record->replays > 0;
 }
 
 void pending_forget_replays(const struct pending *p)
 {
-	if (p->record != NULL) {
+	if (p->record != nullptr) {
 		p->record->replays = 0;
 	}
 }
 
 uint64_t pending_done_bytes(const struct pending *p)
 {
-	return p->record != NULL ? p->record->done_bytes : 0;
+	return p->record != nullptr ? p->record->done_bytes : 0;
 }
 
 enum kv_outcome pending_outcome(const struct pending_record *record,
@@ -108,7 +108,8 @@ enum kv_outcome pending_outcome(const struct pending_record *record,
 	const struct kv_saved_result *saved_result;
 	struct fs_result result;
 
-	if (record == NULL || record->saved_result_done_bytes != done_bytes) {
+	if (record == nullptr ||
+	    record->saved_result_done_bytes != done_bytes) {
 		return KV_NOT_APPLIED;
 	}
 	saved_result = &record->saved_result;
@@ -126,8 +127,8 @@ enum kv_outcome pending_outcome(const struct pending_record *record,
 struct kv_saved_result *pending_new_saved_result(const struct pending *p,
 						 uint64_t done_bytes)
 {
-	if (p->record == NULL) {
-		return NULL;
+	if (p->record == nullptr) {
+		return nullptr;
 	}
 	p->record->done_bytes = done_bytes;
 	p->record->saved_result.outcome = KV_NOT_APPLIED;

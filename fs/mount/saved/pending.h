@@ -35,10 +35,10 @@ struct pending_record {
 struct pending {
 	uint64_t unique;
 	uint32_t slot;
-	struct pending_record *record; /* NULL: there is none */
+	struct pending_record *record; /* nullptr: there is none */
 };
 
-/* Record a request of the kernel, if it needs a reply. state may be NULL. */
+/* Record a request of the kernel, if it needs a reply. state may be nullptr. */
 struct pending pending_begin(struct takeover_state *state,
 			     struct bytes request);
 struct pending pending_begin_truncation(struct takeover_state *state,
@@ -59,10 +59,10 @@ void pending_forget_replays(const struct pending *p);
 /* Return the bytes that an earlier daemon has copied for the request. */
 uint64_t pending_done_bytes(const struct pending *p);
 /* What became of the proposal that follows done_bytes? One that was refused has
- * changed nothing, so it counts as KV_NOT_APPLIED. record may be NULL. */
+ * changed nothing, so it counts as KV_NOT_APPLIED. record may be nullptr. */
 enum kv_outcome pending_outcome(const struct pending_record *record,
 				uint64_t done_bytes);
-/* Return an empty saved result for that proposal, or NULL. */
+/* Return an empty saved result for that proposal, or nullptr. */
 struct kv_saved_result *pending_new_saved_result(const struct pending *p,
 						 uint64_t done_bytes);
 

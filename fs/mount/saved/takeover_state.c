@@ -100,14 +100,14 @@ static void *copy_in(struct cell *c, enum takeover_state_table table,
 	return c->data + (copy - 1) * shapes[table].record_bytes;
 }
 
-/* NULL: the attachment is too large, and lies at outside_pos(). */
+/* nullptr: the attachment is too large, and lies at outside_pos(). */
 static void *attachment_in(struct cell *c, enum takeover_state_table table)
 {
 	size_t pos = 2 * shapes[table].record_bytes;
 
 	return sizeof *c + pos + c->attachment_size <= shapes[table].cell_bytes
 		       ? c->data + pos
-		       : NULL;
+		       : nullptr;
 }
 
 /* The content of records uses the places of tables that have no attachments. */
@@ -204,36 +204,36 @@ static struct takeover_state *map(int fd)
 
 	CHECK((off_t)size <= outside_pos(0, 1));
 	if (!extend(fd, (off_t)size)) {
-		return NULL;
+		return nullptr;
 	}
-	memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	memory = mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (memory == MAP_FAILED) {
-		return NULL;
+		return nullptr;
 	}
 	(void)madvise(memory, size, MADV_DONTDUMP);
 	state = mem_zalloc(sizeof *state);
 	state->fd = fd;
 	state->memory = memory;
-	pthread_mutex_init(&state->lock, NULL);
+	pthread_mutex_init(&state->lock, nullptr);
 	return state;
 }
 
 struct takeover_state *takeover_state_create(void)
 {
-	struct takeover_state *state = NULL;
+	struct takeover_state *state = nullptr;
 	struct rlimit limit;
 	int fd;
 
 	if (getrlimit(RLIMIT_FSIZE, &limit) == 0 &&
 	    limit.rlim_cur != RLIM_INFINITY) {
 		errno = EFBIG; /* an attachment would raise SIGXFSZ */
-		return NULL;
+		return nullptr;
 	}
 	fd = memfd_create("raftfs-ledger", MFD_CLOEXEC);
 	if (fd >= 0) {
 		state = map(fd);
 	}
-	if (state != NULL) {
+	if (state != nullptr) {
 		takeover_state_head(state)->format = TAKEOVER_STATE_FORMAT;
 	} else if (fd >= 0) {
 		close(fd);
@@ -273,9 +273,10 @@ void takeover_state_reload(struct takeover_state *state)
 
 struct takeover_state *takeover_state_open(int fd)
 {
-	struct takeover_state *state = is_takeover_state(fd) ? map(fd) : NULL;
+	struct takeover_state *state =
+		is_takeover_state(fd) ? map(fd) : nullptr;
 
-	if (state != NULL) {
+	if (state != nullptr) {
 		takeover_state_reload(state);
 	}
 	return state;
@@ -288,7 +289,7 @@ void takeover_state_freeze(struct takeover_state *state)
 
 bool takeover_state_is_frozen(const struct takeover_state *state)
 {
-	return state != NULL && state->is_frozen;
+	return state != nullptr && state->is_frozen;
 }
 
 void takeover_state_close(struct takeover_state *state)
@@ -322,7 +323,7 @@ static bool attach(struct takeover_state *state,
 	struct cell *c = cell_at(state, table, slot);
 
 	c->attachment_size = (uint32_t)attachment.size;
-	if (attachment_in(c, table) == NULL) {
+	if (attachment_in(c, table) == nullptr) {
 		return attachment.size <= ATTACHMENT_BYTES &&
 		       pwrite(state->fd, attachment.data, attachment.size,
 			      outside_pos(table, slot)) ==
@@ -339,8 +340,8 @@ void *takeover_state_add(struct takeover_state *state,
 			 enum takeover_state_table table, uint32_t *slot,
 			 struct bytes record, struct bytes attachment)
 {
-	if (state == NULL || state->is_frozen) {
-		return NULL;
+	if (state == nullptr || state->is_frozen) {
+		return nullptr;
 	}
 	*slot = take_slot(state, table);
 	if (*slot != SLOT_NOT_STORED &&
@@ -350,7 +351,7 @@ void *takeover_state_add(struct takeover_state *state,
 	}
 	if (*slot == SLOT_NOT_STORED) {
 		takeover_state_head(state)->unrecorded++;
-		return NULL;
+		return nullptr;
 	}
 	return store(cell_at(state, table, *slot), table, record);
 }
@@ -361,7 +362,7 @@ void takeover_state_put(struct takeover_state *state,
 {
 	if (*slot == 0) {
 		(void)takeover_state_add(state, table, slot, record,
-					 bytes_of(NULL, 0));
+					 bytes_of(nullptr, 0));
 	} else if (*slot != SLOT_NOT_STORED && !state->is_frozen) {
 		(void)store(cell_at(state, table, *slot), table, record);
 	}
@@ -392,7 +393,7 @@ void takeover_state_remove(struct takeover_state *state,
 	}
 	c = cell_at(state, table, slot);
 	c->copy = 0;
-	if (attachment_in(c, table) == NULL || has_content(table)) {
+	if (attachment_in(c, table) == nullptr || has_content(table)) {
 		(void)fallocate(state->fd,
 				FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
 				outside_pos(table, slot), ATTACHMENT_BYTES);
@@ -411,7 +412,7 @@ void *takeover_state_next(const struct takeover_state *state,
 			return copy_in(c, table, copy);
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void append_from(const struct takeover_state *state, off_t pos,
@@ -433,7 +434,7 @@ void takeover_state_attachment(const struct takeover_state *state,
 	size_t size = c->attachment_size;
 
 	buffer_reset(out);
-	if (attachment_in(c, table) != NULL) {
+	if (attachment_in(c, table) != nullptr) {
 		buffer_append(out, attachment_in(c, table), size);
 	} else {
 		append_from(state, outside_pos(table, slot), size, out);
@@ -445,7 +446,7 @@ bool takeover_state_put_content(struct takeover_state *state,
 				size_t pos, struct bytes content)
 {
 	CHECK(has_content(table) && pos + content.size <= LIMIT_WRITE_BYTES);
-	return state == NULL ||
+	return state == nullptr ||
 	       (!state->is_frozen &&
 		pwrite(state->fd, content.data, content.size,
 		       outside_pos(table, slot) + (off_t)pos) ==
@@ -470,7 +471,7 @@ static off_t kept_pos(uint64_t i)
 bool takeover_state_keep(struct takeover_state *state, struct bytes request)
 {
 	struct takeover_state_head *head = takeover_state_head(state);
-	uint8_t kept[TAKEOVER_STATE_KEPT_BYTES] = {0};
+	uint8_t kept[TAKEOVER_STATE_KEPT_BYTES] = {};
 
 	memcpy(kept, request.data,
 	       request.size < sizeof kept ? request.size : sizeof kept);

@@ -25,7 +25,7 @@ static void on_wake_up(int number)
  * request. */
 static void *take_inbox(struct mount *m, size_t own)
 {
-	if (m->config.takeover_state == NULL) {
+	if (m->config.takeover_state == nullptr) {
 		return mem_alloc(TAKEOVER_STATE_INBOX_BYTES);
 	}
 	return memset(takeover_state_inbox(m->config.takeover_state, own), 0,
@@ -43,7 +43,7 @@ static void *serve(void *context)
 
 	sigemptyset(&wake_up);
 	sigaddset(&wake_up, SIGUSR1);
-	pthread_sigmask(SIG_UNBLOCK, &wake_up, NULL);
+	pthread_sigmask(SIG_UNBLOCK, &wake_up, nullptr);
 	do {
 		lone_reader_await_turn(m->lone_reader, own, mount_device(m));
 		rc = fuse_session_receive_buf(m->common.session, &buf);
@@ -59,7 +59,7 @@ static void *serve(void *context)
 		}
 	} while ((rc > 0 || rc == -EINTR) &&
 		 !atomic_load(&m->fuse_threads_stopping));
-	if (takeover_state == NULL) {
+	if (takeover_state == nullptr) {
 		mem_free(buf.mem);
 	}
 	if (rc < 0 && rc != -EINTR) {
@@ -67,7 +67,7 @@ static void *serve(void *context)
 		log_error("reading from /dev/fuse failed: %s", strerror(-rc));
 	}
 	mount_stop(m);
-	return NULL;
+	return nullptr;
 }
 
 static bool has_one_cpu(void)
@@ -89,7 +89,7 @@ void fuse_threads_start(struct mount *m)
 		lone_reader_stop(m->lone_reader);
 	}
 	sigemptyset(&action.sa_mask);
-	sigaction(SIGUSR1, &action, NULL); /* no SA_RESTART */
+	sigaction(SIGUSR1, &action, nullptr); /* no SA_RESTART */
 	for (i = 0; i < FUSE_THREADS; i++) {
 		thread_start(&m->fuse_threads[i], "raftfs-fuse", serve, m);
 	}
@@ -107,12 +107,13 @@ void fuse_threads_stop(struct mount *m)
 	lone_reader_stop(m->lone_reader);
 	for (i = 0; i < FUSE_THREADS; i++) {
 		for (unsigned tries = 0;
-		     pthread_tryjoin_np(m->fuse_threads[i], NULL) != 0;
+		     pthread_tryjoin_np(m->fuse_threads[i], nullptr) != 0;
 		     tries++) {
 			if (tries % JOINS_PER_SIGNAL == 0) {
 				pthread_kill(m->fuse_threads[i], SIGUSR1);
 			}
-			nanosleep(&(struct timespec){0, JOIN_PAUSE_NS}, NULL);
+			nanosleep(&(struct timespec){0, JOIN_PAUSE_NS},
+				  nullptr);
 		}
 	}
 	lone_reader_free(m->lone_reader);

@@ -19,7 +19,7 @@
 
 /* Collects what libfuse logs while mounting. It logs one line in several
  * pieces. */
-static _Thread_local struct buffer *captured;
+static thread_local struct buffer *captured;
 
 PRINTF_LIKE(2, 0)
 static void on_fuse_log(enum fuse_log_level level, const char *format,
@@ -28,7 +28,7 @@ static void on_fuse_log(enum fuse_log_level level, const char *format,
 	char piece[512];
 
 	vsnprintf(piece, sizeof piece, format, args);
-	if (captured != NULL) {
+	if (captured != nullptr) {
 		buffer_printf(captured, "%s", piece);
 		return;
 	}
@@ -72,16 +72,16 @@ static void append_escaped(struct buffer *out, const char *text)
 static struct fuse_session *session_new(struct mount *m)
 {
 	const struct mount_config *config = &m->config;
-	struct buffer options = {0};
-	struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
-	struct fuse_session *session = NULL;
+	struct buffer options = {};
+	struct fuse_args args = FUSE_ARGS_INIT(0, nullptr);
+	struct fuse_session *session = nullptr;
 
 	buffer_printf(&options, "default_permissions,subtype=raftfs,fsname=");
 	append_escaped(&options, config->source);
 	if (geteuid() == 0) {
 		buffer_printf(&options, ",allow_other");
 	}
-	if (config->options != NULL) {
+	if (config->options != nullptr) {
 		buffer_printf(&options, ",%s", config->options);
 	}
 	if (config->debug) {
@@ -111,7 +111,7 @@ int mount_prepare(const struct mount_config *config, struct buffer *problem)
 		.fuse_conf = "/etc/fuse.conf",
 	};
 	struct mount probe = {.config = *config};
-	struct buffer messages = {0};
+	struct buffer messages = {};
 	struct fuse_session *session;
 	int rc = user_options_check(&user, config->options, problem);
 
@@ -121,8 +121,8 @@ int mount_prepare(const struct mount_config *config, struct buffer *problem)
 	captured = &messages;
 	fuse_set_log_func(on_fuse_log);
 	session = session_new(&probe);
-	captured = NULL;
-	if (session != NULL) {
+	captured = nullptr;
+	if (session != nullptr) {
 		fuse_session_destroy(session);
 	} else {
 		buffer_printf(problem, "libfuse refuses the options: ");
@@ -138,13 +138,13 @@ int mount_prepare(const struct mount_config *config, struct buffer *problem)
 /* Create the session and mount it. problem: one line, from libfuse or errno. */
 static int mount_now(struct mount *m, struct buffer *problem)
 {
-	struct buffer messages = {0};
+	struct buffer messages = {};
 	int rc = 0;
 
 	captured = &messages;
 	fuse_set_log_func(on_fuse_log);
 	m->common.session = session_new(m);
-	if (m->common.session == NULL ||
+	if (m->common.session == nullptr ||
 	    (m->config.inherited_device == 0 &&
 	     fuse_session_mount(m->common.session, m->config.mountpoint) !=
 		     0)) {
@@ -160,7 +160,7 @@ static int mount_now(struct mount *m, struct buffer *problem)
 			buffer_printf(problem, "%s", strerror(error));
 		}
 	}
-	captured = NULL;
+	captured = nullptr;
 	buffer_deinit(&messages);
 	return rc;
 }
@@ -175,7 +175,7 @@ static void watch_mount_point(struct mount *m)
 		return;
 	}
 	mount_table_watch(&m->common.watch, m->config.mountpoint);
-	if (state != NULL) {
+	if (state != nullptr) {
 		takeover_state_head(state)->mount = m->common.watch.mount;
 	}
 }
@@ -195,7 +195,7 @@ int kernel_session_open(struct mount *m, struct buffer *problem)
 	}
 	if (rc == 0) {
 		watch_mount_point(m);
-	} else if (m->common.session != NULL) {
+	} else if (m->common.session != nullptr) {
 		fuse_session_destroy(m->common.session);
 	}
 	return rc;
@@ -270,7 +270,7 @@ int mount_hold(const struct mount_config *config, int *device,
 		covered_dir_measure(
 			config->mountpoint,
 			&takeover_state_head(config->takeover_state)->covered,
-			NULL);
+			nullptr);
 		rc = kernel_session_open(&m, problem);
 	}
 	if (rc != 0) {

@@ -27,7 +27,7 @@ static void await_truncations(struct mount *m)
 
 	while (truncate_order_holds_back(m, began_ms) &&
 	       clock_ms() < began_ms + TRUNCATIONS_MS) {
-		(void)poll(NULL, 0, POLL_MS);
+		(void)poll(nullptr, 0, POLL_MS);
 	}
 	truncate_timer_stop(m);
 }
@@ -61,7 +61,7 @@ static void await_requests(struct mount *m)
 	uint64_t until_ms = clock_ms() + m->config.timeout_ms;
 
 	for (int idle = 0; idle < 2 && clock_ms() < until_ms;) {
-		(void)poll(NULL, 0, POLL_MS);
+		(void)poll(nullptr, 0, POLL_MS);
 		idle = waits_for_kv(m) && has_session(m) ? 0 : idle + 1;
 	}
 }

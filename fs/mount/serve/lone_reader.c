@@ -127,7 +127,7 @@ static void await_end_of_streak(struct lone_reader *l)
  * without it. */
 static void poll_briefly(int device)
 {
-	static _Thread_local unsigned misses, skips;
+	static thread_local unsigned misses, skips;
 	struct pollfd readable = {.fd = device, .events = POLLIN};
 	uint64_t end_ns;
 
@@ -162,7 +162,7 @@ struct lone_reader *lone_reader_new(void)
 	struct lone_reader *l = mem_zalloc(sizeof *l);
 
 	l->chosen = NO_THREAD;
-	pthread_mutex_init(&l->lock, NULL);
+	pthread_mutex_init(&l->lock, nullptr);
 	wait_init(&l->ended);
 	return l;
 }

@@ -15,7 +15,6 @@
 #ifndef FS_MOUNT_SERVE_LONE_READER_H
 #define FS_MOUNT_SERVE_LONE_READER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -39,7 +39,7 @@ struct repair_wait {
 };
 
 /* This thread serves a request whose wait is over. */
-static _Thread_local bool is_releasing;
+static thread_local bool is_releasing;
 
 /* --- Which requests wait -------------------------------------------------- */
 
@@ -109,23 +109,23 @@ static bool interrupt(struct repair_wait *w, struct bytes request)
 	}
 	pthread_mutex_lock(&w->lock);
 	at = TAILQ_FIRST(&w->waiters);
-	while (at != NULL && at->pending.unique != in.unique) {
+	while (at != nullptr && at->pending.unique != in.unique) {
 		at = TAILQ_NEXT(at, link);
 	}
-	if (at != NULL) {
+	if (at != nullptr) {
 		at->is_interrupted = true;
 		at->due_ms = MIN(at->due_ms, clock_ms() + SIGNAL_MS);
 		at->error = at->error != 0 ? EINTR : 0;
 	}
 	pthread_mutex_unlock(&w->lock);
-	return at != NULL;
+	return at != nullptr;
 }
 
 static bool enqueue(struct repair_wait *w, struct bytes request,
 		    struct pending p)
 {
 	struct waiter waiter = waiter_of(w, (const void *)request.data, p);
-	bool is_due = p.record == NULL || waiter.due_ms <= clock_ms();
+	bool is_due = p.record == nullptr || waiter.due_ms <= clock_ms();
 	bool is_on;
 	bool waits;
 
@@ -165,7 +165,7 @@ bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 {
 	struct fuse_write_in in;
 
-	if (w == NULL || !w->has_old_pages || is_releasing) {
+	if (w == nullptr || !w->has_old_pages || is_releasing) {
 		return false;
 	}
 	if (kernel_request_header(request).opcode == FUSE_INTERRUPT) {
@@ -176,7 +176,7 @@ bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 	} else if (!needs_tree(request) || !enqueue(w, request, *p)) {
 		return false;
 	}
-	*p = (struct pending){0};
+	*p = (struct pending){};
 	return true;
 }
 
@@ -186,7 +186,7 @@ bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 static void release(struct mount *m, const struct waiter *waiter, int error)
 {
 	struct pending p = waiter->pending;
-	struct buffer request = {0};
+	struct buffer request = {};
 
 	takeover_state_attachment(m->config.takeover_state,
 				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
@@ -220,7 +220,7 @@ static void release_due(struct repair_wait *w, uint64_t until_ms)
 		}
 	}
 	pthread_mutex_unlock(&w->lock);
-	for (struct waiter *at = TAILQ_FIRST(&due); at != NULL; at = next) {
+	for (struct waiter *at = TAILQ_FIRST(&due); at != nullptr; at = next) {
 		next = TAILQ_NEXT(at, link);
 		release(w->mount, at, w->mount->awaits_repair ? at->error : 0);
 		mem_free(at);
@@ -257,7 +257,7 @@ static void *await_session(void *context)
 	is_releasing = true;
 	while (!m->common.stopping && kv_session(m->kv) == 0) {
 		release_due(w, clock_ms());
-		(void)poll(NULL, 0, POLL_MS);
+		(void)poll(nullptr, 0, POLL_MS);
 	}
 	if (m->common.stopping) {
 		release_due(w, UINT64_MAX);
@@ -265,7 +265,7 @@ static void *await_session(void *context)
 	} else {
 		end_wait(w);
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- Life cycle ----------------------------------------------------------- */
@@ -278,7 +278,7 @@ static void distrust_results(const struct takeover_state *state)
 	uint32_t slot = 0;
 
 	while ((record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
-					     &slot)) != NULL) {
+					     &slot)) != nullptr) {
 		if (record->saved_result.outcome == KV_APPLIED) {
 			record->saved_result.outcome = KV_UNKNOWN;
 		}
@@ -292,7 +292,7 @@ struct repair_wait *repair_wait_new(struct mount *m)
 	struct repair_wait *w;
 
 	if (!head->awaits_repair && !kv_began_under_repair(m->kv)) {
-		return NULL;
+		return nullptr;
 	}
 	head->awaits_repair = true;
 	distrust_results(m->config.takeover_state);
@@ -301,14 +301,14 @@ struct repair_wait *repair_wait_new(struct mount *m)
 	w->began_ms = clock_ms();
 	m->awaits_repair = true;
 	w->has_old_pages = true;
-	pthread_mutex_init(&w->lock, NULL);
+	pthread_mutex_init(&w->lock, nullptr);
 	TAILQ_INIT(&w->waiters);
 	return w;
 }
 
 void repair_wait_start(struct mount *m)
 {
-	if (m->repair_wait == NULL) {
+	if (m->repair_wait == nullptr) {
 		inotify_start(m->inotify);
 	} else {
 		thread_start(&m->repair_wait->thread, "raftfs-repair",
@@ -318,14 +318,14 @@ void repair_wait_start(struct mount *m)
 
 void repair_wait_stop(struct repair_wait *w)
 {
-	if (w != NULL) {
-		pthread_join(w->thread, NULL);
+	if (w != nullptr) {
+		pthread_join(w->thread, nullptr);
 	}
 }
 
 void repair_wait_free(struct repair_wait *w)
 {
-	if (w != NULL) {
+	if (w != nullptr) {
 		CHECK(TAILQ_EMPTY(&w->waiters));
 		pthread_mutex_destroy(&w->lock);
 		mem_free(w);

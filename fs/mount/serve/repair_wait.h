@@ -25,7 +25,7 @@
 
 struct mount;
 
-/* Return NULL unless the mount is taken over during a repair. The functions
+/* Return nullptr unless the mount is taken over during a repair. The functions
  * below accept that. Call it after kv_await_saved_results(), and before the
  * saved results are used. */
 struct repair_wait *repair_wait_new(struct mount *m);

@@ -45,7 +45,7 @@ const char *takeover_obstacle(const struct takeover_state *state, int device)
 	     ~TAKEOVER_STATE_HAS_READER) > 0) {
 		return "too many files are open, or too many calls wait";
 	}
-	return NULL;
+	return nullptr;
 }
 
 bool takeover_is_unmounted(const struct takeover_state *state)
@@ -87,7 +87,7 @@ void takeover_list_saved_results(const struct takeover_state *state,
 	size_t pos;
 
 	while ((record = takeover_state_next(state, TAKEOVER_STATE_REQUESTS,
-					     &slot)) != NULL) {
+					     &slot)) != nullptr) {
 		void *saved_result = &record->saved_result;
 
 		buffer_append(memory, &saved_result, sizeof saved_result);
@@ -116,7 +116,7 @@ void takeover_on_notification(void *context, uint64_t index,
 	struct takeover_state_head *head;
 
 	(void)notification;
-	if (state == NULL || mount_has_left(&m->common)) {
+	if (state == nullptr || mount_has_left(&m->common)) {
 		return;
 	}
 	head = takeover_state_head(state);
@@ -167,7 +167,7 @@ enum takeover_fit takeover_fit(const struct takeover_state *state,
 
 static void refuse_kept_writes(struct mount *m)
 {
-	struct buffer request = {0};
+	struct buffer request = {};
 
 	for (uint64_t i = 0;
 	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
@@ -179,7 +179,7 @@ static void refuse_kept_writes(struct mount *m)
 /* AB5. The ticket and the owner are those of ops/lock.c. */
 static void withdraw_failed_lock(struct mount *m, struct pending p)
 {
-	struct buffer request = {0};
+	struct buffer request = {};
 	struct fuse_lk_in in;
 
 	if (p.record->opcode != FUSE_SETLK && p.record->opcode != FUSE_SETLKW) {
@@ -202,7 +202,7 @@ static void withdraw_failed_lock(struct mount *m, struct pending p)
 /* The kernel ignores the replies. */
 static void serve_kept_releases(struct mount *m)
 {
-	struct buffer request = {0};
+	struct buffer request = {};
 
 	for (uint64_t i = 0;
 	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
@@ -257,7 +257,7 @@ static bool may_fail(const struct pending_record *record)
 /* libfuse needs INIT before any other request. The kernel ignores the reply. */
 static void replay(struct mount *m, struct pending p)
 {
-	struct buffer request = {0};
+	struct buffer request = {};
 
 	takeover_state_attachment(m->config.takeover_state,
 				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
@@ -279,7 +279,7 @@ static void replay(struct mount *m, struct pending p)
 static void announce_replays(struct mount *m, const struct pending *all,
 			     size_t count)
 {
-	struct buffer request = {0};
+	struct buffer request = {};
 
 	for (size_t i = 0; i < count; i++) {
 		takeover_state_attachment(m->config.takeover_state,
@@ -292,7 +292,8 @@ static void announce_replays(struct mount *m, const struct pending *all,
 
 static bool is_open(void *context, uint64_t handle)
 {
-	return handles_get(&((struct mount *)context)->handles, handle) != NULL;
+	return handles_get(&((struct mount *)context)->handles, handle) !=
+	       nullptr;
 }
 
 /* Releases up to 0.4.0 do not record what an open with O_TRUNC has seen. If the file
@@ -364,7 +365,7 @@ static void resume_locks_and_truncations(struct mount *m)
 
 	m->handles.unproposed++; /* unlocks wait for the truncations */
 	if (head->is_hard && !head->must_end_session &&
-	    m->repair_wait == NULL) {
+	    m->repair_wait == nullptr) {
 		hard_set(&m->hard, m->config.is_hard);
 	}
 	locker_resume(m->locker, is_open);

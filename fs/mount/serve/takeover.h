@@ -16,7 +16,7 @@
 
 struct mount;
 
-/* Return why the mount cannot be taken over, or NULL if it can. */
+/* Return why the mount cannot be taken over, or nullptr if it can. */
 const char *takeover_obstacle(const struct takeover_state *state, int device);
 /* Has it been unmounted in this namespace? */
 bool takeover_is_unmounted(const struct takeover_state *state);

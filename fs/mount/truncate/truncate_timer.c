@@ -26,7 +26,7 @@ static bool settle(struct mount *m, uint64_t since_ms)
 	for (int i = 0; i < SETTLES_MAX; i++) {
 		uint64_t began_ms = clock_ms();
 
-		(void)poll(NULL, 0, SETTLE_MS);
+		(void)poll(nullptr, 0, SETTLE_MS);
 		if (clock_ms() > began_ms + SETTLE_MS + LATE_MS) {
 			return false;
 		}
@@ -75,7 +75,8 @@ static void postpone(struct mount *m, uint64_t due_ms, bool has_stalled)
 	pthread_mutex_lock(&h->lock);
 	now_ms = clock_ms();
 	for (struct handle *handle = TAILQ_FIRST(&h->timers);
-	     handle != NULL && handle->timer.due_ms <= due_ms; handle = next) {
+	     handle != nullptr && handle->timer.due_ms <= due_ms;
+	     handle = next) {
 		bool has_waited = handle->timer.has_waited;
 
 		next = TAILQ_NEXT(handle, timer.link);
@@ -100,7 +101,7 @@ static uint64_t await_due(struct handles *h)
 		const struct handle *first = TAILQ_FIRST(&h->timers);
 		uint64_t now_ms = clock_ms();
 
-		if (first == NULL) {
+		if (first == nullptr) {
 			h->timer_is_idle = true;
 			pthread_cond_wait(&h->timer_wake, &h->lock);
 			h->timer_is_idle = false;
@@ -129,7 +130,7 @@ static void *run(void *context)
 		postpone(m, now_ms, !has_run);
 		truncate_order_expire(m, now_ms);
 	}
-	return NULL;
+	return nullptr;
 }
 
 void truncate_timer_start(struct mount *m)
@@ -143,5 +144,5 @@ void truncate_timer_stop(struct mount *m)
 	m->handles.timer_stopping = true;
 	pthread_cond_signal(&m->handles.timer_wake);
 	handles_unlock(&m->handles);
-	pthread_join(m->timer, NULL);
+	pthread_join(m->timer, nullptr);
 }

@@ -9,7 +9,7 @@
 struct backup_relay {
 	pthread_mutex_t lock; /* protects all fields */
 	pthread_cond_t taken;
-	struct command_call *call; /* NULL: it has stopped the relay */
+	struct command_call *call; /* nullptr: it has stopped the relay */
 	bool is_call_waiting;
 	struct buffer part;
 	bool has_ended;
@@ -20,7 +20,7 @@ struct backup_relay {
 /* Release the lock, and free the relay if both sides are done with it. */
 static void unlock(struct backup_relay *relay)
 {
-	bool is_unused = relay->call == NULL && relay->has_ended;
+	bool is_unused = relay->call == nullptr && relay->has_ended;
 
 	pthread_mutex_unlock(&relay->lock);
 	if (is_unused) {
@@ -47,10 +47,10 @@ static bool on_part(void *context, struct bytes part)
 	bool is_wanted;
 
 	pthread_mutex_lock(&relay->lock);
-	while (relay->call != NULL && relay->part.size > 0) {
+	while (relay->call != nullptr && relay->part.size > 0) {
 		pthread_cond_wait(&relay->taken, &relay->lock);
 	}
-	is_wanted = relay->call != NULL;
+	is_wanted = relay->call != nullptr;
 	if (is_wanted) {
 		buffer_append_bytes(&relay->part, part);
 		wake(relay);
@@ -75,8 +75,8 @@ struct backup_relay *backup_relay_start(struct command_call *call)
 {
 	struct backup_relay *relay = mem_zalloc(sizeof *relay);
 
-	pthread_mutex_init(&relay->lock, NULL);
-	pthread_cond_init(&relay->taken, NULL);
+	pthread_mutex_init(&relay->lock, nullptr);
+	pthread_cond_init(&relay->taken, nullptr);
 	relay->call = call;
 	kv_backup_stream(call->kv, on_part, on_saved, relay);
 	return relay;
@@ -108,7 +108,7 @@ void backup_relay_stop(struct backup_relay *relay)
 {
 	pthread_mutex_lock(&relay->lock);
 	CHECK(!relay->is_call_waiting);
-	relay->call = NULL;
+	relay->call = nullptr;
 	pthread_cond_signal(&relay->taken);
 	unlock(relay);
 }

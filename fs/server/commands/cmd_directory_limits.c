@@ -66,7 +66,7 @@ static void print_json(const struct fs_quota *q, struct bytes path,
 {
 	struct json_writer w = {.out = out};
 
-	json_begin_object(&w, NULL, JSON_INDENTED);
+	json_begin_object(&w, nullptr, JSON_INDENTED);
 	json_put_name(&w, "directory", path, 0);
 	put_number(&w, "bytes", q->max.bytes, q->max.bytes != 0);
 	put_number(&w, "bytes_used", q->used.bytes, q->number != 0);
@@ -79,7 +79,7 @@ static void print_json(const struct fs_quota *q, struct bytes path,
 static void print(struct command_call *call, struct kv_reader *r,
 		  const struct fs_quota *q)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 
 	if (q->number != 0 && fs_display_path(r, q->top, &path) != 0) {
 		buffer_printf(&path, "%s", call->request.path);
@@ -95,7 +95,7 @@ static void print(struct command_call *call, struct kv_reader *r,
 static enum call_progress show(struct command_call *call, struct kv_reader *r,
 			       uint64_t ino)
 {
-	struct fs_quota q = {0};
+	struct fs_quota q = {};
 	int rc = fs_quota_of(r, ino, &q);
 
 	if (rc != 0 && rc != -ENODATA) {

@@ -95,7 +95,7 @@ static enum call_progress report_forgotten(struct command_call *call)
 	} else if (call_crosses_link(call, &call->view->reader)) {
 		answer_warn(call, "warning: " ANSWER_LINK_HINT);
 	}
-	return answer_part(call, s->waits ? begin_wait : NULL);
+	return answer_part(call, s->waits ? begin_wait : nullptr);
 }
 
 /* Count what the last operation has done, if there was one, and propose the next. */

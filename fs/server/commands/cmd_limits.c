@@ -53,7 +53,7 @@ static void print_json(const struct fs_capacity *capacity,
 	const uint64_t *history = capacity->history;
 	struct json_writer w = {.out = out};
 
-	json_begin_object(&w, NULL, JSON_INDENTED);
+	json_begin_object(&w, nullptr, JSON_INDENTED);
 	json_put_uint(&w, "max_file", capacity->file_bytes);
 	json_put_uint(&w, "bytes", capacity->bytes);
 	json_put_uint(&w, "bytes_used", usage->bytes_used);

@@ -23,9 +23,9 @@ struct locks_state {
 static int print_row(struct command_call *call, struct lock_row *row)
 {
 	struct locks_state *s = call->state;
-	struct buffer found = {0};
+	struct buffer found = {};
 	int rc = fs_display_path(&call->view->reader, row->ino, &found);
-	const char *path = rc == 0 ? buffer_text(&found) : NULL;
+	const char *path = rc == 0 ? buffer_text(&found) : nullptr;
 
 	row->is_deleted = rc == -ENOENT;
 	if (call->request.json) {
@@ -100,7 +100,7 @@ static enum call_progress start_locks(struct command_call *call)
 	}
 	if (call->request.json) {
 		s->json.out = &call->out;
-		json_begin_object(&s->json, NULL, JSON_ONE_LINE);
+		json_begin_object(&s->json, nullptr, JSON_ONE_LINE);
 		json_begin_array(&s->json, "locks", JSON_INDENTED);
 	} else if (s->count > 0) {
 		lock_text_heading(&call->out);

@@ -24,9 +24,9 @@ static void on_changed(void *context, int status, const char *text,
 {
 	struct command_call *call = context;
 	struct message_invitation *invitation = call->state;
-	struct buffer word = {0}, line = {0};
+	struct buffer word = {}, line = {};
 
-	if (invited != NULL) {
+	if (invited != nullptr) {
 		invited_word(invited, &word);
 		invited_line(invited, text, &line);
 		(void)snprintf(invitation->word, sizeof invitation->word, "%s",
@@ -35,7 +35,7 @@ static void on_changed(void *context, int status, const char *text,
 			       "%s", text);
 	}
 	call_wake_with_text(call, status,
-			    invited != NULL ? buffer_text(&line) : text);
+			    invited != nullptr ? buffer_text(&line) : text);
 	buffer_deinit(&word);
 	buffer_deinit(&line);
 }
@@ -51,7 +51,7 @@ static enum call_progress start_change(struct command_call *call)
 	struct member_change change;
 	const char *usage = member_args_parse(&call->request, &change);
 
-	if (usage != NULL) {
+	if (usage != nullptr) {
 		return answer_refuse(call, EINVAL, "%s", usage);
 	}
 	call->number = kv_change(call->kv, &change, on_changed, call);

@@ -19,7 +19,7 @@
 static void put_member(struct json_writer *w, const char *name,
 		       const struct kv_overview *o)
 {
-	json_begin_object(w, NULL, JSON_ONE_LINE);
+	json_begin_object(w, nullptr, JSON_ONE_LINE);
 	json_put_text(w, "name", name);
 	json_put_uint(w, "age_ms", clock_ms() - o->received_ms);
 	json_put_text(w, "role", o->role);
@@ -61,7 +61,7 @@ static void put_events(struct json_writer *w)
 
 	json_begin_array(w, "events", JSON_ONE_LINE);
 	for (size_t i = 0; i < count; i++) {
-		json_begin_object(w, NULL, JSON_ONE_LINE);
+		json_begin_object(w, nullptr, JSON_ONE_LINE);
 		json_put_int(w, "time_ms", boot_ms + events[i].time_ms);
 		json_put_text(w, "kind", recent_kind_names[events[i].kind]);
 		json_put_name(w, "text", bytes_of_text(events[i].text), 0);
@@ -78,7 +78,7 @@ static enum call_progress start_overview(struct command_call *call)
 	    strcmp(call->request.args[0], "ask") == 0) {
 		kv_overview_ask(call->kv);
 	}
-	json_begin_object(&w, NULL, JSON_ONE_LINE);
+	json_begin_object(&w, nullptr, JSON_ONE_LINE);
 	put_members(&w, call);
 	put_events(&w);
 	json_end(&w);

@@ -19,7 +19,7 @@ static void warn_of_age(struct command_call *call)
 {
 	struct kv_status *status = call_node_status(call);
 	char heard[FORMAT_TIME_BYTES];
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	if (status->quorum) {
 		buffer_printf(&text, "lags behind its cluster");
@@ -37,7 +37,7 @@ static void warn_of_age(struct command_call *call)
 				  1000);
 
 		buffer_printf(&text, "at %s",
-			      format_time(heard, time(NULL) - ago_s));
+			      format_time(heard, time(nullptr) - ago_s));
 	}
 	answer_warn(call, "warning: this node %s", buffer_text(&text));
 	buffer_deinit(&text);
@@ -60,7 +60,7 @@ static void add_warnings(struct command_call *call)
 		warn_of_age(call);
 	}
 	mem_free(status);
-	if (forgotten != NULL) {
+	if (forgotten != nullptr) {
 		age = mem_strdup(call->response.reason);
 		answer_warn(call, "warning: the backup %s%s%s", forgotten,
 			    age[0] != '\0' ? "; " : "", age);
@@ -110,7 +110,7 @@ const struct server_command server_snapshot = {
 /* --- To the client -------------------------------------------------------- */
 
 struct stream {
-	struct backup_relay *relay; /* NULL: the backup has not begun */
+	struct backup_relay *relay; /* nullptr: the backup has not begun */
 };
 
 static void interrupt_stream(struct command_call *call)
@@ -150,7 +150,7 @@ static void deinit_stream(struct command_call *call)
 {
 	struct stream *stream = call->state;
 
-	if (stream->relay != NULL) {
+	if (stream->relay != nullptr) {
 		backup_relay_stop(stream->relay);
 	}
 	report_damage(call);

@@ -126,7 +126,7 @@ static enum call_progress send_names(struct command_call *call)
 			call->out.size >= MESSAGE_CHUNK_BYTES;
 
 	return rc != 0 ? answer_errno(call, -rc)
-		       : answer_part(call, has_more ? send_names : NULL);
+		       : answer_part(call, has_more ? send_names : nullptr);
 }
 
 static enum call_progress answer_ls(struct command_call *call)
@@ -177,7 +177,7 @@ static int split(struct kv_reader *r, const char *path, struct fs_op *op)
 	struct fs_attr attr = {.ino = FS_ROOT};
 	int rc = 0;
 
-	CHECK(slash != NULL);
+	CHECK(slash != nullptr);
 	if (slash[1] == '\0') {
 		return -EISDIR;
 	}

@@ -16,12 +16,12 @@ static enum call_progress start_upgrade(struct command_call *call)
 		.context = call,
 	};
 
-	if (config->upgrade == NULL ||
+	if (config->upgrade == nullptr ||
 	    (program[0] != '\0' && program[0] != '/')) {
 		return answer_errno(call, EINVAL);
 	}
 	config->upgrade(config->context, &upgrade);
-	return call_wait(call, answer_text, NULL);
+	return call_wait(call, answer_text, nullptr);
 }
 
 const struct server_command server_upgrade = {

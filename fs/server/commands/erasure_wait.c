@@ -104,7 +104,7 @@ static const char *problem_of(const struct kv_erasure_member *m,
 	if (kv_erasure_is_silent(m, now_ms)) {
 		return "does not answer";
 	}
-	return problem != NULL ? problem : "makes no progress";
+	return problem != nullptr ? problem : "makes no progress";
 }
 
 static void add_name(struct buffer *names, const struct kv_erasure_member *m)
@@ -145,7 +145,7 @@ static bool has_open_files(const struct erasure_wait *w, struct kv *kv)
 static enum call_progress send_result(struct command_call *call,
 				      const struct erasure_wait *w)
 {
-	struct buffer missing = {0};
+	struct buffer missing = {};
 	bool is_one = w->kept_count == 1;
 
 	if (has_open_files(w, call->kv)) {

@@ -28,11 +28,11 @@ enum call_progress file_stream_send(struct command_call *call,
 		stream->offset += call->response.hole_bytes;
 	}
 	rc = fs_read(stream->r, stream->attr.ino, stream->offset,
-		     MESSAGE_CHUNK_BYTES, &call->out, NULL);
+		     MESSAGE_CHUNK_BYTES, &call->out, nullptr);
 	if (rc != 0) {
 		return answer_errno(call, -rc);
 	}
 	stream->offset += call->out.size;
 	has_more = call->out.size > 0 && stream->offset < stream->attr.size;
-	return answer_part(call, has_more ? again : NULL);
+	return answer_part(call, has_more ? again : nullptr);
 }

@@ -80,7 +80,7 @@ static void append_run(const struct lock_row *row, struct buffer *out)
 
 static void put_run(const struct fs_run *run, struct json_writer *w)
 {
-	if (run == NULL) {
+	if (run == nullptr) {
 		json_put_null(w, "command");
 		json_put_null(w, "fence");
 		json_put_null(w, "delay_ms");
@@ -102,8 +102,8 @@ void lock_text_line(const struct lock_row *row, const char *path,
 		    struct buffer *out)
 {
 	const struct fs_lock *lock = &row->lock;
-	struct buffer node = {0};
-	struct buffer process = {0};
+	struct buffer node = {};
+	struct buffer process = {};
 	char pid[FIELD_BYTES];
 	char range[FIELD_BYTES];
 	char since[FORMAT_TIME_BYTES];
@@ -113,13 +113,13 @@ void lock_text_line(const struct lock_row *row, const char *path,
 		      column_of(lock->process, &process), pid, kind_of(lock),
 		      mode_of(lock), range_of(lock, range),
 		      since_of(lock, since));
-	if (path != NULL) {
+	if (path != nullptr) {
 		escape_append(out, bytes_of_text(path), ESCAPE_LETTERS);
 	} else {
 		buffer_printf(out, "(%sinode %" PRIu64 ")",
 			      row->is_deleted ? "deleted, " : "", row->ino);
 	}
-	if (row->run != NULL) {
+	if (row->run != nullptr) {
 		append_run(row, out);
 	}
 	buffer_printf(out, "\n");
@@ -132,10 +132,10 @@ void lock_text_json(const struct lock_row *row, const char *path,
 {
 	const struct fs_lock *lock = &row->lock;
 	struct bytes name =
-		path != NULL ? bytes_of_text(path) : bytes_of(NULL, 0);
+		path != nullptr ? bytes_of_text(path) : bytes_of(nullptr, 0);
 	char since[FORMAT_TIME_BYTES];
 
-	json_begin_object(w, NULL, JSON_ONE_LINE);
+	json_begin_object(w, nullptr, JSON_ONE_LINE);
 	json_put_text(w, "state", state_of(row));
 	json_put_name(w, "node", bytes_of_text(lock->node), COLUMN_ESCAPES);
 	json_put_name(w, "process", bytes_of_text(lock->process),

@@ -11,13 +11,13 @@ struct lock_row {
 	struct fs_lock lock;
 	bool is_waiting;
 	bool is_deleted;	  /* the file is known to have no name */
-	const struct fs_run *run; /* of a lock with FS_LOCK_RUN, else NULL */
+	const struct fs_run *run; /* of a lock with FS_LOCK_RUN, else nullptr */
 };
 
 /* Append the line with the names of the columns. */
 void lock_text_heading(struct buffer *out);
 /* Append one line, in which only the last column can contain spaces. That is the
- * path, which is NULL if none is known, followed by the command of a run. */
+ * path, which is nullptr if none is known, followed by the command of a run. */
 void lock_text_line(const struct lock_row *row, const char *path,
 		    struct buffer *out);
 /* Write the same as an element of a JSON array. */

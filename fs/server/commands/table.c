@@ -15,5 +15,5 @@ const struct server_command *server_command_find(const char *name)
 			return commands[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }

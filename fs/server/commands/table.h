@@ -51,7 +51,7 @@
 SERVER_COMMANDS(SERVER_DECLARE)
 #undef SERVER_DECLARE
 
-/* NULL: there is no such command. */
+/* nullptr: there is no such command. */
 const struct server_command *server_command_find(const char *name);
 
 #endif

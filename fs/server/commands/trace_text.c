@@ -112,7 +112,7 @@ void trace_text_lines(const struct kv_trace *trace, struct buffer *out)
 
 void trace_text_begin_json(const struct kv_trace *trace, struct json_writer *w)
 {
-	json_begin_object(w, NULL, JSON_ONE_LINE);
+	json_begin_object(w, nullptr, JSON_ONE_LINE);
 	json_put_uint(w, "seconds", trace->seconds);
 	json_break_line(w, 1);
 }
@@ -144,7 +144,7 @@ static void put_node(struct json_writer *w, const struct kv_trace_node *node)
 {
 	const struct trace_summary *s = &node->summary;
 
-	json_begin_object(w, NULL, JSON_ONE_LINE);
+	json_begin_object(w, nullptr, JSON_ONE_LINE);
 	json_put_text(w, "name", node->name);
 	json_put_bool(w, "leader", node->is_leader);
 	json_put_text(w, "state", states[node->state].keyword);

@@ -22,7 +22,7 @@ static void set_target(struct copy *c, const struct fs_attr *dir)
 static int target_parent(struct copy *c, struct kv_reader *r)
 {
 	char *name = strrchr(c->path, '/') + 1;
-	struct fs_attr parent = {0};
+	struct fs_attr parent = {};
 	int rc;
 
 	if (strlen(name) > LIMIT_NAME_BYTES) {
@@ -79,7 +79,7 @@ static int check_target(struct copy *c, struct kv_reader *r)
 static int check_step(struct copy *c, const struct copy_step *step)
 {
 	if (step->depth > LIMIT_REPLACE_DEPTH ||
-	    (step->name != NULL && strlen(step->name) > LIMIT_NAME_BYTES)) {
+	    (step->name != nullptr && strlen(step->name) > LIMIT_NAME_BYTES)) {
 		return -ENAMETOOLONG;
 	}
 	if (step->kind != COPY_MAKE) {

@@ -39,7 +39,7 @@ static bool has_extra_link(struct copy_keep *k)
  * files and those with the new ones would write to that part together. */
 static bool is_part_of_database(const struct locked_walk *w)
 {
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct fs_attr attr;
 	bool has_memory;
 
@@ -83,7 +83,7 @@ static enum copy_keep_progress describe_link(struct copy_keep *k,
 	struct link link = {k->walk.file, k->walk.twin};
 	bool has_quota = k->limited_target != 0;
 	struct usage_part allowance =
-		has_quota ? FS_ALLOWANCE_ANY : (struct usage_part){0};
+		has_quota ? FS_ALLOWANCE_ANY : (struct usage_part){};
 
 	if (k->links_dir == 0) {
 		*op = (struct fs_op){.kind = FS_OP_STAGE,

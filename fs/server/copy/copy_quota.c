@@ -26,7 +26,7 @@ static uint64_t excess(uint64_t used, uint64_t max)
 int copy_quota_begin(struct copy *c, struct kv_reader *r)
 {
 	struct usage_part *allowance = &c->queue.allowance;
-	struct fs_quota q = {0};
+	struct fs_quota q = {};
 	int rc = measure(c, r, 0, &q, allowance);
 
 	allowance->bytes += excess(q.used.bytes, q.max.bytes);

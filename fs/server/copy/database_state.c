@@ -40,14 +40,14 @@ static bool is_used(struct survey *s, enum part part, struct kv_reader *r,
 		    const struct fs_attr *file)
 {
 	struct bytes magic = bytes_of_text(parts[part].magic);
-	struct buffer head = {0};
+	struct buffer head = {};
 	bool has_magic;
 
 	if (!S_ISREG(file->mode)) {
 		return false;
 	}
 	has_magic = succeeds(s, fs_read(r, file->ino, 0, magic.size, &head,
-					NULL)) &&
+					nullptr)) &&
 		    bytes_equal(buffer_bytes(&head), magic);
 	buffer_deinit(&head);
 	s->has_magic |= has_magic;
@@ -58,7 +58,7 @@ static bool is_used(struct survey *s, enum part part, struct kv_reader *r,
 static bool is_unchanged(struct survey *s, const struct fs_attr *then,
 			 const struct fs_attr *now)
 {
-	struct buffer x = {0}, y = {0};
+	struct buffer x = {}, y = {};
 	bool are_equal;
 
 	if (then->ino == now->ino && then->version == now->version) {
@@ -68,9 +68,9 @@ static bool is_unchanged(struct survey *s, const struct fs_attr *then,
 		return false;
 	}
 	are_equal = succeeds(s, fs_read(&s->old->reader, then->ino, 0,
-					then->size, &x, NULL)) &&
+					then->size, &x, nullptr)) &&
 		    succeeds(s, fs_read(s->old->present, now->ino, 0, now->size,
-					&y, NULL)) &&
+					&y, nullptr)) &&
 		    bytes_equal(buffer_bytes(&x), buffer_bytes(&y));
 	buffer_deinit(&x);
 	buffer_deinit(&y);

@@ -9,7 +9,7 @@
 static bool has_same_xattrs(struct kv_reader *a_reader, uint64_t a,
 			    struct kv_reader *b_reader, uint64_t b)
 {
-	struct buffer names = {0}, x = {0}, y = {0};
+	struct buffer names = {}, x = {}, y = {};
 	bool are_equal = fs_listxattr(a_reader, a, &names) == 0 &&
 			 fs_listxattr(b_reader, b, &y) == 0 &&
 			 names.size == y.size;
@@ -54,9 +54,9 @@ bool file_compare_piece(struct kv_reader *r, uint64_t a, uint64_t b,
 	uint64_t b_start = next_data(r, b, size, *offset);
 	uint64_t start = MIN(a_start, b_start);
 	size_t piece = MIN(size - start, LIMIT_WRITE_BYTES);
-	struct buffer x = {0}, y = {0};
-	bool are_equal = fs_read(r, a, start, piece, &x, NULL) == 0 &&
-			 fs_read(r, b, start, piece, &y, NULL) == 0 &&
+	struct buffer x = {}, y = {};
+	bool are_equal = fs_read(r, a, start, piece, &x, nullptr) == 0 &&
+			 fs_read(r, b, start, piece, &y, nullptr) == 0 &&
 			 bytes_equal(buffer_bytes(&x), buffer_bytes(&y));
 
 	*offset = start + piece;

@@ -15,7 +15,7 @@ struct premise {
 static int load(struct kv_reader *r, uint64_t ino, struct buffer *acl,
 		struct acl_rights *rights)
 {
-	struct fs_attr attr = {0};
+	struct fs_attr attr = {};
 	int rc = fs_getattr(r, ino, &attr);
 
 	if (rc == 0) {
@@ -25,7 +25,7 @@ static int load(struct kv_reader *r, uint64_t ino, struct buffer *acl,
 		.mode = attr.mode,
 		.uid = attr.uid,
 		.gid = attr.gid,
-		.acl = rc == 0 ? buffer_bytes(acl) : bytes_of(NULL, 0),
+		.acl = rc == 0 ? buffer_bytes(acl) : bytes_of(nullptr, 0),
 		.permissions = S_ISDIR(attr.mode) ? S_IXOTH : S_IRWXO,
 	};
 	return rc == -ENODATA ? 0 : rc;
@@ -35,7 +35,7 @@ static int load(struct kv_reader *r, uint64_t ino, struct buffer *acl,
 static int compare(struct kv_reader *a_reader, uint64_t a,
 		   struct kv_reader *b_reader, uint64_t b, bool *admits_more)
 {
-	struct buffer a_acl = {0}, b_acl = {0};
+	struct buffer a_acl = {}, b_acl = {};
 	struct acl_rights a_rights, b_rights;
 	int rc = load(a_reader, a, &a_acl, &a_rights);
 

@@ -57,7 +57,7 @@ static bool add_name(void *context, uint64_t dir, struct bytes name)
 
 static void take_file(struct locked_walk *w)
 {
-	struct fs_attr attr = {0};
+	struct fs_attr attr = {};
 	int rc;
 
 	w->is_shared_memory = w->shared_flags.data[w->next] != 0;

@@ -22,7 +22,7 @@ void lost_locks_deinit(struct lost_locks *l)
 static void add_file(struct lost_locks *l)
 {
 	const char *top = l->copy->path;
-	struct buffer path = {0};
+	struct buffer path = {};
 
 	buffer_printf(&path, "%s%s%s", top,
 		      top[strlen(top) - 1] == '/' ? "" : "/",

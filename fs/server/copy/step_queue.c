@@ -52,7 +52,7 @@ size_t step_queue_count(const struct step_queue *q)
 
 void step_queue_add(struct step_queue *q, const struct copy_step *step)
 {
-	const char *name = step->name != NULL ? step->name : "";
+	const char *name = step->name != nullptr ? step->name : "";
 	size_t name_size = strlen(name) + 1;
 	size_t size = step->data.size;
 	struct queued_step *s = mem_alloc(sizeof *s + name_size + size);

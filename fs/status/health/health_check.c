@@ -37,7 +37,7 @@ bool health_awaits_address(const struct kv_status *status)
 
 static void check_quorum(const struct kv_status *s, struct health *h)
 {
-	struct buffer remedy = {0};
+	struct buffer remedy = {};
 
 	if (!s->quorum) {
 		link_report_quorum_remedy(s, &remedy);
@@ -97,7 +97,7 @@ static void check_member(const struct kv_status *s, const struct node_member *m,
 
 static void check_repair_turn(const struct kv_status *s, struct health *h)
 {
-	if (s->repair_obstacle != NULL) {
+	if (s->repair_obstacle != nullptr) {
 		health_add(h, HEALTH_CRITICAL, "repair",
 			   "keep it running, and start the voters that are "
 			   "down; if none is, see DAMAGE in man raftfs",
@@ -109,7 +109,7 @@ static void check_repair_turn(const struct kv_status *s, struct health *h)
 
 static void check_repair(const struct kv_status *s, struct health *h)
 {
-	if (s->node.damage[0] != '\0' && s->repair_obstacle == NULL) {
+	if (s->node.damage[0] != '\0' && s->repair_obstacle == nullptr) {
 		health_add(h, HEALTH_WARNING, "repair",
 			   "wait, and look at its disk",
 			   "this node is being repaired from the "
@@ -168,7 +168,7 @@ static void check_lag(const struct kv_status *s, struct health *h)
 
 static void check_clocks(const struct kv_status *s, struct health *h)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	kv_clocks_text(s, &text);
 	if (text.size > 0) {
@@ -239,7 +239,7 @@ static void note_read_lease(const struct kv_status *s, struct health *h)
 /* A node without a quorum knows too little of the others. */
 static void note_tolerance(const struct kv_status *s, struct health *h)
 {
-	struct buffer names = {0};
+	struct buffer names = {};
 
 	if (!s->quorum) {
 		return;
@@ -263,7 +263,7 @@ static void note_tolerance(const struct kv_status *s, struct health *h)
 static void summarize(const struct kv_status *s, struct health *h)
 {
 	bool leads = strcmp(s->leader, s->name) == 0;
-	struct buffer rest = {0};
+	struct buffer rest = {};
 	size_t count = 0;
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
@@ -341,7 +341,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 	if (fs_resources(kv_newest(kv), &resources) == 0) {
 		tree_report_health(&resources, h);
 	}
-	if (data_danger != NULL) {
+	if (data_danger != nullptr) {
 		health_add(h, HEALTH_WARNING, "data",
 			   "stop raftfs, and copy the data as root to a place "
 			   "that only root can write to, such as /var/lib",

@@ -20,7 +20,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
  * forever; -1: the daemon has no guard. Call this before the daemon serves. */
 void health_set_guard(int socket);
 /* Set the problem of a data directory that is open to other users. The text is lent
- * until the next call; NULL: there is none. Call this while the daemon does not serve. */
+ * until the next call; nullptr: there is none. Call this while the daemon does not serve. */
 void health_set_data_danger(const char *what);
 
 /* Has the member joined, but does not answer? Pure. */

@@ -84,7 +84,7 @@ static const char *port_of(const char *address)
 {
 	const char *colon = strrchr(address, ':');
 
-	return colon != NULL ? colon + 1 : "of raftfs";
+	return colon != nullptr ? colon + 1 : "of raftfs";
 }
 
 /* Does the node listen on a loopback address, while members on other machines fail to
@@ -108,14 +108,14 @@ static bool is_hidden(const struct kv_status *s)
 }
 
 /* Return what helps if the others cannot call this node because of its address, or
- * NULL. */
+ * nullptr. */
 static const char *address_remedy(const struct kv_status *s)
 {
 	if (health_awaits_address(s)) {
 		return "give this machine the address that it waits for";
 	}
 	if (!is_hidden(s)) {
-		return NULL;
+		return nullptr;
 	}
 	return address_is_loopback(s->node.listens)
 		       ? "give this node its address in the network with "
@@ -290,7 +290,7 @@ static void describe(const struct kv_status *s, const struct node_member *m,
 	buffer_printf(out, "%s (%s, %s) ", m->name,
 		      kv_status_standing_text(s, m),
 		      m->address[0] != '\0' ? m->address : "-");
-	if (texts[cause] == NULL) {
+	if (texts[cause] == nullptr) {
 		describe_silence(s, m, out);
 	} else {
 		buffer_printf(out, "%s", texts[cause]);
@@ -308,17 +308,17 @@ bool link_report_is_broken(const struct kv_status *s,
 }
 
 /* Return the member with a broken link whose cause tells most about a lost quorum, or
- * NULL. A learner matters only as a sign of a recovery. */
+ * nullptr. A learner matters only as a sign of a recovery. */
 static const struct node_member *most_telling(const struct kv_status *s)
 {
-	const struct node_member *best = NULL;
+	const struct node_member *best = nullptr;
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
 
 		if (link_report_is_broken(s, m) &&
 		    (m->standing != WIRE_LEARNER || m->foreign) &&
-		    (best == NULL || cause_of(s, m) > cause_of(s, best))) {
+		    (best == nullptr || cause_of(s, m) > cause_of(s, best))) {
 			best = m;
 		}
 	}
@@ -329,14 +329,14 @@ void link_report_member(const struct kv_status *s, const struct node_member *m,
 			struct health *h)
 {
 	const struct node_member *telling = most_telling(s);
-	struct buffer what = {0};
-	struct buffer action = {0};
+	struct buffer what = {};
+	struct buffer action = {};
 
-	if (!s->quorum && telling != NULL && telling->foreign) {
+	if (!s->quorum && telling != nullptr && telling->foreign) {
 		return; /* starting it could revive the old cluster */
 	}
 	describe(s, m, &what);
-	if (address_remedy(s) != NULL) {
+	if (address_remedy(s) != nullptr) {
 		buffer_printf(&action, "%s", address_remedy(s));
 	} else {
 		advise(s, m, &action);
@@ -388,7 +388,7 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 	const char *add = s->node.is_encrypted ? "invite" : "member add";
 	const char *address = s->node.is_encrypted ? "" : " HOST:PORT";
 
-	if (address_remedy(s) != NULL) {
+	if (address_remedy(s) != nullptr) {
 		buffer_printf(out, "%s", address_remedy(s));
 	} else if (s->node.joining) {
 		buffer_printf(out,
@@ -396,9 +396,9 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 			      "lets that TCP port in, and that it was told: "
 			      "raftfsctl %s %s%s",
 			      add, s->name, address);
-	} else if (m == NULL && has_wrong_mtu(s)) {
+	} else if (m == nullptr && has_wrong_mtu(s)) {
 		buffer_printf(out, PROGRESS_REPORT_MTU_REMEDY);
-	} else if (m == NULL) {
+	} else if (m == nullptr) {
 		buffer_printf(out, "wait, because all voters answer; if it "
 				   "lasts, run raftfsctl health on the others");
 	} else if (m->foreign) {
@@ -409,7 +409,7 @@ void link_report_quorum_remedy(const struct kv_status *s, struct buffer *out)
 			"directory away, and run there: raftfsctl %s %s%s; "
 			"otherwise keep this node's data, and stop %s",
 			m->name, add, s->name, address, m->name);
-	} else if (strstr(s->why, NODE_AWAITS_VOTERS_TEXT) != NULL) {
+	} else if (strstr(s->why, NODE_AWAITS_VOTERS_TEXT) != nullptr) {
 		buffer_printf(out,
 			      "wait, because writes resume by themselves, or "
 			      "start those voters to end the wait sooner");

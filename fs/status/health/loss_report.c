@@ -65,10 +65,10 @@ void loss_report_set_source(loss_source examine, void *context)
 
 static struct loss_file file_of(uint64_t ino, bool wants_keeper)
 {
-	struct loss_file file = {0};
+	struct loss_file file = {};
 
 	pthread_rwlock_rdlock(&source_lock);
-	if (source != NULL) {
+	if (source != nullptr) {
 		file = source(source_context, ino, wants_keeper);
 	}
 	pthread_rwlock_unlock(&source_lock);
@@ -78,7 +78,7 @@ static struct loss_file file_of(uint64_t ino, bool wants_keeper)
 void loss_report_keep_in(struct losses *place)
 {
 	pthread_mutex_lock(&lock);
-	losses = place != NULL ? place : &own_losses;
+	losses = place != nullptr ? place : &own_losses;
 	logged_count = 0;
 	unlisted_ms = losses->evicted_ms;
 	pthread_mutex_unlock(&lock);
@@ -93,7 +93,7 @@ static void describe(struct kv_reader *r, const struct loss *loss,
 		     struct buffer *out)
 {
 	buffer_printf(out, "%s: ", wordings[loss->kind].what);
-	if (r == NULL || !usage_report_path(r, loss->ino, out)) {
+	if (r == nullptr || !usage_report_path(r, loss->ino, out)) {
 		buffer_printf(out, "inode %" PRIu64, loss->ino);
 	}
 	if (loss->pid > 0) {
@@ -130,7 +130,7 @@ static struct loss *find_logged(const struct loss *loss)
 			return &logged[i].loss;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Forget the old losses, and add this one. False: the owner's share is used up. */
@@ -159,16 +159,16 @@ static bool remember(const struct loss *loss)
 {
 	struct loss *place = place_for(losses, loss);
 	struct loss *known = find_logged(loss);
-	bool is_new = known == NULL &&
+	bool is_new = known == nullptr &&
 		      !(is_same(place, loss) && is_recent(place->seen_ms));
 
 	if (!is_same(place, loss)) {
 		losses->evicted_ms = MAX(losses->evicted_ms, place->seen_ms);
-		if (find_logged(place) == NULL) {
+		if (find_logged(place) == nullptr) {
 			unlisted_ms = MAX(unlisted_ms, place->seen_ms);
 		}
 	}
-	if (known != NULL) {
+	if (known != nullptr) {
 		*known = *loss;
 	}
 	*place = *loss;
@@ -180,7 +180,7 @@ void loss_report_add(enum loss_kind kind, uint64_t ino, int32_t pid)
 	static struct log_limit limit;
 	struct loss loss = {ino, clock_ms(), kind, pid};
 	uint32_t owner = file_of(ino, false).owner;
-	struct buffer text = {0};
+	struct buffer text = {};
 	bool is_new, has_room;
 
 	pthread_mutex_lock(&lock);
@@ -188,7 +188,7 @@ void loss_report_add(enum loss_kind kind, uint64_t ino, int32_t pid)
 	has_room = is_new && add_logged(&loss, owner);
 	pthread_mutex_unlock(&lock);
 	if (has_room) {
-		describe(NULL, &loss, &text);
+		describe(nullptr, &loss, &text);
 		log_warn("%s; %s", buffer_text(&text), wordings[kind].action);
 		buffer_deinit(&text);
 	} else if (is_new) {
@@ -211,7 +211,7 @@ static bool matters(const struct loss *l)
 static void warn(struct kv_reader *r, const struct loss *l, struct health *h)
 {
 	int32_t keeper = file_of(l->ino, true).keeper;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	describe(r, l, &text);
 	if (keeper > 0 && keeper != l->pid) {

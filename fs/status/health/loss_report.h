@@ -47,13 +47,13 @@ struct loss_file {
 typedef struct loss_file (*loss_source)(void *context, uint64_t ino,
 					bool wants_keeper);
 
-/* NULL: there is no mount. The last source is not called after this. */
+/* nullptr: there is no mount. The last source is not called after this. */
 void loss_report_set_source(loss_source examine, void *context);
 /* Use the losses in this place, which outlives the daemon and is lent until the
- * next call. NULL: use a place of this process. */
+ * next call. nullptr: use a place of this process. */
 void loss_report_keep_in(struct losses *place);
 void loss_report_add(enum loss_kind kind, uint64_t ino, int32_t pid);
-/* r: the state, to find the paths. NULL: every user may read the result, so it has
+/* r: the state, to find the paths. nullptr: every user may read the result, so it has
  * only inode numbers. */
 void loss_report_health(struct kv_reader *r, struct health *h);
 

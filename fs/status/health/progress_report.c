@@ -32,7 +32,7 @@ static bool awaits_repair_turn(const struct kv_status *s,
 			       const struct node_member *m)
 {
 	return kv_status_is_self(s, m)
-		       ? s->repair_obstacle != NULL
+		       ? s->repair_obstacle != nullptr
 		       : s->awaits_repair_turn[m - s->node.members];
 }
 
@@ -66,7 +66,8 @@ void progress_report_stalled(const struct kv_status *s, struct health *h)
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
 
-		if (progress_report_cause(progress_report_of(s, m)) != NULL) {
+		if (progress_report_cause(progress_report_of(s, m)) !=
+		    nullptr) {
 			add_stalled(s, m, h);
 		}
 	}
@@ -74,14 +75,14 @@ void progress_report_stalled(const struct kv_status *s, struct health *h)
 
 void progress_report_slow(const struct kv_status *s, struct health *h)
 {
-	struct buffer slow = {0};
+	struct buffer slow = {};
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
 		enum node_progress progress = progress_report_of(s, m);
 
 		if (progress != NODE_KEEPS_UP &&
-		    progress_report_cause(progress) == NULL) {
+		    progress_report_cause(progress) == nullptr) {
 			buffer_printf(&slow, "%s%s (%s)",
 				      slow.size > 0 ? ", " : "", m->name,
 				      texts[progress].what);

@@ -11,7 +11,7 @@
 	"lower the MTU of the VPN or the interface on both machines; ping -M " \
 	"do -s SIZE finds the size that passes"
 
-/* Return the cause of a stall as one word, or NULL if that is no stall. */
+/* Return the cause of a stall as one word, or nullptr if that is no stall. */
 const char *progress_report_cause(enum node_progress progress);
 /* Return the progress of a member, or NODE_KEEPS_UP if it is down or awaits a repair. */
 enum node_progress progress_report_of(const struct kv_status *s,

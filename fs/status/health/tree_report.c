@@ -44,7 +44,7 @@ static void check_use(const char *unit, uint64_t used,
 {
 	const char *action =
 		"remove files, or raise the limit: raftfsctl limits";
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct health_problem *problem;
 
 	if (!is_above(used, deleted->max, WARNING_PERCENT)) {
@@ -69,7 +69,7 @@ static void check_use(const char *unit, uint64_t used,
 				     ? HEALTH_CRITICAL
 				     : HEALTH_WARNING,
 			     "tree", action, "%s", buffer_text(&text));
-	if (problem != NULL) {
+	if (problem != nullptr) {
 		problem->unit = unit;
 	}
 	buffer_deinit(&text);
@@ -80,7 +80,7 @@ static void check_shared(const struct fs_resource *r, const char *about,
 			 const char *what, const char *top, const char *action,
 			 struct health *h)
 {
-	struct buffer user = {0};
+	struct buffer user = {};
 
 	if (is_above(r->used, r->max, WARNING_PERCENT)) {
 		print_top(r, top, &user);
@@ -97,7 +97,7 @@ static void check_shared(const struct fs_resource *r, const char *about,
 static void note_history(const struct fs_resources *all, struct health *h)
 {
 	const struct fs_resource *r = &all->history_bytes;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	if (r->max > 0 && is_above(r->used, r->max, WARNING_PERCENT) &&
 	    is_above(r->top_used, r->used, 50) && r->top_uid != 0 &&

@@ -9,7 +9,7 @@ static void check_level(const struct kv_status *s, struct health *h)
 {
 	bool waits = s->node.level < s->node.level_newest &&
 		     (s->node.level_held || s->node.level_missing[0] != '\0');
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	if (!waits || s->node.level == 0) {
 		return;
@@ -49,7 +49,7 @@ bool unfinished_report_is_joining(const struct node_member *m)
 static void note_joining(const struct kv_status *s, enum wire_standing standing,
 			 const char *title, struct health *h)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];

@@ -29,7 +29,7 @@ struct survey {
 
 bool usage_report_path(struct kv_reader *r, uint64_t ino, struct buffer *out)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 	bool is_found = fs_display_path(r, ino, &path) == 0;
 	size_t cut =
 		path.size > PATH_BYTES_MAX ? path.size - PATH_BYTES_MAX : 0;
@@ -50,7 +50,7 @@ bool usage_report_path(struct kv_reader *r, uint64_t ino, struct buffer *out)
 static void add_full(struct survey *s, uint64_t dir, uint64_t used,
 		     uint64_t max, const char *unit)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 
 	if (max == 0 || !tree_report_is_full(used, max)) {
 		return;
@@ -70,7 +70,7 @@ static void add_full(struct survey *s, uint64_t dir, uint64_t used,
 static void consider(struct kv_reader *r, struct largest *l, uint64_t dir,
 		     uint64_t used)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 
 	if (used > l->used && fs_display_path(r, dir, &path) == 0) {
 		*l = (struct largest){dir, used};
@@ -108,7 +108,7 @@ static void name_top(struct kv_reader *r, const struct fs_resource *owner,
 		     bool is_complete, struct largest l, uint64_t used,
 		     char **what)
 {
-	struct buffer text = {0}, path = {0};
+	struct buffer text = {}, path = {};
 
 	buffer_printf(&text, "%s", *what);
 	if (owner->top_used > 0) {
@@ -128,17 +128,17 @@ static void name_top(struct kv_reader *r, const struct fs_resource *owner,
 	buffer_deinit(&path);
 }
 
-/* Find the text of the problem that the tree is full of "bytes" or of "inodes". NULL:
+/* Find the text of the problem that the tree is full of "bytes" or of "inodes". nullptr:
  * there is none. */
 static char **find_use(struct health *h, const char *unit)
 {
 	for (struct health_problem *p = h->problems; p < h->problems + h->count;
 	     p++) {
-		if (p->unit != NULL && strcmp(p->unit, unit) == 0) {
+		if (p->unit != nullptr && strcmp(p->unit, unit) == 0) {
 			return &p->what;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 void usage_report_health(struct kv_reader *r, struct fs_census *census,
@@ -146,9 +146,9 @@ void usage_report_health(struct kv_reader *r, struct fs_census *census,
 {
 	char **bytes = find_use(h, "bytes");
 	char **inodes = find_use(h, "inodes");
-	struct survey s = {.r = r,
-			   .wants_largest = bytes != NULL || inodes != NULL};
-	struct fs_usage tree = {0};
+	struct survey s = {
+		.r = r, .wants_largest = bytes != nullptr || inodes != nullptr};
+	struct fs_usage tree = {};
 
 	if (fs_quota_each(r, on_quota, &s) == 0) {
 		note_full(&s, h);
@@ -157,11 +157,11 @@ void usage_report_health(struct kv_reader *r, struct fs_census *census,
 	    fs_census_step(census, r, FS_CENSUS_STEP_UNITS) != 0) {
 		fs_census_reset(census);
 	}
-	if (bytes != NULL) {
+	if (bytes != nullptr) {
 		name_top(r, &census->bytes, census->is_complete, s.bytes,
 			 tree.bytes_used, bytes);
 	}
-	if (inodes != NULL) {
+	if (inodes != nullptr) {
 		name_top(r, &census->inodes, census->is_complete, s.inodes,
 			 tree.inodes_used, inodes);
 	}

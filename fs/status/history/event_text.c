@@ -78,7 +78,7 @@ static void print_line(const struct fs_event *e, struct fs_position position,
 /* An empty name is not known. */
 static void put_name(struct json_writer *w, const char *key, struct bytes name)
 {
-	json_put_name(w, key, name.size > 0 ? name : (struct bytes){0},
+	json_put_name(w, key, name.size > 0 ? name : (struct bytes){},
 		      ESCAPE_SPACES);
 }
 
@@ -94,11 +94,11 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 		       struct buffer *out)
 {
 	struct json_writer w = {.out = out};
-	struct buffer position_text = {0};
+	struct buffer position_text = {};
 	char time[FORMAT_TIME_BYTES];
 
 	watch_position_print(position, &position_text);
-	json_begin_object(&w, NULL, JSON_ONE_LINE);
+	json_begin_object(&w, nullptr, JSON_ONE_LINE);
 	json_put_uint(&w, "index", e->index);
 	json_put_text(&w, "position", buffer_text(&position_text));
 	json_put_text(&w, "time", format_time_ns(time, e->time_ns));
@@ -123,7 +123,7 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 int event_text(struct kv_reader *r, uint64_t number, const char *path,
 	       bool is_json, struct buffer *out)
 {
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct fs_position position;
 	struct fs_event e;
 	int rc = fs_journal_get(r, number, &memory, &e);

@@ -17,12 +17,12 @@ static int open_text(struct kv_reader *r, const char *text,
 		     struct fs_revision_reader *reader, int64_t *time_s,
 		     struct fs_dated_revision *found)
 {
-	int64_t now_s = time(NULL);
+	int64_t now_s = time(nullptr);
 	int rc;
 
 	if (revision_is_version(text)) {
 		return fs_revision_reader_init(reader, r,
-					       strtoull(text, NULL, 10));
+					       strtoull(text, nullptr, 10));
 	}
 	if (!revision_parse_time(text, now_s, time_s)) {
 		return -EINVAL;
@@ -69,9 +69,9 @@ int revision_open_path(struct kv_reader *r, char *path,
 {
 	char *at = strrchr(path, '@');
 	int64_t time_s = INT64_MIN;
-	struct fs_dated_revision found = {0};
-	int rc = at != NULL ? open_text(r, at + 1, reader, &time_s, &found)
-			    : -EINVAL;
+	struct fs_dated_revision found = {};
+	int rc = at != nullptr ? open_text(r, at + 1, reader, &time_s, &found)
+			       : -EINVAL;
 
 	if (rc == 0) {
 		*at = '\0';

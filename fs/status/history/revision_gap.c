@@ -82,7 +82,7 @@ static bool has_event(const struct gap *g)
 	}
 	path = mem_printf("%.*s", (int)name.size, (const char *)name.data);
 	has = is_as_new_as_event(g, path);
-	while (!has && strchr(path, '/') != NULL) {
+	while (!has && strchr(path, '/') != nullptr) {
 		*strrchr(path, '/') = '\0';
 		has = is_as_new_as_event(g, path);
 	}

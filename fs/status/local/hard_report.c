@@ -17,7 +17,7 @@ void hard_report_set_source(struct hard_report_facts (*get)(void))
 
 struct hard_report_facts hard_report_facts(void)
 {
-	return source != NULL ? source() : (struct hard_report_facts){0};
+	return source != nullptr ? source() : (struct hard_report_facts){};
 }
 
 const char *hard_report_obstacle(const struct kv_status *s)
@@ -46,9 +46,9 @@ bool hard_report_is_in_effect(const struct kv_status *s)
 static bool is_set(const char *sysctl)
 {
 	FILE *file = fopen(sysctl, "re");
-	bool is = file != NULL && fgetc(file) > '0';
+	bool is = file != nullptr && fgetc(file) > '0';
 
-	if (file != NULL) {
+	if (file != nullptr) {
 		(void)fclose(file);
 	}
 	return is;

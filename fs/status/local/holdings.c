@@ -51,7 +51,7 @@ static void add(struct tally *t, uint32_t uid, uint64_t amount)
 	struct user *user = find(t, uid);
 
 	CHECK(amount > 0);
-	if (user == NULL) {
+	if (user == nullptr) {
 		user = mem_zalloc(sizeof *user);
 		user->uid = uid;
 		HASH_ADD(hh, t->users, uid, sizeof uid, user);
@@ -65,7 +65,7 @@ static bool is_within_limits(const struct tally *t, uint32_t uid,
 {
 	const struct holding_limits *limits = &t->limits;
 	const struct user *user = find(t, uid);
-	uint64_t own = amount + (user != NULL ? user->amount : 0);
+	uint64_t own = amount + (user != nullptr ? user->amount : 0);
 	uint64_t total = amount + t->total;
 
 	if (limits->user_max != 0 && own > limits->user_max) {
@@ -130,7 +130,7 @@ void holding_release(enum holding kind, uint32_t uid, uint64_t amount)
 
 	pthread_mutex_lock(&t->lock);
 	user = find(t, uid);
-	CHECK(user != NULL && user->amount >= amount);
+	CHECK(user != nullptr && user->amount >= amount);
 	user->amount -= amount;
 	t->total -= amount;
 	if (user->amount == 0) {
@@ -147,7 +147,7 @@ struct holding_use holding_use(enum holding kind)
 
 	pthread_mutex_lock(&t->lock);
 	use = (struct holding_use){.limits = t->limits, .total = t->total};
-	for (const struct user *h = t->users; h != NULL; h = h->hh.next) {
+	for (const struct user *h = t->users; h != nullptr; h = h->hh.next) {
 		if (h->amount > use.top_amount) {
 			use.top_uid = h->uid;
 			use.top_amount = h->amount;

@@ -13,7 +13,6 @@
 #ifndef FS_STATUS_LOCAL_HOLDINGS_H
 #define FS_STATUS_LOCAL_HOLDINGS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/check.h"

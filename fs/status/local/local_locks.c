@@ -19,7 +19,7 @@ void local_locks_list(uint64_t ino, const struct fs_lock *node_lock,
 		      fs_lock_visit visit, void *context)
 {
 	pthread_mutex_lock(&mutex);
-	if (locker != NULL) {
+	if (locker != nullptr) {
 		source(locker, ino, node_lock, visit, context);
 	}
 	pthread_mutex_unlock(&mutex);

@@ -11,7 +11,7 @@ struct locker;
 typedef void (*local_locks_source)(struct locker *l, uint64_t ino,
 				   const struct fs_lock *node_lock,
 				   fs_lock_visit visit, void *context);
-/* The locker is lent until the next call. NULL: there is none. */
+/* The locker is lent until the next call. nullptr: there is none. */
 void local_locks_set_source(local_locks_source list, struct locker *l);
 /* Visit the locks that are held under this node lock. */
 void local_locks_list(uint64_t ino, const struct fs_lock *node_lock,

@@ -20,7 +20,7 @@ static const struct node_member *member_named(const struct kv_status *status,
 			return &status->node.members[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Is this node the only one that ever joined? Invited nodes do not count. Once
@@ -45,7 +45,7 @@ static size_t name_missing(const struct kv_status *status, struct buffer *out)
 	size_t count = 0;
 
 	for (size_t i = 0; i < peer_count; i++) {
-		if (member_named(status, peers[i].name) == NULL) {
+		if (member_named(status, peers[i].name) == nullptr) {
 			buffer_printf(out, "%s%s", count > 0 ? ", " : "",
 				      peers[i].name);
 			count++;
@@ -76,14 +76,14 @@ static void add_commands(const struct kv_status *status, struct buffer *out)
 		const struct node_member *m =
 			member_named(status, peers[i].name);
 
-		if (m != NULL && kv_status_is_self(status, m) &&
+		if (m != nullptr && kv_status_is_self(status, m) &&
 		    m->address[0] == '\0') {
 			buffer_printf(out, "raftfsctl member address %s %s; ",
 				      peers[i].name, peers[i].address);
 		}
 	}
 	for (size_t i = 0; i < peer_count; i++) {
-		if (member_named(status, peers[i].name) == NULL) {
+		if (member_named(status, peers[i].name) == nullptr) {
 			buffer_printf(out, "raftfsctl %s %s %s; ",
 				      has_key(status) ? "invite" : "member add",
 				      peers[i].name, peers[i].address);
@@ -97,7 +97,7 @@ static void advise_address(const struct kv_status *status, struct buffer *out)
 {
 	const struct node_member *own = member_named(status, status->name);
 
-	if (own != NULL && own->address[0] == '\0' && status->quorum &&
+	if (own != nullptr && own->address[0] == '\0' && status->quorum &&
 	    status->node.listens[0] != '\0') {
 		buffer_printf(out,
 			      "the cluster does not know where others can call "
@@ -166,7 +166,7 @@ void advice_give(const struct kv_status *status, struct buffer *out)
 
 void advice_health(const struct kv_status *status, struct health *h)
 {
-	struct buffer missing = {0};
+	struct buffer missing = {};
 
 	if (began_unconfigured(status) &&
 	    describe_missing(status, &missing) > 0) {

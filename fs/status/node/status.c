@@ -25,10 +25,10 @@ struct status_field {
 		bool flag;
 		uint64_t number;
 	};
-	/* Appends the field to the status text. NULL: the field is printed as
+	/* Appends the field to the status text. nullptr: the field is printed as
 	 * the line "key: value". */
 	void (*text)(const struct kv_status *status, struct buffer *out);
-	const char *remark; /* follows the value in that line; may be NULL */
+	const char *remark; /* follows the value in that line; may be nullptr */
 	bool is_json_only;  /* the text shows it together with another field */
 };
 
@@ -98,8 +98,9 @@ uint64_t status_lag(const struct kv_status *status)
 static const char *becomes_text(const struct kv_status *status,
 				const struct node_member *member)
 {
-	return status->node.founded && member->becomes != NULL ? member->becomes
-							       : "";
+	return status->node.founded && member->becomes != nullptr
+		       ? member->becomes
+		       : "";
 }
 
 void status_member(const struct kv_status *status,
@@ -228,7 +229,7 @@ static void repair_line(const struct kv_status *status, struct buffer *out)
 		buffer_printf(out, "repair: none\n");
 		return;
 	}
-	if (status->repair_obstacle != NULL) {
+	if (status->repair_obstacle != nullptr) {
 		buffer_printf(out, "repair: still votes, waits until %s (",
 			      status->repair_obstacle);
 	} else if (status->node.raft.repair_target == 0) {
@@ -278,7 +279,7 @@ static void clock_line(const struct kv_status *status, struct buffer *out)
 /* The line is left out if there is no advice. */
 static void advice_line(const struct kv_status *status, struct buffer *out)
 {
-	struct buffer advice = {0};
+	struct buffer advice = {};
 
 	advice_give(status, &advice);
 	if (advice.size > 0) {
@@ -363,7 +364,8 @@ static void plain_line(const struct status_field *field, struct buffer *out)
 		CHECK(field->type == FIELD_STRING);
 		buffer_printf(out, ": %s", field->string);
 	}
-	buffer_printf(out, "%s\n", field->remark != NULL ? field->remark : "");
+	buffer_printf(out, "%s\n",
+		      field->remark != nullptr ? field->remark : "");
 }
 
 static void fields_text(const struct kv_status *status,
@@ -371,7 +373,7 @@ static void fields_text(const struct kv_status *status,
 			struct buffer *out)
 {
 	for (size_t i = 0; i < count; i++) {
-		if (fields[i].text != NULL) {
+		if (fields[i].text != nullptr) {
 			fields[i].text(status, out);
 		} else if (!fields[i].is_json_only) {
 			plain_line(&fields[i], out);
@@ -383,7 +385,7 @@ static void fields_text(const struct kv_status *status,
 
 static const char *null_if_empty(const char *text)
 {
-	return text[0] != 0 ? text : NULL;
+	return text[0] != 0 ? text : nullptr;
 }
 
 /* Names and reasons come from options and from other nodes. One that is not
@@ -394,7 +396,7 @@ static void put_member(struct json_writer *w, const struct kv_status *status,
 	const struct node_member *member = &status->node.members[i];
 	bool is_self = kv_status_is_self(status, member);
 
-	json_begin_object(w, NULL, JSON_INDENTED);
+	json_begin_object(w, nullptr, JSON_INDENTED);
 	json_put_text(w, "name", member->name);
 	json_put_text(w, "address", member->address);
 	json_put_text(w, "standing", kv_status_standing_text(status, member));
@@ -453,7 +455,7 @@ static void fields_json(const struct kv_status *status,
 {
 	struct json_writer w = {.out = out};
 
-	json_begin_object(&w, NULL, JSON_INDENTED);
+	json_begin_object(&w, nullptr, JSON_INDENTED);
 	for (size_t i = 0; i < count; i++) {
 		if (fields[i].type != FIELD_NUMBER) {
 			put_field(&w, status, &fields[i]);
@@ -555,8 +557,8 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 static void print_status(const struct kv_status *status, enum kv_reads reads,
 			 status_format format, struct buffer *out)
 {
-	struct buffer clock = {0};
-	struct buffer advice = {0};
+	struct buffer clock = {};
+	struct buffer advice = {};
 
 	kv_clocks_text(status, &clock);
 	advice_give(status, &advice);

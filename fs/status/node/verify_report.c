@@ -149,13 +149,13 @@ void verify_report_health(const struct kv_status *s, struct health *h)
 {
 	const struct kv_verification *v = &s->verification;
 	enum health_severity severity = severity_of(s);
-	struct buffer what = {0};
+	struct buffer what = {};
 
 	h->verdict = verify_report_verdict(v->verdict);
 	h->verdict_age_ms = kv_status_ms_since(s, v->began_ms);
 	if (severity != HEALTH_OK) {
 		verify_report_line(s, &what);
-		if (v->obstacle != NULL) {
+		if (v->obstacle != nullptr) {
 			buffer_printf(&what, "; the repair waits until %s",
 				      v->obstacle);
 		}

@@ -11,7 +11,7 @@
 const char *verify_report_verdict(enum kv_verdict verdict);
 const char *verify_report_replica(enum kv_replica found);
 
-/* Return what helps after this verdict; NULL: nothing is to be done. */
+/* Return what helps after this verdict; nullptr: nothing is to be done. */
 const char *verify_report_remedy(const struct kv_status *s);
 /* Append the verdict and its age: "all replicas are equal (3 h ago)". */
 void verify_report_line(const struct kv_status *s, struct buffer *out);

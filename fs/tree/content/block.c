@@ -79,7 +79,7 @@ static int check_length(struct change *c, const struct inode *inode,
 static int span_had(struct kv_reader *r, const struct inode *inode, bool cut,
 		    struct span *s)
 {
-	struct chunk chunk = {0};
+	struct chunk chunk = {};
 	size_t inlined = inode->in_blocks ? 0 : inode_content(inode).size;
 	int rc = 0;
 
@@ -231,8 +231,8 @@ static int block_write(struct change *c, const struct chunk *chunk,
 static int span_write(struct change *c, struct inode *inode,
 		      const struct span *s)
 {
-	struct buffer scratch = {0};
-	struct chunk chunk = {0};
+	struct buffer scratch = {};
+	struct chunk chunk = {};
 	int rc = 0;
 
 	for (uint64_t i = 0; i < s->count && rc == 0; i++) {

@@ -10,7 +10,6 @@
 #ifndef FS_TREE_FSCK_BALANCE_H
 #define FS_TREE_FSCK_BALANCE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { BALANCE_BUCKETS = 256 };

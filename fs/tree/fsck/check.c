@@ -103,7 +103,7 @@ void check_table(struct check *k, enum key_prefix prefix, kv_visit visit,
 
 bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = kv_get(k->r, key_number(&key, prefix, number), &value);
 
@@ -117,7 +117,7 @@ static bool is_known_prefix(const struct check *k, unsigned byte)
 {
 	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarL";
 
-	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != NULL ||
+	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != nullptr ||
 	       (byte == KEY_QUOTA && k->counters.has_quotas);
 }
 
@@ -191,7 +191,7 @@ static void check_all(struct check *k)
 
 static void name_subject(struct check *k)
 {
-	struct buffer name = {0};
+	struct buffer name = {};
 
 	fs_name_subjects(k->r, &k->subject, 1, &name);
 	buffer_printf(&k->violation, ": ");

@@ -126,7 +126,7 @@ bool chunk_check_owned(struct check *k, const struct inode *inode, uint64_t n,
 static bool on_chunk(void *context, struct bytes key, struct bytes value)
 {
 	struct check *k = context;
-	struct inode file = {0};
+	struct inode file = {};
 	struct chunk chunk;
 	bool is_sound;
 

@@ -18,14 +18,14 @@ static bool has_its_body(struct tally *k, struct bytes object,
 {
 	struct bytes body = buffer_bytes(&k->body);
 	struct history_key key;
-	struct inode old = {0};
+	struct inode old = {};
 	struct share share;
 
 	if (object.data[0] == KEY_ENTRY) {
 		k->listed--;
 		return history_key_listing(&key, object, revision, body) == 0 &&
 		       history_record_get(k->r, bytes_of(key.data, key.size),
-					  NULL, 0) == 0;
+					  nullptr, 0) == 0;
 	}
 	if (inode_of_head(body, &old) != 0) {
 		return false;
@@ -76,7 +76,7 @@ static bool is_sound_share(struct tally *k, struct bytes key,
 	uint64_t id;
 
 	if (key.size != HISTORY_TABLE_BYTES + sizeof(uint64_t) ||
-	    history_record_decode(value, &share, sizeof share, NULL) != 0) {
+	    history_record_decode(value, &share, sizeof share, nullptr) != 0) {
 		return false;
 	}
 	id = get_be64(key.data + HISTORY_TABLE_BYTES);
@@ -89,7 +89,7 @@ static bool is_sound_share(struct tally *k, struct bytes key,
 static bool on_record(void *context, struct bytes key, struct bytes value)
 {
 	struct tally *k = context;
-	struct chain chain = {0};
+	struct chain chain = {};
 	bool is_sound = true;
 
 	switch (key.size >= HISTORY_TABLE_BYTES ? key.data[1] : 0) {
@@ -101,7 +101,7 @@ static bool on_record(void *context, struct bytes key, struct bytes value)
 		break;
 	case HISTORY_CHAIN:
 		is_sound = history_record_decode(value, &chain, sizeof chain,
-						 NULL) == 0;
+						 nullptr) == 0;
 		k->versions -= chain.count;
 		break;
 	case HISTORY_REVISION:
@@ -136,7 +136,8 @@ static const char *first_violation(const struct tally *k,
 	if (k->shares != 0) {
 		return "HR2: a share belongs to no version";
 	}
-	return k->bytes != s->bytes ? "HR3: the history is miscounted" : NULL;
+	return k->bytes != s->bytes ? "HR3: the history is miscounted"
+				    : nullptr;
 }
 
 void history_check(struct check *whole)
@@ -149,7 +150,7 @@ void history_check(struct check *whole)
 	}
 	check_table(whole, KEY_HISTORY, on_record, &k);
 	buffer_deinit(&k.body);
-	if (first_violation(&k, &s) != NULL) {
+	if (first_violation(&k, &s) != nullptr) {
 		check_fail(whole, 0, "%s", first_violation(&k, &s));
 	}
 }

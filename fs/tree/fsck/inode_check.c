@@ -87,7 +87,7 @@ static bool check_links(struct check *k, const struct inode *inode)
 		k->directory_count++;
 		names = ino != FS_ROOT && inode->parent != 0;
 		if (names == 0 && ino != FS_ROOT &&
-		    staging_get(k->r, ino, &(struct staging){0}) != 0) {
+		    staging_get(k->r, ino, &(struct staging){}) != 0) {
 			return check_fail(k, check_inode(ino),
 					  "T8, SD1: a directory has no parent");
 		}
@@ -104,7 +104,7 @@ static bool check_links(struct check *k, const struct inode *inode)
 static bool on_inode(void *context, struct bytes key, struct bytes value)
 {
 	struct check *k = context;
-	struct inode inode = {0};
+	struct inode inode = {};
 	bool is_sound;
 
 	if (key.size != CHECK_NUMBER_KEY_BYTES ||

@@ -24,7 +24,7 @@ static void count_table(void *context, struct lock_table *t)
 			lock_summary_lists(&c->summary, t->ino) ? 1 : 0;
 	}
 	for (size_t i = 0; i < t->held.count; i++) {
-		if (lock_blocker(t, &t->held.at[i]) != NULL) {
+		if (lock_blocker(t, &t->held.at[i]) != nullptr) {
 			c->conflicting_ino = t->ino;
 		}
 	}
@@ -47,24 +47,24 @@ static const char *judge_dormant(struct check *k, const struct dormant *d)
 			return "DL2: an armed lock is dormant and not defeated";
 		}
 	}
-	return count == 0 ? "an empty record of dormant locks" : NULL;
+	return count == 0 ? "an empty record of dormant locks" : nullptr;
 }
 
 static bool on_dormant(void *context, struct bytes key, struct bytes value)
 {
-	struct dormant d = {0};
+	struct dormant d = {};
 	const char *violation = dormant_decode(key, value, &d) == 0
 					? judge_dormant(context, &d)
 					: "a bad record of dormant locks";
 
 	dormant_deinit(&d);
-	return violation == NULL ||
+	return violation == nullptr ||
 	       check_fail_record(context, key, value, violation);
 }
 
 void lock_check(struct check *k)
 {
-	struct tally c = {0};
+	struct tally c = {};
 
 	if (check_has_failed(k)) {
 		return;

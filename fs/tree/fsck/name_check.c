@@ -42,7 +42,7 @@ static uint64_t entry_detail(uint64_t dir, struct bytes name,
 
 static bool enter(struct listing *l, uint64_t dir)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	bool is_sound = inode_get(l->k->r, dir, &inode) == 0 &&
 			inode_is_dir(&inode) && inode.attr.nlink > 0;
 

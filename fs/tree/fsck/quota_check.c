@@ -74,8 +74,8 @@ static bool on_quota(void *context, struct bytes key, struct bytes value)
 /* Return the subject of a quota that is miscounted, or 0. */
 static uint64_t find_miscounted(struct check *k)
 {
-	struct buffer value = {0};
-	struct fs_quota q = {0};
+	struct buffer value = {};
+	struct fs_quota q = {};
 	struct key memory;
 	struct bytes key;
 	bool is_found = balance_find(&k->quotas, &q.number);

@@ -10,7 +10,7 @@ struct search {
 
 static bool agrees(const struct fs_lock *lock, const struct fs_run *run)
 {
-	return lock != NULL && (lock->flags & FS_LOCK_FLOCK) &&
+	return lock != nullptr && (lock->flags & FS_LOCK_FLOCK) &&
 	       lock->type == FS_EXCLUSIVE && lock->ticket == 0 &&
 	       lock->session == (run->lost_index == 0 ? run->session : 0);
 }
@@ -18,8 +18,8 @@ static bool agrees(const struct fs_lock *lock, const struct fs_run *run)
 static bool on_run(void *context, struct bytes key, struct bytes value)
 {
 	struct search *s = context;
-	struct lock_table table = {0};
-	const char *violation = NULL;
+	struct lock_table table = {};
+	const char *violation = nullptr;
 	struct fs_run run;
 
 	if (key.size != CHECK_NUMBER_KEY_BYTES ||
@@ -32,7 +32,7 @@ static bool on_run(void *context, struct bytes key, struct bytes value)
 		violation = "RU3: the fence of a run is above the last one";
 	}
 	lock_table_deinit(&table);
-	return violation == NULL ||
+	return violation == nullptr ||
 	       check_fail_record(s->k, key, value, violation);
 }
 
@@ -59,7 +59,7 @@ static void on_table(void *context, struct lock_table *t)
 {
 	struct check *k = context;
 
-	if (run_find_lock(t) != NULL && !check_has_key(k, KEY_RUN, t->ino)) {
+	if (run_find_lock(t) != nullptr && !check_has_key(k, KEY_RUN, t->ino)) {
 		check_fail(k, check_inode(t->ino), "RU1: a lock lacks its run");
 	}
 }

@@ -230,8 +230,8 @@ static bool needs_owner(const struct target *t)
 static bool try_owner(struct search *s, struct bytes key, struct bytes value,
 		      enum subject_kind kind)
 {
-	struct inode inode = {0};
-	struct chunk chunk = {0};
+	struct inode inode = {};
+	struct chunk chunk = {};
 
 	if (key.data[0] == KEY_INODE && inode_of_head(value, &inode) == 0) {
 		chunk.id = inode.chunk;

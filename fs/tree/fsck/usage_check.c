@@ -64,7 +64,7 @@ bool usage_check_inode(struct check *k, struct bytes key, struct bytes value)
 static bool is_count_of(struct kv_reader *r, uint64_t ino,
 			const struct orphan_count *count)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	bool is = inode_get(r, ino, &inode) == 0 && inode.attr.nlink == 0 &&
 		  count->bytes == inode.stored + inode.xattr_bytes &&
 		  count->uncharged_bytes == count->bytes - inode.charged &&
@@ -117,7 +117,7 @@ static uint64_t cost_of(struct tally *t, struct bytes key,
 	struct bytes object = bytes_of(key.data + HISTORY_TABLE_BYTES,
 				       key.size - AROUND_BYTES);
 	uint64_t cost = history_version_cost(object, t->body.size);
-	struct inode old = {0};
+	struct inode old = {};
 	struct share share;
 
 	if (object.data[0] == KEY_INODE && t->body.size > 0 &&
@@ -152,8 +152,8 @@ static bool has_sound_owner(struct tally *t, struct bytes key,
 	       version->place >= ledger_find(&t->ledger, uid).first_place &&
 	       subtract(t, uid, o.bytes) &&
 	       history_record_get(
-		       r, history_key_owned(&memory, uid, version->place), NULL,
-		       0) == 0;
+		       r, history_key_owned(&memory, uid, version->place),
+		       nullptr, 0) == 0;
 }
 
 static bool is_gap_of_versions(struct tally *t, struct bytes key)

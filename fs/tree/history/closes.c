@@ -55,7 +55,7 @@ static size_t read_list(struct change *c, uint64_t ino, struct buffer *list)
 static void mark(struct change *c, uint64_t ino)
 {
 	static const uint8_t version[] = {RECORD_VERSION};
-	struct buffer list = {0};
+	struct buffer list = {};
 	uint8_t number[8];
 	struct key key;
 
@@ -78,7 +78,7 @@ static void mark(struct change *c, uint64_t ino)
 
 static void unmark(struct change *c, uint64_t ino)
 {
-	struct buffer list = {0};
+	struct buffer list = {};
 	size_t pos = read_list(c, ino, &list);
 	struct key key;
 
@@ -142,7 +142,7 @@ int fs_unclosed(struct kv_reader *r, uint64_t session, struct buffer *inos)
 int closes_end_session(struct change *c)
 {
 	static const struct fs_op without_origin = {.kind = FS_OP_CLOSE};
-	struct buffer inos = {0};
+	struct buffer inos = {};
 	struct key key;
 	uint64_t ino;
 	int rc = c->at->level >= FS_LEVEL_CONDITIONS
@@ -158,7 +158,7 @@ int closes_end_session(struct change *c)
 	if (rc == 0 && c->at->level >= FS_LEVEL_CONDITIONS) {
 		kv_remove(c->b, list_key(&key, c));
 	}
-	c->op = NULL;
+	c->op = nullptr;
 	buffer_deinit(&inos);
 	return rc;
 }

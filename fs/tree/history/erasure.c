@@ -25,7 +25,7 @@ static int get(struct kv_reader *r, struct erasure *e)
 	struct key key;
 	int rc;
 
-	*e = (struct erasure){0};
+	*e = (struct erasure){};
 	rc = history_record_get(r, key_all(&key, KEY_ERASURE), e, sizeof *e);
 	return rc == -ENOENT ? 0 : rc;
 }
@@ -37,7 +37,7 @@ static void put(struct change *c, const struct erasure *e)
 	struct key key;
 
 	history_record_put(b, key_all(&key, KEY_ERASURE), e, sizeof *e,
-			   bytes_of(NULL, 0));
+			   bytes_of(nullptr, 0));
 	b->changes_forgotten = true;
 }
 
@@ -134,7 +134,7 @@ static bool is_freed(const struct kv_gc *t, struct request request)
 void erasure_gc(const struct kv_gc *t)
 {
 	struct fs_op op = {.kind = FS_OP_ERASE};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct erasure e;
 
 	if (t->level < FS_LEVEL_CONDITIONS || get(t->reader, &e) != 0 ||

@@ -99,7 +99,7 @@ static int save_with_parents(struct history *h, struct link link,
 /* Save the link for the present owner of its inode. */
 static int save_for_inode(struct history *h, struct link link)
 {
-	struct fs_attr attr = {0};
+	struct fs_attr attr = {};
 	int rc = fs_getattr(h->c->r, link.entry.ino, &attr);
 	uint32_t owner = rc == 0 ? history_owner_of(&attr) : HISTORY_NO_OWNER;
 
@@ -111,8 +111,8 @@ static int save_for_inode(struct history *h, struct link link)
 static int find_in_version(struct history *h, struct bytes name_key,
 			   uint64_t ino)
 {
-	struct buffer body = {0};
-	struct dentry entry = {0};
+	struct buffer body = {};
+	struct dentry entry = {};
 	struct version version;
 	int rc = is_new(h, key_first(name_key))
 			 ? -ENOENT
@@ -129,7 +129,7 @@ static int find_in_version(struct history *h, struct bytes name_key,
 
 static int on_losing(struct history *h, struct bytes name_key)
 {
-	struct link link = link_of(name_key, &(struct dentry){0});
+	struct link link = link_of(name_key, &(struct dentry){});
 	int rc = dentry_get(h->c->r, link.name.dir, fs_name_text(&link.name),
 			    &link.entry);
 
@@ -149,7 +149,7 @@ static bool is_discarding(const struct history *h)
  * because the version of the target's name is as new. */
 static int on_discarding(struct history *h, struct bytes name_key)
 {
-	struct link link = link_of(name_key, &(struct dentry){0});
+	struct link link = link_of(name_key, &(struct dentry){});
 	struct staging staging;
 	int rc = staging_get(h->c->r, link.name.dir, &staging);
 
@@ -235,7 +235,7 @@ static int find_unused_copy(const struct change *c, uint64_t ino)
 int former_name_after_operation(struct history *h)
 {
 	const struct fs_attr *attr = &h->c->result->attr;
-	struct chain chain = {0};
+	struct chain chain = {};
 	struct bytes object;
 	struct key key;
 	int rc;
@@ -265,7 +265,7 @@ struct bytes former_name_revision_body(const struct history *h)
 /* FN4. */
 static int is_marked(struct kv_reader *r, uint64_t revision, bool *is)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 	struct history_key key;
 	int64_t since_s;
 	int rc;

@@ -44,7 +44,8 @@ static int find(struct history *h, const struct account *top, struct victim *v)
 	size_t prefix_size =
 		history_key_owned(&key, top->uid, top->first_place).size -
 		sizeof v->place;
-	int rc = history_record_seek(h->c->r, &key, prefix_size, NULL, 0, NULL);
+	int rc = history_record_seek(h->c->r, &key, prefix_size, nullptr, 0,
+				     nullptr);
 
 	v->owner = top->uid;
 	v->place = get_be64(key.data + prefix_size);
@@ -82,7 +83,7 @@ static int require_owned(const struct victim *v, uint64_t ino,
 static int require_owned_now(struct history *h, const struct victim *v,
 			     uint64_t ino)
 {
-	struct buffer record = {0};
+	struct buffer record = {};
 	struct key key;
 	int rc = record_get(h->c->r, key_number(&key, KEY_INODE, ino), 1,
 			    &record, -ENOENT);
@@ -99,7 +100,7 @@ static int require_owned_now(struct history *h, const struct victim *v,
 static int require_hidden(struct history *h, const struct victim *v,
 			  uint64_t ino)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 	struct version oldest;
 	struct key key;
 	int rc = history_version_get(h->c->r, key_number(&key, KEY_INODE, ino),
@@ -132,7 +133,7 @@ static int require_hidden_name(struct history *h, const struct victim *v,
 static int require_hidden_now(struct history *h, const struct victim *v)
 {
 	struct bytes object = buffer_bytes(&v->object);
-	struct buffer record = {0};
+	struct buffer record = {};
 	int rc;
 
 	if (object.data[0] != KEY_ENTRY) {
@@ -185,7 +186,7 @@ static int mark_gap(struct history *h, const struct victim *v)
 	rc = history_record_get(h->c->r, gap, &revision, sizeof revision);
 	if (!record_failed(rc) && revision < v->revision) {
 		history_record_put(h->b, gap, &v->revision, sizeof v->revision,
-				   bytes_of(NULL, 0));
+				   bytes_of(nullptr, 0));
 	}
 	return rc == -ENOENT ? 0 : rc;
 }
@@ -201,19 +202,20 @@ static int drop(struct history *h, const struct victim *v)
 
 static int disown(struct history *h, const struct victim *v)
 {
-	struct inode old = {0};
+	struct inode old = {};
 	int rc;
 
 	h->disowned_count++;
 	if (v->object.data[0] != KEY_INODE || v->body.size == 0) {
-		return history_owner_remove(h, v->place, NULL);
+		return history_owner_remove(h, v->place, nullptr);
 	}
 	rc = inode_of_head(buffer_bytes(&v->body), &old);
 	if (rc != 0 || inode_is_dir(&old)) {
-		return rc != 0 ? rc : history_owner_remove(h, v->place, NULL);
+		return rc != 0 ? rc
+			       : history_owner_remove(h, v->place, nullptr);
 	}
 	return history_expiry_blank(h, buffer_bytes(&v->object), v->revision,
-				    &(uint64_t){0});
+				    &(uint64_t){});
 }
 
 /* Drop the oldest version of the victim's object (history_record.h, HR1). That
@@ -263,7 +265,7 @@ static int evict(struct history *h, const struct victim *v)
 
 int history_owner_evict(struct history *h)
 {
-	struct victim v = {0};
+	struct victim v = {};
 	struct account top;
 	int rc = h->c->at->level >= FS_LEVEL_CONDITIONS ? choose(h, &top)
 							: -ENOENT;

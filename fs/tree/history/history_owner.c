@@ -113,8 +113,8 @@ int history_owner_add(struct history *h, uint32_t owner, uint64_t place,
 	a->first_place = a->amount == 0 ? place : a->first_place;
 	a->amount += bytes;
 	put_ownership(h, place, &(struct ownership){owner, bytes});
-	history_record_put(h->b, history_key_owned(&key, owner, place), NULL, 0,
-			   nothing);
+	history_record_put(h->b, history_key_owned(&key, owner, place), nullptr,
+			   0, nothing);
 	return 0;
 }
 
@@ -125,7 +125,7 @@ int history_owner_remove(struct history *h, uint64_t place, uint32_t *owner)
 	struct account *a;
 	int rc = get_ownership(h, place, &o);
 
-	if (owner != NULL) {
+	if (owner != nullptr) {
 		*owner = rc == 0 ? (uint32_t)o.uid : HISTORY_NO_OWNER;
 	}
 	if (rc != 0) {
@@ -148,7 +148,7 @@ int history_owner_adjust(struct history *h, uint64_t ino, uint64_t revision,
 	int rc = has_owners(h)
 			 ? history_version_at(h->c->r,
 					      key_number(&key, KEY_INODE, ino),
-					      revision, &version, NULL)
+					      revision, &version, nullptr)
 			 : -ENOENT;
 
 	if (rc == 0) {
@@ -175,7 +175,7 @@ int history_owner_end_chain(struct history *h, struct bytes object)
 		return 0;
 	}
 	gap = history_key_number(&key, HISTORY_GAP, key_first(object));
-	rc = history_record_get(h->c->r, gap, NULL, 0);
+	rc = history_record_get(h->c->r, gap, nullptr, 0);
 	if (rc == 0) {
 		kv_remove(h->b, gap);
 	}

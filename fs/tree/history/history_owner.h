@@ -52,7 +52,7 @@ MUST_USE int history_owner_load(struct history *h);
 MUST_USE int history_owner_add(struct history *h, uint32_t owner,
 			       uint64_t place, uint64_t bytes);
 /* The version at this place is dropped, or has no owner from now on. *owner gets
- * the one that it had; it may be NULL. */
+ * the one that it had; it may be nullptr. */
 MUST_USE int history_owner_remove(struct history *h, uint64_t place,
 				  uint32_t *owner);
 /* The version of ino in this revision gains a share, or loses it. */

@@ -93,7 +93,7 @@ int history_record_decode(struct bytes value, void *fields, size_t size,
 
 		memcpy((uint8_t *)fields + pos, &number, sizeof number);
 	}
-	if (body != NULL) {
+	if (body != nullptr) {
 		buffer_reset(body);
 		buffer_append(body, value.data + NUMBER_BYTES + size,
 			      value.size - NUMBER_BYTES - size);
@@ -104,12 +104,12 @@ int history_record_decode(struct bytes value, void *fields, size_t size,
 int history_record_get(struct kv_reader *r, struct bytes key, void *fields,
 		       size_t size)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = record_get(r, key, 1, &value, -ENOENT);
 
 	if (rc == 0) {
 		rc = history_record_decode(buffer_bytes(&value), fields, size,
-					   NULL);
+					   nullptr);
 	}
 	buffer_deinit(&value);
 	return rc;
@@ -118,7 +118,7 @@ int history_record_get(struct kv_reader *r, struct bytes key, void *fields,
 void history_record_put(struct kv_batch *b, struct bytes key,
 			const void *fields, size_t size, struct bytes body)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	uint8_t *at = buffer_reserve(&value, NUMBER_BYTES + size + body.size);
 
 	put_le64(at, RECORD_VERSION);
@@ -177,7 +177,7 @@ static size_t summary_size(bool has_clock)
 
 int history_summary_get(struct kv_reader *r, struct history_summary *s)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct history_key key;
 	int rc;
 
@@ -196,7 +196,7 @@ int history_summary_get(struct kv_reader *r, struct history_summary *s)
 		rc = history_record_decode(
 			buffer_bytes(&value), s,
 			summary_size(value.size >= NUMBER_BYTES + sizeof *s),
-			NULL);
+			nullptr);
 	}
 	buffer_deinit(&value);
 	if (s->interval_s == 0 || s->oldest > s->newest + 1) {
@@ -210,7 +210,7 @@ void history_summary_put(struct kv_batch *b, const struct history_summary *s)
 	struct history_key key;
 
 	history_record_put(b, history_key(&key, HISTORY_SUMMARY), s,
-			   summary_size(s->clock_s != 0), bytes_of(NULL, 0));
+			   summary_size(s->clock_s != 0), bytes_of(nullptr, 0));
 }
 
 bool history_summary_is_on(const struct history_summary *s)
@@ -238,7 +238,7 @@ uint64_t history_summary_limit_now(const struct history_summary *s,
 int history_time_get(struct kv_reader *r, const struct history_summary *s,
 		     uint64_t revision, struct history_time *time)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct history_key key;
 	int rc;
 
@@ -250,7 +250,7 @@ int history_time_get(struct kv_reader *r, const struct history_summary *s,
 					      s->stretch};
 		return s->since_s == HISTORY_UNKNOWN_S ? -ERANGE : 0;
 	}
-	*time = (struct history_time){0};
+	*time = (struct history_time){};
 	rc = record_get(r, history_key_number(&key, HISTORY_REVISION, revision),
 			2 * (size_t)NUMBER_BYTES, &value, -EUCLEAN);
 	if (rc == 0) {
@@ -271,7 +271,7 @@ void history_time_put(struct kv_batch *b, uint64_t revision,
 		      const struct history_time *time, struct bytes mark)
 {
 	uint8_t clock[CLOCK_BYTES];
-	struct buffer body = {0};
+	struct buffer body = {};
 	struct history_key key;
 
 	buffer_append_bytes(&body, mark);
@@ -294,7 +294,7 @@ int history_chain_get(struct kv_reader *r, struct bytes object,
 	struct history_key key;
 	int rc;
 
-	*chain = (struct chain){0};
+	*chain = (struct chain){};
 	rc = history_record_get(r, history_key_chain(&key, object), chain,
 				sizeof *chain);
 	return rc == -ENOENT ? 0 : rc;
@@ -317,7 +317,7 @@ int history_version_at(struct kv_reader *r, struct bytes object,
 		       uint64_t revision, struct version *version,
 		       struct buffer *body)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct history_key key;
 	int rc = record_get(r, history_key_version(&key, object, revision), 1,
 			    &value, -EUCLEAN);

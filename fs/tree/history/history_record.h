@@ -136,7 +136,7 @@ struct bytes history_key_owned(struct history_key *key, uint32_t uid,
 MUST_USE int history_key_listing(struct history_key *key, struct bytes object,
 				 uint64_t revision, struct bytes body);
 
-/* fields: a struct of numbers of 8 bytes. body may be NULL; it is replaced. */
+/* fields: a struct of numbers of 8 bytes. body may be nullptr; it is replaced. */
 MUST_USE int history_record_decode(struct bytes value, void *fields,
 				   size_t size, struct buffer *body);
 /* -ENOENT. */

@@ -32,12 +32,12 @@ struct head {
 static int head_get(struct kv_reader *r, enum key_prefix ring,
 		    struct head *head)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc =
 		record_get(r, key_all(&key, ring), HEAD_BYTES, &value, -ENOENT);
 
-	*head = (struct head){0};
+	*head = (struct head){};
 	if (rc == 0) {
 		head->last.part = get_le32(value.data + 4);
 		head->last.index = get_le64(value.data + 8);
@@ -143,7 +143,7 @@ int fs_journal_get(struct kv_reader *r, uint64_t number, struct buffer *memory,
 int fs_journal_position(struct kv_reader *r, uint64_t number,
 			struct fs_position *position)
 {
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct fs_event event;
 	int rc = fs_journal_get(r, number + 1, &memory, &event);
 	bool is_last = rc != 0 || event.part == 1;
@@ -168,7 +168,7 @@ static bool is_after(const struct fs_event *event, struct fs_position p)
 int fs_journal_find(struct kv_reader *r, struct fs_position position,
 		    uint64_t *number)
 {
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct fs_journal_span span;
 	int rc = fs_journal_span(r, &span);
 	uint64_t low = span.first, high = span.next;
@@ -248,7 +248,7 @@ static int trim(struct change *c, enum key_prefix ring, struct head *head,
 int journal_append(struct change *c, enum key_prefix ring,
 		   const struct fs_event *event)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct head head;
 	struct key key;
 	int rc = head_get(c->r, ring, &head);

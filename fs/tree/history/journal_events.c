@@ -9,7 +9,7 @@
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 
-static const struct bytes no_name = {0};
+static const struct bytes no_name = {};
 
 struct names {
 	size_t count;
@@ -49,7 +49,7 @@ static bool find_path(struct change *c, uint64_t dir, struct bytes name,
 void journal_event(struct change *c, struct fs_event event, struct bytes name,
 		   struct bytes old_name)
 {
-	struct buffer path = {0}, old_path = {0};
+	struct buffer path = {}, old_path = {};
 	bool has_path;
 
 	if (c->at->level < FS_LEVEL_HISTORY) {

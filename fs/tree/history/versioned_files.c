@@ -44,10 +44,10 @@ static void add(struct found *f, const struct dentry *entry)
 {
 	const void *number = (const void *)(uintptr_t)entry->ino;
 
-	if (tfind(number, &f->seen, by_number) == NULL) {
+	if (tfind(number, &f->seen, by_number) == nullptr) {
 		const void *node = tsearch(number, &f->seen, by_number);
 
-		CHECK(node != NULL);
+		CHECK(node != nullptr);
 		buffer_append(&f->entries, entry, sizeof *entry);
 	}
 }
@@ -65,7 +65,7 @@ static bool get(const struct found *f, size_t i, struct dentry *entry)
 static bool on_name(void *context, struct bytes key, struct bytes value)
 {
 	struct found *f = context;
-	struct buffer body = {0};
+	struct buffer body = {};
 	struct version version;
 	struct dentry entry;
 
@@ -137,7 +137,7 @@ static void add_children(struct kv_reader *r, uint64_t dir, struct found *f)
 /* Replace the set by all that the name has referred to in its directories. */
 static void descend(struct kv_reader *r, struct bytes name, struct found *f)
 {
-	struct found next = {0};
+	struct found next = {};
 	struct dentry dir;
 
 	if (name_is_dots(name) || name.size > LIMIT_NAME_BYTES) {
@@ -234,8 +234,8 @@ static void add_from_journal(struct kv_reader *r, const char *path,
 			     struct found *f)
 {
 	uint64_t earliest_ns = UINT64_MAX;
-	struct fs_journal_span span = {0};
-	struct buffer memory = {0};
+	struct fs_journal_span span = {};
+	struct buffer memory = {};
 	struct reach reach;
 	struct fs_event e;
 
@@ -334,7 +334,7 @@ static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
 int fs_versioned_files(struct kv_reader *r, const char *path,
 		       struct buffer *inos, bool *has_retired)
 {
-	struct found f = {0};
+	struct found f = {};
 	struct dentry entry;
 
 	*has_retired = false;
@@ -355,8 +355,8 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	struct bytes object = bytes_of(key.data + HISTORY_TABLE_BYTES,
 				       key.size - HISTORY_TABLE_BYTES);
 	struct found *f = context;
-	struct buffer body = {0};
-	struct inode old = {0};
+	struct buffer body = {};
+	struct inode old = {};
 	struct version version;
 
 	f->rc = history_record_decode(value, &version, sizeof version, &body);
@@ -376,7 +376,7 @@ static int find_pathless(struct kv_reader *r, struct buffer *inos)
 					 KEY_INODE};
 	struct bytes versions = bytes_of(prefix, sizeof prefix);
 	struct dentry entry = {.ino = FS_ROOT, .type = S_IFDIR};
-	struct found f = {0};
+	struct found f = {};
 	size_t i;
 	int rc;
 

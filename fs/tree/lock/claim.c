@@ -147,7 +147,7 @@ bool claim_withdraw(struct claim *c, uint64_t ticket)
 
 static bool is_intact(const struct claim *c, struct fs_lock range)
 {
-	struct lock_list missing = {0};
+	struct lock_list missing = {};
 
 	range.session = 0;
 	lock_list_add(&missing, range);

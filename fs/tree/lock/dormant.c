@@ -24,7 +24,7 @@ int dormant_decode(struct bytes key, struct bytes value, struct dormant *d)
 
 int dormant_get(struct kv_reader *r, uint64_t ino, struct dormant *d)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_DORMANT, ino);
 	int rc = record_get(r, key, 1, &value, -ENOENT);
@@ -50,7 +50,7 @@ void dormant_put(struct kv_batch *b, struct dormant *d)
 int fs_dormant_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
 			void *context)
 {
-	struct dormant d = {0};
+	struct dormant d = {};
 	int rc = dormant_get(r, ino, &d);
 
 	for (size_t i = 0; i < d.intact.count && rc == 0; i++) {
@@ -80,7 +80,7 @@ int dormant_find_name(struct kv_reader *r, uint64_t ino, bool *has_name)
 
 int dormant_keep(struct change *c, const struct lock_table *t)
 {
-	struct dormant d = {0};
+	struct dormant d = {};
 	int rc;
 
 	if (c->at->level < FS_LEVEL_HARD_MOUNTS) {
@@ -110,7 +110,7 @@ static void defeat_part(struct dormant *d, size_t i,
 {
 	struct fs_lock lock = d->intact.at[i];
 	struct fs_lock part = lock;
-	struct lock_list rest = {0};
+	struct lock_list rest = {};
 
 	if (!fs_lock_is_node_lock(&lock)) {
 		part.first = MAX(lock.first, grant->first);
@@ -157,7 +157,7 @@ static bool is_defeated(const struct fs_lock *lock,
 
 int dormant_defeat(struct change *c, const struct lock_table *t)
 {
-	struct dormant d = {0};
+	struct dormant d = {};
 	bool has_changed = false;
 	int rc;
 
@@ -212,7 +212,7 @@ struct search {
 static bool collect(void *context, struct bytes key, struct bytes value)
 {
 	struct search *s = context;
-	struct dormant d = {0};
+	struct dormant d = {};
 
 	s->rc = dormant_decode(key, value, &d);
 	if (unlock_session(&d, s->session)) {
@@ -233,7 +233,7 @@ int dormant_forget(struct kv_batch *b, uint64_t session)
 	rc = rc != 0 ? rc : s.rc;
 	for (size_t at = 0; at < s.inos.size && rc == 0;
 	     at += sizeof(uint64_t)) {
-		struct dormant d = {0};
+		struct dormant d = {};
 
 		rc = dormant_get(&b->reader, get_le64(s.inos.data + at), &d);
 		if (rc == 0 && unlock_session(&d, session)) {

@@ -78,7 +78,7 @@ static void reach(struct search *s, const struct fs_lock *held)
 	struct waiter *w = bsearch(&key, s->waiters, s->waiter_count,
 				   sizeof key, by_owner);
 
-	if (w == NULL || w->is_reached) {
+	if (w == nullptr || w->is_reached) {
 		return;
 	}
 	while (w > s->waiters && by_owner(w - 1, &key) == 0) {
@@ -94,7 +94,7 @@ static void reach(struct search *s, const struct fs_lock *held)
 
 static bool leads_to(struct search *s, const struct fs_lock *owner)
 {
-	while (s->pending != NULL) {
+	while (s->pending != nullptr) {
 		const struct waiter *w = s->pending;
 
 		s->pending = w->next;

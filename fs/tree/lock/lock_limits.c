@@ -10,13 +10,13 @@ static const struct ledger_limit of_file = {
 static const struct ledger_limit of_contended = {
 	LIMIT_CONTENDED_FILES, LIMIT_CONTENDED_FILES_RESERVE, LIMIT_LOCKS_FEW};
 
-/* count and own_count include the request. user is NULL if it may use no
+/* count and own_count include the request. user is nullptr if it may use no
  * reserve. */
 static bool fits(const struct ledger_limit *limit, uint64_t count,
 		 const struct fs_lock *user, uint64_t own_count)
 {
-	return user != NULL ? ledger_fits(limit, count, user->uid, own_count)
-			    : count <= limit->max;
+	return user != nullptr ? ledger_fits(limit, count, user->uid, own_count)
+			       : count <= limit->max;
 }
 
 static uint64_t count_own(const struct lock_list *list, uint32_t uid)
@@ -40,7 +40,7 @@ int lock_limits_check_count(const struct lock_table *t,
 	size_t count = lock_table_count(t);
 	uint64_t had = ledger_find(&t->stored_accounts, uid).amount;
 	uint64_t has = count_own(&t->held, uid) + count_own(&t->waiting, uid);
-	const struct fs_lock *user = has > had ? request : NULL;
+	const struct fs_lock *user = has > had ? request : nullptr;
 
 	if (count <= t->stored_count) {
 		return 0;
@@ -60,9 +60,10 @@ int lock_limits_check_wait(const struct lock_table *t,
 {
 	struct account own = ledger_find(&s->accounts, request->uid);
 
-	if (t->waiting.count > 0 || fits(&of_contended, s->contended_count + 1,
-					 request->has_account ? request : NULL,
-					 own.waiting_count + 1)) {
+	if (t->waiting.count > 0 ||
+	    fits(&of_contended, s->contended_count + 1,
+		 request->has_account ? request : nullptr,
+		 own.waiting_count + 1)) {
 		return 0;
 	}
 	return -ENOLCK;

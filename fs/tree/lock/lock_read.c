@@ -61,12 +61,12 @@ static struct fs_lock lowest_of(struct lock_table *t, struct fs_lock owner,
 int fs_lock_test(struct kv_reader *r, uint64_t ino,
 		 const struct fs_lock *wanted, struct fs_lock *found)
 {
-	struct lock_table table = {0};
+	struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 	const struct fs_lock *blocker = lock_blocker(&table, wanted);
 
 	*found = (struct fs_lock){.type = FS_UNLOCKED};
-	if (rc == 0 && blocker != NULL) {
+	if (rc == 0 && blocker != nullptr) {
 		*found = lowest_of(&table, *blocker, wanted);
 	}
 	if ((found->flags & FS_LOCK_ONE_NODE) &&
@@ -80,7 +80,7 @@ int fs_lock_test(struct kv_reader *r, uint64_t ino,
 int fs_lock_waits(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
 		  void *context)
 {
-	struct lock_table table = {0};
+	struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 
 	for (size_t i = 0; i < table.waiting.count && rc == 0; i++) {
@@ -132,7 +132,7 @@ int fs_locks(struct kv_reader *r, fs_lock_visit visit, void *context)
 int fs_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
 		void *context)
 {
-	struct lock_table table = {0};
+	struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 
 	if (rc == 0) {

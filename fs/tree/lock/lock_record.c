@@ -202,7 +202,7 @@ void lock_lists_put(struct kv_batch *b, struct bytes key,
 		    const struct lock_list *first,
 		    const struct lock_list *second)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	if (first->count + second->count == 0) {
 		kv_remove(b, key);
@@ -230,7 +230,7 @@ void lock_summary_deinit(struct lock_summary *s)
 
 int lock_summary_get(struct kv_reader *r, struct lock_summary *s)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_LOCK_SUMMARY), HEAD_BYTES,
 			    &value, -ENOENT);
@@ -256,7 +256,7 @@ int lock_summary_get(struct kv_reader *r, struct lock_summary *s)
 
 void lock_summary_put(struct kv_batch *b, const struct lock_summary *s)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 
 	if (s->accounts.count > 0) {
@@ -294,7 +294,7 @@ bool lock_summary_lists(const struct lock_summary *s, uint64_t ino)
 
 static void add_to_accounts(struct ledger *l, const struct lock_table *t)
 {
-	struct account *a = NULL;
+	struct account *a = nullptr;
 
 	for (size_t i = 0; i < lock_table_count(t); i++) {
 		bool is_waiting = i >= t->held.count;
@@ -303,7 +303,7 @@ static void add_to_accounts(struct ledger *l, const struct lock_table *t)
 				   : &t->held.at[i];
 
 		if (lock->has_account) {
-			if (a == NULL || a->uid != lock->uid) {
+			if (a == nullptr || a->uid != lock->uid) {
 				a = ledger_open(l, lock->uid);
 			}
 			a->amount++;
@@ -365,7 +365,7 @@ static int decode_table(struct bytes value, struct lock_table *t)
 
 int lock_table_get(struct kv_reader *r, uint64_t ino, struct lock_table *t)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_LOCKS, ino), HEAD_BYTES,
 			    &value, -ENOENT);
@@ -397,7 +397,7 @@ struct walk {
 static bool on_table(void *context, struct bytes key, struct bytes value)
 {
 	struct walk *w = context;
-	struct lock_table t = {0};
+	struct lock_table t = {};
 
 	t.ino = key_first(key);
 	w->rc = key.size == 1 + INO_BYTES ? decode_table(value, &t) : -EUCLEAN;

@@ -39,7 +39,7 @@ const struct fs_lock *lock_blocker(const struct lock_table *t,
 			return &t->held.at[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* --- Fairness (LK3) ------------------------------------------------------- */
@@ -75,7 +75,7 @@ static bool waits_for_owner(const struct lock_table *t,
 bool lock_must_wait(const struct lock_table *t, const struct fs_lock *wanted,
 		    size_t older_count, uint64_t now_ns)
 {
-	if (lock_blocker(t, wanted) != NULL) {
+	if (lock_blocker(t, wanted) != nullptr) {
 		return true;
 	}
 	for (size_t i = 0; i < older_count; i++) {

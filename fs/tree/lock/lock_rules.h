@@ -27,7 +27,7 @@ bool lock_same_owner(const struct fs_lock *a, const struct fs_lock *b);
 /* Does a keep b out? Only FS_LOCK_LOCAL_RANGE makes the order matter, and no held lock
  * has that flag. */
 bool lock_conflicts(const struct fs_lock *a, const struct fs_lock *b);
-/* Return the first held lock that conflicts with `wanted`, or NULL. */
+/* Return the first held lock that conflicts with `wanted`, or nullptr. */
 const struct fs_lock *lock_blocker(const struct lock_table *t,
 				   const struct fs_lock *wanted);
 /* Must a request wait if the first older_count waiting requests are older? */

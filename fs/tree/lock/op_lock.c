@@ -146,9 +146,9 @@ static int decode_request(const struct change *c, const struct lock_summary *s,
 
 int op_lock(struct change *c)
 {
-	struct lock_summary summary = {0};
-	struct lock_table table = {0};
-	struct fs_lock lock = {0};
+	struct lock_summary summary = {};
+	struct lock_table table = {};
+	struct fs_lock lock = {};
 	int rc = lock_summary_get(c->r, &summary);
 
 	if (rc == 0 && c->op->kind != FS_OP_GRANT) {
@@ -196,7 +196,7 @@ static void collect(void *context, struct lock_table *t)
 int op_lock_end_session(struct change *c)
 {
 	struct session_locks e = {.like.session = c->at->session};
-	struct lock_summary summary = {0};
+	struct lock_summary summary = {};
 	int rc = lock_summary_get(c->r, &summary);
 
 	if (rc == 0 && summary.count > 0) {
@@ -204,7 +204,7 @@ int op_lock_end_session(struct change *c)
 	}
 	for (size_t at = 0; at < e.inos.size && rc == 0;
 	     at += sizeof(uint64_t)) {
-		struct lock_table table = {0};
+		struct lock_table table = {};
 
 		rc = lock_table_get(c->r, get_le64(e.inos.data + at), &table);
 		if (rc == 0) {
@@ -234,8 +234,8 @@ static void gc_file(const struct kv_gc *t, uint64_t ino)
 {
 	struct fs_op op = {.kind = FS_OP_GRANT, .ino = ino};
 	struct kv_at at = {.time_ns = t->now_ns};
-	struct buffer operation = {0};
-	struct lock_table table = {0};
+	struct buffer operation = {};
+	struct lock_table table = {};
 
 	if (lock_table_get(t->reader, ino, &table) == 0 &&
 	    lock_grant_waiting(&table, &at)) {
@@ -249,7 +249,7 @@ static void gc_file(const struct kv_gc *t, uint64_t ino)
 /* Errors are ignored, as in orphan_gc(). */
 void op_lock_gc(const struct kv_gc *t)
 {
-	struct lock_summary summary = {0};
+	struct lock_summary summary = {};
 
 	if (lock_summary_get(t->reader, &summary) == 0) {
 		for (size_t i = 0; i < summary.contended_count; i++) {

@@ -67,7 +67,7 @@ static bool has(const struct reclaim *r, uint64_t ino, uint64_t owner,
 
 	encode_owner(wanted, ino, owner, is_flock);
 	return bsearch(wanted, r->owners.data, r->owners.size / sizeof wanted,
-		       sizeof wanted, by_bytes) != NULL;
+		       sizeof wanted, by_bytes) != nullptr;
 }
 
 static bool is_claimed(const struct reclaim *r, uint64_t ino,
@@ -181,7 +181,7 @@ static int each_file(struct reclaim *r,
 	for (size_t at = 0; at < r->owners.size && rc == 0;
 	     at += FS_RECLAIM_OWNER_BYTES) {
 		uint64_t ino = get_be64(r->owners.data + at) >> 1;
-		struct file_claim claim = {0};
+		struct file_claim claim = {};
 
 		rc = ino != last ? take(r, ino, &claim) : 0;
 		if (rc == 0 && claim.returning.count > 0) {

@@ -69,7 +69,7 @@ static bool is_about_to_begin(const struct change *c,
 	const struct fs_lock *own =
 		run_find_own(t, c->at->session, c->op->handle);
 
-	for (size_t i = 0; i < t->held.count && own == NULL; i++) {
+	for (size_t i = 0; i < t->held.count && own == nullptr; i++) {
 		const struct fs_lock *lock = &t->held.at[i];
 
 		if (lock->type == FS_EXCLUSIVE &&
@@ -88,7 +88,7 @@ static int check(struct change *c, const struct lock_table *t)
 	if ((c->op->flags & FS_OR_GRANT) && is_about_to_begin(c, t)) {
 		return -EALREADY;
 	}
-	return require_cooled(c, &(struct run_begin){0});
+	return require_cooled(c, &(struct run_begin){});
 }
 
 /* --- The begin ------------------------------------------------------------ */
@@ -171,7 +171,7 @@ static int begin(struct change *c, struct lock_table *t)
 	    op->data.size > LIMIT_RUN_COMMAND_BYTES) {
 		return -EINVAL;
 	}
-	if (own == NULL || own->type != FS_EXCLUSIVE || own->first != 0 ||
+	if (own == nullptr || own->type != FS_EXCLUSIVE || own->first != 0 ||
 	    own->last != FS_LOCK_END || has_waiting(t, own)) {
 		return -ENOLCK;
 	}
@@ -206,16 +206,16 @@ static int end(struct change *c, struct lock_table *t)
 {
 	struct fs_lock *lock = run_find_lock(t);
 	struct fs_run run;
-	int rc = lock != NULL ? get_run(c, t->ino, &run) : 0;
+	int rc = lock != nullptr ? get_run(c, t->ino, &run) : 0;
 
-	if (rc == 0 && lock != NULL && is_ended(c, lock, &run)) {
+	if (rc == 0 && lock != nullptr && is_ended(c, lock, &run)) {
 		run_remove(c->b, t->ino);
 		lock->type = FS_UNLOCKED;
 		lock_list_compact(&t->held);
 	}
 	while (rc == 0 && c->op->kind == FS_OP_RUN_END &&
 	       (lock = run_find_own(t, c->at->session, c->op->handle)) !=
-		       NULL) {
+		       nullptr) {
 		lock->type = FS_UNLOCKED;
 		lock_list_compact(&t->held);
 	}
@@ -226,7 +226,7 @@ static int end(struct change *c, struct lock_table *t)
 
 static int change_table(struct change *c, struct lock_table *t)
 {
-	struct lock_summary summary = {0};
+	struct lock_summary summary = {};
 	int rc = lock_summary_get(c->r, &summary);
 
 	if (rc == 0) {
@@ -238,8 +238,8 @@ static int change_table(struct change *c, struct lock_table *t)
 		lock_summary_put(c->b, &summary);
 		notification_add_locks(c, t->ino);
 		c->result->session = c->at->session;
-		c->result->holds =
-			run_find_own(t, c->at->session, c->op->handle) != NULL;
+		c->result->holds = run_find_own(t, c->at->session,
+						c->op->handle) != nullptr;
 		rc = dormant_defeat(c, t);
 	}
 	lock_summary_deinit(&summary);
@@ -248,7 +248,7 @@ static int change_table(struct change *c, struct lock_table *t)
 
 int op_run(struct change *c)
 {
-	struct lock_table table = {0};
+	struct lock_table table = {};
 	int rc = lock_table_get(c->r, c->op->ino, &table);
 
 	if (rc == 0) {
@@ -273,7 +273,7 @@ bool op_run_on_request(const struct change *c, struct lock_table *t,
 	struct fs_lock *lock = run_find_lock(t);
 	enum fs_op_kind kind = c->op->kind;
 
-	if (lock == NULL || lock->session != c->at->session) {
+	if (lock == nullptr || lock->session != c->at->session) {
 		return false;
 	}
 	if (kind == FS_OP_LOCK && lock_same_owner(lock, request)) {
@@ -291,7 +291,7 @@ void op_run_on_session_end(const struct change *c, struct lock_table *t)
 {
 	struct fs_lock *lock = run_find_lock(t);
 
-	if (lock != NULL && lock->session == c->at->session) {
+	if (lock != nullptr && lock->session == c->at->session) {
 		lose(c, lock);
 	}
 }
@@ -302,7 +302,7 @@ int op_run_put_loss(struct change *c, const struct lock_table *t)
 	struct fs_run run;
 	int rc;
 
-	if (lock == NULL || !fs_lock_is_lost(lock)) {
+	if (lock == nullptr || !fs_lock_is_lost(lock)) {
 		return 0;
 	}
 	rc = get_run(c, t->ino, &run);
@@ -327,7 +327,7 @@ static void propose_expiry(struct search *s, uint64_t ino,
 			   .ino = ino,
 			   .lost_index = run->lost_index,
 			   .delay_ms = run->delay_ms};
-	struct buffer operation = {0};
+	struct buffer operation = {};
 
 	fs_op_encode(&op, &operation);
 	s->timers->propose(s->timers, buffer_bytes(&operation));

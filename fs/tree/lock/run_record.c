@@ -33,20 +33,20 @@ struct fs_lock *run_find_lock(const struct lock_table *t)
 			return &t->held.at[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
 			     uint64_t handle)
 {
-	struct fs_lock *found = NULL;
+	struct fs_lock *found = nullptr;
 
 	for (size_t i = 0; i < t->held.count; i++) {
 		struct fs_lock *lock = &t->held.at[i];
 
 		if ((lock->flags & FS_LOCK_FLOCK) && !fs_lock_is_lost(lock) &&
 		    lock->session == session && lock->handle == handle &&
-		    (found == NULL || lock->type > found->type)) {
+		    (found == nullptr || lock->type > found->type)) {
 			found = lock;
 		}
 	}
@@ -63,11 +63,11 @@ int run_require_name(struct kv_reader *r, uint64_t ino)
 int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
 		   uint64_t handle)
 {
-	struct lock_table table = {0};
+	struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 	const struct fs_lock *own = run_find_own(&table, session, handle);
 
-	if (rc == 0 && own == NULL) {
+	if (rc == 0 && own == nullptr) {
 		rc = -ECANCELED;
 	} else if (rc == 0) {
 		rc = own->flags & FS_LOCK_RUN ? run_require_name(r, ino)
@@ -97,7 +97,7 @@ int run_decode(struct bytes value, struct fs_run *run)
 
 int fs_run_get(struct kv_reader *r, uint64_t ino, struct fs_run *run)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_RUN, ino), RUN_BYTES,
 			    &value, -ENOENT);
@@ -145,7 +145,7 @@ int run_decode_number(struct bytes value, uint64_t *number)
 
 int run_decode_begin(struct bytes value, struct run_begin *begin)
 {
-	*begin = (struct run_begin){0};
+	*begin = (struct run_begin){};
 	if (value.size == CLOCKS_BYTES) {
 		begin->writer.clock_ns = get_le64(value.data + READER_BYTES);
 		begin->reader.clock_ns =
@@ -161,7 +161,7 @@ int run_decode_begin(struct bytes value, struct run_begin *begin)
 
 int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_LAST_RUN), NUMBER_BYTES,
 			    &value, -ENOENT);
@@ -176,12 +176,12 @@ int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
 
 int run_get_begin(struct kv_reader *r, uint64_t ino, struct run_begin *begin)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_LAST_RUN, ino),
 			    NUMBER_BYTES, &value, -ENOENT);
 
-	*begin = (struct run_begin){0};
+	*begin = (struct run_begin){};
 	if (rc == 0) {
 		rc = run_decode_begin(buffer_bytes(&value), begin);
 	}

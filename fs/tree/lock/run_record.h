@@ -8,9 +8,9 @@
 #include "fs/tree/lock/lock_record.h"
 #include "fs/tree/lock/run.h"
 
-/* Return the lock of t that is armed or lost, or NULL. */
+/* Return the lock of t that is armed or lost, or nullptr. */
 struct fs_lock *run_find_lock(const struct lock_table *t);
-/* Return a flock(2) lock of t that this handle holds, the strongest, or NULL. */
+/* Return a flock(2) lock of t that this handle holds, the strongest, or nullptr. */
 struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
 			     uint64_t handle);
 /* -ESTALE: the file has no name in the tree, so its lock keeps nobody out. */

@@ -21,7 +21,7 @@ static int empty(struct change *c, struct inode *file)
 static int trim(struct change *c, struct inode *file, uint64_t bytes)
 {
 	struct lineage lineage = file->lineage;
-	struct buffer appended = {0};
+	struct buffer appended = {};
 	int rc;
 
 	if (bytes > file->attr.size ||
@@ -80,7 +80,7 @@ static int remove_seen(struct change *c, struct inode *file)
 
 int op_empty(struct change *c)
 {
-	struct inode file = {0};
+	struct inode file = {};
 	int rc = inode_get_file(c->r, c->op->ino, &file);
 
 	if (rc == 0) {

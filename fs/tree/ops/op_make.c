@@ -12,7 +12,7 @@
 
 int op_init_root(struct change *c)
 {
-	struct inode root = {0};
+	struct inode root = {};
 	int rc = inode_get(c->r, FS_ROOT, &root);
 
 	if (rc != -ESTALE) {
@@ -65,7 +65,7 @@ static int get_free_name(struct change *c, struct inode *dir)
 static int make(struct change *c, struct inode *dir, uint32_t type,
 		uint32_t rdev, struct bytes content)
 {
-	struct inode made = {0};
+	struct inode made = {};
 	int rc = change_make(c, dir, type, &made);
 
 	if (rc == 0) {
@@ -89,7 +89,7 @@ static int make(struct change *c, struct inode *dir, uint32_t type,
 /* CREATE for a file that exists. */
 static int open_existing(struct change *c, uint64_t ino)
 {
-	struct inode file = {0};
+	struct inode file = {};
 	int rc = inode_get(c->r, ino, &file);
 
 	if (rc == 0 && (c->op->flags & FS_TRUNCATE) && inode_is_file(&file)) {
@@ -113,7 +113,7 @@ static int open_existing(struct change *c, uint64_t ino)
 int op_create(struct change *c)
 {
 	bool excl = (c->op->flags & FS_EXCL) != 0;
-	struct inode dir = {0};
+	struct inode dir = {};
 	struct dentry entry;
 	int rc = change_dir(c, c->op->dir, c->op->name, &dir);
 
@@ -123,7 +123,7 @@ int op_create(struct change *c)
 	if (rc == 0) {
 		rc = dentry_get(c->r, c->op->dir, c->op->name, &entry);
 		if (rc == -ENOENT) {
-			rc = make(c, &dir, S_IFREG, 0, bytes_of(NULL, 0));
+			rc = make(c, &dir, S_IFREG, 0, bytes_of(nullptr, 0));
 		} else if (rc == 0 && excl) {
 			rc = -EEXIST;
 		} else if (rc == 0 && S_ISDIR(entry.type)) {
@@ -140,14 +140,14 @@ int op_create(struct change *c)
 
 int op_mkdir(struct change *c)
 {
-	struct inode dir = {0};
+	struct inode dir = {};
 	int rc = get_free_name(c, &dir);
 
 	if (rc == 0 && dir.attr.nlink >= LIMIT_LINKS) {
 		rc = -EMLINK;
 	}
 	if (rc == 0) {
-		rc = make(c, &dir, S_IFDIR, 0, bytes_of(NULL, 0));
+		rc = make(c, &dir, S_IFDIR, 0, bytes_of(nullptr, 0));
 	}
 	inode_deinit(&dir);
 	return rc;
@@ -156,7 +156,7 @@ int op_mkdir(struct change *c)
 int op_symlink(struct change *c)
 {
 	struct bytes target = c->op->data;
-	struct inode dir = {0};
+	struct inode dir = {};
 	int rc;
 
 	if (target.size == 0) {
@@ -165,7 +165,7 @@ int op_symlink(struct change *c)
 	if (target.size > LIMIT_LINK_BYTES) {
 		return -ENAMETOOLONG;
 	}
-	if (memchr(target.data, 0, target.size) != NULL) {
+	if (memchr(target.data, 0, target.size) != nullptr) {
 		return -EINVAL;
 	}
 	rc = get_free_name(c, &dir);
@@ -180,7 +180,7 @@ int op_mknod(struct change *c)
 {
 	uint32_t type = c->op->mode & S_IFMT;
 	bool is_device = S_ISCHR(type) || S_ISBLK(type);
-	struct inode dir = {0};
+	struct inode dir = {};
 	int rc;
 
 	if (S_ISDIR(type)) {
@@ -193,7 +193,7 @@ int op_mknod(struct change *c)
 	rc = get_free_name(c, &dir);
 	if (rc == 0) {
 		rc = make(c, &dir, type, is_device ? c->op->rdev : 0,
-			  bytes_of(NULL, 0));
+			  bytes_of(nullptr, 0));
 	}
 	inode_deinit(&dir);
 	return rc;
@@ -221,8 +221,8 @@ static int count_link(struct change *c, const struct inode *inode)
 
 int op_link(struct change *c)
 {
-	struct inode dir = {0};
-	struct inode inode = {0};
+	struct inode dir = {};
+	struct inode inode = {};
 	int rc = inode_get(c->r, c->op->ino, &inode);
 
 	if (rc == 0) {
@@ -256,7 +256,7 @@ int op_link(struct change *c)
 
 static int set_existing(struct change *c, const struct dentry *entry)
 {
-	struct inode file = {0};
+	struct inode file = {};
 	int rc;
 
 	if (S_ISDIR(entry->type)) {
@@ -284,7 +284,7 @@ static int set_existing(struct change *c, const struct dentry *entry)
 
 static int set_new(struct change *c, struct inode *dir)
 {
-	struct inode file = {0};
+	struct inode file = {};
 	int rc = change_make(c, dir, S_IFREG, &file);
 
 	if (rc == 0) {
@@ -301,7 +301,7 @@ static int set_new(struct change *c, struct inode *dir)
 
 int op_set(struct change *c)
 {
-	struct inode dir = {0};
+	struct inode dir = {};
 	struct dentry entry;
 	int rc = condition_check_name(c);
 

@@ -65,7 +65,7 @@ static int set(struct change *c, struct inode *dir)
 
 int op_quota(struct change *c)
 {
-	struct inode dir = {0};
+	struct inode dir = {};
 	int rc = change_dir(c, c->op->ino, bytes_of("", 0), &dir);
 
 	if (rc == 0) {

@@ -63,7 +63,7 @@ static int find_part(struct change *c, const struct inode *inode,
 static int store_part(struct change *c, struct inode *inode, uint64_t from,
 		      size_t size)
 {
-	struct buffer content = {0};
+	struct buffer content = {};
 	int rc = 0;
 
 	if (c->op->kind == FS_OP_ALLOCATE && from < inode->attr.size) {
@@ -149,7 +149,7 @@ static int change_range(struct change *c, struct inode *inode)
 
 int op_range(struct change *c)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get_file(c->r, c->op->ino, &inode);
 
 	if (rc == 0) {
@@ -170,9 +170,9 @@ size_t op_copy_bytes_max(const struct fs_op *op)
 int op_copy(struct change *c)
 {
 	const struct fs_op *op = c->op;
-	struct buffer data = {0};
+	struct buffer data = {};
 	int rc = fs_read(c->r, op->source, op->source_offset,
-			 op_copy_bytes_max(op), &data, NULL);
+			 op_copy_bytes_max(op), &data, nullptr);
 
 	if (rc == 0) {
 		rc = op_write_data(c, buffer_bytes(&data));

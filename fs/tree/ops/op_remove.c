@@ -45,8 +45,8 @@ static int get_name(struct change *c, struct inode *dir, struct dentry *entry,
 
 int op_unlink(struct change *c)
 {
-	struct inode dir = {0};
-	struct inode inode = {0};
+	struct inode dir = {};
+	struct inode inode = {};
 	struct dentry entry;
 	int rc = condition_check_name(c);
 
@@ -73,8 +73,8 @@ int op_unlink(struct change *c)
 int op_rmdir(struct change *c)
 {
 	struct bytes name = c->op->name;
-	struct inode dir = {0};
-	struct inode inode = {0};
+	struct inode dir = {};
+	struct inode inode = {};
 	struct dentry entry;
 	int rc = change_dir(c, c->op->dir, name, &dir);
 

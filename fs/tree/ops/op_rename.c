@@ -80,7 +80,7 @@ static int get_names(struct change *c, struct rename *m)
  * way up may also end in a staging directory (staging.h). */
 static int check_loop(struct change *c, uint64_t dir, uint64_t above)
 {
-	struct inode step = {0};
+	struct inode step = {};
 	int rc = 0;
 
 	for (unsigned i = 0; dir != FS_ROOT && dir != 0 && rc == 0; i++) {
@@ -266,7 +266,7 @@ static void stage(struct change *c, struct rename *m)
 
 int op_rename(struct change *c)
 {
-	struct rename m = {0};
+	struct rename m = {};
 	int rc = get_dirs(c, &m);
 
 	if (rc == 0 && (c->op->flags & FS_DISCARDED)) {

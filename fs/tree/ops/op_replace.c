@@ -185,7 +185,7 @@ static void take_out(struct change *c, struct side *s)
 
 static void set_parent(struct change *c, uint64_t ino, uint64_t parent)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get(c->r, ino, &inode);
 
 	if (rc == 0) {

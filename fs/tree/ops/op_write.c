@@ -6,7 +6,7 @@
 #include "fs/tree/content/block.h"
 #include "fs/tree/ops/condition.h"
 
-/* lineage: NULL after a rewrite. */
+/* lineage: nullptr after a rewrite. */
 static int finish(struct change *c, struct inode *inode,
 		  const struct lineage *lineage)
 {
@@ -16,7 +16,7 @@ static int finish(struct change *c, struct inode *inode,
 		return rc;
 	}
 	change_touch_content(c, inode);
-	if (lineage != NULL) {
+	if (lineage != nullptr) {
 		inode->lineage = *lineage;
 	}
 	inode_put(c->b, inode);
@@ -26,14 +26,14 @@ static int finish(struct change *c, struct inode *inode,
 
 int op_write_finish(struct change *c, struct inode *inode)
 {
-	return finish(c, inode, NULL);
+	return finish(c, inode, nullptr);
 }
 
 int op_write_finish_with(struct change *c, struct inode *inode,
 			 const struct lineage *lineage)
 {
 	return finish(c, inode,
-		      c->at->level >= FS_LEVEL_EMPTYING ? lineage : NULL);
+		      c->at->level >= FS_LEVEL_EMPTYING ? lineage : nullptr);
 }
 
 static int finish_write(struct change *c, struct inode *inode,
@@ -57,7 +57,7 @@ int op_write_data(struct change *c, struct bytes data)
 	bool cut = (op->flags & FS_TRUNCATE) != 0;
 	uint64_t offset = op->offset;
 	uint64_t old_size = 0;
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get_file(c->r, op->ino, &inode);
 
 	if (rc == 0) {
@@ -117,7 +117,7 @@ int op_setattr(struct change *c)
 {
 	const struct fs_op *op = c->op;
 	bool sizes = (op->valid & FS_SET_SIZE) != 0;
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = sizes ? inode_get_file(c->r, op->ino, &inode)
 		       : inode_get(c->r, op->ino, &inode);
 

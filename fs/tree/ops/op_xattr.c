@@ -80,7 +80,7 @@ static int unset(const struct fs_op *op, struct inode *inode)
 int op_xattr(struct change *c)
 {
 	const struct fs_op *op = c->op;
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get(c->r, op->ino, &inode);
 
 	if (rc == 0) {

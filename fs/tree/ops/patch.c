@@ -33,7 +33,7 @@ size_t fs_patch_add(struct buffer *data, size_t pos, struct bytes now,
 	size_t count = 0;
 
 	for (size_t i = 0; i < now.size; i++, pos++) {
-		if (before == NULL || before[i] != now.data[i]) {
+		if (before == nullptr || before[i] != now.data[i]) {
 			data->data[pos / 8] |= (uint8_t)(1U << pos % 8);
 			values[count++] = now.data[i];
 		}
@@ -96,7 +96,7 @@ static int patch(struct change *c, struct inode *inode)
 {
 	struct extent extent = extent_in(c->op, inode);
 	uint64_t offset = c->op->offset + extent.pos;
-	struct buffer content = {0};
+	struct buffer content = {};
 	int rc;
 
 	if (extent.size == 0) {
@@ -114,12 +114,12 @@ static int patch(struct change *c, struct inode *inode)
 
 bool op_patch_fills_no_hole(struct kv_reader *r, const struct fs_op *op)
 {
-	struct inode file = {0};
+	struct inode file = {};
 	uint64_t more = 0;
 	int rc = is_well_formed(op) ? inode_get_file(r, op->ino, &file)
 				    : -EINVAL;
 	struct extent extent =
-		rc == 0 ? extent_in(op, &file) : (struct extent){0};
+		rc == 0 ? extent_in(op, &file) : (struct extent){};
 
 	if (extent.size > 0) {
 		rc = content_measure_write(r, &file, op->offset + extent.pos,
@@ -131,7 +131,7 @@ bool op_patch_fills_no_hole(struct kv_reader *r, const struct fs_op *op)
 
 int op_patch(struct change *c)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = is_well_formed(c->op)
 			 ? inode_get_file(c->r, c->op->ino, &inode)
 			 : -EINVAL;

@@ -22,7 +22,7 @@ enum { FS_PATCH_BYTES_MAX = LIMIT_WRITE_BYTES / 2 }; /* of the range */
 /* Replace `data` by that of a patch for `size` bytes, which changes nothing. */
 void fs_patch_begin(struct buffer *data, size_t size);
 /* Set the bytes at pos of the range where `now` differs from `before`, which is
- * as long. NULL: set all. pos must rise from call to call. Return how many
+ * as long. nullptr: set all. pos must rise from call to call. Return how many
  * bytes were set. */
 size_t fs_patch_add(struct buffer *data, size_t pos, struct bytes now,
 		    const uint8_t *before);

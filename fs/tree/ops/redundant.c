@@ -23,8 +23,8 @@ static bool may_have_privileges(struct kv_reader *r, const struct fs_attr *attr)
 {
 	return !S_ISDIR(attr->mode) &&
 	       ((attr->mode & (S_ISUID | S_ISGID)) != 0 ||
-		fs_getxattr(r, attr->ino, bytes_of_text(FS_CAPABILITY), NULL) !=
-			-ENODATA);
+		fs_getxattr(r, attr->ino, bytes_of_text(FS_CAPABILITY),
+			    nullptr) != -ENODATA);
 }
 
 static bool keeps_attributes(struct kv_reader *r, const struct fs_op *op,
@@ -50,7 +50,7 @@ static bool repeats_mode(const struct fs_op *op, const struct fs_attr *attr)
 static bool keeps_acl(struct kv_reader *r, const struct fs_op *op,
 		      const struct fs_attr *attr)
 {
-	struct buffer old = {0};
+	struct buffer old = {};
 	int rc = fs_getxattr(r, op->ino, op->name, &old);
 	bool is_equal = rc == 0 && bytes_equal(buffer_bytes(&old), op->data);
 

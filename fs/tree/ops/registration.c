@@ -43,7 +43,7 @@ int registration_decode(struct bytes key, struct bytes value,
 static int get(struct kv_reader *r, uint64_t session, uint64_t registrant,
 	       struct registration_record *record)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key memory;
 	struct bytes key =
 		key_pair(&memory, KEY_REGISTRATION, session, registrant);
@@ -76,7 +76,7 @@ static void put(struct change *c, const struct registration_record *record)
 static int find_place(struct kv_reader *r, uint64_t dir, struct bytes name,
 		      uint64_t *place)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 	uint64_t top = FS_ROOT;
 	int rc = fs_shallow_path(r, dir, name, LIMIT_REGISTRATION_DEPTH, &path);
 
@@ -159,7 +159,7 @@ struct fs_op fs_registration_end(const struct fs_registration *registration)
 
 static int require_free_name(struct change *c)
 {
-	struct inode dir = {0};
+	struct inode dir = {};
 	struct dentry entry;
 	int rc = change_dir(c, c->op->dir, c->op->name, &dir);
 
@@ -206,8 +206,8 @@ static int admit(struct change *c, struct ledger *accounts, uint32_t *account)
 
 int op_register(struct change *c)
 {
-	struct registration_record record = {0};
-	struct ledger accounts = {0};
+	struct registration_record record = {};
+	struct ledger accounts = {};
 	int rc = require_new_registrant(c);
 
 	if (rc == 0) {
@@ -264,7 +264,7 @@ int op_unregister(struct change *c)
 {
 	struct registration_record record;
 	struct fs_registration found;
-	struct ledger accounts = {0};
+	struct ledger accounts = {};
 	int rc = find(c->r, c->at->session, c->op->holder, &record, &found);
 
 	if (rc != 0) {
@@ -290,7 +290,7 @@ static int end_for_session(struct change *c, uint64_t registrant,
 {
 	struct registration_record record;
 	struct fs_registration found;
-	struct fs_result result = {0};
+	struct fs_result result = {};
 	int rc = find(c->r, c->at->session, registrant, &record, &found);
 	struct fs_op op = fs_registration_end(&found);
 
@@ -304,15 +304,15 @@ static int end_for_session(struct change *c, uint64_t registrant,
 	if (rc == 0) {
 		journal_operation(c, FS_EVENT_DELETE);
 	}
-	c->op = NULL;
-	c->result = NULL;
+	c->op = nullptr;
+	c->result = nullptr;
 	return rc != 0 ? rc : c->failure;
 }
 
 int registration_end_session(struct change *c)
 {
-	struct buffer registrants = {0};
-	struct ledger accounts = {0};
+	struct buffer registrants = {};
+	struct ledger accounts = {};
 	uint64_t registrant;
 	int rc =
 		fs_registration_registrants(c->r, c->at->session, &registrants);

@@ -48,7 +48,7 @@ static int decode(struct bytes key, struct bytes value, struct staging *record)
 
 int staging_get(struct kv_reader *r, uint64_t ino, struct staging *record)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_STAGING, ino);
 	int rc = record_get(r, key, STAGING_BYTES, &value, -ECANCELED);
@@ -131,9 +131,9 @@ int staging_require_discarded(struct kv_reader *r, uint64_t dir)
 
 int op_stage(struct change *c)
 {
-	struct inode nowhere = {0};
-	struct inode directory = {0};
-	struct fs_attr target = {0};
+	struct inode nowhere = {};
+	struct inode directory = {};
+	struct fs_attr target = {};
 	int rc = c->op->flags & FS_QUOTA ? fs_getattr(c->r, c->op->dir, &target)
 					 : 0;
 
@@ -160,7 +160,7 @@ int op_stage(struct change *c)
  * old content. */
 int op_discard(struct change *c)
 {
-	struct inode directory = {0};
+	struct inode directory = {};
 	struct staging record;
 	struct key key;
 	int rc = staging_get(c->r, c->op->staging_dir, &record);
@@ -187,7 +187,7 @@ int op_discard(struct change *c)
 
 int staging_get_boundary(struct kv_reader *r, uint64_t dir, uint64_t *cookie)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_BOUNDARY, dir),
 			    BOUNDARY_BYTES, &value, -ENOENT);
@@ -443,7 +443,7 @@ struct check {
 static bool check_directory(void *context, const struct staging *record)
 {
 	struct check *k = context;
-	struct inode directory = {0};
+	struct inode directory = {};
 
 	k->ino = record->ino;
 	k->is_sound = inode_get(k->r, record->ino, &directory) == 0 &&

@@ -31,7 +31,7 @@ struct bytes fs_keep_name(char memory[FS_KEEP_NAME_BYTES], uint64_t copy)
 static int make_claim(struct kv_reader *r, uint64_t file, uint64_t copy,
 		      uint8_t claim[FS_CLAIM_BYTES])
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get_file(r, file, &inode);
 
 	if (rc == 0) {
@@ -98,7 +98,7 @@ int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair, uint64_t dir,
 		 struct bytes name, struct buffer *path, uint64_t *twin)
 {
 	struct dentry entry = {.ino = pair.to};
-	struct buffer names = {0};
+	struct buffer names = {};
 	struct fs_name last;
 	int rc;
 
@@ -175,7 +175,7 @@ static int verify(struct change *c, const uint8_t *claim,
 	const struct fs_dir_pair pair = {c->op->staging_dir, c->op->dir};
 	const struct fs_attr *a = &link->attr, *b = &copy->attr;
 	uint8_t now[FS_CLAIM_BYTES];
-	struct buffer path = {0};
+	struct buffer path = {};
 	uint64_t twin = 0;
 	int rc = make_claim(c->r, a->ino, b->ino, now);
 
@@ -212,7 +212,7 @@ int staging_keep_apply(struct change *c)
 
 	for (size_t pos = 0; pos < claims.size; pos += FS_CLAIM_BYTES) {
 		const uint8_t *claim = claims.data + pos;
-		struct place link = {0}, copy = {0};
+		struct place link = {}, copy = {};
 		int rc = find_places(c, get_le64(claim), &link, &copy);
 
 		if (rc == 0) {

@@ -69,7 +69,7 @@ static int count(struct measure *m, const struct inode *inode)
 
 static int count_pending(struct measure *m)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = 0;
 
 	while (rc == 0 && m->pending.size > 0) {

@@ -68,7 +68,7 @@ static int decode_primary(uint64_t ino, struct bytes value,
 
 static int get_primary(struct kv_reader *r, uint64_t ino, struct backlink *link)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_BACKLINK, ino), HEAD_BYTES,
 			    &value, -ENOENT);
@@ -96,7 +96,7 @@ static void put_primary(struct kv_batch *b, const struct backlink *link)
 static int set_other(struct change *c, struct backlink *primary, uint64_t dir,
 		     struct bytes name, bool exists)
 {
-	struct buffer key = {0}, value = {0};
+	struct buffer key = {}, value = {};
 	struct key pair;
 	int rc;
 
@@ -120,7 +120,7 @@ static int set_other(struct change *c, struct backlink *primary, uint64_t dir,
 /* Append the key at which the backfill continues, unless it is complete. */
 static int get_cursor(struct kv_reader *r, struct buffer *cursor)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_BACKLINK), 1, &value, -ENOENT);
 
@@ -137,7 +137,7 @@ static int get_cursor(struct kv_reader *r, struct buffer *cursor)
 /* Return what a missing backlink means: -ENOENT or -EAGAIN. */
 static int absence(struct kv_reader *r)
 {
-	struct buffer cursor = {0};
+	struct buffer cursor = {};
 	int rc = get_cursor(r, &cursor);
 
 	if (rc == 0) {
@@ -369,7 +369,7 @@ struct backfill {
 static bool collect(void *context, struct bytes key, struct bytes value)
 {
 	struct backfill *f = context;
-	struct backlink link = {0};
+	struct backlink link = {};
 	struct dentry entry;
 
 	if (f->links.size == BACKFILL_ENTRIES * sizeof link) {
@@ -389,7 +389,7 @@ static bool collect(void *context, struct bytes key, struct bytes value)
 
 static int backfill_from(struct change *c, struct bytes cursor)
 {
-	struct backfill f = {0};
+	struct backfill f = {};
 	const struct backlink *links;
 	struct key key;
 	int rc;
@@ -408,7 +408,7 @@ static int backfill_from(struct change *c, struct bytes cursor)
 
 int backlink_backfill(struct change *c)
 {
-	struct buffer cursor = {0};
+	struct buffer cursor = {};
 	int rc = get_cursor(c->r, &cursor);
 
 	if (rc == 0 && cursor.size > 0) {
@@ -420,7 +420,7 @@ int backlink_backfill(struct change *c)
 
 void backlink_gc(const struct kv_gc *t)
 {
-	struct buffer operation = {0};
+	struct buffer operation = {};
 	struct fs_usage usage;
 
 	if (t->level < FS_LEVEL_HISTORY || absence(t->reader) != -EAGAIN ||

@@ -54,7 +54,7 @@ static int decode_parts(struct bytes value, struct counters *counters)
 
 int counters_get(struct kv_reader *r, struct counters *counters)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_COUNTERS), COUNTERS_BYTES,
 			    &value, -ESTALE);

@@ -20,7 +20,7 @@ enum { NAME_RECORD_BYTES = 24, COOKIE_HEAD_BYTES = 16 };
 int dentry_get(struct kv_reader *r, uint64_t dir, struct bytes name,
 	       struct dentry *entry)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_entry(&key, dir, name), NAME_RECORD_BYTES,
 			    &value, -ENOENT);

@@ -37,7 +37,7 @@ static bool on_staging(void *context, const struct staging *record)
  * determined, it counts as one. */
 static enum kv_staging classify(struct kv_reader *r, uint64_t ino)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get(r, ino, &inode);
 	bool is_dir = rc == 0 && inode_is_dir(&inode);
 	uint64_t top = 0;

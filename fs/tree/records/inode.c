@@ -79,7 +79,7 @@ static int read_quota(struct inode *inode, struct bytes record)
 
 	inode->attr.quota = 0;
 	inode->attr.is_quota_top = is_top;
-	inode->quota_max = (struct usage_part){0};
+	inode->quota_max = (struct usage_part){};
 	if ((head[1] & (IN_QUOTA | QUOTA_TOP)) == 0) {
 		return 0;
 	}

@@ -37,7 +37,7 @@ static int decode(struct bytes value, struct ledger *l)
 int ledger_get(struct kv_reader *r, enum ledger_kind kind, struct ledger *l)
 {
 	const uint8_t key[] = {KEY_LEDGER, (uint8_t)kind};
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = record_get(r, bytes_of(key, sizeof key), HEAD_BYTES, &value,
 			    -ENOENT);
 
@@ -69,7 +69,7 @@ void ledger_put(struct kv_batch *b, const struct ledger *l)
 {
 	const uint8_t key[] = {KEY_LEDGER, (uint8_t)l->kind};
 	uint8_t at[ACCOUNT_BYTES] = {RECORD_VERSION};
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	buffer_append(&value, at, HEAD_BYTES);
 	for (size_t i = 0; i < l->count; i++) {

@@ -37,7 +37,7 @@ int orphan_count_decode(struct bytes key, struct bytes value,
 /* -ENOENT: ino is not counted. */
 static int get(struct kv_reader *r, uint64_t ino, struct orphan_count *count)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_COUNTED, ino);
 	int rc = record_get(r, key, COUNT_BYTES, &value, -ENOENT);
@@ -110,25 +110,25 @@ static void put(struct change *c, struct ledger *l, const struct inode *inode,
 			count.quota != 0 ? WITH_QUOTA_BYTES : COUNT_BYTES));
 }
 
-/* Replace the count `old` by that of inode. One of the two may be NULL. */
+/* Replace the count `old` by that of inode. One of the two may be nullptr. */
 static int recount(struct change *c, const struct orphan_count *old,
 		   const struct inode *inode)
 {
 	struct orphan_count count = {.index = c->at->index};
-	struct ledger l = {0};
+	struct ledger l = {};
 	int rc = change_counters(c);
 
 	if (rc == 0) {
 		rc = ledger_get(c->r, LEDGER_ORPHANS, &l);
 	}
-	if (rc == 0 && old != NULL) {
+	if (rc == 0 && old != nullptr) {
 		count = *old;
 		add(c, &l, old, -1);
 	} else if (rc == 0) {
 		count.account = ledger_admit(&l, inode->attr.uid);
 		count.excess = excess_of(c, inode);
 	}
-	if (rc == 0 && inode != NULL) {
+	if (rc == 0 && inode != nullptr) {
 		put(c, &l, inode, count);
 	}
 	if (rc == 0) {
@@ -141,7 +141,7 @@ static int recount(struct change *c, const struct orphan_count *old,
 static int count_inode(struct change *c, const struct orphan_count *old,
 		       uint64_t ino)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	int rc = inode_get(c->r, ino, &inode);
 
 	if (rc == 0 && inode.attr.nlink == 0) {
@@ -172,7 +172,7 @@ int orphan_count_remove(struct change *c, uint64_t ino)
 
 	if (rc == 0) {
 		kv_remove(c->b, key_number(&key, KEY_COUNTED, ino));
-		rc = recount(c, &old, NULL);
+		rc = recount(c, &old, nullptr);
 	}
 	return rc == -ENOENT ? 0 : rc;
 }
@@ -182,7 +182,7 @@ static int count_unless_counted(struct change *c, uint64_t ino)
 	struct orphan_count old;
 	int rc = get(c->r, ino, &old);
 
-	return rc == -ENOENT ? count_inode(c, NULL, ino) : rc;
+	return rc == -ENOENT ? count_inode(c, nullptr, ino) : rc;
 }
 
 int op_count_orphans(struct change *c)
@@ -207,7 +207,7 @@ struct search {
 
 static void propose(struct search *s)
 {
-	struct buffer operation = {0};
+	struct buffer operation = {};
 
 	if (s->op.ino_count > 0) {
 		fs_op_encode(&s->op, &operation);

@@ -55,7 +55,7 @@ int overhead_measure(struct kv_reader *r, struct bytes key, struct bytes record,
 		     struct usage_part *sum, uint64_t *keys)
 {
 	struct measure m = {sum, keys, 0};
-	struct inode inode = {0};
+	struct inode inode = {};
 	struct bytes chunks;
 	struct key memory;
 	int rc = key.size == INODE_KEY_BYTES ? inode_of_head(record, &inode)
@@ -133,7 +133,7 @@ int op_count(struct change *c)
 /* Errors are ignored, as in orphan_gc(). */
 void overhead_gc(const struct kv_gc *t)
 {
-	struct buffer operation = {0};
+	struct buffer operation = {};
 	struct counters counters;
 
 	if (t->level < FS_LEVEL_CONDITIONS ||

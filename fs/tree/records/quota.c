@@ -33,7 +33,7 @@ int quota_decode(struct bytes key, struct bytes value, struct fs_quota *quota)
 static int get(struct kv_reader *r, uint64_t number, int absent,
 	       struct fs_quota *quota)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_QUOTA, number);
 	int rc = record_get(r, key, QUOTA_BYTES, &value, absent);
@@ -59,7 +59,7 @@ int fs_quota_of(struct kv_reader *r, uint64_t ino, struct fs_quota *quota)
 
 int fs_quota_limits(struct kv_reader *r, uint64_t top, struct usage_part *max)
 {
-	struct inode dir = {0};
+	struct inode dir = {};
 	int rc = inode_get(r, top, &dir);
 
 	*max = dir.quota_max;

@@ -144,7 +144,7 @@ void xattr_remove(struct inode *inode, struct bytes name)
 	if (!xattr_find(inode, name, &xattr.value)) {
 		return;
 	}
-	inode->xattrs = (struct buffer){0};
+	inode->xattrs = (struct buffer){};
 	inode->xattrs_changed = true;
 	for (size_t pos = FIRST_POS; next(&old, &pos, &xattr);) {
 		if (!bytes_equal(xattr.name, name)) {
@@ -172,7 +172,7 @@ bool xattr_is_sound(const struct inode *inode)
 int fs_getxattr(struct kv_reader *r, uint64_t ino, struct bytes name,
 		struct buffer *out)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	struct bytes value;
 	int rc = inode_get(r, ino, &inode);
 
@@ -182,7 +182,7 @@ int fs_getxattr(struct kv_reader *r, uint64_t ino, struct bytes name,
 	if (rc == 0 && !xattr_find(&inode, name, &value)) {
 		rc = -ENODATA;
 	}
-	if (rc == 0 && out != NULL) {
+	if (rc == 0 && out != nullptr) {
 		buffer_reset(out);
 		buffer_append_bytes(out, value);
 		if (xattr_is(name, FS_ACL_ACCESS)) {
@@ -195,7 +195,7 @@ int fs_getxattr(struct kv_reader *r, uint64_t ino, struct bytes name,
 
 int fs_listxattr(struct kv_reader *r, uint64_t ino, struct buffer *out)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	size_t pos = FIRST_POS;
 	struct xattr xattr;
 	int rc = inode_get(r, ino, &inode);

@@ -73,7 +73,7 @@ int damage_load(struct disk *disk, struct damage *d)
 int damage_save(struct disk *disk, const struct damage *d)
 {
 	raft_Repair message = {.begun = d->phase == REPAIR_BEGUN};
-	struct buffer data = {0};
+	struct buffer data = {};
 	size_t start;
 	int rc;
 
@@ -190,7 +190,7 @@ int damage_set_aside(struct node *n, struct buffer *problem)
 	char *directory;
 	int rc;
 
-	CHECK(n->repair.damage.phase == REPAIR_WANTED && n->log == NULL);
+	CHECK(n->repair.damage.phase == REPAIR_WANTED && n->log == nullptr);
 	/* The vote may have been lost since the request (DM2). */
 	if (!n->files.vote_file.known) {
 		buffer_printf(problem, "%s", n->repair.damage.what);
@@ -219,7 +219,7 @@ int damage_set_aside(struct node *n, struct buffer *problem)
 
 char *node_aside(const struct node *n)
 {
-	return n->repair.damage.phase == REPAIR_WANTED ? aside(n) : NULL;
+	return n->repair.damage.phase == REPAIR_WANTED ? aside(n) : nullptr;
 }
 
 int node_cleared(struct node *n, struct buffer *problem)
@@ -257,7 +257,7 @@ int node_want_repair(struct node *n, const char *what, struct buffer *problem)
 
 void node_exit_for_repair(struct node *n, const char *what)
 {
-	if (n->client->repair_wanted != NULL) {
+	if (n->client->repair_wanted != nullptr) {
 		n->client->repair_wanted(n->context, what);
 	}
 	log_fatal("%s: this node stops; at its next start it will be repaired "

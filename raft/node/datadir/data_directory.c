@@ -38,7 +38,7 @@ static bool is_among(const char *const *names, size_t count, const char *name)
 {
 	for (size_t i = 0; i < count; i++) {
 		size_t size = strlen(names[i]);
-		bool begins = strchr("-.", names[i][size - 1]) != NULL;
+		bool begins = strchr("-.", names[i][size - 1]) != nullptr;
 
 		if (begins ? strncmp(names[i], name, size) == 0
 			   : strcmp(names[i], name) == 0) {
@@ -90,7 +90,7 @@ static int check_content(const char *path, bool *fresh, struct buffer *problem)
 
 bool data_directory_is_unused(const char *path)
 {
-	struct content c = {0};
+	struct content c = {};
 
 	return directory_list(path, look_at, &c) == 0 && !c.is_nodes &&
 	       c.foreign[0] == 0;

@@ -17,8 +17,6 @@
 #ifndef RAFT_NODE_DATADIR_DATA_DIRECTORY_H
 #define RAFT_NODE_DATADIR_DATA_DIRECTORY_H
 
-#include <stdbool.h>
-
 #include "base/bytes.h"
 #include "base/check.h"
 

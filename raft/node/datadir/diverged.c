@@ -42,7 +42,7 @@ int diverged_forget(struct node *n)
  * file, the next start would have to find the contradiction again. */
 static void record(struct node *n)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	int rc;
 
 	buffer_printf(&text, "%s\n", NODE_DIVERGED_TEXT);
@@ -91,7 +91,7 @@ void diverged_hear(struct peer *p, const struct wire_hello *hello)
 	};
 
 	p->has_diverged = true;
-	if (p->node->core != NULL) {
+	if (p->node->core != nullptr) {
 		(void)driver_step(p->node, &ev);
 	}
 }
@@ -99,7 +99,7 @@ void diverged_hear(struct peer *p, const struct wire_hello *hello)
 static void announce(struct node *n)
 {
 	struct raft_event clock = {.kind = RAFT_EV_CLOCK};
-	struct buffer remedy = {0};
+	struct buffer remedy = {};
 
 	n->diverged.is_announced = true;
 	/* After a restart no other event comes, and only a step hands out the
@@ -149,7 +149,7 @@ bool diverged_explain(struct node *n, struct buffer *out)
 		buffer_printf(out, "%s", NODE_DIVERGED_TEXT);
 		return true;
 	}
-	if (p == NULL || p->has_diverged || n->raft.leader != 0) {
+	if (p == nullptr || p->has_diverged || n->raft.leader != 0) {
 		return false;
 	}
 	buffer_printf(out,

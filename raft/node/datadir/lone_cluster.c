@@ -49,7 +49,7 @@ int node_name_in(const char *data, char name[LIMIT_NODE_NAME_BYTES + 1],
 /* The file is opened only if it exists, because that would create it. */
 static bool is_only_voter(const char *data, struct disk *disk)
 {
-	struct vote_file votes = {0};
+	struct vote_file votes = {};
 	bool is = directory_has(data, "promise") &&
 		  vote_file_open(&votes, disk) == 0 && votes.known &&
 		  !votes.others;
@@ -60,7 +60,7 @@ static bool is_only_voter(const char *data, struct disk *disk)
 
 bool node_is_lone(const char *data)
 {
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	struct identity id;
 	struct disk *disk;
 	bool is;
@@ -103,10 +103,10 @@ void node_alone(struct node *n, uint32_t level, const char *address,
 	id.boot = 1;
 	random_bytes(config.cluster, sizeof config.cluster);
 	name_copy(m->name, sizeof m->name, id.name);
-	if (address == NULL && own != NULL) {
+	if (address == nullptr && own != nullptr) {
 		address = own->address;
 	}
-	if (address != NULL && address_is_callable(address)) {
+	if (address != nullptr && address_is_callable(address)) {
 		name_copy(m->address, sizeof m->address, address);
 	}
 	m->id = id.self;

@@ -58,13 +58,13 @@ static int open_identity(struct node *n, const char *name,
 
 void open_data_close(struct node *n)
 {
-	if (n->log != NULL) {
+	if (n->log != nullptr) {
 		log_close(n->log);
-		n->log = NULL;
+		n->log = nullptr;
 	}
-	if (n->files.log_disk != NULL) {
+	if (n->files.log_disk != nullptr) {
 		n->files.log_disk->ops->free(n->files.log_disk);
-		n->files.log_disk = NULL;
+		n->files.log_disk = nullptr;
 	}
 }
 
@@ -181,7 +181,7 @@ static void found_alone(struct node *n)
 {
 	uint8_t cluster[WIRE_CLUSTER_BYTES];
 	struct wire_config founding;
-	struct buffer record = {0};
+	struct buffer record = {};
 
 	if (n->identity.founded || n->options.founder_count != 1 ||
 	    !founding_ready(&n->founding)) {
@@ -289,7 +289,7 @@ static int begin_sound_log(struct node *n, bool is_new, struct buffer *problem)
 	int rc = begin_log(n, is_new, problem);
 
 	if (rc != STATUS_CORRUPT || !n->identity.founded ||
-	    n->files.committed_file.file == NULL) { /* it failed earlier */
+	    n->files.committed_file.file == nullptr) { /* it failed earlier */
 		return rc;
 	}
 	committed_file_close(&n->files.committed_file);

@@ -27,14 +27,14 @@ void election_events_on_transfer(struct node *n, const char *why)
 		   why);
 }
 
-/* NULL: an election has ended the term, and that is an event of its own. */
+/* nullptr: an election has ended the term, and that is an event of its own. */
 static const char *step_down_text(enum raft_reason reason)
 {
 	switch (reason) {
 	case RAFT_BECAUSE_HIGHER_TERM:
 	case RAFT_BECAUSE_LEADER_HEARD:
 	case RAFT_BECAUSE_TRANSFER_FAILED:
-		return NULL;
+		return nullptr;
 	case RAFT_BECAUSE_NO_QUORUM:
 		return "it heard from no majority of the voters";
 	case RAFT_BECAUSE_REMOVED:
@@ -62,7 +62,7 @@ static void add_cause(const struct election_events *e, const char *winner,
 static void record_leader(struct election_events *e, const char *winner,
 			  raft_term term)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	buffer_printf(&text, "%s elected in term %" PRIu64, winner, term);
 	if (e->candidate_term == term) {
@@ -83,7 +83,7 @@ void election_events_on_role(struct node *n, const struct raft_action *action)
 	struct election_events *e = &n->election_events;
 	const char *why = step_down_text(action->role.reason);
 
-	if (e->is_leading && why != NULL) {
+	if (e->is_leading && why != nullptr) {
 		recent_did(RECENT_STEP_DOWN, e->leader_term,
 			   "%s stepped down: %s", n->identity.name, why);
 	}

@@ -25,7 +25,7 @@
 
 static void log_members(const struct wire_config *c)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	for (size_t i = 0; i < c->count; i++) {
 		buffer_printf(&text, " %s=%s%s", c->members[i].name,
@@ -42,7 +42,7 @@ static void log_members(const struct wire_config *c)
 static int propose(struct node *n, struct wire_config *draft)
 {
 	struct raft_members members;
-	struct buffer record = {0};
+	struct buffer record = {};
 	struct raft_event ev = {.kind = RAFT_EV_CHANGE};
 	int rc;
 
@@ -58,7 +58,7 @@ static int propose(struct node *n, struct wire_config *draft)
 	ev.change.size = n->scratch.change->size;
 	rc = driver_step(n, &ev);
 	entry_unref(n->scratch.change);
-	n->scratch.change = NULL;
+	n->scratch.change = nullptr;
 	buffer_deinit(&record);
 	if (rc == 0) {
 		log_members(draft);
@@ -106,7 +106,7 @@ static bool is_stranded(const struct node *n, raft_id id)
 	struct raft_peer_status status;
 
 	return id != n->identity.self && raft_peer(n->core, id, &status) == 0 &&
-	       status.match < n->base && n->client->is_suspect != NULL &&
+	       status.match < n->base && n->client->is_suspect != nullptr &&
 	       n->client->is_suspect(n->context);
 }
 
@@ -124,7 +124,7 @@ static bool is_waiting(const struct node *n, raft_id id)
 static bool is_served(const struct node *n, const struct wire_config *draft,
 		      raft_ms since, struct buffer *problem)
 {
-	const struct wire_member *stranded = NULL, *waiting = NULL;
+	const struct wire_member *stranded = nullptr, *waiting = nullptr;
 	size_t voters = 0, there = 0, able = 0, sound = 0;
 
 	for (size_t i = 0; i < draft->count; i++) {
@@ -132,7 +132,7 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 
 		if (m->standing == WIRE_VOTER || m->standing == WIRE_INCOMING) {
 			voters++;
-			sound += n->client->lacks_state == NULL ||
+			sound += n->client->lacks_state == nullptr ||
 				 !n->client->lacks_state(n->context, m->id);
 			there += has_answered(n, m->id, since);
 			if (is_stranded(n, m->id)) {
@@ -152,7 +152,7 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 	if (2 * able > voters) {
 		return true;
 	}
-	if (2 * there > voters && stranded != NULL) {
+	if (2 * there > voters && stranded != nullptr) {
 		buffer_printf(problem,
 			      "%s needs a snapshot and gets none while the "
 			      "replicas differ, so the cluster would lose its "
@@ -160,7 +160,7 @@ static bool is_served(const struct node *n, const struct wire_config *draft,
 			      stranded->name, stranded->name);
 		return false;
 	}
-	if (2 * there > voters && waiting != NULL) {
+	if (2 * there > voters && waiting != nullptr) {
 		buffer_printf(
 			problem,
 			"%s still waits for a missing voter, so the "
@@ -195,12 +195,12 @@ static bool is_invited(const struct node *n, const struct peer *p)
 {
 	const struct wire_member *m;
 
-	if (!p->is_nonmember || p->in == NULL ||
+	if (!p->is_nonmember || p->in == nullptr ||
 	    p->in->trust.serial != n->configs.now.serial) {
 		return false;
 	}
 	m = config_invited(&n->configs.now, p->member.name);
-	return m != NULL &&
+	return m != nullptr &&
 	       (m->address[0] != 0 || address_is_callable(p->member.address));
 }
 
@@ -230,7 +230,7 @@ static bool bind_callers(struct node *n, bool *begun)
 
 static struct catch_up_round *round_of(struct node *n, raft_id id)
 {
-	struct catch_up_round *free = NULL;
+	struct catch_up_round *free = nullptr;
 
 	for (size_t i = 0; i < LIMIT_PEERS; i++) {
 		struct catch_up_round *c = &n->leader.catch_up_round[i];
@@ -238,11 +238,12 @@ static struct catch_up_round *round_of(struct node *n, raft_id id)
 		if (c->id == id) {
 			return c;
 		}
-		if (free == NULL && config_of(&n->configs.now, c->id) == NULL) {
+		if (free == nullptr &&
+		    config_of(&n->configs.now, c->id) == nullptr) {
 			free = c; /* its learner is no longer a member */
 		}
 	}
-	CHECK(free != NULL); /* there are at most LIMIT_PEERS members */
+	CHECK(free != nullptr); /* there are at most LIMIT_PEERS members */
 	*free = (struct catch_up_round){.id = id};
 	return free;
 }
@@ -259,7 +260,7 @@ static bool has_caught_up(struct node *n, raft_id id)
 	struct raft_peer_status status;
 	bool quick;
 
-	if (p == NULL || peer_link(p) == 0 ||
+	if (p == nullptr || peer_link(p) == 0 ||
 	    raft_peer(n->core, id, &status) != 0) {
 		c->target = 0;
 		c->caught_up = 0;
@@ -317,7 +318,7 @@ bool leader_members_keeps_up(const struct node *n, raft_id id)
 static bool promote_learners(struct node *n, bool *begun)
 {
 	const struct wire_config *now = &n->configs.now;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	bool changed = false;
 
 	for (size_t i = 0; i < now->count; i++) {
@@ -344,8 +345,9 @@ static void dismiss(struct node *n)
 		struct conn *conn = peer_send_conn(p);
 		struct wire_hello hello;
 
-		if (!p->is_nonmember || conn == NULL ||
-		    config_invited(&n->configs.now, p->member.name) != NULL ||
+		if (!p->is_nonmember || conn == nullptr ||
+		    config_invited(&n->configs.now, p->member.name) !=
+			    nullptr ||
 		    !refuse_may_be_final(n)) {
 			continue;
 		}
@@ -370,13 +372,13 @@ static void answer(struct node *n, raft_id to, const struct wire_change *change,
 		.index = status == 0 ? n->configs.index : 0,
 	};
 	struct peer *p = peers_by_id(n, to);
-	struct conn *conn = p != NULL ? peer_send_conn(p) : NULL;
+	struct conn *conn = p != nullptr ? peer_send_conn(p) : nullptr;
 	size_t start;
 
 	(void)snprintf(changed.text, sizeof changed.text, "%s", text);
 	if (to == n->identity.self) {
 		member_request_answered(n, &changed);
-	} else if (conn != NULL) {
+	} else if (conn != nullptr) {
 		wire_encode_changed(conn_frame(conn, &start), &changed);
 		conn_send(conn, start, WIRE_CHANGED);
 	}
@@ -392,7 +394,7 @@ static struct leader_request *asked_before(struct node *n, raft_id from,
 			return a;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 void leader_members_asked(struct node *n, raft_id from,
@@ -406,7 +408,7 @@ void leader_members_asked(struct node *n, raft_id from,
 	}
 	/* The request came again over another link. It is carried out once, or
 	 * refused (member_request.c, MR1). */
-	if (a != NULL) {
+	if (a != nullptr) {
 		a->change = *change;
 		a->until = clock_ms() + ASKED_MS;
 		return;
@@ -436,7 +438,7 @@ void leader_members_forget(struct node *n, raft_id from)
 	}
 	n->leader.asked_count = kept;
 	if (n->leader.requested_transfer.from == from) {
-		n->leader.requested_transfer = (struct requested_transfer){0};
+		n->leader.requested_transfer = (struct requested_transfer){};
 	}
 }
 
@@ -463,7 +465,7 @@ static int refuse_unserved(const struct node *n, const struct leader_request *a)
 static bool is_silent(const struct node *n, const struct wire_member *m,
 		      enum wire_standing standing)
 {
-	return m != NULL && m->id != 0 && m->standing == standing &&
+	return m != nullptr && m->id != 0 && m->standing == standing &&
 	       !is_there(n, m->id);
 }
 
@@ -481,7 +483,7 @@ static void describe_why(struct node *n, raft_id id, struct buffer *problem)
 {
 	const struct peer *p = peers_by_id(n, id);
 
-	if (p != NULL && p->problem[0] != 0) {
+	if (p != nullptr && p->problem[0] != 0) {
 		buffer_printf(problem, ": %s", p->problem);
 	}
 }
@@ -505,7 +507,7 @@ static int refuse_silent(struct node *n, const struct leader_request *a,
 static void settle_transfer(struct node *n)
 {
 	const struct requested_transfer *h = &n->leader.requested_transfer;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (h->target == 0 || n->raft.transfer_target != 0) {
 		return;
@@ -518,7 +520,7 @@ static void settle_transfer(struct node *n)
 		       buffer_text(&problem));
 	}
 	buffer_deinit(&problem);
-	n->leader.requested_transfer = (struct requested_transfer){0};
+	n->leader.requested_transfer = (struct requested_transfer){};
 }
 
 /* STATUS_NOT_READY and STATUS_PENDING mean: try again later. */
@@ -531,18 +533,19 @@ static int perform_transfer(struct node *n, const struct leader_request *a,
 	struct raft_event ev = {.kind = RAFT_EV_TRANSFER};
 	int rc;
 
-	if (change->name[0] != 0 && m == NULL) {
+	if (change->name[0] != 0 && m == nullptr) {
 		buffer_printf(problem, "there is no member %s", change->name);
 		return STATUS_NOT_FOUND;
 	}
-	if (m != NULL && m->id == n->identity.self) {
+	if (m != nullptr && m->id == n->identity.self) {
 		return 0; /* it leads already */
 	}
 	if (is_silent(n, m, WIRE_VOTER)) {
 		return refuse_silent(n, a, m, problem);
 	}
-	ev.transfer.target = m != NULL ? m->id : 0;
-	rc = m != NULL && m->id == 0 ? STATUS_NOT_FOUND : driver_step(n, &ev);
+	ev.transfer.target = m != nullptr ? m->id : 0;
+	rc = m != nullptr && m->id == 0 ? STATUS_NOT_FOUND
+					: driver_step(n, &ev);
 	transfer_text(rc, change->name, problem);
 	if (rc == 0) {
 		election_events_on_transfer(n, "requested with raftfsctl");
@@ -596,7 +599,7 @@ static void advise_on_existing(struct node *n, const struct wire_change *change,
 			       struct buffer *problem)
 {
 	if ((change->kind == MEMBER_INVITE || change->kind == MEMBER_ADD) &&
-	    m != NULL && m->id != 0 && !node_status_hears(n, m)) {
+	    m != nullptr && m->id != 0 && !node_status_hears(n, m)) {
 		buffer_printf(problem,
 			      ", but does not answer; only if its data is "
 			      "lost: raftfsctl member replace %s",
@@ -673,7 +676,7 @@ static const char *pending_text(const struct node *n)
 /* Try to carry out the oldest request. The others wait for it. */
 static void perform_oldest(struct node *n)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct leader_request first;
 	int rc;
 

@@ -22,7 +22,7 @@
 
 static void fail(struct node *n, uint32_t level)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	buffer_printf(&line,
 		      "the cluster is at level %u, which this raftfs does not "
@@ -36,7 +36,7 @@ static void fail(struct node *n, uint32_t level)
 
 bool level_raise_admits(struct node *n, uint32_t level)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	uint32_t before = n->identity.level;
 	int rc;
 
@@ -80,7 +80,7 @@ static uint32_t newest_of(struct node *n, const struct wire_member *m)
 	if (m->id == n->identity.self) {
 		return n->options.levels.newest;
 	}
-	return p != NULL ? p->levels.newest : 0;
+	return p != nullptr ? p->levels.newest : 0;
 }
 
 /* Return the newest level that all members know. If one has not reported any,
@@ -147,7 +147,7 @@ static void describe_missing(struct node *n, uint32_t wanted,
 			buffer_printf(out, "invited, has not come yet)");
 		} else if (newest == 0) {
 			buffer_printf(out, "not heard yet)");
-		} else if (p == NULL || p->release[0] == 0) {
+		} else if (p == nullptr || p->release[0] == 0) {
 			buffer_printf(out, "an older raftfs)");
 		} else {
 			buffer_printf(out, "raftfs %s)", p->release);
@@ -159,12 +159,12 @@ void level_raise_publish(struct node *n, struct node_status *s)
 {
 	const struct wire_config *c = peers_config(n);
 	const struct level_raise *r = &n->raise;
-	struct buffer missing = {0};
+	struct buffer missing = {};
 	raft_ms waited = clock_ms() - r->since;
 
-	s->level = c != NULL ? c->level : 0;
+	s->level = c != nullptr ? c->level : 0;
 	s->level_newest = n->options.levels.newest;
-	s->level_held = c != NULL && c->held;
+	s->level_held = c != nullptr && c->held;
 	s->level_missing[0] = 0;
 	s->level_rest_ms = 0;
 	if (n->configs.index == 0 || s->level >= n->options.levels.newest) {

@@ -31,7 +31,7 @@ static bool parse(struct node *n, struct bytes data,
 static int append_of_log(struct node *n, raft_index index,
 			 struct buffer *problem)
 {
-	struct entry *e = NULL;
+	struct entry *e = nullptr;
 	int rc = log_read(n->log, index, &e);
 
 	if (rc == 0) {
@@ -56,7 +56,7 @@ int log_configurations_open(struct node *n, struct buffer *problem)
 	raft_index before = now > 0 ? log_find(n->log, ENTRY_MEMBERS, now) : 0;
 	int rc = 0;
 
-	configs_reset(&n->configs, 0, NULL);
+	configs_reset(&n->configs, 0, nullptr);
 	if (before > 0) {
 		rc = append_of_log(n, before, problem);
 	}
@@ -99,7 +99,7 @@ bool node_is_alone(const struct node *n, const struct node_state *state)
 		}
 		c = &of_state;
 	}
-	if (c == NULL) {
+	if (c == nullptr) {
 		return false;
 	}
 	config_members(c, &members);

@@ -47,7 +47,7 @@ static bool asks_for_mark(struct node *n, const struct wire_member *m)
 
 	return m->id == n->identity.self
 		       ? n->options.avoids_leading
-		       : p != NULL && p->in != NULL && p->asks_for_mark;
+		       : p != nullptr && p->in != nullptr && p->asks_for_mark;
 }
 
 bool marks_due(struct node *n, struct wire_config *draft)
@@ -79,7 +79,7 @@ static int refuse_level(const struct wire_config *c, struct buffer *problem)
 	return STATUS_INVALID;
 }
 
-/* Return an unmarked voter that leads or could take over; NULL: none. */
+/* Return an unmarked voter that leads or could take over; nullptr: none. */
 static const struct wire_member *find_unmarked(const struct node *n)
 {
 	const struct wire_config *c = &n->configs.now;
@@ -93,7 +93,7 @@ static const struct wire_member *find_unmarked(const struct node *n)
 			return m;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* A marked target would only hand over again. */
@@ -103,7 +103,7 @@ static int check_transfer(const struct node *n, const struct wire_member *to,
 	const struct wire_member *other = find_unmarked(n);
 
 	if (!to->avoids_leading || !config_votes_new(to) ||
-	    to->id == n->identity.self || other == NULL) {
+	    to->id == n->identity.self || other == nullptr) {
 		return 0;
 	}
 	buffer_printf(problem,
@@ -122,10 +122,11 @@ int marks_check(struct node *n, const struct wire_change *change,
 	if (wire_change_is_of_marks(change) && c->level < LEVEL_MARKS) {
 		return refuse_level(c, problem); /* MK2 */
 	}
-	if (m != NULL && change->kind == MEMBER_TRANSFER) {
+	if (m != nullptr && change->kind == MEMBER_TRANSFER) {
 		return check_transfer(n, m, problem);
 	}
-	if (m != NULL && change->kind == MEMBER_UNMARK && asks_for_mark(n, m)) {
+	if (m != nullptr && change->kind == MEMBER_UNMARK &&
+	    asks_for_mark(n, m)) {
 		buffer_printf(problem,
 			      "%s runs with --avoid-leading: restart it "
 			      "without that option first",

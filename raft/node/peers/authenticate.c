@@ -15,7 +15,7 @@ static struct bytes own_invitation(const struct node *n)
 	const struct wire_member *m =
 		config_invited(&n->identity.pinned, n->identity.name);
 
-	if (n->encryption.invitation.size == 0 && m != NULL) {
+	if (n->encryption.invitation.size == 0 && m != nullptr) {
 		return bytes_of(m->invitation.secret, INVITATION_SECRET_BYTES);
 	}
 	return buffer_bytes(&n->encryption.invitation);
@@ -44,7 +44,7 @@ void authenticate_self(struct node *n, const struct conn *c,
 	struct trust_self self;
 
 	hello->encryption = encryption_mode(n);
-	if (c->tls == NULL) {
+	if (c->tls == nullptr) {
 		return;
 	}
 	self = self_of(n);
@@ -61,7 +61,7 @@ bool authenticate_hello(struct node *n, struct conn *c,
 {
 	bool is_trusted = encryption_mode(n) != WIRE_TLS_REQUIRED;
 
-	if (c->tls != NULL) {
+	if (c->tls != nullptr) {
 		struct trust_self self = self_of(n);
 
 		c->trust.knows_secret =
@@ -85,7 +85,7 @@ bool authenticate_again(struct node *n, struct conn *c)
 		return true;
 	}
 	self = self_of(n);
-	if (c->tls != NULL &&
+	if (c->tls != nullptr &&
 	    trust_is_pinned(&self, c->trust.id, tls_peer(c->tls))) {
 		c->trust.serial = n->identity.pinned.serial;
 		return true;
@@ -100,7 +100,7 @@ void authenticate_links(struct node *n)
 		(void)authenticate_again(n, n->links.accepted[i - 1]);
 	}
 	for (size_t i = 0; i < n->links.peer_count; i++) {
-		if (n->links.peers[i]->out != NULL) {
+		if (n->links.peers[i]->out != nullptr) {
 			(void)authenticate_again(n, n->links.peers[i]->out);
 		}
 	}
@@ -108,7 +108,7 @@ void authenticate_links(struct node *n)
 
 static const char *distrust_text(const struct node *n, const struct conn *c)
 {
-	if (c->tls == NULL) {
+	if (c->tls == nullptr) {
 		return "it does not encrypt";
 	}
 	return n->identity.founded ? "its key is not that of a member"
@@ -142,7 +142,7 @@ static void explain_refusal(struct node *n, struct conn *c,
 			    const struct wire_hello *hello)
 {
 	struct trust_self self = self_of(n);
-	bool denies = c->tls != NULL && n->identity.founded &&
+	bool denies = c->tls != nullptr && n->identity.founded &&
 		      !founding_is_foreign(&n->identity, hello);
 
 	if (!denies || hello->founded) {
@@ -179,14 +179,14 @@ struct tls_context *authenticate_dial(struct peer *p)
 		p->offers_tls || encryption_mode(p->node) == WIRE_TLS_REQUIRED;
 
 	p->offers_tls = false;
-	return uses_tls ? p->node->encryption.tls : NULL;
+	return uses_tls ? p->node->encryption.tls : nullptr;
 }
 
 /* The peer requires TLS, and this node has no key. */
 static void lack_credentials(struct peer *p)
 {
 	struct node *n = p->node;
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	if (p->seed && !n->identity.founded) {
 		buffer_printf(
@@ -248,12 +248,13 @@ bool authenticate_answer(struct peer *p, const struct wire_hello *hello)
 	    refuse_foreign_seed(p, hello->cluster)) {
 		return false;
 	}
-	if (c->tls == NULL && n->encryption.tls != NULL &&
+	if (c->tls == nullptr && n->encryption.tls != nullptr &&
 	    hello->encryption != WIRE_PLAIN) {
 		p->offers_tls = true;
 		p->backoff_ms = BACKOFF_MIN_MS;
 		conn_close(c, STATUS_ENDED, "changing to TLS");
-	} else if (c->tls == NULL && hello->encryption == WIRE_TLS_REQUIRED) {
+	} else if (c->tls == nullptr &&
+		   hello->encryption == WIRE_TLS_REQUIRED) {
 		lack_credentials(p);
 	} else if (!authenticate_hello(n, c, hello)) {
 		conn_close(c, STATUS_DENIED, distrust_text(n, c));

@@ -12,12 +12,12 @@ enum {
 
 struct black_hole_sample black_hole_sample(int socket)
 {
-	struct tcp_info info = {0};
+	struct tcp_info info = {};
 	socklen_t size = sizeof info;
 	uint64_t sent, acked;
 
 	if (getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) {
-		return (struct black_hole_sample){0};
+		return (struct black_hole_sample){};
 	}
 	sent = info.tcpi_bytes_sent - info.tcpi_bytes_retrans;
 	acked = info.tcpi_bytes_acked; /* this counts the SYN, too */

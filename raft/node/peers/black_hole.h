@@ -11,7 +11,6 @@
 #ifndef RAFT_NODE_PEERS_BLACK_HOLE_H
 #define RAFT_NODE_PEERS_BLACK_HOLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -41,12 +41,12 @@ enum wire_encryption encryption_mode(const struct node *n)
 	if (n->identity.pinned.serial > 0) {
 		return WIRE_TLS_REQUIRED;
 	}
-	return n->encryption.tls != NULL ? WIRE_TLS_OFFERED : WIRE_PLAIN;
+	return n->encryption.tls != nullptr ? WIRE_TLS_OFFERED : WIRE_PLAIN;
 }
 
 bool node_will_encrypt(const char *data, bool has_secret)
 {
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 	struct identity id;
 	struct disk *disk;
 	int rc;
@@ -87,7 +87,7 @@ static int load_key(struct node *n)
 		return STATUS_NOT_FOUND; /* a new incarnation inherits no key */
 	}
 	rc = key_file_load(n->files.disk, &n->encryption.key);
-	return rc == 0 && own != NULL &&
+	return rc == 0 && own != nullptr &&
 			       !pin_equal(own->pin, n->encryption.key.pin)
 		       ? STATUS_FOREIGN
 		       : rc;
@@ -171,7 +171,8 @@ static bool has_proved_secret(struct node *n, const struct wire_member *m)
 	if (m->id == n->identity.self) {
 		return n->encryption.secret.size > 0;
 	}
-	return p != NULL && p->state == PEER_UP && p->out->trust.knows_secret;
+	return p != nullptr && p->state == PEER_UP &&
+	       p->out->trust.knows_secret;
 }
 
 /* Each other member has answered over TLS. */
@@ -223,7 +224,7 @@ void encryption_complete(struct node *n, struct wire_config *draft)
 		struct wire_member *m = &draft->members[i];
 		const struct peer *p = peers_by_id(n, m->id);
 
-		if (p == NULL || config_of(now, m->id) != NULL) {
+		if (p == nullptr || config_of(now, m->id) != nullptr) {
 			continue;
 		}
 		if (m->address[0] == 0) {
@@ -239,7 +240,7 @@ void encryption_complete(struct node *n, struct wire_config *draft)
 
 static void save_pins(struct node *n)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	n->encryption.save_due = 0;
 	(void)reserve_has(&n->files.reserve, IDENTITY_SAVE_BYTES);
@@ -261,7 +262,7 @@ static void take_pins(struct node *n, const struct wire_config *committed)
 	authenticate_links(n);
 	save_pins(n);
 	listener_on_encrypted(n);
-	if (n->encryption.tls == NULL) {
+	if (n->encryption.tls == nullptr) {
 		fail_node(n, "the cluster is encrypted now, and this node has "
 			     "not loaded its key: start it again");
 	}
@@ -274,8 +275,8 @@ static bool awaits_hand_over(struct node *n,
 {
 	struct encryption *e = &n->encryption;
 
-	if (config_of(&n->identity.pinned, n->raft.leader) == NULL ||
-	    config_of(committed, n->raft.leader) != NULL) {
+	if (config_of(&n->identity.pinned, n->raft.leader) == nullptr ||
+	    config_of(committed, n->raft.leader) != nullptr) {
 		return false;
 	}
 	if (e->hand_over_until == 0) {
@@ -313,10 +314,11 @@ static void describe_missing(struct node *n, struct buffer *out)
 		if (!has_proved_secret(n, m)) {
 			buffer_printf(out, "%s%s (%s)",
 				      out->size > 0 ? ", " : "", m->name,
-				      p == NULL || p->state != PEER_UP
+				      p == nullptr || p->state != PEER_UP
 					      ? "not connected"
-				      : p->out->tls == NULL ? "no --secret"
-							    : "another secret");
+				      : p->out->tls == nullptr
+					      ? "no --secret"
+					      : "another secret");
 		}
 	}
 }
@@ -324,7 +326,7 @@ static void describe_missing(struct node *n, struct buffer *out)
 void encryption_publish(struct node *n, struct node_status *s)
 {
 	enum wire_encryption mode = encryption_mode(n);
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	s->is_encrypted = mode == WIRE_TLS_REQUIRED;
 	s->untrusted_callers = n->encryption.refused;
@@ -338,7 +340,7 @@ void encryption_publish(struct node *n, struct node_status *s)
 	}
 	(void)snprintf(s->encryption_missing, sizeof s->encryption_missing,
 		       "%s", text.size > 0 ? buffer_text(&text) : "");
-	if (s->pin[0] == 0 && n->encryption.tls != NULL) {
+	if (s->pin[0] == 0 && n->encryption.tls != nullptr) {
 		buffer_reset(&text);
 		buffer_append_hex(&text, n->encryption.key.pin.bytes,
 				  sizeof(struct pin));

@@ -23,7 +23,7 @@ struct encryption {
 	bool replaces_lost_key;	  /* the node is opened for a recovery */
 	bool joins_unencrypted;	  /* as in struct node_config */
 	struct node_key key;
-	struct tls_context *tls; /* NULL: the node has no key */
+	struct tls_context *tls; /* nullptr: the node has no key */
 	raft_ms save_due;	 /* of pins that are not saved yet; 0: none */
 	raft_ms hand_over_until; /* for a removed leader; 0: none is awaited */
 	uint64_t refused;	 /* callers that were not trusted */
@@ -73,7 +73,7 @@ void authenticate_denial(struct peer *p, struct bytes body);
 bool authenticate_again(struct node *n, struct conn *c);
 /* Do that with all links. Transfers of snapshots do it at each frame. */
 void authenticate_links(struct node *n);
-/* Return the context with which to dial the peer now; NULL: without TLS. */
+/* Return the context with which to dial the peer now; nullptr: without TLS. */
 struct tls_context *authenticate_dial(struct peer *p);
 
 #endif

@@ -9,7 +9,7 @@ const char *hello_address(const struct node *n)
 {
 	const struct wire_member *own = peers_own(n);
 
-	if (own != NULL && address_is_callable(own->address)) {
+	if (own != nullptr && address_is_callable(own->address)) {
 		return own->address;
 	}
 	return address_is_callable(n->listener.wanted) ? n->listener.wanted

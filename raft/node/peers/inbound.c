@@ -33,8 +33,8 @@ static void on_closed(struct conn *c, int status, const char *why)
 	char who[128];
 
 	give_up(n, c);
-	if (p != NULL && p->in == c) {
-		p->in = NULL;
+	if (p != nullptr && p->in == c) {
+		p->in = nullptr;
 	}
 	n->loop.dirty = true;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
@@ -56,8 +56,8 @@ static void welcome(struct node *n, struct conn *c,
 		snap_receive_welcome(n, c, hello->id);
 		return;
 	}
-	CHECK(p != NULL); /* founding_check() has refused unknown nodes */
-	if (p->in != NULL) {
+	CHECK(p != nullptr); /* founding_check() has refused unknown nodes */
+	if (p->in != nullptr) {
 		conn_close(p->in, STATUS_ENDED, "replaced by a newer one");
 	}
 	n->listener.is_hidden = false; /* a tunnel may lead there */
@@ -87,7 +87,7 @@ static bool outlived(struct node *n, const struct wire_hello *hello)
 {
 	struct peer *p = peers_by_hello(n, hello);
 
-	return p != NULL && p->in != NULL && p->member.id == hello->id &&
+	return p != nullptr && p->in != nullptr && p->member.id == hello->id &&
 	       hello->boot < p->boot;
 }
 
@@ -95,7 +95,8 @@ static bool is_copy(struct node *n, const struct wire_hello *hello)
 {
 	struct peer *p = peers_by_hello(n, hello);
 
-	return n->identity.founded && p != NULL && restored_is_copy(p, hello);
+	return n->identity.founded && p != nullptr &&
+	       restored_is_copy(p, hello);
 }
 
 /* The caller takes its first pins from this configuration, so these must be
@@ -113,7 +114,7 @@ static void hand_config(struct node *n, struct conn *c, const char *name)
 	for (size_t i = 0; i < config->count; i++) {
 		if (strcmp(config->members[i].name, name) != 0) {
 			config->members[i].invitation =
-				(struct wire_invitation){0};
+				(struct wire_invitation){};
 		}
 	}
 	wire_encode_config(conn_frame(c, &start), config);
@@ -143,11 +144,12 @@ static void admit(struct node *n, struct conn *c,
 		.configs = &n->configs,
 		.committed = n->raft.members_committed,
 		.decides = refuse_may_be_final(n),
-		.founding = n->identity.joined ? NULL : &n->identity.founding,
+		.founding =
+			n->identity.joined ? nullptr : &n->identity.founding,
 	};
 	verdict = admission_check(&self, hello, &denial);
-	if (verdict == ADMIT_NONMEMBER && peers_by_hello(n, hello) == NULL &&
-	    peers_add_nonmember(n, hello) == NULL) {
+	if (verdict == ADMIT_NONMEMBER && peers_by_hello(n, hello) == nullptr &&
+	    peers_add_nonmember(n, hello) == nullptr) {
 		verdict = ADMIT_DENIED;
 	}
 	switch (verdict) {
@@ -173,7 +175,7 @@ static void refuse(struct node *n, struct conn *c, int rc, const char *problem)
 
 	/* The caller may have dialed a wrong address. Only nodes that this node
 	 * dials itself count as peers in another cluster. */
-	if (rc == STATUS_FOREIGN && p != NULL) {
+	if (rc == STATUS_FOREIGN && p != nullptr) {
 		peer_set_problem(p, problem);
 	} else if (rc == STATUS_FOREIGN) {
 		refuse_bad_frame(n, hello->name, problem);
@@ -185,7 +187,7 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 {
 	struct founding_self self = peers_self(n);
 	struct wire_hello *hello = &n->scratch.message.hello;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	bool copy;
 	int rc;
 
@@ -197,7 +199,7 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 	if (!authenticate_caller(n, c, hello)) {
 		return;
 	}
-	rc = founding_check(&self, hello, NULL, &problem);
+	rc = founding_check(&self, hello, nullptr, &problem);
 	copy = rc == 0 && is_copy(n, hello);
 	if (rc == 0 && !copy && outlived(n, hello)) {
 		rc = STATUS_INVALID;
@@ -228,7 +230,7 @@ static void on_core(struct node *n, struct conn *c, struct peer *p)
 {
 	const struct raft_msg *msg = &n->scratch.message.core;
 
-	if (n->core == NULL || msg->from != p->member.id ||
+	if (n->core == nullptr || msg->from != p->member.id ||
 	    msg->to != n->identity.self) {
 		conn_close(c, STATUS_MALFORMED, "a message of someone else");
 		return;
@@ -261,7 +263,7 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 		propose_refused(n, p);
 		return;
 	case WIRE_OPAQUE:
-		if (n->core != NULL) {
+		if (n->core != nullptr) {
 			n->client->message(n->context, p->member.id,
 					   n->scratch.message.opaque);
 		}
@@ -270,7 +272,7 @@ static void on_peer(struct node *n, struct conn *c, const struct frame *frame)
 		ping_receive(p, n->scratch.message.body.data[0]);
 		return;
 	case WIRE_DENIED:
-		start_on_denied(n, c, NULL);
+		start_on_denied(n, c, nullptr);
 		return;
 	case WIRE_CHANGE:
 		leader_members_asked(n, p->member.id,
@@ -293,7 +295,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	struct node *n = c->owner;
 
 	c->silent = 0;
-	if (c->peer == NULL) {
+	if (c->peer == nullptr) {
 		on_hello(n, c, frame);
 	} else {
 		on_peer(n, c, frame);
@@ -308,7 +310,7 @@ static struct tls_context *on_handshake(struct conn *c)
 
 	return unauthenticated_take_handshake(&n->links.unauthenticated, c)
 		       ? n->encryption.tls
-		       : NULL;
+		       : nullptr;
 }
 
 /* If new callers were refused instead, idle ones could keep members out. */
@@ -317,7 +319,7 @@ static void make_space(struct links *links)
 	struct conn *victim =
 		unauthenticated_victim(links->accepted, links->accepted_count);
 
-	if (victim != NULL) {
+	if (victim != nullptr) {
 		conn_close(victim, STATUS_FULL, "too many connections");
 	}
 }
@@ -394,7 +396,7 @@ void inbound_sweep(struct node *n)
 	while (i < n->links.accepted_count) {
 		struct conn *c = n->links.accepted[i];
 		unsigned most =
-			c->peer == NULL ? SWEEPS_GREETING : SWEEPS_SILENT;
+			c->peer == nullptr ? SWEEPS_GREETING : SWEEPS_SILENT;
 
 		if (++c->silent > most) {
 			conn_close(c, STATUS_TIMED_OUT, "silent");
@@ -418,6 +420,6 @@ void inbound_stop(struct node *n)
 			   STATUS_ENDED, "stopping");
 	}
 	if (!n->listener.is_moving) {
-		uv_close((uv_handle_t *)&n->listener.tcp, NULL);
+		uv_close((uv_handle_t *)&n->listener.tcp, nullptr);
 	}
 }

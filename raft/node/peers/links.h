@@ -69,7 +69,8 @@ struct peer {
 	char dialed[LIMIT_ADDRESS_BYTES + 1]; /* the address dialed last */
 	enum peer_state state;
 	struct conn *out; /* the dialed connection, from CONNECTING on */
-	struct conn *in;  /* the accepted connection after its HELLO, or NULL */
+	struct conn
+		*in; /* the accepted connection after its HELLO, or nullptr */
 	/* The peer is in this cluster, but not a member as far as this node
 	 * knows. The peer may have a newer configuration. */
 	bool is_nonmember;
@@ -78,7 +79,7 @@ struct peer {
 	raft_id answered; /* for a seed: the member that answered */
 	/* It has not connected again since it became a nonmember. */
 	bool stale;
-	unsigned idle;	/* sweeps as a nonmember with `in` at NULL */
+	unsigned idle;	/* sweeps as a nonmember with `in` at nullptr */
 	bool empty;	/* UP, but it still needs the founding record */
 	uint64_t links; /* number of connections so far, in both directions */
 	uint64_t told;	/* the link that the core considers up; 0: none */
@@ -149,15 +150,15 @@ void peers_init(struct node *n);
 /* Adapt the links to a new configuration. */
 void peers_follow(struct node *n);
 /* Return the configuration in force, or else the one in the data directory.
- * NULL: only --peers is known. */
+ * nullptr: only --peers is known. */
 const struct wire_config *peers_config(const struct node *n);
 /* Return what this node compares a HELLO with. */
 struct founding_self peers_self(const struct node *n);
 /* Return this node's entry in the configuration, or the one it had when it
- * joined. NULL: there is none. */
+ * joined. nullptr: there is none. */
 const struct wire_member *peers_own(const struct node *n);
 /* Return the peer that sent the HELLO. Before founding, its name alone decides.
- * NULL: it is unknown. */
+ * nullptr: it is unknown. */
 struct peer *peers_by_hello(struct node *n, const struct wire_hello *hello);
 /* Return the address to dial next; "": none is known. */
 const char *peers_address(const struct peer *p);
@@ -170,7 +171,7 @@ void peers_ask_leader(struct node *n, const char *address);
 /* That member answered at the address of --join, so it is dialed there as
  * well. */
 void peers_found_at(struct node *n, raft_id id, const char *address);
-/* Add a node of this cluster that is not a member here. NULL: there are too
+/* Add a node of this cluster that is not a member here. nullptr: there are too
  * many of them. */
 struct peer *peers_add_nonmember(struct node *n,
 				 const struct wire_hello *hello);
@@ -179,11 +180,11 @@ void peers_flush(struct node *n);
 void peers_ping(struct node *n);  /* once a sweep */
 void peers_sweep(struct node *n); /* remove nonmembers that have left */
 void peers_stop(struct node *n);
-struct peer *peers_by_id(struct node *n, raft_id id);  /* NULL: unknown */
+struct peer *peers_by_id(struct node *n, raft_id id);  /* nullptr: unknown */
 const char *peers_name_of(struct node *n, raft_id id); /* "none", "n1" */
 
 /* peer.c */
-/* Return the connection for messages to the peer; NULL: there is none now. */
+/* Return the connection for messages to the peer; nullptr: there is none now. */
 struct conn *peer_send_conn(const struct peer *p);
 /* Return the number of the link while both connections are up, else 0. A new
  * number means a new connection: messages on the old one, in either direction,

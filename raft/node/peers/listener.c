@@ -36,7 +36,7 @@ static const char *wanted(const struct node *n)
 {
 	const struct wire_member *own = peers_own(n);
 
-	return !n->listener.given && own != NULL && own->address[0] != 0
+	return !n->listener.given && own != nullptr && own->address[0] != 0
 		       ? own->address
 		       : n->listener.wanted;
 }
@@ -50,7 +50,7 @@ static const char *peer_at(const struct node *n, const char *address)
 			return n->options.founders[i].name;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Return the node whose address in --peers this machine has. If an fstab or a
@@ -63,7 +63,7 @@ static const char *name_here(const struct node *n)
 			return n->options.founders[i].name;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Explain that the address of this new node in --peers belongs to another
@@ -77,7 +77,7 @@ static void describe_not_this_one(const struct node *n, const char *own,
 		      "this machine does not have the address %s that --peers "
 		      "gives to node %s: ",
 		      address, own);
-	if (here != NULL) {
+	if (here != nullptr) {
 		buffer_printf(problem,
 			      "it has the address of %s, so it is probably %s; "
 			      "start it with --id %s (in fstab, id=%s)",
@@ -109,7 +109,7 @@ static void describe_not_here(const struct node *n, const char *address,
 			"with --listen HOST:PORT and, unless already done, run "
 			"on a member: raftfsctl member address %s HOST:PORT",
 			address, n->identity.name, n->identity.name);
-	} else if (own != NULL) {
+	} else if (own != nullptr) {
 		describe_not_this_one(n, own, address, problem);
 	} else {
 		buffer_printf(problem,
@@ -120,10 +120,10 @@ static void describe_not_here(const struct node *n, const char *address,
 
 static bool has_network_address(const struct addrinfo *list)
 {
-	while (list != NULL && local_address_is_loopback(list->ai_addr)) {
+	while (list != nullptr && local_address_is_loopback(list->ai_addr)) {
 		list = list->ai_next;
 	}
-	return list != NULL;
+	return list != nullptr;
 }
 
 /* Set *is_named if the options name a node on another machine. False: that is not known
@@ -136,7 +136,7 @@ static bool find_other_machine(struct node *n, bool *is_named)
 		const char *address = i < n->options.founder_count
 					      ? n->options.founders[i].address
 					      : n->options.join;
-		const struct addrinfo *list = NULL;
+		const struct addrinfo *list = nullptr;
 
 		if (address[0] != 0 &&
 		    lookups_find(&n->listener.lookups, address, &list) ==
@@ -161,7 +161,7 @@ void listener_describe_hidden(const struct node *n, struct buffer *out)
  * (127.0.1.1). Other nodes cannot connect to that. */
 static void warn_if_hidden(struct node *n)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	if (n->listener.is_hidden) {
 		listener_describe_hidden(n, &line);
@@ -320,7 +320,7 @@ int listener_bind_known(struct node *n, struct buffer *problem)
 
 void listener_on_encrypted(struct node *n)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (!n->listener.awaits_encryption || n->listener.bound[0] != 0) {
 		return;
@@ -347,7 +347,7 @@ static bool wants_to_move(const struct node *n)
  * node then keeps trying. */
 void listener_sweep(struct node *n)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (!(is_late(n) || wants_to_move(n)) || n->ending.stopped ||
 	    n->ending.failed) {
@@ -385,7 +385,7 @@ static bool is_elsewhere(const struct node *n, const char *called)
 void listener_compare(struct node *n)
 {
 	const struct wire_member *own = peers_own(n);
-	const char *called = own != NULL ? own->address : "";
+	const char *called = own != nullptr ? own->address : "";
 
 	if (is_late(n)) {
 		return; /* it is logged once the node listens */

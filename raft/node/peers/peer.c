@@ -10,20 +10,20 @@
 
 struct conn *peer_send_conn(const struct peer *p)
 {
-	return p->state == PEER_UP && !p->empty ? p->out : NULL;
+	return p->state == PEER_UP && !p->empty ? p->out : nullptr;
 }
 
 uint64_t peer_link(const struct peer *p)
 {
-	return peer_send_conn(p) != NULL && p->in != NULL ? p->links : 0;
+	return peer_send_conn(p) != nullptr && p->in != nullptr ? p->links : 0;
 }
 
 void peer_disconnect(struct peer *p, const char *why)
 {
-	if (p->in != NULL) {
+	if (p->in != nullptr) {
 		conn_close(p->in, STATUS_ENDED, why);
 	}
-	if (p->out != NULL) {
+	if (p->out != nullptr) {
 		conn_close(p->out, STATUS_ENDED, why);
 	}
 }
@@ -94,7 +94,7 @@ static void report_arrival(struct node *n, const struct peer *p, raft_ms when)
 				.data_arrived = {p->member.id, when}};
 	struct raft_peer_status peer;
 
-	if (n->core != NULL && !n->ending.stopped && node_leads(n) &&
+	if (n->core != nullptr && !n->ending.stopped && node_leads(n) &&
 	    raft_peer(n->core, p->member.id, &peer) == 0 &&
 	    when > peer.heard + n->options.core.heartbeat_ms) {
 		(void)driver_step(n, &ev);

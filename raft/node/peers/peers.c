@@ -44,7 +44,7 @@ const struct wire_config *peers_config(const struct node *n)
 {
 	const struct wire_config *now = configs_now(&n->configs);
 
-	if (now == NULL && n->identity.founded) {
+	if (now == nullptr && n->identity.founded) {
 		now = &n->identity.founding;
 	}
 	return now;
@@ -57,7 +57,7 @@ struct founding_self peers_self(const struct node *n)
 	return (struct founding_self){
 		.identity = &n->identity,
 		.levels = n->options.levels,
-		.level = now != NULL ? now->level : n->options.levels.first,
+		.level = now != nullptr ? now->level : n->options.levels.first,
 		.members = n->options.founders,
 		.count = n->options.founder_count,
 	};
@@ -68,17 +68,18 @@ static const struct wire_member *own_in(const struct node *n,
 {
 	const struct wire_member *own = config_of(c, n->identity.self);
 
-	return own != NULL ? own : config_invited(c, n->identity.name);
+	return own != nullptr ? own : config_invited(c, n->identity.name);
 }
 
 const struct wire_member *peers_own(const struct node *n)
 {
 	const struct wire_config *now = configs_now(&n->configs);
-	const struct wire_member *own = now != NULL ? own_in(n, now) : NULL;
+	const struct wire_member *own =
+		now != nullptr ? own_in(n, now) : nullptr;
 
 	/* The log of a node that has joined begins before it was a member,
 	 * and its invitation may have no address. */
-	if ((own == NULL || (own->id == 0 && own->address[0] == 0)) &&
+	if ((own == nullptr || (own->id == 0 && own->address[0] == 0)) &&
 	    n->identity.founded) {
 		own = own_in(n, &n->identity.founding);
 	}
@@ -100,7 +101,7 @@ static bool is_outdated(const struct node *n, const struct wire_member *given,
 	const struct wire_member *then =
 		identity_member(&n->identity.founding, given->name);
 
-	return then != NULL && strcmp(then->address, given->address) == 0 &&
+	return then != nullptr && strcmp(then->address, given->address) == 0 &&
 	       strcmp(address, given->address) != 0;
 }
 
@@ -110,11 +111,11 @@ static bool is_outdated(const struct node *n, const struct wire_member *given,
 static void set_address(struct node *n, struct peer *p, const char *address)
 {
 	const struct wire_member *given = configured(n, p->member.name);
-	const char *first = given != NULL && !is_outdated(n, given, address)
+	const char *first = given != nullptr && !is_outdated(n, given, address)
 				    ? given->address
 				    : address;
 	const char *other =
-		given != NULL && first == address ? given->address : address;
+		given != nullptr && first == address ? given->address : address;
 
 	if (strcmp(first, other) == 0) {
 		other = "";
@@ -153,7 +154,7 @@ static size_t candidate_addresses(const struct peer *p,
 	}
 	/* Nodes on one machine can connect to each other at a wildcard
 	 * address. */
-	if (count == 0 && configured(p->node, p->member.name) != NULL) {
+	if (count == 0 && configured(p->node, p->member.name) != nullptr) {
 		candidates[count++] =
 			configured(p->node, p->member.name)->address;
 	}
@@ -204,7 +205,7 @@ void peers_found_at(struct node *n, raft_id id, const char *address)
 	struct peer *p = peers_by_id(n, id);
 	const char *candidates[CANDIDATES_MAX];
 
-	if (p == NULL || is_dialed_at(p, address)) {
+	if (p == nullptr || is_dialed_at(p, address)) {
 		return;
 	}
 	name_copy(p->found_at, sizeof p->found_at, address);
@@ -229,7 +230,7 @@ static struct peer *peer_named(struct node *n, const char *name)
 			return p;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct peer *peers_by_id(struct node *n, raft_id id)
@@ -239,14 +240,14 @@ struct peer *peers_by_id(struct node *n, raft_id id)
 			return n->links.peers[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct peer *peers_by_hello(struct node *n, const struct wire_hello *hello)
 {
 	struct peer *p = peers_by_id(n, hello->id);
 
-	return p != NULL ? p : peer_named(n, hello->name);
+	return p != nullptr ? p : peer_named(n, hello->name);
 }
 
 const char *peers_name_of(struct node *n, raft_id id)
@@ -256,7 +257,7 @@ const char *peers_name_of(struct node *n, raft_id id)
 	if (id == n->identity.self) {
 		return n->identity.name;
 	}
-	return p != NULL ? p->member.name : "none";
+	return p != nullptr ? p->member.name : "none";
 }
 
 /* --- Adding and removing peers -------------------------------------------- */
@@ -267,10 +268,10 @@ static void follow_one(struct node *n, const struct wire_member *member)
 	struct peer *p = peers_by_id(n, member->id);
 	bool is_new = false;
 
-	if (p == NULL) {
+	if (p == nullptr) {
 		p = peer_named(n, member->name);
 	}
-	if (p == NULL) {
+	if (p == nullptr) {
 		p = add(n, member);
 		p->member.address[0] = 0;
 		is_new = true;
@@ -323,7 +324,8 @@ void peers_follow(struct node *n)
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		struct peer *p = n->links.peers[i];
 
-		if (config_of(c, p->member.id) == NULL && p->member.id != 0) {
+		if (config_of(c, p->member.id) == nullptr &&
+		    p->member.id != 0) {
 			p->stale = p->stale || !p->is_nonmember;
 			p->is_nonmember = true;
 			p->told = 0;
@@ -341,7 +343,7 @@ void peers_follow(struct node *n)
 			follow_one(n, member);
 		}
 	}
-	n->links.has_config = configs_now(&n->configs) != NULL;
+	n->links.has_config = configs_now(&n->configs) != nullptr;
 	for (size_t i = n->links.peer_count; i > 0; i--) {
 		if (n->links.peers[i - 1]->member.id == 0 &&
 		    !n->links.peers[i - 1]->seed) {
@@ -358,7 +360,7 @@ struct peer *peers_add_nonmember(struct node *n, const struct wire_hello *hello)
 	struct peer *p;
 
 	if (nonmember_count(n) >= NONMEMBERS_MAX) {
-		return NULL;
+		return nullptr;
 	}
 	name_copy(member.name, sizeof member.name, hello->name);
 	name_copy(member.address, sizeof member.address, hello->address);
@@ -378,7 +380,7 @@ void peers_sweep(struct node *n)
 			continue;
 		}
 		outbound_sweep(p);
-		p->idle = p->is_nonmember && p->in == NULL ? p->idle + 1 : 0;
+		p->idle = p->is_nonmember && p->in == nullptr ? p->idle + 1 : 0;
 		if (p->idle > SWEEPS_NONMEMBER) {
 			drop(n, i - 1);
 		}
@@ -390,7 +392,7 @@ static void log_non_members(const struct node *n)
 {
 	for (size_t i = 0; i < n->options.founder_count; i++) {
 		if (config_named(peers_config(n),
-				 n->options.founders[i].name) == NULL) {
+				 n->options.founders[i].name) == nullptr) {
 			log_warn("peer %s is not a member of this cluster",
 				 n->options.founders[i].name);
 		}
@@ -399,7 +401,7 @@ static void log_non_members(const struct node *n)
 
 static void add_seed(struct node *n, const char *address)
 {
-	struct wire_member at = {0};
+	struct wire_member at = {};
 	struct peer *p;
 
 	name_copy(at.address, sizeof at.address, address);

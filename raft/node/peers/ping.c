@@ -69,10 +69,10 @@ static struct own_progress_sample own_sample(struct node *n)
 	if (n->now < n->links.leader_heard + REPORT_MS) {
 		sample.leader_commit = n->links.leader_commit;
 	}
-	if (leader != NULL && leader->in != NULL) {
+	if (leader != nullptr && leader->in != nullptr) {
 		sample.part_bytes = leader->in->whole.size;
 	}
-	if (snap != NULL && snap->receiving != NULL) {
+	if (snap != nullptr && snap->receiving != nullptr) {
 		sample.transfer = snap->counts.refused + 1;
 		sample.transfer_work =
 			snap->counts.bytes_taken + snap_work_steps(snap->work);

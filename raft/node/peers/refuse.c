@@ -32,7 +32,7 @@ void refuse_caller_text(const struct conn *c, char *text, size_t size)
 	int from_size = sizeof from;
 	char host[64], port[16];
 
-	if (p != NULL) {
+	if (p != nullptr) {
 		(void)snprintf(text, size, "%s", p->member.name);
 	} else if (uv_tcp_getpeername(&c->tcp, (struct sockaddr *)&from,
 				      &from_size) == 0 &&
@@ -59,10 +59,10 @@ void refuse_send_denial(struct node *n, struct conn *c,
 		reason == WIRE_DENIED_LATER ? config_of(config, n->raft.leader)
 					    : config_named(config, hello->name);
 	const struct peer *there =
-		reason == WIRE_DENIED_COPY ? peers_by_hello(n, hello) : NULL;
+		reason == WIRE_DENIED_COPY ? peers_by_hello(n, hello) : nullptr;
 	struct wire_denied denied = {
 		.reason = reason,
-		.boot = there != NULL ? there->boot : 0,
+		.boot = there != nullptr ? there->boot : 0,
 	};
 	raft_ms now = clock_ms();
 	size_t start;
@@ -71,7 +71,7 @@ void refuse_send_denial(struct node *n, struct conn *c,
 	       sizeof denied.cluster);
 	name_copy(denied.name, sizeof denied.name, hello->name);
 	name_copy(denied.address, sizeof denied.address,
-		  m != NULL ? m->address : hello->address);
+		  m != nullptr ? m->address : hello->address);
 	wire_encode_denied(conn_frame(c, &start), &denied);
 	conn_send(c, start, WIRE_DENIED);
 	conn_flush(c);

@@ -13,8 +13,6 @@
 #ifndef RAFT_NODE_PEERS_SLOW_LINK_H
 #define RAFT_NODE_PEERS_SLOW_LINK_H
 
-#include <stdbool.h>
-
 struct node;
 struct peer;
 

@@ -22,7 +22,7 @@ void unauthenticated_arrive(struct unauthenticated *s, struct conn *c)
 		struct sockaddr any;
 		struct sockaddr_in v4;
 		struct sockaddr_in6 v6;
-	} from = {0};
+	} from = {};
 	int size = sizeof from;
 
 	c->arrival = s->arrivals++;
@@ -37,12 +37,12 @@ void unauthenticated_arrive(struct unauthenticated *s, struct conn *c)
 
 struct conn *unauthenticated_victim(struct conn *const *accepted, size_t count)
 {
-	unsigned sizes[UNAUTHENTICATED_GROUPS] = {0};
+	unsigned sizes[UNAUTHENTICATED_GROUPS] = {};
 	unsigned largest = 0;
-	struct conn *victim = NULL;
+	struct conn *victim = nullptr;
 
 	for (size_t i = 0; i < count; i++) {
-		if (accepted[i]->peer == NULL &&
+		if (accepted[i]->peer == nullptr &&
 		    ++sizes[accepted[i]->host_group] > largest) {
 			largest++;
 		}
@@ -50,8 +50,8 @@ struct conn *unauthenticated_victim(struct conn *const *accepted, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		struct conn *c = accepted[i];
 
-		if (c->peer == NULL && sizes[c->host_group] == largest &&
-		    (victim == NULL || c->arrival < victim->arrival)) {
+		if (c->peer == nullptr && sizes[c->host_group] == largest &&
+		    (victim == nullptr || c->arrival < victim->arrival)) {
 			victim = c;
 		}
 	}

@@ -22,7 +22,7 @@ struct unauthenticated {
 /* Set host_group and arrival of a connection that was just accepted. */
 void unauthenticated_arrive(struct unauthenticated *s, struct conn *c);
 /* Return the connection to close in favor of a new one: the oldest one without
- * a peer, in the group that has most of those. NULL: all have a peer. */
+ * a peer, in the group that has most of those. nullptr: all have a peer. */
 struct conn *unauthenticated_victim(struct conn *const *accepted, size_t count);
 /* May c begin a handshake? If so, it is counted. */
 MUST_USE bool unauthenticated_take_handshake(struct unauthenticated *s,

@@ -100,21 +100,21 @@ void snap_stop(struct node *n)
 {
 	struct snap *snap = n->snap;
 
-	if (snap == NULL) {
+	if (snap == nullptr) {
 		return;
 	}
 	snap_send_stop(snap);
 	snap_receive_stop(snap);
-	uv_close((uv_handle_t *)&snap->pacer, NULL);
+	uv_close((uv_handle_t *)&snap->pacer, nullptr);
 	snap_work_stop(snap->work);
-	snap->work = NULL;
+	snap->work = nullptr;
 }
 
 void snap_deinit(struct node *n)
 {
 	struct snap *snap = n->snap;
 
-	if (snap == NULL) {
+	if (snap == nullptr) {
 		return;
 	}
 	snap_send_deinit(snap);
@@ -127,7 +127,7 @@ void snap_deinit(struct node *n)
 	buffer_deinit(&snap->staged.members);
 	mem_free(snap->incoming);
 	mem_free(snap);
-	n->snap = NULL;
+	n->snap = nullptr;
 }
 
 /* --- The copy that is sent ------------------------------------------------ */
@@ -138,8 +138,8 @@ static void run_make(struct snap_job *job)
 	struct node *n = snap->node;
 
 	snap_copy_free(snap->dropped);
-	snap->dropped = NULL;
-	if (snap->make_path != NULL) {
+	snap->dropped = nullptr;
+	if (snap->make_path != nullptr) {
 		snap->make_rc = snap_copy_make(n->client->snapshot, n->context,
 					       snap->make_path, &snap->made);
 	}
@@ -150,23 +150,23 @@ static void make_done(struct snap_job *job, bool ran)
 	struct snap *snap = CONTAINER_OF(job, struct snap, make);
 
 	snap->making = false;
-	if (!ran || snap->made == NULL) {
+	if (!ran || snap->made == nullptr) {
 		return;
 	}
 	snap->copy = snap->made;
-	snap->made = NULL;
+	snap->made = nullptr;
 	snap->copy_used = snap->node->now;
 	snap->counts.made++;
 }
 
-/* Remove the present copy, and make another one if path is not NULL. path is
+/* Remove the present copy, and make another one if path is not nullptr. path is
  * given. */
 static void make(struct snap *snap, char *path)
 {
 	CHECK(!snap->making && snap->copy_users == 0);
 	snap->making = true;
 	snap->dropped = snap->copy;
-	snap->copy = NULL;
+	snap->copy = nullptr;
 	snap->is_copy_damaged = false;
 	mem_free(snap->make_path);
 	snap->make_path = path;
@@ -181,43 +181,43 @@ struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld, int *rc)
 	raft_index erased = 0;
 
 	*rc = 0;
-	if (n->client->is_suspect != NULL &&
+	if (n->client->is_suspect != nullptr &&
 	    n->client->is_suspect(n->context)) {
 		*rc = STATUS_CORRUPT;
-		return NULL;
+		return nullptr;
 	}
-	if (copy != NULL && !snap->is_copy_damaged &&
+	if (copy != nullptr && !snap->is_copy_damaged &&
 	    copy->info.pos.index >= n->base &&
 	    snap->copy_withheld >= withheld) {
 		snap->copy_users++;
 		return copy;
 	}
 	if (snap->making || snap->copy_users > 0) {
-		return NULL; /* the old copy is still being sent */
+		return nullptr; /* the old copy is still being sent */
 	}
 	if (snap->make_rc != 0) {
 		*rc = snap->make_rc;
 		snap->make_rc = 0;
-		return NULL;
+		return nullptr;
 	}
 	if (withheld > 0 &&
 	    !n->client->may_snapshot(n->context, withheld, &erased)) {
-		return NULL;
+		return nullptr;
 	}
 	snap->copy_withheld = withheld;
 	snap->copy_erased = erased;
 	make(snap, mem_printf("%s/%s%" PRIu64, n->files.path, COPY_PREFIX,
 			      n->delivery.applied));
-	return NULL;
+	return nullptr;
 }
 
 void snap_hang_up(struct conn **conn)
 {
 	struct conn *c = *conn;
 
-	*conn = NULL;
-	if (c != NULL) {
-		c->peer = NULL;
+	*conn = nullptr;
+	if (c != nullptr) {
+		c->peer = nullptr;
 		conn_close(c, STATUS_ENDED, "the transfer is over");
 	}
 }
@@ -231,8 +231,8 @@ void snap_copy_put(struct snap *snap)
 
 static void drop_copy(struct snap *snap)
 {
-	if (snap->copy != NULL && snap->copy_users == 0 && !snap->making) {
-		make(snap, NULL);
+	if (snap->copy != nullptr && snap->copy_users == 0 && !snap->making) {
+		make(snap, nullptr);
 	}
 }
 
@@ -262,7 +262,7 @@ static void let_go(struct snap *snap)
 bool snap_erase(struct node *n, raft_index index)
 {
 	struct snap *snap = n->snap;
-	bool is_copy_old = snap->copy != NULL && snap->copy_erased < index;
+	bool is_copy_old = snap->copy != nullptr && snap->copy_erased < index;
 
 	if (is_copy_old) {
 		drop_copy(snap);
@@ -276,7 +276,7 @@ bool snap_erase(struct node *n, raft_index index)
 
 bool snap_is_loading(const struct node *n)
 {
-	return n->snap != NULL && n->snap->loading;
+	return n->snap != nullptr && n->snap->loading;
 }
 
 static void run_load(struct snap_job *job)
@@ -383,7 +383,7 @@ void snap_collect(struct node *n)
 {
 	struct snap *snap = n->snap;
 
-	if (snap == NULL || n->ending.stopped) {
+	if (snap == nullptr || n->ending.stopped) {
 		return;
 	}
 	snap_work_collect(snap->work);
@@ -395,7 +395,7 @@ void snap_collect(struct node *n)
 
 void snap_iterate(struct node *n)
 {
-	if (n->snap == NULL) {
+	if (n->snap == nullptr) {
 		return;
 	}
 	begin_load(n->snap);
@@ -406,7 +406,7 @@ void snap_iterate(struct node *n)
 
 void snap_sweep(struct node *n)
 {
-	if (n->snap != NULL) {
+	if (n->snap != nullptr) {
 		snap_send_sweep(n->snap);
 		snap_receive_sweep(n->snap);
 	}
@@ -414,8 +414,8 @@ void snap_sweep(struct node *n)
 
 void snap_status(const struct node *n, struct node_snapshots *out)
 {
-	*out = (struct node_snapshots){0};
-	if (n->snap != NULL) {
+	*out = (struct node_snapshots){};
+	if (n->snap != nullptr) {
 		*out = n->snap->counts;
 	}
 }

@@ -71,7 +71,7 @@ struct snap {
 	/* Sending. */
 	_Atomic raft_ms stall_ms; /* SNAP_STALL_MS; shorter in tests */
 	LIST_HEAD(, snap_send) sends;
-	struct snap_copy *copy; /* the newest copy; NULL: none */
+	struct snap_copy *copy; /* the newest copy; nullptr: none */
 	unsigned copy_users;
 	bool is_copy_damaged; /* so no further transfer gets it */
 	/* Of the newest copy, or the one that is being made: the question to
@@ -80,7 +80,7 @@ struct snap {
 	raft_ms copy_used;    /* when it was last used */
 	struct snap_job make; /* makes the next copy and removes the last one */
 	struct snap_copy *made, *dropped;
-	char *make_path; /* NULL: only remove the last one */
+	char *make_path; /* nullptr: only remove the last one */
 	int make_rc;	 /* error of the last attempt; 0: none to report */
 	bool making;
 	struct snap_pace pace;
@@ -89,7 +89,7 @@ struct snap {
 
 	/* Receiving. */
 	LIST_HEAD(, snap_receive) receives;
-	/* The one whose offer was accepted, or NULL. */
+	/* The one whose offer was accepted, or nullptr. */
 	struct snap_receive *receiving;
 	char *incoming;
 	/* When `incoming` was last used; 0: it is empty. */
@@ -128,8 +128,8 @@ void snap_load(struct node *n, struct raft_pos pos);
  * connection is given. */
 void snap_receive_welcome(struct node *n, struct conn *c, raft_id from);
 
-/* Return the copy for a transfer; give it back with snap_copy_put(). NULL with
- * *rc 0: it is being made, so try again next iteration. NULL otherwise: *rc is
+/* Return the copy for a transfer; give it back with snap_copy_put(). nullptr with
+ * *rc 0: it is being made, so try again next iteration. nullptr otherwise: *rc is
  * the reason. withheld: see S5. */
 struct snap_copy *snap_copy_get(struct snap *snap, raft_index withheld,
 				int *rc);

@@ -40,7 +40,7 @@ struct snap_receive {
 	struct snap *snap;
 	raft_id from;
 	enum receive_state state;
-	struct conn *conn; /* NULL: closed */
+	struct conn *conn; /* nullptr: closed */
 	raft_ms began;
 
 	/* The offer. */
@@ -49,7 +49,7 @@ struct snap_receive {
 	struct buffer members;
 	struct raft_change change;
 	uint64_t bytes;
-	struct snap_intake *intake; /* NULL: no offer was accepted */
+	struct snap_intake *intake; /* nullptr: no offer was accepted */
 	uint64_t written;	    /* bytes of chunks */
 	uint64_t steps;		    /* of disk work, at the last ping */
 
@@ -82,7 +82,7 @@ static void move(struct snap_receive *r, enum receive_state state)
 static void over(struct snap_receive *r)
 {
 	if (r->snap->receiving == r) {
-		r->snap->receiving = NULL;
+		r->snap->receiving = nullptr;
 		process_metrics.snapshot.is_running = false;
 	}
 	move(r, RECEIVE_OVER);
@@ -96,7 +96,7 @@ static void send_verdict(struct snap_receive *r, int status, raft_index index)
 	size_t start;
 
 	over(r);
-	if (c != NULL) {
+	if (c != nullptr) {
 		snap_encode_verdict(conn_frame(c, &start), &verdict);
 		conn_send(c, start, SNAP_VERDICT);
 		conn_flush(c);
@@ -168,8 +168,8 @@ static int check_offer(const struct snap_receive *r,
 	 * one is, because its sender has lost the connection or the
 	 * leadership. */
 	if (snap->staged.from != 0 ||
-	    (other != NULL && (other->state >= RECEIVE_FINISHING ||
-			       other->term > offer->term))) {
+	    (other != nullptr && (other->state >= RECEIVE_FINISHING ||
+				  other->term > offer->term))) {
 		return STATUS_PENDING;
 	}
 	return 0;
@@ -212,7 +212,7 @@ static void on_offer(struct snap_receive *r)
 		refuse(r, rc);
 		return;
 	}
-	if (snap->receiving != NULL) {
+	if (snap->receiving != nullptr) {
 		refuse(snap->receiving, STATUS_INTERRUPTED);
 	}
 	snap->receiving = r;
@@ -233,7 +233,7 @@ static void on_written(void *context, int rc, size_t bytes)
 	size_t start;
 
 	r->snap->node->loop.dirty = true;
-	if (c == NULL || r->state < RECEIVE_TAKING ||
+	if (c == nullptr || r->state < RECEIVE_TAKING ||
 	    r->state > RECEIVE_FINISHING) {
 		return;
 	}
@@ -355,7 +355,7 @@ static void on_finished(void *context, int rc)
 			   "the sender finished before all data was sent");
 	} else if (rc != 0) {
 		refuse(r, rc);
-	} else if (r->snap->node->client->verify != NULL) {
+	} else if (r->snap->node->client->verify != nullptr) {
 		r->is_verifying = true; /* snap.h, S6 */
 		r->verify = (struct snap_job){.run = run_verify,
 					      .done = verify_done};
@@ -375,7 +375,7 @@ void snap_receive_loaded(struct snap *snap)
 {
 	struct snap_receive *r = snap->receiving;
 
-	if (r != NULL && r->state == RECEIVE_LOADING) {
+	if (r != nullptr && r->state == RECEIVE_LOADING) {
 		send_verdict(r, 0, r->pos.index);
 	}
 }
@@ -388,7 +388,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 	struct snap_message *m;
 	int rc;
 
-	if (r == NULL || !authenticate_again(c->owner, c)) {
+	if (r == nullptr || !authenticate_again(c->owner, c)) {
 		return;
 	}
 	if (r->state == RECEIVE_OVER) {
@@ -422,11 +422,11 @@ static void on_closed(struct conn *c, int status, const char *why)
 	struct snap_receive *r = c->peer;
 	struct node *n;
 
-	if (r == NULL) {
+	if (r == nullptr) {
 		return;
 	}
 	n = r->snap->node;
-	r->conn = NULL;
+	r->conn = nullptr;
 	n->loop.dirty = true;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
 	    status == STATUS_VERSION) {
@@ -451,14 +451,14 @@ void snap_receive_welcome(struct node *n, struct conn *c, raft_id from)
 	struct snap_receive *r;
 	size_t count = 0;
 
-	if (snap != NULL) {
+	if (snap != nullptr) {
 		LIST_FOREACH (r, &snap->receives, link) {
 			count++;
 		}
 	}
-	c->peer = NULL;
+	c->peer = nullptr;
 	c->ops = &receive_ops;
-	if (n->core == NULL || count >= SNAP_CALLERS_MAX) {
+	if (n->core == nullptr || count >= SNAP_CALLERS_MAX) {
 		conn_close(c, STATUS_BUSY, "no snapshot is taken now");
 		return;
 	}
@@ -488,7 +488,7 @@ void snap_receive_iterate(struct snap *snap)
 {
 	struct snap_receive *r, *next;
 
-	for (r = LIST_FIRST(&snap->receives); r != NULL; r = next) {
+	for (r = LIST_FIRST(&snap->receives); r != nullptr; r = next) {
 		next = LIST_NEXT(r, link);
 		if (r->state > RECEIVE_GREETED && r->state < RECEIVE_STAGED &&
 		    snap->node->raft.term > r->term) {
@@ -496,9 +496,9 @@ void snap_receive_iterate(struct snap *snap)
 		}
 		/* The sender closes the connection. If it does not, the sweep
 		 * does. */
-		if (r->state == RECEIVE_OVER && r->conn == NULL &&
+		if (r->state == RECEIVE_OVER && r->conn == nullptr &&
 		    !r->is_verifying &&
-		    (r->intake == NULL || snap_intake_idle(r->intake))) {
+		    (r->intake == nullptr || snap_intake_idle(r->intake))) {
 			forget(r);
 		}
 	}
@@ -523,7 +523,7 @@ void snap_receive_sweep(struct snap *snap)
 	LIST_FOREACH (r, &snap->receives, link) {
 		struct conn *c = r->conn;
 
-		if (c == NULL) {
+		if (c == nullptr) {
 			continue;
 		}
 		if (++c->silent > SNAP_SILENT_SWEEPS) {

@@ -44,7 +44,7 @@ struct snap_send {
 	raft_index index;    /* of the copy that is sent */
 	raft_index withheld; /* when it left BEGUN (snap.h, S5) */
 	struct conn *conn;
-	struct snap_copy *copy; /* the copy in use; NULL: none */
+	struct snap_copy *copy; /* the copy in use; nullptr: none */
 	struct snap_reader *reader;
 	bool told; /* the core knows the outcome */
 	/* LOST: when to tell the core; FOLLOWED: when to give up. */
@@ -351,7 +351,7 @@ static void on_frame(struct conn *c, const struct frame *frame)
 {
 	struct snap_send *s = c->peer;
 
-	if (s == NULL || !authenticate_again(c->owner, c)) {
+	if (s == nullptr || !authenticate_again(c->owner, c)) {
 		return;
 	}
 	c->silent = 0;
@@ -366,10 +366,10 @@ static void on_closed(struct conn *c, int status, const char *why)
 {
 	struct snap_send *s = c->peer;
 
-	if (s == NULL) {
+	if (s == nullptr) {
 		return;
 	}
-	s->conn = NULL;
+	s->conn = nullptr;
 	if (status == STATUS_MALFORMED || status == STATUS_CORRUPT ||
 	    status == STATUS_VERSION) {
 		refuse_bad_frame(s->snap->node,
@@ -394,7 +394,7 @@ static void on_connected(uv_connect_t *connect, int status)
 	struct node *n = c->owner;
 	struct snap_send *s = c->peer;
 
-	if (c->closing || s == NULL) {
+	if (c->closing || s == nullptr) {
 		return;
 	}
 	if (status != 0) {
@@ -405,7 +405,7 @@ static void on_connected(uv_connect_t *connect, int status)
 	move(s, SEND_GREETING);
 	conn_call(c,
 		  encryption_mode(n) == WIRE_TLS_REQUIRED ? n->encryption.tls
-							  : NULL,
+							  : nullptr,
 		  on_ready);
 }
 
@@ -477,7 +477,7 @@ static void go_on(struct snap_send *s)
 {
 	struct snap *snap = s->snap;
 	struct peer *p = peers_by_id(snap->node, s->to);
-	bool is_linked = p != NULL && peer_send_conn(p) != NULL;
+	bool is_linked = p != nullptr && peer_send_conn(p) != nullptr;
 	int rc;
 
 	if (s->state == SEND_BEGUN) {
@@ -496,7 +496,7 @@ static void go_on(struct snap_send *s)
 		return;
 	}
 	s->copy = snap_copy_get(snap, s->withheld, &rc);
-	if (s->copy != NULL) {
+	if (s->copy != nullptr) {
 		s->index = s->copy->info.pos.index;
 		pin(s, s->index);
 		dial(s, p);
@@ -590,7 +590,7 @@ static void forget(struct snap_send *s)
 	unpin(s);
 	snap_hang_up(&s->conn);
 	snap_reader_free(s->reader);
-	if (s->copy != NULL) {
+	if (s->copy != nullptr) {
 		snap_copy_put(s->snap);
 	}
 	mem_free(s);
@@ -602,14 +602,14 @@ void snap_send_iterate(struct snap *snap)
 
 	/* A step may add a transfer at the head. The next iteration handles
 	 * it. */
-	for (s = LIST_FIRST(&snap->sends); s != NULL; s = next) {
+	for (s = LIST_FIRST(&snap->sends); s != nullptr; s = next) {
 		next = LIST_NEXT(s, link);
 		check(s);
-		if (s->state >= SEND_FOLLOWED && s->copy != NULL &&
+		if (s->state >= SEND_FOLLOWED && s->copy != nullptr &&
 		    !s->reading) {
 			snap_reader_free(s->reader);
-			s->reader = NULL;
-			s->copy = NULL;
+			s->reader = nullptr;
+			s->copy = nullptr;
 			snap_copy_put(snap);
 		}
 		if (end(s)) {
@@ -622,7 +622,7 @@ static void watch_path(const struct snap_send *s)
 {
 	struct peer *p = peers_by_id(s->snap->node, s->to);
 
-	if (p != NULL) {
+	if (p != nullptr) {
 		ping_watch(p, s->conn, &p->snapshot_path);
 	}
 }
@@ -634,7 +634,7 @@ void snap_send_sweep(struct snap *snap)
 	size_t start;
 
 	LIST_FOREACH (s, &snap->sends, link) {
-		if (s->conn == NULL) {
+		if (s->conn == nullptr) {
 			continue;
 		}
 		if (++s->conn->silent > SNAP_SILENT_SWEEPS) {
@@ -663,7 +663,7 @@ void snap_send_deinit(struct snap *snap)
 {
 	struct snap_send *s;
 
-	while ((s = LIST_FIRST(&snap->sends)) != NULL) {
+	while ((s = LIST_FIRST(&snap->sends)) != nullptr) {
 		CHECK(!s->reading);
 		forget(s);
 	}

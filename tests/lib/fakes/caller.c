@@ -48,7 +48,7 @@ void caller_say(int fd, struct bytes bytes)
 void caller_say_frame(int fd, uint64_t *number, uint8_t kind,
 		      struct buffer *body)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	size_t start = frame_begin(&out);
 
 	buffer_append_bytes(&out, buffer_bytes(body));
@@ -131,7 +131,7 @@ void caller_hello(const struct fixture_node *from,
 {
 	struct node_identity identity = {.boot = 1};
 
-	if (from->node != NULL) {
+	if (from->node != nullptr) {
 		node_identity(from->node, &identity);
 	}
 	caller_hello_of(from, to, identity.boot, 0, out);
@@ -139,7 +139,7 @@ void caller_hello(const struct fixture_node *from,
 
 int caller_links(const struct fixture_node *from, const struct fixture_node *to)
 {
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	int fd = caller_dial(to);
 
 	caller_hello(from, to, &hello);
@@ -198,7 +198,7 @@ int caller_accept(int listener)
 	int fd;
 
 	CHECK(comes(listener));
-	fd = accept(listener, NULL, NULL);
+	fd = accept(listener, nullptr, nullptr);
 	CHECK(fd >= 0);
 	return fd;
 }
@@ -239,7 +239,7 @@ static bool listen_until(struct caller_ear *ear, int64_t until)
 
 static void echo_mark(struct caller_ear *ear, const struct frame *frame)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	if (ear->echo_number != 0 && frame->kind == BULK_QUEUE_MARK) {
 		buffer_append_bytes(&body, frame->body);
@@ -251,7 +251,7 @@ static void echo_mark(struct caller_ear *ear, const struct frame *frame)
 bool caller_hears(struct caller_ear *ear, uint8_t kind, struct bytes *body)
 {
 	int64_t until = now_ms() + deadline_ms();
-	struct frame frame = {0};
+	struct frame frame = {};
 	size_t used;
 	int rc;
 

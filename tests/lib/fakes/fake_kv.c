@@ -70,7 +70,7 @@ static bool exists(const char *variable)
 {
 	const char *path = getenv(variable);
 
-	return path != NULL && access(path, F_OK) == 0;
+	return path != nullptr && access(path, F_OK) == 0;
 }
 
 /* The lock is held. */
@@ -106,7 +106,7 @@ static void drop_notification(void *context, struct bytes notification)
 static void apply(struct kv *kv, struct bytes operation, struct buffer *result)
 {
 	struct kv_batch *b =
-		kv->store->ops->begin(kv->store, drop_notification, NULL);
+		kv->store->ops->begin(kv->store, drop_notification, nullptr);
 	struct kv_at at = {.index = ++kv->applied,
 			   .time_ns = clock_wall_ns(),
 			   .level = kv_level(kv),
@@ -136,7 +136,7 @@ static int failure_of(const struct kv *kv, const struct waiting *w, bool holds)
 	return 0;
 }
 
-/* Return the first proposal that can be answered now, or NULL. status: 0 if it
+/* Return the first proposal that can be answered now, or nullptr. status: 0 if it
  * can be applied. The lock is held. */
 static struct waiting *next(struct kv *kv, int *status)
 {
@@ -155,19 +155,19 @@ static struct waiting *next(struct kv *kv, int *status)
 			return w;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void answer_proposal(struct kv *kv, struct waiting *w, int status)
 {
 	const char *delay_ms = getenv("FAKE_KV_DELAY_MS");
-	struct buffer result = {0};
+	struct buffer result = {};
 
 	if (status == 0 && fake_kv_fault_hits(&fake_kv_faults()->proposals)) {
 		status = STATUS_NO_SPACE;
 	}
 	if (status == 0) {
-		if (delay_ms != NULL) {
+		if (delay_ms != nullptr) {
 			usleep(1000 * (useconds_t)atoi(delay_ms));
 		}
 		apply(kv, buffer_bytes(&w->operation), &result);
@@ -187,7 +187,7 @@ static void *apply_run(void *context)
 		int status;
 		struct waiting *w = next(kv, &status);
 
-		if (w == NULL) { /* FAKE_KV_CUT and deadlines need polling */
+		if (w == nullptr) { /* FAKE_KV_CUT and deadlines need polling */
 			wait_at_most(&kv->changed, &kv->lock, POLL_MS);
 			continue;
 		}
@@ -199,7 +199,7 @@ static void *apply_run(void *context)
 		pthread_mutex_lock(&kv->lock);
 	}
 	pthread_mutex_unlock(&kv->lock);
-	return NULL;
+	return nullptr;
 }
 
 /* --- Barriers ------------------------------------------------------------- */
@@ -231,7 +231,7 @@ static void *barrier_run(void *context)
 	while (!kv->closing || !TAILQ_EMPTY(&kv->barriers)) {
 		struct waiting *w = TAILQ_FIRST(&kv->barriers);
 
-		if (w == NULL) {
+		if (w == nullptr) {
 			pthread_cond_wait(&kv->changed, &kv->lock);
 			continue;
 		}
@@ -242,7 +242,7 @@ static void *barrier_run(void *context)
 		pthread_mutex_lock(&kv->lock);
 	}
 	pthread_mutex_unlock(&kv->lock);
-	return NULL;
+	return nullptr;
 }
 
 /* --- What tests control --------------------------------------------------- */
@@ -306,7 +306,7 @@ void fake_kv_answer_held(struct kv *kv, bool is_newest, int status)
 	pthread_mutex_lock(&kv->lock);
 	w = is_newest ? TAILQ_LAST(&kv->proposals, waiting_queue)
 		      : TAILQ_FIRST(&kv->proposals);
-	CHECK(kv->holds_proposals && w != NULL);
+	CHECK(kv->holds_proposals && w != nullptr);
 	TAILQ_REMOVE(&kv->proposals, w, link);
 	kv->proposal_count--;
 	pthread_mutex_unlock(&kv->lock);
@@ -322,8 +322,8 @@ long fake_kv_views(struct kv *kv)
 
 static void make_first_state(struct kv *kv)
 {
-	struct buffer init_root = {0};
-	struct buffer result = {0};
+	struct buffer init_root = {};
+	struct buffer result = {};
 
 	kv->machine.init_root(kv->machine.context, &init_root);
 	apply(kv, buffer_bytes(&init_root), &result);
@@ -339,19 +339,20 @@ int kv_open(const struct kv_config *config, struct kv **out,
 	(void)problem;
 	(void)mkdir(config->data, 0700); /* for the control socket */
 	kv->machine = *config->machine;
-	kv->store = memstore_open(NULL);
+	kv->store = memstore_open(nullptr);
 	kv->newest = fake_kv_view_of(&kv->store->reader);
 	kv->timeout_ms = config->timeout_ms;
 	snprintf(kv->name, sizeof kv->name, "%s", config->name);
-	pthread_mutex_init(&kv->lock, NULL);
+	pthread_mutex_init(&kv->lock, nullptr);
 	wait_init(&kv->changed);
 	TAILQ_INIT(&kv->proposals);
 	TAILQ_INIT(&kv->barriers);
-	if (getenv("FAKE_KV_UNBORN") == NULL) {
+	if (getenv("FAKE_KV_UNBORN") == nullptr) {
 		make_first_state(kv);
 	}
-	CHECK(pthread_create(&kv->apply_thread, NULL, apply_run, kv) == 0);
-	CHECK(pthread_create(&kv->barrier_thread, NULL, barrier_run, kv) == 0);
+	CHECK(pthread_create(&kv->apply_thread, nullptr, apply_run, kv) == 0);
+	CHECK(pthread_create(&kv->barrier_thread, nullptr, barrier_run, kv) ==
+	      0);
 	*out = kv;
 	return 0;
 }
@@ -363,8 +364,8 @@ void kv_close(struct kv *kv)
 	pthread_cond_broadcast(&kv->changed);
 	CHECK(kv->refs == 0 && kv->views == 0); /* all were given back */
 	pthread_mutex_unlock(&kv->lock);
-	pthread_join(kv->apply_thread, NULL);
-	pthread_join(kv->barrier_thread, NULL);
+	pthread_join(kv->apply_thread, nullptr);
+	pthread_join(kv->barrier_thread, nullptr);
 	kv->store->ops->close(kv->store);
 	pthread_mutex_destroy(&kv->lock);
 	pthread_cond_destroy(&kv->changed);
@@ -437,7 +438,7 @@ uint64_t kv_barrier(struct kv *kv, enum kv_reads reads, kv_ready ready,
 		.reads = reads, .ready = ready, .context = context};
 	uint64_t number;
 
-	if (getenv("FAKE_KV_ASYNC") == NULL || reads == KV_READS_LOCAL) {
+	if (getenv("FAKE_KV_ASYNC") == nullptr || reads == KV_READS_LOCAL) {
 		answer_barrier(kv, &now);
 		return 0;
 	}
@@ -477,7 +478,7 @@ uint32_t kv_level(struct kv *kv)
 	const char *level = getenv("FAKE_KV_LEVEL");
 
 	(void)kv;
-	return level != NULL ? (uint32_t)atoi(level) : LEVEL_NEWEST;
+	return level != nullptr ? (uint32_t)atoi(level) : LEVEL_NEWEST;
 }
 
 uint64_t kv_session(struct kv *kv)
@@ -567,7 +568,7 @@ void kv_unwatch(struct kv *kv, kv_notified notified, void *context)
 {
 	(void)notified;
 	(void)context;
-	kv->notified = NULL;
+	kv->notified = nullptr;
 }
 
 void fake_kv_notify(struct kv *kv)
@@ -607,13 +608,13 @@ void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
 const char *kv_erasure_backup_warning(struct kv *kv)
 {
 	(void)kv;
-	return NULL;
+	return nullptr;
 }
 
 struct kv_forgotten kv_forgotten(struct kv *kv)
 {
 	(void)kv;
-	return (struct kv_forgotten){0};
+	return (struct kv_forgotten){};
 }
 
 void kv_erasure_poll(struct kv *kv, struct kv_erasure *e,
@@ -656,9 +657,10 @@ uint64_t kv_change(struct kv *kv, const struct member_change *change,
 {
 	(void)kv;
 	if (change->kind == MEMBER_REMOVE) {
-		changed(context, STATUS_INVALID, "n1 is the only voter", NULL);
+		changed(context, STATUS_INVALID, "n1 is the only voter",
+			nullptr);
 	} else {
-		changed(context, 0, change->name ? change->name : "", NULL);
+		changed(context, 0, change->name ? change->name : "", nullptr);
 	}
 	return 1;
 }

@@ -18,13 +18,13 @@ static void map_file(void)
 	const char *path = getenv("FAKE_KV_FAULTS");
 	int fd;
 
-	if (path == NULL) {
+	if (path == nullptr) {
 		return;
 	}
 	fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	CHECK(fd >= 0 && ftruncate(fd, sizeof *faults) == 0);
-	faults = mmap(NULL, sizeof *faults, PROT_READ | PROT_WRITE, MAP_SHARED,
-		      fd, 0);
+	faults = mmap(nullptr, sizeof *faults, PROT_READ | PROT_WRITE,
+		      MAP_SHARED, fd, 0);
 	CHECK(faults != MAP_FAILED);
 	close(fd);
 }

@@ -86,7 +86,7 @@ void fakelog_deinit(struct fakelog *log)
 		entry_unref(log->entries[i]);
 	}
 	mem_free(log->entries);
-	*log = (struct fakelog){0};
+	*log = (struct fakelog){};
 }
 
 /* Drop all entries; the log then begins after pos. */
@@ -194,7 +194,7 @@ uint64_t fakenode_change(const struct node *n, struct member_change *change)
 void fakenode_changed(struct node *n, uint64_t ticket, int status,
 		      const char *text)
 {
-	n->client->changed(n->context, ticket, status, text, NULL);
+	n->client->changed(n->context, ticket, status, text, nullptr);
 }
 
 void fakenode_founding(struct node *n)
@@ -456,15 +456,15 @@ int node_open(const struct node_config *config, struct node **node,
 	struct node *n = mem_zalloc(sizeof *n);
 
 	(void)problem;
-	CHECK(log_in_use != NULL);
+	CHECK(log_in_use != nullptr);
 	n->client = config->client;
 	n->context = config->context;
 	n->log = log_in_use;
 	n->log->boot++;
 	n->status.founded = true;
 	n->status.raft.self = FAKENODE_SELF;
-	pthread_mutex_init(&n->lock, NULL);
-	pthread_cond_init(&n->changed, NULL);
+	pthread_mutex_init(&n->lock, nullptr);
+	pthread_cond_init(&n->changed, nullptr);
 	*node = n;
 	return 0;
 }
@@ -498,7 +498,7 @@ int node_read(struct node *n, raft_index index, struct entry **entry)
 char *node_aside(const struct node *n)
 {
 	(void)n;
-	return NULL;
+	return nullptr;
 }
 
 int node_cleared(struct node *n, struct buffer *problem)
@@ -565,7 +565,7 @@ int node_start(struct node *n, const struct node_state *state)
 
 void node_stop(struct node *n)
 {
-	if (n->stops != NULL) {
+	if (n->stops != nullptr) {
 		n->stops(n->stops_context);
 	}
 }
@@ -701,8 +701,9 @@ int node_change(struct node *n, uint64_t ticket,
 	n->change_ticket = ticket;
 	n->change = *change;
 	pthread_mutex_unlock(&n->lock);
-	return change->name != NULL && change->name[0] == '-' ? STATUS_INVALID
-							      : 0;
+	return change->name != nullptr && change->name[0] == '-'
+		       ? STATUS_INVALID
+		       : 0;
 }
 
 void node_status(struct node *n, struct node_status *status)

@@ -66,7 +66,7 @@ static void free_unused(struct faultdisk *f)
 	struct inode *inode = LIST_FIRST(&f->inodes);
 
 	CHECK(f->change_count == 0);
-	while (inode != NULL) {
+	while (inode != nullptr) {
 		struct inode *next = LIST_NEXT(inode, link);
 
 		if (inode->opens == 0 && !is_named(&f->now, inode)) {
@@ -86,8 +86,8 @@ static void change(struct faultdisk *f, const char *from, const char *to,
 
 	CHECK(f->change_count++ < NAMES_MAX);
 	*c = (struct change){
-		.from = from != NULL ? mem_strdup(from) : NULL,
-		.to = to != NULL ? mem_strdup(to) : NULL,
+		.from = from != nullptr ? mem_strdup(from) : nullptr,
+		.to = to != nullptr ? mem_strdup(to) : nullptr,
 		.inode = inode,
 	};
 	names_change(&f->now, c);
@@ -140,14 +140,14 @@ static int create(struct faultdisk *f, const char *name, struct inode **inode)
 	bool in_part;
 	int rc;
 
-	if (names_find(&f->now, name) != NULL) {
+	if (names_find(&f->now, name) != nullptr) {
 		return STATUS_EXISTS;
 	}
 	rc = count(f, &in_part);
 	if (rc == 0 || (in_part && f->is_dark)) {
 		*inode = mem_zalloc(sizeof **inode);
 		LIST_INSERT_HEAD(&f->inodes, *inode, link);
-		change(f, NULL, name, *inode);
+		change(f, nullptr, name, *inode);
 	}
 	return rc;
 }
@@ -156,7 +156,7 @@ static int op_open(struct disk *d, const char *name, bool is_new,
 		   struct disk_file **file)
 {
 	struct faultdisk *f = of(d);
-	struct inode *inode = NULL;
+	struct inode *inode = nullptr;
 	struct name *found;
 	int rc = 0;
 
@@ -168,7 +168,7 @@ static int op_open(struct disk *d, const char *name, bool is_new,
 		rc = create(f, name, &inode);
 	} else {
 		found = names_find(&f->now, name);
-		if (found == NULL) {
+		if (found == nullptr) {
 			rc = STATUS_NOT_FOUND;
 		} else {
 			inode = found->inode;
@@ -204,7 +204,7 @@ static int op_open_direct(struct disk *d, const char *name,
 
 static void op_close(struct disk_file *file)
 {
-	if (file != NULL) {
+	if (file != nullptr) {
 		pthread_mutex_lock(&file->f->mutex);
 		file->inode->opens--;
 		pthread_mutex_unlock(&file->f->mutex);
@@ -347,7 +347,7 @@ static void op_reread(struct disk_file *file)
 	pthread_mutex_unlock(&file->f->mutex);
 }
 
-/* If `to` is NULL, the file is removed. */
+/* If `to` is nullptr, the file is removed. */
 static int rename_or_remove(struct disk *d, const char *from, const char *to)
 {
 	struct faultdisk *f = of(d);
@@ -358,7 +358,7 @@ static int rename_or_remove(struct disk *d, const char *from, const char *to)
 	pthread_mutex_lock(&f->mutex);
 	found = names_find(&f->now, from);
 	rc = count(f, &in_part);
-	if (found == NULL) {
+	if (found == nullptr) {
 		rc = STATUS_NOT_FOUND;
 	} else if (rc == 0 || (in_part && f->is_dark)) {
 		change(f, from, to, found->inode);
@@ -374,7 +374,7 @@ static int op_rename(struct disk *d, const char *from, const char *to)
 
 static int op_remove(struct disk *d, const char *name)
 {
-	return rename_or_remove(d, name, NULL);
+	return rename_or_remove(d, name, nullptr);
 }
 
 static int op_sync_directory(struct disk *d)
@@ -478,14 +478,14 @@ struct faultdisk *faultdisk_new(void)
 	f->disk.ops = &faultdisk_ops;
 	f->limit = f->quota = UINT64_MAX;
 	LIST_INIT(&f->inodes);
-	CHECK(pthread_mutex_init(&f->mutex, NULL) == 0);
-	CHECK(pthread_cond_init(&f->held_changed, NULL) == 0);
+	CHECK(pthread_mutex_init(&f->mutex, nullptr) == 0);
+	CHECK(pthread_cond_init(&f->held_changed, nullptr) == 0);
 	return f;
 }
 
 void faultdisk_free(struct faultdisk *f)
 {
-	if (f == NULL) {
+	if (f == nullptr) {
 		return;
 	}
 	forget_changes(f);
@@ -626,7 +626,7 @@ static struct inode *inode_of(struct faultdisk *f, const char *name)
 {
 	struct name *found = names_find(&f->now, name);
 
-	CHECK(found != NULL);
+	CHECK(found != nullptr);
 	return found->inode;
 }
 
@@ -706,8 +706,8 @@ void faultdisk_await_held(struct faultdisk *f)
 void faultdisk_release(struct faultdisk *f)
 {
 	pthread_mutex_lock(&f->mutex);
-	f->hold = NULL;
-	f->hold_reads = NULL;
+	f->hold = nullptr;
+	f->hold_reads = nullptr;
 	pthread_cond_broadcast(&f->held_changed);
 	pthread_mutex_unlock(&f->mutex);
 }
@@ -730,7 +730,7 @@ struct faultdisk_written faultdisk_written(struct faultdisk *f)
 
 	pthread_mutex_lock(&f->mutex);
 	written = f->written;
-	f->written = (struct faultdisk_written){0};
+	f->written = (struct faultdisk_written){};
 	pthread_mutex_unlock(&f->mutex);
 	return written;
 }
@@ -750,7 +750,7 @@ bool faultdisk_has(struct faultdisk *f, const char *name)
 	bool has;
 
 	pthread_mutex_lock(&f->mutex);
-	has = names_find(&f->now, name) != NULL;
+	has = names_find(&f->now, name) != nullptr;
 	pthread_mutex_unlock(&f->mutex);
 	return has;
 }

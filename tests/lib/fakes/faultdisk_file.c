@@ -30,7 +30,7 @@ void content_put(struct content *c, uint64_t at, const uint8_t *data,
 		memset(c->data + c->size, 0, at + size - c->size);
 		c->size = at + size;
 	}
-	CHECK(c->data != NULL);
+	CHECK(c->data != nullptr);
 	memcpy(c->data + at, data, size);
 }
 
@@ -49,7 +49,7 @@ static void writes_clear(struct inode *inode)
 		mem_free(inode->writes[i].data);
 	}
 	mem_free(inode->writes);
-	inode->writes = NULL;
+	inode->writes = nullptr;
 	inode->write_count = 0;
 }
 
@@ -92,14 +92,14 @@ struct name *names_find(struct names *names, const char *text)
 			return &names->items[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 void names_remove(struct names *names, const char *text)
 {
 	struct name *name = names_find(names, text);
 
-	if (name != NULL) {
+	if (name != nullptr) {
 		mem_free(name->text);
 		*name = names->items[--names->count];
 	}
@@ -130,10 +130,10 @@ void names_copy(struct names *to, const struct names *from)
 
 void names_change(struct names *names, const struct change *c)
 {
-	if (c->from != NULL) {
+	if (c->from != nullptr) {
 		names_remove(names, c->from);
 	}
-	if (c->to != NULL) {
+	if (c->to != nullptr) {
 		names_add(names, c->to, c->inode);
 	}
 }
@@ -187,7 +187,7 @@ void inode_sync_failed(struct inode *inode, uint64_t *seed)
 	struct content now = inode->now;
 
 	/* inode_crash() leaves the durable contents as the newest ones. */
-	inode->now = (struct content){0};
+	inode->now = (struct content){};
 	inode_crash(inode, seed);
 	mem_free(inode->now.data);
 	inode->now = now;

@@ -7,7 +7,6 @@
 #ifndef TESTS_LIB_FAKES_FAULTDISK_FILE_H
 #define TESTS_LIB_FAKES_FAULTDISK_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>
@@ -45,7 +44,7 @@ struct names {
 	size_t count;
 };
 
-/* A change of a name. from is NULL for a creation, to is NULL for a removal. */
+/* A change of a name. from is nullptr for a creation, to is nullptr for a removal. */
 struct change {
 	char *from;
 	char *to;

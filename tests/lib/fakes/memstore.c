@@ -162,7 +162,7 @@ static void batch_notify(struct kv_batch *b, struct bytes notification)
 {
 	struct membatch *m = CONTAINER_OF(b, struct membatch, batch);
 
-	if (m->notify != NULL) {
+	if (m->notify != nullptr) {
 		m->notify(m->context, notification);
 	}
 }
@@ -279,7 +279,7 @@ static void memstore_abort(struct store *s, struct kv_batch *batch)
 static int memstore_flush(struct store *s)
 {
 	struct memstore *m = memstore_of(s);
-	struct version *old = NULL;
+	struct version *old = nullptr;
 	int rc;
 
 	pthread_mutex_lock(&m->lock);
@@ -290,7 +290,7 @@ static int memstore_flush(struct store *s)
 		forget(m->disk);
 	}
 	pthread_mutex_unlock(&m->lock);
-	if (old != NULL) {
+	if (old != nullptr) {
 		version_unref(old);
 	}
 	return rc;
@@ -395,8 +395,9 @@ static int memstore_erase(struct store *s, store_erase_pace pace, void *context)
 
 static int memstore_scrub(struct store *s, store_pace pace, void *context)
 {
-	return pace == NULL || pace(context, s->ops->bytes(s)) ? 0
-							       : STATUS_ENDED;
+	return pace == nullptr || pace(context, s->ops->bytes(s))
+		       ? 0
+		       : STATUS_ENDED;
 }
 
 static uint64_t memstore_bytes(struct store *s)
@@ -460,7 +461,7 @@ struct memdisk *memdisk_copy(const struct memdisk *d)
 
 void memdisk_free(struct memdisk *d)
 {
-	if (d != NULL) {
+	if (d != nullptr) {
 		forget(d);
 		mem_free(d->later);
 		version_unref(d->durable);
@@ -494,9 +495,9 @@ struct store *memstore_open(struct memdisk *disk)
 
 	m->store.reader.ops = &newest_reader;
 	m->store.ops = &memstore_ops;
-	pthread_mutex_init(&m->lock, NULL);
-	m->owns_disk = disk == NULL;
-	m->disk = disk == NULL ? memdisk_new() : disk;
+	pthread_mutex_init(&m->lock, nullptr);
+	m->owns_disk = disk == nullptr;
+	m->disk = disk == nullptr ? memdisk_new() : disk;
 	m->newest = version_ref(m->disk->durable);
 	return &m->store;
 }

@@ -13,7 +13,7 @@
 struct memdisk;
 
 struct memdisk *memdisk_new(void);
-/* d may be NULL. No store may be open on it. */
+/* d may be nullptr. No store may be open on it. */
 void memdisk_free(struct memdisk *d);
 
 /* Return a new disk with the data that is durable on d now. */
@@ -35,7 +35,7 @@ MUST_USE int memdisk_load(const char *directory, struct memdisk **disk);
 /* This implements the store's `checkpoint` operation. */
 MUST_USE int memstore_checkpoint(struct store *s, const char *directory);
 
-/* If disk is NULL, the store gets a private one that is freed at close. */
+/* If disk is nullptr, the store gets a private one that is freed at close. */
 struct store *memstore_open(struct memdisk *disk);
 
 /* Forget everything committed after the last flush, as a power cut does. No

@@ -30,7 +30,7 @@ static void part_name(unsigned part, char name[16])
 
 static void write_part(struct writer *w)
 {
-	struct disk_file *file = NULL;
+	struct disk_file *file = nullptr;
 	char name[16];
 
 	part_name(w->parts++, name);
@@ -133,8 +133,8 @@ static int read_items(struct bytes part, struct kv_batch *b)
 
 static int read_part(struct disk *disk, const char *name, struct kv_batch *b)
 {
-	struct disk_file *file = NULL;
-	struct buffer part = {0};
+	struct disk_file *file = nullptr;
+	struct buffer part = {};
 	uint64_t size = 0;
 	int rc = disk->ops->open(disk, name, false, &file);
 
@@ -162,7 +162,7 @@ static int read_part(struct disk *disk, const char *name, struct kv_batch *b)
 
 static int read_all(struct disk *disk, struct store *s)
 {
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 	unsigned parts = 0;
 	char name[16];
 	int rc = 0;
@@ -196,7 +196,7 @@ int memdisk_load(const char *directory, struct memdisk **disk)
 	files->ops->free(files);
 	if (rc != 0) {
 		memdisk_free(*disk);
-		*disk = NULL;
+		*disk = nullptr;
 	}
 	return rc;
 }

@@ -263,7 +263,7 @@ void version_remove(struct version *v, struct bytes key)
 	}
 }
 
-/* Return NULL if the key does not exist. */
+/* Return nullptr if the key does not exist. */
 static const struct item *version_item(const struct version *v,
 				       struct bytes key)
 {
@@ -272,18 +272,18 @@ static const struct item *version_item(const struct version *v,
 	size_t i;
 
 	if (v->count == 0) {
-		return NULL;
+		return nullptr;
 	}
 	leaf = v->leaves[version_find(v, key)];
 	i = leaf_find(leaf, key, &found);
-	return found ? leaf->items[i] : NULL;
+	return found ? leaf->items[i] : nullptr;
 }
 
 int version_get(const struct version *v, struct bytes key, struct buffer *value)
 {
 	const struct item *item = version_item(v, key);
 
-	if (item == NULL) {
+	if (item == nullptr) {
 		return STATUS_NOT_FOUND;
 	}
 	buffer_reset(value);
@@ -295,7 +295,7 @@ uint64_t version_hash(const struct version *v, struct bytes without)
 {
 	const struct item *item = version_item(v, without);
 
-	return v->hash - (item != NULL ? item->hash : 0);
+	return v->hash - (item != nullptr ? item->hash : 0);
 }
 
 int version_scan(const struct version *v, struct bytes from,

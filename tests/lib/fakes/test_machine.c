@@ -10,7 +10,7 @@ static int test_machine_apply(void *context, struct kv_batch *b,
 			      struct buffer *result)
 {
 	struct bytes key = bytes_of_text("log");
-	struct buffer log = {0};
+	struct buffer log = {};
 	int rc;
 
 	(void)context;
@@ -43,9 +43,9 @@ static void test_machine_init_root(void *context, struct buffer *operation)
 
 static void test_machine_gc(void *context, const struct kv_gc *t)
 {
-	struct buffer operation = {0};
+	struct buffer operation = {};
 
-	if (context == NULL) {
+	if (context == nullptr) {
 		return;
 	}
 	atomic_fetch_add((atomic_int *)context, 1);

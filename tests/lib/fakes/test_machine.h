@@ -11,7 +11,7 @@
 
 #include "kv/apply/machine.h"
 
-/* The operation that creates the root is "root". context is NULL, or an
+/* The operation that creates the root is "root". context is nullptr, or an
  * atomic_int that counts the calls of gc(). With a context, gc() proposes "gc7"
  * if index 7 is applied everywhere, or "gc7held" if id 5 is held as well. */
 struct kv_machine test_machine_new(void *context);

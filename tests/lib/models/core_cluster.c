@@ -18,7 +18,7 @@ struct core_cluster *core_cluster_new(uint32_t count,
 				      uint64_t seed)
 {
 	struct core_cluster *w = mem_zalloc(sizeof(*w));
-	struct raft_members members = {0};
+	struct raft_members members = {};
 	raft_id id;
 
 	CHECK(count >= 1 && count <= CORE_CLUSTER_NODES);
@@ -76,7 +76,7 @@ static void forget(struct core_cluster_node *n)
 		mem_free(n->save[i].entries);
 	}
 	for (i = 0; i < n->held_count; i++) {
-		if (n->held[i].message != NULL) {
+		if (n->held[i].message != nullptr) {
 			core_cluster_message_free(n->held[i].message);
 		}
 	}
@@ -96,10 +96,10 @@ void core_cluster_free(struct core_cluster *w)
 		mem_free(w->node[id].core);
 		mem_free(w->node[id].image);
 	}
-	while (w->snapshots != NULL) {
+	while (w->snapshots != nullptr) {
 		core_cluster_snap_drop(w, &w->snapshots);
 	}
-	while (w->messages != NULL) {
+	while (w->messages != nullptr) {
 		struct core_cluster_message *m = w->messages;
 
 		core_cluster_take(w, &w->messages);
@@ -129,7 +129,7 @@ void core_cluster_lose(struct core_cluster *w, raft_id node)
 
 	core_cluster_crash(w, node);
 	d->commit = 0;
-	d->base = (struct raft_pos){0};
+	d->base = (struct raft_pos){};
 	d->base_change = (struct raft_change){.members = w->founding};
 	d->last = 0;
 	w->node[node].lost = ++w->losses;
@@ -156,7 +156,7 @@ void core_cluster_restore_image(struct core_cluster *w, raft_id node)
 {
 	struct core_cluster_node *n = &w->node[node];
 
-	CHECK(n->image != NULL);
+	CHECK(n->image != nullptr);
 	core_cluster_crash(w, node);
 	n->restored_end = core_cluster_log_end(&n->disk);
 	n->disk = *n->image;
@@ -200,7 +200,7 @@ void core_cluster_start(struct core_cluster *w, raft_id node, bool fresh)
 	if (n->lease.until > n->former_lease.until) {
 		n->former_lease = n->lease;
 	}
-	n->lease = (struct core_cluster_lease){0};
+	n->lease = (struct core_cluster_lease){};
 	n->role = RAFT_FOLLOWER;
 	n->settled = 0;
 	n->durable = 0;

@@ -112,7 +112,8 @@ struct core_cluster_node {
 		     1]; /* requested in this run, unanswered */
 	uint32_t restarts;
 	uint64_t lost; /* number of its repair after a disk loss; 0: none */
-	struct core_cluster_log *image; /* of its disk; NULL: none was taken */
+	struct core_cluster_log
+		*image; /* of its disk; nullptr: none was taken */
 	/* The end of the log before the disk was restored from the image. The
 	 * index is 0 if there was no restore or the node has caught up
 	 * again. */
@@ -129,7 +130,7 @@ struct core_cluster_ticket {
 
 struct core_cluster;
 
-/* Callbacks that observe everything, to print a trace. Each may be NULL. */
+/* Callbacks that observe everything, to print a trace. Each may be nullptr. */
 struct core_cluster_watch {
 	void *context;
 	void (*event)(void *context, struct core_cluster *w, raft_id node,

@@ -84,8 +84,8 @@ static void check_early_commit(const struct core_cluster *w,
 		core_cluster_change_at(w, &n->log, s->commit);
 	const struct view v = {.w = w, .n = n, .commit = s->commit};
 
-	CHECK(has_majority(&change.members, has_durably, &v, NULL,
-			   NULL));			/* RP6 */
+	CHECK(has_majority(&change.members, has_durably, &v, nullptr,
+			   nullptr));			/* RP6 */
 	CHECK(n->log.entry[s->commit].term == s->term); /* RP9 */
 	CHECK(s->saved >= s->commit);			/* RP9 */
 	CHECK(change.index <= w->record.committed);	/* RP9 */
@@ -104,8 +104,8 @@ void core_cluster_check_commit(struct core_cluster *w,
 			core_cluster_change_at(w, &n->log, n->log.last);
 		const struct view v = {.w = w, .n = n, .commit = s->commit};
 
-		CHECK(has_majority(&change.members, has_durably, &v, NULL,
-				   NULL)); /* RP6 */
+		CHECK(has_majority(&change.members, has_durably, &v, nullptr,
+				   nullptr)); /* RP6 */
 	}
 	/* A leader may step down in the step in which it commits. */
 	if (s->commit > w->record.committed && !w->is_forked &&

@@ -16,7 +16,7 @@ void core_cluster_post(struct core_cluster *w, struct core_cluster_message *m)
 		core_cluster_message_free(m);
 		return;
 	}
-	m->next = NULL;
+	m->next = nullptr;
 	*w->tail = m;
 	w->tail = &m->next;
 	w->message_count++;
@@ -30,7 +30,7 @@ void core_cluster_take(struct core_cluster *w, struct core_cluster_message **at)
 	if (w->tail == &m->next) {
 		w->tail = at;
 	}
-	m->next = NULL;
+	m->next = nullptr;
 	w->message_count--;
 }
 
@@ -92,7 +92,7 @@ void core_cluster_deliver(struct core_cluster *w,
 	ev.recv.sizes = sizes;
 	ev.recv.changes = changes;
 	if (n->up) {
-		if (w->watch.event != NULL) {
+		if (w->watch.event != nullptr) {
 			w->watch.event(w->watch.context, w, n->id, &ev, m);
 		}
 		/* The payloads of a save come from this message. */

@@ -11,10 +11,10 @@ static void post(struct core_cluster *w, struct core_cluster_snapshot *snapshot)
 {
 	struct core_cluster_snapshot **at = &w->snapshots;
 
-	while (*at != NULL) {
+	while (*at != nullptr) {
 		at = &(*at)->next;
 	}
-	snapshot->next = NULL;
+	snapshot->next = nullptr;
 	*at = snapshot;
 }
 
@@ -23,14 +23,14 @@ static struct core_cluster_snapshot *take(struct core_cluster_snapshot **at)
 	struct core_cluster_snapshot *snapshot = *at;
 
 	*at = snapshot->next;
-	snapshot->next = NULL;
+	snapshot->next = nullptr;
 	return snapshot;
 }
 
 static void tell(struct core_cluster *w, raft_id node, struct raft_event *ev)
 {
-	if (w->watch.event != NULL) {
-		w->watch.event(w->watch.context, w, node, ev, NULL);
+	if (w->watch.event != nullptr) {
+		w->watch.event(w->watch.context, w, node, ev, nullptr);
 	}
 }
 
@@ -105,7 +105,7 @@ void core_cluster_snap_deliver(struct core_cluster *w,
 	struct raft_status s;
 	int rc;
 
-	if (!n->up || n->loading != NULL) {
+	if (!n->up || n->loading != nullptr) {
 		answer(w, snapshot, false);
 		return;
 	}
@@ -120,7 +120,7 @@ void core_cluster_snap_deliver(struct core_cluster *w,
 	if (s.loading) {
 		return;
 	}
-	n->loading = NULL;
+	n->loading = nullptr;
 	answer(w, snapshot, rc == 0);
 }
 
@@ -130,7 +130,7 @@ void core_cluster_snap_load(struct core_cluster *w, struct core_cluster_node *n,
 	const struct core_cluster_snapshot *snapshot = n->loading;
 	(void)w;
 
-	CHECK(snapshot != NULL && pos.index == snapshot->pos.index &&
+	CHECK(snapshot != nullptr && pos.index == snapshot->pos.index &&
 	      pos.term == snapshot->pos.term);
 	CHECK(n->save_count ==
 	      0); /* core_cluster.h, W4: it waited for all of them */
@@ -167,7 +167,7 @@ void core_cluster_load(struct core_cluster *w, raft_id node, bool crash)
 		return;
 	}
 	put(w, &n->log, snapshot);
-	n->loading = NULL;
+	n->loading = nullptr;
 	n->load_due = false;
 	n->applied = snapshot->pos.index;
 	n->change = snapshot->change.index;
@@ -183,9 +183,9 @@ void core_cluster_snap_forget(struct core_cluster *w,
 	struct core_cluster_snapshot *loading = n->loading;
 
 	memset(n->sending, 0, sizeof(n->sending));
-	n->loading = NULL;
+	n->loading = nullptr;
 	n->load_due = false;
-	if (loading != NULL) {
+	if (loading != nullptr) {
 		answer(w, loading, false);
 	}
 }

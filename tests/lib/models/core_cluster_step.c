@@ -14,7 +14,7 @@ static void release(struct core_cluster *w, struct core_cluster_node *n,
 	const struct raft_action *action = &held->action;
 	raft_index i;
 
-	if (w->watch.action != NULL) {
+	if (w->watch.action != nullptr) {
 		w->watch.action(w->watch.context, w, n->id, action,
 				held->message);
 	}
@@ -105,7 +105,7 @@ static void stage_save(struct core_cluster *w, struct core_cluster_node *n,
 	}
 	n->log.last = action->save.last;
 	core_cluster_members_moved(w, n, action->save.keep);
-	CHECK(n->loading == NULL || ev->kind == RAFT_EV_SNAP_RECEIVED);
+	CHECK(n->loading == nullptr || ev->kind == RAFT_EV_SNAP_RECEIVED);
 	/* core_cluster.h, W4 */
 
 	CHECK(n->save_count < CORE_CLUSTER_SAVES);
@@ -154,7 +154,7 @@ static void record_caught_up(struct core_cluster_node *n)
 	if (end.term > n->restored_end.term ||
 	    (end.term == n->restored_end.term &&
 	     end.index >= n->restored_end.index)) {
-		n->restored_end = (struct raft_pos){0};
+		n->restored_end = (struct raft_pos){};
 	}
 }
 
@@ -234,8 +234,8 @@ bool core_cluster_save(struct core_cluster *w, raft_id node)
 	}
 	n->held_count = kept;
 	ev.saved.seq = save.seq;
-	if (w->watch.event != NULL) {
-		w->watch.event(w->watch.context, w, node, &ev, NULL);
+	if (w->watch.event != nullptr) {
+		w->watch.event(w->watch.context, w, node, &ev, nullptr);
 	}
 	core_cluster_step(w, node, ev);
 	return true;

@@ -9,7 +9,7 @@ void record_free(struct cluster_record *r)
 {
 	mem_free(r->leaders);
 	mem_free(r->entries);
-	*r = (struct cluster_record){0};
+	*r = (struct cluster_record){};
 }
 
 void *record_space(void *array, size_t *capacity, size_t size, uint64_t at)
@@ -88,7 +88,7 @@ static bool has_half(const raft_id *voters, uint32_t count,
 	if (2 * have > count) {
 		return true;
 	}
-	if (yes != NULL && of != NULL) {
+	if (yes != nullptr && of != nullptr) {
 		*yes = have;
 		*of = count;
 	}

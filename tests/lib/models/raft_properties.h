@@ -62,7 +62,7 @@ struct cluster_record {
 void record_free(struct cluster_record *r);
 
 /* Return the array with space for place `at`; new places are zero. For arrays
- * that begin as NULL with a capacity of 0. */
+ * that begin as nullptr with a capacity of 0. */
 void *record_space(void *array, size_t *capacity, size_t size, uint64_t at);
 
 /* A node leads in this term. Return false if another one did (RP1). */
@@ -86,7 +86,7 @@ raft_index record_missing(const struct cluster_record *r, raft_term term,
 
 /* Return whether has() holds for a majority of the voters, as defined above. If
  * not, it holds for *yes of the *of voters in one half of the configuration.
- * Both pointers may be NULL. */
+ * Both pointers may be nullptr. */
 bool has_majority(const struct raft_members *members,
 		  bool (*has)(const void *context, raft_id voter),
 		  const void *context, uint32_t *yes, uint32_t *of);

@@ -62,7 +62,7 @@ struct model {
 
 /* --- The effect of each operation according to POSIX ---------------------- */
 
-/* Return NULL if the inode was never created or has been purged. */
+/* Return nullptr if the inode was never created or has been purged. */
 static struct node *model_find(struct model *m, uint64_t ino)
 {
 	for (size_t i = 0; i < m->node_count; i++) {
@@ -70,7 +70,7 @@ static struct node *model_find(struct model *m, uint64_t ino)
 			return m->nodes[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool is(const struct node *n, uint32_t type)
@@ -95,7 +95,7 @@ static struct name *look(struct model *m, struct node *dir, struct bytes name)
 			return &m->names[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 static uint64_t entries(struct model *m, struct node *dir)
@@ -127,13 +127,13 @@ static uint64_t living(struct model *m)
 	return count;
 }
 
-/* Return the limited directory that dir is, or is below; or NULL. */
+/* Return the limited directory that dir is, or is below; or nullptr. */
 static struct node *limit_above(struct node *dir)
 {
 	while (!dir->is_limited && dir->attr.ino != FS_ROOT) {
 		dir = dir->parent;
 	}
-	return dir->is_limited ? dir : NULL;
+	return dir->is_limited ? dir : nullptr;
 }
 
 static uint64_t names_below(struct model *m, struct node *limited)
@@ -151,7 +151,7 @@ static bool is_full(struct model *m, struct node *dir)
 	struct node *limited = limit_above(dir);
 
 	return living(m) >= m->inodes ||
-	       (limited != NULL && limited->inodes_max != 0 &&
+	       (limited != nullptr && limited->inodes_max != 0 &&
 		names_below(m, limited) >= limited->inodes_max);
 }
 
@@ -175,7 +175,7 @@ static int dir_of(struct model *m, uint64_t ino, struct bytes name,
 	if (ino == FS_ROOT && text_is(name, ".raftfs")) {
 		return EPERM;
 	}
-	if (*dir == NULL) {
+	if (*dir == nullptr) {
 		return ESTALE;
 	}
 	if (!is(*dir, S_IFDIR)) {
@@ -305,11 +305,11 @@ static int make_checked(struct model *m, uint32_t type, struct node **made)
 	struct node *dir;
 	int error = dir_of(m, m->op->dir, m->op->name, &dir);
 
-	*made = NULL;
+	*made = nullptr;
 	if (error != 0) {
 		return error;
 	}
-	if (dots(m->op->name) || look(m, dir, m->op->name) != NULL) {
+	if (dots(m->op->name) || look(m, dir, m->op->name) != nullptr) {
 		return EEXIST;
 	}
 	if (is_full(m, dir)) {
@@ -333,7 +333,7 @@ static int do_create(struct model *m)
 		return excl ? EEXIST : EISDIR;
 	}
 	name = look(m, dir, m->op->name);
-	if (name == NULL) {
+	if (name == nullptr) {
 		return make_checked(m, S_IFREG, &dir);
 	}
 	if (excl) {
@@ -397,14 +397,14 @@ static int do_link(struct model *m)
 	struct node *dir;
 	int error;
 
-	if (node == NULL) {
+	if (node == nullptr) {
 		return ESTALE;
 	}
 	error = dir_of(m, m->op->dir, m->op->name, &dir);
 	if (error != 0) {
 		return error;
 	}
-	if (dots(m->op->name) || look(m, dir, m->op->name) != NULL) {
+	if (dots(m->op->name) || look(m, dir, m->op->name) != nullptr) {
 		return EEXIST;
 	}
 	if (is(node, S_IFDIR)) {
@@ -442,7 +442,7 @@ static int do_remove(struct model *m, bool is_rmdir)
 		return text_is(m->op->name, ".") ? EINVAL : ENOTEMPTY;
 	}
 	name = look(m, dir, m->op->name);
-	if (name == NULL) {
+	if (name == nullptr) {
 		return ENOENT;
 	}
 	if (is(name->node, S_IFDIR) != is_rmdir) {
@@ -473,13 +473,13 @@ static int check_rename(struct model *m, struct node *dir, struct node *to,
 {
 	bool exchange = (m->op->flags & FS_EXCHANGE) != 0;
 
-	if (old == NULL) {
+	if (old == nullptr) {
 		return ENOENT;
 	}
-	if (new != NULL && (m->op->flags & FS_NOREPLACE)) {
+	if (new != nullptr && (m->op->flags & FS_NOREPLACE)) {
 		return EEXIST;
 	}
-	if (new == NULL && exchange) {
+	if (new == nullptr && exchange) {
 		return ENOENT;
 	}
 	if (is(old->node, S_IFDIR) && below(to, old->node)) {
@@ -488,7 +488,7 @@ static int check_rename(struct model *m, struct node *dir, struct node *to,
 	if (exchange && is(new->node, S_IFDIR) && below(dir, new->node)) {
 		return EINVAL;
 	}
-	if (new == NULL || exchange || new->node == old->node) {
+	if (new == nullptr || exchange || new->node == old->node) {
 		return 0;
 	}
 	if (is(old->node, S_IFDIR) && !is(new->node, S_IFDIR)) {
@@ -552,7 +552,7 @@ static int do_rename(struct model *m)
 	}
 	moved = old->node;
 	m->about = moved;
-	if (new != NULL && new->node == moved) {
+	if (new != nullptr && new->node == moved) {
 		return 0;
 	}
 	if (limit_above(dir) != limit_above(to)) {
@@ -562,7 +562,7 @@ static int do_rename(struct model *m)
 		swap(m, old, new);
 		return 0;
 	}
-	if (new != NULL) {
+	if (new != nullptr) {
 		drop_link(m, new->node);
 		drop_name(m, new);
 	}
@@ -579,7 +579,7 @@ static int do_write(struct model *m)
 	bool cut = (op->flags & FS_TRUNCATE) != 0;
 	uint64_t offset = op->offset;
 
-	if (node == NULL) {
+	if (node == nullptr) {
 		return ESTALE;
 	}
 	if (!is(node, S_IFREG)) {
@@ -615,7 +615,7 @@ static int do_set(struct model *m)
 		return EISDIR;
 	}
 	name = look(m, dir, m->op->name);
-	if (name == NULL) {
+	if (name == nullptr) {
 		error = make_checked(m, S_IFREG, &node);
 	} else if (is(name->node, S_IFREG)) {
 		node = name->node;
@@ -639,7 +639,7 @@ static int do_setattr(struct model *m)
 	const struct fs_op *op = m->op;
 	struct node *node = model_find(m, op->ino);
 
-	if (node == NULL) {
+	if (node == nullptr) {
 		return ESTALE;
 	}
 	m->about = node;
@@ -726,7 +726,7 @@ static int do_empty(struct model *m)
 	struct node *node = model_find(m, m->op->ino);
 	const struct remnant *seen;
 
-	if (node == NULL) {
+	if (node == nullptr) {
 		return ESTALE;
 	}
 	m->about = node;
@@ -748,10 +748,10 @@ static int do_purge(struct model *m)
 	for (size_t i = 0; i < m->op->ino_count; i++) {
 		struct node *node = model_find(m, m->op->inos[i]);
 
-		if (node != NULL && node->attr.nlink == 0) {
+		if (node != nullptr && node->attr.nlink == 0) {
 			node->purged = true;
 			mem_free(node->data);
-			node->data = NULL;
+			node->data = nullptr;
 		}
 	}
 	return 0;
@@ -765,7 +765,7 @@ static int do_quota(struct model *m)
 	if (error != 0 || dir->attr.ino == FS_ROOT) {
 		return error != 0 ? error : EINVAL;
 	}
-	if (!dir->is_limited && limit_above(dir) != NULL) {
+	if (!dir->is_limited && limit_above(dir) != nullptr) {
 		return EXDEV;
 	}
 	if (!dir->is_limited && entries(m, dir) > 0) {
@@ -868,17 +868,17 @@ void model_apply(struct model *m, const struct fs_op *op)
 	m->op = op;
 	m->now = (int64_t)m->k->time_ns;
 	m->index = m->k->index + 1;
-	m->made = NULL;
-	m->about = NULL;
+	m->made = nullptr;
+	m->about = nullptr;
 	error = model_expect(m);
 
 	assert_int_equal(fixture_apply(m->k, op), error);
-	assert_int_equal(m->k->result.created, m->made != NULL);
-	if (m->made != NULL) {
+	assert_int_equal(m->k->result.created, m->made != nullptr);
+	if (m->made != nullptr) {
 		assert_null(model_find(m, m->k->result.attr.ino));
 		m->made->attr.ino = m->k->result.attr.ino;
 	}
-	if (error == 0 && m->about != NULL) {
+	if (error == 0 && m->about != nullptr) {
 		compare_attr(&m->k->result.attr, &m->about->attr);
 	}
 }
@@ -893,9 +893,9 @@ static bool count_entry(void *context, const struct fs_dirent *entry)
 static void compare_node(struct model *m, struct node *node)
 {
 	struct kv_reader *r = fixture_reader(m->k);
-	struct buffer out = {0};
-	struct fs_attr attr = {0};
-	struct fs_quota quota = {0};
+	struct buffer out = {};
+	struct fs_attr attr = {};
+	struct fs_quota quota = {};
 	uint64_t count = 0;
 
 	if (node->purged) {
@@ -911,7 +911,7 @@ static void compare_node(struct model *m, struct node *node)
 	}
 	if (S_ISREG(attr.mode)) {
 		assert_int_equal(fs_read(r, node->attr.ino, 0, attr.size, &out,
-					 NULL),
+					 nullptr),
 				 0);
 	} else if (S_ISLNK(attr.mode)) {
 		assert_int_equal(fs_readlink(r, node->attr.ino, &out), 0);
@@ -921,7 +921,7 @@ static void compare_node(struct model *m, struct node *node)
 				 0);
 		assert_int_equal(count, node->attr.size);
 	}
-	if (node->data != NULL) {
+	if (node->data != nullptr) {
 		assert_int_equal(out.size, node->attr.size);
 		if (out.size > 0) {
 			assert_int_equal(memcmp(out.data, node->data, out.size),

@@ -122,5 +122,6 @@ int main(void)
 		cmocka_unit_test(a_wildcard_is_no_address_to_call),
 	};
 
-	return cmocka_run_group_tests_name("base/address", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("base/address", tests, nullptr,
+					   nullptr);
 }

@@ -21,8 +21,8 @@ static void a_prefix_sorts_before_the_longer_slice(void **state)
 		    0);
 	assert_int_equal(
 		bytes_compare(bytes_of_text("abc"), bytes_of_text("abc")), 0);
-	assert_int_equal(bytes_compare(bytes_of(NULL, 0), bytes_of(NULL, 0)),
-			 0);
+	assert_int_equal(
+		bytes_compare(bytes_of(nullptr, 0), bytes_of(nullptr, 0)), 0);
 }
 
 static void high_bytes_sort_above_low_ones(void **state)
@@ -64,7 +64,7 @@ static void little_endian_integers_round_trip(void **state)
 
 static void a_buffer_keeps_its_bytes_while_it_grows(void **state)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	(void)state;
 
 	for (int i = 0; i < 1000; i++) {
@@ -80,7 +80,7 @@ static void a_buffer_keeps_its_bytes_while_it_grows(void **state)
 
 static void a_reset_buffer_is_empty_and_reusable(void **state)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	(void)state;
 
 	buffer_append(&b, "old", 3);
@@ -101,5 +101,6 @@ int main(void)
 		cmocka_unit_test(a_buffer_keeps_its_bytes_while_it_grows),
 		cmocka_unit_test(a_reset_buffer_is_empty_and_reusable),
 	};
-	return cmocka_run_group_tests_name("base/bytes", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("base/bytes", tests, nullptr,
+					   nullptr);
 }

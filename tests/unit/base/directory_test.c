@@ -2,7 +2,6 @@
 /* Promise: a directory is moved or removed as a whole. */
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +20,7 @@ static int setup(void **state)
 {
 	(void)state;
 	strcpy(home, "/tmp/test_directory.XXXXXX");
-	return mkdtemp(home) == NULL ? -1 : 0;
+	return mkdtemp(home) == nullptr ? -1 : 0;
 }
 
 static int teardown(void **state)
@@ -187,5 +186,6 @@ int main(void)
 		DIRECTORY_TEST(space_is_what_the_disk_has),
 	};
 
-	return cmocka_run_group_tests_name("base/directory", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("base/directory", tests, nullptr,
+					   nullptr);
 }

@@ -24,7 +24,7 @@ static void GIVEN_FRAME(struct buffer *out, uint8_t kind, const char *body,
 
 static void a_frame_comes_back_as_it_was(void **state)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	struct frame frame;
 	size_t used;
 	(void)state;
@@ -45,7 +45,7 @@ static void a_frame_comes_back_as_it_was(void **state)
 
 static void half_a_frame_says_how_much_it_needs(void **state)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	struct frame frame;
 	size_t used;
 	(void)state;
@@ -65,7 +65,7 @@ static void half_a_frame_says_how_much_it_needs(void **state)
 
 static void every_flipped_bit_is_noticed(void **state)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	struct frame frame;
 	size_t used;
 	(void)state;
@@ -84,7 +84,7 @@ static void every_flipped_bit_is_noticed(void **state)
 
 static void a_replayed_frame_does_not_check(void **state)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	struct frame frame;
 	size_t used;
 	(void)state;
@@ -98,7 +98,7 @@ static void a_replayed_frame_does_not_check(void **state)
 
 static void an_oversized_length_is_refused_from_the_header_alone(void **state)
 {
-	uint8_t header[FRAME_HEADER_BYTES] = {0};
+	uint8_t header[FRAME_HEADER_BYTES] = {};
 	struct frame frame;
 	size_t used;
 	(void)state;
@@ -113,7 +113,7 @@ static void an_oversized_length_is_refused_from_the_header_alone(void **state)
 
 static void an_empty_body_is_refused(void **state)
 {
-	uint8_t header[FRAME_HEADER_BYTES] = {0};
+	uint8_t header[FRAME_HEADER_BYTES] = {};
 	struct frame frame;
 	size_t used;
 	(void)state;
@@ -127,7 +127,7 @@ static void an_empty_body_is_refused(void **state)
 
 static void another_protocol_version_is_told_apart(void **state)
 {
-	struct buffer b = {0};
+	struct buffer b = {};
 	struct frame frame;
 	size_t used;
 	(void)state;
@@ -152,5 +152,6 @@ int main(void)
 		cmocka_unit_test(an_empty_body_is_refused),
 		cmocka_unit_test(another_protocol_version_is_told_apart),
 	};
-	return cmocka_run_group_tests_name("base/frame", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("base/frame", tests, nullptr,
+					   nullptr);
 }

@@ -60,5 +60,5 @@ int main(void)
 		cmocka_unit_test(damaged_invitation_is_not_found),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -12,7 +12,7 @@
 
 static void a_flood_is_cut_until_the_next_period(void **state)
 {
-	struct log_limit flood = {0}, other = {0};
+	struct log_limit flood = {}, other = {};
 	unsigned count = 0;
 
 	(void)state;
@@ -31,5 +31,5 @@ int main(void)
 		cmocka_unit_test(a_flood_is_cut_until_the_next_period),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

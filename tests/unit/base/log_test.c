@@ -49,7 +49,7 @@ static int teardown(void **state)
 
 static struct stat stat_of(struct fixture *h, const char *name)
 {
-	struct stat st = {0};
+	struct stat st = {};
 
 	assert_int_equal(fstatat(h->directory, name, &st, 0), 0);
 	return st;
@@ -120,7 +120,7 @@ static void log_more_than_fits_twice(void)
 static void lines_are_appended_for_the_owner_alone(void **state)
 {
 	struct fixture *h = *state;
-	struct buffer text = {0};
+	struct buffer text = {};
 	const char *first;
 
 	run(h, log_one, 0);
@@ -149,7 +149,7 @@ static void log_before_and_after(struct fixture *h)
 static void an_inherited_file_gets_each_early_line_once(void **state)
 {
 	struct fixture *h = *state;
-	struct buffer text = {0};
+	struct buffer text = {};
 	const char *first;
 	pid_t child = fork();
 
@@ -163,7 +163,7 @@ static void an_inherited_file_gets_each_early_line_once(void **state)
 		log_info("state recovered");
 		_exit(log_to_file(h->directory, "raftfs.log") != 0);
 	}
-	assert_int_equal(waitpid(child, NULL, 0), child);
+	assert_int_equal(waitpid(child, nullptr, 0), child);
 
 	read_whole(h, "raftfs.log", &text);
 	first = strstr(buffer_text(&text), "damaged");
@@ -176,7 +176,7 @@ static void an_inherited_file_gets_each_early_line_once(void **state)
 static void lines_logged_before_the_open_come_first(void **state)
 {
 	struct fixture *h = *state;
-	struct buffer text = {0};
+	struct buffer text = {};
 	const char *first;
 	pid_t child = fork();
 
@@ -186,7 +186,7 @@ static void lines_logged_before_the_open_come_first(void **state)
 		log_flush();
 		_exit(0);
 	}
-	assert_int_equal(waitpid(child, NULL, 0), child);
+	assert_int_equal(waitpid(child, nullptr, 0), child);
 
 	read_whole(h, "raftfs.log", &text);
 	first = strstr(buffer_text(&text), " info n1: state recovered\n");
@@ -198,7 +198,7 @@ static void lines_logged_before_the_open_come_first(void **state)
 static void a_fatal_message_reaches_the_file(void **state)
 {
 	struct fixture *h = *state;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	run(h, die_fatal, 1);
 	run(h, die_of_a_bug, -SIGABRT);
@@ -223,7 +223,7 @@ static void log_odd_names(void)
 static void names_in_messages_are_escaped(void **state)
 {
 	struct fixture *h = *state;
-	struct buffer text = {0};
+	struct buffer text = {};
 	const char *last;
 
 	run(h, log_odd_names, 0);
@@ -245,7 +245,7 @@ static void names_in_messages_are_escaped(void **state)
 static void a_full_file_is_rotated(void **state)
 {
 	struct fixture *h = *state;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	run(h, log_more_than_fits_twice, 0);
 
@@ -289,5 +289,5 @@ int main(void)
 		TEST(disk_space_is_reserved_for_the_file),
 	};
 
-	return cmocka_run_group_tests_name("base/log", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("base/log", tests, nullptr, nullptr);
 }

@@ -65,16 +65,16 @@ static void read_line(struct reader *r, const char *line)
 	const char *number = strstr(line, "line=");
 	const char *missing = strstr(line, " lines are missing here");
 
-	if (number != NULL) {
+	if (number != nullptr) {
 		CHECK(atoi(number + 5) == r->next);
 		r->next++;
-	} else if (missing != NULL) {
+	} else if (missing != nullptr) {
 		while (missing[-1] >= '0' && missing[-1] <= '9') {
 			missing--;
 		}
 		r->missing = atoi(missing);
 		CHECK(r->next + r->missing == BURST);
-	} else if (strstr(line, "the last") != NULL) {
+	} else if (strstr(line, "the last") != nullptr) {
 		r->has_last = true;
 	}
 }
@@ -91,8 +91,8 @@ static int make_system_log(void)
 	if (unshare(CLONE_NEWNS) != 0) {
 		return -1;
 	}
-	if (mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
-	    mount("none", "/dev", "tmpfs", 0, NULL) != 0) {
+	if (mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
+	    mount("none", "/dev", "tmpfs", 0, nullptr) != 0) {
 		return -1;
 	}
 	CHECK(bind(fd, (const struct sockaddr *)&at, sizeof at) == 0);
@@ -101,7 +101,7 @@ static int make_system_log(void)
 
 static int log_to_a_hanging_system_log(void)
 {
-	struct reader r = {0};
+	struct reader r = {};
 	int fd = make_system_log();
 	char line[2048];
 
@@ -121,7 +121,7 @@ static int log_to_a_hanging_system_log(void)
 		}
 	}
 	CHECK(recv(fd, line, sizeof line - 1, 0) > 0);
-	CHECK(strstr(line, "n1: the last") != NULL);
+	CHECK(strstr(line, "n1: the last") != nullptr);
 	return 0;
 }
 
@@ -135,7 +135,7 @@ static void a_system_log_that_hangs_holds_up_nobody(void **state)
 
 static int log_to_a_full_pipe(void)
 {
-	struct reader r = {0};
+	struct reader r = {};
 	char line[2048];
 	int ends[2];
 	FILE *in;
@@ -146,9 +146,9 @@ static int log_to_a_full_pipe(void)
 	log_start();
 	say_burst();
 	while (!r.has_last) {
-		CHECK(fgets(line, sizeof line, in) != NULL);
+		CHECK(fgets(line, sizeof line, in) != nullptr);
 		read_line(&r, line);
-		if (strstr(line, "missing") != NULL) {
+		if (strstr(line, "missing") != nullptr) {
 			log_info("the last");
 		}
 	}
@@ -189,6 +189,6 @@ int main(void)
 			a_process_exits_although_its_lines_are_not_read),
 	};
 
-	return cmocka_run_group_tests_name("base/log_writer", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("base/log_writer", tests, nullptr,
+					   nullptr);
 }

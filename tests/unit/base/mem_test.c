@@ -12,7 +12,7 @@
 static void appending_doubles_the_capacity(void **state)
 {
 	size_t capacity = 0;
-	size_t *items = NULL;
+	size_t *items = nullptr;
 
 	(void)state;
 	for (size_t i = 0; i < 1000; i++) {
@@ -29,7 +29,7 @@ static void appending_doubles_the_capacity(void **state)
 static void a_large_step_gets_what_it_asks_for(void **state)
 {
 	size_t capacity = 0;
-	char *items = mem_grow(NULL, &capacity, 2, 1);
+	char *items = mem_grow(nullptr, &capacity, 2, 1);
 
 	(void)state;
 	items = mem_grow(items, &capacity, 100, 1);
@@ -46,5 +46,5 @@ int main(void)
 		cmocka_unit_test(a_large_step_gets_what_it_asks_for),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -54,7 +54,7 @@ static void each_errno_has_its_status(void **state)
 
 static void a_failure_message_names_what_failed(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	errno = ENOSPC;
@@ -76,5 +76,6 @@ int main(void)
 		cmocka_unit_test(a_failure_message_names_what_failed),
 	};
 
-	return cmocka_run_group_tests_name("base/status", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("base/status", tests, nullptr,
+					   nullptr);
 }

@@ -14,7 +14,7 @@ enum { NAME_BYTES = 16 };
 static void *get_own_name(void *name)
 {
 	(void)pthread_getname_np(pthread_self(), name, NAME_BYTES);
-	return NULL;
+	return nullptr;
 }
 
 static void assert_named(const char *given, const char *expected)
@@ -23,7 +23,7 @@ static void assert_named(const char *given, const char *expected)
 	char name[NAME_BYTES] = "";
 
 	thread_start(&thread, given, get_own_name, name);
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 	assert_string_equal(name, expected);
 }
 
@@ -31,7 +31,7 @@ static void a_thread_without_a_name_inherits_one(void **state)
 {
 	(void)state;
 	assert_int_equal(pthread_setname_np(pthread_self(), "raftfs-0.3"), 0);
-	assert_named(NULL, "raftfs-0.3");
+	assert_named(nullptr, "raftfs-0.3");
 }
 
 /* In some rounds, the new thread runs before its creator goes on. */
@@ -50,5 +50,5 @@ int main(void)
 		cmocka_unit_test(a_thread_has_its_name_from_the_beginning),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -80,5 +80,5 @@ int main(void)
 		cmocka_unit_test(later_work_waits_for_its_time),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -99,7 +99,7 @@ static void a_queue_that_is_refilled_keeps_its_order(void **state)
 
 	commit_soon(fixture, "a", 1);
 	while (kv_applied(fixture->kv) < last && --looks > 0) {
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 
 	assert_log(fixture, "a;b;c;d;");
@@ -112,5 +112,5 @@ int main(void)
 		KV_FIXTURE_TEST(a_queue_that_is_refilled_keeps_its_order),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

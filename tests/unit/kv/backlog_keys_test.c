@@ -26,7 +26,8 @@ static void begin_read(struct kv_fixture *fixture, raft_index index)
 	bool lease;
 
 	status = WAITS;
-	(void)kv_barrier_for_keys(fixture->kv, KV_READS_FRESH, on_ready, NULL);
+	(void)kv_barrier_for_keys(fixture->kv, KV_READS_FRESH, on_ready,
+				  nullptr);
 	fakenode_answer(fixture->node, fakenode_ticket(fixture->node, &lease),
 			index, 0);
 }
@@ -35,7 +36,7 @@ static void hear(struct kv_fixture *fixture, struct backlog_keys keys)
 {
 	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION,
 			      .backlog_keys = keys};
-	struct buffer reply = {0};
+	struct buffer reply = {};
 
 	heard_encode(&heard, &reply);
 	fakenode_message(fixture->node, FAKENODE_OTHER, buffer_bytes(&reply));
@@ -85,7 +86,7 @@ static void a_late_answer_clears_no_key(void **state)
 {
 	GIVEN_FOLLOWER(*state);
 	hear(*state, (struct backlog_keys){2, 50, {1 << 7}});
-	hear(*state, (struct backlog_keys){2, 49, {0}});
+	hear(*state, (struct backlog_keys){2, 49, {}});
 	assert_false(is_unchanged(*state, 7, 2));
 	assert_true(is_unchanged(*state, 6, 2));
 	assert_false(is_unchanged(*state, 6, 1));
@@ -118,7 +119,7 @@ static void the_leader_lists_what_the_follower_lacks(void **state)
 {
 	struct session_owner owner = {FAKENODE_OTHER, 1, 1};
 	struct kv_fixture *fixture = *state;
-	struct backlog_keys keys = {0};
+	struct backlog_keys keys = {};
 	uint64_t after;
 
 	GIVEN_FOLLOWER(fixture);
@@ -144,7 +145,7 @@ static void keys_do_not_end_an_ordinary_barrier(void **state)
 
 	GIVEN_FOLLOWER(fixture);
 	status = WAITS;
-	(void)kv_barrier(fixture->kv, KV_READS_FRESH, on_ready, NULL);
+	(void)kv_barrier(fixture->kv, KV_READS_FRESH, on_ready, nullptr);
 	fakenode_answer(fixture->node, fakenode_ticket(fixture->node, &lease),
 			50, 0);
 	hear(fixture, (struct backlog_keys){.after = 2, .through = 50});
@@ -172,5 +173,5 @@ int main(void)
 		KV_FIXTURE_TEST(keys_are_refreshed_while_the_backlog_lasts),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

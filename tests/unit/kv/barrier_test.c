@@ -524,5 +524,6 @@ int main(void)
 			a_leader_behind_a_slow_link_may_be_silent_longer),
 	};
 
-	return cmocka_run_group_tests_name("kv/barrier", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/barrier", tests, nullptr,
+					   nullptr);
 }

@@ -28,9 +28,9 @@ static void GIVEN_LEVEL(struct kv_fixture *fixture, uint32_t level)
 		.count = 1,
 		.members = {{.name = "n1", .id = FAKENODE_SELF}},
 	};
-	struct buffer payload = {0};
+	struct buffer payload = {};
 
-	resume_point = (struct kv_resume_point){0};
+	resume_point = (struct kv_resume_point){};
 	memset(saved, 0, sizeof saved);
 	fixture->session_resume.resume_point = &resume_point;
 	GIVEN_FOLLOWER(fixture);
@@ -66,19 +66,19 @@ static void only_the_session_in_use_takes_proposals(void **state)
 	struct kv_fixture *fixture = *state;
 
 	GIVEN_OPEN(fixture);
-	kv_fixture_propose_in(fixture, &a, "a", 0, NULL);
+	kv_fixture_propose_in(fixture, &a, "a", 0, nullptr);
 	reconnect(fixture);
 	assert_int_equal(kv_session_in_use(fixture->kv), 0); /* no root */
 	fakenode_commit_entry(fixture->node,
 			      command_init_root(bytes_of_text("skip")));
 	assert_int_equal(kv_session_in_use(fixture->kv), FIRST);
-	kv_fixture_propose_in(fixture, &b, "b", FIRST + 1, NULL);
+	kv_fixture_propose_in(fixture, &b, "b", FIRST + 1, nullptr);
 	assert_told(fixture,
 		    "a=its session has ended b=its session has ended ");
 
 	fakenode_sleep(fixture->node, KV_FIXTURE_SESSION); /* it is given up */
 	assert_int_equal(kv_session_in_use(fixture->kv), 0);
-	kv_fixture_propose_in(fixture, &c, "c", FIRST, NULL);
+	kv_fixture_propose_in(fixture, &c, "c", FIRST, nullptr);
 	assert_told(fixture, "c=its session has ended ");
 }
 
@@ -109,12 +109,12 @@ static void without_a_deadline_a_proposal_outlasts_the_leader(void **state)
 	lost_ms = clock_ms();
 	assert_int_equal(kv_deadline(fixture->kv, lost_ms + HOUR_MS),
 			 lost_ms + HOUR_MS);
-	kv_fixture_propose_in(fixture, &a, "a", FIRST, NULL);
+	kv_fixture_propose_in(fixture, &a, "a", FIRST, nullptr);
 	fakenode_route(fixture->node, false);
 	fakenode_sleep(fixture->node, KV_FIXTURE_TIMEOUT + 1000);
 	assert_int_equal(kv_deadline(fixture->kv, KV_NO_DEADLINE),
 			 lost_ms + KV_FIXTURE_TIMEOUT);
-	kv_fixture_propose_in(fixture, &b, "b", FIRST, NULL);
+	kv_fixture_propose_in(fixture, &b, "b", FIRST, nullptr);
 	fakenode_sleep(fixture->node, 1000);
 	assert_told(fixture, "");
 
@@ -326,6 +326,6 @@ int main(void)
 		KV_FIXTURE_TEST(a_result_below_low_stays_unknown),
 	};
 
-	return cmocka_run_group_tests_name("kv/bound_proposal", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/bound_proposal", tests, nullptr,
+					   nullptr);
 }

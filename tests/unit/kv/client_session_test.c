@@ -23,7 +23,7 @@ static void a_follower_tells_how_far_its_clock_is_from_the_leaders(void **state)
 	struct alive alive;
 	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION,
 			      .applied = 99};
-	struct buffer reply = {0};
+	struct buffer reply = {};
 	struct kv_status *status = malloc(sizeof *status);
 	raft_id to;
 
@@ -52,7 +52,7 @@ static void a_reply_from_the_leader_keeps_a_session_alive(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION};
-	struct buffer reply = {0};
+	struct buffer reply = {};
 
 	GIVEN_FOLLOWER(fixture);
 	fakenode_sleep(fixture->node, 4000);
@@ -72,7 +72,7 @@ static void pass(struct kv_fixture *fixture, uint64_t ms, bool is_reachable)
 {
 	for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += KV_TICK_MS) {
 		struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION};
-		struct buffer reply = {0};
+		struct buffer reply = {};
 
 		fakenode_sleep(fixture->node, KV_TICK_MS);
 		heard.sent_ms = fixture->kv->session.alive_ms;
@@ -104,7 +104,7 @@ static void hear_leader(struct kv_fixture *fixture, uint32_t session_ms,
 {
 	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION,
 			      .session_ms = session_ms};
-	struct buffer reply = {0};
+	struct buffer reply = {};
 	int was = dup(STDERR_FILENO);
 	int fds[2];
 	ssize_t got;
@@ -173,7 +173,7 @@ static void a_session_that_the_state_has_lost_has_unknown_outcomes(void **state)
 
 	GIVEN_FOLLOWER(fixture);
 	s = fixture->kv->store;
-	b = s->ops->begin(s, NULL, NULL);
+	b = s->ops->begin(s, nullptr, nullptr);
 	kv_remove(b, record_bytes(&key));
 	assert_int_equal(s->ops->commit(s, b), 0);
 	kv_fixture_propose(fixture, &a, "a");
@@ -226,6 +226,6 @@ int main(void)
 			the_session_of_a_forgotten_start_is_not_taken_over),
 	};
 
-	return cmocka_run_group_tests_name("kv/client_session", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/client_session", tests, nullptr,
+					   nullptr);
 }

@@ -36,7 +36,7 @@ struct member {
 	char *name;
 	char *directory;
 	char address[32];
-	struct kv *kv; /* NULL: stopped */
+	struct kv *kv; /* nullptr: stopped */
 	pthread_t writer;
 	/* The cluster's lock guards these. */
 	bool writing;
@@ -79,7 +79,7 @@ static void start_member(struct member *m)
 		.machine = &m->cluster->machine,
 		.failed = on_failed,
 	};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = kv_open(&config, &m->kv, &problem);
 
 	if (rc != 0) {
@@ -91,7 +91,7 @@ static void start_member(struct member *m)
 static void stop_member(struct member *m)
 {
 	kv_close(m->kv);
-	m->kv = NULL;
+	m->kv = nullptr;
 }
 
 static int setup(void **state)
@@ -100,9 +100,9 @@ static int setup(void **state)
 
 	strcpy(c->directory, "/tmp/test_kv_cluster.XXXXXX");
 	assert_non_null(mkdtemp(c->directory));
-	c->machine = test_machine_new(NULL);
-	pthread_mutex_init(&c->lock, NULL);
-	pthread_cond_init(&c->changed, NULL);
+	c->machine = test_machine_new(nullptr);
+	pthread_mutex_init(&c->lock, nullptr);
+	pthread_cond_init(&c->changed, nullptr);
 	for (int i = 0; i < NODES; i++) {
 		struct member *m = &c->members[i];
 
@@ -123,7 +123,7 @@ static int teardown(void **state)
 	char command[128];
 
 	for (int i = 0; i < NODES; i++) {
-		if (c->members[i].kv != NULL) {
+		if (c->members[i].kv != nullptr) {
 			stop_member(&c->members[i]);
 		}
 		mem_free(c->members[i].name);
@@ -161,8 +161,8 @@ static struct operation *propose(struct member *m)
 	pthread_mutex_lock(&c->lock);
 	o = c->operation_count < OPERATIONS_MAX
 		    ? &c->operations[c->operation_count++]
-		    : NULL;
-	if (o != NULL) {
+		    : nullptr;
+	if (o != nullptr) {
 		snprintf(o->text, sizeof o->text, "%d.%zu", m->number,
 			 c->operation_count);
 		o->status = 1;
@@ -170,7 +170,7 @@ static struct operation *propose(struct member *m)
 		m->waiting++;
 	}
 	pthread_mutex_unlock(&c->lock);
-	if (o != NULL) {
+	if (o != nullptr) {
 		(void)kv_propose(m->kv, bytes_of_text(o->text),
 				 clock_ms() + (unsigned)deadline_ms(), on_done,
 				 o);
@@ -214,7 +214,7 @@ static void *write_on(void *context)
 		(void)propose(m);
 	}
 	await_answers(m, 0);
-	return NULL;
+	return nullptr;
 }
 
 static void start_writing(struct member *m)
@@ -222,7 +222,7 @@ static void start_writing(struct member *m)
 	pthread_mutex_lock(&m->cluster->lock);
 	m->writing = true;
 	pthread_mutex_unlock(&m->cluster->lock);
-	assert_int_equal(pthread_create(&m->writer, NULL, write_on, m), 0);
+	assert_int_equal(pthread_create(&m->writer, nullptr, write_on, m), 0);
 }
 
 static void stop_writing(struct member *m)
@@ -232,7 +232,7 @@ static void stop_writing(struct member *m)
 	m->budget = 0;
 	pthread_cond_broadcast(&m->cluster->changed);
 	pthread_mutex_unlock(&m->cluster->lock);
-	assert_int_equal(pthread_join(m->writer, NULL), 0);
+	assert_int_equal(pthread_join(m->writer, nullptr), 0);
 }
 
 /* Allow every writer `each` more operations, and wait until `awaited` more are
@@ -326,7 +326,7 @@ static size_t count_in(const char *log, const char *text)
 	size_t count = 0;
 
 	snprintf(needle, sizeof needle, ";%s;", text);
-	for (const char *at = strstr(log, needle); at != NULL;
+	for (const char *at = strstr(log, needle); at != nullptr;
 	     at = strstr(at + 1, needle)) {
 		count++;
 	}
@@ -335,7 +335,7 @@ static size_t count_in(const char *log, const char *text)
 
 static void assert_sees(struct member *m, enum kv_reads reads, const char *text)
 {
-	struct buffer log = {0};
+	struct buffer log = {};
 
 	pass_barrier(m, reads);
 	assert_int_equal(
@@ -380,8 +380,8 @@ static size_t check_log(struct cluster *c, const char *log)
 
 static void assert_exactly_once(struct cluster *c, size_t acknowledged_min)
 {
-	struct buffer log = {0};
-	struct buffer other = {0};
+	struct buffer log = {};
+	struct buffer other = {};
 
 	pass_barrier(&c->members[0], KV_READS_STRICT);
 	(void)test_machine_log(kv_newest(c->members[0].kv), &log);
@@ -507,7 +507,7 @@ static void a_corrupt_state_is_repaired(void **state)
 	struct member *m = &c->members[1];
 
 	GIVEN_CLUSTER(c);
-	write_some(c, NULL);
+	write_some(c, nullptr);
 	stop_member(m);
 	write_some(c, m);
 	shell(m, "for f in $D/state-*/*.sst; do printf '\\377\\377\\377' |"
@@ -525,11 +525,11 @@ static void a_rolled_back_state_is_repaired(void **state)
 	struct member *m = &c->members[2];
 
 	GIVEN_CLUSTER(c);
-	write_some(c, NULL);
+	write_some(c, nullptr);
 	stop_member(m);
 	shell(m, "cp -r $D/state-1 $D/old");
 	start_member(m);
-	write_some(c, NULL);
+	write_some(c, nullptr);
 	stop_member(m);
 	shell(m, "rm -r $D/state-1 && mv $D/old $D/state-1");
 	start_member(m);
@@ -549,5 +549,6 @@ int main(void)
 		CLUSTER_TEST(a_rolled_back_state_is_repaired),
 	};
 
-	return cmocka_run_group_tests_name("kv/cluster", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/cluster", tests, nullptr,
+					   nullptr);
 }

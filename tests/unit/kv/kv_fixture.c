@@ -32,7 +32,7 @@ static int open_memory(void *context, const char *path, struct store **store,
 		       struct buffer *problem)
 {
 	struct kv_fixture *fixture = context;
-	struct memdisk *disk = NULL;
+	struct memdisk *disk = nullptr;
 
 	if (atomic_load(&fixture->full) > 0) {
 		atomic_fetch_sub(&fixture->full, 1);
@@ -49,7 +49,7 @@ static int open_memory(void *context, const char *path, struct store **store,
 	if (strcmp(strrchr(path, '/'), "/state-1") == 0) {
 		disk = fixture->disk;
 	}
-	if (disk == NULL) {
+	if (disk == nullptr) {
 		int rc = load_disk(fixture, path, &disk);
 
 		if (rc != 0) {
@@ -114,7 +114,7 @@ int kv_fixture_open(struct kv_fixture *fixture, struct buffer *problem)
 
 void GIVEN_OPEN(struct kv_fixture *fixture)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(kv_fixture_open(fixture, &problem), 0);
 	fixture->node = fixture->kv->node;
@@ -142,10 +142,10 @@ void GIVEN_LEADER(struct kv_fixture *fixture)
 
 void kv_fixture_close(struct kv_fixture *fixture)
 {
-	if (fixture->kv != NULL) {
+	if (fixture->kv != nullptr) {
 		fakenode_route(fixture->node, false);
 		kv_close(fixture->kv);
-		fixture->kv = NULL;
+		fixture->kv = nullptr;
 	}
 }
 
@@ -157,7 +157,7 @@ int kv_fixture_setup(void **state)
 	assert_non_null(mkdtemp(fixture->directory));
 	fixture->disk = memdisk_new();
 	fixture->machine = test_machine_new(&fixture->gc_calls);
-	pthread_mutex_init(&fixture->lock, NULL);
+	pthread_mutex_init(&fixture->lock, nullptr);
 	fakenode_clock(1000000);
 	*state = fixture;
 	return 0;
@@ -273,7 +273,7 @@ void kv_fixture_done(struct kv_fixture *fixture, const char *name,
 
 void assert_log(struct kv_fixture *fixture, const char *expected)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	assert_string_equal(test_machine_log(kv_newest(fixture->kv), &text),
 			    expected);

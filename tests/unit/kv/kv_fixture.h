@@ -70,7 +70,7 @@ void GIVEN_LEADER(struct kv_fixture *fixture);
 /* w is lent until it is answered. name is also the text of the operation. */
 void kv_fixture_propose(struct kv_fixture *fixture, struct waiter *w,
 			const char *name);
-/* The same, but bound to a session and without a deadline. saved may be NULL. */
+/* The same, but bound to a session and without a deadline. saved may be nullptr. */
 void kv_fixture_propose_in(struct kv_fixture *fixture, struct waiter *w,
 			   const char *name, uint64_t session,
 			   struct kv_saved_result *saved);
@@ -93,6 +93,6 @@ bool kv_fixture_session_usable(struct kv_fixture *fixture);
 					kv_fixture_teardown)
 #define KV_FIXTURE_TEST_ON_ROCKSDB(name)                                       \
 	{#name "_on_rocksdb", name, kv_fixture_setup_rocks,                    \
-	 kv_fixture_teardown, NULL}
+	 kv_fixture_teardown, nullptr}
 
 #endif

@@ -532,12 +532,12 @@ static void what_was_not_flushed_comes_back_from_the_log(void **state)
 
 static void assert_refused(struct kv_fixture *fixture, const char *word)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(kv_fixture_open(fixture, &problem), STATUS_CORRUPT);
 	assert_non_null(strstr(buffer_text(&problem), word));
 	assert_non_null(strstr(buffer_text(&problem), fixture->directory));
-	fixture->kv = NULL;
+	fixture->kv = nullptr;
 	buffer_deinit(&problem);
 }
 
@@ -605,7 +605,7 @@ static void request_while_closing(void *context)
 
 	kv_fixture_propose(fixture, &a, "a");
 	kv_fixture_barrier(fixture, &b, "b", KV_READS_STRICT);
-	kv_backup_stream(fixture->kv, NULL, on_refused, &status);
+	kv_backup_stream(fixture->kv, nullptr, on_refused, &status);
 	assert_int_equal(status, STATUS_ENDED);
 }
 
@@ -733,5 +733,5 @@ int main(void)
 			a_repaired_node_reads_locally_after_a_leased_read),
 	};
 
-	return cmocka_run_group_tests_name("kv/kv", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/kv", tests, nullptr, nullptr);
 }

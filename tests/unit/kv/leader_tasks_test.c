@@ -21,11 +21,11 @@ static void GIVEN_PEER_SESSION(struct kv_fixture *fixture)
 static void hear_peer(struct kv_fixture *fixture, uint64_t session,
 		      uint64_t held)
 {
-	uint8_t id[8] = {0};
+	uint8_t id[8] = {};
 	struct alive a = {.session = session,
 			  .applied = 1,
 			  .held = bytes_of(id, sizeof id)};
-	struct buffer message = {0};
+	struct buffer message = {};
 
 	put_be64(id, held);
 	alive_encode(&a, &message);
@@ -37,7 +37,7 @@ static void the_first_leader_proposes_the_initial_state_once(void **state)
 {
 	struct kv_fixture *fixture = *state;
 
-	fixture->machine = test_machine_new(NULL);
+	fixture->machine = test_machine_new(nullptr);
 	GIVEN_LEADER(fixture);
 	fakenode_sleep(fixture->node, 100);
 	fakenode_await_wake(fixture->node);
@@ -180,7 +180,7 @@ static void gc_waits_until_every_session_was_heard(void **state)
 
 static void hear_alive(struct kv_fixture *fixture, struct alive a)
 {
-	struct buffer message = {0};
+	struct buffer message = {};
 
 	a.session = 3;
 	alive_encode(&a, &message);
@@ -332,7 +332,7 @@ static void a_timer_counts_from_before_the_election(void **state)
 static bool outlasts_waiting(struct kv_fixture *fixture, uint64_t session,
 			     uint64_t applied)
 {
-	struct buffer message = {0};
+	struct buffer message = {};
 	struct session s;
 
 	alive_encode(&(struct alive){.newest = applied}, &message);
@@ -384,6 +384,6 @@ int main(void)
 			a_session_lives_while_its_node_awaits_the_opening),
 	};
 
-	return cmocka_run_group_tests_name("kv/leader_tasks", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/leader_tasks", tests, nullptr,
+					   nullptr);
 }

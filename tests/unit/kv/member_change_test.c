@@ -33,7 +33,7 @@ static uint64_t ask(struct kv_fixture *fixture, struct asker *a,
 {
 	struct member_change change = {.kind = kind, .name = name};
 
-	*a = (struct asker){0};
+	*a = (struct asker){};
 	return kv_change(fixture->kv, &change, on_changed, a);
 }
 
@@ -49,7 +49,7 @@ static void the_answer_of_the_node_is_passed_on(void **state)
 	first = fakenode_change(fixture->node, &asked);
 	assert_int_equal(asked.kind, MEMBER_REMOVE);
 	assert_string_equal(asked.name, "n3");
-	ask(fixture, &b, MEMBER_TRANSFER, NULL);
+	ask(fixture, &b, MEMBER_TRANSFER, nullptr);
 	second = fakenode_change(fixture->node, &asked);
 	assert_int_equal(asked.kind, MEMBER_TRANSFER);
 
@@ -116,6 +116,6 @@ int main(void)
 		KV_FIXTURE_TEST(closing_answers_waiting_callers),
 	};
 
-	return cmocka_run_group_tests_name("kv/member_change", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/member_change", tests, nullptr,
+					   nullptr);
 }

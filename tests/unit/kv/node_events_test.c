@@ -364,7 +364,7 @@ static void only_deleted_objects_in_use_are_reported(void **state)
 			    "settled scan uses100 uses102 -> nothing");
 
 	kv_unref(fixture->kv, 102);
-	kv_set_user(fixture->kv, NULL);
+	kv_set_user(fixture->kv, nullptr);
 	assert_string_equal(scan(fixture), "scan -> at 2:");
 }
 
@@ -467,7 +467,7 @@ static void the_next_part_follows_the_answer_at_once(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	struct heard h = {.session = KV_FIXTURE_FIRST_SESSION};
-	struct buffer reply = {0};
+	struct buffer reply = {};
 	struct alive a;
 
 	GIVEN_DELETED(fixture, 5000);
@@ -515,5 +515,6 @@ int main(void)
 		KV_FIXTURE_TEST(the_next_part_follows_the_answer_at_once),
 	};
 
-	return cmocka_run_group_tests_name("kv/node_events", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/node_events", tests, nullptr,
+					   nullptr);
 }

@@ -21,10 +21,10 @@ void other_apply(struct other *o, struct entry *e)
 
 void GIVEN_OTHER(struct other *o, struct kv_fixture *fixture)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	*o = (struct other){.fixture = fixture,
-			    .machine = test_machine_new(NULL)};
+			    .machine = test_machine_new(nullptr)};
 	if (fixture->rocks) {
 		char path[96];
 
@@ -32,7 +32,7 @@ void GIVEN_OTHER(struct other *o, struct kv_fixture *fixture)
 		assert_int_equal(store_open_rocksdb(path, &o->store, &problem),
 				 0);
 	} else {
-		o->store = memstore_open(NULL);
+		o->store = memstore_open(nullptr);
 	}
 	feed_init(&o->feed);
 	assert_int_equal(

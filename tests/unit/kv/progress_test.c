@@ -32,7 +32,7 @@ static void answer(struct kv_fixture *fixture, unsigned what)
 			      .wall_ms = clock_wall_ns() / 1000000,
 			      .applied = (what & LAGS) != 0 ? 9999 : 0,
 			      .makes_progress = (what & REPORTS) != 0};
-	struct buffer reply = {0};
+	struct buffer reply = {};
 
 	if (what & TRAILS) {
 		heard.applied = kv_applied(fixture->kv) + 1;
@@ -56,7 +56,8 @@ static void pass(struct kv_fixture *fixture, uint64_t ms, unsigned what)
 		}
 		if (what & APPLIES) {
 			fakenode_commit_entry(fixture->node,
-					      entry_new(ENTRY_NOOP, NULL, 0));
+					      entry_new(ENTRY_NOOP, nullptr,
+							0));
 		}
 		fakenode_sleep(fixture->node, KV_TICK_MS);
 		if ((what & ANSWERS) &&
@@ -203,7 +204,8 @@ static void a_proposal_is_repeated_only_if_nothing_is_on_its_way(void **state)
 	static struct waiter a;
 
 	GIVEN_FOLLOWER(fixture);
-	kv_fixture_propose_in(fixture, &a, "a", KV_FIXTURE_FIRST_SESSION, NULL);
+	kv_fixture_propose_in(fixture, &a, "a", KV_FIXTURE_FIRST_SESSION,
+			      nullptr);
 	assert_int_equal(fakenode_take(fixture->node), 1);
 	pass(fixture, 20000, ANSWERS | PARTS);
 	assert_int_equal(fakenode_take(fixture->node), 1);
@@ -266,7 +268,7 @@ static void a_proposal_waits_for_an_opening_behind_a_backlog(void **state)
 static void an_answer_without_a_session_renews_none(void **state)
 {
 	struct kv_fixture *fixture = *state;
-	struct buffer reply = {0};
+	struct buffer reply = {};
 
 	GIVEN_FOLLOWER(fixture);
 	pass(fixture, 7000, 0);
@@ -356,7 +358,8 @@ static void a_wait_without_a_deadline_stalls_only_without_progress(void **state)
 	static struct waiter a;
 
 	GIVEN_FOLLOWER(fixture);
-	kv_fixture_propose_in(fixture, &a, "a", KV_FIXTURE_FIRST_SESSION, NULL);
+	kv_fixture_propose_in(fixture, &a, "a", KV_FIXTURE_FIRST_SESSION,
+			      nullptr);
 	assert_int_equal(fakenode_take(fixture->node), 1);
 	pass(fixture, 20000, ANSWERS | PARTS);
 	assert_false(is_stalled(fixture));
@@ -444,5 +447,5 @@ int main(void)
 			a_read_waits_for_its_index_while_the_leader_advances),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -123,8 +123,8 @@ static void a_proposal_without_a_callback_is_in_the_background(void **state)
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, 7);
-	assert_true(proposals_add(t.p, bytes_of_text("gc"), 1000, NULL, NULL,
-				  &status));
+	assert_true(proposals_add(t.p, bytes_of_text("gc"), 1000, nullptr,
+				  nullptr, &status));
 	add(&t, &a, "a");
 	assert_only_the_first_is_in_the_background(&t);
 	proposals_offer_again(t.p);
@@ -492,7 +492,7 @@ static void large_proposals_wait_for_space(void **state)
 			      on_done, &w[i], &status);
 	}
 
-	while ((e = proposals_take(t.p, SIZE_MAX)) != NULL) {
+	while ((e = proposals_take(t.p, SIZE_MAX)) != nullptr) {
 		entry_unref(e);
 		taken++;
 	}
@@ -575,5 +575,6 @@ int main(void)
 		cmocka_unit_test(closing_tells_failed_from_unknown_outcomes),
 	};
 
-	return cmocka_run_group_tests_name("kv/propose", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/propose", tests, nullptr,
+					   nullptr);
 }

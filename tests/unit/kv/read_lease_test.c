@@ -185,7 +185,7 @@ static bool has_revoked(void *context)
 
 static void the_cache_revokes_when_it_can_promise_no_more(void **state)
 {
-	const struct kv_cache cache = {NULL, on_revoke, has_revoked};
+	const struct kv_cache cache = {nullptr, on_revoke, has_revoked};
 	(void)state;
 
 	kv_set_cache(kv, &cache);
@@ -196,7 +196,7 @@ static void the_cache_revokes_when_it_can_promise_no_more(void **state)
 	assert_true(kv_read_lease_has_revoked(kv));
 
 	is_revoked = false;
-	kv_set_cache(kv, NULL);
+	kv_set_cache(kv, nullptr);
 	append(12, "b");
 	assert_int_equal(revoked, 'a');
 	assert_true(kv_read_lease_has_revoked(kv));
@@ -204,7 +204,7 @@ static void the_cache_revokes_when_it_can_promise_no_more(void **state)
 
 static void the_end_of_a_session_may_change_anything(void **state)
 {
-	const struct kv_cache cache = {NULL, on_revoke, has_revoked};
+	const struct kv_cache cache = {nullptr, on_revoke, has_revoked};
 	const struct session_owner owner = {1, 1, 1};
 	(void)state;
 
@@ -233,7 +233,7 @@ static void a_lease_is_wanted_for_a_while_after_a_read(void **state)
 
 	assert_true(covers('a', 10)); /* that is no read */
 	assert_false(wants_at(1000));
-	assert_true(kv_is_fresh(kv, &(struct kv_cache_keys){0}, 10));
+	assert_true(kv_is_fresh(kv, &(struct kv_cache_keys){}, 10));
 	assert_true(is_wanted);	    /* before the next tick */
 	assert_true(wants_at(999)); /* the loop has read the clock earlier */
 	assert_true(wants_at(2999));
@@ -267,5 +267,6 @@ int main(void)
 		TEST(no_lease_is_wanted_below_its_level),
 	};
 
-	return cmocka_run_group_tests_name("kv/read_lease", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/read_lease", tests, nullptr,
+					   nullptr);
 }

@@ -28,9 +28,9 @@ static void GIVEN_A_IN_FLIGHT(struct kv_fixture *fixture)
 		.count = 1,
 		.members = {{.name = "n1", .id = FAKENODE_SELF}},
 	};
-	struct buffer payload = {0};
+	struct buffer payload = {};
 
-	resume_point = (struct kv_resume_point){0};
+	resume_point = (struct kv_resume_point){};
 	memset(saved, 0, sizeof saved);
 	fixture->session_resume.resume_point = &resume_point;
 	/* The openings begin far above any log index, as those of a daemon do. */
@@ -247,5 +247,6 @@ int main(void)
 			a_result_that_is_older_than_its_proposal_shows_it),
 	};
 
-	return cmocka_run_group_tests_name("kv/rollback", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/rollback", tests, nullptr,
+					   nullptr);
 }

@@ -24,12 +24,12 @@ static void ignore(void *context, int status, struct bytes result)
 /* Return the entry of the proposal "a", which is on its way to the leader. */
 static struct entry *GIVEN_IN_FLIGHT(struct kv_fixture *fixture)
 {
-	resume_point = (struct kv_resume_point){0};
-	saved_result = (struct kv_saved_result){0};
+	resume_point = (struct kv_resume_point){};
+	saved_result = (struct kv_saved_result){};
 	fixture->session_resume.resume_point = &resume_point;
 	GIVEN_FOLLOWER(fixture);
 	(void)kv_enqueue(fixture->kv, bytes_of_text("a"),
-			 clock_ms() + KV_FIXTURE_TIMEOUT, ignore, NULL,
+			 clock_ms() + KV_FIXTURE_TIMEOUT, ignore, nullptr,
 			 &saved_result);
 	assert_int_equal(saved_result.outcome, KV_NOT_APPLIED);
 	assert_int_equal(fakenode_take(fixture->node), 1);
@@ -281,5 +281,5 @@ int main(void)
 			everything_is_held_until_the_holds_are_repeated),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -28,7 +28,7 @@ enum { OTHER_SESSION = 3, THIRD_SESSION = 4, FOURTH_SESSION = 5 };
 
 static void WHEN_LEADER_SAYS(struct kv_fixture *fixture, struct heard heard)
 {
-	struct buffer reply = {0};
+	struct buffer reply = {};
 
 	heard.session = KV_FIXTURE_FIRST_SESSION;
 	fakenode_sleep(fixture->node,
@@ -170,7 +170,7 @@ static void
 a_burst_of_overwrites_is_paced_and_ends_with_the_margin(void **state)
 {
 	struct kv_fixture *fixture = *state;
-	atomic_uint counts[3] = {0}; /* applied, refused, others */
+	atomic_uint counts[3] = {}; /* applied, refused, others */
 
 	GIVEN_FOLLOWER(fixture);
 	fakenode_low(fixture->node, true);
@@ -205,7 +205,7 @@ static uint64_t GIVEN_SESSION(struct kv_fixture *fixture, raft_id id,
 /* This node leads three voters. Each of the other two has a session. */
 static void GIVEN_LEADER_OF_THREE(struct kv_fixture *fixture)
 {
-	fixture->machine = test_machine_new(NULL);
+	fixture->machine = test_machine_new(nullptr);
 	GIVEN_LEADER(fixture);
 	fakenode_voters(fixture->node, 3);
 	fakenode_commit_entry(fixture->node,
@@ -221,7 +221,7 @@ static void WHEN_VOTER_SENDS(struct kv_fixture *fixture, struct alive a)
 	raft_id id = a.session == THIRD_SESSION	   ? FAKENODE_THIRD
 		     : a.session == FOURTH_SESSION ? FAKENODE_FOURTH
 						   : FAKENODE_OTHER;
-	struct buffer message = {0};
+	struct buffer message = {};
 
 	a.sent_ms = clock_ms();
 	alive_encode(&a, &message);
@@ -460,7 +460,7 @@ static void a_leader_low_on_space_refuses_growth(void **state)
 	struct kv_fixture *fixture = *state;
 	struct waiter a, b;
 
-	fixture->machine = test_machine_new(NULL);
+	fixture->machine = test_machine_new(nullptr);
 	GIVEN_LEADER(fixture);
 	fakenode_commit_entry(fixture->node,
 			      command_init_root(bytes_of_text("free")));
@@ -704,5 +704,5 @@ int main(void)
 		KV_FIXTURE_TEST(a_clean_end_on_a_full_disk_is_no_error),
 	};
 
-	return cmocka_run_group_tests_name("kv/space", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/space", tests, nullptr, nullptr);
 }

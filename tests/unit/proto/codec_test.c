@@ -30,7 +30,7 @@ static void GIVEN_COMMAND(struct buffer *out, uint64_t session,
 
 static void a_message_is_appended(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	kv_Command m = kv_Command_init_zero;
 	(void)state;
 
@@ -45,7 +45,7 @@ static void a_message_is_appended(void **state)
 
 static void a_long_field_is_found_where_it_lies(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
 	(void)state;
@@ -62,7 +62,7 @@ static void a_long_field_is_found_where_it_lies(void **state)
 
 static void an_empty_field_is_left_out(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
 	(void)state;
@@ -79,7 +79,7 @@ static void an_empty_field_is_left_out(void **state)
 /* The caller also learns how often the field occurred. */
 static void the_last_of_several_counts(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
 	(void)state;
@@ -109,7 +109,7 @@ static void a_field_of_a_wrong_type_is_refused(void **state)
 
 static void what_ends_within_the_field_is_refused(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
 	(void)state;
@@ -132,5 +132,6 @@ int main(void)
 		cmocka_unit_test(what_ends_within_the_field_is_refused),
 	};
 
-	return cmocka_run_group_tests_name("proto/codec", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("proto/codec", tests, nullptr,
+					   nullptr);
 }

@@ -291,7 +291,7 @@ static void acknowledge(raft_id from, raft_index match)
 
 static void heartbeats_spread_what_members_acknowledged(void **state)
 {
-	raft_index told[4] = {0};
+	raft_index told[4] = {};
 	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
@@ -546,7 +546,7 @@ static struct raft_msg reply_to_entries(raft_index commit)
 	ev.recv.sizes = sizes;
 	single_core_step(&s, ev);
 	later = single_core_sent(&s, RAFT_APPEND_REPLY, 2, 1);
-	return later != NULL
+	return later != nullptr
 		       ? later->send
 		       : single_core_sent(&s, RAFT_APPEND_REPLY, 2, 0)->send;
 }
@@ -843,5 +843,5 @@ int main(void)
 			row_64_the_only_voter_that_is_told_of_a_loss_does_not_stand),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -99,7 +99,7 @@ static void an_unknown_term_before_the_first_entry_is_no_match(void **state)
 static void entries_with_a_gap_are_ignored(void **state)
 {
 	const struct raft_run run = {.term = 2, .last = 60};
-	const uint32_t sizes[60] = {0};
+	const uint32_t sizes[60] = {};
 	struct raft_event ev = {.kind = RAFT_EV_RECV};
 	(void)state;
 
@@ -297,5 +297,6 @@ int main(void)
 			an_entry_whose_term_has_no_space_is_not_acknowledged),
 	};
 
-	return cmocka_run_group_tests_name("raft/append", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/append", tests, nullptr,
+					   nullptr);
 }

@@ -35,7 +35,7 @@ static raft_index told(void)
 	const struct raft_action *action =
 		single_core_sent(&s, RAFT_APPEND, 2, 0);
 
-	return action != NULL ? action->send.commit : 0;
+	return action != nullptr ? action->send.commit : 0;
 }
 
 static void commit_entry_3(void)
@@ -154,6 +154,6 @@ int main(void)
 		TEST(a_configuration_is_told_at_once),
 	};
 
-	return cmocka_run_group_tests_name("raft/commit_notice", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/commit_notice", tests, nullptr,
+					   nullptr);
 }

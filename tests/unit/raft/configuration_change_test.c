@@ -224,5 +224,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/configuration_change", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -340,6 +340,6 @@ int main(void)
 		TEST(the_only_voter_does_not_disregard_its_suspect),
 	};
 
-	return cmocka_run_group_tests_name("raft/divergence", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/divergence", tests, nullptr,
+					   nullptr);
 }

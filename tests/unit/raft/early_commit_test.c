@@ -71,7 +71,7 @@ static struct raft_msg sent(void)
 		single_core_sent(&s, RAFT_APPEND, 2, 0);
 
 	assert_null(single_core_sent(&s, RAFT_APPEND, 2, 1));
-	return action != NULL ? action->send : (struct raft_msg){0};
+	return action != nullptr ? action->send : (struct raft_msg){};
 }
 
 static void the_offer_takes_the_place_of_the_notice(void **state)
@@ -242,6 +242,6 @@ int main(void)
 		TEST(a_member_whose_disk_stalls_wants_no_offer),
 	};
 
-	return cmocka_run_group_tests_name("raft/early_commit", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/early_commit", tests, nullptr,
+					   nullptr);
 }

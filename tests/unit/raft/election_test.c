@@ -241,5 +241,6 @@ int main(void)
 		cmocka_unit_test(answers_of_non_members_do_not_count),
 	};
 
-	return cmocka_run_group_tests_name("raft/election", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/election", tests, nullptr,
+					   nullptr);
 }

@@ -133,5 +133,6 @@ int main(void)
 		cmocka_unit_test(a_forgotten_mark_tells_nothing),
 	};
 
-	return cmocka_run_group_tests_name("raft/flight", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/flight", tests, nullptr,
+					   nullptr);
 }

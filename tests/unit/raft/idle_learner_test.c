@@ -20,12 +20,12 @@ static const struct raft_msg *sent(void)
 	const struct raft_action *action =
 		single_core_sent(&s, RAFT_APPEND, LEARNER, 0);
 
-	return action != NULL ? &action->send : NULL;
+	return action != nullptr ? &action->send : nullptr;
 }
 
 static void assert_sent(raft_index last, raft_index commit)
 {
-	struct raft_msg m = sent() != NULL ? *sent() : (struct raft_msg){0};
+	struct raft_msg m = sent() != nullptr ? *sent() : (struct raft_msg){};
 
 	assert_int_equal(m.last, last);
 	assert_int_equal(m.commit, commit);
@@ -173,6 +173,6 @@ int main(void)
 		TEST(the_rest_of_a_batch_waits_only_for_the_window),
 	};
 
-	return cmocka_run_group_tests_name("raft/idle_learner", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/idle_learner", tests, nullptr,
+					   nullptr);
 }

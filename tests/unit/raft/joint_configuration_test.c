@@ -149,5 +149,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/joint_configuration", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -56,7 +56,7 @@ static void a_truncated_configuration_is_out_of_force(void **state)
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1), &first, 1);
-	single_core_append_changes(&s, LOG(2), NULL, 0);
+	single_core_append_changes(&s, LOG(2), nullptr, 0);
 	assert_int_equal(
 		single_core_action(&s, RAFT_DO_MEMBERS, 0)->members.index, 0);
 	assert_int_equal(raft_members(s.core)->outgoing_count, 0);
@@ -83,7 +83,7 @@ static void no_message_cuts_two_configurations(void **state)
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1), changes, 2);
-	single_core_append_changes(&s, LOG(2), NULL, 0);
+	single_core_append_changes(&s, LOG(2), nullptr, 0);
 
 	assert_int_equal(single_core_status(&s).last, 3);
 	assert_int_equal(single_core_status(&s).counters.messages_ignored, 1);
@@ -126,7 +126,7 @@ static void boot_knows_the_configurations_of_the_log(void **state)
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.core = raft_init(s.core, &s.config, &boot);
 	assert_true(single_core_status(&s).joint);
-	single_core_append_changes(&s, LOG(2), NULL, 0);
+	single_core_append_changes(&s, LOG(2), nullptr, 0);
 
 	assert_int_equal(
 		single_core_action(&s, RAFT_DO_MEMBERS, 0)->members.index, 1);
@@ -230,5 +230,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/logged_configuration", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

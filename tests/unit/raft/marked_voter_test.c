@@ -114,6 +114,6 @@ int main(void)
 			a_marked_voter_is_preferred_to_one_with_an_unknown_log),
 	};
 
-	return cmocka_run_group_tests_name("raft/marked_voter", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/marked_voter", tests, nullptr,
+					   nullptr);
 }

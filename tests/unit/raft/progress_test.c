@@ -196,5 +196,6 @@ int main(void)
 		cmocka_unit_test(a_paused_peer_resumes_when_it_has_caught_up),
 	};
 
-	return cmocka_run_group_tests_name("raft/progress", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/progress", tests, nullptr,
+					   nullptr);
 }

@@ -78,5 +78,6 @@ int main(void)
 		cmocka_unit_test(votes_agree_with_brute_force),
 	};
 
-	return cmocka_run_group_tests_name("raft/quorum", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/quorum", tests, nullptr,
+					   nullptr);
 }

@@ -57,7 +57,7 @@ static void deliver_oldest(struct run *run)
 {
 	struct core_cluster_message *m = run->w->messages;
 
-	if (m == NULL) {
+	if (m == nullptr) {
 		return;
 	}
 	core_cluster_take(run->w, &run->w->messages);
@@ -192,10 +192,10 @@ static void snapshots_move(struct run *run)
 	struct core_cluster_snapshot **at = &w->snapshots;
 	raft_id id = some_node(run);
 
-	while (*at != NULL && happens(run, 300)) {
+	while (*at != nullptr && happens(run, 300)) {
 		at = &(*at)->next;
 	}
-	if (*at != NULL && happens(run, run->hurry)) {
+	if (*at != nullptr && happens(run, run->hurry)) {
 		if (happens(run, run->copy)) {
 			core_cluster_snap_copy(w, *at);
 		}
@@ -228,7 +228,7 @@ static void draw_voters(struct run *run, const struct raft_members *now,
 {
 	uint64_t flips = happens(run, 300) ? (size_t)2 * run->w->node_count
 					   : 1 + below(run, 2);
-	bool votes[CORE_CLUSTER_NODES + 1] = {0};
+	bool votes[CORE_CLUSTER_NODES + 1] = {};
 	raft_id id;
 
 	for (id = 1; id <= run->w->node_count; id++) {
@@ -266,7 +266,7 @@ static void draw_learners(struct run *run, struct raft_members *next)
 static void change_some(struct run *run, raft_id id)
 {
 	const struct raft_members *now = raft_members(run->w->node[id].core);
-	struct raft_members next = {0};
+	struct raft_members next = {};
 	bool plain = now->outgoing_count > 0 || happens(run, 300);
 
 	if (plain) {
@@ -429,7 +429,7 @@ static void calm(struct run *run, raft_ms ms)
 		while (busy) {
 			busy = run->w->message_count > 0;
 			deliver_oldest(run);
-			while (run->w->snapshots != NULL) {
+			while (run->w->snapshots != nullptr) {
 				core_cluster_snap_deliver(run->w,
 							  &run->w->snapshots);
 			}
@@ -531,7 +531,7 @@ static void one_run(uint64_t seed)
 		.uncommitted_bytes = 5000,
 	};
 	struct run run = {.random = seed};
-	struct raft_members members = {0};
+	struct raft_members members = {};
 	raft_id id, founders;
 	uint32_t i, hurry;
 
@@ -563,7 +563,7 @@ static void one_run(uint64_t seed)
 	}
 	heal(&run);
 	gets_on(&run);
-	if (getenv("RANDOM_VERBOSE") != NULL) {
+	if (getenv("RANDOM_VERBOSE") != nullptr) {
 		printf("seed %llu: %u nodes, committed %llu, loads %llu, "
 		       "changes %llu, losses %llu, repairs %llu, reads %llu "
 		       "ok %llu failed\n",
@@ -586,13 +586,13 @@ static void random_clusters_keep_every_promise(void **state)
 {
 	const char *seed = getenv("RANDOM_SEED");
 	const char *count = getenv("RANDOM_COUNT");
-	uint64_t first = seed ? strtoull(seed, NULL, 10) : 1;
-	uint64_t runs = count ? strtoull(count, NULL, 10) : seed ? 1 : SEEDS;
+	uint64_t first = seed ? strtoull(seed, nullptr, 10) : 1;
+	uint64_t runs = count ? strtoull(count, nullptr, 10) : seed ? 1 : SEEDS;
 	uint64_t i;
 	(void)state;
 
 	for (i = first; i < first + runs; i++) {
-		if (count != NULL) {
+		if (count != nullptr) {
 			fprintf(stderr, "\rseed %llu", (unsigned long long)i);
 		}
 		one_run(i);
@@ -612,5 +612,6 @@ int main(void)
 		cmocka_unit_test(random_clusters_keep_every_promise),
 	};
 
-	return cmocka_run_group_tests_name("raft/random", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/random", tests, nullptr,
+					   nullptr);
 }

@@ -265,6 +265,6 @@ int main(void)
 		cmocka_unit_test(a_repeated_request_is_held_once),
 	};
 
-	return cmocka_run_group_tests_name("raft/read_index", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/read_index", tests, nullptr,
+					   nullptr);
 }

@@ -50,7 +50,7 @@ static raft_ms ask(raft_index revoked)
 
 	report(POS(2, revoked), true);
 	action = single_core_sent(&s, RAFT_READ_LEASE_GRANT, 3, 0);
-	if (action == NULL) {
+	if (action == nullptr) {
 		return 0;
 	}
 	assert_int_equal(action->send.round, start);
@@ -97,7 +97,7 @@ static void pass(raft_ms ms)
 
 		single_core_clock(&s, 1);
 		action = single_core_sent(&s, RAFT_APPEND, 2, 0);
-		if (action != NULL) {
+		if (action != nullptr) {
 			answer(&action->send);
 		}
 	}
@@ -449,6 +449,6 @@ int main(void)
 		TEST(its_own_write_does_not_hide_that_of_another),
 	};
 
-	return cmocka_run_group_tests_name("raft/read_lease_grant", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/read_lease_grant", tests,
+					   nullptr, nullptr);
 }

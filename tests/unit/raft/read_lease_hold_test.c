@@ -40,7 +40,7 @@ static const struct raft_msg *report(void)
 	const struct raft_action *action =
 		single_core_sent(&s, RAFT_READ_LEASE_REPORT, 2, 0);
 
-	return action != NULL ? &action->send : NULL;
+	return action != nullptr ? &action->send : nullptr;
 }
 
 /* Return the number of this start. */
@@ -219,6 +219,6 @@ int main(void)
 		TEST(it_reports_as_long_as_a_lost_grant_may_last),
 	};
 
-	return cmocka_run_group_tests_name("raft/read_lease_hold", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/read_lease_hold", tests,
+					   nullptr, nullptr);
 }

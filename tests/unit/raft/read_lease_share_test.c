@@ -64,17 +64,17 @@ static struct raft_status status_of(raft_id id)
 
 static void send_messages(void)
 {
-	while (world.w->messages != NULL) {
+	while (world.w->messages != nullptr) {
 		struct core_cluster_message *m = world.w->messages, **at;
 		int trip_ms = world.reader[m->msg.from].trip_ms +
 			      world.reader[m->msg.to].trip_ms;
 
 		core_cluster_take(world.w, &world.w->messages);
 		at = &world.arriving[(world.ms + trip_ms / 2) % SLOTS];
-		while (*at != NULL) {
+		while (*at != nullptr) {
 			at = &(*at)->next;
 		}
-		m->next = NULL;
+		m->next = nullptr;
 		*at = m;
 	}
 }
@@ -83,11 +83,11 @@ static void deliver_messages(void)
 {
 	struct core_cluster_message **at = &world.arriving[world.ms % SLOTS];
 
-	for (send_messages(); *at != NULL; send_messages()) {
+	for (send_messages(); *at != nullptr; send_messages()) {
 		struct core_cluster_message *m = *at;
 
 		*at = m->next;
-		m->next = NULL;
+		m->next = nullptr;
 		core_cluster_deliver(world.w, m);
 	}
 }
@@ -224,7 +224,7 @@ static int tear_down(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < SLOTS; i++) {
-		while (world.arriving[i] != NULL) {
+		while (world.arriving[i] != nullptr) {
 			struct core_cluster_message *m = world.arriving[i];
 
 			world.arriving[i] = m->next;
@@ -335,7 +335,7 @@ static void a_near_reader_does_not_pay_for_a_far_one(void **state)
 {
 	(void)state;
 
-	given_readers(2, (struct reader){0});
+	given_readers(2, (struct reader){});
 	world.reader[READER + 1].trip_ms = 40;
 	when_it_writes(busy, 0);
 	for (int i = 0; i < 10; i++) {
@@ -390,6 +390,6 @@ int main(void)
 		TEST(a_node_s_own_writes_never_cost_it_its_lease),
 	};
 
-	return cmocka_run_group_tests_name("raft/read_lease_share", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/read_lease_share", tests,
+					   nullptr, nullptr);
 }

@@ -206,6 +206,6 @@ int main(void)
 		cmocka_unit_test(a_removed_leaders_followers_read_and_stand),
 	};
 
-	return cmocka_run_group_tests_name("raft/removed_voter", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/removed_voter", tests, nullptr,
+					   nullptr);
 }

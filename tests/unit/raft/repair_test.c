@@ -271,5 +271,6 @@ int main(void)
 		cmocka_unit_test(leadership_does_not_go_to_a_node_under_repair),
 	};
 
-	return cmocka_run_group_tests_name("raft/repair", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/repair", tests, nullptr,
+					   nullptr);
 }

@@ -131,5 +131,6 @@ int main(void)
 		cmocka_unit_test(a_waiting_voter_gets_a_snapshot),
 	};
 
-	return cmocka_run_group_tests_name("raft/replicate", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/replicate", tests, nullptr,
+					   nullptr);
 }

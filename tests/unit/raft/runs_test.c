@@ -170,5 +170,6 @@ int main(void)
 		cmocka_unit_test(random_histories_agree_with_an_array),
 	};
 
-	return cmocka_run_group_tests_name("raft/runs", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/runs", tests, nullptr,
+					   nullptr);
 }

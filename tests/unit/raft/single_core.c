@@ -136,7 +136,7 @@ void single_core_append_changes(struct single_core *s, const raft_term *entries,
 				const struct raft_change *changes, size_t count)
 {
 	struct raft_run runs[4];
-	uint32_t sizes[8] = {0};
+	uint32_t sizes[8] = {};
 	struct raft_event ev = {.kind = RAFT_EV_RECV};
 	size_t n, runs_used = 0;
 
@@ -179,7 +179,7 @@ void single_core_save_newest(struct single_core *s)
 	const struct raft_action *action =
 		single_core_action(s, RAFT_DO_SAVE, 0);
 
-	CHECK(action != NULL);
+	CHECK(action != nullptr);
 	single_core_saved(s, action->save.seq);
 }
 
@@ -222,7 +222,7 @@ void single_core_lead(struct single_core *s)
 	reply.term = single_core_status(s).term + 1;
 	single_core_recv(s, reply);
 	save = single_core_action(s, RAFT_DO_SAVE, 0);
-	CHECK(save != NULL);
+	CHECK(save != nullptr);
 	single_core_saved(s, save->save.seq);
 	reply.kind = RAFT_VOTE_REPLY;
 	reply.term = single_core_status(s).term;
@@ -242,7 +242,7 @@ const struct raft_action *single_core_action(const struct single_core *s,
 			return &s->out.actions[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 const struct raft_action *single_core_sent(const struct single_core *s,
@@ -259,7 +259,7 @@ const struct raft_action *single_core_sent(const struct single_core *s,
 			return action;
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 struct raft_status single_core_status(const struct single_core *s)

@@ -71,7 +71,7 @@ int single_core_transfer(struct single_core *s,
 /* Let node 1 win an election with the vote of node 2, and save its no-op. */
 void single_core_lead(struct single_core *s);
 
-/* Return the nth action (from 0) of this kind in the last step, or NULL. */
+/* Return the nth action (from 0) of this kind in the last step, or nullptr. */
 const struct raft_action *single_core_action(const struct single_core *s,
 					     enum raft_action_kind kind,
 					     size_t nth);

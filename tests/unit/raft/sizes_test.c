@@ -90,5 +90,6 @@ int main(void)
 			a_lent_ring_keeps_the_known_sizes_and_takes_more),
 	};
 
-	return cmocka_run_group_tests_name("raft/sizes", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/sizes", tests, nullptr,
+					   nullptr);
 }

@@ -105,5 +105,6 @@ int main(void)
 		TEST(small_entries_are_committed_without_the_disk),
 	};
 
-	return cmocka_run_group_tests_name("raft/slow_disk", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/slow_disk", tests, nullptr,
+					   nullptr);
 }

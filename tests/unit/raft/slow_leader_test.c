@@ -44,6 +44,6 @@ int main(void)
 		cmocka_unit_test(only_data_of_the_leader_postpones_an_election),
 	};
 
-	return cmocka_run_group_tests_name("raft/slow_leader", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/slow_leader", tests, nullptr,
+					   nullptr);
 }

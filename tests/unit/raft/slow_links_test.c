@@ -47,7 +47,7 @@ static size_t payload(const struct core_cluster_message *m)
 	size_t size = 0;
 	raft_index i;
 
-	if (m->entries == NULL) {
+	if (m->entries == nullptr) {
 		return 0;
 	}
 	for (i = m->msg.pos.index; i < m->msg.last; i++) {
@@ -69,10 +69,10 @@ static void begin_way(struct core_cluster_message *m)
 	struct bulk_queue *bulk_queue =
 		is_urgent(m) ? &net.urgent[from][to] : &net.data[from][to];
 
-	if (bulk_queue->first == NULL) {
+	if (bulk_queue->first == nullptr) {
 		bulk_queue->last = &bulk_queue->first;
 	}
-	m->next = NULL;
+	m->next = nullptr;
 	*bulk_queue->last = m;
 	bulk_queue->last = &m->next;
 }
@@ -81,7 +81,7 @@ static void begin_way(struct core_cluster_message *m)
  * used. */
 static size_t carry(struct bulk_queue *bulk_queue, size_t bytes)
 {
-	while (bytes > 0 && bulk_queue->first != NULL) {
+	while (bytes > 0 && bulk_queue->first != nullptr) {
 		struct core_cluster_message *m = bulk_queue->first;
 		size_t size = HEAD_BYTES + payload(m);
 
@@ -92,7 +92,7 @@ static size_t carry(struct bulk_queue *bulk_queue, size_t bytes)
 		bytes -= size - bulk_queue->passed;
 		bulk_queue->passed = 0;
 		bulk_queue->first = m->next;
-		m->next = NULL;
+		m->next = nullptr;
 		core_cluster_deliver(net.w, m);
 	}
 	return bytes;
@@ -106,7 +106,7 @@ static uint64_t on_their_way(raft_id from)
 	for (to = 1; to <= net.w->node_count; to++) {
 		const struct core_cluster_message *m = net.data[from][to].first;
 
-		for (; m != NULL; m = m->next) {
+		for (; m != nullptr; m = m->next) {
 			bytes += payload(m);
 		}
 	}
@@ -119,7 +119,7 @@ static void pass_links(void)
 {
 	raft_id from, to;
 
-	while (net.w->messages != NULL) {
+	while (net.w->messages != nullptr) {
 		struct core_cluster_message *m = net.w->messages;
 
 		core_cluster_take(net.w, &net.w->messages);
@@ -190,7 +190,7 @@ static void given_nodes(uint32_t count, uint32_t rate, bool in_order)
 
 static void drop_bulk_queue(struct bulk_queue *bulk_queue)
 {
-	while (bulk_queue->first != NULL) {
+	while (bulk_queue->first != nullptr) {
 		struct core_cluster_message *m = bulk_queue->first;
 
 		bulk_queue->first = m->next;
@@ -424,5 +424,6 @@ int main(void)
 		cmocka_unit_test(writes_of_1_mib_change_no_leader),
 	};
 
-	return cmocka_run_group_tests_name("raft/slow", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/slow", tests, nullptr,
+					   nullptr);
 }

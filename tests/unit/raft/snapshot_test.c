@@ -457,5 +457,6 @@ int main(void)
 		cmocka_unit_test(a_candidate_follows_whoever_sent_the_snapshot),
 	};
 
-	return cmocka_run_group_tests_name("raft/snapshot", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/snapshot", tests, nullptr,
+					   nullptr);
 }

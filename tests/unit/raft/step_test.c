@@ -41,7 +41,7 @@ static uint64_t some_number(uint64_t near)
 /* Give the nodes 1 ... 5 random roles. The result is sometimes invalid. */
 static struct raft_members some_members(void)
 {
-	struct raft_members m = {0};
+	struct raft_members m = {};
 	raft_id id;
 
 	for (id = 1; id <= 5; id++) {
@@ -294,11 +294,11 @@ static void record_leases(void)
 	const struct raft_action *action =
 		single_core_sent(&s, RAFT_READ_LEASE_REPORT, st.leader, 0);
 
-	if (action != NULL) {
+	if (action != nullptr) {
 		start = action->send.round;
 	}
 	action = single_core_sent(&s, RAFT_READ_LEASE_GRANT, 2, 0);
-	leases_granted += action != NULL && action->send.time != 0;
+	leases_granted += action != nullptr && action->send.time != 0;
 	leases_held += st.role == RAFT_FOLLOWER && st.read_lease_until > s.now;
 }
 
@@ -314,11 +314,11 @@ static int step(raft_seq *newest, struct raft_event ev)
 	rc = single_core_step(&s, ev);
 	record_leases();
 	action = single_core_action(&s, RAFT_DO_LOAD_SNAP, 0);
-	if (action != NULL) {
+	if (action != nullptr) {
 		loading = *action;
 	}
 	action = single_core_action(&s, RAFT_DO_SAVE, 0);
-	if (action != NULL) {
+	if (action != nullptr) {
 		assert_int_equal(action->save.seq, *newest + 1);
 		++*newest;
 	}
@@ -397,7 +397,7 @@ static void equal_state_and_event_give_equal_actions(void **state)
  * wait. */
 static void the_largest_cluster_fits_the_actions(void **state)
 {
-	static const uint32_t sizes[64] = {0};
+	static const uint32_t sizes[64] = {};
 	struct raft_boot boot = {.now = 1000, .fresh = true};
 	struct raft_event ev = {.kind = RAFT_EV_PROPOSE};
 	raft_id id;
@@ -502,5 +502,6 @@ int main(void)
 		cmocka_unit_test(the_number_of_uncommitted_entries_is_limited),
 	};
 
-	return cmocka_run_group_tests_name("raft/step", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/step", tests, nullptr,
+					   nullptr);
 }

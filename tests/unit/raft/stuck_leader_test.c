@@ -48,6 +48,6 @@ int main(void)
 		cmocka_unit_test(a_leader_without_a_commit_hands_over_by_name),
 	};
 
-	return cmocka_run_group_tests_name("raft/stuck_leader", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/stuck_leader", tests, nullptr,
+					   nullptr);
 }

@@ -414,5 +414,6 @@ int main(void)
 			a_transfer_vote_needs_a_current_log_and_an_unused_vote),
 	};
 
-	return cmocka_run_group_tests_name("raft/transfer", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/transfer", tests, nullptr,
+					   nullptr);
 }

@@ -42,7 +42,7 @@ static void set_waiting(bool is_waiting)
 	sigset_t set = only(SIGTERM);
 
 	sigaddset(&set, SIGTSTP);
-	pthread_sigmask(is_waiting ? SIG_UNBLOCK : SIG_BLOCK, &set, NULL);
+	pthread_sigmask(is_waiting ? SIG_UNBLOCK : SIG_BLOCK, &set, nullptr);
 	if (!is_waiting) {
 		(void)setsid();
 	}
@@ -66,7 +66,8 @@ static void pass_signals_on(const struct agent *a)
 
 static void receive(struct agent *a)
 {
-	enum supervision_message message = supervision_receive(a->socket, NULL);
+	enum supervision_message message =
+		supervision_receive(a->socket, nullptr);
 
 	a->awaits_answer = false;
 	if (message == MESSAGE_CLOSED && a->shared->has_started) {
@@ -122,7 +123,7 @@ void agent_start(struct agent *a, int fd, const char *variable,
 
 	set_waiting(false);
 	snprintf(shared->variable, sizeof shared->variable, "%s",
-		 variable != NULL ? variable : "");
+		 variable != nullptr ? variable : "");
 	shared->deadline_ms = deadline_ms;
 	if (supervision_send(a->socket, MESSAGE_START, fd)) {
 		return;
@@ -194,7 +195,7 @@ static int serve(struct agent *a)
 			    strerror(errno));
 		return EXIT_FAILURE;
 	}
-	if (task->argv != NULL) {
+	if (task->argv != nullptr) {
 		exit_code = program_check(task->name, task->argv[0]);
 	}
 	supervision_plug(STDIN_FILENO);

@@ -12,7 +12,6 @@
 #ifndef FS_CLI_SCRIPTS_SUPERVISE_AGENT_H
 #define FS_CLI_SCRIPTS_SUPERVISE_AGENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/check.h"
@@ -40,7 +39,7 @@ MUST_USE bool agent_commit(struct agent *a);
 void agent_retreat(struct agent *a);
 
 /* Have the command started. Its processes and the keeper keep fd open, unless that
- * is -1. It gets the variable "NAME=VALUE", unless that is NULL. It gets SIGTERM one
+ * is -1. It gets the variable "NAME=VALUE", unless that is nullptr. It gets SIGTERM one
  * grace period before the deadline, and SIGKILL at the deadline, which may be
  * AGENT_NEVER. A waiting agent is committed first. */
 void agent_start(struct agent *a, int fd, const char *variable,

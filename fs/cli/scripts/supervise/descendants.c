@@ -6,7 +6,6 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -71,7 +70,7 @@ void pid_set_remove(struct pid_set *set, pid_t pid)
 void pid_set_deinit(struct pid_set *set)
 {
 	mem_free(set->at);
-	*set = (struct pid_set){0};
+	*set = (struct pid_set){};
 }
 
 /* --- One process ---------------------------------------------------------- */
@@ -100,7 +99,7 @@ static pid_t parent_of(int process)
 	static const char key[] = "\nPPid:";
 	int fd = openat(process, "status", O_RDONLY | O_CLOEXEC);
 	char text[512] = "";
-	const char *line = NULL;
+	const char *line = nullptr;
 
 	if (fd < 0) {
 		return 0;
@@ -109,13 +108,13 @@ static pid_t parent_of(int process)
 		line = strstr(text, key);
 	}
 	close(fd);
-	return line != NULL ? atoi(line + strlen(key)) : 0;
+	return line != nullptr ? atoi(line + strlen(key)) : 0;
 }
 
 /* Return 0 or an errno. Some container engines forbid pidfd_send_signal(2). */
 static int send_signal(int process, pid_t pid, int number)
 {
-	if (syscall(SYS_pidfd_send_signal, process, number, NULL, 0) == 0) {
+	if (syscall(SYS_pidfd_send_signal, process, number, nullptr, 0) == 0) {
 		return 0;
 	}
 	if (errno != ESRCH && descendants_self() == getpid() &&
@@ -203,7 +202,7 @@ static void visit(struct pass *p, pid_t pid)
 static void scan(struct pass *p)
 {
 	int all = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	_Alignas(struct dirent64) char entries[64];
+	alignas(struct dirent64) char entries[64];
 	ssize_t size;
 
 	if (all < 0) {
@@ -272,13 +271,13 @@ static void visit_threads(struct pass *p, pid_t pid, struct queue *q)
 
 	snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
 	threads = opendir(path);
-	if (threads == NULL) {
+	if (threads == nullptr) {
 		return;
 	}
-	while ((entry = readdir(threads)) != NULL) {
+	while ((entry = readdir(threads)) != nullptr) {
 		FILE *children = open_children(pid, atoi(entry->d_name));
 
-		if (children != NULL) {
+		if (children != nullptr) {
 			visit_children(p, children, q);
 			(void)fclose(children);
 		}
@@ -288,7 +287,7 @@ static void visit_threads(struct pass *p, pid_t pid, struct queue *q)
 
 static void walk(struct pass *p)
 {
-	struct queue q = {0};
+	struct queue q = {};
 
 	p->seen = INT_MAX;
 	push(&q, p->d->root);
@@ -303,7 +302,7 @@ static void visit_all(struct pass *p)
 {
 	FILE *children = open_children(p->d->root, p->d->root);
 
-	if (children != NULL) {
+	if (children != nullptr) {
 		(void)fclose(children);
 		walk(p);
 	} else {
@@ -329,7 +328,7 @@ static bool list_more(const struct descendants *d, struct pid_set *set)
  * have left behind. The next pass finds them there. */
 void descendants_list(const struct descendants *d, struct pid_set *set)
 {
-	*set = (struct pid_set){0};
+	*set = (struct pid_set){};
 	for (int i = 0; i < PASSES_MAX && list_more(d, set); i++) {
 	}
 }
@@ -355,7 +354,7 @@ void descendants_signal(const struct descendants *d, const struct pid_set *set,
 {
 	/* The set does not change, because it has each ID that is visited. */
 	struct pass p = {d, number, .seen = INT_MAX, .members = *set};
-	struct pid_set done = {0};
+	struct pid_set done = {};
 
 	for (int n = 1; done.count < set->count; n++) {
 		for (size_t i = 0; i < set->count; i++) {

@@ -7,7 +7,6 @@
 #ifndef FS_CLI_SCRIPTS_SUPERVISE_DESCENDANTS_H
 #define FS_CLI_SCRIPTS_SUPERVISE_DESCENDANTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -69,7 +69,7 @@ static void restore_signals(const struct supervision *shared)
 	}
 	(void)signal(SIGTERM, SIG_DFL);
 	sigdelset(&mask, SIGTERM);
-	sigprocmask(SIG_SETMASK, &mask, NULL);
+	sigprocmask(SIG_SETMASK, &mask, nullptr);
 }
 
 static NORETURN void wait_for_signal(void)
@@ -86,7 +86,7 @@ static NORETURN void run_command(const struct keeper *k, pid_t keeper)
 	struct supervision *shared = k->shared;
 
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (supervision_receive(k->fds.gate, NULL) == MESSAGE_CLOSED ||
+	if (supervision_receive(k->fds.gate, nullptr) == MESSAGE_CLOSED ||
 	    getppid() != keeper) {
 		_exit(EXIT_FAILURE);
 	}
@@ -100,7 +100,7 @@ static NORETURN void run_command(const struct keeper *k, pid_t keeper)
 	if (shared->cause != CAUSE_NONE) {
 		_exit(EXIT_FAILURE);
 	}
-	if (shared->task.argv == NULL) {
+	if (shared->task.argv == nullptr) {
 		wait_for_signal();
 	}
 	_exit(program_execute(shared->task.name, shared->task.argv));
@@ -181,7 +181,7 @@ static void pass_on(struct keeper *k, const struct keeper_signal *s)
 	if (has_arrived(k, s)) {
 		return;
 	}
-	if (asks_to_end && k->shared->task.argv != NULL) {
+	if (asks_to_end && k->shared->task.argv != nullptr) {
 		struct pid_set all;
 
 		descendants_list(&k->stopper.processes, &all);
@@ -237,7 +237,7 @@ static void set_alarm(const struct keeper *k)
 {
 	struct itimerspec when = supervision_time(k->shared->deadline_ms);
 
-	CHECK(timer_settime(k->alarm, TIMER_ABSTIME, &when, NULL) == 0);
+	CHECK(timer_settime(k->alarm, TIMER_ABSTIME, &when, nullptr) == 0);
 }
 
 static void keep(struct keeper *k)

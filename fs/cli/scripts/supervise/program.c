@@ -73,7 +73,7 @@ static int check_path(const char *path, char interpreter[FIRST_LINE_BYTES])
 static int search(const char *program, char interpreter[FIRST_LINE_BYTES])
 {
 	const char *variable = getenv("PATH");
-	const char *rest = variable != NULL ? variable : "/bin:/usr/bin";
+	const char *rest = variable != nullptr ? variable : "/bin:/usr/bin";
 	int result = ENOENT;
 
 	do {
@@ -94,7 +94,7 @@ static int search(const char *program, char interpreter[FIRST_LINE_BYTES])
 int program_check(const char *name, const char *program)
 {
 	char interpreter[FIRST_LINE_BYTES] = "";
-	int error = program[0] == '\0' || strchr(program, '/') != NULL
+	int error = program[0] == '\0' || strchr(program, '/') != nullptr
 			    ? check_path(program, interpreter)
 			    : search(program, interpreter);
 

@@ -27,10 +27,11 @@ void stopper_begin(struct supervision *shared, enum supervision_cause cause)
 void stopper_prepare(struct supervision *shared, int fd)
 {
 	const struct supervisor_task *task = &shared->task;
-	const char *reason =
-		task->prepare != NULL ? task->prepare(fd, task->context) : NULL;
+	const char *reason = task->prepare != nullptr
+				     ? task->prepare(fd, task->context)
+				     : nullptr;
 
-	if (reason != NULL) {
+	if (reason != nullptr) {
 		snprintf(shared->reason, sizeof shared->reason, "%s", reason);
 		stopper_begin(shared, CAUSE_REVOKED);
 	}

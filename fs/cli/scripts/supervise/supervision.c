@@ -29,7 +29,7 @@ enum supervision_message supervision_receive(int socket, int *fd)
 	if (size < 0 && errno == ECONNRESET) {
 		size = descriptors_receive(socket, &byte, 1, &fds);
 	}
-	if (fd != NULL) {
+	if (fd != nullptr) {
 		*fd = fds.count > 0 ? fds.at[0] : -1;
 	}
 	return size == 1 ? (enum supervision_message)byte : MESSAGE_CLOSED;
@@ -66,7 +66,8 @@ unsigned supervision_wait(const struct supervision_waiter *w, int first,
 			       {.fd = w->timer, .events = POLLIN},
 			       {.fd = w->signals, .events = POLLIN}};
 
-	CHECK(timerfd_settime(w->timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
+	CHECK(timerfd_settime(w->timer, TFD_TIMER_ABSTIME, &when, nullptr) ==
+	      0);
 	(void)poll(fds, COUNT_OF(fds), -1);
 	return (fds[0].revents != 0 ? SUPERVISION_FIRST : 0U) |
 	       (fds[1].revents != 0 ? SUPERVISION_SECOND : 0U);

@@ -59,7 +59,7 @@ static bool is_ignored(int number)
 {
 	struct sigaction action;
 
-	return sigaction(number, NULL, &action) == 0 &&
+	return sigaction(number, nullptr, &action) == 0 &&
 	       action.sa_handler == SIG_IGN;
 }
 
@@ -77,7 +77,7 @@ static void take_signal(struct supervisor *s,
 			const struct signalfd_siginfo *info)
 {
 	pid_t manager = s->shared->manager;
-	struct keeper_signal message = {0};
+	struct keeper_signal message = {};
 
 	message.number = (int)info->ssi_signo;
 	message.is_from_manager =
@@ -101,10 +101,10 @@ static void reap(struct supervisor *s)
 	while ((pid = waitpid(-1, &status, WNOHANG | __WALL)) > 0) {
 		struct child *child = pid == s->agent.pid    ? &s->agent
 				      : pid == s->keeper.pid ? &s->keeper
-							     : NULL;
+							     : nullptr;
 
 		pid_set_remove(&s->strangers, pid);
-		if (child != NULL) {
+		if (child != nullptr) {
 			child->pid = 0;
 			child->status = status;
 		}
@@ -229,7 +229,7 @@ static int start_command(struct supervisor *s, int held)
 		keeper_run(s->shared, &fds);
 	}
 	descriptors_close_one(&held);
-	exit_code = await_child(s, &s->keeper, NULL);
+	exit_code = await_child(s, &s->keeper, nullptr);
 	if (exit_code == GOES_ON) {
 		s->shared->has_started = true;
 		supervision_send(gate[0], MESSAGE_START, -1);
@@ -295,7 +295,7 @@ static void watch_command(struct supervisor *s)
 		/* A dying keeper closes its socket before its children move here. The
 		 * only SIGTERM would miss them now, so it waits for replace_keeper(). */
 		if ((ready & SUPERVISION_FIRST) &&
-		    supervision_receive(keeper, NULL) == MESSAGE_CLOSED) {
+		    supervision_receive(keeper, nullptr) == MESSAGE_CLOSED) {
 			keeper = -1;
 		}
 		if (ready & SUPERVISION_SECOND) {
@@ -380,7 +380,7 @@ static int die_of(int number)
 	sigemptyset(&set);
 	sigaddset(&set, number);
 	(void)raise(number);
-	sigprocmask(SIG_UNBLOCK, &set, NULL);
+	sigprocmask(SIG_UNBLOCK, &set, nullptr);
 	return EXIT_SIGNAL + number;
 }
 
@@ -402,7 +402,8 @@ static pid_t find_manager(void)
 {
 	const char *main_pid = getenv("SYSTEMD_EXEC_PID");
 
-	return main_pid != NULL && atoi(main_pid) == getpid() ? getppid() : 0;
+	return main_pid != nullptr && atoi(main_pid) == getpid() ? getppid()
+								 : 0;
 }
 
 /* The signals of job control keep their effect on this process. */
@@ -474,7 +475,7 @@ int supervisor_run(const struct supervisor_task *task)
 			supervision_plug(fd);
 		}
 	}
-	s.shared = mmap(NULL, sizeof *s.shared, PROT_READ | PROT_WRITE,
+	s.shared = mmap(nullptr, sizeof *s.shared, PROT_READ | PROT_WRITE,
 			MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (s.shared == MAP_FAILED) {
 		error_print("%s: %s", task->name, strerror(errno));

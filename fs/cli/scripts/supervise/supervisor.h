@@ -36,7 +36,7 @@ struct agent;
 struct supervisor_task {
 	const char *name; /* "run": the first word of each message */
 	const char *path; /* the second word */
-	/* The command; a NULL follows the last. NULL: one that only waits for a
+	/* The command; a nullptr follows the last. nullptr: one that only waits for a
 	 * signal. */
 	const char *const *argv;
 	uint32_t grace_ms; /* from SIGTERM to SIGKILL */
@@ -48,8 +48,8 @@ struct supervisor_task {
 	 * to do, and its result is the exit code. Later the result is ignored. */
 	int (*serve)(struct agent *agent, void *context);
 	/* Runs in the supervisor and in the keeper before the command starts,
-	 * with the descriptor of agent_start(). It returns NULL, or a reason as for
-	 * agent_revoke(). It may be NULL. */
+	 * with the descriptor of agent_start(). It returns nullptr, or a reason as for
+	 * agent_revoke(). It may be nullptr. */
 	const char *(*prepare)(int fd, void *context);
 	void *context; /* each process has its own copy */
 };

@@ -69,5 +69,5 @@ int main(void)
 	};
 
 	metrics_start();
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -138,10 +138,11 @@ static void counts_stay_right_when_threads_overfill_the_tables(void **state)
 	(void)state;
 
 	trace_start(1);
-	assert_int_equal(
-		pthread_create(&thread, NULL, change_all_at_once, NULL), 0);
-	change_all_at_once(NULL);
-	pthread_join(thread, NULL);
+	assert_int_equal(pthread_create(&thread, nullptr, change_all_at_once,
+					nullptr),
+			 0);
+	change_all_at_once(nullptr);
+	pthread_join(thread, nullptr);
 
 	assert_int_equal(stop_trace().changes, 40000);
 }
@@ -153,12 +154,13 @@ static void a_trace_may_be_replaced_while_points_are_passed(void **state)
 	(void)state;
 
 	trace_start(2);
-	assert_int_equal(
-		pthread_create(&thread, NULL, change_all_at_once, NULL), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, change_all_at_once,
+					nullptr),
+			 0);
 	trace_start(1);
 	assert_false(trace_stop(2, &s));
 	assert_true(trace_stop(1, &s));
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 }
 
 int main(void)
@@ -175,6 +177,6 @@ int main(void)
 			a_trace_may_be_replaced_while_points_are_passed),
 	};
 
-	return cmocka_run_group_tests_name("base/metrics/trace", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("base/metrics/trace", tests, nullptr,
+					   nullptr);
 }

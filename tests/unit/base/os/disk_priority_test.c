@@ -37,6 +37,6 @@ int main(void)
 		cmocka_unit_test(a_stalled_write_loses_its_priority),
 	};
 
-	return cmocka_run_group_tests_name("base/os/disk_priority", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("base/os/disk_priority", tests,
+					   nullptr, nullptr);
 }

@@ -17,7 +17,7 @@
 
 static void work_is_followed_by_one_trim(void **state)
 {
-	struct heap_trim t = {0};
+	struct heap_trim t = {};
 
 	(void)state;
 	assert_false(heap_trim_watch(&t, 5000, 20));
@@ -31,7 +31,7 @@ static void work_is_followed_by_one_trim(void **state)
 
 static void a_request_waits_for_an_idle_period(void **state)
 {
-	struct heap_trim t = {0};
+	struct heap_trim t = {};
 
 	(void)state;
 	heap_trim_request(&t);
@@ -44,7 +44,7 @@ static void a_request_waits_for_an_idle_period(void **state)
 
 static void endless_work_is_trimmed_twice_a_minute(void **state)
 {
-	struct heap_trim t = {0};
+	struct heap_trim t = {};
 
 	(void)state;
 	for (uint64_t ms = 5000; ms <= 60000; ms += 5000) {
@@ -112,6 +112,6 @@ int main(void)
 			only_a_large_process_that_has_grown_is_trimmed),
 	};
 
-	return cmocka_run_group_tests_name("base/os/heap_trim", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("base/os/heap_trim", tests, nullptr,
+					   nullptr);
 }

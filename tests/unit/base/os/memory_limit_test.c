@@ -19,7 +19,7 @@ static int setup(void **state)
 {
 	(void)state;
 	(void)snprintf(root, sizeof root, "/tmp/memory_limit_test.XXXXXX");
-	return mkdtemp(root) != NULL ? 0 : -1;
+	return mkdtemp(root) != nullptr ? 0 : -1;
 }
 
 static int teardown(void **state)
@@ -34,7 +34,8 @@ static void GIVEN_FILE(const char *name, const char *text)
 	FILE *file;
 
 	(void)snprintf(path, sizeof path, "%s%s", root, name);
-	for (char *at = path + 1; (at = strchr(at, '/')) != NULL; *at++ = '/') {
+	for (char *at = path + 1; (at = strchr(at, '/')) != nullptr;
+	     *at++ = '/') {
 		*at = '\0';
 		(void)mkdir(path, 0700);
 	}
@@ -87,5 +88,5 @@ int main(void)
 		TEST(a_container_with_version_1_finds_its_limit),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

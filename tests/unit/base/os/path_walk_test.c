@@ -29,7 +29,7 @@ static const char *at(const char *name)
 static int setup(void **state)
 {
 	(void)state;
-	return mkdtemp(home) != NULL ? 0 : -1;
+	return mkdtemp(home) != nullptr ? 0 : -1;
 }
 
 static int teardown(void **state)

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -54,6 +53,6 @@ int main(void)
 			it_closes_them_if_its_sockets_took_the_last_free_ones),
 	};
 
-	return cmocka_run_group_tests_name("base/os/subprocess", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("base/os/subprocess", tests, nullptr,
+					   nullptr);
 }

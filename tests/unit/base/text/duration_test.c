@@ -77,5 +77,5 @@ int main(void)
 		cmocka_unit_test(other_text_is_refused),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -14,7 +14,7 @@
 static void assert_escaped(const char *text, unsigned flags,
 			   const char *expected)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	escape_append(&out, bytes_of_text(text), flags);
 	assert_string_equal(buffer_text(&out), expected);
@@ -57,7 +57,7 @@ static bool is_kept(const uint8_t *text, size_t size)
 
 static void exactly_the_listed_characters_are_escaped(void **state)
 {
-	struct buffer escaped = {0};
+	struct buffer escaped = {};
 
 	(void)state;
 	for (unsigned code = 0x80; code < 0xd800; code++) {
@@ -89,7 +89,8 @@ static void invalid_utf8_is_what_jansson_refuses(void **state)
 		for (size_t size = 3; size <= 4; size++) {
 			json_t *string = json_stringn((char *)text, size);
 
-			assert_int_equal(is_kept(text, size), string != NULL);
+			assert_int_equal(is_kept(text, size),
+					 string != nullptr);
 			json_decref(string);
 		}
 	}
@@ -123,6 +124,6 @@ int main(void)
 		cmocka_unit_test(a_copy_is_cut_between_characters),
 	};
 
-	return cmocka_run_group_tests_name("base/text/escape", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("base/text/escape", tests, nullptr,
+					   nullptr);
 }

@@ -25,7 +25,7 @@ static void times_are_in_utc(void **state)
 
 static void assert_size(uint64_t bytes, const char *expected)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	format_size(&out, bytes, FORMAT_SIZE_SHORT);
 	buffer_printf(&out, ", ");
@@ -52,6 +52,6 @@ int main(void)
 		cmocka_unit_test(sizes_have_the_largest_unit_that_fits),
 	};
 
-	return cmocka_run_group_tests_name("base/text/format", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("base/text/format", tests, nullptr,
+					   nullptr);
 }

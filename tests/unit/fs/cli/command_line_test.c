@@ -32,7 +32,7 @@ static int parse(const char *line)
 	copy = rest = mem_strdup(line);
 	memset(argv, 0, sizeof argv);
 	argv[0] = copy + strlen(copy);
-	while (*line != '\0' && (arg = strsep(&rest, " ")) != NULL) {
+	while (*line != '\0' && (arg = strsep(&rest, " ")) != nullptr) {
 		assert_true(argc < (int)COUNT_OF(argv) - 1);
 		argv[argc++] = arg;
 	}
@@ -55,7 +55,7 @@ static void assert_wrong(const char *line, const char *expected)
 /* expected has the command, its options with their values, "|" and its arguments. */
 static void assert_read_as(const char *line, const char *expected)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	GIVEN(line);
 	buffer_printf(&text, "%s", a.command->name);
@@ -256,7 +256,7 @@ static int teardown(void **state)
 	arguments_deinit(&a);
 	buffer_deinit(&problem);
 	mem_free(copy);
-	copy = NULL;
+	copy = nullptr;
 	return 0;
 }
 
@@ -280,6 +280,6 @@ int main(void)
 			commands_that_work_through_a_mount_take_no_daemon),
 	};
 
-	return cmocka_run_group_tests_name("fs/cli/command_line", tests, NULL,
-					   teardown);
+	return cmocka_run_group_tests_name("fs/cli/command_line", tests,
+					   nullptr, teardown);
 }

@@ -62,6 +62,6 @@ int main(void)
 			a_change_of_members_has_three_errnos_of_its_own),
 	};
 
-	return cmocka_run_group_tests_name("fs/control/errmap", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/control/errmap", tests, nullptr,
+					   nullptr);
 }

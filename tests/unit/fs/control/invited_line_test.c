@@ -14,7 +14,7 @@
 static void assert_line(struct member_invited invited, const char *remark,
 			const char *expected)
 {
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	invited.name = "n4";
 	invited_line(&invited, remark, &line);
@@ -61,5 +61,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/control/invited_line", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

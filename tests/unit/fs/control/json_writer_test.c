@@ -20,11 +20,11 @@ static void assert_written(struct json_writer *w, const char *expected)
 
 static void values_keep_their_order_and_range(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct json_writer w = {.out = &out};
 
 	(void)state;
-	json_begin_object(&w, NULL, JSON_ONE_LINE);
+	json_begin_object(&w, nullptr, JSON_ONE_LINE);
 	json_put_uint(&w, "z", UINT64_MAX);
 	json_put_int(&w, "y", INT64_MIN);
 	json_put_bool(&w, "x", true);
@@ -37,16 +37,16 @@ static void values_keep_their_order_and_range(void **state)
 
 static void indented_containers_nest(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct json_writer w = {.out = &out};
 
 	(void)state;
-	json_begin_object(&w, NULL, JSON_INDENTED);
+	json_begin_object(&w, nullptr, JSON_INDENTED);
 	json_begin_array(&w, "a", JSON_INDENTED);
 	json_end(&w);
 	json_begin_array(&w, "b", JSON_INDENTED);
-	json_put_uint(&w, NULL, 1);
-	json_put_uint(&w, NULL, 2);
+	json_put_uint(&w, nullptr, 1);
+	json_put_uint(&w, nullptr, 2);
 	json_end(&w);
 	json_end(&w);
 	assert_written(&w,
@@ -55,15 +55,15 @@ static void indented_containers_nest(void **state)
 
 static void a_list_is_written_in_chunks(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct json_writer w = {.out = &out};
 
 	(void)state;
-	json_begin_object(&w, NULL, JSON_ONE_LINE);
+	json_begin_object(&w, nullptr, JSON_ONE_LINE);
 	json_begin_array(&w, "rows", JSON_INDENTED);
-	json_put_uint(&w, NULL, 1);
+	json_put_uint(&w, nullptr, 1);
 	assert_written(&w, "{\"rows\": [\n  1");
-	json_begin_object(&w, NULL, JSON_ONE_LINE);
+	json_begin_object(&w, nullptr, JSON_ONE_LINE);
 	json_put_uint(&w, "a", 2);
 	json_break_line(&w, 3);
 	json_put_uint(&w, "b", 3);
@@ -76,13 +76,13 @@ static void a_list_is_written_in_chunks(void **state)
 
 static void assert_name(struct bytes name, const char *expected)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct json_writer w = {.out = &out};
 
-	json_begin_array(&w, NULL, JSON_ONE_LINE);
-	json_put_text(&w, NULL, (const char *)name.data);
-	json_put_name(&w, NULL, name, ESCAPE_SPACES);
-	json_put_name_hex(&w, NULL, name);
+	json_begin_array(&w, nullptr, JSON_ONE_LINE);
+	json_put_text(&w, nullptr, (const char *)name.data);
+	json_put_name(&w, nullptr, name, ESCAPE_SPACES);
+	json_put_name_hex(&w, nullptr, name);
 	json_end(&w);
 	assert_written(&w, expected);
 }
@@ -90,7 +90,7 @@ static void assert_name(struct bytes name, const char *expected)
 static void only_a_name_that_is_not_utf8_is_escaped(void **state)
 {
 	(void)state;
-	assert_name((struct bytes){0}, "[null, null, null]\n");
+	assert_name((struct bytes){}, "[null, null, null]\n");
 	assert_name(bytes_of_text(""), "[\"\", \"\", null]\n");
 	assert_name(bytes_of_text("\" \n\303\274"),
 		    "[\"\\\" \\n\\u00FC\", \"\\\" \\n\\u00FC\", null]\n");
@@ -110,5 +110,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/control/json_writer", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

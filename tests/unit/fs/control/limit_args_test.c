@@ -15,7 +15,7 @@ static uint64_t size_of(const char *text)
 {
 	struct message_request request = {.arg_count = 2, .args = {"--bytes"}};
 	struct fs_capacity wanted;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	strcpy(request.args[1], text);
 	assert_int_equal(limit_args_parse(&request, &wanted, &problem), 0);
@@ -27,7 +27,7 @@ static void assert_refused(const char *first, const char *second,
 {
 	struct message_request request = {.arg_count = 2};
 	struct fs_capacity wanted;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	strcpy(request.args[0], first);
 	strcpy(request.args[1], second);
@@ -81,6 +81,6 @@ int main(void)
 		cmocka_unit_test(wrong_options_are_named),
 	};
 
-	return cmocka_run_group_tests_name("fs/control/limit_args", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/control/limit_args", tests,
+					   nullptr, nullptr);
 }

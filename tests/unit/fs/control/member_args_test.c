@@ -25,13 +25,13 @@ static const char *parse(const char *command, const char *line)
 
 	memset(&request, 0, sizeof request);
 	strcpy(request.command, command);
-	while (*line != 0 && (arg = strsep(&rest, " ")) != NULL) {
+	while (*line != 0 && (arg = strsep(&rest, " ")) != nullptr) {
 		assert_true(request.arg_count < MESSAGE_ARGS);
 		strcpy(request.args[request.arg_count++], arg);
 	}
 	free(copy);
 	list = member_args_only_show(&request);
-	return list ? NULL : member_args_parse(&request, &change);
+	return list ? nullptr : member_args_parse(&request, &change);
 }
 
 static void GIVEN_MEMBER(const char *line, enum member_change_kind kind)
@@ -150,5 +150,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/control/member_args", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

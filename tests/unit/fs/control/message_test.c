@@ -32,7 +32,7 @@ static void a_request_comes_back_as_it_was(void **state)
 				     .args = {"add", "n4"},
 				     .data = bytes_of("x\0y", 3)};
 	struct message_request out;
-	struct buffer b = {0};
+	struct buffer b = {};
 	(void)state;
 
 	message_encode_request(&in, 0, &b);
@@ -53,8 +53,8 @@ static void the_largest_request_comes_back(void **state)
 {
 	struct message_request in = {.command = "set"};
 	struct message_request out;
-	struct buffer content = {0};
-	struct buffer b = {0};
+	struct buffer content = {};
+	struct buffer b = {};
 	(void)state;
 
 	memset(in.path, '/', sizeof in.path - 1);
@@ -86,7 +86,7 @@ static void a_response_comes_back_as_it_was(void **state)
 				      .more = true,
 				      .data = bytes_of("\0", 1)};
 	struct message_response out;
-	struct buffer b = {0};
+	struct buffer b = {};
 	(void)state;
 
 	message_encode_response(&in, 0, &b);
@@ -184,6 +184,6 @@ int main(void)
 		cmocka_unit_test(half_a_message_is_refused),
 		cmocka_unit_test(an_error_beyond_errno_is_refused),
 	};
-	return cmocka_run_group_tests_name("control/message", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("control/message", tests, nullptr,
+					   nullptr);
 }

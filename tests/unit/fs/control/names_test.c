@@ -14,7 +14,7 @@ static void assert_printed(const char *names, size_t size,
 			   enum names_style style, const char *expected,
 			   size_t expected_size)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	names_print(bytes_of(names, size), style, &out);
 	assert_int_equal(out.size, expected_size);
@@ -77,6 +77,6 @@ int main(void)
 		cmocka_unit_test(only_valid_utf8_reaches_a_terminal),
 	};
 
-	return cmocka_run_group_tests_name("fs/control/names", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/control/names", tests, nullptr,
+					   nullptr);
 }

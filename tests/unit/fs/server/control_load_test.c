@@ -20,7 +20,7 @@ static const struct bytes nothing;
 
 static void restart(struct server_fixture *w, struct control_config config)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	config.kv = w->kv;
 	config.socket = w->socket;
@@ -62,7 +62,7 @@ static struct message_request waiting_request(const struct server_fixture *w)
 				    .arg_count = WATCH_ARG_COUNT,
 				    .args = {"now", "-", "look", "forever"}};
 	struct client *client = server_fixture_connect(w);
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	assert_int_equal(server_fixture_set(w, "/first", ""), 0);
 	assert_int_equal(client_send(client, &r), 0);
@@ -119,13 +119,13 @@ static void long_steps_delay_neither_health_nor_watches(void **state)
 
 	assert_answers_health(w);
 	watcher = watch(w, &r, 1);
-	assert_int_equal(server_fixture_receive(watcher, NULL), 0);
+	assert_int_equal(server_fixture_receive(watcher, nullptr), 0);
 
 	for (size_t i = 0; i < COUNT_OF(slow); i++) {
 		sem_post(&may_end);
 	}
 	for (size_t i = 0; i < COUNT_OF(slow); i++) {
-		assert_int_equal(server_fixture_receive(slow[i], NULL), 0);
+		assert_int_equal(server_fixture_receive(slow[i], nullptr), 0);
 	}
 	close_all(slow, COUNT_OF(slow));
 	client_close(watcher);
@@ -163,7 +163,7 @@ static void health_is_answered_when_all_places_are_taken(void **state)
 
 	assert_int_equal(holding_use(HOLDING_WATCHES).total, 10);
 	fake_kv_hold_proposals(w->kv, false);
-	assert_int_equal(server_fixture_receive(clients[10], NULL), 0);
+	assert_int_equal(server_fixture_receive(clients[10], nullptr), 0);
 	close_all(clients, COUNT_OF(clients));
 	server_fixture_await_holding(HOLDING_WATCHES, 0);
 }
@@ -175,7 +175,7 @@ static void each_of_1000_watches_gets_its_event_and_no_other(void **state)
 	static struct client *clients[1000];
 	struct server_fixture *w = *state;
 	struct message_request r = waiting_request(w);
-	struct buffer out = {0};
+	struct buffer out = {};
 	char path[32];
 
 	for (size_t i = 0; i < COUNT_OF(clients); i++) {
@@ -205,7 +205,7 @@ static void a_wait_with_a_limit_ends_after_what_has_passed(void **state)
 {
 	struct server_fixture *w = *state;
 	struct message_request r = waiting_request(w);
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct client *client;
 	char position[64];
 
@@ -238,5 +238,5 @@ int main(void)
 	getrlimit(RLIMIT_NOFILE, &limit);
 	limit.rlim_cur = limit.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &limit);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

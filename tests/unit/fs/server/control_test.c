@@ -26,15 +26,15 @@ static void one_connection_serves_many_requests(void **state)
 {
 	struct server_fixture *w = *state;
 	struct client *client = server_fixture_connect(w);
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	/* All requests are sent before the first response is read. */
 	server_fixture_send(client, "set", "/a", bytes_of_text("1"));
 	server_fixture_send(client, "set", "/a", bytes_of_text("2"));
-	server_fixture_send(client, "get", "/a", bytes_of(NULL, 0));
+	server_fixture_send(client, "get", "/a", bytes_of(nullptr, 0));
 
-	assert_int_equal(server_fixture_receive(client, NULL), 0);
-	assert_int_equal(server_fixture_receive(client, NULL), 0);
+	assert_int_equal(server_fixture_receive(client, nullptr), 0);
+	assert_int_equal(server_fixture_receive(client, nullptr), 0);
 	assert_int_equal(server_fixture_receive(client, &out), 0);
 	assert_string_equal(buffer_text(&out), "2");
 	buffer_deinit(&out);
@@ -70,7 +70,7 @@ static void garbage_closes_the_connection_only(void **state)
 	static const uint8_t huge[16] = {0, 0, 0, 0x40, 1, 1};
 	struct server_fixture *w = *state;
 	struct message_request r = {.command = "status"};
-	struct buffer replayed = {0};
+	struct buffer replayed = {};
 
 	/* This frame is numbered as the second, but is sent first. */
 	message_encode_request(&r, 1, &replayed);
@@ -86,7 +86,7 @@ static void garbage_closes_the_connection_only(void **state)
  * the body. */
 static void a_frame_larger_than_any_request_is_cut_off_at_once(void **state)
 {
-	uint8_t header[16] = {0};
+	uint8_t header[16] = {};
 	struct server_fixture *w = *state;
 
 	put_le32(header, MESSAGE_REQUEST_BYTES + 1);
@@ -99,14 +99,14 @@ static void a_frame_larger_than_any_request_is_cut_off_at_once(void **state)
 static void a_peer_may_leave_at_any_moment(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer request = {0};
+	struct buffer request = {};
 	struct message_request r = {.command = "get", .path = "/big"};
-	struct buffer big = {0};
+	struct buffer big = {};
 
 	memset(buffer_reserve(&big, LIMIT_WRITE_BYTES), 'b', LIMIT_WRITE_BYTES);
 	buffer_grow(&big, LIMIT_WRITE_BYTES);
 	assert_int_equal(server_fixture_ask(w, "set", "/big",
-					    buffer_bytes(&big), NULL),
+					    buffer_bytes(&big), nullptr),
 			 0);
 	message_encode_request(&r, 0, &request);
 
@@ -161,8 +161,8 @@ static void a_change_is_dropped_if_its_fence_cannot_be_known(void **state)
 					.timeout_ms = (unsigned)deadline_ms(),
 					.find_fence = find_no_fence};
 	struct message_request r = {.command = "set", .path = "/late"};
-	struct buffer request = {0};
-	struct buffer problem = {0};
+	struct buffer request = {};
+	struct buffer problem = {};
 	char byte;
 	int fd;
 
@@ -194,7 +194,7 @@ static void a_slow_change_holds_up_nobody_else(void **state)
 
 	server_fixture_assert_content(w, "/other", "o");
 	fake_kv_hold_proposals(w->kv, false);
-	assert_int_equal(server_fixture_receive(client, NULL), 0);
+	assert_int_equal(server_fixture_receive(client, nullptr), 0);
 	client_close(client);
 }
 
@@ -210,7 +210,7 @@ static void a_stop_answers_or_drops_what_is_under_way(void **state)
 	assert_true(fake_kv_wait_held(w->kv, 1));
 
 	control_stop(w->control);
-	w->control = NULL;
+	w->control = nullptr;
 
 	assert_true(fake_kv_wait_held(w->kv, 0));
 	assert_int_equal(client_receive(waiting, &response), -ECONNRESET);
@@ -234,7 +234,7 @@ static void a_stale_socket_is_replaced(void **state)
 {
 	struct server_fixture *w = *state;
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
 
 	control_stop(w->control);
@@ -258,7 +258,7 @@ static void the_end_removes_the_own_socket_alone(void **state)
 	struct server_fixture *w = *state;
 	char *moved = mem_printf("%s.moved", w->directory);
 	char *own = mem_printf("%s/%s", moved, strrchr(w->socket, '/') + 1);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(rename(w->directory, moved), 0);
 	assert_int_equal(mkdir(w->directory, 0700), 0);
@@ -282,7 +282,7 @@ static void the_end_removes_the_own_socket_alone(void **state)
 static void what_is_no_socket_is_left_alone(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char *path = mem_printf("%s/file", w->directory);
 	struct control *control;
 
@@ -301,7 +301,7 @@ static void what_is_no_socket_is_left_alone(void **state)
 static void a_path_too_long_for_a_socket_is_refused(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct control *control;
 	char path[128] = "/tmp/";
 
@@ -336,6 +336,6 @@ int main(void)
 		TEST(what_is_no_socket_is_left_alone),
 		TEST(a_path_too_long_for_a_socket_is_refused),
 	};
-	return cmocka_run_group_tests_name("fs/server/control", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/server/control", tests, nullptr,
+					   nullptr);
 }

@@ -68,18 +68,18 @@ static void a_new_file_is_0644_and_the_callers(void **state)
 static void content_of_many_chunks_is_whole(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer in = {0};
-	struct buffer out = {0};
+	struct buffer in = {};
+	struct buffer out = {};
 
 	for (unsigned i = 0; in.size < LIMIT_WRITE_BYTES - 16; i++) {
 		buffer_printf(&in, "%u,", i);
 	}
 	assert_int_equal(server_fixture_ask(w, "set", "/big", buffer_bytes(&in),
-					    NULL),
+					    nullptr),
 			 0);
 
-	assert_int_equal(server_fixture_ask(w, "get", "/big", bytes_of(NULL, 0),
-					    &out),
+	assert_int_equal(server_fixture_ask(w, "get", "/big",
+					    bytes_of(nullptr, 0), &out),
 			 0);
 	assert_true(bytes_equal(buffer_bytes(&in), buffer_bytes(&out)));
 	buffer_deinit(&in);
@@ -94,10 +94,10 @@ static void a_read_keeps_no_view_open(void **state)
 	struct client *client = server_fixture_connect(w);
 
 	assert_int_equal(server_fixture_set(w, "/key", "v"), 0);
-	server_fixture_send(client, "get", "/key", bytes_of(NULL, 0));
-	assert_int_equal(server_fixture_receive(client, NULL), 0);
-	server_fixture_send(client, "status", "", bytes_of(NULL, 0));
-	assert_int_equal(server_fixture_receive(client, NULL), 0);
+	server_fixture_send(client, "get", "/key", bytes_of(nullptr, 0));
+	assert_int_equal(server_fixture_receive(client, nullptr), 0);
+	server_fixture_send(client, "status", "", bytes_of(nullptr, 0));
+	assert_int_equal(server_fixture_receive(client, nullptr), 0);
 
 	assert_int_equal(fake_kv_views(w->kv), 0);
 	client_close(client);
@@ -106,19 +106,19 @@ static void a_read_keeps_no_view_open(void **state)
 static void ls_names_what_is_there(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	GIVEN_DIRECTORY(w, "dir");
 	assert_int_equal(server_fixture_set(w, "/dir/b", ""), 0);
 	assert_int_equal(server_fixture_set(w, "/dir/a", ""), 0);
 
-	assert_int_equal(server_fixture_ask(w, "ls", "/dir", bytes_of(NULL, 0),
-					    &out),
+	assert_int_equal(server_fixture_ask(w, "ls", "/dir",
+					    bytes_of(nullptr, 0), &out),
 			 0);
 	assert_true(bytes_equal(buffer_bytes(&out), bytes_of("b\0a", 4)));
 	buffer_reset(&out);
 	assert_int_equal(server_fixture_ask(w, "ls", "/dir/a",
-					    bytes_of(NULL, 0), &out),
+					    bytes_of(nullptr, 0), &out),
 			 0);
 	assert_string_equal(buffer_text(&out), "/dir/a");
 	buffer_deinit(&out);
@@ -128,7 +128,7 @@ static void ls_names_what_is_there(void **state)
 static void a_listing_of_many_chunks_is_whole(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 	char path[256];
 	size_t names = 0;
 
@@ -143,8 +143,9 @@ static void a_listing_of_many_chunks_is_whole(void **state)
 			0);
 	}
 
-	assert_int_equal(
-		server_fixture_ask(w, "ls", "/", bytes_of(NULL, 0), &out), 0);
+	assert_int_equal(server_fixture_ask(w, "ls", "/", bytes_of(nullptr, 0),
+					    &out),
+			 0);
 	for (size_t at = 0; at < out.size; at += 201) {
 		assert_int_equal(atoi((char *)out.data + at + 190), names);
 		names++;
@@ -207,7 +208,7 @@ static void before_founding_no_path_is_said_to_be_absent(void **state)
 	assert_int_equal(server_fixture_do(w, "rm", "/key"), EAGAIN);
 	assert_int_equal(server_fixture_set(w, "/dir/key", "v"), EAGAIN);
 	fake_kv_lose_quorum(w->kv, why);
-	server_fixture_send(client, "get", "/key", bytes_of(NULL, 0));
+	server_fixture_send(client, "get", "/key", bytes_of(nullptr, 0));
 
 	assert_int_equal(client_receive(client, &response), 0);
 	assert_int_equal(response.error, EAGAIN);
@@ -235,7 +236,7 @@ static void refusals_carry_the_mounts_errno_and_the_reason(void **state)
 	assert_string_equal(response.reason, "no quorum: n2 does not answer");
 
 	fake_kv_refuse_barriers(w->kv, STATUS_NO_QUORUM);
-	server_fixture_send(client, "get", "/key", bytes_of(NULL, 0));
+	server_fixture_send(client, "get", "/key", bytes_of(nullptr, 0));
 	assert_int_equal(client_receive(client, &response), 0);
 	assert_int_equal(response.error, ETIMEDOUT);
 	client_close(client);
@@ -259,7 +260,7 @@ static void members_are_changed_and_refusals_say_why(void **state)
 {
 	struct server_fixture *w = *state;
 	struct message_response response;
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct message_request add = {.arg_count = 3,
 				      .args = {"add", "n4", "h:4"}};
 	struct message_request removal = {.arg_count = 2,
@@ -286,17 +287,17 @@ static void members_are_changed_and_refusals_say_why(void **state)
 static void a_backup_is_made_where_it_is_asked_for(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	assert_int_equal(server_fixture_ask(w, "snapshot", "/b/backup",
-					    bytes_of(NULL, 0), &out),
+					    bytes_of(nullptr, 0), &out),
 			 0);
 	assert_string_equal(buffer_text(&out), "/b/backup\n");
 	assert_int_equal(server_fixture_ask(w, "snapshot", "/x/full",
-					    bytes_of(NULL, 0), NULL),
+					    bytes_of(nullptr, 0), nullptr),
 			 ENOSPC);
 	assert_int_equal(server_fixture_ask(w, "snapshot", "relative",
-					    bytes_of(NULL, 0), NULL),
+					    bytes_of(nullptr, 0), nullptr),
 			 EINVAL);
 	buffer_deinit(&out);
 }
@@ -308,12 +309,14 @@ static void a_backup_of_a_node_that_is_cut_off_says_so(void **state)
 	struct client *client = server_fixture_connect(w);
 	struct message_response response;
 
-	server_fixture_send(client, "snapshot", "/b/backup", bytes_of(NULL, 0));
+	server_fixture_send(client, "snapshot", "/b/backup",
+			    bytes_of(nullptr, 0));
 	assert_int_equal(client_receive(client, &response), 0);
 	assert_string_equal(response.reason, "");
 
 	fake_kv_lose_quorum(w->kv, "no quorum: n2 does not answer");
-	server_fixture_send(client, "snapshot", "/b/backup", bytes_of(NULL, 0));
+	server_fixture_send(client, "snapshot", "/b/backup",
+			    bytes_of(nullptr, 0));
 	assert_int_equal(client_receive(client, &response), 0);
 	assert_int_equal(response.error, 0);
 	assert_true(bytes_equal(response.data, bytes_of_text("/b/backup\n")));
@@ -323,7 +326,8 @@ static void a_backup_of_a_node_that_is_cut_off_says_so(void **state)
 		       "(no quorum: n2 does not answer): what is saved "
 		       "may be older than the cluster's state; a leader "
 		       "was last heard at 20"));
-	server_fixture_send(client, "snapshot", "/x/full", bytes_of(NULL, 0));
+	server_fixture_send(client, "snapshot", "/x/full",
+			    bytes_of(nullptr, 0));
 	assert_int_equal(client_receive(client, &response), 0);
 	assert_int_equal(response.error, ENOSPC);
 	assert_null(strstr(response.reason, "warning"));
@@ -333,13 +337,13 @@ static void a_backup_of_a_node_that_is_cut_off_says_so(void **state)
 static void status_needs_no_quorum(void **state)
 {
 	struct server_fixture *w = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	fake_kv_lose_quorum(w->kv, "no quorum");
 	fake_kv_refuse_barriers(w->kv, STATUS_NO_QUORUM);
 
-	assert_int_equal(server_fixture_ask(w, "status", "", bytes_of(NULL, 0),
-					    &out),
+	assert_int_equal(server_fixture_ask(w, "status", "",
+					    bytes_of(nullptr, 0), &out),
 			 0);
 	assert_non_null(
 		strstr(buffer_text(&out), "\nquorum: no (no quorum)\n"));
@@ -351,8 +355,8 @@ static void files_of_the_mount_name_the_socket_and_the_leader(void **state)
 	struct server_fixture *w = *state;
 	size_t count = 0;
 	const struct control_file *files = control_files(&count);
-	struct buffer all = {0};
-	struct buffer wanted = {0};
+	struct buffer all = {};
+	struct buffer wanted = {};
 
 	for (size_t i = 0; i < count; i++) {
 		if (strcmp(files[i].name, "socket") == 0 ||
@@ -392,6 +396,6 @@ int main(void)
 		TEST(status_needs_no_quorum),
 		TEST(files_of_the_mount_name_the_socket_and_the_leader),
 	};
-	return cmocka_run_group_tests_name("fs/server/dispatch", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/server/dispatch", tests, nullptr,
+					   nullptr);
 }

@@ -25,7 +25,7 @@ int server_fixture_setup(void **state)
 	struct kv_config config = {
 		.name = "n1", .data = w->directory, .machine = &w->machine};
 	struct control_config control = {.timeout_ms = (unsigned)deadline_ms()};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	strcpy(w->directory, "/tmp/control-XXXXXX");
 	assert_non_null(mkdtemp(w->directory));
@@ -77,7 +77,7 @@ static void on_applied(void *context, int status, struct bytes result)
 int server_fixture_apply(const struct server_fixture *w, const struct fs_op *op)
 {
 	struct applied a;
-	struct buffer operation = {0};
+	struct buffer operation = {};
 
 	assert_int_equal(sem_init(&a.done, 0, 0), 0);
 	fs_op_encode(op, &operation);
@@ -99,7 +99,7 @@ void server_fixture_await_holding(enum holding kind, uint64_t count)
 
 struct client *server_fixture_connect(const struct server_fixture *w)
 {
-	struct client *client = NULL;
+	struct client *client = nullptr;
 
 	assert_int_equal(client_open(w->socket, (unsigned)deadline_seconds(),
 				     &client),
@@ -145,22 +145,24 @@ int server_fixture_ask(const struct server_fixture *w, const char *command,
 int server_fixture_do(const struct server_fixture *w, const char *command,
 		      const char *path)
 {
-	return server_fixture_ask(w, command, path, bytes_of(NULL, 0), NULL);
+	return server_fixture_ask(w, command, path, bytes_of(nullptr, 0),
+				  nullptr);
 }
 
 int server_fixture_set(const struct server_fixture *w, const char *path,
 		       const char *text)
 {
-	return server_fixture_ask(w, "set", path, bytes_of_text(text), NULL);
+	return server_fixture_ask(w, "set", path, bytes_of_text(text), nullptr);
 }
 
 void server_fixture_assert_content(const struct server_fixture *w,
 				   const char *path, const char *text)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
-	assert_int_equal(
-		server_fixture_ask(w, "get", path, bytes_of(NULL, 0), &out), 0);
+	assert_int_equal(server_fixture_ask(w, "get", path,
+					    bytes_of(nullptr, 0), &out),
+			 0);
 	assert_string_equal(buffer_text(&out), text);
 	buffer_deinit(&out);
 }

@@ -14,7 +14,7 @@ struct server_fixture {
 	char *socket;
 	struct kv_machine machine;
 	struct kv *kv;
-	struct control *control; /* NULL: a test has stopped it */
+	struct control *control; /* nullptr: a test has stopped it */
 };
 
 /* cmocka fixtures whose state is a struct server_fixture. After the "rootless"
@@ -34,7 +34,7 @@ struct client *server_fixture_connect(const struct server_fixture *w);
 void server_fixture_send(struct client *client, const char *command,
 			 const char *path, struct bytes data);
 /* Receive a complete response and return its errno. Its data is appended to
- * out, which may be NULL. */
+ * out, which may be nullptr. */
 int server_fixture_receive(struct client *client, struct buffer *out);
 
 /* Send a request on a new connection and receive the response. */

@@ -21,7 +21,7 @@ static int setup(void **state)
 	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
-	set = (struct watch_set){0};
+	set = (struct watch_set){};
 	return 0;
 }
 
@@ -161,5 +161,5 @@ int main(void)
 		TEST(a_watch_is_woken_long_before_its_position_is_lost),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

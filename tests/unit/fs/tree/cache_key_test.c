@@ -57,7 +57,7 @@ static bool see_name(void *context, const struct fs_dirent *entry)
 
 static void see_xattr(struct reading *r, const char *name)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	if (fs_getxattr(fixture_reader(&k), r->ino, bytes_of_text(name),
 			&value) == 0) {
@@ -73,7 +73,7 @@ static void see_content(struct reading *r, uint32_t mode)
 
 	if (S_ISREG(mode)) {
 		assert_int_equal(fs_read(reader, r->ino, 0, FILE_BYTES,
-					 &r->seen, NULL),
+					 &r->seen, nullptr),
 				 0);
 	} else if (S_ISDIR(mode) && fs_parent(reader, r->ino, &parent) == 0) {
 		buffer_append(&r->seen, &parent, sizeof parent);
@@ -110,7 +110,7 @@ static void take_picture(struct picture *p)
 {
 	struct fs_attr attr;
 
-	*p = (struct picture){0};
+	*p = (struct picture){};
 	for (uint64_t ino = FS_ROOT; ino < INODES; ino++) {
 		if (fs_getattr(fixture_reader(&k), ino, &attr) == 0) {
 			see_inode(p, &attr);
@@ -328,6 +328,6 @@ int main(void)
 			short_names_in_nearby_directories_have_their_own_keys),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/cache_key", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/cache_key", tests, nullptr,
+					   nullptr);
 }

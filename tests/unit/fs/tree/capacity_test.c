@@ -24,7 +24,7 @@ static int set(struct tree_fixture *k, uint64_t file, uint64_t bytes,
 	       uint64_t inodes)
 {
 	struct fs_op op = {.kind = FS_OP_LIMITS};
-	struct buffer data = {0};
+	struct buffer data = {};
 	int error;
 
 	fs_capacity_encode(&(struct fs_capacity){.file_bytes = file,
@@ -115,6 +115,6 @@ int main(void)
 			a_file_above_the_limits_can_change_but_not_grow),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/capacity", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/capacity", tests, nullptr,
+					   nullptr);
 }

@@ -89,15 +89,15 @@ static void read_inode(struct kv_reader *tree, uint64_t ino)
 
 	ASSERT_EIO(fs_getattr(tree, ino, &attr));
 	ASSERT_EIO(fs_lookup(tree, ino, bytes_of_text("a"), &attr));
-	ASSERT_EIO(fs_read(tree, ino, 0, 100000, &out, NULL));
+	ASSERT_EIO(fs_read(tree, ino, 0, 100000, &out, nullptr));
 	ASSERT_EIO(fs_readlink(tree, ino, &out));
 	ASSERT_EIO(fs_file_change_index(tree, ino, &number));
-	ASSERT_EIO(fs_seek(tree, ino, FS_SEEK_HOLE, &(uint64_t){0}));
+	ASSERT_EIO(fs_seek(tree, ino, FS_SEEK_HOLE, &(uint64_t){}));
 	ASSERT_EIO(fs_seek(tree, ino, FS_SEEK_DATA, &(uint64_t){8 << 20}));
 	ASSERT_EIO(fs_getxattr(tree, ino, bytes_of_text("user.a"), &out));
 	ASSERT_EIO(fs_listxattr(tree, ino, &out));
 	ASSERT_EIO(fs_dir_end(tree, ino, &number));
-	ASSERT_EIO(fs_readdir(tree, ino, 0, UINT64_MAX, skip_entry, NULL));
+	ASSERT_EIO(fs_readdir(tree, ino, 0, UINT64_MAX, skip_entry, nullptr));
 	ASSERT_EIO(fs_parent(tree, ino, &number));
 }
 
@@ -106,7 +106,7 @@ static void read_names(uint64_t ino)
 	struct fs_dir_pair pair = {FS_ROOT, FS_ROOT};
 	uint64_t number;
 
-	ASSERT_EIO(fs_names(r, ino, skip_name, NULL));
+	ASSERT_EIO(fs_names(r, ino, skip_name, nullptr));
 	ASSERT_EIO(fs_path(r, ino, bytes_of_text("a"), &out));
 	ASSERT_EIO(fs_display_path(r, ino, &out));
 	ASSERT_EIO(
@@ -122,9 +122,9 @@ static void read_locks(uint64_t ino)
 	struct fs_run run;
 
 	ASSERT_EIO(fs_lock_test(r, ino, &all, &found));
-	ASSERT_EIO(fs_lock_waits(r, ino, skip_lock, NULL));
-	ASSERT_EIO(fs_locks_of(r, ino, skip_lock, NULL));
-	ASSERT_EIO(fs_dormant_locks_of(r, ino, skip_lock, NULL));
+	ASSERT_EIO(fs_lock_waits(r, ino, skip_lock, nullptr));
+	ASSERT_EIO(fs_locks_of(r, ino, skip_lock, nullptr));
+	ASSERT_EIO(fs_dormant_locks_of(r, ino, skip_lock, nullptr));
 	ASSERT_EIO(fs_run_get(r, ino, &run));
 	ASSERT_EIO(fs_run_confirm(r, ino, k.session, 1));
 }
@@ -132,7 +132,7 @@ static void read_locks(uint64_t ino)
 static void read_quota(uint64_t ino)
 {
 	struct fs_usage tree, here;
-	struct fs_quota q = {0};
+	struct fs_quota q = {};
 	struct usage_part part;
 	uint64_t top;
 
@@ -187,9 +187,9 @@ static void read_history(void)
 
 static void read_journal(void)
 {
-	struct fs_position position = {0};
+	struct fs_position position = {};
 	struct fs_journal_span span;
-	struct fs_event event = {0};
+	struct fs_event event = {};
 	uint64_t number;
 
 	ASSERT_EIO(fs_journal_span(r, &span));
@@ -208,7 +208,7 @@ static void read_summaries(void)
 
 	ASSERT_EIO(fs_capacity(r, &capacity));
 	ASSERT_EIO(fs_resources(r, &resources));
-	ASSERT_EIO(fs_locks(r, skip_lock, NULL));
+	ASSERT_EIO(fs_locks(r, skip_lock, nullptr));
 	ASSERT_EIO(fs_unclosed(r, k.session, &out));
 	ASSERT_EIO(fs_registration_get(r, k.session, 1, &registration));
 	ASSERT_EIO(fs_registration_registrants(r, k.session, &out));
@@ -235,7 +235,7 @@ static void read_all(void)
 static int try_to_end_session(void)
 {
 	struct kv_at at = {k.index + 1, k.time_ns, k.level, k.session, 0};
-	struct kv_batch *b = k.store->ops->begin(k.store, NULL, NULL);
+	struct kv_batch *b = k.store->ops->begin(k.store, nullptr, nullptr);
 	unsigned nth = failing.nth;
 	int rc;
 
@@ -262,7 +262,7 @@ static void examine_tree(uint64_t seed, uint32_t level)
 	for (int round = 0; round < ROUNDS; round++) {
 		k.level = round == 0 ? 1 : level;
 		if (round % 3 == 2) {
-			(void)tree_gc_run(&k, &(struct tree_gc){0});
+			(void)tree_gc_run(&k, &(struct tree_gc){});
 		}
 		tree_random_apply(&k, &g, OPERATIONS);
 		ASSERT_RETURNS(STATUS_IO, try_to_end_session());
@@ -276,7 +276,8 @@ static void examine_tree(uint64_t seed, uint32_t level)
 static void every_failed_read_is_reported(void **state)
 {
 	const char *wanted = getenv("TREES");
-	uint64_t count = wanted != NULL ? strtoull(wanted, NULL, 10) : TREES;
+	uint64_t count =
+		wanted != nullptr ? strtoull(wanted, nullptr, 10) : TREES;
 
 	(void)state;
 	for (uint32_t tree = 0; tree < count; tree++) {
@@ -292,6 +293,6 @@ int main(void)
 		cmocka_unit_test(every_failed_read_is_reported),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/failing_store", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/failing_store", tests,
+					   nullptr, nullptr);
 }

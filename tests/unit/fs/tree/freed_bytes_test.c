@@ -68,7 +68,7 @@ static uint64_t given_file(struct tree_fixture *k, const char *name,
 /* Let the history expire, and purge what nobody needs any more. */
 static void collect(struct tree_fixture *k)
 {
-	struct tree_gc gc = {0};
+	struct tree_gc gc = {};
 
 	k->time_ns += 400ULL * 86400 * 1000000000;
 	assert_int_equal(fixture_mkdir(k, FS_ROOT, "later"), 0);
@@ -149,6 +149,6 @@ int main(void)
 		cmocka_unit_test(holes_count),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/freed_bytes", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/freed_bytes", tests,
+					   nullptr, nullptr);
 }

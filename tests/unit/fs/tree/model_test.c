@@ -91,5 +91,6 @@ int main(void)
 		cmocka_unit_test(every_outcome_has_come_up),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/model", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("fs/tree/model", tests, nullptr,
+					   nullptr);
 }

@@ -18,7 +18,7 @@ static int decode_text(const char *text, size_t size, struct fs_op *op)
 /* Encode op and return the status of decoding it. */
 static int refused(const struct fs_op *op)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct fs_op again;
 	int rc;
 
@@ -52,7 +52,7 @@ static void every_field_survives(void **state)
 			   .size = INT64_MAX,
 			   .atime_ns = INT64_MIN,
 			   .mtime_ns = -1};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct fs_op again;
 	(void)state;
 
@@ -84,7 +84,7 @@ static void data_of_a_full_write_is_not_copied(void **state)
 	struct fs_op op = {.kind = FS_OP_WRITE,
 			   .ino = 2,
 			   .data = bytes_of(data, LIMIT_WRITE_BYTES)};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct fs_op again;
 	(void)state;
 
@@ -104,7 +104,7 @@ static void data_of_a_full_write_is_not_copied(void **state)
 static void purge_carries_its_numbers(void **state)
 {
 	struct fs_op op = {.kind = FS_OP_PURGE, .ino_count = FS_PURGE_MAX};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct fs_op again;
 	(void)state;
 
@@ -121,7 +121,7 @@ static void purge_carries_its_numbers(void **state)
 
 static void names_are_bounded(void **state)
 {
-	char name[LIMIT_NAME_BYTES + 2] = {0};
+	char name[LIMIT_NAME_BYTES + 2] = {};
 	struct fs_op op = mkdir_named("x");
 	(void)state;
 
@@ -262,8 +262,8 @@ static void a_result_survives(void **state)
 			 .ctime_ns = 1,
 			 .version = UINT64_MAX},
 	};
-	struct buffer encoded = {0};
-	struct fs_result again = {0};
+	struct buffer encoded = {};
+	struct fs_result again = {};
 	(void)state;
 
 	fs_result_encode(&result, &encoded);
@@ -297,5 +297,6 @@ int main(void)
 		cmocka_unit_test(a_result_survives),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/op", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("fs/tree/op", tests, nullptr,
+					   nullptr);
 }

@@ -50,7 +50,7 @@ static uint64_t end_of(struct tree_fixture *k, uint64_t dir)
 static void a_listing_is_in_the_order_of_making(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct names names = {0};
+	struct names names = {};
 
 	GIVEN_FILE(k, FS_ROOT, "z");
 	GIVEN_DIR(k, FS_ROOT, "a");
@@ -64,7 +64,7 @@ static void a_listing_is_in_the_order_of_making(void **state)
 static void what_comes_later_is_not_listed(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct names names = {0};
+	struct names names = {};
 	uint64_t end;
 
 	GIVEN_FILE(k, FS_ROOT, "a");
@@ -81,7 +81,7 @@ static void what_comes_later_is_not_listed(void **state)
 static void removals_do_not_shift_a_listing(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct names names = {0};
+	struct names names = {};
 	uint64_t end;
 
 	GIVEN_FILE(k, FS_ROOT, "a");
@@ -102,7 +102,7 @@ static void removals_do_not_shift_a_listing(void **state)
 static void a_replaced_name_is_neither_skipped_nor_repeated(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct names names = {0};
+	struct names names = {};
 	uint64_t end;
 
 	GIVEN_FILE(k, FS_ROOT, "a");
@@ -124,7 +124,7 @@ static void a_replaced_name_is_neither_skipped_nor_repeated(void **state)
 static void exchanged_names_keep_their_places(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct names names = {0};
+	struct names names = {};
 	uint64_t end;
 
 	GIVEN_FILE(k, FS_ROOT, "a");
@@ -142,7 +142,7 @@ static void exchanged_names_keep_their_places(void **state)
 static void a_listing_outlives_a_restart(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct names names = {0};
+	struct names names = {};
 	uint64_t end;
 
 	GIVEN_FILE(k, FS_ROOT, "a");
@@ -159,7 +159,7 @@ static void a_listing_outlives_a_restart(void **state)
 static void listings_need_a_directory(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct names names = {0};
+	struct names names = {};
 	uint64_t ino;
 	uint64_t out;
 
@@ -182,7 +182,7 @@ static void listings_need_a_directory(void **state)
 static void lookup_finds_names_and_dots(void **state)
 {
 	struct tree_fixture *k = *state;
-	char name[LIMIT_NAME_BYTES + 2] = {0};
+	char name[LIMIT_NAME_BYTES + 2] = {};
 	uint64_t dir;
 	uint64_t file;
 	uint64_t parent;
@@ -209,7 +209,7 @@ static void lookup_finds_names_and_dots(void **state)
 static void the_longest_name_can_be_made_and_found(void **state)
 {
 	struct tree_fixture *k = *state;
-	char name[LIMIT_NAME_BYTES + 1] = {0};
+	char name[LIMIT_NAME_BYTES + 1] = {};
 	uint64_t ino;
 
 	memset(name, 'n', LIMIT_NAME_BYTES);
@@ -230,7 +230,7 @@ static int64_t resolve(struct tree_fixture *k, const char *path)
 static void paths_are_walked(void **state)
 {
 	struct tree_fixture *k = *state;
-	char path[LIMIT_PATH_BYTES + 1] = {0};
+	char path[LIMIT_PATH_BYTES + 1] = {};
 	uint64_t dir;
 	uint64_t file;
 	int64_t link;
@@ -260,7 +260,7 @@ static void nothing_is_there_before_the_root(void **state)
 {
 	struct memdisk *disk = memdisk_new();
 	struct store *s = memstore_open(disk);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct fs_usage usage;
 	struct fs_attr attr;
 	(void)state;
@@ -275,7 +275,7 @@ static void nothing_is_there_before_the_root(void **state)
 static void a_view_does_not_move(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct kv_view *view;
 	uint64_t ino;
 
@@ -287,7 +287,8 @@ static void a_view_does_not_move(void **state)
 	assert_int_equal(fixture_unlink(k, FS_ROOT, "f"), 0);
 	assert_int_equal(fixture_purge(k, ino), 0);
 
-	assert_int_equal(fs_read(&view->reader, ino, 0, 200000, &out, NULL), 0);
+	assert_int_equal(fs_read(&view->reader, ino, 0, 200000, &out, nullptr),
+			 0);
 	assert_int_equal(out.size, 100000);
 	assert_int_equal(out.data[0], 'a');
 	assert_int_equal(out.data[99999], 'a');
@@ -312,5 +313,6 @@ int main(void)
 		TREE_TEST(a_view_does_not_move),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/read", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("fs/tree/read", tests, nullptr,
+					   nullptr);
 }

@@ -40,7 +40,7 @@ static void apply(struct entry *e)
 
 static void operate(const struct fs_op *op)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct fs_result result;
 	struct entry *e;
 
@@ -67,7 +67,7 @@ static uint64_t look_up(void)
 
 static int set_up(void **state)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	(void)state;
 	memset(&t, 0, sizeof t);
@@ -140,5 +140,5 @@ int main(void)
 		TEST(an_append_costs_one_read_and_one_key),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -78,9 +78,9 @@ static const struct kv_batch_ops counting_batch = {count_put, count_remove,
 
 static void open_store(struct tree_fixture *k)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
-	if (k->disk != NULL) {
+	if (k->disk != nullptr) {
 		k->store = memstore_open(k->disk);
 	} else {
 		assert_int_equal(
@@ -91,7 +91,7 @@ static void open_store(struct tree_fixture *k)
 
 static void open_fixture(struct tree_fixture *k)
 {
-	struct buffer init_root = {0};
+	struct buffer init_root = {};
 
 	open_store(k);
 	fs_machine(0, 0, &k->machine);
@@ -149,16 +149,16 @@ void fixture_restart(struct tree_fixture *k)
 
 void fixture_commit(struct tree_fixture *k)
 {
-	if (k->batch != NULL) {
+	if (k->batch != nullptr) {
 		assert_int_equal(k->store->ops->commit(k->store, k->batch), 0);
-		k->batch = NULL;
+		k->batch = nullptr;
 		k->in_batch = 0;
 	}
 }
 
 struct kv_reader *fixture_reader(struct tree_fixture *k)
 {
-	return k->batch != NULL ? &k->batch->reader : &k->store->reader;
+	return k->batch != nullptr ? &k->batch->reader : &k->store->reader;
 }
 
 static void ignore_notification(void *context, struct bytes notification)
@@ -169,9 +169,9 @@ static void ignore_notification(void *context, struct bytes notification)
 
 static void need_batch(struct tree_fixture *k)
 {
-	if (k->batch == NULL) {
+	if (k->batch == nullptr) {
 		k->batch = k->store->ops->begin(k->store, ignore_notification,
-						NULL);
+						nullptr);
 	}
 }
 
@@ -263,7 +263,7 @@ static int apply_failing(struct tree_fixture *k, struct bytes operation,
 	rc = apply(k, operation);
 	k->fail_read = 0;
 	k->store->ops->abort(k->store, k->batch);
-	k->batch = NULL;
+	k->batch = nullptr;
 	return rc;
 }
 
@@ -297,7 +297,7 @@ static void fail_each_read(struct tree_fixture *k, struct bytes operation)
 
 int fixture_apply_bytes(struct tree_fixture *k, struct bytes operation)
 {
-	if (k->batch == NULL) {
+	if (k->batch == nullptr) {
 		fail_each_read(k, operation);
 	}
 	assert_int_equal(apply(k, operation), 0);
@@ -316,7 +316,7 @@ int fixture_apply_bytes(struct tree_fixture *k, struct bytes operation)
 int fixture_apply_failing(struct tree_fixture *k, const struct fs_op *op,
 			  unsigned nth)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	int rc;
 
 	fixture_commit(k);
@@ -328,7 +328,7 @@ int fixture_apply_failing(struct tree_fixture *k, const struct fs_op *op,
 
 int fixture_apply(struct tree_fixture *k, const struct fs_op *op)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	int error;
 
 	fs_op_encode(op, &encoded);
@@ -509,7 +509,7 @@ uint64_t GIVEN_DIR(struct tree_fixture *k, uint64_t dir, const char *name)
 
 struct fs_attr fixture_attr(struct tree_fixture *k, uint64_t ino)
 {
-	struct fs_attr attr = {0};
+	struct fs_attr attr = {};
 
 	assert_int_equal(fs_getattr(fixture_reader(k), ino, &attr), 0);
 	return attr;
@@ -517,7 +517,7 @@ struct fs_attr fixture_attr(struct tree_fixture *k, uint64_t ino)
 
 struct fs_usage fixture_usage(struct tree_fixture *k)
 {
-	struct fs_usage usage = {0};
+	struct fs_usage usage = {};
 
 	assert_int_equal(fs_usage(fixture_reader(k), &usage), 0);
 	return usage;
@@ -533,10 +533,10 @@ int64_t fixture_lookup(struct tree_fixture *k, uint64_t dir, const char *name)
 
 void assert_content(struct tree_fixture *k, uint64_t ino, const char *text)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	assert_int_equal(
-		fs_read(fixture_reader(k), ino, 0, 1 << 20, &out, NULL), 0);
+		fs_read(fixture_reader(k), ino, 0, 1 << 20, &out, nullptr), 0);
 	assert_string_equal(buffer_text(&out), text);
 	buffer_deinit(&out);
 }
@@ -544,11 +544,12 @@ void assert_content(struct tree_fixture *k, uint64_t ino, const char *text)
 void assert_filled(struct tree_fixture *k, uint64_t ino, uint64_t offset,
 		   size_t size, char fill)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	size_t same = 0;
 
-	assert_int_equal(
-		fs_read(fixture_reader(k), ino, offset, size, &out, NULL), 0);
+	assert_int_equal(fs_read(fixture_reader(k), ino, offset, size, &out,
+				 nullptr),
+			 0);
 	assert_int_equal(out.size, size);
 	while (same < size && out.data[same] == (uint8_t)fill) {
 		same++;
@@ -559,7 +560,7 @@ void assert_filled(struct tree_fixture *k, uint64_t ino, uint64_t offset,
 
 void assert_sound(struct tree_fixture *k)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = fs_check(fixture_reader(k), &problem);
 
 	assert_string_equal(buffer_text(&problem), "");

@@ -16,11 +16,11 @@
 #include "tests/lib/fakes/memstore.h"
 
 struct tree_fixture {
-	struct memdisk *disk; /* NULL: RocksDB */
+	struct memdisk *disk; /* nullptr: RocksDB */
 	const char *path;     /* of RocksDB */
 	struct store *store;
 	struct kv_machine machine;
-	struct kv_batch *batch; /* open, or NULL */
+	struct kv_batch *batch; /* open, or nullptr */
 	unsigned batch_size;	/* operations per batch; initially 1 */
 	unsigned in_batch;
 	uint64_t index;	  /* of the last operation */

@@ -26,7 +26,7 @@ static void on_propose(const struct kv_gc *t, struct bytes operation)
 
 unsigned tree_gc_run(struct tree_fixture *k, struct tree_gc *gc)
 {
-	struct buffer all = {0};
+	struct buffer all = {};
 	struct leader l = {
 		.calls = {.reader = fixture_reader(k),
 			  .now_ns = gc->now_ns != 0 ? gc->now_ns : k->time_ns,

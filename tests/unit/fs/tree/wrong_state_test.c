@@ -67,14 +67,14 @@ static void ignore(void *context, struct bytes notification)
 
 static struct kv_batch *begin(void)
 {
-	return store->ops->begin(store, ignore, NULL);
+	return store->ops->begin(store, ignore, nullptr);
 }
 
 /* Return false if the operation reports damage. */
 static bool apply(struct kv_batch *b, struct bytes operation,
 		  struct fs_result *result)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	int rc;
 
 	at.index++;
@@ -96,7 +96,7 @@ static bool apply_random(struct kv_batch *b, bool learns)
 	struct fs_op op =
 		replay_ops_next(&generator, &b->reader, LEVEL,
 				first_session + (at.index + 1) % SESSIONS);
-	struct buffer operation = {0};
+	struct buffer operation = {};
 	struct fs_result result;
 	bool is_applied;
 
@@ -126,11 +126,11 @@ static void replace_sessions(struct kv_batch *b)
 
 static void GIVEN_TREE(uint64_t seed)
 {
-	struct buffer root = {0};
+	struct buffer root = {};
 	struct fs_result result;
 	struct kv_batch *b;
 
-	store = memstore_open(NULL);
+	store = memstore_open(nullptr);
 	at = (struct kv_at){.time_ns = 1700000000 * SECOND_NS, .level = LEVEL};
 	replay_ops_init(&generator, seed);
 	b = begin();
@@ -169,7 +169,7 @@ static void read_inode(struct kv_reader *r, uint64_t ino, struct buffer *out)
 {
 	uint64_t offset = 0;
 
-	assert_true(fs_read(r, ino, 0, 4096, out, NULL) <= 0);
+	assert_true(fs_read(r, ino, 0, 4096, out, nullptr) <= 0);
 	assert_true(fs_readlink(r, ino, out) <= 0);
 	assert_true(fs_listxattr(r, ino, out) <= 0);
 	assert_true(fs_readdir(r, ino, 0, UINT64_MAX, look_up, r) <= 0);
@@ -178,10 +178,10 @@ static void read_inode(struct kv_reader *r, uint64_t ino, struct buffer *out)
 
 static void read_all(struct kv_reader *r)
 {
-	struct fs_revisions revisions = {0};
-	struct fs_journal_span span = {0};
+	struct fs_revisions revisions = {};
+	struct fs_journal_span span = {};
 	struct fs_revision_reader old;
-	struct buffer out = {0};
+	struct buffer out = {};
 	bool has_old = fs_revisions(r, &revisions) == 0 &&
 		       fs_revision_reader_init(&old, r, revisions.oldest) == 0;
 	uint64_t number;
@@ -194,8 +194,8 @@ static void read_all(struct kv_reader *r)
 			read_inode(&old.reader, ino, &out);
 		}
 	}
-	assert_true(fs_locks(r, skip_lock, NULL) <= 0);
-	assert_true(fs_journal_find(r, (struct fs_position){0}, &number) <= 0);
+	assert_true(fs_locks(r, skip_lock, nullptr) <= 0);
+	assert_true(fs_journal_find(r, (struct fs_position){}, &number) <= 0);
 	if (fs_journal_span(r, &span) == 0) {
 		assert_in_range(span.next - span.first, 0,
 				LIMIT_JOURNAL_EVENTS);
@@ -259,7 +259,7 @@ static void assert_nothing_is_lost(struct kv_reader *after)
 {
 	struct kv_reader *before = &store->reader;
 	struct fs_revisions had, has;
-	struct buffer path = {0};
+	struct buffer path = {};
 	struct fs_attr attr;
 
 	assert_int_equal(fs_revisions(before, &had), 0);
@@ -327,7 +327,8 @@ static void survive(const struct mutation *m)
 static void any_single_fault_is_survived(void **state)
 {
 	const char *wanted = getenv("FAULTS");
-	uint64_t count = wanted != NULL ? strtoull(wanted, NULL, 10) : FAULTS;
+	uint64_t count =
+		wanted != nullptr ? strtoull(wanted, nullptr, 10) : FAULTS;
 
 	(void)state;
 	(void)signal(SIGABRT, tell_fault);
@@ -361,7 +362,7 @@ static void any_single_fault_is_survived(void **state)
 static int status_with_inode(struct tree_fixture *k, struct fs_attr wrong,
 			     const struct fs_op *op)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	struct fs_attr right;
 	struct kv_batch *b;
 	int rc = 0;
@@ -370,7 +371,7 @@ static int status_with_inode(struct tree_fixture *k, struct fs_attr wrong,
 	right = inode.attr;
 	for (int is_right = 0; is_right <= 1; is_right++) {
 		inode.attr = is_right ? right : wrong;
-		b = k->store->ops->begin(k->store, NULL, NULL);
+		b = k->store->ops->begin(k->store, nullptr, nullptr);
 		inode_put(b, &inode);
 		assert_int_equal(k->store->ops->commit(k->store, b), 0);
 		rc = is_right ? rc : fixture_apply_failing(k, op, UINT_MAX);
@@ -439,6 +440,6 @@ int main(void)
 	};
 
 	fs_machine(0, 0, &machine);
-	return cmocka_run_group_tests_name("fs/tree/wrong_state", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/wrong_state", tests,
+					   nullptr, nullptr);
 }

@@ -93,5 +93,5 @@ int main(void)
 		TEST(a_week_of_suspension_is_one_step),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -15,7 +15,7 @@
 static struct volume_request accepted(enum volume_call call, const char *body)
 {
 	struct volume_request request;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (!volume_request_parse(call, bytes_of_text(body), &request,
 				  &problem)) {
@@ -30,15 +30,15 @@ static void refused(enum volume_call call, const char *pattern,
 {
 	const char *mark = strchr(pattern, '?');
 
-	for (; *values != NULL; values++) {
-		struct buffer body = {0}, problem = {0};
+	for (; *values != nullptr; values++) {
+		struct buffer body = {}, problem = {};
 		struct volume_request request;
 
 		buffer_printf(&body, "%.*s%s%s", (int)(mark - pattern), pattern,
 			      *values, mark + 1);
 		if (volume_request_parse(call, buffer_bytes(&body), &request,
 					 &problem) ||
-		    strstr(buffer_text(&problem), cause) == NULL) {
+		    strstr(buffer_text(&problem), cause) == nullptr) {
 			fail_msg("%s gives '%s', not '%s'", buffer_text(&body),
 				 buffer_text(&problem), cause);
 		}
@@ -47,7 +47,7 @@ static void refused(enum volume_call call, const char *pattern,
 	}
 }
 
-#define VALUES(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define VALUES(...) ((const char *const[]){__VA_ARGS__, nullptr})
 
 static void paths_name_the_calls(void **state)
 {
@@ -179,5 +179,5 @@ int main(void)
 		cmocka_unit_test(a_mode_that_yaml_has_made_decimal_is_refused),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

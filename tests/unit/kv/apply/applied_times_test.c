@@ -14,7 +14,7 @@ static struct applied_times times;
 static int set_up(void **state)
 {
 	(void)state;
-	times = (struct applied_times){0};
+	times = (struct applied_times){};
 	return 0;
 }
 
@@ -62,5 +62,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("kv/apply/applied_times", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -73,8 +73,8 @@ static void the_state_does_not_depend_on_batches_or_restarts(void **state)
 	struct entry *entries[HISTORY];
 	struct replica one;
 	struct replica other;
-	struct buffer left = {0};
-	struct buffer right = {0};
+	struct buffer left = {};
+	struct buffer right = {};
 	(void)state;
 
 	srand(3);
@@ -141,8 +141,8 @@ static void row_41_an_index_is_kept_only_with_what_it_covers(void **state)
 {
 	enum { ENTRIES = 60 };
 	struct entry *entries[HISTORY];
-	struct buffer left = {0};
-	struct buffer right = {0};
+	struct buffer left = {};
+	struct buffer right = {};
 	size_t commits = ENTRIES;
 	(void)state;
 
@@ -202,10 +202,11 @@ static void a_batch_that_fails_leaves_the_state_as_it_was(void **state)
 static void a_batch_is_bounded_in_entries_and_bytes(void **state)
 {
 	struct entry *small = entry_new(ENTRY_NOOP, "", 0);
-	struct entry *big = entry_new(ENTRY_COMMAND, NULL, LIMIT_ENTRY_BYTES);
+	struct entry *big =
+		entry_new(ENTRY_COMMAND, nullptr, LIMIT_ENTRY_BYTES);
 	struct entry *many[LIMIT_APPLY_ENTRIES + 1];
 	struct entry *bulk[] = {big, big, big, big, big};
-	struct applier a = {.machine = &(struct kv_machine){0}};
+	struct applier a = {.machine = &(struct kv_machine){}};
 	size_t bytes;
 	(void)state;
 
@@ -287,7 +288,7 @@ static void whichever_read_fails_nothing_is_applied(void **state)
 		opening(1, 2),
 		command_end(7),
 	};
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct store_ops ops;
 	struct replica r;
 	(void)state;
@@ -335,7 +336,7 @@ static void a_damaged_record_of_kv_is_reported(void **state)
 		uint64_t sum;
 
 		GIVEN_REPLICA(&r);
-		b = r.store->ops->begin(r.store, NULL, NULL);
+		b = r.store->ops->begin(r.store, nullptr, nullptr);
 		kv_put(b, bytes_of_text(keys[i]), bytes_of_text("\377"));
 		assert_int_equal(r.store->ops->commit(r.store, b), 0);
 
@@ -362,5 +363,6 @@ int main(void)
 		cmocka_unit_test(a_damaged_record_of_kv_is_reported),
 	};
 
-	return cmocka_run_group_tests_name("kv/apply_batch", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/apply_batch", tests, nullptr,
+					   nullptr);
 }

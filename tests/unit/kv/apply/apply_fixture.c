@@ -14,14 +14,14 @@ void GIVEN_REPLICA_ON(struct replica *r, struct memdisk *disk)
 	memset(r, 0, sizeof *r);
 	r->store = memstore_open(disk);
 	feed_init(&r->feed);
-	r->machine = test_machine_new(NULL);
+	r->machine = test_machine_new(nullptr);
 	assert_int_equal(
 		applier_init(&r->applier, r->store, &r->machine, &r->feed), 0);
 }
 
 void GIVEN_REPLICA(struct replica *r)
 {
-	GIVEN_REPLICA_ON(r, NULL);
+	GIVEN_REPLICA_ON(r, nullptr);
 }
 
 void drop(struct replica *r)
@@ -56,7 +56,7 @@ struct entry *members_at(uint32_t level)
 		.count = 1,
 		.members = {{.name = "n1", .id = NODE}},
 	};
-	struct buffer payload = {0};
+	struct buffer payload = {};
 	struct entry *e;
 
 	config.cluster[0] = 1;

@@ -106,5 +106,5 @@ int main(void)
 			a_round_of_verification_is_unknown_below_level_5),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -11,7 +11,7 @@
 
 static void assert_log(struct replica *r, const char *expected)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	assert_string_equal(test_machine_log(&r->store->reader, &text),
 			    expected);
@@ -99,7 +99,7 @@ static void a_stored_result_that_is_too_long_is_damage(void **state)
 
 	GIVEN_REPLICA(&r);
 	key = record_result(GIVEN_SESSION(&r), 1);
-	b = r.store->ops->begin(r.store, NULL, NULL);
+	b = r.store->ops->begin(r.store, nullptr, nullptr);
 	kv_put(b, record_bytes(&key), bytes_of(result, sizeof result));
 	assert_int_equal(r.store->ops->commit(r.store, b), 0);
 	e = operation(r.applier.applied.index, 1, 1, "a");
@@ -274,7 +274,7 @@ static void the_initial_state_is_created_once(void **state)
 static void members_are_kept_as_they_came(void **state)
 {
 	struct replica r;
-	struct buffer value = {0};
+	struct buffer value = {};
 	uint64_t index = 7;
 	(void)state;
 
@@ -337,7 +337,7 @@ static void write_notification(void *context, uint64_t index,
 static void watchers_are_notified_in_order_with_the_index(void **state)
 {
 	struct replica r;
-	struct buffer told = {0};
+	struct buffer told = {};
 	uint64_t s;
 	(void)state;
 
@@ -359,8 +359,8 @@ static void watchers_are_notified_in_order_with_the_index(void **state)
 static void a_removed_watcher_is_not_notified(void **state)
 {
 	struct replica r;
-	struct buffer told = {0};
-	struct buffer others = {0};
+	struct buffer told = {};
+	struct buffer others = {};
 	uint64_t s;
 	(void)state;
 
@@ -405,5 +405,6 @@ int main(void)
 		cmocka_unit_test(watchers_are_notified_in_order_with_the_index),
 	};
 
-	return cmocka_run_group_tests_name("kv/apply/apply", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/apply/apply", tests, nullptr,
+					   nullptr);
 }

@@ -138,5 +138,5 @@ int main(void)
 		TEST(a_session_from_before_ages_from_the_start),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -188,7 +188,7 @@ static void messages_between_nodes_come_back(void **state)
 	struct alive alive;
 	struct heard heard;
 	enum peer_kind kind;
-	struct buffer message = {0};
+	struct buffer message = {};
 	(void)state;
 
 	alive_encode(&a, &message);
@@ -240,6 +240,6 @@ int main(void)
 		cmocka_unit_test(messages_between_nodes_come_back),
 	};
 
-	return cmocka_run_group_tests_name("kv/apply/command", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/apply/command", tests, nullptr,
+					   nullptr);
 }

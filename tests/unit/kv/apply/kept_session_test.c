@@ -65,7 +65,7 @@ static bool is_kept(uint64_t session)
 
 static bool has_result(uint64_t session, uint64_t number)
 {
-	struct buffer result = {0};
+	struct buffer result = {};
 	int rc = result_load(&r.store->reader, session, number, &result);
 
 	buffer_deinit(&result);
@@ -196,7 +196,7 @@ static void the_record_has_these_bytes(void **state)
 				     "\x19\3\0\0\0\0\0\0\0"
 				     "\x21\1\0\0\0\0\0\0\0"
 				     "\x29\0\xca\x9a\x3b\0\0\0\0";
-	struct buffer value = {0};
+	struct buffer value = {};
 	(void)state;
 
 	open_at(NODE, 3, 0, SECOND_NS);
@@ -223,6 +223,6 @@ int main(void)
 		TEST(the_record_has_these_bytes),
 	};
 
-	return cmocka_run_group_tests_name("kv/apply/kept_session", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/apply/kept_session", tests,
+					   nullptr, nullptr);
 }

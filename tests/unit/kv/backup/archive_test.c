@@ -33,7 +33,7 @@ static int setup(void **state)
 {
 	(void)state;
 	strcpy(home, "/tmp/test_archive.XXXXXX");
-	return mkdtemp(home) == NULL ? -1 : 0;
+	return mkdtemp(home) == nullptr ? -1 : 0;
 }
 
 static int teardown(void **state)
@@ -69,7 +69,7 @@ static void GIVEN_FILE(const char *name, size_t size, unsigned seed)
 static void GIVEN_BACKUP_FOR(const char *requires)
 {
 	struct archive a = {.index = 42, .term = 7, .made_ns = 9, .name = "n1"};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	strcpy(a.requirement, requires);
 	memset(a.cluster, 5, sizeof a.cluster);
@@ -94,8 +94,8 @@ static int load(const char *into, struct buffer *problem)
 {
 	struct archive a;
 
-	return archive_load(at("backup"), into != NULL ? at(into) : NULL, &a,
-			    NULL, NULL, problem);
+	return archive_load(at("backup"), into != nullptr ? at(into) : nullptr,
+			    &a, nullptr, nullptr, problem);
 }
 
 static bool there(const char *name)
@@ -106,7 +106,7 @@ static bool there(const char *name)
 static void a_backup_comes_back_as_it_was(void **state)
 {
 	struct archive a;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct stat s;
 	char command[256];
 	(void)state;
@@ -115,10 +115,11 @@ static void a_backup_comes_back_as_it_was(void **state)
 	assert_int_equal(stat(at("backup"), &s), 0);
 	assert_int_equal(s.st_mode & 0777, 0600);
 	assert_false(there("backup.partial"));
-	assert_int_equal(
-		archive_load(at("backup"), NULL, &a, NULL, NULL, &problem), 0);
-	assert_int_equal(archive_load(at("backup"), at("back"), &a, NULL, NULL,
-				      &problem),
+	assert_int_equal(archive_load(at("backup"), nullptr, &a, nullptr,
+				      nullptr, &problem),
+			 0);
+	assert_int_equal(archive_load(at("backup"), at("back"), &a, nullptr,
+				      nullptr, &problem),
 			 0);
 
 	assert_int_equal(a.index, 42);
@@ -138,7 +139,7 @@ static void a_backup_comes_back_as_it_was(void **state)
  * detected. */
 static void assert_any_damage_is_refused(void)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct stat s;
 
 	assert_int_equal(stat(at("backup"), &s), 0);
@@ -154,7 +155,8 @@ static void assert_any_damage_is_refused(void)
 		assert_int_equal(fclose(f), 0);
 
 		buffer_reset(&problem);
-		assert_int_equal(load(in_directory ? "back" : NULL, &problem),
+		assert_int_equal(load(in_directory ? "back" : nullptr,
+				      &problem),
 				 STATUS_CORRUPT);
 		assert_non_null(strstr(buffer_text(&problem), "backup"));
 		assert_false(there("back"));
@@ -164,13 +166,13 @@ static void assert_any_damage_is_refused(void)
 		fputc(byte, f);
 		assert_int_equal(fclose(f), 0);
 	}
-	assert_int_equal(load(NULL, &problem), 0);
+	assert_int_equal(load(nullptr, &problem), 0);
 	assert_int_equal(truncate(at("backup"), s.st_size + 1), 0);
 	assert_int_equal(load("back", &problem), STATUS_CORRUPT);
 	for (off_t size = s.st_size - 1; size >= 0;
 	     size -= size < 1000 ? 1 : 997) {
 		assert_int_equal(truncate(at("backup"), size), 0);
-		assert_int_equal(load(NULL, &problem), STATUS_CORRUPT);
+		assert_int_equal(load(nullptr, &problem), STATUS_CORRUPT);
 	}
 	buffer_deinit(&problem);
 }
@@ -197,15 +199,15 @@ static bool begins_with(const char *name, const char *text)
  * "raftfsbk". */
 static void the_first_line_names_the_release_that_is_required(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct archive a;
 	(void)state;
 
 	GIVEN_BACKUP_FOR("raftfs 0.2.0 or later");
 	assert_true(begins_with("backup",
 				"requires raftfs 0.2.0 or later\nraftfsbk"));
-	assert_int_equal(archive_load(at("backup"), at("back"), &a, NULL, NULL,
-				      &problem),
+	assert_int_equal(archive_load(at("backup"), at("back"), &a, nullptr,
+				      nullptr, &problem),
 			 0);
 	assert_string_equal(a.requirement, "raftfs 0.2.0 or later");
 	assert_int_equal(a.bytes, 600016);
@@ -218,7 +220,7 @@ static void the_first_line_names_the_release_that_is_required(void **state)
 static void GIVEN_SECOND_BACKUP(const char *name)
 {
 	struct archive a = {.index = 43, .term = 7, .made_ns = 9000000};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	GIVEN_FILE("state/CURRENT", 16, 11);
 	GIVEN_FILE("state/000012.sst", 600000, 12);
@@ -239,9 +241,9 @@ static void read_file(const char *name, struct buffer *out)
  * parts is valid by itself. */
 static void a_mix_of_two_backups_is_refused(void **state)
 {
-	struct buffer first = {0};
-	struct buffer second = {0};
-	struct buffer problem = {0};
+	struct buffer first = {};
+	struct buffer second = {};
+	struct buffer problem = {};
 	unsigned seams = 0;
 	size_t seam = 8; /* after the name of the format */
 	(void)state;
@@ -258,7 +260,7 @@ static void a_mix_of_two_backups_is_refused(void **state)
 		fwrite(first.data + first.size - (second.size - seam), 1,
 		       second.size - seam, f);
 		fclose(f);
-		assert_int_equal(load(NULL, &problem), STATUS_CORRUPT);
+		assert_int_equal(load(nullptr, &problem), STATUS_CORRUPT);
 		seam += FRAME_HEADER_BYTES + get_le32(second.data + seam);
 		seams++;
 	}
@@ -271,13 +273,13 @@ static void a_mix_of_two_backups_is_refused(void **state)
 
 static void a_foreign_file_is_reported_as_not_a_backup(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
-	assert_int_equal(load(NULL, &problem), STATUS_NOT_FOUND);
+	assert_int_equal(load(nullptr, &problem), STATUS_NOT_FOUND);
 	buffer_reset(&problem);
 	GIVEN_FILE("backup", 5000, 4);
-	assert_int_equal(load(NULL, &problem), STATUS_CORRUPT);
+	assert_int_equal(load(nullptr, &problem), STATUS_CORRUPT);
 	assert_non_null(
 		strstr(buffer_text(&problem), "is not a raftfs backup"));
 	buffer_deinit(&problem);
@@ -286,7 +288,7 @@ static void a_foreign_file_is_reported_as_not_a_backup(void **state)
 static void a_failed_backup_keeps_the_earlier_one(void **state)
 {
 	struct archive a = {.index = 1, .name = "n1"};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	atomic_bool cancelled = true;
 	(void)state;
 
@@ -301,22 +303,22 @@ static void a_failed_backup_keeps_the_earlier_one(void **state)
 	assert_int_equal(archive_save(at("backup"), at("gone"), &a, &goes_on,
 				      &problem),
 			 STATUS_NOT_FOUND);
-	assert_int_equal(load(NULL, &problem), 0);
+	assert_int_equal(load(nullptr, &problem), 0);
 	buffer_deinit(&problem);
 }
 
 static atomic_bool has_synced;
 static bool fails_syncs;
-static const char *made_during_sync; /* a directory; NULL: none */
+static const char *made_during_sync; /* a directory; nullptr: none */
 
 /* The linker redirects fsync() to this (tests/tests.mk). */
 int __wrap_fsync(int fd);
 int __wrap_fsync(int fd)
 {
 	has_synced = true;
-	if (made_during_sync != NULL) {
+	if (made_during_sync != nullptr) {
 		assert_int_equal(mkdir(made_during_sync, 0700), 0);
-		made_during_sync = NULL;
+		made_during_sync = nullptr;
 	}
 	if (fails_syncs) {
 		errno = EIO;
@@ -328,7 +330,7 @@ int __wrap_fsync(int fd)
 static void a_backup_can_be_cancelled_during_its_sync(void **state)
 {
 	struct archive a = {.index = 42, .name = "n1"};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	GIVEN_BACKUP();
@@ -390,7 +392,7 @@ static void only_a_regular_file_is_replaced(void **state)
 		{"socket", "is a socket:", S_IFSOCK},
 		{"device", "is a device:", S_IFCHR},
 	};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char partial[32];
 	(void)state;
 
@@ -409,7 +411,7 @@ static void only_a_regular_file_is_replaced(void **state)
 		assert_false(there("b"));
 		assert_int_equal(remove(at("b.partial")), 0);
 	}
-	assert_int_equal(load(NULL, &problem), 0); /* the link's target */
+	assert_int_equal(load(nullptr, &problem), 0); /* the link's target */
 	GIVEN_FILE("b.partial", 1000, 4);
 	GIVEN_FILE("b", 1000, 5);
 	assert_int_equal(save("b", &problem), 0);
@@ -420,7 +422,7 @@ static void only_a_regular_file_is_replaced(void **state)
 static void add_part(FILE *f, uint64_t number, uint8_t kind,
 		     const pb_msgdesc_t *fields, const void *message)
 {
-	struct buffer part = {0};
+	struct buffer part = {};
 	size_t start = frame_begin(&part);
 
 	codec_encode(&part, fields, message, 256);
@@ -435,7 +437,7 @@ static void a_file_that_is_in_it_twice_is_named(void **state)
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_BackupFile twice = {.name = "CURRENT"};
 	kv_BackupEnd end = {.files = 2};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	FILE *f = fopen(at("backup"), "w");
 	(void)state;
 
@@ -458,7 +460,7 @@ static void a_backup_without_files_is_refused(void **state)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_Backup end = {.name = "n1"};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	FILE *f = fopen(at("backup"), "w");
 	(void)state;
 
@@ -479,7 +481,7 @@ static void a_newer_backup_is_reported_as_newer(void **state)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_BackupEnd later = {.files = 2};
-	struct buffer problem = {0}, part = {0};
+	struct buffer problem = {}, part = {};
 	FILE *f = fopen(at("backup"), "w");
 	(void)state;
 
@@ -508,7 +510,7 @@ static void a_newer_backup_is_reported_as_newer(void **state)
 
 static void unpacking_refuses_an_existing_directory(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	GIVEN_BACKUP();
@@ -573,11 +575,11 @@ static void wrong_parts_with_valid_checksums_are_refused(void **state)
 	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
-		struct buffer problem = {0};
+		struct buffer problem = {};
 
 		GIVEN_PARTS(cases[i].parts);
 		if (load("back", &problem) != cases[i].status ||
-		    strstr(buffer_text(&problem), cases[i].says) == NULL) {
+		    strstr(buffer_text(&problem), cases[i].says) == nullptr) {
 			fail_msg("%s: %s", cases[i].parts,
 				 buffer_text(&problem));
 		}
@@ -589,7 +591,7 @@ static void wrong_parts_with_valid_checksums_are_refused(void **state)
 
 static void a_write_that_fails_leaves_nothing(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct rlimit was;
 	int saved, loaded;
 	(void)state;
@@ -617,7 +619,7 @@ static void a_write_that_fails_leaves_nothing(void **state)
 
 static void a_file_that_cannot_be_read_is_not_left_out(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	GIVEN_BACKUP();
@@ -630,7 +632,7 @@ static void a_file_that_cannot_be_read_is_not_left_out(void **state)
 
 static void the_name_is_checked_again_after_the_writing(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	GIVEN_BACKUP();
@@ -664,5 +666,6 @@ int main(void)
 		ARCHIVE_TEST(the_name_is_checked_again_after_the_writing),
 	};
 
-	return cmocka_run_group_tests_name("kv/archive", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/archive", tests, nullptr,
+					   nullptr);
 }

@@ -24,9 +24,9 @@ int setup(void **state)
 
 	strcpy(w->home, "/tmp/test_backup.XXXXXX");
 	assert_non_null(mkdtemp(w->home));
-	w->machine = test_machine_new(NULL);
-	pthread_mutex_init(&w->lock, NULL);
-	pthread_cond_init(&w->changed, NULL);
+	w->machine = test_machine_new(nullptr);
+	pthread_mutex_init(&w->lock, nullptr);
+	pthread_cond_init(&w->changed, nullptr);
 	*state = w;
 	return 0;
 }
@@ -35,7 +35,7 @@ int teardown(void **state)
 {
 	struct core_cluster *w = *state;
 
-	if (w->kv != NULL) {
+	if (w->kv != nullptr) {
 		kv_close(w->kv);
 	}
 	directory_remove(w->home);
@@ -77,7 +77,7 @@ int try_open(struct core_cluster *w, const char *name, const char *data,
 
 void open_node(struct core_cluster *w, const char *name, const char *data)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (try_open(w, name, data, &problem) != 0) {
 		fail_msg("%s", buffer_text(&problem));
@@ -88,7 +88,7 @@ void open_node(struct core_cluster *w, const char *name, const char *data)
 void close_node(struct core_cluster *w)
 {
 	kv_close(w->kv);
-	w->kv = NULL;
+	w->kv = nullptr;
 }
 
 void answer(struct core_cluster *w, int status, struct bytes text)
@@ -142,7 +142,7 @@ int save(struct core_cluster *w, const char *name)
 
 void assert_state(struct core_cluster *w, const char *expected)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	assert_string_equal(test_machine_log(kv_newest(w->kv), &text),
 			    expected);

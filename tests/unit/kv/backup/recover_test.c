@@ -29,13 +29,13 @@ static void a_survivor_becomes_a_new_cluster(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
 	struct kv_survivor s;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char old[33];
 	char new[33];
 
 	GIVEN_BACKUP(w, old);
 	close_node(w);
-	config.name = NULL; /* the name comes from the data directory */
+	config.name = nullptr; /* the name comes from the data directory */
 	assert_int_equal(kv_recover(&config, &s, false, &problem), 0);
 	assert_string_equal(s.name, "n1");
 	assert_string_equal(s.cluster, old);
@@ -73,12 +73,12 @@ static void on_moved(void *context, int status, const char *text,
 static void a_survivor_is_recovered_whatever_its_address_was(void **state)
 {
 	struct core_cluster *w = *state;
-	struct kv_config config = core_cluster_config(w, NULL, "d1");
+	struct kv_config config = core_cluster_config(w, nullptr, "d1");
 	struct member_change move = {.kind = MEMBER_ADDRESS,
 				     .name = "n1",
 				     .address = "192.0.2.1:7000"};
 	struct kv_survivor s;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	unsigned before;
 
 	open_node(w, "n1", "d1");
@@ -107,7 +107,7 @@ an_interrupted_recovery_must_be_repeated_before_a_start(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
 	struct kv_survivor s;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char old[33];
 	FILE *f;
 
@@ -132,7 +132,7 @@ static void GIVEN_UNCOMMITTED_TAIL(struct core_cluster *w)
 	struct log_config config = {.segment_bytes = LIMIT_SEGMENT_BYTES};
 	struct entry *e = entry_new(ENTRY_NOOP, "", 0);
 	struct log_record record = {.entries = &e, .count = 1};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct log_state state;
 	struct log *log;
 
@@ -158,7 +158,7 @@ static void the_log_tail_is_not_applied_before_recovery_begins(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
 	struct kv_survivor s;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char old[33];
 
 	GIVEN_BACKUP(w, old);
@@ -183,12 +183,12 @@ static void there_must_be_something_to_recover(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "none");
 	struct kv_survivor s;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(kv_recover(&config, &s, true, &problem),
 			 STATUS_NOT_FOUND);
 	assert_false(there(w, "none"));
-	config = core_cluster_config(w, NULL, "empty");
+	config = core_cluster_config(w, nullptr, "empty");
 	assert_int_equal(mkdir(at(w, "empty"), 0700), 0);
 	buffer_reset(&problem);
 	assert_int_equal(kv_recover(&config, &s, true, &problem),
@@ -231,7 +231,7 @@ static void whichever_open_fails_a_recovery_can_be_repeated(void **state)
 
 	for (int nth = 1; has_failed; nth++) {
 		struct kv_config config = core_cluster_config(w, "n1", "d1");
-		struct buffer problem = {0};
+		struct buffer problem = {};
 		struct kv_survivor s;
 		int rc;
 
@@ -271,5 +271,6 @@ int main(void)
 		BACKUP_TEST(whichever_open_fails_a_recovery_can_be_repeated),
 	};
 
-	return cmocka_run_group_tests_name("kv/recover", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/recover", tests, nullptr,
+					   nullptr);
 }

@@ -50,7 +50,7 @@ static void a_backup_becomes_a_new_cluster(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
 	struct kv_backup_info info;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char old[33];
 	char new[33];
 
@@ -90,7 +90,7 @@ static void a_restoration_forgets_live_and_kept_sessions(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
 	struct kv_backup_info info;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct session found;
 	uint64_t kept, live;
 
@@ -127,7 +127,7 @@ static void a_restored_cluster_has_the_level_of_its_backup(void **state)
 	struct node_config old = {.level_newest = 1};
 	struct kv_backend backend = kv_backend_rocksdb;
 	struct kv_backup_info info;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char cluster[33];
 
 	GIVEN_BACKUP(w, cluster);
@@ -167,7 +167,7 @@ static void only_a_backup_of_level_1_is_for_every_release(void **state)
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
 	struct node_config old = {.level_newest = 1};
 	struct kv_backend backend = kv_backend_rocksdb;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	backend.node = &old;
 	assert_int_equal(kv_open_on(&config, &backend, &w->kv, &problem), 0);
@@ -201,7 +201,7 @@ static void no_rot_in_a_table_is_saved(void **state)
 	/* The entry of a round would let a compaction replace the table. */
 	struct node_config without_rounds = {.level_newest = LEVEL_VERIFY - 1};
 	struct kv_backend backend = kv_backend_rocksdb;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	glob_t tables;
 	int fd;
 
@@ -209,7 +209,8 @@ static void no_rot_in_a_table_is_saved(void **state)
 	assert_int_equal(kv_open_on(&config, &backend, &w->kv, &problem), 0);
 	propose(w, "a");
 	assert_int_equal(save(w, "sound"), 0);
-	assert_int_equal(glob(at(w, "d1/state-1/*.sst"), 0, NULL, &tables), 0);
+	assert_int_equal(glob(at(w, "d1/state-1/*.sst"), 0, nullptr, &tables),
+			 0);
 	fd = open(tables.gl_pathv[0], O_RDWR | O_CLOEXEC);
 	for (off_t pos = 0; pos < lseek(fd, 0, SEEK_END); pos += 50) {
 		flip(fd, pos);
@@ -227,7 +228,7 @@ static void a_backup_goes_into_no_directory_that_is_in_use(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
 	struct kv_backup_info info;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char old[33];
 
 	GIVEN_BACKUP(w, old);
@@ -246,7 +247,7 @@ static void a_damaged_backup_makes_nothing(void **state)
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
 	struct kv_backup_info info;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char old[33];
 
 	GIVEN_BACKUP(w, old);
@@ -288,7 +289,7 @@ static void a_restoration_that_fails_leaves_what_was_there(void **state)
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
 	struct kv_backend backend = kv_backend_rocksdb;
 	struct kv_backup_info info;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char old[33];
 
 	GIVEN_BACKUP(w, old);
@@ -364,13 +365,13 @@ static void a_header_that_belongs_to_another_state_is_refused(void **state)
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
 	const atomic_bool cancelled = false;
 	struct kv_backup_info info;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct archive a;
 	char old[33];
 
 	GIVEN_BACKUP(w, old);
-	assert_int_equal(archive_load(at(w, "backup"), at(w, "files"), &a, NULL,
-				      NULL, &problem),
+	assert_int_equal(archive_load(at(w, "backup"), at(w, "files"), &a,
+				      nullptr, nullptr, &problem),
 			 0);
 	a.term++;
 	assert_int_equal(archive_save(at(w, "backup"), at(w, "files"), &a,
@@ -403,5 +404,6 @@ int main(void)
 		BACKUP_TEST(a_header_that_belongs_to_another_state_is_refused),
 	};
 
-	return cmocka_run_group_tests_name("kv/restore", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/restore", tests, nullptr,
+					   nullptr);
 }

@@ -19,10 +19,10 @@
 static int read_forgotten(void *context, struct kv_reader *r,
 			  struct kv_forgotten *f)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	(void)context;
-	*f = (struct kv_forgotten){0};
+	*f = (struct kv_forgotten){};
 	if (kv_get(r, bytes_of_text("z"), &value) == 0) {
 		memcpy(f, value.data, sizeof *f);
 	}
@@ -106,7 +106,7 @@ static void await_phase(struct kv_fixture *fixture, uint64_t index,
 {
 	for (int i = 0;
 	     i < deadline_ms() / 5 && phase(fixture, index) != wanted; i++) {
-		(void)poll(NULL, 0, 5);
+		(void)poll(nullptr, 0, 5);
 	}
 	assert_int_equal(phase(fixture, index), wanted);
 }
@@ -157,7 +157,7 @@ static void a_pass_that_fails_stops_copies_and_survives_a_restart(void **state)
 	struct kv_fixture *fixture = *state;
 	const atomic_bool is_canceled = false;
 	static struct kv_status status;
-	struct buffer text = {0};
+	struct buffer text = {};
 	uint64_t index;
 
 	GIVEN_NODE(fixture);
@@ -183,7 +183,7 @@ static void a_request_that_is_not_freed_delays_copies_for_30_s(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	const atomic_bool is_canceled = false;
-	struct buffer text = {0};
+	struct buffer text = {};
 	uint64_t index;
 
 	GIVEN_NODE(fixture);
@@ -236,7 +236,7 @@ static void a_poll_gets_answers_and_gives_up_on_the_silent(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_erasure e = {.index = 1000};
-	struct buffer message = {0};
+	struct buffer message = {};
 	int calls = 0;
 	raft_id to;
 
@@ -265,7 +265,7 @@ static void a_backup_that_waits_for_an_erasure_can_be_canceled(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	const atomic_bool is_canceled = true;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	GIVEN_NODE(fixture);
 	commit(fixture, "forget");
@@ -278,7 +278,7 @@ static void an_interrupt_ends_only_its_own_poll(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_erasure polls[2] = {{.index = 1000}, {.index = 1000}};
-	int calls[2] = {0};
+	int calls[2] = {};
 
 	GIVEN_NODE(fixture);
 	fakenode_voters(fixture->node, 2);
@@ -306,6 +306,6 @@ int main(void)
 		KV_FIXTURE_TEST(an_interrupt_ends_only_its_own_poll),
 	};
 
-	return cmocka_run_group_tests_name("kv/erasure/eraser", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/erasure/eraser", tests, nullptr,
+					   nullptr);
 }

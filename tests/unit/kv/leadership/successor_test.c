@@ -43,7 +43,7 @@ static void GIVEN_VOTERS(struct kv_fixture *fixture, size_t count,
 
 static void GIVEN_LEADER_OF_THREE(struct kv_fixture *fixture, raft_id marked)
 {
-	fixture->machine = test_machine_new(NULL);
+	fixture->machine = test_machine_new(nullptr);
 	GIVEN_LEADER(fixture);
 	GIVEN_VOTERS(fixture, 3, marked);
 	fakenode_commit_entry(fixture->node,
@@ -57,7 +57,7 @@ static void GIVEN_LEADER_OF_THREE(struct kv_fixture *fixture, raft_id marked)
 
 static void WHEN_SAYS(struct kv_fixture *fixture, struct alive a)
 {
-	struct buffer message = {0};
+	struct buffer message = {};
 
 	a.sent_ms = clock_ms();
 	alive_encode(&a, &message);
@@ -271,5 +271,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("kv/leadership/successor", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

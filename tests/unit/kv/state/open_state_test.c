@@ -40,7 +40,7 @@ static void the_end_cuts_the_replay_short(void **state)
 	assert_told(fixture, "local=no quorum ");
 	kv_fixture_close(fixture);
 
-	fixture->is_shutting_down = NULL;
+	fixture->is_shutting_down = nullptr;
 	GIVEN_OPEN(fixture);
 	assert_int_equal(kv_applied(fixture->kv), fixture->log.commit);
 }
@@ -61,8 +61,8 @@ static int open_with(struct kv_fixture *fixture, raft_index index,
 		     const char *members)
 {
 	struct store *store = memstore_open(fixture->disk);
-	struct kv_batch *b = store->ops->begin(store, NULL, NULL);
-	struct buffer problem = {0};
+	struct kv_batch *b = store->ops->begin(store, nullptr, nullptr);
+	struct buffer problem = {};
 	int rc;
 
 	membership_stage(b, index, bytes_of_text(members));
@@ -72,7 +72,7 @@ static int open_with(struct kv_fixture *fixture, raft_index index,
 	rc = kv_fixture_open(fixture, &problem);
 	if (rc == 0) {
 		kv_close(fixture->kv);
-		fixture->kv = NULL;
+		fixture->kv = nullptr;
 	}
 	buffer_deinit(&problem);
 	return rc;
@@ -119,6 +119,6 @@ int main(void)
 		KV_FIXTURE_TEST(so_it_is_when_the_log_no_longer_has_the_entry),
 	};
 
-	return cmocka_run_group_tests_name("kv/state/open_state", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/state/open_state", tests,
+					   nullptr, nullptr);
 }

@@ -14,7 +14,7 @@
 static void row_53_a_missed_log_reset_is_done_at_the_start(void **state)
 {
 	struct kv_fixture *fixture = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct other o;
 	struct waiter a;
 
@@ -51,7 +51,7 @@ static void row_53_a_missed_log_reset_is_done_at_the_start(void **state)
 static void a_state_whose_log_is_of_another_history_is_refused(void **state)
 {
 	struct kv_fixture *fixture = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	GIVEN_FOLLOWER(fixture);
 	kv_fixture_close(fixture);
@@ -123,5 +123,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("kv/state/snapshot, crashes", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

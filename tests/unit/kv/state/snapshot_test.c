@@ -34,7 +34,7 @@ static void GIVEN_PAIR(struct kv_fixture *fixture, struct other *o)
 static void a_snapshot_says_where_it_ends_and_who_is_a_member(void **state)
 {
 	struct kv_fixture *fixture = *state;
-	struct snap_info info = {.pos = {0}};
+	struct snap_info info = {.pos = {}};
 	char directory[128];
 
 	snprintf(directory, sizeof directory, "%s/snapshot-1",
@@ -70,7 +70,7 @@ static bool count_bytes(void *sum, size_t bytes)
 static void rot_in_a_received_table_is_found(void **state)
 {
 	struct kv_fixture *fixture = *state;
-	struct snap_info info = {.pos = {0}};
+	struct snap_info info = {.pos = {}};
 	char directory[128], command[512];
 	size_t bytes = 0;
 
@@ -102,7 +102,7 @@ static void a_state_with_unnoticed_rot_gives_no_snapshot(void **state)
 {
 	struct kv_fixture *fixture = *state;
 	static const char value[8192];
-	struct snap_info info = {.pos = {0}};
+	struct snap_info info = {.pos = {}};
 	char directory[128], command[512];
 	struct store *store;
 	struct kv_batch *b;
@@ -110,7 +110,7 @@ static void a_state_with_unnoticed_rot_gives_no_snapshot(void **state)
 	GIVEN_FOLLOWER(fixture);
 	store = fixture->kv->store;
 	/* This key comes first and fills a block, so no other read meets the damage. */
-	b = store->ops->begin(store, NULL, NULL);
+	b = store->ops->begin(store, nullptr, nullptr);
 	kv_put(b, bytes_of("\0unread", 7), bytes_of(value, sizeof value));
 	assert_int_equal(store->ops->commit(store, b), 0);
 	assert_int_equal(store->ops->flush(store), 0);
@@ -138,7 +138,7 @@ static void an_installed_snapshot_replaces_the_whole_state(void **state)
 	struct other o;
 	struct kv_view *view;
 	struct kv_batch *b;
-	struct buffer text = {0};
+	struct buffer text = {};
 	raft_index before;
 
 	GIVEN_FOLLOWER(fixture);
@@ -146,7 +146,8 @@ static void an_installed_snapshot_replaces_the_whole_state(void **state)
 	fixture->log.count -= 1; /* the other one never saw it */
 	GIVEN_OTHER(&o, fixture);
 	fixture->log.count += 1;
-	b = fixture->kv->store->ops->begin(fixture->kv->store, NULL, NULL);
+	b = fixture->kv->store->ops->begin(fixture->kv->store, nullptr,
+					   nullptr);
 	kv_put(b, bytes_of_text("extra"), bytes_of_text("1"));
 	assert_int_equal(fixture->kv->store->ops->commit(fixture->kv->store, b),
 			 0);
@@ -266,7 +267,7 @@ static void *commit_it(void *context)
 
 	fakenode_commit_soon(fixture->node,
 			     fakenode_in_flight(fixture->node, 0));
-	return NULL;
+	return nullptr;
 }
 
 static void *load_it(void *context)
@@ -275,7 +276,7 @@ static void *load_it(void *context)
 
 	assert_int_equal(fakenode_load(o->fixture->node, o->directory, o->pos),
 			 0);
-	return NULL;
+	return nullptr;
 }
 
 static void await_install(struct kv *kv)
@@ -284,7 +285,7 @@ static void await_install(struct kv *kv)
 
 	while (!posted) {
 		pthread_mutex_lock(&kv->lock);
-		posted = kv->apply_thread.install != NULL;
+		posted = kv->apply_thread.install != nullptr;
 		pthread_mutex_unlock(&kv->lock);
 		sched_yield();
 	}
@@ -307,7 +308,8 @@ static void entries_before_its_end_are_dropped(void **state)
 	kv_watch(fixture->kv, kv_fixture_notified, fixture);
 	kv_fixture_propose(fixture, &a, "stop");
 	assert_int_equal(fakenode_take(fixture->node), 1);
-	assert_int_equal(pthread_create(&applier, NULL, commit_it, fixture), 0);
+	assert_int_equal(pthread_create(&applier, nullptr, commit_it, fixture),
+			 0);
 	sem_wait(&stop.reached);
 	GIVEN_OTHER(&o, fixture);
 	other_operation(&o, "x");
@@ -316,11 +318,11 @@ static void entries_before_its_end_are_dropped(void **state)
 				     entry_new(ENTRY_NOOP, "", 0));
 	}
 	other_snapshot(&o);
-	assert_int_equal(pthread_create(&thread, NULL, load_it, &o), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, load_it, &o), 0);
 	await_install(fixture->kv);
 	sem_post(&stop.go_on);
-	pthread_join(applier, NULL);
-	pthread_join(thread, NULL);
+	pthread_join(applier, nullptr);
+	pthread_join(thread, nullptr);
 
 	assert_told(fixture, "(stop) stop=ok:stop; () ");
 	assert_log(fixture, "stop;x;");
@@ -348,7 +350,7 @@ static void an_install_waits_for_disk_space(void **state)
 
 static void join_it(void *context)
 {
-	pthread_join(*(pthread_t *)context, NULL);
+	pthread_join(*(pthread_t *)context, nullptr);
 }
 
 static void *load_in_vain(void *context)
@@ -357,7 +359,7 @@ static void *load_in_vain(void *context)
 
 	assert_int_equal(fakenode_load(o->fixture->node, o->directory, o->pos),
 			 STATUS_ENDED);
-	return NULL;
+	return nullptr;
 }
 
 /* The old state then remains, also at the next start. */
@@ -371,7 +373,7 @@ static void an_install_stops_waiting_for_space_at_shutdown(void **state)
 	other_operation(&o, "x");
 	other_snapshot(&o);
 	atomic_store(&fixture->full, UINT_MAX);
-	assert_int_equal(pthread_create(&thread, NULL, load_in_vain, &o), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, load_in_vain, &o), 0);
 	while (atomic_load(&fixture->full) == UINT_MAX) {
 		sched_yield();
 	}
@@ -562,8 +564,8 @@ struct readers {
 static void *read_on(void *context)
 {
 	struct readers *r = context;
-	struct buffer text = {0};
-	struct buffer again = {0};
+	struct buffer text = {};
+	struct buffer again = {};
 	size_t longest = 0;
 
 	while (!atomic_load(&r->stop)) {
@@ -580,7 +582,7 @@ static void *read_on(void *context)
 	}
 	buffer_deinit(&text);
 	buffer_deinit(&again);
-	return NULL;
+	return nullptr;
 }
 
 static void readers_live_through_many_installs(void **state)
@@ -593,8 +595,8 @@ static void readers_live_through_many_installs(void **state)
 	GIVEN_PAIR(fixture, &o);
 	r.kv = fixture->kv;
 	for (int i = 0; i < READERS; i++) {
-		assert_int_equal(pthread_create(&threads[i], NULL, read_on, &r),
-				 0);
+		assert_int_equal(
+			pthread_create(&threads[i], nullptr, read_on, &r), 0);
 	}
 	for (int i = 0; i < LOADS; i++) {
 		struct entry *e = entry_new(ENTRY_NOOP, "", 0);
@@ -607,7 +609,7 @@ static void readers_live_through_many_installs(void **state)
 	}
 	atomic_store(&r.stop, true);
 	for (int i = 0; i < READERS; i++) {
-		pthread_join(threads[i], NULL);
+		pthread_join(threads[i], nullptr);
 	}
 	assert_int_equal(swappable_sweep(fixture->kv->store), 0);
 	other_deinit(&o);
@@ -649,6 +651,6 @@ int main(void)
 			a_snapshot_that_cannot_be_recorded_leaves_the_old_state),
 	};
 
-	return cmocka_run_group_tests_name("kv/state/snapshot", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/state/snapshot", tests, nullptr,
+					   nullptr);
 }

@@ -58,7 +58,7 @@ static void GIVEN_FILE(const struct data *d, struct bytes content)
 
 static size_t GIVEN_SAVED(const struct data *d, uint8_t bytes[256])
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	ssize_t size;
 	int fd;
 
@@ -74,7 +74,7 @@ static size_t GIVEN_SAVED(const struct data *d, uint8_t bytes[256])
 static void assert_load(const struct data *d, int expected, const char *says)
 {
 	struct state_file m;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(state_file_load(d->directory, d->path, &m, &problem),
 			 expected);
@@ -86,7 +86,7 @@ static void the_state_file_round_trips(void **state)
 {
 	const struct data *d = *state;
 	struct state_file m;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	uint8_t bytes[256];
 
 	assert_load(d, STATUS_NOT_FOUND, "");
@@ -128,7 +128,7 @@ static void any_damage_is_reported_as_corruption(void **state)
 static void a_newer_file_is_reported_as_newer(void **state)
 {
 	const struct data *d = *state;
-	struct buffer file = {0};
+	struct buffer file = {};
 	size_t start = frame_begin(&file);
 
 	memset(buffer_reserve(&file, 300), 0, 300); /* and a long one */
@@ -156,6 +156,6 @@ int main(void)
 		MARKER_TEST(a_newer_file_is_reported_as_newer),
 	};
 
-	return cmocka_run_group_tests_name("kv/state/state_file", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/state/state_file", tests,
+					   nullptr, nullptr);
 }

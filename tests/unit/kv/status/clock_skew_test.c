@@ -18,7 +18,7 @@ static struct clocks_off off;
 static int setup(void **state)
 {
 	(void)state;
-	keepalives = (struct keepalives){0};
+	keepalives = (struct keepalives){};
 	clocks = (struct clocks){.verdict_ms = 0};
 	return 0;
 }
@@ -166,6 +166,6 @@ int main(void)
 			a_verdict_is_logged_when_it_is_new_and_once_in_a_while),
 	};
 
-	return cmocka_run_group_tests_name("kv/status/clock_skew", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/status/clock_skew", tests,
+					   nullptr, nullptr);
 }

@@ -12,7 +12,7 @@
 
 static void tell(struct kv_fixture *fixture, const struct trace_message *m)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	trace_message_encode(m, &encoded);
 	fakenode_message(fixture->node, FAKENODE_THIRD, buffer_bytes(&encoded));
@@ -81,5 +81,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("kv/status/cluster_trace", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

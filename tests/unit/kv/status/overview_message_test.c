@@ -16,7 +16,7 @@ static void only_own_events_of_known_kinds_arrive(void **state)
 			   {RECENT_KINDS, 2, 200, true, "of a later release"},
 			   {RECENT_ELECTION, 3, 300, true, "won"}},
 	};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	(void)state;
 	overview_message_encode(&m, 1000, &encoded);
@@ -35,5 +35,5 @@ int main(void)
 		cmocka_unit_test(only_own_events_of_known_kinds_arrive),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

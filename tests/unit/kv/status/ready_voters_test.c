@@ -40,7 +40,7 @@ static void GIVEN_MEMBERS(const char *letters)
 			.match = COMMIT,
 		};
 	}
-	voters = (struct ready_voters){0};
+	voters = (struct ready_voters){};
 	ready_voters_tick(&voters, COMMIT, NOW_MS - 1000);
 	ready_voters_tick(&voters, COMMIT, NOW_MS);
 }
@@ -200,5 +200,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("kv/status/ready_voters", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -5,7 +5,7 @@
 #include <rocksdb/c.h>
 #include <string.h>
 
-#define REAL(name) (__extension__(__typeof__(&(name))) dlsym(RTLD_NEXT, #name))
+#define REAL(name) (__extension__(typeof(&(name))) dlsym(RTLD_NEXT, #name))
 
 struct rocksdb_spy rocksdb_spy;
 
@@ -39,7 +39,7 @@ void rocksdb_iter_next(rocksdb_iterator_t *i)
 void rocksdb_write(rocksdb_t *db, const rocksdb_writeoptions_t *write,
 		   rocksdb_writebatch_t *batch, char **error)
 {
-	if (rocksdb_spy.before_write != NULL) {
+	if (rocksdb_spy.before_write != nullptr) {
 		rocksdb_spy.before_write();
 	}
 	if (rocksdb_spy.is_full) {

@@ -13,7 +13,7 @@ struct rocksdb_spy {
 	atomic_uint writes;
 	atomic_uint written_keys;
 	atomic_bool is_full; /* each write fails for lack of space */
-	/* Called before each write, on its thread; may be NULL. */
+	/* Called before each write, on its thread; may be nullptr. */
 	void (*before_write)(void);
 };
 

@@ -33,7 +33,7 @@ static void fingerprint(const char *directory, char text[33])
 static void a_checkpoint_is_a_store_of_its_own(void **state)
 {
 	struct pair *p = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct memdisk *disk;
 	struct store *copies[2];
 	struct store *stores[2] = {p->rocks, p->memory};
@@ -62,7 +62,7 @@ static void a_checkpoint_is_a_store_of_its_own(void **state)
 
 	for (int i = 0; i < 2; i++) {
 		struct kv_view *view = copies[i]->ops->view(copies[i]);
-		struct buffer value = {0};
+		struct buffer value = {};
 
 		assert_int_equal(kv_get(&view->reader, bytes_of_text("a001"),
 					&value),
@@ -84,7 +84,7 @@ static void a_checkpoint_is_a_store_of_its_own(void **state)
 static void what_is_no_checkpoint_is_not_opened(void **state)
 {
 	struct pair *p = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct memdisk *disk;
 	struct store *copy;
 	char directory[96];
@@ -111,7 +111,8 @@ static void *write_on(void *context)
 	struct writer *w = context;
 
 	for (unsigned n = 1; !atomic_load(&w->stop); n++) {
-		struct kv_batch *b = w->store->ops->begin(w->store, NULL, NULL);
+		struct kv_batch *b =
+			w->store->ops->begin(w->store, nullptr, nullptr);
 		char key[16];
 		char count[16];
 
@@ -122,7 +123,7 @@ static void *write_on(void *context)
 		assert_int_equal(w->store->ops->commit(w->store, b), 0);
 		atomic_store(&w->written, n);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static bool count_one(void *context, struct bytes key, struct bytes value)
@@ -139,11 +140,11 @@ static void a_checkpoint_during_writes_is_consistent(void **state)
 {
 	struct pair *p = *state;
 	struct writer w = {.store = p->rocks};
-	struct buffer problem = {0};
-	struct buffer value = {0};
+	struct buffer problem = {};
+	struct buffer value = {};
 	pthread_t thread;
 
-	assert_int_equal(pthread_create(&thread, NULL, write_on, &w), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, write_on, &w), 0);
 	for (int i = 0; i < 10; i++) {
 		char directory[96];
 		struct store *copy;
@@ -169,7 +170,7 @@ static void a_checkpoint_during_writes_is_consistent(void **state)
 		copy->ops->close(copy);
 	}
 	atomic_store(&w.stop, true);
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 	assert_true(atomic_load(&w.written) > 0);
 	buffer_deinit(&problem);
 	buffer_deinit(&value);
@@ -185,6 +186,6 @@ int main(void)
 		STORE_TEST(a_checkpoint_during_writes_is_consistent),
 	};
 
-	return cmocka_run_group_tests_name("kv/store_checkpoint", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/store_checkpoint", tests,
+					   nullptr, nullptr);
 }

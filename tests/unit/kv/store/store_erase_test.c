@@ -38,7 +38,7 @@ static void fill(uint8_t value[VALUE_BYTES], uint64_t seed)
 /* seed 0: remove the key. */
 static void change(unsigned number, uint64_t seed)
 {
-	struct kv_batch *b = t.s->ops->begin(t.s, NULL, NULL);
+	struct kv_batch *b = t.s->ops->begin(t.s, nullptr, nullptr);
 	uint8_t value[VALUE_BYTES];
 	char key[16];
 
@@ -61,16 +61,16 @@ static int search_file(void *needle, const char *name)
 {
 	char *path = mem_printf("%s/%s", t.path, name);
 	FILE *file = fopen(path, "rb");
-	struct buffer all = {0};
+	struct buffer all = {};
 	size_t size;
 	bool has;
 
-	while (file != NULL && (size = fread(buffer_reserve(&all, 1 << 20), 1,
-					     1 << 20, file))) {
+	while (file != nullptr && (size = fread(buffer_reserve(&all, 1 << 20),
+						1, 1 << 20, file))) {
 		buffer_grow(&all, size);
 	}
 	has = all.size > 0 && memmem(all.data, all.size, needle, NEEDLE_BYTES);
-	if (file != NULL) {
+	if (file != nullptr) {
 		fclose(file);
 	}
 	buffer_deinit(&all);
@@ -99,12 +99,12 @@ static bool pace(void *context, const struct store_erasure *e)
 static int erase(void)
 {
 	t.steps = 0;
-	return t.s->ops->erase(t.s, pace, NULL);
+	return t.s->ops->erase(t.s, pace, nullptr);
 }
 
 static int set_up(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	(void)state;
 	memset(&t, 0, sizeof t);
@@ -180,7 +180,7 @@ static void a_table_of_the_last_level_is_rewritten(void **state)
 {
 	(void)state;
 	change(1, 11);
-	assert_int_equal(t.s->ops->erase(t.s, open_view, NULL), 0);
+	assert_int_equal(t.s->ops->erase(t.s, open_view, nullptr), 0);
 	assert_true(is_on_disk(11) && is_on_disk(12));
 	t.s->ops->view_close(t.s, t.view);
 	assert_int_equal(erase(), 0);
@@ -228,7 +228,7 @@ static void the_wait_for_a_view_can_be_ended(void **state)
 	flush();
 	t.view = t.s->ops->view(t.s);
 	change(1, 0);
-	assert_int_equal(t.s->ops->erase(t.s, refuse_to_wait, NULL),
+	assert_int_equal(t.s->ops->erase(t.s, refuse_to_wait, nullptr),
 			 STATUS_ENDED);
 	t.s->ops->view_close(t.s, t.view);
 }
@@ -250,7 +250,7 @@ static void a_replaced_table_that_is_still_read_is_awaited(void **state)
 	flush();
 	scan = rocksdb_create_iterator(rocks_of(t.s)->db, options);
 	change(1, 0);
-	assert_int_equal(t.s->ops->erase(t.s, end_at_files, NULL),
+	assert_int_equal(t.s->ops->erase(t.s, end_at_files, nullptr),
 			 STATUS_ENDED);
 	assert_true(is_on_disk(11));
 	rocksdb_iter_destroy(scan);
@@ -274,5 +274,5 @@ int main(void)
 		TEST(a_replaced_table_that_is_still_read_is_awaited),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

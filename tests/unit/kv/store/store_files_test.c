@@ -25,7 +25,7 @@ struct disk {
 
 static void GIVEN_STORE(struct disk *d)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(store_open_rocksdb(d->directory, &d->store, &problem),
 			 0);
@@ -35,7 +35,7 @@ static void GIVEN_STORE(struct disk *d)
 static void close_store(struct disk *d)
 {
 	d->store->ops->close(d->store);
-	d->store = NULL;
+	d->store = nullptr;
 }
 
 static int setup(void **state)
@@ -52,7 +52,7 @@ static int teardown(void **state)
 {
 	struct disk *d = *state;
 
-	if (d->store != NULL) {
+	if (d->store != nullptr) {
 		close_store(d);
 	}
 	assert_int_equal(directory_remove(d->directory), 0);
@@ -62,7 +62,7 @@ static int teardown(void **state)
 
 static void put_all(struct store *s, const char *value)
 {
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 
 	for (int i = 0; i < KEYS; i++) {
 		char key[16];
@@ -73,17 +73,17 @@ static void put_all(struct store *s, const char *value)
 	assert_int_equal(s->ops->commit(s, b), 0);
 }
 
-/* Return the path of a file whose name contains `part`, or NULL. The caller
+/* Return the path of a file whose name contains `part`, or nullptr. The caller
  * frees it with mem_free(). */
 static char *find(const struct disk *d, const char *part)
 {
 	DIR *directory = opendir(d->directory);
 	const struct dirent *at;
-	char *path = NULL;
+	char *path = nullptr;
 
 	assert_non_null(directory);
-	while (path == NULL && (at = readdir(directory)) != NULL) {
-		if (strstr(at->d_name, part) != NULL) {
+	while (path == nullptr && (at = readdir(directory)) != nullptr) {
+		if (strstr(at->d_name, part) != nullptr) {
 			path = mem_printf("%s/%s", d->directory, at->d_name);
 		}
 	}
@@ -105,7 +105,7 @@ static void read_file(const struct disk *d, const char *part,
 
 static bool holds(const struct buffer *file, const void *what, size_t size)
 {
-	return memmem(file->data, file->size, what, size) != NULL;
+	return memmem(file->data, file->size, what, size) != nullptr;
 }
 
 /* The 53-byte footer holds the kind of checksum, the padded positions of the
@@ -117,7 +117,7 @@ static void a_table_is_of_the_form_that_all_builds_read(void **state)
 		"rocksdb.block.based.table.index.type\0\0\0";
 	static const char compression[] = "ressionLZ4";
 	struct disk *d = *state;
-	struct buffer table = {0};
+	struct buffer table = {};
 	const uint8_t *end;
 
 	GIVEN_STORE(d);
@@ -138,7 +138,7 @@ static void a_table_is_of_the_form_that_all_builds_read(void **state)
 static void a_table_of_a_later_form_is_no_damage(void **state)
 {
 	struct disk *d = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char *path;
 	FILE *f;
 
@@ -164,8 +164,8 @@ static void a_table_of_a_later_form_is_no_damage(void **state)
 static void the_manifest_does_not_name_the_database(void **state)
 {
 	struct disk *d = *state;
-	struct buffer id = {0};
-	struct buffer manifest = {0};
+	struct buffer id = {};
+	struct buffer manifest = {};
 
 	GIVEN_STORE(d);
 	read_file(d, "IDENTITY", &id);
@@ -183,13 +183,14 @@ static void the_manifest_does_not_grow_with_the_flushes(void **state)
 {
 	static char key[16 << 10];
 	struct disk *d = *state;
-	struct buffer manifest = {0};
-	struct buffer value = {0};
+	struct buffer manifest = {};
+	struct buffer value = {};
 
 	memset(key, 'k', sizeof key);
 	GIVEN_STORE(d);
 	for (int i = 0; i < 32; i++) {
-		struct kv_batch *b = d->store->ops->begin(d->store, NULL, NULL);
+		struct kv_batch *b =
+			d->store->ops->begin(d->store, nullptr, nullptr);
 
 		kv_put(b, bytes_of(key, sizeof key), bytes_of(&i, sizeof i));
 		assert_int_equal(d->store->ops->commit(d->store, b), 0);
@@ -213,7 +214,7 @@ static void no_log_of_its_own_is_left(void **state)
 {
 	static const char *const old[] = {"LOG", "LOG.old.1797614400000000"};
 	struct disk *d = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	for (size_t i = 0; i < 2; i++) {
 		char *path = mem_printf("%s/%s", d->directory, old[i]);
@@ -241,7 +242,7 @@ static void no_log_of_its_own_is_left(void **state)
 static void closing_does_not_flush(void **state)
 {
 	struct disk *d = *state;
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	GIVEN_STORE(d);
 	put_all(d->store, "old");
@@ -269,5 +270,6 @@ int main(void)
 		FILES_TEST(closing_does_not_flush),
 	};
 
-	return cmocka_run_group_tests_name("kv/store_files", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/store_files", tests, nullptr,
+					   nullptr);
 }

@@ -15,7 +15,7 @@
 
 void GIVEN_STORES(struct pair *p)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	p->memory = memstore_open(p->disk);
 	assert_int_equal(store_open_rocksdb(p->path, &p->rocks, &problem), 0);
@@ -68,8 +68,8 @@ static bool print_item(void *context, struct bytes key, struct bytes value)
 void assert_same_scan(struct kv_reader *a, struct kv_reader *b,
 		      const char *from, const char *prefix)
 {
-	struct buffer left = {0};
-	struct buffer right = {0};
+	struct buffer left = {};
+	struct buffer right = {};
 
 	assert_int_equal(kv_scan(a, bytes_of_text(from), bytes_of_text(prefix),
 				 print_item, &left),
@@ -84,7 +84,7 @@ void assert_same_scan(struct kv_reader *a, struct kv_reader *b,
 
 void put_one(struct store *s, const char *key, const char *value)
 {
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 
 	kv_put(b, bytes_of_text(key), bytes_of_text(value));
 	assert_int_equal(s->ops->commit(s, b), 0);

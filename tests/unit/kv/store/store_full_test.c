@@ -33,7 +33,7 @@ struct disk {
 static int setup(void **state)
 {
 	struct disk *d = calloc(1, sizeof *d);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	*state = d;
 	strcpy(d->directory, "/tmp/test_kv_store_full.XXXXXX");
@@ -41,7 +41,7 @@ static int setup(void **state)
 	snprintf(d->path, sizeof d->path, "%s/db", d->directory);
 	snprintf(d->filler, sizeof d->filler, "%s/filler", d->directory);
 	if (unshare(CLONE_NEWNS) != 0 ||
-	    mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+	    mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0 ||
 	    mount("test", d->directory, "tmpfs", 0, "size=128m") != 0) {
 		return 0;
 	}
@@ -54,7 +54,7 @@ static int teardown(void **state)
 {
 	struct disk *d = *state;
 
-	if (d->store != NULL) {
+	if (d->store != nullptr) {
 		d->store->ops->close(d->store);
 		assert_int_equal(umount(d->directory), 0);
 	}
@@ -69,7 +69,7 @@ static void change(struct store *s, unsigned first, unsigned end, bool remove)
 	uint8_t noise[KEY_BYTES];
 
 	while (first < end) {
-		struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+		struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 
 		for (unsigned n = 0; n < STEP && first < end; n++, first++) {
 			char key[16];
@@ -127,21 +127,21 @@ static void a_reopened_store_reclaims_deleted_space(void **state)
 	int tries = deadline_ms() / 100;
 	int looks = deadline_seconds();
 
-	if (s == NULL) {
+	if (s == nullptr) {
 		skip(); /* needs root */
 		return;
 	}
 	for (int n = 0; n < 3; n++) {
 		change(s, 0, KEYS / 2, false);
-		(void)poll(NULL, 0, 500);
+		(void)poll(nullptr, 0, 500);
 	}
 	change(s, KEYS / 2, KEYS, false);
-	(void)poll(NULL, 0, 500);
+	(void)poll(nullptr, 0, 500);
 	before = s->ops->bytes(s);
 	fill(d, MIB / 2);
 	change(s, 0, KEYS, true);
 	while (s->ops->failures(s) == 0 && --tries > 0) {
-		(void)poll(NULL, 0, 100);
+		(void)poll(nullptr, 0, 100);
 	}
 	assert_true(tries > 0);
 	assert_int_equal(unlink(d->filler), 0);
@@ -149,7 +149,7 @@ static void a_reopened_store_reclaims_deleted_space(void **state)
 
 	assert_int_equal(s->ops->reopen(s), 0);
 	while (s->ops->bytes(s) > before / 2 && --looks > 0) {
-		(void)poll(NULL, 0, 1000);
+		(void)poll(nullptr, 0, 1000);
 	}
 	assert_true(looks > 0);
 	assert_int_equal(kv_scan(&s->reader, bytes_of_text("k"),
@@ -162,11 +162,11 @@ static void a_reopened_store_reclaims_deleted_space(void **state)
 static void a_start_on_a_disk_without_a_free_byte_says_so(void **state)
 {
 	struct disk *d = *state;
-	struct buffer problem = {0};
-	struct buffer value = {0};
+	struct buffer problem = {};
+	struct buffer value = {};
 	int rc;
 
-	if (d->store == NULL) {
+	if (d->store == nullptr) {
 		skip(); /* needs root */
 		return;
 	}
@@ -192,18 +192,18 @@ static void a_start_on_a_disk_without_a_free_byte_says_so(void **state)
 static void a_start_with_little_space_works_or_says_so(void **state)
 {
 	struct disk *d = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = STATUS_NO_SPACE;
 	char *options;
 	glob_t found;
 
-	if (d->store == NULL) {
+	if (d->store == nullptr) {
 		skip(); /* needs root */
 		return;
 	}
 	d->store->ops->close(d->store);
 	options = mem_printf("%s/OPTIONS-*", d->path);
-	assert_int_equal(glob(options, 0, NULL, &found), 0);
+	assert_int_equal(glob(options, 0, nullptr, &found), 0);
 	assert_int_equal(unlink(found.gl_pathv[0]), 0);
 	globfree(&found);
 	for (uint64_t left = 0; rc == STATUS_NO_SPACE; left += 4096) {
@@ -214,7 +214,7 @@ static void a_start_with_little_space_works_or_says_so(void **state)
 	}
 
 	assert_int_equal(rc, 0);
-	assert_int_equal(glob(options, 0, NULL, &found), 0);
+	assert_int_equal(glob(options, 0, nullptr, &found), 0);
 	assert_null(strstr(found.gl_pathv[found.gl_pathc - 1], ".dbtmp"));
 	globfree(&found);
 	mem_free(options);
@@ -235,5 +235,6 @@ int main(void)
 			teardown),
 	};
 
-	return cmocka_run_group_tests_name("kv/store_full", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/store_full", tests, nullptr,
+					   nullptr);
 }

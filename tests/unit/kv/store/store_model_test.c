@@ -109,7 +109,7 @@ static struct bytes value_of(uint32_t stamp)
 
 static void check_get(struct kv_reader *r, const struct model *m, size_t i)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc;
 
 	buffer_append(&value, "left over", 9);
@@ -182,9 +182,9 @@ static void check_some_reader(void)
 {
 	unsigned i = below(VIEWS + 2);
 
-	if (i < VIEWS && t.views[i] != NULL) {
+	if (i < VIEWS && t.views[i] != nullptr) {
 		check_reader(&t.views[i]->reader, &t.frozen[i]);
-	} else if (i == VIEWS && t.batch != NULL) {
+	} else if (i == VIEWS && t.batch != nullptr) {
 		check_reader(&t.batch->reader, &t.changed);
 	} else {
 		check_reader(&t.p->rocks->reader, &t.committed);
@@ -198,8 +198,8 @@ static void change(struct store *s)
 	unsigned count =
 		1 + below(below(40) == 0 ? 2 * WRITE_BACK_KEYS_MAX : 6);
 
-	if (t.batch == NULL) {
-		t.batch = s->ops->begin(s, NULL, NULL);
+	if (t.batch == nullptr) {
+		t.batch = s->ops->begin(s, nullptr, nullptr);
 		t.changed = t.committed;
 	}
 	while (count-- > 0) {
@@ -224,7 +224,7 @@ static void commit(struct store *s)
 
 	change(s);
 	rc = s->ops->commit(s, t.batch);
-	t.batch = NULL;
+	t.batch = nullptr;
 	EXPECT(rc == 0 || (rc == STATUS_NO_SPACE && rocksdb_spy.is_full));
 	if (rc == 0) {
 		t.committed = t.history[t.history_count++] = t.changed;
@@ -234,18 +234,18 @@ static void commit(struct store *s)
 
 static void abort_batch(struct store *s)
 {
-	if (t.batch != NULL) {
+	if (t.batch != nullptr) {
 		s->ops->abort(s, t.batch);
-		t.batch = NULL;
+		t.batch = nullptr;
 	}
 }
 
 static void close_view(struct store *s, size_t i)
 {
-	if (t.views[i] != NULL) {
+	if (t.views[i] != nullptr) {
 		EXPECT(equals(&t.views[i]->reader, &t.frozen[i]));
 		s->ops->view_close(s, t.views[i]);
-		t.views[i] = NULL;
+		t.views[i] = nullptr;
 	}
 }
 
@@ -296,7 +296,7 @@ static void checkpoint(struct store *s)
 {
 	char *path = mem_printf("%s/copy", t.p->directory);
 	int rc = s->ops->checkpoint(s, path);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct store *copy;
 
 	EXPECT(rc == 0 || (rc == STATUS_NO_SPACE && rocksdb_spy.is_full));
@@ -314,10 +314,10 @@ static void checkpoint(struct store *s)
 static void flush_below(struct store *s)
 {
 	rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
-	char *error = NULL;
+	char *error = nullptr;
 
 	rocksdb_flush(rocks_of(s)->db, options, &error);
-	EXPECT(error == NULL);
+	EXPECT(error == nullptr);
 	rocksdb_flushoptions_destroy(options);
 }
 
@@ -387,18 +387,18 @@ static void the_store_answers_like_its_model(void **state)
 {
 	const char *one = getenv("SEED");
 	const char *count = getenv("SEEDS");
-	uint8_t word[KEY_BYTES] = {0};
+	uint8_t word[KEY_BYTES] = {};
 
 	(void)state;
 	assert_int_equal(add_keys(0, word, 0), KEYS);
 	for (size_t i = 0; i < sizeof noise; i++) {
 		noise[i] = (uint8_t)rand();
 	}
-	if (one != NULL) {
+	if (one != nullptr) {
 		run_history((unsigned)atoi(one));
 		return;
 	}
-	for (int i = 1; i <= (count != NULL ? atoi(count) : SEEDS); i++) {
+	for (int i = 1; i <= (count != nullptr ? atoi(count) : SEEDS); i++) {
 		run_history((unsigned)i);
 	}
 	assert_true(refused_commits > 0);
@@ -410,5 +410,6 @@ int main(void)
 		cmocka_unit_test(the_store_answers_like_its_model),
 	};
 
-	return cmocka_run_group_tests_name("kv/store_model", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/store_model", tests, nullptr,
+					   nullptr);
 }

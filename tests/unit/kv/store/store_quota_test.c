@@ -24,7 +24,7 @@ struct disk {
 
 static int open_store(struct disk *d)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = store_open_rocksdb(d->directory, &d->store, &problem);
 
 	buffer_deinit(&problem);
@@ -55,7 +55,7 @@ static int teardown(void **state)
 
 static void put_all(struct store *s, const char *value)
 {
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 
 	for (int i = 0; i < KEYS; i++) {
 		char key[16];
@@ -68,7 +68,7 @@ static void put_all(struct store *s, const char *value)
 
 static void assert_value(struct store *s, const char *expected)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	assert_int_equal(kv_get(&s->reader, bytes_of_text("k7"), &value), 0);
 	assert_string_equal(buffer_text(&value), expected);
@@ -91,7 +91,7 @@ static void recover_from(struct disk *d, void (*use_up)(bool used_up))
 	use_up(false);
 	while (d->store->ops->flush(d->store) != 0) {
 		assert_true(++tries < deadline_ms() / PAUSE_MS);
-		(void)poll(NULL, 0, PAUSE_MS);
+		(void)poll(nullptr, 0, PAUSE_MS);
 	}
 }
 
@@ -107,7 +107,7 @@ static void assert_waits_for(struct disk *d, void (*use_up)(bool used_up))
 static void a_flush_after_a_recovery_is_complete(void **state)
 {
 	struct disk *d = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct store *s = d->store, *copy;
 	char directory[80];
 
@@ -165,5 +165,6 @@ int main(void)
 			a_flush_after_a_recovery_is_complete, setup, teardown),
 	};
 
-	return cmocka_run_group_tests_name("kv/store_quota", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/store_quota", tests, nullptr,
+					   nullptr);
 }

@@ -24,7 +24,7 @@ enum { FOOTER_BYTES = 53 };
 /* Write one table. Its keys are alike, so that its index is compressed. */
 static void GIVEN_TABLE(struct store *s, unsigned count, unsigned seed)
 {
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 
 	for (unsigned i = 0; i < count; i++) {
 		char key[64], value[1024];
@@ -41,7 +41,7 @@ static void GIVEN_TABLE(struct store *s, unsigned count, unsigned seed)
 static void GIVEN_TWO_TABLES(struct store *s)
 {
 	const char *name = "disable_auto_compactions", *value = "true";
-	char *error = NULL;
+	char *error = nullptr;
 
 	rocksdb_set_options(rocks_of(s)->db, 1, &name, &value, &error);
 	assert_null(error);
@@ -51,7 +51,7 @@ static void GIVEN_TWO_TABLES(struct store *s)
 
 static int scrub(struct store *s)
 {
-	return s->ops->scrub(s, NULL, NULL);
+	return s->ops->scrub(s, nullptr, nullptr);
 }
 
 static bool go_on(void *context, struct bytes key, struct bytes value)
@@ -64,7 +64,7 @@ static bool go_on(void *context, struct bytes key, struct bytes value)
 
 static int read_all(struct kv_reader *r)
 {
-	return kv_scan(r, bytes_of("", 0), bytes_of("", 0), go_on, NULL);
+	return kv_scan(r, bytes_of("", 0), bytes_of("", 0), go_on, nullptr);
 }
 
 /* Return the path of the first file that matches. The caller frees it. */
@@ -73,7 +73,7 @@ static char *find(const char *directory, const char *pattern)
 	char *all = mem_printf("%s/%s", directory, pattern);
 	glob_t found;
 
-	assert_int_equal(glob(all, 0, NULL, &found), 0);
+	assert_int_equal(glob(all, 0, nullptr, &found), 0);
 	mem_free(all);
 	all = mem_strdup(found.gl_pathv[0]);
 	globfree(&found);
@@ -200,7 +200,7 @@ static void a_checkpoint_is_verified(void **state)
 {
 	struct pair *p = *state;
 	char *copy = mem_printf("%s/copy", p->directory);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct store *peeked;
 
 	GIVEN_TABLE(p->rocks, 5, 1);
@@ -292,7 +292,8 @@ static bool compact(void *context, size_t bytes)
 	struct pacer *c = context;
 
 	if (bytes == FOOTER_BYTES && c->bytes++ == 0) {
-		rocksdb_compact_range(rocks_of(c->store)->db, NULL, 0, NULL, 0);
+		rocksdb_compact_range(rocks_of(c->store)->db, nullptr, 0,
+				      nullptr, 0);
 	}
 	return true;
 }
@@ -328,19 +329,20 @@ static void *keep_scrubbing(void *context)
 	while (!c->is_done && c->rc == 0) {
 		c->rc = scrub(c->store);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void other_work_raises_no_alarm_but_damage_does(void **state)
 {
 	struct pair *p = *state;
-	struct scrubber c = {0};
+	struct scrubber c = {};
 	struct store *s = swappable_new(p->rocks, p->path, on_damage, &c);
 	pthread_t thread;
 	char *path;
 
 	c.store = p->rocks = s;
-	assert_int_equal(pthread_create(&thread, NULL, keep_scrubbing, &c), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, keep_scrubbing, &c),
+			 0);
 	for (unsigned i = 0; i < 30; i++) {
 		int rc = s->ops->reopen(s);
 
@@ -348,7 +350,7 @@ static void other_work_raises_no_alarm_but_damage_does(void **state)
 		GIVEN_TABLE(s, 200, i);
 	}
 	c.is_done = true;
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 	assert_int_equal(c.rc, 0);
 	assert_int_equal(c.damaged, 0);
 
@@ -373,7 +375,7 @@ static uint64_t cached_bytes(struct store *s)
 static void a_view_for_a_scan_leaves_the_cache_alone(void **state)
 {
 	struct store *s = ((struct pair *)*state)->rocks;
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct kv_view *view;
 	uint64_t before;
 	char key[64];
@@ -414,6 +416,6 @@ int main(void)
 		STORE_TEST(a_view_for_a_scan_leaves_the_cache_alone),
 	};
 
-	return cmocka_run_group_tests_name("kv/store/store_scrub", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/store/store_scrub", tests,
+					   nullptr, nullptr);
 }

@@ -31,8 +31,8 @@ static void random_key(char key[16])
 static void assert_same_get(struct kv_reader *a, struct kv_reader *b,
 			    char key[16])
 {
-	struct buffer left = {0};
-	struct buffer right = {0};
+	struct buffer left = {};
+	struct buffer right = {};
 	int rc;
 
 	random_key(key);
@@ -58,8 +58,8 @@ static void assert_same(struct kv_reader *a, struct kv_reader *b)
 
 static void change_both(struct pair *p, bool commit)
 {
-	struct kv_batch *a = p->rocks->ops->begin(p->rocks, NULL, NULL);
-	struct kv_batch *b = p->memory->ops->begin(p->memory, NULL, NULL);
+	struct kv_batch *a = p->rocks->ops->begin(p->rocks, nullptr, nullptr);
+	struct kv_batch *b = p->memory->ops->begin(p->memory, nullptr, nullptr);
 	char key[16];
 	char value[600];
 
@@ -115,13 +115,13 @@ static void a_scan_passes_no_removed_key_beyond_its_prefix(void **state)
 	struct pair *p = *state;
 	struct store *s = p->rocks;
 	rocksdb_perfcontext_t *counters = rocksdb_perfcontext_create();
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 	struct kv_view *view;
 
 	kv_remove(b, bytes_of_text("b"));
 	assert_int_equal(s->ops->commit(s, b), 0);
 	assert_int_equal(rocks_write_back(rocks_of(s)), 0);
-	b = s->ops->begin(s, NULL, NULL);
+	b = s->ops->begin(s, nullptr, nullptr);
 	view = s->ops->view(s);
 	rocksdb_set_perf_level(rocksdb_enable_count);
 	rocksdb_perfcontext_reset(counters);
@@ -146,7 +146,7 @@ static void a_prefix_may_end_with_the_highest_byte(void **state)
 
 	for (size_t i = 0; i < COUNT_OF(stores); i++) {
 		struct kv_batch *b =
-			stores[i]->ops->begin(stores[i], NULL, NULL);
+			stores[i]->ops->begin(stores[i], nullptr, nullptr);
 
 		for (size_t k = 0; k < COUNT_OF(keys); k++) {
 			kv_put(b, bytes_of_text(keys[k]), bytes_of_text("v"));
@@ -185,8 +185,8 @@ static void a_batch_sees_its_own_changes_and_no_one_else_does(void **state)
 
 	for (size_t i = 0; i < COUNT_OF(stores); i++) {
 		struct store *s = stores[i];
-		struct kv_batch *b = s->ops->begin(s, NULL, NULL);
-		struct buffer value = {0};
+		struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
+		struct buffer value = {};
 
 		kv_put(b, key, bytes_of_text("new"));
 
@@ -206,13 +206,13 @@ static void memory_forgets_what_was_not_flushed(void **state)
 {
 	struct pair *p = *state;
 	struct store *s = p->memory;
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
-	struct buffer value = {0};
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
+	struct buffer value = {};
 
 	kv_put(b, bytes_of_text("kept"), bytes_of_text("1"));
 	assert_int_equal(s->ops->commit(s, b), 0);
 	assert_int_equal(s->ops->flush(s), 0);
-	b = s->ops->begin(s, NULL, NULL);
+	b = s->ops->begin(s, nullptr, nullptr);
 	kv_put(b, bytes_of_text("lost"), bytes_of_text("1"));
 	assert_int_equal(s->ops->commit(s, b), 0);
 
@@ -233,8 +233,8 @@ static void the_hash_of_memory_tells_contents_apart(void **state)
 {
 	struct pair *p = *state;
 	struct store *s = p->memory;
-	struct store *other = memstore_open(NULL);
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct store *other = memstore_open(nullptr);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 	uint64_t one;
 	uint64_t swapped;
 
@@ -247,7 +247,7 @@ static void the_hash_of_memory_tells_contents_apart(void **state)
 	swapped = hash_of(&b->reader);
 	assert_int_equal(s->ops->commit(s, b), 0);
 
-	b = other->ops->begin(other, NULL, NULL);
+	b = other->ops->begin(other, nullptr, nullptr);
 	kv_put(b, bytes_of_text("c"), bytes_of_text("4"));
 	kv_put(b, bytes_of_text("b"), bytes_of_text("1"));
 	kv_put(b, bytes_of_text("a"), bytes_of_text("2"));
@@ -266,7 +266,7 @@ static void the_hash_of_memory_tells_contents_apart(void **state)
 static void memory_keeps_some_of_what_was_not_flushed(void **state)
 {
 	struct memdisk *disk = memdisk_new();
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct store *s;
 
 	(void)state;
@@ -300,7 +300,7 @@ static void a_database_open_elsewhere_is_busy(void **state)
 {
 	struct pair *p = *state;
 	struct store *second;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(store_open_rocksdb(p->path, &second, &problem),
 			 STATUS_BUSY);
@@ -319,7 +319,7 @@ static void a_new_directory_at_the_same_path_is_left_alone(void **state)
 	assert_int_equal(rename(p->path, moved), 0);
 	assert_int_equal(mkdir(p->path, 0700), 0);
 
-	b = p->rocks->ops->begin(p->rocks, NULL, NULL);
+	b = p->rocks->ops->begin(p->rocks, nullptr, nullptr);
 	kv_put(b, bytes_of_text("key"), bytes_of_text("value"));
 	assert_int_equal(p->rocks->ops->commit(p->rocks, b), 0);
 	assert_int_equal(p->rocks->ops->flush(p->rocks), 0);
@@ -333,7 +333,7 @@ static void a_new_directory_at_the_same_path_is_left_alone(void **state)
 static void a_damaged_database_is_named(void **state)
 {
 	struct pair *p = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char path[128];
 	struct store *again;
 
@@ -353,7 +353,7 @@ static void a_damaged_database_is_named(void **state)
 /* Write 4 KiB of random data to each of `count` keys, or remove the keys. */
 static void change_many(struct store *s, unsigned count, bool remove)
 {
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 	uint8_t noise[4096];
 
 	for (unsigned n = 0; n < count; n++) {
@@ -405,7 +405,7 @@ static void many_keys_removed_give_their_space_back_unasked(void **state)
 	assert_true(s->ops->bytes(s) > 16000000);
 	change_many(s, 4000, true);
 	while (s->ops->bytes(s) > 1000000 && --looks > 0) {
-		(void)poll(NULL, 0, 10);
+		(void)poll(nullptr, 0, 10);
 	}
 	assert_true(looks > 0);
 	put_one(p->memory, "kept", "1");
@@ -432,7 +432,7 @@ static void a_later_change_frees_what_a_view_has_held(void **state)
 	assert_int_equal(s->ops->flush(s), 0);
 
 	while (s->ops->bytes(s) > 1000000 && --looks > 0) {
-		(void)poll(NULL, 0, 10);
+		(void)poll(nullptr, 0, 10);
 	}
 	assert_true(looks > 0);
 }
@@ -458,5 +458,5 @@ int main(void)
 		STORE_TEST(many_keys_removed_give_their_space_back_unasked),
 	};
 
-	return cmocka_run_group_tests_name("kv/store", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/store", tests, nullptr, nullptr);
 }

@@ -53,8 +53,8 @@ static bool there(const struct place *p, unsigned n)
  * value. */
 static struct store *new_store(struct place *p, const char *value)
 {
-	struct store *s = memstore_open(NULL);
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct store *s = memstore_open(nullptr);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 	char *path = path_of(p, ++p->count);
 
 	kv_put(b, bytes_of_text("a"), bytes_of_text(value));
@@ -94,7 +94,7 @@ static int teardown(void **state)
 {
 	struct place *p = *state;
 
-	if (p->front != NULL) {
+	if (p->front != nullptr) {
 		p->front->ops->close(p->front);
 	}
 	assert_int_equal(directory_remove(p->home), 0);
@@ -105,7 +105,7 @@ static int teardown(void **state)
 static void assert_value(struct kv_reader *r, const char *key,
 			 const char *expected)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	assert_int_equal(kv_get(r, bytes_of_text(key), &value), 0);
 	assert_string_equal(buffer_text(&value), expected);
@@ -140,7 +140,7 @@ static void corruption_found_by_a_read_is_reported(void **state)
 	struct place *p = *state;
 	struct store *first = new_store(p, "rot");
 	char *path = path_of(p, p->count);
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	first->reader.ops = &rotten;
 	swappable_replace(p->front, first, path);
@@ -158,7 +158,7 @@ static void calls_reach_the_wrapped_store(void **state)
 {
 	struct place *p = *state;
 	struct store *s = p->front;
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 	struct kv_view *view = s->ops->view(s);
 	char *copy = path_of(p, 99);
 
@@ -168,7 +168,7 @@ static void calls_reach_the_wrapped_store(void **state)
 	assert_value(&s->reader, "a", "changed");
 	assert_value(&view->reader, "a", "one");
 	s->ops->view_close(s, view);
-	b = s->ops->begin(s, NULL, NULL);
+	b = s->ops->begin(s, nullptr, nullptr);
 	kv_remove(b, bytes_of_text("b"));
 	s->ops->abort(s, b);
 	assert_value(&s->reader, "b", "one");
@@ -250,10 +250,10 @@ static void it_is_reopened_when_nobody_uses_it(void **state)
 
 	assert_int_equal(f->ops->reopen(f), STATUS_BUSY);
 	f->ops->view_close(f, v);
-	b = f->ops->begin(f, NULL, NULL);
+	b = f->ops->begin(f, nullptr, nullptr);
 	assert_int_equal(f->ops->reopen(f), STATUS_BUSY);
 	assert_int_equal(f->ops->commit(f, b), 0);
-	b = f->ops->begin(f, NULL, NULL);
+	b = f->ops->begin(f, nullptr, nullptr);
 	f->ops->abort(f, b);
 	assert_int_equal(f->ops->reopen(f), 0);
 }
@@ -265,7 +265,7 @@ static void a_replaced_store_is_released_at_close(void **state)
 	replace(p, "two");
 	replace(p, "three");
 	p->front->ops->close(p->front);
-	p->front = NULL;
+	p->front = nullptr;
 	assert_false(there(p, 1));
 	assert_false(there(p, 2));
 	assert_true(there(p, 3));
@@ -281,7 +281,7 @@ struct readers {
 
 static unsigned number_of(struct kv_reader *r, const char *key)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	unsigned number;
 
 	assert_int_equal(kv_get(r, bytes_of_text(key), &value), 0);
@@ -305,7 +305,7 @@ static void *read_on(void *context)
 		assert_int_equal(number_of(&view->reader, "b"), a);
 		r->front->ops->view_close(r->front, view);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void *sweep_on(void *context)
@@ -315,7 +315,7 @@ static void *sweep_on(void *context)
 	while (!atomic_load(&r->stop)) {
 		(void)swappable_sweep(r->front);
 	}
-	return NULL;
+	return nullptr;
 }
 
 static void readers_live_through_many_replacements(void **state)
@@ -328,7 +328,7 @@ static void readers_live_through_many_replacements(void **state)
 	replace(p, "0");
 	for (int i = 0; i <= READERS; i++) {
 		assert_int_equal(
-			pthread_create(&threads[i], NULL,
+			pthread_create(&threads[i], nullptr,
 				       i < READERS ? read_on : sweep_on, &r),
 			0);
 	}
@@ -339,7 +339,7 @@ static void readers_live_through_many_replacements(void **state)
 	}
 	atomic_store(&r.stop, true);
 	for (int i = 0; i <= READERS; i++) {
-		pthread_join(threads[i], NULL);
+		pthread_join(threads[i], nullptr);
 	}
 	assert_int_equal(swappable_sweep(p->front), 0);
 	assert_false(there(p, p->count - 1));
@@ -353,7 +353,7 @@ static void a_directory_that_cannot_be_removed_stays_on_the_list(void **state)
 	char *path = mem_printf("%s/%0255d", p->home, 0);
 
 	assert_int_equal(directory_make(path), 0);
-	swappable_replace(p->front, memstore_open(NULL), path);
+	swappable_replace(p->front, memstore_open(nullptr), path);
 	replace(p, "three");
 
 	assert_int_equal(swappable_sweep(p->front), 1);
@@ -383,5 +383,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("kv/store/swappable_store", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -39,7 +39,7 @@ static struct bytes name_of(char name[NAME_BYTES], char letter, unsigned number)
 /* Commit `count` keys from the given number on, each with so many bytes. */
 static int put_many(unsigned first, unsigned count, size_t size)
 {
-	struct kv_batch *b = store->ops->begin(store, NULL, NULL);
+	struct kv_batch *b = store->ops->begin(store, nullptr, nullptr);
 	char name[NAME_BYTES];
 
 	for (unsigned i = first; i < first + count; i++) {
@@ -50,20 +50,20 @@ static int put_many(unsigned first, unsigned count, size_t size)
 
 static void remove_one(const char *key)
 {
-	struct kv_batch *b = store->ops->begin(store, NULL, NULL);
+	struct kv_batch *b = store->ops->begin(store, nullptr, nullptr);
 
 	kv_remove(b, bytes_of_text(key));
 	assert_int_equal(store->ops->commit(store, b), 0);
 }
 
-/* expected NULL: the key is absent. */
+/* expected nullptr: the key is absent. */
 static void assert_value(struct kv_reader *r, const char *key,
 			 const char *expected)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	assert_int_equal(kv_get(r, bytes_of_text(key), &value),
-			 expected != NULL ? 0 : STATUS_NOT_FOUND);
+			 expected != nullptr ? 0 : STATUS_NOT_FOUND);
 	assert_string_equal(buffer_text(&value), expected ? expected : "");
 	buffer_deinit(&value);
 }
@@ -88,7 +88,7 @@ static void only_the_last_value_of_a_key_is_written(void **state)
 static void a_key_that_came_and_went_is_not_written(void **state)
 {
 	(void)state;
-	assert_value(&store->reader, "result", NULL);
+	assert_value(&store->reader, "result", nullptr);
 	put_one(store, "result", "1");
 	remove_one("result");
 	write_back();
@@ -101,9 +101,9 @@ static void a_flush_may_come_between_begin_and_commit(void **state)
 	struct kv_batch *b;
 
 	(void)state;
-	assert_value(&store->reader, "result", NULL);
+	assert_value(&store->reader, "result", nullptr);
 	put_one(store, "result", "1");
-	b = store->ops->begin(store, NULL, NULL);
+	b = store->ops->begin(store, nullptr, nullptr);
 	kv_remove(b, bytes_of_text("result"));
 	assert_int_equal(store->ops->flush(store), 0);
 	assert_value(&store->reader, "result", "1");
@@ -113,7 +113,7 @@ static void a_flush_may_come_between_begin_and_commit(void **state)
 			 rocksdb_get_latest_sequence_number(
 				 rocks_of(store)->db)); /* WB6 */
 	assert_int_equal(store->ops->reopen(store), 0);
-	assert_value(&store->reader, "result", NULL);
+	assert_value(&store->reader, "result", nullptr);
 }
 
 static void a_key_is_read_from_rocksdb_once_by_all_readers(void **state)
@@ -126,12 +126,12 @@ static void a_key_is_read_from_rocksdb_once_by_all_readers(void **state)
 
 		put_one(store, "key", value);
 		write_back();
-		b = store->ops->begin(store, NULL, NULL);
+		b = store->ops->begin(store, nullptr, nullptr);
 		view = store->ops->view(store);
 		assert_value(&store->reader, "key", value);
 		assert_value(&b->reader, "key", value);
 		assert_value(&view->reader, "key", value);
-		assert_value(&view->reader, "absent", NULL);
+		assert_value(&view->reader, "absent", nullptr);
 		store->ops->view_close(store, view);
 		store->ops->abort(store, b);
 	}
@@ -165,7 +165,8 @@ static void a_scan_that_is_ended_takes_no_further_step(void **state)
 	(void)state;
 	assert_int_equal(put_many(0, 1000, 1), 0);
 	assert_int_equal(put_many(0, 100, 2), 0);
-	assert_int_equal(kv_scan(&store->reader, all, all, take_one, NULL), 0);
+	assert_int_equal(kv_scan(&store->reader, all, all, take_one, nullptr),
+			 0);
 	assert_int_equal(rocksdb_spy.steps, 0);
 }
 
@@ -294,7 +295,7 @@ static void a_full_disk_refuses_only_the_commit_that_needs_it(void **state)
 	rocksdb_spy.is_full = false;
 	assert_int_equal(store->ops->reopen(store), 0);
 	assert_value(&store->reader, "k00000007", "");
-	assert_value(&store->reader, "k00900000", NULL);
+	assert_value(&store->reader, "k00900000", nullptr);
 }
 
 /* --- Threads -------------------------------------------------------------- */
@@ -304,7 +305,7 @@ static void read_during_the_write(void)
 	struct kv_view *view = store->ops->view(store);
 
 	assert_value(&view->reader, "key", "1");
-	assert_value(&store->reader, "k00000000", NULL);
+	assert_value(&store->reader, "k00000000", nullptr);
 	store->ops->view_close(store, view);
 }
 
@@ -326,7 +327,7 @@ static atomic_uint rounds; /* of the readers */
 
 static uint32_t number_at(struct kv_reader *r, struct bytes key)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = kv_get(r, key, &value);
 	uint32_t number = rc == 0 ? get_le32(value.data) : 0;
 
@@ -337,7 +338,7 @@ static uint32_t number_at(struct kv_reader *r, struct bytes key)
 
 static void commit_number(uint32_t n)
 {
-	struct kv_batch *b = store->ops->begin(store, NULL, NULL);
+	struct kv_batch *b = store->ops->begin(store, nullptr, nullptr);
 	char name[NAME_BYTES];
 	uint8_t value[4];
 
@@ -403,7 +404,7 @@ static void readers_on_other_threads_see_whole_commits(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < READERS; i++) {
-		thread_start(&readers[i], NULL, read_on, NULL);
+		thread_start(&readers[i], nullptr, read_on, nullptr);
 	}
 	for (uint32_t n = 1; n <= COMMITS; n++) {
 		while (rounds < n / 20) {
@@ -413,7 +414,7 @@ static void readers_on_other_threads_see_whole_commits(void **state)
 		committed = n;
 	}
 	for (size_t i = 0; i < READERS; i++) {
-		assert_int_equal(pthread_join(readers[i], NULL), 0);
+		assert_int_equal(pthread_join(readers[i], nullptr), 0);
 	}
 	check_view(&store->reader);
 }
@@ -441,5 +442,6 @@ int main(void)
 		TEST(readers_on_other_threads_see_whole_commits),
 	};
 
-	return cmocka_run_group_tests_name("kv/write_back", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/write_back", tests, nullptr,
+					   nullptr);
 }

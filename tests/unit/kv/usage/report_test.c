@@ -187,7 +187,7 @@ static void an_older_leader_gets_a_list_once_it_is_short(void **state)
 	(void)state;
 	GIVEN_REPORT(7, 100, 10000);
 	send_into(&message);
-	assert_false(report_acknowledge(&sender, &(struct list_position){0}));
+	assert_false(report_acknowledge(&sender, &(struct list_position){}));
 	GIVEN_REPORT(8, 100, 1);
 
 	send_into(&message);
@@ -245,7 +245,7 @@ static void a_part_outside_its_list_does_not_decode(void **state)
  * keep-alives may arrive next. */
 static void lost_late_and_repeated_parts_make_no_wrong_report(void **state)
 {
-	struct buffer sent[4] = {{0}};
+	struct buffer sent[4] = {};
 	uint64_t random = 1;
 	uint64_t seen = 0;
 	unsigned arrivals = 0;
@@ -291,5 +291,6 @@ int main(void)
 		TEST(lost_late_and_repeated_parts_make_no_wrong_report),
 	};
 
-	return cmocka_run_group_tests_name("kv/report", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("kv/report", tests, nullptr,
+					   nullptr);
 }

@@ -72,7 +72,7 @@ static void the_order_of_keys_does_not_matter(void **state)
 /* Nodes of different releases compare these numbers. */
 static void the_hash_of_level_5_stays(void **state)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	(void)state;
 	given_states(7, 100, 0);
@@ -142,7 +142,7 @@ static void of_many_differences_some_are_named_and_nothing_else(void **state)
 
 static void a_sketch_is_decoded_as_it_was_and_nothing_else_is(void **state)
 {
-	struct buffer e = {0};
+	struct buffer e = {};
 
 	(void)state;
 	given_states(7, 1000, 5);
@@ -175,5 +175,5 @@ int main(void)
 			a_sketch_is_decoded_as_it_was_and_nothing_else_is),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

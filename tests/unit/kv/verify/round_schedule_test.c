@@ -49,7 +49,7 @@ static void a_different_member_gets_time_to_leave(void **state)
 static uint64_t busiest_day_s(uint64_t round_s)
 {
 	struct round_schedule s = {.last_ms = START_MS};
-	uint64_t busy_s[3] = {0};
+	uint64_t busy_s[3] = {};
 	uint64_t most_s = 0;
 
 	for (uint64_t ms = START_MS; ms < 3ULL * SCHEDULE_DAY_MS; ms += 1000) {
@@ -99,5 +99,5 @@ int main(void)
 		cmocka_unit_test(requested_rounds_delay_no_others),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

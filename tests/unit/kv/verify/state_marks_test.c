@@ -28,7 +28,7 @@ static void a_suspicion_outlasts_a_restart_until_it_is_lifted(void **state)
 	assert_true(marks.is_suspect);
 	assert_true(marks.is_outvoted);
 
-	marks = after_restart(fixture, (struct state_marks){0});
+	marks = after_restart(fixture, (struct state_marks){});
 	assert_false(marks.is_suspect);
 	assert_false(marks.is_outvoted);
 }
@@ -41,6 +41,6 @@ int main(void)
 			kv_fixture_setup_rocks, kv_fixture_teardown),
 	};
 
-	return cmocka_run_group_tests_name("kv/verify/state_marks", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("kv/verify/state_marks", tests,
+					   nullptr, nullptr);
 }

@@ -38,7 +38,7 @@ static bool on_pause(void *context, uint64_t work_done, uint64_t ms)
 
 static void put(struct store *s, const char *key, struct bytes value)
 {
-	struct kv_batch *b = s->ops->begin(s, NULL, NULL);
+	struct kv_batch *b = s->ops->begin(s, nullptr, nullptr);
 
 	kv_put(b, bytes_of_text(key), value);
 	assert_int_equal(s->ops->commit(s, b), 0);
@@ -47,7 +47,7 @@ static void put(struct store *s, const char *key, struct bytes value)
 static int setup(void **state)
 {
 	static const uint8_t value[VALUE_BYTES];
-	struct store *s = memstore_open(NULL);
+	struct store *s = memstore_open(nullptr);
 	char key[16];
 
 	for (int i = 0; i < KEYS; i++) {
@@ -80,8 +80,8 @@ static void scan(struct store *s, struct kv_reader *reader, struct run *r)
 				  .machine = &machine,
 				  .state = reader,
 				  .work_per_s = WORK_PER_S,
-				  .applied =
-					  r->is_requested ? &r->applied : NULL,
+				  .applied = r->is_requested ? &r->applied
+							     : nullptr,
 				  .pause = on_pause,
 				  .context = r};
 
@@ -91,8 +91,8 @@ static void scan(struct store *s, struct kv_reader *reader, struct run *r)
 static void the_records_of_kv_are_covered_too(void **state)
 {
 	struct store *s = *state;
-	struct run before = {0};
-	struct run after = {0};
+	struct run before = {};
+	struct run after = {};
 
 	scan(s, &s->reader, &before);
 	put(s, "mborn", bytes_of_text(""));
@@ -107,7 +107,7 @@ static void the_records_of_kv_are_covered_too(void **state)
 static void pauses_keep_the_rate(void **state)
 {
 	struct store *s = *state;
-	struct run r = {0};
+	struct run r = {};
 
 	scan(s, &s->reader, &r);
 	assert_in_range(r.pauses, KEYS, 3 * KEYS);
@@ -130,7 +130,7 @@ static void a_requested_scan_pauses_only_for_writers(void **state)
 static void the_finding_of_the_check_is_reported(void **state)
 {
 	struct store *s = *state;
-	struct run r = {0};
+	struct run r = {};
 
 	put(s, "fault", bytes_of_text("a link count is wrong"));
 	scan(s, &s->reader, &r);
@@ -166,7 +166,7 @@ static void a_read_that_fails_in_the_check_is_damage(void **state)
 {
 	static const struct kv_reader_ops ops = {get_rotten, scan_nothing};
 	struct kv_reader rotten = {&ops};
-	struct run r = {0};
+	struct run r = {};
 
 	scan(*state, &rotten, &r);
 	assert_int_equal(r.result.outcome, SCAN_DAMAGED);
@@ -179,7 +179,7 @@ static void a_read_that_fails_without_damage_cancels_the_scan(void **state)
 
 	for (unsigned nth = 1; nth <= 2; nth++) {
 		struct failing_batch f;
-		struct run r = {0};
+		struct run r = {};
 
 		failing_batch_init_reader(&f, &s->reader);
 		f.nth = nth;
@@ -202,5 +202,5 @@ int main(void)
 		TEST(a_read_that_fails_without_damage_cancels_the_scan),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -26,7 +26,7 @@ static struct node_status status;
 
 static void tell(size_t from, size_t to)
 {
-	struct buffer message = {0};
+	struct buffer message = {};
 	struct round_report report;
 	struct bytes sketch;
 
@@ -98,7 +98,7 @@ static void given(const char *text)
 	char states[NODES_MAX];
 	bool is_voter = true;
 
-	(void)teardown(NULL);
+	(void)teardown(nullptr);
 	status = (struct node_status){.founded = true};
 	now_ms = BEGAN_MS;
 	for (; *text != '\0'; text++) {
@@ -110,7 +110,7 @@ static void given(const char *text)
 				(struct node_member){.id = count + 1,
 						     .voter = is_voter,
 						     .connected = *text != '-'};
-			nodes[count] = (struct round){0};
+			nodes[count] = (struct round){};
 			round_init(&nodes[count++]);
 		}
 	}
@@ -283,8 +283,8 @@ static void damaged_voters_are_repaired_one_after_the_other(void **state)
 
 	(void)state;
 	given("??a");
-	round_set_own(&nodes[0], &damaged, NULL);
-	round_set_own(&nodes[1], &damaged, NULL);
+	round_set_own(&nodes[0], &damaged, nullptr);
+	round_set_own(&nodes[1], &damaged, nullptr);
 	exchange_after(0);
 	assert_string_equal(findings_of(2), "dd=");
 	assert_string_equal(repaired_under(3), "1");
@@ -403,14 +403,14 @@ static const char *turns_of(const char *roles)
 
 		own->awaits_turn = roles[i] == 'w';
 		own->is_repairing = roles[i] == 'r';
-		own->applied = strchr("wb", roles[i]) != NULL ? 0 : INDEX;
+		own->applied = strchr("wb", roles[i]) != nullptr ? 0 : INDEX;
 	}
 	exchange_after(0);
 	(void)snprintf(text, sizeof text, "%s", roles);
 	for (size_t i = 0; i < count; i++) {
 		if (roles[i] == 'w' &&
 		    verdict_turn_obstacle(&nodes[i], 1, INDEX, now_ms) ==
-			    NULL) {
+			    nullptr) {
 			text[i] = 'G';
 		}
 	}
@@ -472,5 +472,5 @@ int main(void)
 			a_member_that_has_passed_the_entry_is_not_awaited),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, teardown);
+	return cmocka_run_group_tests(tests, nullptr, teardown);
 }

@@ -55,7 +55,7 @@ static void a_torn_write_leaves_the_one_before_it(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
-	const uint8_t torn[100] = {0};
+	const uint8_t torn[100] = {};
 	struct acked_index_file n;
 	(void)state;
 
@@ -86,5 +86,5 @@ int main(void)
 		cmocka_unit_test(a_torn_write_leaves_the_one_before_it),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

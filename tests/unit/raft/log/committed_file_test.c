@@ -69,7 +69,7 @@ static void a_new_log_has_no_commit_index(void **state)
 
 	assert_int_equal(committed_file_open(&m, faultdisk_disk(f)), 0);
 	committed_file_set(&m, 9);
-	assert_int_equal(committed_file_reset(&m, &(struct buffer){0}), 0);
+	assert_int_equal(committed_file_reset(&m, &(struct buffer){}), 0);
 	committed_file_set(&m, 2);
 	committed_file_close(&m);
 
@@ -93,7 +93,7 @@ static void a_reset_of_the_commit_index_survives_a_power_cut(void **state)
 		committed_file_set(&m, 9);
 		assert_int_equal(m.disk->ops->sync(m.file), 0);
 		assert_int_equal(m.disk->ops->sync_directory(m.disk), 0);
-		assert_int_equal(committed_file_reset(&m, &(struct buffer){0}),
+		assert_int_equal(committed_file_reset(&m, &(struct buffer){}),
 				 0);
 		committed_file_close(&m);
 		faultdisk_crash(f, seed);
@@ -178,5 +178,6 @@ int main(void)
 		cmocka_unit_test(
 			a_power_cut_leaves_a_saved_commit_index_or_none),
 	};
-	return cmocka_run_group_tests_name("node/mark", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("node/mark", tests, nullptr,
+					   nullptr);
 }

@@ -70,7 +70,7 @@ static int teardown_fault(void **state)
 static struct disk_file *GIVEN_FILE(struct disk *d, const char *name,
 				    const char *text)
 {
-	struct disk_file *file = NULL;
+	struct disk_file *file = nullptr;
 
 	assert_int_equal(d->ops->open(d, name, true, &file), 0);
 	assert_int_equal(d->ops->write(file, 0, text, strlen(text)), 0);
@@ -97,10 +97,10 @@ static void what_is_written_is_read(void **state)
 /* The old content is in the page cache, and is not synced. */
 static void a_direct_write_is_read_or_unsupported(void **state)
 {
-	static _Alignas(DISK_BLOCK_BYTES) char block[DISK_BLOCK_BYTES] = "new";
+	static alignas(DISK_BLOCK_BYTES) char block[DISK_BLOCK_BYTES] = "new";
 	struct disk *d = ((struct fixture *)*state)->disk;
 	struct disk_file *file = GIVEN_FILE(d, "a", "old");
-	struct disk_file *direct = NULL;
+	struct disk_file *direct = nullptr;
 	int rc = d->ops->open_direct(d, "a", &direct);
 	char text[3];
 
@@ -307,5 +307,6 @@ int main(void)
 		FAULT(no_call_takes_effect_after_a_power_cut),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/disk", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/log/disk", tests, nullptr,
+					   nullptr);
 }

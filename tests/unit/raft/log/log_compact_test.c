@@ -130,7 +130,7 @@ static void *read_first(void *context)
 	struct entry *e;
 
 	assert_int_equal(log_read(f->fixture.log, 1, &e), STATUS_NOT_FOUND);
-	return NULL;
+	return nullptr;
 }
 
 static void a_read_that_compaction_overtakes_finds_nothing(void **state)
@@ -140,13 +140,13 @@ static void a_read_that_compaction_overtakes_finds_nothing(void **state)
 
 	GIVEN_ENTRIES(f, 6);
 	faultdisk_hold_reads(f->fixture.disk, FIRST);
-	assert_int_equal(pthread_create(&reader, NULL, read_first, f), 0);
+	assert_int_equal(pthread_create(&reader, nullptr, read_first, f), 0);
 	faultdisk_await_held(f->fixture.disk);
 	assert_int_equal(log_compact(f->fixture.log, 3), 0);
 	assert_int_equal(log_prepare(f->fixture.log), 0);
 	faultdisk_release(f->fixture.disk);
 
-	assert_int_equal(pthread_join(reader, NULL), 0);
+	assert_int_equal(pthread_join(reader, nullptr), 0);
 }
 
 /* If the entry is replaced during the read, the reader gets the new one. */
@@ -158,7 +158,7 @@ static void *read_replaced(void *context)
 	assert_int_equal(log_read(f->fixture.log, 2, &e), 0);
 	assert_int_equal(e->term, 7);
 	entry_unref(e);
-	return NULL;
+	return nullptr;
 }
 
 static void a_read_that_a_truncation_overtakes_finds_the_new_entry(void **state)
@@ -168,12 +168,12 @@ static void a_read_that_a_truncation_overtakes_finds_the_new_entry(void **state)
 
 	GIVEN_ENTRIES(f, 2);
 	faultdisk_hold_reads(f->fixture.disk, FIRST);
-	assert_int_equal(pthread_create(&reader, NULL, read_replaced, f), 0);
+	assert_int_equal(pthread_create(&reader, nullptr, read_replaced, f), 0);
 	faultdisk_await_held(f->fixture.disk);
 	log_fixture_append(&f->fixture, &f->model, 7, 1, 1, 100);
 	faultdisk_release(f->fixture.disk);
 
-	assert_int_equal(pthread_join(reader, NULL), 0);
+	assert_int_equal(pthread_join(reader, nullptr), 0);
 }
 
 /* Entry 4 is in the segment in use. Its file is kept for reuse at first. */
@@ -219,6 +219,6 @@ int main(void)
 			a_read_that_a_truncation_overtakes_finds_the_new_entry),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/log_compact", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/log_compact", tests,
+					   nullptr, nullptr);
 }

@@ -127,13 +127,13 @@ static void then_the_log_holds(struct run *r)
 		log_fixture_differs(r->fixture.log, &r->wanted, r->base_max);
 	struct log_state state;
 
-	if (acked != NULL && wanted != NULL) {
+	if (acked != nullptr && wanted != nullptr) {
 		print_message("differs from what was acknowledged: %s, and "
 			      "from what was in progress: %s; %s\n",
 			      acked, wanted, log_fixture_problem(&r->fixture));
 	}
-	assert_true(acked == NULL || wanted == NULL);
-	if (acked != NULL) {
+	assert_true(acked == nullptr || wanted == nullptr);
+	if (acked != nullptr) {
 		r->acked = r->wanted;
 	}
 	log_state(r->fixture.log, &state);
@@ -208,7 +208,7 @@ static int step(struct run *r, uint64_t *seed)
  * It is reopened only if the fault struck during a restart. */
 static int go_on(struct run *r)
 {
-	if (r->fixture.log == NULL) {
+	if (r->fixture.log == nullptr) {
 		assert_int_equal(log_fixture_open(&r->fixture), 0);
 		then_the_log_holds(r);
 	}
@@ -307,9 +307,9 @@ static bool is_harmless_or_named(struct run *r, struct log_fixture *k,
 {
 	int rc = log_fixture_open(k);
 	bool is_fine =
-		rc == 0 ? log_fixture_differs(k->log, &r->acked, 0) == NULL
-			: rc == STATUS_CORRUPT &&
-				  strstr(log_fixture_problem(k), name) != NULL;
+		rc == 0 ? log_fixture_differs(k->log, &r->acked, 0) == nullptr
+			: rc == STATUS_CORRUPT && strstr(log_fixture_problem(k),
+							 name) != nullptr;
 
 	if (!is_fine) {
 		print_message("%s at %llu: %d %s\n", name,
@@ -432,7 +432,7 @@ static void a_sector_that_does_not_read_is_named(void **state)
 	struct disk broken;
 	struct disk_ops ops;
 	struct log_config config;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct log_fixture k;
 	struct log *log;
 	(void)state;
@@ -441,7 +441,7 @@ static void a_sector_that_does_not_read_is_named(void **state)
 	assert_int_equal(log_fixture_open(&k), 0);
 	log_fixture_append(&k, m, 1, 0, 2, 100);
 	log_close(k.log);
-	k.log = NULL;
+	k.log = nullptr;
 	ops = *faultdisk_disk(k.disk)->ops;
 	ops.read = read_first_block;
 	broken = *faultdisk_disk(k.disk);
@@ -477,5 +477,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/log/log under faults", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -21,7 +21,7 @@ static void assert_damage(struct fixture *f, const char *name,
 
 static void zero_sector(struct fixture *f, const char *name, uint64_t at)
 {
-	const uint8_t zeros[SEGMENT_SECTOR_BYTES] = {0};
+	const uint8_t zeros[SEGMENT_SECTOR_BYTES] = {};
 
 	faultdisk_overwrite(f->fixture.disk, name, at, zeros, sizeof zeros);
 }
@@ -334,6 +334,6 @@ int main(void)
 		LOG_TEST(no_segment_is_removed_after_a_failed_save),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/log: damage", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/log: damage", tests,
+					   nullptr, nullptr);
 }

@@ -34,7 +34,7 @@ int log_fixture_open(struct log_fixture *k)
 		.seed = 0x5eed,
 	};
 
-	CHECK(k->log == NULL);
+	CHECK(k->log == nullptr);
 	buffer_reset(&k->problem);
 	return log_open(&config, &k->log, &k->problem);
 }
@@ -42,7 +42,7 @@ int log_fixture_open(struct log_fixture *k)
 void log_fixture_close(struct log_fixture *k)
 {
 	log_close(k->log);
-	k->log = NULL;
+	k->log = nullptr;
 }
 
 const char *log_fixture_problem(struct log_fixture *k)
@@ -79,7 +79,7 @@ struct entry *log_fixture_entry(const struct log_fixture_model *m,
 				raft_index index)
 {
 	const struct log_fixture_entry *from = &m->entries[index];
-	struct entry *e = entry_new(ENTRY_COMMAND, NULL, from->size);
+	struct entry *e = entry_new(ENTRY_COMMAND, nullptr, from->size);
 	uint64_t seed = from->salt;
 
 	for (uint32_t i = 0; i < from->size; i++) {
@@ -140,7 +140,7 @@ static bool is_entry(struct log *log, const struct log_fixture_model *m,
 		     raft_index index)
 {
 	struct entry *wanted = log_fixture_entry(m, index);
-	struct entry *got = NULL;
+	struct entry *got = nullptr;
 	bool equal = false;
 
 	if (log_read(log, index, &got) == 0) {
@@ -189,5 +189,5 @@ const char *log_fixture_differs(struct log *log,
 	    log_read(log, m->last + 1, &none) != STATUS_NOT_FOUND) {
 		return "an entry that is not held";
 	}
-	return NULL;
+	return nullptr;
 }

@@ -73,7 +73,7 @@ void log_fixture_append(struct log_fixture *k, struct log_fixture_model *m,
 struct entry *log_fixture_entry(const struct log_fixture_model *m,
 				raft_index index);
 
-/* Return NULL if the log equals m byte for byte, or else a description of the
+/* Return nullptr if the log equals m byte for byte, or else a description of the
  * difference. The log's base may be anywhere from that of m up to base_max. */
 const char *log_fixture_differs(struct log *log,
 				const struct log_fixture_model *m,

@@ -136,7 +136,8 @@ static void what_a_start_has_read_survives_a_power_cut(void **state)
 		log_fixture_close(&f->fixture);
 		assert_int_equal(log_fixture_open(&f->fixture), 0);
 		log_fixture_apply(&f->model, &s);
-		if (log_fixture_differs(f->fixture.log, &f->model, 0) == NULL) {
+		if (log_fixture_differs(f->fixture.log, &f->model, 0) ==
+		    nullptr) {
 			found++;
 		} else {
 			f->model = before;
@@ -230,5 +231,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/log/log on a full disk", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -145,11 +145,11 @@ static bool is_reset(struct log_fixture *k,
 	const char *old = log_fixture_differs(k->log, before, 0);
 	const char *new = log_fixture_differs(k->log, after, 0);
 
-	if (old != NULL && new != NULL) {
+	if (old != nullptr && new != nullptr) {
 		fail_msg("neither the old log (%s) nor the new one (%s)", old,
 			 new);
 	}
-	return new == NULL;
+	return new == nullptr;
 }
 
 /* Return whether the power went before the reset was over. */
@@ -301,10 +301,10 @@ struct reader {
 static void *read_second(void *context)
 {
 	struct reader *r = context;
-	struct entry *e = NULL;
+	struct entry *e = nullptr;
 
 	r->rc = log_read(r->log, 2, &e);
-	return NULL;
+	return nullptr;
 }
 
 static void a_read_that_a_reset_overtakes_finds_nothing(void **state)
@@ -315,11 +315,11 @@ static void a_read_that_a_reset_overtakes_finds_nothing(void **state)
 
 	GIVEN_A_LOG(f);
 	faultdisk_hold_reads(f->fixture.disk, FIRST);
-	assert_int_equal(pthread_create(&thread, NULL, read_second, &r), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, read_second, &r), 0);
 	faultdisk_await_held(f->fixture.disk);
 	reset(f, far);
 	faultdisk_release(f->fixture.disk);
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 
 	assert_int_equal(r.rc, STATUS_NOT_FOUND);
 }
@@ -340,6 +340,6 @@ int main(void)
 		LOG_TEST(a_read_that_a_reset_overtakes_finds_nothing),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/log_reset", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/log_reset", tests, nullptr,
+					   nullptr);
 }

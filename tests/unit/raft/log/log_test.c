@@ -102,7 +102,7 @@ static bool save_during_power_cut(struct fixture *f,
 	faultdisk_cut_power(f->fixture.disk, nth);
 	saved = log_fixture_write(&f->fixture, s, &wanted) == 0;
 	crash_and_open(f, seed);
-	if (log_fixture_differs(f->fixture.log, &f->model, 0) == NULL) {
+	if (log_fixture_differs(f->fixture.log, &f->model, 0) == nullptr) {
 		assert_false(saved);
 		return false;
 	}
@@ -177,7 +177,7 @@ static void row_45_a_torn_tail_is_cut_and_stays_cut(void **state)
 
 		(void)save_during_power_cut(f, &s, 2, seed);
 		cut += strstr(log_fixture_problem(&f->fixture), "cut a torn") !=
-		       NULL;
+		       nullptr;
 		log_fixture_close(&f->fixture);
 		assert_int_equal(log_fixture_open(&f->fixture), 0);
 		assert_string_equal(log_fixture_problem(&f->fixture), "");
@@ -267,5 +267,6 @@ int main(void)
 		LOG_TEST(row_47_no_space_for_a_spare_harms_no_save),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/log", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/log/log", tests, nullptr,
+					   nullptr);
 }

@@ -296,6 +296,6 @@ int main(void)
 		TEST(a_save_outlives_a_refused_or_interrupted_allocation),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/log_write", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/log_write", tests, nullptr,
+					   nullptr);
 }

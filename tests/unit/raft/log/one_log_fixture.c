@@ -47,7 +47,7 @@ void assert_holds(struct fixture *f)
 {
 	const char *differs = log_fixture_differs(f->fixture.log, &f->model, 0);
 
-	if (differs != NULL) {
+	if (differs != nullptr) {
 		fail_msg("the log differs in %s", differs);
 	}
 }

@@ -372,6 +372,6 @@ int main(void)
 		TEST(a_start_at_the_end_of_a_quota_has_the_reserve),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/reserve", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/reserve", tests, nullptr,
+					   nullptr);
 }

@@ -253,6 +253,6 @@ int main(void)
 		cmocka_unit_test(the_excess_of_a_log_is_in_whole_segments),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/retention", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/retention", tests, nullptr,
+					   nullptr);
 }

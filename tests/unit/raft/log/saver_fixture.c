@@ -69,7 +69,7 @@ static void *work(void *context)
 			(void)usleep(100);
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 void saver_fixture_start(struct saver_fixture *f)
@@ -77,7 +77,7 @@ void saver_fixture_start(struct saver_fixture *f)
 	f->saver = saver_start(f->fixture.log, f->promise, on_done, on_cut,
 			       on_full, f);
 	f->is_stopping = false;
-	assert_int_equal(pthread_create(&f->worker, NULL, work, f), 0);
+	assert_int_equal(pthread_create(&f->worker, nullptr, work, f), 0);
 }
 
 /* The spare segment is made first. The preparer is then idle and does not
@@ -86,8 +86,8 @@ int saver_fixture_setup(void **state)
 {
 	struct saver_fixture *f = mem_zalloc(sizeof *f);
 
-	assert_int_equal(pthread_mutex_init(&f->mutex, NULL), 0);
-	assert_int_equal(pthread_cond_init(&f->reported, NULL), 0);
+	assert_int_equal(pthread_mutex_init(&f->mutex, nullptr), 0);
+	assert_int_equal(pthread_cond_init(&f->reported, nullptr), 0);
 	log_fixture_init(&f->fixture);
 	assert_int_equal(log_fixture_open(&f->fixture), 0);
 	assert_int_equal(log_prepare(f->fixture.log), 0);
@@ -99,12 +99,12 @@ int saver_fixture_setup(void **state)
 
 void saver_fixture_stop(struct saver_fixture *f)
 {
-	if (f->saver != NULL) {
+	if (f->saver != nullptr) {
 		f->is_stopping = true;
 		saver_stop_waiting(f->saver);
-		assert_int_equal(pthread_join(f->worker, NULL), 0);
+		assert_int_equal(pthread_join(f->worker, nullptr), 0);
 		saver_stop(f->saver);
-		f->saver = NULL;
+		f->saver = nullptr;
 	}
 }
 

@@ -17,7 +17,7 @@ struct saver_fixture {
 	struct log_fixture fixture;
 	struct log_fixture_model model;
 	struct saver *saver;
-	struct vote_file *promise; /* NULL: none */
+	struct vote_file *promise; /* nullptr: none */
 	raft_seq seq;
 	pthread_t worker;
 	atomic_bool is_stopping;

@@ -313,5 +313,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/log/saver, full disks", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -181,7 +181,7 @@ static void *read_all(void *context)
 			assert_int_equal(rc, STATUS_NOT_FOUND);
 		}
 	} while (s.last < MANY);
-	return NULL;
+	return nullptr;
 }
 
 static void readers_see_whole_entries_while_saves_and_cuts_go_on(void **state)
@@ -190,8 +190,8 @@ static void readers_see_whole_entries_while_saves_and_cuts_go_on(void **state)
 	pthread_t readers[2];
 
 	for (size_t i = 0; i < COUNT_OF(readers); i++) {
-		assert_int_equal(pthread_create(&readers[i], NULL, read_all, f),
-				 0);
+		assert_int_equal(
+			pthread_create(&readers[i], nullptr, read_all, f), 0);
 	}
 	for (raft_index i = 0; i < MANY; i++) {
 		saver_fixture_queue(f, 1, i, 1, 500);
@@ -202,7 +202,7 @@ static void readers_see_whole_entries_while_saves_and_cuts_go_on(void **state)
 	}
 	saver_fixture_await(f, MANY);
 	for (size_t i = 0; i < COUNT_OF(readers); i++) {
-		assert_int_equal(pthread_join(readers[i], NULL), 0);
+		assert_int_equal(pthread_join(readers[i], nullptr), 0);
 	}
 	saver_fixture_stop(f);
 
@@ -277,5 +277,6 @@ int main(void)
 			row_44_a_failed_sync_ends_the_process_with_one_line),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/saver", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/log/saver", tests, nullptr,
+					   nullptr);
 }

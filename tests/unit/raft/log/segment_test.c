@@ -33,7 +33,7 @@ static size_t GIVEN_RECORD(uint8_t *area, uint32_t payload)
 	size_t size;
 
 	for (size_t i = 0; i < 2; i++) {
-		entries[i] = entry_new(ENTRY_COMMAND, NULL, payload);
+		entries[i] = entry_new(ENTRY_COMMAND, nullptr, payload);
 		memset(entries[i]->data, 'x', payload);
 		entries[i]->index = 11 + i;
 		entries[i]->term = 4 + i;
@@ -150,7 +150,7 @@ static void any_flipped_bit_of_a_record_is_damage(void **state)
 /* Its checksums are right, so it is no damage. */
 static void a_record_with_an_unknown_entry_is_of_a_newer_release(void **state)
 {
-	uint8_t area[AREA_BYTES] = {0};
+	uint8_t area[AREA_BYTES] = {};
 	struct entry *e = entry_new(ENTRY_COMMAND + 1, "x", 1);
 	struct log_record record = {
 		.hard = {.term = 5}, .keep = 10, .entries = &e, .count = 1};
@@ -186,7 +186,7 @@ static void a_payload_can_not_pose_as_a_later_record(void **state)
 
 static void an_entry_proves_its_index(void **state)
 {
-	uint8_t area[AREA_BYTES] = {0};
+	uint8_t area[AREA_BYTES] = {};
 	struct bytes entry = bytes_of(area + AT + RECORD_HEADER_BYTES,
 				      RECORD_ENTRY_BYTES + 100);
 	struct record_entry e;
@@ -234,6 +234,6 @@ int main(void)
 		cmocka_unit_test(only_segments_have_a_segments_name),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/segment", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/segment", tests, nullptr,
+					   nullptr);
 }

@@ -169,5 +169,6 @@ int main(void)
 			an_entry_in_use_elsewhere_survives_its_eviction),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/tail", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/log/tail", tests, nullptr,
+					   nullptr);
 }

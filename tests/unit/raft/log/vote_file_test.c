@@ -158,6 +158,6 @@ int main(void)
 		cmocka_unit_test(a_start_on_a_full_disk_takes_what_it_reads),
 	};
 
-	return cmocka_run_group_tests_name("raft/log/vote_file", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/log/vote_file", tests, nullptr,
+					   nullptr);
 }

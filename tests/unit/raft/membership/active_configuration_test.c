@@ -29,14 +29,14 @@ static raft_id in_force(void)
 {
 	const struct wire_config *now = configs_now(&c);
 
-	return now != NULL ? now->members[0].id : 0;
+	return now != nullptr ? now->members[0].id : 0;
 }
 
 static void none_is_in_force_at_first(void **state)
 {
 	(void)state;
 
-	configs_reset(&c, 0, NULL);
+	configs_reset(&c, 0, nullptr);
 
 	assert_int_equal(in_force(), 0);
 	configs_append(&c, 1, GIVEN(11));
@@ -65,7 +65,7 @@ static void the_first_one_may_be_truncated_too(void **state)
 {
 	(void)state;
 
-	configs_reset(&c, 0, NULL);
+	configs_reset(&c, 0, nullptr);
 	configs_append(&c, 3, GIVEN(33));
 
 	configs_truncate(&c, 2);
@@ -121,7 +121,7 @@ static void the_log_knows_where_its_configurations_are(void **state)
 	struct faultdisk *f = faultdisk_new();
 	struct log_config config = {.disk = faultdisk_disk(f),
 				    .segment_bytes = 65536};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct log *log;
 	(void)state;
 
@@ -156,5 +156,6 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name(
-		"raft/membership/active_configuration", tests, NULL, NULL);
+		"raft/membership/active_configuration", tests, nullptr,
+		nullptr);
 }

@@ -81,7 +81,7 @@ static void an_empty_founder_gets_its_founding(void **state)
 
 	assert_admits(&self, &n2, ADMIT_MEMBER);
 	/* This node joined later, so only others have the founding record. */
-	self.founding = NULL;
+	self.founding = nullptr;
 	assert_admits(&self, &n2, ADMIT_JOIN);
 }
 
@@ -158,7 +158,7 @@ a_node_with_a_possibly_newer_configuration_is_a_nonmember(void **state)
 	n9.config = 6; /* this node has 5 */
 	self.decides = false;
 	assert_admits(&self, &n9, ADMIT_NONMEMBER);
-	configs_reset(&configs, 0, NULL); /* it has joined just now */
+	configs_reset(&configs, 0, nullptr); /* it has joined just now */
 	n9.config = 0;
 	assert_admits(&self, &n9, ADMIT_NONMEMBER);
 }
@@ -214,7 +214,7 @@ static void assert_line(enum wire_denial reason, bool founded, const char *line)
 		.name = "n4",
 		.address = "h:4",
 	};
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	admission_line(&denied, founded, "h:1", &out);
 	assert_string_equal(buffer_text(&out), line);
@@ -269,5 +269,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/admission", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

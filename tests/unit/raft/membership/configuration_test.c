@@ -33,7 +33,7 @@ change(struct wire_config *c, enum member_change_kind kind, const char *name,
 {
 	struct wire_change change = {.kind = kind};
 	struct wire_config before = *c;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc;
 
 	strcpy(change.name, name);
@@ -45,7 +45,7 @@ change(struct wire_config *c, enum member_change_kind kind, const char *name,
 		assert_memory_equal(c, &before, sizeof before);
 		assert_true(problem.size > 0);
 	}
-	if (line != NULL) {
+	if (line != nullptr) {
 		assert_string_equal(buffer_text(&problem), line);
 	}
 	buffer_deinit(&problem);
@@ -54,14 +54,14 @@ change(struct wire_config *c, enum member_change_kind kind, const char *name,
 
 static int add(struct wire_config *c, const char *name, const char *address)
 {
-	return change(c, MEMBER_ADD, name, "", address, NULL);
+	return change(c, MEMBER_ADD, name, "", address, nullptr);
 }
 
 static int add_learner(struct wire_config *c, const char *name,
 		       const char *address)
 {
 	struct wire_change change = {.kind = MEMBER_ADD, .stay = true};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc;
 
 	strcpy(change.name, name);
@@ -74,7 +74,7 @@ static int add_learner(struct wire_config *c, const char *name,
 /* text is like "n1:voter n2:learner". A leading * means joint. */
 static void assert_is(const struct wire_config *c, const char *text)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	assert_true(config_valid(c));
 	if (c->joint) {
@@ -144,7 +144,7 @@ static void a_permanent_learner_is_promoted_only_by_command(void **state)
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
 	assert_int_equal(config_promote(&c, 22), STATUS_NOT_FOUND);
 
-	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "", nullptr), 0);
 	assert_int_equal(config_promote(&c, 22), 0);
 	config_leave(&c);
 	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "",
@@ -158,7 +158,7 @@ static void a_voter_goes_by_a_joint_configuration(void **state)
 	struct raft_members m;
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n1", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n1", "", "", nullptr), 0);
 	assert_is(&c, "*n1:outgoing n2:voter n3:voter");
 	config_members(&c, &m);
 	assert_int_equal(m.voter_count, 2);
@@ -179,8 +179,8 @@ static void learners_and_invitations_go_at_once(void **state)
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 	assert_int_equal(add(&c, "n3", "h:3"), 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n3", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", nullptr), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n3", "", "", nullptr), 0);
 	assert_is(&c, "n1:voter");
 }
 
@@ -204,7 +204,7 @@ static void a_wiped_voter_is_replaced_under_its_name(void **state)
 	struct raft_members m;
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", nullptr),
 			 0);
 	assert_is(&c, "n1:voter n2:voter n2:invited n3:voter");
 	assert_non_null(config_invited(&c, "n2"));
@@ -226,7 +226,7 @@ static void a_voter_is_replaced_by_another_name(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "a9", "n2", "h:9", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "a9", "n2", "h:9", nullptr),
 			 0);
 	assert_is(&c, "a9:invited n1:voter n2:voter n3:voter");
 	assert_int_equal(config_bind(&c, "a9", 99), 0);
@@ -241,13 +241,13 @@ static void a_second_replacement_takes_the_place_of_the_first(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", nullptr),
 			 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:7", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:7", nullptr),
 			 0);
 	assert_is(&c, "n1:voter n2:voter n2:invited n3:voter");
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n7", "n2", "h:7", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n7", "n2", "h:7", nullptr),
 			 0);
 	assert_is(&c, "n1:voter n2:voter n3:voter n7:invited");
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n8", "n7", "h:8",
@@ -265,7 +265,7 @@ static void a_learner_is_replaced_when_its_successor_comes(void **state)
 
 	assert_int_equal(add_learner(&c, "n2", "h:2"), 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", nullptr),
 			 0);
 	assert_is(&c, "n1:voter n2:learner n2:invited");
 	assert_int_equal(config_bind(&c, "n2", 23), 0);
@@ -279,10 +279,10 @@ static void removing_a_name_removes_its_same_name_replacement(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", nullptr),
 			 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", nullptr), 0);
 	assert_is(&c, "*n1:voter n2:outgoing n3:voter");
 }
 
@@ -292,7 +292,7 @@ static void removal_first_withdraws_a_same_name_invitation(void **state)
 	struct wire_change ask = {.kind = MEMBER_UNINVITE, .name = "n2"};
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:9", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:9", nullptr),
 			 0);
 	assert_int_equal(config_successor(&c, "n2")->replaces, 2);
 	assert_null(config_successor(&c, "n1"));
@@ -303,7 +303,7 @@ static void removal_first_withdraws_a_same_name_invitation(void **state)
 		       "command to withdraw that invitation first"),
 		STATUS_INVALID);
 
-	assert_int_equal(change(&c, MEMBER_UNINVITE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_UNINVITE, "n2", "", "", nullptr), 0);
 	assert_is(&c, "n1:voter n2:voter n3:voter");
 	assert_string_equal(c.members[1].address, "h:2");
 	assert_true(config_shows(&c, &ask));
@@ -313,12 +313,12 @@ static void removal_first_withdraws_a_same_name_invitation(void **state)
 
 	assert_int_equal(add(&c, "n4", "h:4"), 0); /* replaces no member */
 	assert_null(config_successor(&c, "n4"));
-	assert_int_equal(change(&c, MEMBER_UNINVITE, "n4", "", "", NULL),
+	assert_int_equal(change(&c, MEMBER_UNINVITE, "n4", "", "", nullptr),
 			 STATUS_NOT_FOUND);
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n5", "n1", "h:5", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n5", "n1", "h:5", nullptr),
 			 0);
 	assert_null(config_successor(&c, "n5"));
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n5", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n5", "", "", nullptr), 0);
 	assert_is(&c, "n1:voter n2:voter n3:voter n4:invited");
 }
 
@@ -327,9 +327,9 @@ static void removing_the_replaced_member_leaves_a_plain_newcomer(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n9", "n2", "h:9", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n9", "n2", "h:9", nullptr),
 			 0);
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", nullptr), 0);
 	config_leave(&c);
 	assert_is(&c, "n1:voter n3:voter n9:invited");
 	assert_int_equal(c.members[2].replaces, 0);
@@ -343,11 +343,12 @@ static void two_members_cannot_share_an_address(void **state)
 	assert_int_equal(change(&c, MEMBER_ADD, "n3", "", "h:2",
 				"h:2 is the address of n2"),
 			 STATUS_EXISTS);
-	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:2", NULL),
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:2", nullptr),
 			 STATUS_EXISTS);
-	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:9", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:9", nullptr),
+			 0);
 	assert_string_equal(c.members[0].address, "h:9");
-	assert_int_equal(change(&c, MEMBER_ADDRESS, "n7", "", "h:7", NULL),
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n7", "", "h:7", nullptr),
 			 STATUS_NOT_FOUND);
 }
 
@@ -358,7 +359,8 @@ static void a_member_without_an_address_cannot_be_joined(void **state)
 
 	c.members[0].address[0] = 0;
 	assert_int_equal(add(&c, "n2", "h:2"), STATUS_INVALID);
-	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:1", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "h:1", nullptr),
+			 0);
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 }
 
@@ -371,7 +373,8 @@ static void a_wildcard_is_refused_as_a_member_address(void **state)
 				"0.0.0.0:2 is not an address where others can "
 				"reach n2: give its machine's address"),
 			 STATUS_INVALID);
-	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "[::]:1", NULL),
+	assert_int_equal(change(&c, MEMBER_ADDRESS, "n1", "", "[::]:1",
+				nullptr),
 			 STATUS_INVALID);
 	strcpy(c.members[0].address, "0.0.0.0:1"); /* by an older release */
 	assert_int_equal(add(&c, "n2", "h:2"), STATUS_INVALID);
@@ -391,7 +394,7 @@ static void names_are_added_once(void **state)
 			 STATUS_EXISTS);
 	assert_int_equal(config_bind(&c, "n3", 33), STATUS_NOT_FOUND);
 	assert_int_equal(config_bind(&c, "n2", 1), STATUS_EXISTS);
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n5", "n1", "h:5", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n5", "n1", "h:5", nullptr),
 			 0);
 	assert_int_equal(change(&c, MEMBER_ADD, "n5", "", "h:5",
 				"n5 is invited already at h:5, to be a voter "
@@ -411,7 +414,7 @@ static void a_newcomers_final_role_is_known_from_the_start(void **state)
 				    .name = "n3",
 				    .address = "h:3",
 				    .stay = true};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
@@ -438,8 +441,8 @@ static void voters_and_members_are_bounded(void **state)
 	(void)state;
 
 	assert_int_equal(add(&c, "n99", "h:99"), STATUS_FULL);
-	assert_int_equal(change(&c, MEMBER_REPLACE, "r1", "n1", "h:91", NULL),
-			 0);
+	assert_int_equal(
+		change(&c, MEMBER_REPLACE, "r1", "n1", "h:91", nullptr), 0);
 	assert_int_equal(config_bind(&c, "r1", 91), 0);
 	assert_int_equal(config_promote(&c, 91), 0);
 	config_leave(&c);
@@ -450,7 +453,7 @@ static void voters_and_members_are_bounded(void **state)
 	}
 	assert_int_equal(add_learner(&c, "n99", "h:99"), STATUS_FULL);
 	assert_int_equal(config_bind(&c, "n10", 10), 0);
-	assert_int_equal(change(&c, MEMBER_PROMOTE, "n10", "", "", NULL),
+	assert_int_equal(change(&c, MEMBER_PROMOTE, "n10", "", "", nullptr),
 			 STATUS_FULL);
 	assert_true(config_valid(&c));
 }
@@ -460,7 +463,7 @@ static void a_completed_change_is_recognised_in_the_configuration(void **state)
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change ask = {
 		.kind = MEMBER_ADD, .name = "n2", .address = "h:2"};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	assert_false(config_shows(&c, &ask));
@@ -525,7 +528,7 @@ static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **state)
 	struct wire_change asked = {.kind = MEMBER_DEMOTE, .name = "n2"};
 	(void)state;
 
-	assert_int_equal(demote(&c, "n2", NULL), 0);
+	assert_int_equal(demote(&c, "n2", nullptr), 0);
 	assert_is(&c, "*n1:voter n2:outgoing");
 	assert_string_equal(config_becomes(&c.members[1]), "learner");
 	assert_false(config_shows(&c, &asked));
@@ -538,11 +541,11 @@ static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **state)
 			 STATUS_EXISTS);
 	assert_int_equal(demote(&c, "n1", "n1 is the only voter"),
 			 STATUS_INVALID);
-	assert_int_equal(demote(&c, "n3", NULL), STATUS_NOT_FOUND);
-	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "", NULL), 0);
+	assert_int_equal(demote(&c, "n3", nullptr), STATUS_NOT_FOUND);
+	assert_int_equal(change(&c, MEMBER_PROMOTE, "n2", "", "", nullptr), 0);
 	assert_int_equal(config_promote(&c, 2), 0);
 	config_leave(&c);
-	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_REMOVE, "n2", "", "", nullptr), 0);
 	config_leave(&c);
 	assert_is(&c, "n1:voter");
 }
@@ -553,7 +556,7 @@ static void a_demoted_newcomer_does_not_become_a_voter(void **state)
 	(void)state;
 
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
-	assert_int_equal(demote(&c, "n2", NULL), 0);
+	assert_int_equal(demote(&c, "n2", nullptr), 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
 
 	assert_int_equal(config_promote(&c, 22), STATUS_NOT_FOUND);
@@ -566,12 +569,12 @@ static void neither_side_of_a_replacement_is_demoted(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n2", "h:4", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n2", "h:4", nullptr),
 			 0);
 
 	assert_int_equal(demote(&c, "n2", line), STATUS_INVALID);
 	assert_int_equal(demote(&c, "n4", line), STATUS_INVALID);
-	assert_int_equal(demote(&c, "n3", NULL), 0);
+	assert_int_equal(demote(&c, "n3", nullptr), 0);
 }
 
 static void a_mark_passes_to_the_replacement(void **state)
@@ -580,8 +583,8 @@ static void a_mark_passes_to_the_replacement(void **state)
 	struct raft_members m;
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_MARK, "n1", "", "", NULL), 0);
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n1", "n1", "h:1", NULL),
+	assert_int_equal(change(&c, MEMBER_MARK, "n1", "", "", nullptr), 0);
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n1", "n1", "h:1", nullptr),
 			 0);
 	assert_int_equal(config_bind(&c, "n1", 11), 0);
 	assert_int_equal(config_promote(&c, 11), 0);
@@ -590,7 +593,7 @@ static void a_mark_passes_to_the_replacement(void **state)
 
 	assert_int_equal(m.voters[2], 11);
 	assert_int_equal(m.marked, 1 << 2);
-	assert_int_equal(change(&c, MEMBER_UNMARK, "n1", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_UNMARK, "n1", "", "", nullptr), 0);
 	assert_false(config_has_marks(&c));
 }
 
@@ -599,16 +602,18 @@ static void a_renewed_invitation_keeps_or_changes_the_address(void **state)
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change as_learner = {
 		.kind = MEMBER_INVITE, .name = "n2", .stay = true};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:2", NULL), 0);
-	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:2", nullptr),
+			 0);
+	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "", nullptr), 0);
 	assert_string_equal(c.members[1].address, "h:2");
 	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:1",
 				"h:1 is the address of n1"),
 			 STATUS_EXISTS);
-	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:3", NULL), 0);
+	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:3", nullptr),
+			 0);
 	assert_string_equal(c.members[1].address, "h:3");
 	assert_int_equal(config_change(&c, &as_learner, &problem),
 			 STATUS_EXISTS);
@@ -621,7 +626,7 @@ static void only_a_member_can_be_replaced(void **state)
 	struct wire_config c = GIVEN_VOTERS(3);
 	(void)state;
 
-	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n9", "h:4", NULL),
+	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n9", "h:4", nullptr),
 			 STATUS_NOT_FOUND);
 }
 
@@ -668,5 +673,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/configuration",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

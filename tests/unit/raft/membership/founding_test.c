@@ -60,7 +60,7 @@ static struct identity
 GIVEN_MEMBER(const char *name, raft_id self) {
 	struct identity id = GIVEN_EMPTY(name, self);
 	struct wire_config f = {.level = LEVEL_FIRST, .count = 3};
-	struct buffer record = {0};
+	struct buffer record = {};
 
 	memcpy(f.cluster, cluster, sizeof cluster);
 	memcpy(f.members, three, sizeof three);
@@ -79,10 +79,10 @@ check(const struct identity *id, const struct wire_hello *hello,
 {
 	struct founding_self self = {id, all_levels, id->founding.level, three,
 				     3};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	int rc = founding_check(&self, hello, expected, &problem);
 
-	if (line != NULL) {
+	if (line != nullptr) {
 		assert_non_null(strstr(buffer_text(&problem), line));
 	}
 	buffer_deinit(&problem);
@@ -115,7 +115,7 @@ static void nobody_but_the_first_name_founds(void **state)
 	struct wire_hello n1 = GIVEN_HELLO("n1", 1, "n2");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n2");
 	struct founding f;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	founding_init(&f, "n2", 2, all_levels, three, 3);
@@ -135,7 +135,7 @@ static void a_lost_peer_is_waited_for_again(void **state)
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
 	struct founding f;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 3);
@@ -157,7 +157,7 @@ static void everybody_who_is_missing_is_named(void **state)
 {
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
 	struct founding f;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 3);
@@ -184,7 +184,7 @@ static void a_peer_with_another_list_is_waited_for(void **state)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct founding f;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 2);
@@ -236,8 +236,8 @@ static void members_of_one_cluster_speak(void **state)
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
 	(void)state;
 
-	assert_int_equal(check(&id, &hello, NULL, NULL), 0);
-	assert_int_equal(check(&id, &hello, "n2", NULL), 0);
+	assert_int_equal(check(&id, &hello, nullptr, nullptr), 0);
+	assert_int_equal(check(&id, &hello, "n2", nullptr), 0);
 }
 
 static void an_empty_member_is_welcome_for_its_record(void **state)
@@ -248,8 +248,8 @@ static void an_empty_member_is_welcome_for_its_record(void **state)
 	struct wire_hello from_founded = GIVEN_FOUNDED_HELLO("n1", 1, "n2");
 	(void)state;
 
-	assert_int_equal(check(&founded, &from_empty, NULL, NULL), 0);
-	assert_int_equal(check(&empty, &from_founded, NULL, NULL), 0);
+	assert_int_equal(check(&founded, &from_empty, nullptr, nullptr), 0);
+	assert_int_equal(check(&empty, &from_founded, nullptr, nullptr), 0);
 }
 
 static void a_member_of_another_cluster_is_foreign(void **state)
@@ -260,7 +260,7 @@ static void a_member_of_another_cluster_is_foreign(void **state)
 
 	hello.cluster[0] = 0xff;
 
-	assert_int_equal(check(&id, &hello, NULL, "another cluster"),
+	assert_int_equal(check(&id, &hello, nullptr, "another cluster"),
 			 STATUS_FOREIGN);
 }
 
@@ -270,11 +270,11 @@ static void a_hello_for_someone_else_is_not_answered(void **state)
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n3");
 	(void)state;
 
-	assert_int_equal(check(&id, &hello, NULL, "another node"),
+	assert_int_equal(check(&id, &hello, nullptr, "another node"),
 			 STATUS_INVALID);
 	strcpy(hello.target, "n1");
 	hello.target_id = 99; /* a former incarnation */
-	assert_int_equal(check(&id, &hello, NULL, "that is gone"),
+	assert_int_equal(check(&id, &hello, nullptr, "that is gone"),
 			 STATUS_NOT_FOUND);
 }
 
@@ -287,10 +287,11 @@ static void unexpected_names_are_refused(void **state)
 	struct wire_hello n2 = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
 	(void)state;
 
-	assert_int_equal(check(&id, &own, NULL, NULL), STATUS_NOT_FOUND);
-	assert_int_equal(check(&empty, &own, NULL, NULL), STATUS_INVALID);
-	assert_int_equal(check(&empty, &other, NULL, NULL), STATUS_FOREIGN);
-	assert_int_equal(check(&id, &n2, "n3", NULL), STATUS_INVALID);
+	assert_int_equal(check(&id, &own, nullptr, nullptr), STATUS_NOT_FOUND);
+	assert_int_equal(check(&empty, &own, nullptr, nullptr), STATUS_INVALID);
+	assert_int_equal(check(&empty, &other, nullptr, nullptr),
+			 STATUS_FOREIGN);
+	assert_int_equal(check(&id, &n2, "n3", nullptr), STATUS_INVALID);
 }
 
 /* A joining node may have any name, even this node's. admission_check() checks
@@ -304,8 +305,9 @@ static void a_joining_node_accepts_any_node_of_a_cluster(void **state)
 
 	hello.joining = true;
 
-	assert_int_equal(check(&member, &hello, NULL, NULL), 0);
-	assert_int_equal(check(&empty, &hello, NULL, NULL), STATUS_INVALID);
+	assert_int_equal(check(&member, &hello, nullptr, nullptr), 0);
+	assert_int_equal(check(&empty, &hello, nullptr, nullptr),
+			 STATUS_INVALID);
 }
 
 static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **state)
@@ -316,7 +318,7 @@ static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **state)
 
 	hello.level = 99;
 
-	assert_int_equal(check(&id, &hello, NULL,
+	assert_int_equal(check(&id, &hello, nullptr,
 			       "n2 is at level 99, which this raftfs does not "
 			       "know: install a newer raftfs, which knows "
 			       "level 99 on this node"),
@@ -330,11 +332,11 @@ static void a_node_without_the_current_level_is_told(void **state)
 	(void)state;
 
 	hello.levels = (struct levels){1, 1};
-	assert_int_equal(check(&id, &hello, NULL, NULL), 0);
+	assert_int_equal(check(&id, &hello, nullptr, nullptr), 0);
 
 	id.founding.level = 2;
 
-	assert_int_equal(check(&id, &hello, NULL,
+	assert_int_equal(check(&id, &hello, nullptr,
 			       "n2 runs an older raftfs, which does not know "
 			       "level 2 of this cluster: install raftfs 0.2.0 "
 			       "or later there"),
@@ -390,5 +392,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/founding", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

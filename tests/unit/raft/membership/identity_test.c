@@ -24,7 +24,7 @@ static void GIVEN_FOUNDED(struct identity *id)
 		.members = {{.name = "n1", .id = 0, .address = "a:1"},
 			    {.name = "n2", .id = 77, .address = "b:2"}},
 	};
-	struct buffer record = {0};
+	struct buffer record = {};
 
 	memset(f.cluster, 5, sizeof f.cluster);
 	f.members[0].id = id->self;
@@ -36,7 +36,7 @@ static void GIVEN_FOUNDED(struct identity *id)
 static void identity_comes_back_as_it_was_saved(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id, back;
 	(void)state;
 
@@ -64,7 +64,7 @@ static void a_joined_node_keeps_the_configuration_it_joined_with(void **state)
 {
 	static struct wire_config config;
 	struct faultdisk *f = faultdisk_new();
-	struct buffer problem = {0}, record = {0};
+	struct buffer problem = {}, record = {};
 	struct identity id, back;
 	(void)state;
 
@@ -122,7 +122,7 @@ static void a_start_has_a_number_that_no_other_had(void **state)
 static void an_empty_directory_has_none(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id;
 	(void)state;
 
@@ -150,7 +150,7 @@ static bool crash_in(unsigned nth, uint64_t seed)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id, back;
 	bool dark;
 
@@ -195,7 +195,7 @@ static bool fail_in(unsigned nth)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id, back;
 	int rc;
 
@@ -234,7 +234,7 @@ static void a_flipped_bit_anywhere_is_named_damage(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id;
 	(void)state;
 
@@ -259,7 +259,7 @@ static void a_flipped_bit_anywhere_is_named_damage(void **state)
 static void a_shortened_file_is_damage(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id;
 	(void)state;
 
@@ -279,7 +279,7 @@ static void a_shortened_file_is_damage(void **state)
 static void a_directory_is_locked_once(void **state)
 {
 	char directory[] = "/tmp/raftfs-lock-XXXXXX";
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char *path;
 	int first, second;
 	(void)state;
@@ -303,7 +303,7 @@ static void an_identity_of_any_other_size_is_damaged(void **state)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id;
 	size_t size;
 	(void)state;
@@ -348,5 +348,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/membership/identity", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

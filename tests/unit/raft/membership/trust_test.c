@@ -142,7 +142,7 @@ static void own_invitation_convinces_only_an_empty_node(void **state)
 	(void)state;
 	checker.invitation = bytes_of_text(INVITATION);
 	assert_false(trusts(9, 9));
-	checker.pinned = checker.newest = NULL;
+	checker.pinned = checker.newest = nullptr;
 	assert_true(trusts(9, 9));
 	later.members[2].invitation.secret[0] ^= 1;
 	assert_false(trusts(9, 9));
@@ -212,5 +212,5 @@ int main(void)
 			endorsement_is_for_one_key_and_cluster, begin, end),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -75,8 +75,8 @@ struct fixture_node *GIVEN_FOUNDER(struct fixture *fixture)
 void fixture_add(struct fixture_node *by, const struct fixture_node *k,
 		 bool stay)
 {
-	if (fixture_change(by, MEMBER_ADD, k->name, NULL, k->address, stay) !=
-	    0) {
+	if (fixture_change(by, MEMBER_ADD, k->name, nullptr, k->address,
+			   stay) != 0) {
 		fail_msg("%s is not added: %s", k->name, by->change_text);
 	}
 }
@@ -108,7 +108,7 @@ struct fixture_node *other_than(struct fixture *fixture,
 void assert_all_have(struct fixture *fixture, size_t count)
 {
 	for (size_t i = 0; i < fixture->count; i++) {
-		if (fixture->nodes[i].node != NULL) {
+		if (fixture->nodes[i].node != nullptr) {
 			assert_true(fixture_await(&fixture->nodes[i], count));
 			assert_true(fixture_agree(&fixture->nodes[0],
 						  &fixture->nodes[i]));

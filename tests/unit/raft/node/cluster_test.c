@@ -18,8 +18,8 @@ static void a_single_node_commits_alone_and_replays(void **state)
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[0];
 	struct node_identity first, second;
-	const struct node_state empty = {0};
-	struct buffer problem = {0};
+	const struct node_state empty = {};
+	struct buffer problem = {};
 	raft_index base, commit, last;
 
 	fixture_start(k);
@@ -460,6 +460,6 @@ int main(void)
 			a_member_that_missed_the_founding_is_handed_it_again),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/cluster", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/cluster", tests, nullptr,
+					   nullptr);
 }

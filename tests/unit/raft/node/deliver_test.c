@@ -38,7 +38,7 @@ static int owner_of(int fd, const char *name)
 	for (int i = 0; i < 2; i++) {
 		snprintf(wanted, sizeof wanted, "%s/%s",
 			 watched->nodes[i].directory, name);
-		if (strstr(path, wanted) != NULL) {
+		if (strstr(path, wanted) != nullptr) {
 			return i;
 		}
 	}
@@ -170,7 +170,7 @@ static void a_start_without_a_quorum_syncs_the_index_it_finds(void **state)
 
 	fixture_start(follower);
 
-	assert_true(fixture_await_until(has_synced_once, NULL));
+	assert_true(fixture_await_until(has_synced_once, nullptr));
 }
 
 int main(void)
@@ -185,6 +185,6 @@ int main(void)
 			     a_start_without_a_quorum_syncs_the_index_it_finds),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/deliver", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/deliver", tests, nullptr,
+					   nullptr);
 }

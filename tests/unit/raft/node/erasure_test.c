@@ -33,7 +33,7 @@ static bool has_dropped_withheld(void *node)
 static void stall(void)
 {
 	while (atomic_load(&is_stalled) && has_dropped_withheld(stalled_node)) {
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 }
 
@@ -97,6 +97,6 @@ int main(void)
 			     a_newcomer_may_ask_while_the_log_is_being_cut),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/erasure", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/erasure", tests, nullptr,
+					   nullptr);
 }

@@ -62,7 +62,7 @@ static struct log *open_log_of(const struct fixture_node *k, struct disk **disk)
 {
 	struct log_config config = {.segment_bytes = LIMIT_SEGMENT_BYTES};
 	char *path = mem_printf("%s/log", k->directory);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct log *log;
 
 	assert_int_equal(disk_system(path, disk), 0);
@@ -98,7 +98,7 @@ static void vote(const struct fixture_node *k, struct raft_hard hard)
 static void lead(struct log *log, struct raft_hard hard, uint32_t number,
 		 size_t size)
 {
-	struct entry *e = entry_new(ENTRY_COMMAND, NULL, size);
+	struct entry *e = entry_new(ENTRY_COMMAND, nullptr, size);
 	struct log_record record = {.hard = hard, .entries = &e, .count = 1};
 	struct log_state state;
 
@@ -188,7 +188,7 @@ static int (*real_sync)(struct disk_file *file);
 static int sync_once_there_is_space(struct disk_file *file)
 {
 	while (atomic_load(&is_full)) {
-		(void)poll(NULL, 0, 1);
+		(void)poll(nullptr, 0, 1);
 	}
 	return real_sync(file);
 }
@@ -252,5 +252,6 @@ int main(void)
 			     a_change_on_a_full_follower_holds_up_no_read),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/full", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/node/full", tests, nullptr,
+					   nullptr);
 }

@@ -27,7 +27,7 @@ static size_t on_take(void *context, struct entry **entries, size_t count_max,
 	while (count < count_max && k->taken < k->waiting_count &&
 	       (count == 0 || bytes + k->payload_bytes <= bytes_max)) {
 		struct entry *e =
-			entry_new(ENTRY_COMMAND, NULL, k->payload_bytes);
+			entry_new(ENTRY_COMMAND, nullptr, k->payload_bytes);
 
 		memset(e->data, 0, e->size);
 		put_le32(e->data, k->waiting[k->taken++]);
@@ -150,13 +150,13 @@ static void on_changed(void *context, uint64_t ticket, int status,
 
 	pthread_mutex_lock(&k->mutex);
 	CHECK(ticket == k->change_ticket);
-	if (invited != NULL) {
+	if (invited != nullptr) {
 		(void)snprintf(k->invited_text, sizeof k->invited_text,
 			       "%s%s%s at %s", invited->name,
 			       invited->replaces_itself ? " again" : "",
 			       invited->leaves_machine ? " from afar" : "",
-			       invited->contact != NULL ? invited->contact
-							: "no address");
+			       invited->contact != nullptr ? invited->contact
+							   : "no address");
 	}
 	k->change_ticket = 0;
 	k->change_status = status;
@@ -233,9 +233,10 @@ void fixture_init(struct fixture *fixture, size_t count)
 	char root[] = "/tmp/raftfs-fixture-XXXXXX";
 
 	memset(fixture, 0, sizeof *fixture);
-	log_setup("fixture", getenv("FIXTURE_LOG") != NULL ? LOG_LEVEL_DEBUG
-							   : LOG_LEVEL_ERROR);
-	CHECK(mkdtemp(root) != NULL);
+	log_setup("fixture", getenv("FIXTURE_LOG") != nullptr
+				     ? LOG_LEVEL_DEBUG
+				     : LOG_LEVEL_ERROR);
+	CHECK(mkdtemp(root) != nullptr);
 	strcpy(fixture->root, root);
 	fixture->count = fixture->made = count;
 	for (size_t i = 0; i < count; i++) {
@@ -254,8 +255,8 @@ void fixture_init(struct fixture *fixture, size_t count)
 		k->numbers =
 			mem_alloc(FIXTURE_NUMBERS_MAX * sizeof *k->numbers);
 		k->seen = mem_zalloc(FIXTURE_NUMBERS_MAX);
-		pthread_mutex_init(&k->mutex, NULL);
-		pthread_cond_init(&k->changed, NULL);
+		pthread_mutex_init(&k->mutex, nullptr);
+		pthread_cond_init(&k->changed, nullptr);
 		fixture->peers[i] = (struct node_peer){k->name, k->address};
 	}
 }
@@ -314,7 +315,7 @@ int fixture_open(struct fixture_node *k, struct buffer *problem)
 	struct node_identity identity;
 	int rc;
 
-	if (k->alone || k->join != NULL) {
+	if (k->alone || k->join != nullptr) {
 		config.peers = &own;
 		config.peer_count = k->alone ? 1 : 0;
 		config.join = k->join;
@@ -325,7 +326,7 @@ int fixture_open(struct fixture_node *k, struct buffer *problem)
 		node_identity(k->node, &identity);
 		k->id = identity.self;
 	} else {
-		k->node = NULL;
+		k->node = nullptr;
 	}
 	return rc;
 }
@@ -333,7 +334,7 @@ int fixture_open(struct fixture_node *k, struct buffer *problem)
 static void forget_state(struct fixture_node *k)
 {
 	k->applied = k->applied_term = 0;
-	k->installed = (struct raft_pos){0};
+	k->installed = (struct raft_pos){};
 	k->applied_count = 0;
 	buffer_reset(&k->members);
 	k->members_index = 0;
@@ -343,10 +344,10 @@ static void forget_state(struct fixture_node *k)
 /* When a repair begins, the client's state is discarded too. */
 static void clear_aside(struct fixture_node *k)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	char *aside = node_aside(k->node);
 
-	if (aside != NULL) {
+	if (aside != nullptr) {
 		forget_state(k);
 		if (node_cleared(k->node, &problem) != 0) {
 			fail_msg("%s: %s", k->name, buffer_text(&problem));
@@ -358,14 +359,14 @@ static void clear_aside(struct fixture_node *k)
 
 void fixture_start(struct fixture_node *k)
 {
-	struct node_state state = {0};
-	struct buffer problem = {0};
+	struct node_state state = {};
+	struct buffer problem = {};
 
 	if (fixture_open(k, &problem) != 0) {
 		fail_msg("%s: %s", k->name, buffer_text(&problem));
 	}
 	buffer_deinit(&problem);
-	if (k->opened != NULL) {
+	if (k->opened != nullptr) {
 		k->opened(k);
 	}
 	k->taken = 0;
@@ -393,17 +394,17 @@ void fixture_start_all(struct fixture *fixture)
 
 void fixture_stop(struct fixture_node *k)
 {
-	if (k->node != NULL) {
+	if (k->node != nullptr) {
 		fixture_release_load(k);
 		node_stop(k->node);
 		node_close(k->node);
-		k->node = NULL;
+		k->node = nullptr;
 	}
 }
 
 void fixture_forget(struct fixture_node *k)
 {
-	CHECK(k->node == NULL);
+	CHECK(k->node == nullptr);
 	forget_state(k);
 }
 
@@ -541,9 +542,9 @@ bool fixture_await_failed(struct fixture_node *k, const char *text)
 	bool done;
 
 	pthread_mutex_lock(&k->mutex);
-	while (strstr(k->failed, text) == NULL && await_change(k, &until)) {
+	while (strstr(k->failed, text) == nullptr && await_change(k, &until)) {
 	}
-	done = strstr(k->failed, text) != NULL;
+	done = strstr(k->failed, text) != nullptr;
 	pthread_mutex_unlock(&k->mutex);
 	return done;
 }
@@ -633,7 +634,7 @@ static void pause_ms(long ms)
 {
 	struct timespec t = {.tv_nsec = ms * 1000000};
 
-	nanosleep(&t, NULL);
+	nanosleep(&t, nullptr);
 }
 
 bool fixture_await_until(bool (*is_so)(void *context), void *context)
@@ -674,7 +675,7 @@ static bool says(const struct node_status *status, uint64_t argument)
 {
 	const char *text = (const char *)(uintptr_t)argument;
 
-	return strstr(status->waiting, text) != NULL;
+	return strstr(status->waiting, text) != nullptr;
 }
 
 bool fixture_await_waiting(struct fixture_node *k, const char *text)
@@ -685,7 +686,7 @@ bool fixture_await_waiting(struct fixture_node *k, const char *text)
 static bool has_members(const struct node_status *status, uint64_t argument)
 {
 	const char *text = (const char *)(uintptr_t)argument;
-	struct buffer out = {0};
+	struct buffer out = {};
 	bool same;
 
 	for (size_t i = 0; i < status->member_count; i++) {
@@ -705,29 +706,29 @@ bool fixture_await_members(struct fixture_node *k, const char *members)
 	return fixture_await_status(k, has_members, (uintptr_t)members);
 }
 
-/* Return the leader on which all running nodes agree, or NULL. */
+/* Return the leader on which all running nodes agree, or nullptr. */
 static struct fixture_node *agreed_leader(struct fixture *fixture)
 {
-	struct fixture_node *leader = NULL;
+	struct fixture_node *leader = nullptr;
 	struct node_status status;
 	raft_index index;
 
 	for (size_t i = 0; i < fixture->count; i++) {
 		struct fixture_node *k = &fixture->nodes[i];
 
-		if (k->node != NULL && node_leader_lease(k->node, &index)) {
+		if (k->node != nullptr && node_leader_lease(k->node, &index)) {
 			leader = k;
 		}
 	}
-	for (size_t i = 0; leader != NULL && i < fixture->count; i++) {
+	for (size_t i = 0; leader != nullptr && i < fixture->count; i++) {
 		struct fixture_node *k = &fixture->nodes[i];
 
-		if (k->node == NULL) {
+		if (k->node == nullptr) {
 			continue;
 		}
 		node_status(k->node, &status);
 		if (status.raft.leader != leader->id || !k->route) {
-			return NULL;
+			return nullptr;
 		}
 	}
 	return leader;
@@ -745,11 +746,11 @@ struct fixture_node *fixture_leader(struct fixture *fixture)
 		for (size_t j = 0; j < fixture->count; j++) {
 			pthread_mutex_unlock(&fixture->nodes[j].mutex);
 		}
-		if (leader != NULL) {
+		if (leader != nullptr) {
 			return leader;
 		}
 		pause_ms(10);
 	}
 	fail_msg("no leader");
-	return NULL;
+	return nullptr;
 }

@@ -32,16 +32,16 @@ struct fixture_node {
 	char name[8];
 	char address[32];
 	char directory[64];
-	struct node *node; /* NULL: stopped */
+	struct node *node; /* nullptr: stopped */
 	raft_id id;
 	/* Start options. By default all nodes of the fixture are the peers. */
 	const char *join;      /* an address */
 	bool alone;	       /* founds its own cluster and listens */
-	const char *listen;    /* --listen; NULL: not given */
+	const char *listen;    /* --listen; nullptr: not given */
 	struct bytes secret;   /* --secret; empty: not given */
 	uint32_t level_newest; /* that it knows; 0: that of this build */
 	/* Called after the node is opened and before its threads start. It may
-	 * be NULL. */
+	 * be nullptr. */
 	void (*opened)(struct fixture_node *k);
 
 	pthread_mutex_t mutex; /* guards everything below */

@@ -48,7 +48,7 @@ int fixture_on_snapshot(void *context, const char *directory,
 			struct snap_info *info)
 {
 	struct fixture_node *k = context;
-	struct buffer state = {0};
+	struct buffer state = {};
 	uint8_t head[HEAD_BYTES];
 
 	if (atomic_exchange(&k->next_copy_fails, false)) {
@@ -111,7 +111,7 @@ static void keep(const struct fixture_node *k, const char *where)
 {
 	char *command;
 
-	if (where == NULL) {
+	if (where == nullptr) {
 		return;
 	}
 	command = mem_printf("cp -r '%s' '%s/%s'", k->directory,
@@ -161,7 +161,7 @@ static void settle(struct fixture_node *k)
 int fixture_on_load(void *context, const char *directory, struct raft_pos pos)
 {
 	struct fixture_node *k = context;
-	struct buffer state = {0};
+	struct buffer state = {};
 	int rc = 0;
 
 	keep(k, k->keep_before);

@@ -68,6 +68,6 @@ int main(void)
 			a_leader_counts_as_heard_after_its_term_has_ended),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/node_status", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/node_status", tests,
+					   nullptr, nullptr);
 }

@@ -28,13 +28,13 @@ static int open_with(struct fixture *fixture, const struct node_peer *peers,
 		.peer_count = count,
 		.client = &client,
 	};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct node *node;
 	int rc = node_open(&config, &node, &problem);
 
 	if (rc == 0) {
 		node_close(node);
-	} else if (strstr(buffer_text(&problem), line) == NULL) {
+	} else if (strstr(buffer_text(&problem), line) == nullptr) {
 		fail_msg("%s", buffer_text(&problem));
 	}
 	buffer_deinit(&problem);
@@ -145,7 +145,7 @@ static void a_directory_in_a_missing_one_is_refused(void **state)
 		       sizeof fixture->nodes[0].directory, "%s/no/where",
 		       fixture->root);
 
-	assert_int_equal(open_with(fixture, NULL, 0,
+	assert_int_equal(open_with(fixture, nullptr, 0,
 				   "No such file or directory"),
 			 STATUS_INVALID);
 }
@@ -154,7 +154,7 @@ static void a_directory_with_a_log_of_unknown_origin_is_left_alone(void **state)
 {
 	struct fixture *fixture = *state;
 	change(fixture, "mkdir $D && touch $D/log && touch $D/mine");
-	assert_int_equal(open_with(fixture, NULL, 0, "identity is missing"),
+	assert_int_equal(open_with(fixture, nullptr, 0, "identity is missing"),
 			 STATUS_CORRUPT);
 	change(fixture, "test -e $D/mine && test ! -e $D/identity");
 }
@@ -165,7 +165,7 @@ static void a_directory_in_use_is_refused(void **state)
 
 	fixture_start(&fixture->nodes[0]);
 
-	assert_int_equal(open_with(fixture, NULL, 0,
+	assert_int_equal(open_with(fixture, nullptr, 0,
 				   "in use by a running node"),
 			 STATUS_BUSY);
 }
@@ -178,7 +178,7 @@ static void a_directory_of_another_node_is_refused(void **state)
 	fixture_stop(&fixture->nodes[1]);
 	strcpy(fixture->nodes[0].directory, fixture->nodes[1].directory);
 
-	assert_int_equal(open_with(fixture, NULL, 0,
+	assert_int_equal(open_with(fixture, nullptr, 0,
 				   "belongs to node n2, not n1"),
 			 STATUS_FOREIGN);
 }
@@ -188,7 +188,7 @@ static void the_directory_is_for_its_owner_only(void **state)
 	struct fixture *fixture = *state;
 	struct stat st;
 
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 
 	assert_int_equal(stat(fixture->nodes[0].directory, &st), 0);
 	assert_int_equal(st.st_mode & 0777, 0700);
@@ -198,12 +198,12 @@ static void a_damaged_identity_is_named(void **state)
 {
 	struct fixture *fixture = *state;
 
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 	change(fixture,
 	       "printf x | dd of=$D/identity bs=1 seek=60 conv=notrunc "
 	       "2>/dev/null");
 
-	assert_int_equal(open_with(fixture, NULL, 0,
+	assert_int_equal(open_with(fixture, nullptr, 0,
 				   "the file identity is damaged in"),
 			 STATUS_CORRUPT);
 }
@@ -212,10 +212,10 @@ static void a_log_without_an_identity_is_refused(void **state)
 {
 	struct fixture *fixture = *state;
 
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 	change(fixture, "rm $D/identity");
 
-	assert_int_equal(open_with(fixture, NULL, 0, "identity is missing"),
+	assert_int_equal(open_with(fixture, nullptr, 0, "identity is missing"),
 			 STATUS_CORRUPT);
 	change(fixture, "test ! -e $D/identity");
 }
@@ -224,10 +224,10 @@ static void a_lost_log_is_never_begun_again(void **state)
 {
 	struct fixture *fixture = *state;
 
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 	change(fixture, "rm -r $D/log");
 
-	assert_int_equal(open_with(fixture, NULL, 0,
+	assert_int_equal(open_with(fixture, nullptr, 0,
 				   "the log of a member is gone"),
 			 STATUS_CORRUPT);
 }
@@ -236,14 +236,14 @@ static void a_state_from_beyond_the_log_is_refused(void **state)
 {
 	struct fixture *fixture = *state;
 	struct node_state beyond = {.applied = 5};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(fixture_open(&fixture->nodes[0], &problem), 0);
 
 	assert_int_equal(node_start(fixture->nodes[0].node, &beyond),
 			 STATUS_CORRUPT);
 	node_close(fixture->nodes[0].node);
-	fixture->nodes[0].node = NULL;
+	fixture->nodes[0].node = nullptr;
 	buffer_deinit(&problem);
 }
 
@@ -260,13 +260,13 @@ static void GIVEN_UNSAVED_COMMIT(struct fixture *fixture, raft_index marked)
 		.count = 2,
 	};
 	char *path = mem_printf("%s/log", fixture->nodes[0].directory);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct disk *directory;
 	struct committed_file mark;
 	struct log *log;
 
 	for (raft_index i = 0; i < 2; i++) {
-		entries[i] = entry_new(ENTRY_NOOP, NULL, 0);
+		entries[i] = entry_new(ENTRY_NOOP, nullptr, 0);
 		entries[i]->index = i + 2;
 		entries[i]->term = 1;
 	}
@@ -295,7 +295,7 @@ static raft_index commit_of(struct fixture *fixture)
 		.data = fixture->nodes[0].directory,
 		.client = &client,
 	};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct node *node;
 	raft_index base, commit, last;
 
@@ -312,7 +312,7 @@ static void entries_served_before_a_kill_stay_committed(void **state)
 {
 	struct fixture *fixture = *state;
 
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 	GIVEN_UNSAVED_COMMIT(fixture, 3);
 
 	assert_int_equal(commit_of(fixture), 3);
@@ -322,7 +322,7 @@ static void a_saved_commit_index_beyond_the_log_is_ignored(void **state)
 {
 	struct fixture *fixture = *state;
 
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 	GIVEN_UNSAVED_COMMIT(fixture, 4);
 
 	assert_int_equal(commit_of(fixture), 1);
@@ -351,7 +351,7 @@ static void other_bad_options_are_refused(void **state)
 
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
 		struct node_config config = cases[i].config;
-		struct buffer problem = {0};
+		struct buffer problem = {};
 		struct node *node;
 
 		config.data = fixture->nodes[0].directory;
@@ -370,16 +370,17 @@ static void a_file_that_cannot_be_opened_is_not_taken_for_missing(void **state)
 					    "repair",	    "committed"};
 	struct fixture *fixture = *state;
 
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 	for (size_t i = 0; i < COUNT_OF(names); i++) {
 		assert_int_equal(setenv("F", names[i], 1), 0);
 		change(fixture,
 		       "test ! -e $D/$F || mv $D/$F $D.$F; mkdir $D/$F");
-		assert_int_not_equal(open_with(fixture, NULL, 0, "cannot "), 0);
+		assert_int_not_equal(open_with(fixture, nullptr, 0, "cannot "),
+				     0);
 		change(fixture,
 		       "rmdir $D/$F; test ! -e $D.$F || mv $D.$F $D/$F");
 	}
-	assert_int_equal(open_with(fixture, NULL, 0, ""), 0);
+	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
 }
 
 int main(void)
@@ -416,5 +417,6 @@ int main(void)
 			a_file_that_cannot_be_opened_is_not_taken_for_missing),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/open", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("raft/node/open", tests, nullptr,
+					   nullptr);
 }

@@ -36,7 +36,7 @@ static int tear_down(void **state)
 {
 	(void)state;
 	poller_close(poller);
-	uv_close((uv_handle_t *)&input, NULL);
+	uv_close((uv_handle_t *)&input, nullptr);
 	assert_int_equal(uv_run(&loop, UV_RUN_NOWAIT), 0);
 	(void)close(ends[0]);
 	(void)close(ends[1]);
@@ -85,6 +85,6 @@ int main(void)
 		TEST(unread_input_is_reported_again_once_it_is_watched),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/poller", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/poller", tests, nullptr,
+					   nullptr);
 }

@@ -22,7 +22,7 @@ static void a_replaced_connection_is_a_new_route(void **state)
 	struct fixture_node *leader = GIVEN_CLUSTER(fixture);
 	struct fixture_node *follower =
 		&fixture->nodes[leader == &fixture->nodes[0]];
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	size_t ways;
 	int fd;
 
@@ -49,7 +49,7 @@ static void GIVEN_PROPOSE_AND_NOISE(struct buffer *out)
 	uint8_t noise[FRAME_HEADER_BYTES];
 	size_t start = frame_begin(out);
 
-	wire_encode_propose(out, 2, &e, 1, NULL);
+	wire_encode_propose(out, 2, &e, 1, nullptr);
 	frame_seal(out, start, WIRE_PROPOSE, 1);
 	entry_unref(e);
 	for (size_t i = 0; i < sizeof noise; i++) {
@@ -63,8 +63,8 @@ static void a_refusal_waits_for_a_route(void **state)
 	struct fixture *fixture = *state;
 	struct fixture_node *alone = &fixture->nodes[0],
 			    *gone = &fixture->nodes[1];
-	struct buffer calls = {0}, answer = {0};
-	struct caller_ear ear = {0};
+	struct buffer calls = {}, answer = {};
+	struct caller_ear ear = {};
 	struct wire_message *message = mem_alloc(sizeof *message);
 	struct bytes body;
 	int fd;
@@ -99,6 +99,6 @@ int main(void)
 		FIXTURE_TEST(GIVEN_TWO, a_refusal_waits_for_a_route),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/propose", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/propose", tests, nullptr,
+					   nullptr);
 }

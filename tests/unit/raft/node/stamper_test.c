@@ -104,5 +104,5 @@ int main(void)
 		cmocka_unit_test(a_delay_between_reading_the_clocks_is_no_step),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -11,7 +11,7 @@
 
 static void assert_event(const struct raft_event *ev, const char *text)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	step_log_event(&out, ev);
 	assert_string_equal(buffer_text(&out), text);
@@ -20,7 +20,7 @@ static void assert_event(const struct raft_event *ev, const char *text)
 
 static void assert_action(const struct raft_action *action, const char *text)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	step_log_action(&out, action);
 	assert_string_equal(buffer_text(&out), text);
@@ -139,6 +139,6 @@ int main(void)
 		cmocka_unit_test(snapshots_members_and_leases_read_as_lines),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/step_log", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/step_log", tests, nullptr,
+					   nullptr);
 }

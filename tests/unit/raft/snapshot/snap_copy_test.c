@@ -59,7 +59,7 @@ static int on_snapshot(void *context, const char *path, struct snap_info *info)
 	put(path, "MANIFEST", "manifest", 8);
 	put(path, "000012.sst", big, BIG);
 	put(path, "EMPTY", "", 0);
-	if (t->extra != NULL) {
+	if (t->extra != nullptr) {
 		put(path, t->extra, "x", 1);
 	}
 	info->pos = t->pos;
@@ -86,7 +86,7 @@ static int setup(void **state)
 	}
 	test_machine =
 		(struct test_machine){.pos = {2, 50}, .members = "members"};
-	copy = NULL;
+	copy = nullptr;
 	return 0;
 }
 
@@ -169,7 +169,7 @@ static void everything_is_read_for_an_empty_receiver(void **state)
 	(void)state;
 
 	assert_int_equal(make(), 0);
-	assert_int_equal(read_all(NULL, 0, &kept), 4 + 1 + 1);
+	assert_int_equal(read_all(nullptr, 0, &kept), 4 + 1 + 1);
 
 	assert_received();
 	assert_int_equal(kept, 0);
@@ -224,7 +224,7 @@ static void a_file_that_shrank_is_noticed(void **state)
 
 	assert_int_equal(make(), 0);
 	assert_int_equal(truncate(path, 1000), 0);
-	r = snap_reader_new(copy, NULL, 0);
+	r = snap_reader_new(copy, nullptr, 0);
 	assert_int_equal(snap_reader_next(r, SNAP_CHUNK_BYTES, &what, &chunk,
 					  &sum),
 			 STATUS_SHORT);
@@ -249,7 +249,7 @@ static void what_can_not_be_sent_is_not_left_there(void **state)
 
 	test_machine.extra = "a b";
 	assert_int_equal(make(), STATUS_INVALID);
-	test_machine.extra = NULL;
+	test_machine.extra = nullptr;
 	test_machine.fails = STATUS_NOT_READY;
 	assert_int_equal(make(), STATUS_NOT_READY);
 	test_machine.fails = 0;
@@ -273,5 +273,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_copy", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -78,15 +78,16 @@ static int setup(void **state)
 		big[i] = (uint8_t)(i * 7 + i / 251);
 	}
 	sem_init(&ready, 0, 0);
-	work = snap_work_start(on_ready, NULL);
-	intake = snap_intake_new(work, directory, files, FILES, &answers, NULL);
+	work = snap_work_start(on_ready, nullptr);
+	intake = snap_intake_new(work, directory, files, FILES, &answers,
+				 nullptr);
 	return 0;
 }
 
 static int teardown(void **state)
 {
 	(void)state;
-	if (work != NULL) {
+	if (work != nullptr) {
 		snap_work_stop(work);
 	}
 	snap_intake_free(intake);
@@ -126,7 +127,8 @@ static bool write_big(uint64_t at)
 
 static bool write_empty(uint32_t file)
 {
-	struct snap_chunk chunk = {.file = file, .hash = XXH3_64bits(NULL, 0)};
+	struct snap_chunk chunk = {.file = file,
+				   .hash = XXH3_64bits(nullptr, 0)};
 
 	return snap_intake_write(intake, &chunk);
 }
@@ -178,7 +180,8 @@ static void a_scan_reports_the_staged_files(void **state)
 	collect(1);
 	snap_intake_free(intake);
 
-	intake = snap_intake_new(work, directory, files, FILES, &answers, NULL);
+	intake = snap_intake_new(work, directory, files, FILES, &answers,
+				 nullptr);
 	snap_intake_scan(intake);
 	collect(1);
 	pieces = snap_intake_pieces(intake, &count);
@@ -255,7 +258,7 @@ static void jobs_dropped_by_a_stop_are_not_answered(void **state)
 	}
 	snap_intake_finish(intake);
 	snap_work_stop(work);
-	work = NULL;
+	work = nullptr;
 
 	assert_true(snap_intake_idle(intake));
 	assert_null(strstr(buffer_text(&told), "finished=ok"));
@@ -276,5 +279,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_intake", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -88,5 +88,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_pace", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

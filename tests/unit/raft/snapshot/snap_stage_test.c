@@ -50,7 +50,8 @@ static int teardown(void **state)
 
 static struct snap_stage *GIVEN_STAGE(void)
 {
-	return snap_stage_new(faultdisk_disk(f), files, FILES, NULL, NULL);
+	return snap_stage_new(faultdisk_disk(f), files, FILES, nullptr,
+			      nullptr);
 }
 
 static uint64_t hash_of(size_t file, uint64_t size)
@@ -95,7 +96,7 @@ static const struct snap_piece *piece_of(uint32_t file)
 			return &pieces[i];
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Send all files as a sender does, skipping data that is already staged. */
@@ -106,7 +107,7 @@ static int send_all(struct snap_stage *s)
 	sent = 0;
 	for (uint32_t i = 0; i < FILES && rc == 0; i++) {
 		const struct snap_piece *p = piece_of(i);
-		uint64_t from = p != NULL && p->hash == hash_of(i, p->size)
+		uint64_t from = p != nullptr && p->hash == hash_of(i, p->size)
 					? p->size
 					: 0;
 
@@ -326,7 +327,7 @@ static bool stop_at_once(void *context)
 static void a_scan_ends_when_it_is_asked_to(void **state)
 {
 	struct snap_stage *s = snap_stage_new(faultdisk_disk(f), files, FILES,
-					      stop_at_once, NULL);
+					      stop_at_once, nullptr);
 	(void)state;
 
 	put_file("000007.sst", content[0], BIG);
@@ -344,7 +345,8 @@ static void finishing_ends_when_it_is_asked_to(void **state)
 	assert_int_equal(send_all(s), 0);
 	snap_stage_free(s);
 
-	s = snap_stage_new(faultdisk_disk(f), files, FILES, stop_at_once, NULL);
+	s = snap_stage_new(faultdisk_disk(f), files, FILES, stop_at_once,
+			   nullptr);
 	assert_int_equal(snap_stage_finish(s), STATUS_ENDED);
 	snap_stage_free(s);
 }
@@ -464,5 +466,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_stage", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -19,7 +19,7 @@ static void send_over(uint64_t bytes_per_ms, uint64_t trip_ms)
 {
 	struct {
 		uint64_t end, acked_ms;
-	} chunks[16] = {0};
+	} chunks[16] = {};
 	uint64_t first = 0, next = 0, busy_us = 0;
 	struct snap_window w;
 	size_t bytes;
@@ -77,5 +77,5 @@ int main(void)
 		cmocka_unit_test(chunks_grow_if_each_is_acknowledged_at_once),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -188,7 +188,7 @@ static void pieces_come_through(void **state)
 		assert_int_equal(message.piece[i].hash, pieces[i].hash);
 	}
 
-	assert_int_equal(pieces_through(NULL, 0), 0);
+	assert_int_equal(pieces_through(nullptr, 0), 0);
 	assert_int_equal(message.pieces, 0);
 }
 
@@ -330,5 +330,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_wire", tests,
-					   NULL, teardown);
+					   nullptr, teardown);
 }

@@ -113,7 +113,7 @@ static void jobs_run_and_are_told_in_order(void **state)
 static void *stop_work(void *w)
 {
 	snap_work_stop(w);
-	return NULL;
+	return nullptr;
 }
 
 static void a_stop_waits_only_for_the_running_job(void **state)
@@ -131,14 +131,14 @@ static void a_stop_waits_only_for_the_running_job(void **state)
 		pthread_cond_wait(&changed, &mutex);
 	}
 	pthread_mutex_unlock(&mutex);
-	assert_int_equal(pthread_create(&thread, NULL, stop_work, w), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, stop_work, w), 0);
 	while (!snap_work_stopping(w)) {
 	}
 	pthread_mutex_lock(&mutex);
 	held = false;
 	pthread_cond_broadcast(&changed);
 	pthread_mutex_unlock(&mutex);
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 
 	assert_int_equal(ran_count, 1);
 	assert_int_equal(told_count, 1);
@@ -153,5 +153,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/snapshot/snap_work", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -284,6 +284,6 @@ int main(void)
 			parts_that_do_not_fit_are_refused, setup, teardown),
 	};
 
-	return cmocka_run_group_tests_name("transport/bulk_queue", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("transport/bulk_queue", tests,
+					   nullptr, nullptr);
 }

@@ -43,7 +43,7 @@ static struct {
 
 static void fill(struct sender *s)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	uint64_t number = s->number;
 	struct frame frame;
 	size_t used;
@@ -151,7 +151,7 @@ static int teardown(void **state)
 
 static void given_link(size_t senders, uint64_t mbit, uint64_t trip_ms)
 {
-	teardown(NULL);
+	teardown(nullptr);
 	net.sender_count = senders;
 	net.rate = mbit * MBIT;
 	net.trip_ms = trip_ms;
@@ -256,5 +256,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("transport/changing_links", tests,
-					   NULL, teardown);
+					   nullptr, teardown);
 }

@@ -54,7 +54,7 @@ static int connect_pair(int *other)
 			 0);
 	*other = socket(AF_INET, SOCK_STREAM, 0);
 	assert_int_equal(connect(*other, (struct sockaddr *)&at, size), 0);
-	end = accept(listener, NULL, NULL);
+	end = accept(listener, nullptr, nullptr);
 	assert_true(end >= 0);
 	close(listener);
 	return end;
@@ -70,7 +70,7 @@ static int setup(void **state)
 	memset(&way, 0, sizeof way);
 	assert_int_equal(uv_loop_init(&way.loop), 0);
 	end = connect_pair(&way.sender);
-	way.conn = conn_new(&way.loop, &ops, NULL, BODY_BYTES);
+	way.conn = conn_new(&way.loop, &ops, nullptr, BODY_BYTES);
 	assert_int_equal(uv_tcp_open(&way.conn->tcp, end), 0);
 	conn_begin(way.conn);
 
@@ -218,7 +218,7 @@ static void a_late_mark_confirms_no_part(void **state)
 	while (q->arrived < q->marked) {
 		echo_arrives(q->marked);
 	}
-	assert_true(q->first == NULL && q->marked < q->sent);
+	assert_true(q->first == nullptr && q->marked < q->sent);
 
 	scaled_clock_advance(5 * (uint64_t)FLIGHT_KEPT_MS);
 	conn_flush(way.conn);
@@ -244,5 +244,6 @@ int main(void)
 						setup, teardown),
 	};
 
-	return cmocka_run_group_tests_name("node/conn", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("node/conn", tests, nullptr,
+					   nullptr);
 }

@@ -46,7 +46,7 @@ static int tear_down(void **state)
 
 static struct entry *GIVEN_ENTRY(char letter, size_t size)
 {
-	struct entry *e = entry_new(ENTRY_COMMAND, NULL, size);
+	struct entry *e = entry_new(ENTRY_COMMAND, nullptr, size);
 
 	memset(e->data, letter, size);
 	held[held_count++] = e;
@@ -216,5 +216,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/transport/references", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

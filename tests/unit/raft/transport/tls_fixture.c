@@ -14,7 +14,7 @@ static struct tls_context *context_of(uint8_t number)
 {
 	static struct tls_context *contexts[UINT8_MAX + 1];
 
-	if (contexts[number] == NULL) {
+	if (contexts[number] == nullptr) {
 		struct node_key key = tls_fixture_key(number);
 
 		contexts[number] = tls_context_new(&key);
@@ -33,7 +33,7 @@ void tls_fixture_begin(struct tls_fixture *fixture, uint8_t caller,
 void tls_fixture_pass(struct tls *from, struct tls *to, struct bytes plain,
 		      struct buffer *arrived)
 {
-	struct buffer network = {0};
+	struct buffer network = {};
 	const char *why;
 
 	CHECK(tls_send(from, plain, &network) == 0);
@@ -44,8 +44,8 @@ void tls_fixture_pass(struct tls *from, struct tls *to, struct bytes plain,
 void tls_fixture_connect(struct tls_fixture *fixture, uint8_t caller,
 			 uint8_t called)
 {
-	const struct bytes nothing = {0};
-	struct buffer arrived = {0};
+	const struct bytes nothing = {};
+	struct buffer arrived = {};
 
 	tls_fixture_begin(fixture, caller, called);
 	tls_fixture_pass(fixture->caller, fixture->called, nothing, &arrived);
@@ -58,5 +58,5 @@ void tls_fixture_end(struct tls_fixture *fixture)
 {
 	tls_free(fixture->caller);
 	tls_free(fixture->called);
-	*fixture = (struct tls_fixture){0};
+	*fixture = (struct tls_fixture){};
 }

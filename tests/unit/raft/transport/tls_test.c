@@ -30,7 +30,7 @@ static int forget(void **state)
 static void pass_handshake_bytewise(struct tls *from, struct tls *to)
 {
 	buffer_reset(&network);
-	assert_int_equal(tls_send(from, (struct bytes){0}, &network), 0);
+	assert_int_equal(tls_send(from, (struct bytes){}, &network), 0);
 	for (size_t i = 0; i < network.size; i++) {
 		assert_false(tls_is_established(to));
 		assert_int_equal(tls_receive(to, bytes_of(network.data + i, 1),
@@ -115,17 +115,20 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(
-			handshake_ends_only_with_its_last_byte, NULL, forget),
+			handshake_ends_only_with_its_last_byte, nullptr,
+			forget),
 		cmocka_unit_test_setup_teardown(
-			plain_hello_of_790_bytes_is_no_handshake, NULL, forget),
+			plain_hello_of_790_bytes_is_no_handshake, nullptr,
+			forget),
 		cmocka_unit_test_setup_teardown(
-			record_is_hidden_and_cannot_be_repeated, NULL, forget),
+			record_is_hidden_and_cannot_be_repeated, nullptr,
+			forget),
 		cmocka_unit_test_setup_teardown(long_session_changes_its_key,
-						NULL, forget),
+						nullptr, forget),
 		cmocka_unit_test_setup_teardown(
 			proof_holds_for_one_secret_purpose_side_and_session,
-			NULL, forget),
+			nullptr, forget),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

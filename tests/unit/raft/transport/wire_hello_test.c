@@ -39,7 +39,7 @@ static struct wire_hello valid_hello(void)
 
 static int hello_through(const struct wire_hello *hello)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 	int rc;
 
 	wire_encode_hello(&body, hello);
@@ -64,7 +64,7 @@ static void a_node_of_the_first_release_knows_its_own_level(void **state)
 	struct wire_hello hello = valid_hello();
 	(void)state;
 
-	hello.levels = (struct levels){0};
+	hello.levels = (struct levels){};
 	memset(hello.release, 0, sizeof hello.release);
 	assert_int_equal(hello_through(&hello), 0);
 
@@ -176,5 +176,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/transport/wire: HELLO", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -16,7 +16,7 @@ static struct wire_message message;
 static void config_comes_through_whole_and_fits(void **state)
 {
 	static struct wire_config c, back;
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
 	c = (struct wire_config){.level = LEVEL_FIRST, .count = LIMIT_PEERS};
@@ -64,7 +64,7 @@ static void a_stored_mark_and_a_stored_demotion_are_read(void **state)
 		/* joint */
 		"\x20\x01";
 	static struct wire_config c;
-	struct buffer again = {0};
+	struct buffer again = {};
 	(void)state;
 
 	assert_int_equal(
@@ -90,7 +90,7 @@ static void founding_comes_through_and_its_ids_are_distinct(void **state)
 			    {.name = "n2", .id = 2, .address = "b:2"}},
 	};
 	struct wire_config back;
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
 	memset(f.cluster, 9, sizeof f.cluster);
@@ -108,7 +108,7 @@ static void founding_comes_through_and_its_ids_are_distinct(void **state)
 
 static int denied_through(const struct wire_denied *denied)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 	int rc;
 
 	wire_encode_denied(&body, denied);
@@ -138,7 +138,7 @@ static void denial_comes_through(void **state)
 
 static int change_through(const struct wire_change *change)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 	int rc;
 
 	wire_encode_change(&body, change);
@@ -192,7 +192,7 @@ static void an_answer_to_a_change_is_within_bounds_and_printable(void **state)
 		.index = WIRE_NUMBER_MAX - 1,
 		.text = "n4 is a member",
 	};
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
 	wire_encode_changed(&body, &changed);
@@ -231,5 +231,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/transport/wire members", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

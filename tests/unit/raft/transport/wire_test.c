@@ -47,7 +47,7 @@ static int through(const struct raft_msg *msg, struct entry **entries,
 	int rc;
 
 	buffer_reset(&body);
-	wire_encode_core(&body, msg, entries, count, NULL);
+	wire_encode_core(&body, msg, entries, count, nullptr);
 	rc = wire_decode(buffer_bytes(&body), WIRE_CORE, &message);
 	for (size_t i = 0; i < count; i++) {
 		entry_unref(entries[i]);
@@ -124,7 +124,7 @@ static void every_field_of_a_reply_comes_through(void **state)
 	};
 	(void)state;
 
-	assert_int_equal(through(&msg, NULL, 0), 0);
+	assert_int_equal(through(&msg, nullptr, 0), 0);
 
 	assert_same(&message.core, &msg);
 }
@@ -137,7 +137,7 @@ static void largest_message_comes_through(void **state)
 
 	msg.pos.term = 1;
 	for (size_t i = 0; i < LIMIT_MESSAGE_ENTRIES; i++) {
-		entries[i] = entry_new(ENTRY_COMMAND, NULL, 4096);
+		entries[i] = entry_new(ENTRY_COMMAND, nullptr, 4096);
 		memset(entries[i]->data, (int)i, 4096);
 		entries[i]->term = 2;
 	}
@@ -151,7 +151,7 @@ static void largest_message_comes_through(void **state)
 static void largest_entry_comes_through_alone(void **state)
 {
 	struct raft_msg msg = append_message(1, 2);
-	struct entry *e = entry_new(ENTRY_COMMAND, NULL, LIMIT_ENTRY_BYTES);
+	struct entry *e = entry_new(ENTRY_COMMAND, nullptr, LIMIT_ENTRY_BYTES);
 	(void)state;
 
 	memset(e->data, 'x', LIMIT_ENTRY_BYTES);
@@ -176,7 +176,7 @@ static void append_that_ends_before_it_begins_is_refused(void **state)
 	struct raft_msg msg = append_message(10, 9);
 	(void)state;
 
-	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
+	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
 static void falling_terms_are_refused(void **state)
@@ -224,7 +224,7 @@ static void append_after_an_unknown_term_is_refused(void **state)
 
 	msg.pos.term = 0;
 
-	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
+	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
 static void noop_with_a_payload_is_refused(void **state)
@@ -277,9 +277,9 @@ static void message_of_an_unknown_kind_is_refused(void **state)
 	(void)state;
 
 	msg.kind = (enum raft_msg_kind)(RAFT_READ_LEASE_GRANT + 1);
-	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
+	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 	msg.kind = RAFT_MSG_NONE;
-	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
+	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
 static void an_unknown_refusal_is_still_a_refusal(void **state)
@@ -289,10 +289,10 @@ static void an_unknown_refusal_is_still_a_refusal(void **state)
 
 	msg.kind = RAFT_READ_LEASE_GRANT;
 	msg.refusal = RAFT_REFUSAL_BEHIND;
-	assert_int_equal(through(&msg, NULL, 0), 0);
+	assert_int_equal(through(&msg, nullptr, 0), 0);
 	assert_same(&message.core, &msg);
 	msg.refusal = RAFT_REFUSALS;
-	assert_int_equal(through(&msg, NULL, 0), 0);
+	assert_int_equal(through(&msg, nullptr, 0), 0);
 	assert_int_equal(message.core.refusal, RAFT_REFUSAL_LEADER);
 }
 
@@ -304,10 +304,10 @@ static void time_of_a_lease_comes_through_unless_absurd(void **state)
 	msg.kind = RAFT_READ_LEASE_GRANT;
 	msg.round = INT64_MAX; /* the number of a start is random */
 	msg.time = WIRE_NUMBER_MAX - 1;
-	assert_int_equal(through(&msg, NULL, 0), 0);
+	assert_int_equal(through(&msg, nullptr, 0), 0);
 	assert_same(&message.core, &msg);
 	msg.time = UINT64_MAX;
-	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
+	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
 static void message_without_a_sender_is_refused(void **state)
@@ -317,7 +317,7 @@ static void message_without_a_sender_is_refused(void **state)
 
 	msg.from = 0;
 
-	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
+	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
 static void number_that_could_overflow_is_refused(void **state)
@@ -327,18 +327,18 @@ static void number_that_could_overflow_is_refused(void **state)
 
 	msg.commit = WIRE_NUMBER_MAX;
 
-	assert_int_equal(through(&msg, NULL, 0), STATUS_MALFORMED);
+	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
 static void too_many_entries_are_refused(void **state)
 {
 	static const uint8_t entry[] = {0x72, 4, 0x08, 3, 0x10, 1};
 	struct raft_msg msg = append_message(1, 2 + LIMIT_MESSAGE_ENTRIES);
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
 	msg.pos.term = 1;
-	wire_encode_core(&body, &msg, NULL, 0, NULL);
+	wire_encode_core(&body, &msg, nullptr, 0, nullptr);
 	for (size_t i = 0; i < LIMIT_MESSAGE_ENTRIES + 1; i++) {
 		buffer_append(&body, entry, sizeof entry);
 	}
@@ -351,10 +351,10 @@ static void too_many_entries_are_refused(void **state)
 static void proposals_come_through_without_term_and_time(void **state)
 {
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 6, "do it");
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
-	wire_encode_propose(&body, 8, &e, 1, NULL);
+	wire_encode_propose(&body, 8, &e, 1, nullptr);
 
 	assert_int_equal(
 		wire_decode(buffer_bytes(&body), WIRE_PROPOSE, &message), 0);
@@ -374,8 +374,8 @@ static void a_digest_replaces_the_data_only_in_an_append(void **state)
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one");
 	struct entry *entries[] = {e, e};
-	const uint8_t *digests[] = {(const uint8_t *)DIGEST, NULL};
-	struct buffer body = {0};
+	const uint8_t *digests[] = {(const uint8_t *)DIGEST, nullptr};
+	struct buffer body = {};
 	(void)state;
 
 	wire_encode_propose(&body, 8, entries, 2, digests);
@@ -404,11 +404,11 @@ static bool accepts(enum wire_kind kind, const char *fields)
 	struct raft_msg msg = append_message(10, 11);
 	uint8_t head[] = {kind == WIRE_CORE ? 0x72 : 0x12,
 			  (uint8_t)(2 + strlen(fields)), 0x10, 5};
-	struct buffer body = {0};
+	struct buffer body = {};
 	int rc;
 
 	if (kind == WIRE_CORE) {
-		wire_encode_core(&body, &msg, NULL, 0, NULL);
+		wire_encode_core(&body, &msg, nullptr, 0, nullptr);
 	}
 	buffer_append(&body, head, sizeof head);
 	buffer_append(&body, fields, strlen(fields));
@@ -439,10 +439,10 @@ static void malformed_digests_are_refused(void **state)
 static void only_commands_may_be_proposed(void **state)
 {
 	struct entry *e = GIVEN_ENTRY(ENTRY_MEMBERS, 1, 1, "all mine");
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
-	wire_encode_propose(&body, 8, &e, 1, NULL);
+	wire_encode_propose(&body, 8, &e, 1, nullptr);
 
 	assert_int_equal(wire_decode(buffer_bytes(&body), WIRE_PROPOSE,
 				     &message),
@@ -454,7 +454,7 @@ static void only_commands_may_be_proposed(void **state)
 static void refusal_comes_through(void **state)
 {
 	struct wire_refused refused = {STATUS_FULL, 4, 0xb2};
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
 	wire_encode_refused(&body, &refused);
@@ -470,7 +470,7 @@ static void refusal_comes_through(void **state)
 static void refusal_for_no_reason_is_refused(void **state)
 {
 	struct wire_refused refused = {STATUS_CORRUPT, 4, 0xb2};
-	struct buffer body = {0};
+	struct buffer body = {};
 	(void)state;
 
 	wire_encode_refused(&body, &refused);
@@ -551,6 +551,6 @@ int main(void)
 		cmocka_unit_test(opaque_bytes_are_bounded),
 	};
 
-	return cmocka_run_group_tests_name("raft/transport/wire", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/transport/wire", tests,
+					   nullptr, nullptr);
 }

@@ -35,7 +35,7 @@ static FILE *begin_capture(FILE **stream, char text[TEXT_BYTES])
 
 	memset(text, 0, TEXT_BYTES);
 	*stream = fmemopen(text, TEXT_BYTES - 1, "w");
-	CHECK(*stream != NULL);
+	CHECK(*stream != nullptr);
 	return saved;
 }
 
@@ -48,12 +48,12 @@ static void end_capture(FILE **stream, FILE *saved)
 static int run_line(char *line)
 {
 	char *argv[ARGS_MAX + 1] = {"raftfsctl", "--socket", w->socket};
-	struct buffer problem = {0};
-	struct arguments a = {0};
+	struct buffer problem = {};
+	struct arguments a = {};
 	int argc = 3;
 	int exit_code;
 
-	while (line != NULL && argc < ARGS_MAX) {
+	while (line != nullptr && argc < ARGS_MAX) {
 		argv[argc++] = strsep(&line, " ");
 	}
 	exit_code = command_line_parse(&a, argc, argv, &problem) == 0
@@ -85,7 +85,7 @@ PRINTF_LIKE(1, 2) static int ctl(const char *format, ...)
 
 static void assert_one_line(const char *part)
 {
-	if (strstr(err, part) == NULL ||
+	if (strstr(err, part) == nullptr ||
 	    strchr(err, '\n') != err + strlen(err) - 1) {
 		fail_msg("stderr is not one line with '%s': %s", part, err);
 	}
@@ -95,7 +95,7 @@ static uint64_t version_of(const char *path)
 {
 	assert_int_equal(ctl("stat %s", path), 0);
 	assert_memory_equal(out, "version: ", 9);
-	return strtoull(out + 9, NULL, 10);
+	return strtoull(out + 9, nullptr, 10);
 }
 
 static void given_reads(enum kv_reads reads)
@@ -104,7 +104,7 @@ static void given_reads(enum kv_reads reads)
 					.socket = w->socket,
 					.reads = reads,
 					.timeout_ms = 100};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	control_stop(w->control);
 	assert_int_equal(control_start(&config, &w->control, &problem), 0);
@@ -234,11 +234,11 @@ static int ctl_behind(const char *command, const char *path, const char *line)
 	fake_kv_hold_proposals(w->kv, true);
 	server_fixture_send(rival, command, path, bytes_of_text("rival"));
 	assert_true(fake_kv_wait_held(w->kv, 1));
-	assert_int_equal(pthread_create(&thread, NULL, let_both_through, NULL),
-			 0);
+	assert_int_equal(
+		pthread_create(&thread, nullptr, let_both_through, nullptr), 0);
 	exit_code = ctl("%s", line);
-	pthread_join(thread, NULL);
-	assert_int_equal(server_fixture_receive(rival, NULL), 0);
+	pthread_join(thread, nullptr);
+	assert_int_equal(server_fixture_receive(rival, nullptr), 0);
 	client_close(rival);
 	return exit_code;
 }
@@ -276,7 +276,7 @@ static void *stop_daemon(void *unused)
 {
 	CHECK(fake_kv_wait_held(w->kv, 1));
 	control_stop(w->control);
-	w->control = NULL;
+	w->control = nullptr;
 	return unused;
 }
 
@@ -287,9 +287,10 @@ static void daemon_that_stops_leaves_the_outcome_unknown(void **state)
 
 	(void)state;
 	fake_kv_hold_proposals(w->kv, true);
-	assert_int_equal(pthread_create(&thread, NULL, stop_daemon, NULL), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, stop_daemon, nullptr),
+			 0);
 	exit_code = ctl("set --if-absent /g x");
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 	assert_int_equal(exit_code, 74);
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 }
@@ -306,9 +307,10 @@ static void failed_restore_says_whether_it_changed_anything(void **state)
 	assert_one_line("; nothing was changed");
 
 	fake_kv_hold_proposals(w->kv, true);
-	assert_int_equal(pthread_create(&thread, NULL, stop_daemon, NULL), 0);
+	assert_int_equal(pthread_create(&thread, nullptr, stop_daemon, nullptr),
+			 0);
 	exit_code = ctl("restore /f@%" PRIu64, revisions.present);
-	pthread_join(thread, NULL);
+	pthread_join(thread, nullptr);
 	assert_int_equal(exit_code, 1);
 	assert_one_line("; the outcome is unknown");
 }
@@ -411,7 +413,7 @@ static void assert_reads_warn(bool warns)
 		}
 	}
 	assert_int_equal(ctl("get /g"), 1);
-	assert_int_equal(strstr(err, "no quorum") != NULL, warns);
+	assert_int_equal(strstr(err, "no quorum") != nullptr, warns);
 }
 
 static void reads_warn_only_without_a_quorum(void **state)
@@ -492,5 +494,5 @@ int main(void)
 		TEST(mkdir_p_shares_a_parent_with_a_rival),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

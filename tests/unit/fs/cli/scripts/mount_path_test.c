@@ -21,7 +21,7 @@ static struct mount_path p;
 static int setup(void **state)
 {
 	(void)state;
-	if (mkdtemp(home) == NULL || chdir(home) != 0) {
+	if (mkdtemp(home) == nullptr || chdir(home) != 0) {
 		return -1;
 	}
 	return mkdir("status", 0755) || mkfifo("fifo", 0644) ||

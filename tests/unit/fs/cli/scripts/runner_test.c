@@ -82,7 +82,7 @@ bool lock_file_is_replaced(const struct lock_file *f)
 
 int supervisor_run(const struct supervisor_task *task)
 {
-	return task->serve(NULL, task->context);
+	return task->serve(nullptr, task->context);
 }
 
 void agent_limit(struct agent *a, uint64_t limit_ms)
@@ -139,7 +139,7 @@ enum agent_news agent_wait(struct agent *a, uint64_t until_ms)
 
 static int run_with_wait(uint64_t wait_ms)
 {
-	static const char *const argv[] = {"true", NULL};
+	static const char *const argv[] = {"true", nullptr};
 	int exit_code = runner_run(&(struct runner_options){
 		.lock_file = "lock", .argv = argv, .wait_ms = wait_ms});
 
@@ -179,5 +179,5 @@ int main(void)
 		cmocka_unit_test(a_late_begin_is_still_confirmed),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -27,7 +27,7 @@ static void other_lines_are_kept(void **state)
 	      "again\nreads=local");
 	assert_true(config_edit_set(&text, "id", "c"));
 	assert_true(config_edit_set(&text, "hard", "on"));
-	assert_true(config_edit_set(&text, "join", NULL));
+	assert_true(config_edit_set(&text, "join", nullptr));
 	assert_string_equal(
 		buffer_text(&text),
 		"\xef\xbb\xbf# id = a\r\n\rhard = on\nreads=local\nid = c\n");
@@ -88,7 +88,7 @@ int main(void)
 		cmocka_unit_test(only_a_changed_setting_is_an_edit),
 		cmocka_unit_test(origin_is_replaced),
 	};
-	int failed = cmocka_run_group_tests(tests, NULL, NULL);
+	int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
 
 	buffer_deinit(&text);
 	return failed;

@@ -20,7 +20,7 @@ static void missing_port_is_added(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
-		struct buffer out = {0};
+		struct buffer out = {};
 
 		network_add_port(cases[i][0], "7", &out);
 		assert_string_equal(buffer_text(&out), cases[i][1]);
@@ -34,5 +34,5 @@ int main(void)
 		cmocka_unit_test(missing_port_is_added),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -72,9 +72,9 @@ static void two_seconds_pass(void)
 	now.taken_ms += 2000;
 	buffer_reset(&frame);
 	status_json(&status, KV_READS_FRESH, &frame);
-	now.status = json_loads(buffer_text(&frame), 0, NULL);
+	now.status = json_loads(buffer_text(&frame), 0, nullptr);
 	buffer_reset(&frame);
-	metrics_text(&status, &health, NULL, &counted, &frame);
+	metrics_text(&status, &health, nullptr, &counted, &frame);
 	now.metrics = mem_strdup(buffer_text(&frame));
 	buffer_reset(&frame);
 	tables_top(&page, &before, &now, &lag_max);
@@ -84,7 +84,7 @@ static void two_seconds_pass(void)
 
 static void assert_has(const char *text, const char *part)
 {
-	if (strstr(text, part) == NULL) {
+	if (strstr(text, part) == nullptr) {
 		fail_msg("no \"%s\" in:\n%s", part, text);
 	}
 }
@@ -295,7 +295,8 @@ static void the_table_of_health_has_the_notes(void **state)
 	(void)state;
 	two_seconds_pass();
 	now.health = json_loads(
-		"{\"notes\": [{\"what\": \"a\"}, {\"what\": \"b\"}]}", 0, NULL);
+		"{\"notes\": [{\"what\": \"a\"}, {\"what\": \"b\"}]}", 0,
+		nullptr);
 	tables_health(&page, &now);
 	buffer_reset(&frame);
 	page_render(&page, false, &frame);
@@ -349,5 +350,5 @@ int main(void)
 		TEST(advice_wraps_under_its_column),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -44,7 +44,7 @@ static bool matches(const char *pattern, const char *facts)
 
 static struct keeping expected_for(const char *facts)
 {
-	struct keeping expected = {0};
+	struct keeping expected = {};
 	size_t count = 0;
 
 	for (size_t i = 0; i < COUNT_OF(rows); i++) {
@@ -96,5 +96,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/daemon/guard/fd_store", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -23,7 +23,7 @@ static void *execute_an_empty_file(void *context)
 {
 	int fd = memfd_create("empty", MFD_CLOEXEC);
 	char path[32];
-	char *argv[] = {path, NULL};
+	char *argv[] = {path, nullptr};
 	const struct reexec r = {.argv = argv,
 				 .program = path,
 				 .directory = path,
@@ -52,15 +52,15 @@ static void threads_start_during_an_execution(void **state)
 	if (unshare(CLONE_FS) != 0) {
 		skip(); /* a container's seccomp filter forbids it */
 	}
-	thread_start(&executor, NULL, execute_an_empty_file, NULL);
+	thread_start(&executor, nullptr, execute_an_empty_file, nullptr);
 	for (int i = 0; i < THREADS && error == 0; i++) {
-		error = thread_try_start(&thread, NULL, do_nothing, NULL);
+		error = thread_try_start(&thread, nullptr, do_nothing, nullptr);
 		if (error == 0) {
-			pthread_join(thread, NULL);
+			pthread_join(thread, nullptr);
 		}
 	}
 	is_done = true;
-	pthread_join(executor, NULL);
+	pthread_join(executor, nullptr);
 	assert_int_equal(error, 0);
 }
 
@@ -70,5 +70,5 @@ int main(void)
 		cmocka_unit_test(threads_start_during_an_execution),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

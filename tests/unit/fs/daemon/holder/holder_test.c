@@ -37,9 +37,9 @@ static struct buffer problem;
 
 /* --- Fakes ---------------------------------------------------------------- */
 
-static _Thread_local uid_t uid_offset;
+static thread_local uid_t uid_offset;
 static _Atomic uid_t holder_uid_offset;
-static _Thread_local bool is_holder;
+static thread_local bool is_holder;
 
 uid_t geteuid(void)
 {
@@ -73,16 +73,16 @@ int held_mount_adopt(struct held_mount *m, struct descriptors *mount,
 
 void held_mount_close(struct held_mount *m)
 {
-	if (m->state != NULL) {
+	if (m->state != nullptr) {
 		takeover_state_close(m->state);
 	}
-	m->state = NULL;
+	m->state = nullptr;
 }
 
 void held_mount_remove(struct held_mount *m, const struct options *o)
 {
 	(void)o;
-	removed_count += m->state != NULL;
+	removed_count += m->state != nullptr;
 	held_mount_close(m);
 }
 
@@ -95,8 +95,8 @@ int held_mount_renew(struct held_mount *m, const struct options *o,
 
 struct descriptors held_mount_descriptors(const struct held_mount *m)
 {
-	return m->state == NULL
-		       ? (struct descriptors){0}
+	return m->state == nullptr
+		       ? (struct descriptors){}
 		       : (struct descriptors){
 				 2, {device, takeover_state_fd(m->state)}};
 }
@@ -131,13 +131,13 @@ struct running {
 static void *run(void *context)
 {
 	struct running *r = context;
-	struct buffer ignored = {0};
+	struct buffer ignored = {};
 
 	is_holder = true;
 	(void)!holder_run(r->holder, r->stop_fd, &ignored);
 	holder_close(r->holder);
 	buffer_deinit(&ignored);
-	return NULL;
+	return nullptr;
 }
 
 static void start_holder(struct running *r, bool is_stand_in)
@@ -145,13 +145,13 @@ static void start_holder(struct running *r, bool is_stand_in)
 	assert_int_equal(
 		holder_open(&options, is_stand_in, &r->holder, &problem), 0);
 	r->stop_fd = eventfd(0, 0);
-	assert_int_equal(pthread_create(&r->thread, NULL, run, r), 0);
+	assert_int_equal(pthread_create(&r->thread, nullptr, run, r), 0);
 }
 
 static void stop_holder(struct running *r)
 {
 	assert_int_equal(eventfd_write(r->stop_fd, 1), 0);
-	pthread_join(r->thread, NULL);
+	pthread_join(r->thread, nullptr);
 	close(r->stop_fd);
 }
 
@@ -469,5 +469,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/daemon/holder/holder", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

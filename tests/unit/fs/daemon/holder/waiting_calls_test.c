@@ -96,7 +96,7 @@ static size_t recorded_count(void)
 	size_t count = 0;
 
 	while (takeover_state_next(state, TAKEOVER_STATE_REQUESTS, &slot) !=
-	       NULL) {
+	       nullptr) {
 		count++;
 	}
 	return count;
@@ -138,7 +138,7 @@ static void what_waits_is_left_to_the_next_daemon(void **unused)
 	add(FUSE_MKDIR, 2, 1000);
 
 	waiting_calls_free(calls);
-	calls = NULL;
+	calls = nullptr;
 
 	assert_int_equal(reply_to(2), NO_REPLY);
 	assert_int_equal(recorded_count(), 1);
@@ -146,7 +146,7 @@ static void what_waits_is_left_to_the_next_daemon(void **unused)
 
 static void a_release_succeeds_at_once_and_is_kept(void **unused)
 {
-	struct buffer kept = {0};
+	struct buffer kept = {};
 
 	(void)unused;
 	add(FUSE_RELEASE, 2, 1000);
@@ -324,5 +324,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/daemon/holder/waiting_calls",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

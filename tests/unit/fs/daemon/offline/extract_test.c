@@ -34,7 +34,7 @@ static bool is_like_fat;
 int mkdirat(int dir, const char *name, mode_t mode)
 {
 	errno = EINVAL;
-	return is_like_fat && strchr(name, ':') != NULL
+	return is_like_fat && strchr(name, ':') != nullptr
 		       ? -1
 		       : (int)syscall(SYS_mkdirat, dir, name, mode);
 }
@@ -126,7 +126,7 @@ static void assert_refused(int status, const char *text)
 {
 	assert_int_equal(extract_all(), status);
 	assert_non_null(strstr(buffer_text(&problem), text));
-	assert_int_equal(directory_list(".", refuse_name, NULL), 0);
+	assert_int_equal(directory_list(".", refuse_name, nullptr), 0);
 }
 
 /* Write the last entry of dir, as no operation would. */
@@ -134,7 +134,8 @@ static void GIVEN_FORGED(uint64_t dir, struct bytes name, uint64_t ino)
 {
 	const struct dentry entry = {
 		ino, fixture_attr(&tree, ino).mode & S_IFMT, 1000, false};
-	struct kv_batch *b = tree.store->ops->begin(tree.store, NULL, NULL);
+	struct kv_batch *b =
+		tree.store->ops->begin(tree.store, nullptr, nullptr);
 
 	dentry_put(b, dir, name, &entry);
 	assert_int_equal(tree.store->ops->commit(tree.store, b), 0);
@@ -271,7 +272,7 @@ static void a_file_that_is_too_long_is_left_out(void **state)
 		       "/data: the file is left out: File too large\n"
 		       "/link: the file is left out: File too large\n");
 	assert_int_equal(unlink("new/plain"), 0);
-	assert_int_equal(directory_list("new", refuse_name, NULL), 0);
+	assert_int_equal(directory_list("new", refuse_name, nullptr), 0);
 }
 
 static void refused_names_and_links_are_left_out(void **state)
@@ -293,7 +294,7 @@ static void refused_names_and_links_are_left_out(void **state)
 		       "permitted\n"
 		       "/third: the hard link is left out: Too many links\n");
 	assert_int_equal(unlink("new/second"), 0);
-	assert_int_equal(directory_list("new", refuse_name, NULL), 0);
+	assert_int_equal(directory_list("new", refuse_name, nullptr), 0);
 }
 
 static void a_cycle_at_any_depth_is_refused(void **state)
@@ -320,5 +321,6 @@ int main(void)
 		EXTRACT_TEST(a_cycle_at_any_depth_is_refused),
 	};
 
-	return cmocka_run_group_tests_name("fs/extract", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("fs/extract", tests, nullptr,
+					   nullptr);
 }

@@ -37,11 +37,11 @@ static int setup(void **state)
 	}
 	fixture_open_rocksdb(&tree, "state");
 	GIVEN_TEXT(&tree, GIVEN_DIR(&tree, FS_ROOT, "dir"), "file", "text");
-	batch = tree.store->ops->begin(tree.store, NULL, NULL);
+	batch = tree.store->ops->begin(tree.store, nullptr, nullptr);
 	applied_stage(batch, &applied);
 	kv_put(batch, record_bytes(&has_root), bytes_of("", 0));
 	header = (struct archive){.index = 9, .term = 2};
-	counts = (struct tree_counts){0};
+	counts = (struct tree_counts){};
 	return 0;
 }
 
@@ -69,7 +69,7 @@ static int save_and_verify(void)
 	static atomic_bool cancelled;
 	struct archive_source source = {.name = "backup"};
 	struct backup_contents contents;
-	struct progress_bar bar = {0};
+	struct progress_bar bar = {};
 	int rc;
 
 	assert_int_equal(archive_save("backup", "copy", &header, &cancelled,
@@ -91,7 +91,7 @@ static int save_and_verify(void)
 static void assert_refused(int status, const char *text)
 {
 	assert_int_equal(save_and_verify(), status);
-	if (strstr(buffer_text(&problem), text) == NULL) {
+	if (strstr(buffer_text(&problem), text) == nullptr) {
 		fail_msg("it says: %s", buffer_text(&problem));
 	}
 }
@@ -126,7 +126,7 @@ static void a_rotten_block_is_found_wherever_it_is(void **state)
 		       bytes_of(noise, sizeof noise));
 	}
 	GIVEN_CHECKPOINT();
-	assert_int_equal(glob("copy/*.sst", 0, NULL, &tables), 0);
+	assert_int_equal(glob("copy/*.sst", 0, nullptr, &tables), 0);
 	fd = open(tables.gl_pathv[tables.gl_pathc - 1], O_WRONLY | O_CLOEXEC);
 	assert_int_equal(pwrite(fd, "rot", 3, 8 * sizeof noise), 3);
 	close(fd);
@@ -180,7 +180,7 @@ static void a_newer_level_names_its_release(void **state)
 		.count = 1,
 		.members = {{.id = 1, .name = "n1", .standing = WIRE_VOTER}},
 	};
-	struct buffer members = {0};
+	struct buffer members = {};
 	struct wire_config decoded;
 	(void)state;
 
@@ -208,6 +208,6 @@ int main(void)
 		VERIFY_TEST(a_newer_level_names_its_release),
 	};
 
-	return cmocka_run_group_tests_name("fs/verify_backup", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/verify_backup", tests, nullptr,
+					   nullptr);
 }

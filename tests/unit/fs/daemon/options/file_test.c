@@ -44,10 +44,10 @@ static const char *parse_bytes(struct bytes text, const char *args)
 	assert_int_equal(write(fd, text.data, text.size), text.size);
 	assert_int_equal(dup2(fd, FD), FD);
 	close(fd);
-	while ((argv[argc] = strtok(NULL, " ")) != NULL) {
+	while ((argv[argc] = strtok(nullptr, " ")) != nullptr) {
 		argc++;
 	}
-	forget(NULL);
+	forget(nullptr);
 	rc = options_parse(&o, argc, argv, &problem);
 	assert_int_equal(rc != 0, problem.size > 0);
 	mem_free(line);
@@ -227,7 +227,7 @@ static void a_real_comment_is_not_reported(void **state)
 
 static void an_invitation_that_others_can_read_is_reported(void **state)
 {
-	char *argv[] = {"raftfs", "--check-config", PATH, NULL};
+	char *argv[] = {"raftfs", "--check-config", PATH, nullptr};
 	(void)state;
 
 	assert_string_equal(warning_of("join = h:1"), "");
@@ -236,7 +236,7 @@ static void an_invitation_that_others_can_read_is_reported(void **state)
 		PATH ":5: other users can read this invitation (mode 0777); "
 		     "chmod 600 the file");
 	assert_int_equal(fchmod(FD, 0600), 0);
-	forget(NULL);
+	forget(nullptr);
 	assert_int_equal(options_parse(&o, 3, argv, &problem), 0);
 	assert_int_equal(o.warnings.size, 0);
 }
@@ -369,5 +369,5 @@ int main(void)
 			an_invitation_that_others_can_read_is_reported),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, forget);
+	return cmocka_run_group_tests(tests, nullptr, forget);
 }

@@ -35,7 +35,7 @@ static int parse(struct options *o, const char *line, struct buffer *problem)
 	int argc = 1;
 	int rc;
 
-	while ((word = strsep(&rest, " ")) != NULL) {
+	while ((word = strsep(&rest, " ")) != nullptr) {
 		assert_true(argc < ARGS_MAX);
 		argv[argc++] = word;
 	}
@@ -47,7 +47,7 @@ static int parse(struct options *o, const char *line, struct buffer *problem)
 
 static void GIVEN_PARSED(struct options *o, const char *line)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (parse(o, line, &problem) != 0) {
 		fail_msg("%s: %s", line, buffer_text(&problem));
@@ -57,7 +57,7 @@ static void GIVEN_PARSED(struct options *o, const char *line)
 #define assert_refused(line, expected)                                         \
 	do {                                                                   \
 		struct options refused;                                        \
-		struct buffer said = {0};                                      \
+		struct buffer said = {};                                       \
 		assert_int_equal(parse(&refused, line, &said),                 \
 				 STATUS_INVALID);                              \
 		assert_string_equal(buffer_text(&said), expected);             \
@@ -247,7 +247,7 @@ static void help_and_version_need_nothing_else(void **state)
 
 static void the_help_fits_80_columns(void **state)
 {
-	struct buffer help = {0};
+	struct buffer help = {};
 	(void)state;
 
 	options_help(&help);
@@ -323,14 +323,14 @@ static void a_bad_peer_is_named(void **state)
 		       "the two");
 }
 
-/* args holds the arguments as the shell passes them, and ends with NULL. */
+/* args holds the arguments as the shell passes them, and ends with nullptr. */
 static int parse_args(struct options *o, char *const *args,
 		      struct buffer *problem)
 {
 	char *argv[ARGS_MAX + 1] = {(char[]){"raftfs"}};
 	int argc = 1;
 
-	while (*args != NULL) {
+	while (*args != nullptr) {
 		assert_true(argc < ARGS_MAX);
 		argv[argc++] = *args++;
 	}
@@ -338,12 +338,12 @@ static int parse_args(struct options *o, char *const *args,
 	return options_parse(o, argc, argv, problem);
 }
 
-#define ARGS(...) ((char *const[]){__VA_ARGS__, NULL})
+#define ARGS(...) ((char *const[]){__VA_ARGS__, nullptr})
 
 static void assert_three_peers(char *const *args)
 {
 	struct options o;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (parse_args(&o, args, &problem) != 0) {
 		fail_msg("%s: %s", args[1], buffer_text(&problem));
@@ -433,7 +433,7 @@ static void a_list_that_may_be_meant_otherwise_is_refused(void **state)
 static void a_value_may_come_from_a_file_of_lines(void **state)
 {
 	struct options o;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	(void)state;
 
 	assert_int_equal(parse_args(&o,
@@ -575,8 +575,8 @@ static void libfuse_knows_whatever_is_passed_on(void **state)
 	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(words); i++) {
-		const struct fuse_lowlevel_ops none = {.lookup = NULL};
-		struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
+		const struct fuse_lowlevel_ops none = {.lookup = nullptr};
+		struct fuse_args args = FUSE_ARGS_INIT(0, nullptr);
 		struct fuse_session *session;
 		char line[64];
 		struct options o;
@@ -586,8 +586,8 @@ static void libfuse_knows_whatever_is_passed_on(void **state)
 		assert_int_equal(fuse_opt_add_arg(&args, "raftfs"), 0);
 		assert_int_equal(fuse_opt_add_arg(&args, "-o"), 0);
 		assert_int_equal(fuse_opt_add_arg(&args, o.fuse_options), 0);
-		session = fuse_session_new(&args, &none, sizeof none, NULL);
-		if (session == NULL) {
+		session = fuse_session_new(&args, &none, sizeof none, nullptr);
+		if (session == nullptr) {
 			fail_msg("libfuse does not know %s", words[i]);
 		}
 		fuse_session_destroy(session);
@@ -638,5 +638,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/daemon/options/options", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

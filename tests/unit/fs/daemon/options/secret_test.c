@@ -38,10 +38,10 @@ static const char *parse(const char *option, const char *value)
 	int argc = 1;
 	int rc;
 
-	while ((argv[argc] = strtok(NULL, " ")) != NULL) {
+	while ((argv[argc] = strtok(nullptr, " ")) != nullptr) {
 		argc++;
 	}
-	forget(NULL);
+	forget(nullptr);
 	rc = options_parse(&o, argc, argv, &problem);
 	assert_int_equal(rc == 0, problem.size == 0);
 	mem_free(line);
@@ -131,14 +131,16 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(editors_do_not_change_a_secret,
-						NULL, forget),
+						nullptr, forget),
 		cmocka_unit_test_setup_teardown(unfit_secret_file_is_refused,
-						NULL, forget),
+						nullptr, forget),
 		cmocka_unit_test_setup_teardown(
-			invitation_gives_name_secret_and_address, NULL, forget),
+			invitation_gives_name_secret_and_address, nullptr,
+			forget),
 		cmocka_unit_test_setup_teardown(
-			mistakes_are_refused_without_the_secret, NULL, forget),
+			mistakes_are_refused_without_the_secret, nullptr,
+			forget),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

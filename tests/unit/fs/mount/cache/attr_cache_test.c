@@ -82,7 +82,7 @@ static int set_up(void **state)
 	now_ms = 1000;
 	revoked = 0;
 	kernel_knows = true;
-	cache = attr_cache_new(NULL, on_revoke, NULL);
+	cache = attr_cache_new(nullptr, on_revoke, nullptr);
 	learn();
 	return 0;
 }
@@ -91,7 +91,7 @@ static int tear_down(void **state)
 {
 	(void)state;
 	kernel_knows = true;
-	if (callbacks != NULL) {
+	if (callbacks != nullptr) {
 		attr_cache_free(cache);
 	}
 	fixture_close(&tree);
@@ -333,7 +333,7 @@ static void a_possibly_stale_acl_needs_a_getattr(void **state)
 
 	assert_needs_getattr(&(struct fs_notification){
 		.kind = FS_NOTIFICATION_ATTR, .ino = file.ino});
-	assert_needs_getattr(NULL);
+	assert_needs_getattr(nullptr);
 }
 
 static uint64_t sleeps(pid_t caller)
@@ -345,7 +345,7 @@ static uint64_t sleeps(pid_t caller)
 /* dentry_cache.h, NC4 */
 static void new_rights_revoke_the_directory_of_a_cached_name(void **state)
 {
-	struct dentry_cache *names = dentry_cache_new(NULL, sleeps);
+	struct dentry_cache *names = dentry_cache_new(nullptr, sleeps);
 	struct dentry_reply reply = {.dir = FS_ROOT,
 				     .cache_key = name,
 				     .since = SINCE,
@@ -435,5 +435,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/attr_cache", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

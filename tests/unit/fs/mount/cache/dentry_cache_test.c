@@ -60,7 +60,7 @@ static int set_up(void **state)
 	caller = 100;
 	sleeper = 0;
 	is_directory = false;
-	cache = dentry_cache_new(NULL, progress_of);
+	cache = dentry_cache_new(nullptr, progress_of);
 	return 0;
 }
 
@@ -181,7 +181,7 @@ static void a_snapshot_closes_every_directory(void **state)
 	(void)state;
 
 	assert_true(use(name, NAME_USES));
-	dentry_cache_on_notification(cache, CHANGE, NULL);
+	dentry_cache_on_notification(cache, CHANGE, nullptr);
 	assert_true(is_closed(OTHER_INO, 1));
 }
 
@@ -452,5 +452,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/dentry_cache", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

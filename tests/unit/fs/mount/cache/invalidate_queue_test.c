@@ -28,7 +28,7 @@ static struct {
 	bool hold;
 	unsigned went_on;
 } kernel = {
-	PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, {0}, 0, false, 0};
+	PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, {}, 0, false, 0};
 static atomic_uint now_ms;
 
 void invalidate_inode(const struct invalidator *i, uint64_t ino,
@@ -115,7 +115,7 @@ static int setup(void **state)
 	kernel.count = 0;
 	kernel.went_on = 0;
 	atomic_store(&now_ms, 0);
-	handles_init(&m->handles, NULL, NULL);
+	handles_init(&m->handles, nullptr, nullptr);
 	m->common.config = &m->config;
 	m->invalidator = (struct invalidator){.common = &m->common,
 					      .handles = &m->handles};
@@ -212,7 +212,7 @@ static void requests_share_a_drop_that_has_not_begun(void **state)
 static void refreshes_leave_a_thread_for_drops(void **state)
 {
 	struct mount *m = *state;
-	struct drop_waiter r[] = {{.refreshes = 100}, {.refreshes = 101}, {0}};
+	struct drop_waiter r[] = {{.refreshes = 100}, {.refreshes = 101}, {}};
 
 	hold(true);
 	add_request(m, 7, 0, &r[0]);
@@ -231,7 +231,7 @@ static void refreshes_leave_a_thread_for_drops(void **state)
 static void a_pause_lets_a_running_refresh_have_its_drop(void **state)
 {
 	struct mount *m = *state;
-	struct drop_waiter r[] = {{.refreshes = 100}, {0}};
+	struct drop_waiter r[] = {{.refreshes = 100}, {}};
 
 	hold(true);
 	add_request(m, 7, 0, &r[0]);
@@ -312,10 +312,10 @@ static void pages_are_behind_even_while_their_file_is_written(void **state)
 	invalidate_queue_on_notification(q, 5, bytes_of(change, sizeof change));
 	invalidate_queue_on_notification(q, 9, bytes_of(change, sizeof change));
 
-	assert_false(invalidate_queue_is_behind(q, 4, any_file, NULL));
-	assert_true(invalidate_queue_is_behind(q, 6, any_file, NULL));
+	assert_false(invalidate_queue_is_behind(q, 4, any_file, nullptr));
+	assert_true(invalidate_queue_is_behind(q, 6, any_file, nullptr));
 	stop_mount(m);
-	assert_false(invalidate_queue_is_behind(q, 9, any_file, NULL));
+	assert_false(invalidate_queue_is_behind(q, 9, any_file, nullptr));
 }
 
 static void pages_expire_in_their_time(void **state)
@@ -356,7 +356,7 @@ static void an_expiry_can_be_brought_forward(void **state)
 
 static void a_request_after_the_stop_goes_on_at_once(void **state)
 {
-	struct drop_waiter r = {0};
+	struct drop_waiter r = {};
 
 	stop_mount(*state);
 	add_request(*state, 7, 1, &r);
@@ -383,5 +383,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/invalidate_queue",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

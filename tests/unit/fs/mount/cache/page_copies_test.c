@@ -228,5 +228,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/cache/page_copies", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

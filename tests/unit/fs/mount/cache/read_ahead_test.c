@@ -69,7 +69,8 @@ static void GIVEN_KEPT_FILES_OF(uint64_t size, uint64_t kept_bytes)
 	load_error = 0;
 	loads = 0;
 	now_ms = clock_ms() + 86400000;
-	ahead = read_ahead_new(load, NULL, kept_bytes * READ_AHEAD_KEPT_SHARE);
+	ahead = read_ahead_new(load, nullptr,
+			       kept_bytes * READ_AHEAD_KEPT_SHARE);
 }
 
 static void GIVEN_FILES_OF(uint64_t size)
@@ -352,7 +353,7 @@ static void memory_is_returned_without_a_further_call(void **state)
 	read_ahead_advise(ahead, &r.run, &r.attr, 2 * MIB, MIB,
 			  clock_ms() - READ_AHEAD_KEEP_MS);
 	for (int i = 0; i < deadline_ms() / 10 && is_mapped(last_loaded); i++) {
-		(void)poll(NULL, 0, 10);
+		(void)poll(nullptr, 0, 10);
 	}
 	assert_false(is_mapped(last_loaded));
 	read_ahead_free(ahead);
@@ -378,5 +379,5 @@ int main(void)
 		cmocka_unit_test(memory_is_returned_without_a_further_call),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -36,7 +36,7 @@ static void end(size_t i)
 	OK(kill(chain[i], SIGKILL));
 	/* Its parent reaps it if that is not this process. */
 	while (kill(chain[i], 0) == 0) {
-		(void)waitpid(chain[i], NULL, 0);
+		(void)waitpid(chain[i], nullptr, 0);
 	}
 	chain[i] = 0;
 }
@@ -72,7 +72,7 @@ static NORETURN void be_link(int report, size_t length)
 		CHECK(write(report, &self, sizeof self) == sizeof self);
 	} while (--length > 0 && fork() == 0);
 	alarm((unsigned)deadline_seconds());
-	(void)wait(NULL);
+	(void)wait(nullptr);
 	for (;;) {
 		pause();
 	}
@@ -272,7 +272,7 @@ static void a_daemon_with_few_descriptors_takes_fewer(void **state)
 	(void)state;
 	OK(getrlimit(RLIMIT_NOFILE, &limit));
 	OK(setrlimit(RLIMIT_NOFILE, &(struct rlimit){1024, limit.rlim_max}));
-	enrollments_free(enrollments_new(NULL));
+	enrollments_free(enrollments_new(nullptr));
 	OK(setrlimit(RLIMIT_NOFILE, &limit));
 	assert_int_equal(holding_use(HOLDING_ENROLLMENTS).limits.user_max, 64);
 }
@@ -440,5 +440,5 @@ int main(void)
 		TEST(a_slow_read_holds_nobody_up),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -48,7 +48,7 @@ static void a_journal_names_its_database(void **state)
 
 static void lock_mdb_fences_only_data_mdb(void **state)
 {
-	struct buffer source = {0};
+	struct buffer source = {};
 	(void)state;
 
 	assert_true(database_file_fence_source(bytes_of_text("data.mdb"), 2,
@@ -70,5 +70,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/handle/database_files",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

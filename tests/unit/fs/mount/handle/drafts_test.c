@@ -37,7 +37,7 @@ static int use_permit_at(struct drafts *d, uint64_t now_ms)
 {
 	struct draft_permit permit = {.dir = 5, .uid = 1000, .given_ms = 10000};
 	char token[RAFTFS_TOKEN_BYTES];
-	struct buffer content = {0};
+	struct buffer content = {};
 	int error;
 
 	begin(d, token);
@@ -102,5 +102,5 @@ int main(void)
 		TEST(an_empty_draft_counts_too),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -21,7 +21,7 @@ int getpagesize(void)
 static struct generated_file *GIVEN_FILE(struct generated_files *t,
 					 uint64_t node, const char *messages)
 {
-	struct buffer content = {0};
+	struct buffer content = {};
 	struct generated_file *text;
 
 	buffer_printf(&content, "%s", messages);
@@ -37,7 +37,7 @@ static void a_node_keeps_its_content(void **state)
 	struct generated_file *old;
 	(void)state;
 
-	generated_files_init(&t, NULL);
+	generated_files_init(&t, nullptr);
 	old = GIVEN_FILE(&t, 7, "old");
 	generated_files_unuse(&t, GIVEN_FILE(&t, 8, "new"));
 
@@ -53,7 +53,7 @@ static void one_that_is_too_old_is_not_used(void **state)
 	struct generated_file *text;
 	(void)state;
 
-	generated_files_init(&t, NULL);
+	generated_files_init(&t, nullptr);
 	text = GIVEN_FILE(&t, 7, "old");
 
 	assert_non_null(generated_files_use(&t, 7, text->made_ns));
@@ -67,7 +67,7 @@ static void the_unused_are_bounded_and_the_used_stay(void **state)
 	struct generated_file *used;
 	(void)state;
 
-	generated_files_init(&t, NULL);
+	generated_files_init(&t, nullptr);
 	used = GIVEN_FILE(&t, 1, "used");
 	for (uint64_t node = 2; node < 2 + GENERATED_FILES_IDLE + 1; node++) {
 		generated_files_unuse(&t, GIVEN_FILE(&t, node, "idle"));
@@ -87,7 +87,7 @@ static void an_open_file_counts_as_a_page_of_any_size(void **state)
 
 	holding_set_limits(HOLDING_STATUS_BYTES,
 			   (struct holding_limits){.max = 1 << 20});
-	generated_files_init(&t, NULL);
+	generated_files_init(&t, nullptr);
 	assert_true(generated_files_open(&t, GIVEN_FILE(&t, 7, "n1"), 1, 0));
 	assert_int_equal(holding_use(HOLDING_STATUS_BYTES).total, 65536);
 	generated_files_close(&t, 1);
@@ -104,5 +104,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/handle/generated_file",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

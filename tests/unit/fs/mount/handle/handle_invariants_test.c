@@ -27,10 +27,10 @@ static const char *expected; /* a part of the condition that is to fail */
 
 void check_failed(const char *condition, const char *file, int line)
 {
-	if (expected == NULL || strstr(condition, expected) == NULL) {
+	if (expected == nullptr || strstr(condition, expected) == nullptr) {
 		fail_msg("%s:%d: broken: %s", file, line, condition);
 	}
-	expected = NULL;
+	expected = nullptr;
 	longjmp(on_breach, 1);
 }
 
@@ -62,7 +62,7 @@ static int set_up(void **state)
 {
 	(void)state;
 	assert_true(++m < mounts + COUNT_OF(mounts));
-	expected = NULL;
+	expected = nullptr;
 	GIVEN_MOUNT(m);
 	truncating = GIVEN_TRUNCATING(m, INO);
 	plain = handle_new(&m->handles, INO, false, 1);
@@ -190,5 +190,5 @@ int main(void)
 		TEST(only_sanitized_builds_check_at_each_unlock),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

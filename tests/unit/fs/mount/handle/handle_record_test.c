@@ -111,7 +111,7 @@ static struct daemon *start(struct takeover_state *state)
 
 	CHECK(count < COUNT_OF(daemons));
 	h = &daemons[count].handles;
-	handles_init(h, NULL, state);
+	handles_init(h, nullptr, state);
 	kernel_inodes_init(&daemons[count].inodes, true);
 	h->is_restoring =
 		true; /* the test sets fields regardless of the invariants */
@@ -263,5 +263,5 @@ int main(void)
 			a_handle_without_an_opener_belongs_to_its_process),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -29,11 +29,11 @@ static size_t proposed_before; /* by earlier daemons */
 
 static void start(struct takeover_state *takeover_state)
 {
-	CHECK(takeover_state != NULL && m + 1 < daemons + COUNT_OF(daemons));
+	CHECK(takeover_state != nullptr && m + 1 < daemons + COUNT_OF(daemons));
 	m++;
 	m->config.takeover_state = takeover_state;
 	m->common.config = &m->config;
-	handles_init(&m->handles, NULL, takeover_state);
+	handles_init(&m->handles, nullptr, takeover_state);
 	kernel_inodes_init(&m->inodes, true);
 }
 
@@ -254,7 +254,7 @@ static void the_stored_flags_keep_their_bits(void **state)
 static void a_refused_write_leaves_the_truncation_owed(void **state)
 {
 	struct kv_saved_result *saved;
-	struct buffer result = {0};
+	struct buffer result = {};
 
 	(void)state;
 	write_until(KV_APPLIED);
@@ -286,7 +286,8 @@ static void THEN_DEPENDENT_RECORDS_EXIST(bool expected)
 		uint32_t slot = 0;
 
 		assert_int_equal(takeover_state_next(m->config.takeover_state,
-						     tables[i], &slot) != NULL,
+						     tables[i],
+						     &slot) != nullptr,
 				 expected);
 	}
 }
@@ -325,7 +326,7 @@ static void write_back(struct database_memory *d, uint64_t page, char fill,
  * byte of the tree. */
 static void THEN_THE_PAGES_ARE(const char expected[6])
 {
-	struct buffer content = {0};
+	struct buffer content = {};
 
 	for (int is_next = 0; is_next <= 1; is_next++) {
 		if (is_next) {
@@ -392,5 +393,5 @@ int main(void)
 		TEST(truncated_memory_does_not_come_back),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

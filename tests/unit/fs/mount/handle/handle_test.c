@@ -30,7 +30,7 @@ void kv_unref(struct kv *kv, uint64_t id)
 static void GIVEN_HANDLES(struct handles *h)
 {
 	holds = 0;
-	handles_init(h, NULL, NULL);
+	handles_init(h, nullptr, nullptr);
 }
 
 static void an_inode_is_held_from_first_open_to_last_close(void **state)
@@ -395,7 +395,7 @@ static void a_look_up_does_not_visit_the_handles_that_were_used(void **state)
 	struct handle *used;
 	(void)state;
 
-	handles_init(&h, NULL, NULL);
+	handles_init(&h, nullptr, nullptr);
 	used = handle_new(&h, 7, false, 1);
 	handle_touch(used);
 
@@ -438,5 +438,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/handle/handle", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -200,5 +200,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/handle/kernel_inodes",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -11,7 +11,7 @@
 #include "fs/mount/handle/truncate_state.h"
 
 static struct truncation GIVEN_OPENED(void) {
-	struct truncation t = {0};
+	struct truncation t = {};
 
 	truncate_state_open(&t);
 	return t;
@@ -130,5 +130,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/handle/truncate_state",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

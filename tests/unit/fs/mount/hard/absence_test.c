@@ -92,7 +92,7 @@ static void WHEN_ANSWERED(struct request r, int error)
 /* Return how many there were. */
 static size_t WHEN_THE_UNANSWERED_FAIL(void)
 {
-	struct buffer request = {0};
+	struct buffer request = {};
 	size_t count;
 	struct pending *all = absence_unanswered(absence, &count);
 
@@ -118,7 +118,7 @@ static size_t record_count(void)
 static void more_releases_than_records_are_kept(void **state)
 {
 	enum { COUNT = TAKEOVER_STATE_REQUESTS_MAX + 1 };
-	struct buffer kept = {0};
+	struct buffer kept = {};
 	struct fuse_release_in in;
 
 	(void)state;
@@ -246,7 +246,7 @@ static int WHEN_WRITTEN_BACK(uint64_t ino, uint64_t offset)
 	struct {
 		struct fuse_out_header header;
 		struct fuse_write_out out;
-	} replies[2] = {0};
+	} replies[2] = {};
 	struct bytes request = bytes_of(&r, sizeof r);
 	ssize_t size;
 	int ends[2];
@@ -270,7 +270,7 @@ static void the_next_daemon_finds_the_memory_that_was_written_back(void **state)
 {
 	struct database_memory *old = database_memory_new(daemons, INO, 0),
 			       *next;
-	struct buffer content = {0};
+	struct buffer content = {};
 	uint32_t slot = 0;
 	uint64_t ino;
 
@@ -331,6 +331,6 @@ int main(void)
 		TEST(a_loss_that_cannot_be_recorded_costs_the_session),
 	};
 
-	return cmocka_run_group_tests_name("fs/mount/hard/absence", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/mount/hard/absence", tests,
+					   nullptr, nullptr);
 }

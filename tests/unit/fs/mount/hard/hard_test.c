@@ -67,8 +67,8 @@ static void run_worker(void)
 {
 	struct work *work = submitted;
 
-	CHECK(work != NULL);
-	submitted = NULL;
+	CHECK(work != nullptr);
+	submitted = nullptr;
 	work->run(work);
 }
 
@@ -107,5 +107,5 @@ int main(void)
 			a_stuck_process_1_fails_only_the_calls_that_wait),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -38,14 +38,14 @@ static pid_t GIVEN_STOPPED(void (*handler)(int))
 		_exit(0);
 	}
 	assert_true(pid > 0);
-	assert_int_equal(waitpid(pid, NULL, WUNTRACED), pid);
+	assert_int_equal(waitpid(pid, nullptr, WUNTRACED), pid);
 	return pid;
 }
 
 static void end(pid_t pid)
 {
 	kill(pid, SIGKILL);
-	waitpid(pid, NULL, 0);
+	waitpid(pid, nullptr, 0);
 }
 
 static void a_signal_that_ends_it_is_seen(void **state)
@@ -108,7 +108,8 @@ static void a_splice_is_seen(void **state)
 	assert_int_equal(pipe(to), 0);
 	pid = fork();
 	if (pid == 0) {
-		_exit(splice(from[0], NULL, to[1], NULL, 1, 0) == 1 ? 0 : 1);
+		_exit(splice(from[0], nullptr, to[1], nullptr, 1, 0) == 1 ? 0
+									  : 1);
 	}
 	while (!caller_splices(pid)) {
 	}
@@ -172,13 +173,13 @@ static void a_hidden_caller_is_taken_for_what_does_least_harm(void **state)
 static void *find_own_process(void *process)
 {
 	*(pid_t *)process = caller_process(gettid());
-	return NULL;
+	return nullptr;
 }
 
 /* Without a free descriptor, /proc is as closed as with hidepid. */
 static void the_process_of_a_thread_is_found_without_proc(void **state)
 {
-	pid_t processes[2] = {0};
+	pid_t processes[2] = {};
 	struct rlimit before;
 	pthread_t thread;
 	(void)state;
@@ -189,10 +190,11 @@ static void the_process_of_a_thread_is_found_without_proc(void **state)
 			 0);
 
 	for (size_t i = 0; i < 2; i++) {
-		assert_int_equal(pthread_create(&thread, NULL, find_own_process,
+		assert_int_equal(pthread_create(&thread, nullptr,
+						find_own_process,
 						&processes[i]),
 				 0);
-		assert_int_equal(pthread_join(thread, NULL), 0);
+		assert_int_equal(pthread_join(thread, nullptr), 0);
 	}
 
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
@@ -215,5 +217,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/kernel/caller", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

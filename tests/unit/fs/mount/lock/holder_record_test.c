@@ -125,5 +125,5 @@ int main(void)
 			each_state_is_saved_unless_a_command_may_have_locked),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -29,7 +29,7 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 {
 	(void)kv;
 	(void)deadline_ms;
-	assert_true(node.done == NULL); /* locker.h, LC1 */
+	assert_true(node.done == nullptr); /* locker.h, LC1 */
 	buffer_reset(&node.operation);
 	buffer_append_bytes(&node.operation, operation);
 	node.done = done;
@@ -44,7 +44,7 @@ uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 	(void)saved_result;
 	assert_int_equal(session, node.session);
 	assert_true(deadline_ms == KV_NO_DEADLINE);
-	if (node.done == NULL) {
+	if (node.done == nullptr) {
 		return kv_propose(kv, operation, deadline_ms, done, context);
 	}
 	assert_true(node.later_count < COUNT_OF(node.later));
@@ -60,8 +60,8 @@ void answer_proposal(int status)
 	kv_done done = node.done;
 	void *context = node.context;
 
-	CHECK(done != NULL);
-	node.done = NULL;
+	CHECK(done != nullptr);
+	node.done = nullptr;
 	if (node.later_count > 0) {
 		buffer_deinit(&node.operation);
 		node.operation = node.later[0].operation;
@@ -141,7 +141,7 @@ struct kv_reader *kv_newest(struct kv *kv)
 struct kv_view *kv_view_open(struct kv *kv)
 {
 	(void)kv;
-	CHECK(node.views.below == NULL);
+	CHECK(node.views.below == nullptr);
 	node.views.below =
 		&node.fixture.store->ops->view(node.fixture.store)->reader;
 	return CONTAINER_OF(&node.views.batch.reader, struct kv_view, reader);
@@ -154,7 +154,7 @@ void kv_view_close(struct kv *kv, struct kv_view *view)
 	node.fixture.store->ops->view_close(
 		node.fixture.store,
 		CONTAINER_OF(node.views.below, struct kv_view, reader));
-	node.views.below = NULL;
+	node.views.below = nullptr;
 }
 
 uint32_t kv_level(struct kv *kv)
@@ -189,7 +189,7 @@ void kv_watch(struct kv *kv, kv_notified on_notification, void *context)
 void kv_unwatch(struct kv *kv, kv_notified on_notification, void *context)
 {
 	(void)on_notification;
-	kv_watch(kv, NULL, context);
+	kv_watch(kv, nullptr, context);
 }
 
 static void on_wake(void *context)
@@ -229,7 +229,7 @@ static void tell_watcher(void)
 
 void apply_proposal(void)
 {
-	assert_true(node.done != NULL);
+	assert_true(node.done != nullptr);
 	node.fixture.session = node.session;
 	(void)fixture_apply_bytes(&node.fixture, buffer_bytes(&node.operation));
 	tell_watcher();
@@ -264,7 +264,7 @@ static int other_node_sets(enum fs_lock_type type, uint64_t first,
 			       .last = last,
 			       .ticket = node.fixture.index};
 	struct fs_op op = {.kind = FS_OP_LOCK, .ino = INO};
-	struct buffer data = {0};
+	struct buffer data = {};
 	int error;
 
 	fs_lock_encode(&lock, &data);
@@ -330,7 +330,7 @@ void GIVEN_A_WAITS(void)
 
 void THEN_NO_LOCK_IS_LEFT(void)
 {
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 	assert_int_equal(fixture_keys(&node.fixture, 'l'), 0);
 	assert_int_equal(locker_fence(node.locker, INO, 1), 0);
 }
@@ -354,7 +354,7 @@ int set_up(void **state)
 	(void)state;
 	fixture_open(&node.fixture);
 	node.fixture.level = FS_LEVEL_POSIX;
-	failing_batch_init_reader(&node.views, NULL);
+	failing_batch_init_reader(&node.views, nullptr);
 	node.now_ms = 1;
 	node.session = 10;
 	node.closed = 0;
@@ -373,7 +373,7 @@ int tear_down(void **state)
 	(void)state;
 	locker_stop(node.locker);
 	locker_free(node.locker);
-	while (node.done != NULL) {
+	while (node.done != nullptr) {
 		answer_proposal(STATUS_ENDED);
 	}
 	buffer_deinit(&node.operation);
@@ -397,7 +397,7 @@ void take_over(void)
 	crashed[count++] = node.locker;
 	crashed[count++] = node.context;
 	CHECK(node.later_count == 0);
-	node.done = NULL;
+	node.done = nullptr;
 	start_locker();
 	locker_set_hard(node.locker,
 			node.fixture.level >= FS_LEVEL_HARD_MOUNTS);

@@ -28,8 +28,8 @@ static bool change_has_lost(void *context)
 	void (*meanwhile)(void) = change.meanwhile;
 
 	(void)context;
-	change.meanwhile = NULL;
-	if (meanwhile != NULL) {
+	change.meanwhile = nullptr;
+	if (meanwhile != nullptr) {
 		meanwhile();
 	}
 	return locker_process_has_lost(node.locker, 1, change.began_ms);
@@ -73,7 +73,7 @@ static enum fs_op_kind proposed_kind(void)
 {
 	struct fs_op op;
 
-	assert_true(node.done != NULL);
+	assert_true(node.done != nullptr);
 	assert_int_equal(fs_op_decode(buffer_bytes(&node.operation), &op), 0);
 	return op.kind;
 }
@@ -100,7 +100,7 @@ static void begin_outage(void)
 {
 	node.is_cut_off = true;
 	lose_session();
-	if (node.done != NULL) {
+	if (node.done != nullptr) {
 		answer_proposal(STATUS_SESSION_ENDED);
 	}
 	pass(60000);
@@ -245,7 +245,7 @@ static void a_daemon_that_has_left_reclaims_nothing(void **state)
 	begin_outage();
 	takeover_state_freeze(node.takeover_state);
 	end_outage();
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 }
 
 static void a_daemon_that_has_left_unlocks_nothing(void **state)
@@ -254,7 +254,7 @@ static void a_daemon_that_has_left_unlocks_nothing(void **state)
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	takeover_state_freeze(node.takeover_state);
 	set(&a, FS_UNLOCKED, false);
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 }
 
 static void an_unlock_in_an_outage_follows_the_reclaim(void **state)
@@ -279,7 +279,7 @@ static void a_lock_that_was_soft_for_a_moment_stays_lost(void **state)
 	assert_int_equal(node.first_kept, 0);
 	locker_set_hard(node.locker, true);
 	end_outage();
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 	assert_true(locker_has_lost(node.locker, INO, 1));
 }
 
@@ -333,7 +333,7 @@ an_inherited_change_is_repeated_only_if_it_had_no_effect(void **state)
 	change.saved_result.number = KV_UNKNOWN;
 	propose_change(true);
 	assert_int_equal(change.answer, STATUS_UNKNOWN);
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 	change.saved_result.number = KV_NOT_APPLIED;
 	propose_change(true);
 	commit();
@@ -344,7 +344,7 @@ an_inherited_change_is_repeated_only_if_it_had_no_effect(void **state)
 
 static void commit_all(void)
 {
-	for (pass(20); node.done != NULL; pass(20)) {
+	for (pass(20); node.done != nullptr; pass(20)) {
 		commit();
 	}
 }
@@ -481,7 +481,7 @@ static void GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK(void)
 
 static void THEN_A_TIMEOUT_LOSES_THE_LOCK(void)
 {
-	a.call.patience = NULL;
+	a.call.patience = nullptr;
 	pass(TIMEOUT_MS);
 	assert_int_equal(a.answer, ETIMEDOUT);
 	assert_true(locker_process_has_lost(node.locker, 1, node.now_ms));
@@ -795,7 +795,7 @@ static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **state)
 	struct fs_lock lock = {FS_EXCLUSIVE, FS_LOCK_LOCAL_RANGE, 120, 120,
 			       .ticket = 1};
 	struct fs_op op = {.kind = FS_OP_LOCK, .ino = INO};
-	struct buffer data = {0};
+	struct buffer data = {};
 
 	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
@@ -863,8 +863,8 @@ static void forget_session(uint64_t session)
 {
 	struct record_key key = record_kept_session(session);
 
-	node.fixture.batch =
-		node.fixture.store->ops->begin(node.fixture.store, NULL, NULL);
+	node.fixture.batch = node.fixture.store->ops->begin(node.fixture.store,
+							    nullptr, nullptr);
 	kv_remove(node.fixture.batch, record_bytes(&key));
 	fixture_commit(&node.fixture);
 }
@@ -962,7 +962,7 @@ static void a_mount_that_has_become_soft_reclaims_nothing(void **state)
 	locker_set_hard(node.locker, false);
 	begin_outage();
 	end_outage();
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 	assert_int_equal(change.answer, STATUS_IO);
 }
 
@@ -1033,7 +1033,7 @@ static void an_inherited_change_waits_until_its_outcome_is_known(void **state)
 	assert_int_equal(change.answer, INT_MAX);
 	pass(20);
 	assert_int_equal(change.answer, 0);
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 }
 
 static void a_change_that_waited_at_a_rollback_is_never_proposed(void **state)
@@ -1046,7 +1046,7 @@ static void a_change_that_waited_at_a_rollback_is_never_proposed(void **state)
 	end_outage();
 
 	assert_int_equal(change.answer, STATUS_UNKNOWN);
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 	propose_change(false);
 	commit();
 	assert_int_equal(change.answer, 0);
@@ -1109,5 +1109,5 @@ int main(void)
 		TEST(an_inherited_change_waits_until_its_outcome_is_known),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

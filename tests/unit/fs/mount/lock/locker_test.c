@@ -119,7 +119,7 @@ static void a_delayed_grant_is_not_reported_once_it_is_lost(void **state)
 	commit();
 	lose_session();
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
-	a.call.delays_grant = NULL;
+	a.call.delays_grant = nullptr;
 	pass(20);
 	commit();
 	assert_int_equal(a.answer, UNANSWERED);
@@ -232,7 +232,7 @@ static void an_unlock_waits_for_a_change_that_is_held_back(void **state)
 	GIVEN_A_HOLDS();
 	node.holds_back = true;
 	set(&a, FS_UNLOCKED, false);
-	assert_true(node.done == NULL);
+	assert_true(node.done == nullptr);
 	node.holds_back = false;
 	pass(20);
 	commit();
@@ -507,5 +507,5 @@ int main(void)
 		TEST(a_request_with_an_unreadable_result_is_withdrawn),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -29,7 +29,7 @@ static void assert_judged(bool is_root, const char *options, int expected,
 			  const char *line)
 {
 	struct mount_user user = {.is_root = is_root, .fuse_conf = conf};
-	struct buffer said = {0};
+	struct buffer said = {};
 
 	assert_int_equal(user_options_check(&user, options, &said), expected);
 	assert_string_equal(buffer_text(&said), line);
@@ -41,7 +41,7 @@ static void root_may_all_that_the_machine_has(void **state)
 	(void)state;
 	GIVEN_CONF("");
 
-	assert_judged(true, NULL, 0, "");
+	assert_judged(true, nullptr, 0, "");
 	assert_judged(true, "ro,allow_other,dev,suid", 0, "");
 	assert_judged(true, "ro,context=a:b", STATUS_INVALID,
 		      "mount option 'context=a:b' needs SELinux, which this "
@@ -69,7 +69,7 @@ static void others_are_let_in_by_a_line_of_its_own(void **state)
 	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(without); i++) {
-		struct buffer said = {0};
+		struct buffer said = {};
 
 		GIVEN_CONF(without[i]);
 		assert_int_equal(user_options_check(&user, "allow_other",
@@ -87,7 +87,7 @@ static void others_are_let_in_by_a_line_of_its_own(void **state)
 static void without_a_file_nobody_is(void **state)
 {
 	struct mount_user user = {.fuse_conf = "/nowhere/fuse.conf"};
-	struct buffer said = {0};
+	struct buffer said = {};
 	(void)state;
 
 	assert_int_equal(user_options_check(&user, "allow_root", &said),
@@ -112,7 +112,7 @@ int main(void)
 
 	assert_true(fd >= 0);
 	close(fd);
-	rc = cmocka_run_group_tests_name("mount/user", tests, NULL, NULL);
+	rc = cmocka_run_group_tests_name("mount/user", tests, nullptr, nullptr);
 	unlink(conf);
 	return rc;
 }

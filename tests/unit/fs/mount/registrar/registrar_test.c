@@ -72,7 +72,7 @@ void kv_watch(struct kv *kv, kv_notified on_notification, void *context)
 void kv_unwatch(struct kv *kv, kv_notified on_notification, void *context)
 {
 	(void)on_notification;
-	kv_watch(kv, NULL, context);
+	kv_watch(kv, nullptr, context);
 }
 
 /* --- Steps ---------------------------------------------------------------- */
@@ -384,8 +384,8 @@ static void fail_each_read_of(void (*story)(void))
 	unsigned nth = 0;
 
 	do {
-		(void)tear_down(NULL);
-		(void)set_up(NULL);
+		(void)tear_down(nullptr);
+		(void)set_up(nullptr);
 		node.reads.nth = node.reads.calls + ++nth;
 		story();
 	} while (node.reads.calls >= node.reads.nth);
@@ -449,5 +449,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/registrar/registrar",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -25,7 +25,7 @@ static int set_up(void **state)
 {
 	(void)state;
 	takeover_state = takeover_state_create();
-	return takeover_state == NULL;
+	return takeover_state == nullptr;
 }
 
 static int tear_down(void **state)
@@ -77,7 +77,7 @@ static void attachments_come_back_and_their_memory_is_freed(void **state)
 {
 	static const size_t sizes[] = {1, 8, 9, TAKEOVER_STATE_INBOX_BYTES, 8};
 	static uint8_t content[TAKEOVER_STATE_INBOX_BYTES];
-	struct buffer read = {0};
+	struct buffer read = {};
 	struct stat before, after;
 
 	(void)state;
@@ -191,7 +191,7 @@ static void a_killed_writer_leaves_a_whole_record(void **state)
 			sched_yield();
 		}
 		assert_int_equal(kill(writer, SIGKILL), 0);
-		assert_int_equal(waitpid(writer, NULL, 0), writer);
+		assert_int_equal(waitpid(writer, nullptr, 0), writer);
 		record = takeover_state_next(takeover_state,
 					     TAKEOVER_STATE_REQUESTS, &slot);
 		assert_memory_equal(record, record + 1, RECORD_BYTES - 1);
@@ -237,7 +237,7 @@ static int error_under_limit(unsigned resource)
 	assert_int_equal(setrlimit(resource,
 				   &(struct rlimit){1 << 28, limit.rlim_max}),
 			 0);
-	error = takeover_state_create() == NULL ? errno : 0;
+	error = takeover_state_create() == nullptr ? errno : 0;
 	assert_int_equal(setrlimit(resource, &limit), 0);
 	return error;
 }
@@ -265,5 +265,5 @@ int main(void)
 		TEST(resource_limits_refuse_a_new_state),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -113,5 +113,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/serve/lone_reader", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -19,7 +19,7 @@ static enum kv_outcome outcome_after_repair(enum kv_outcome before, int error)
 			  .common.config = &m.config};
 	struct pending p = pending_begin_truncation(state, 1);
 	struct kv_saved_result *saved = pending_new_saved_result(&p, 0);
-	struct buffer result = {0};
+	struct buffer result = {};
 	enum kv_outcome after;
 
 	fs_result_encode(&(struct fs_result){.error = error}, &result);
@@ -58,5 +58,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/serve/repair_wait", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -61,7 +61,7 @@ static int get_record(struct kv_reader *r, struct bytes key,
 		      struct buffer *value)
 {
 	static const struct kv_batch_ops ops = {.put = put_record};
-	struct inode inode = {0};
+	struct inode inode = {};
 
 	(void)r;
 	(void)key;
@@ -110,7 +110,7 @@ void WHEN_REPEATED(void)
 	struct work *work = later;
 
 	assert_non_null(work);
-	later = NULL;
+	later = nullptr;
 	work->run(work);
 }
 
@@ -210,12 +210,12 @@ void mount_done(struct mount_common *c)
 static void end(size_t nth, int status, int error)
 {
 	struct fs_result result = {.error = error};
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 
 	fs_result_encode(&result, &encoded);
 	proposed[nth].done(proposed[nth].context, status,
 			   status == 0 ? buffer_bytes(&encoded)
-				       : bytes_of(NULL, 0));
+				       : bytes_of(nullptr, 0));
 	buffer_deinit(&encoded);
 }
 
@@ -246,7 +246,7 @@ void GIVEN_MOUNT(struct mount *m)
 	level = FS_LEVEL_EMPTYING;
 	file_size = SEEN_SIZE;
 	loss_count = 0;
-	handles_init(&m->handles, NULL, NULL);
+	handles_init(&m->handles, nullptr, nullptr);
 }
 
 struct handle *GIVEN_TRUNCATING(struct mount *m, uint64_t ino)

@@ -108,5 +108,6 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name(
-		"fs/mount/truncate/truncate_order_hidden", tests, NULL, NULL);
+		"fs/mount/truncate/truncate_order_hidden", tests, nullptr,
+		nullptr);
 }

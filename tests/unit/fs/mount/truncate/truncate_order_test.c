@@ -27,9 +27,9 @@ static void without_o_trunc_everything_passes(void **state)
 	enter(&r, &m, handle, 7, TRUNCATE_ORDER_WRITE);
 	assert_int_equal(r.error, 0);
 	assert_false(r.order.carries);
-	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	enter(&r, &m, nullptr, 7, TRUNCATE_ORDER_CHANGE);
 	assert_int_equal(r.error, 0);
-	enter(&r, &m, NULL, 99, TRUNCATE_ORDER_CHANGE);
+	enter(&r, &m, nullptr, 99, TRUNCATE_ORDER_CHANGE);
 	assert_int_equal(r.error, 0);
 	assert_int_equal(proposed_count, 0);
 	handles_deinit(&m.handles);
@@ -61,7 +61,7 @@ static void a_second_write_waits_for_the_first_and_keeps_its_data(void **state)
 {
 	struct mount m;
 	struct request first;
-	struct request second = {0};
+	struct request second = {};
 	struct handle *handle;
 	char data[] = "second";
 	(void)state;
@@ -124,7 +124,7 @@ a_refused_truncation_of_another_handle_is_not_its_error(void **state)
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_TRUNCATING(&m, 7);
 
-	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	enter(&r, &m, nullptr, 7, TRUNCATE_ORDER_CHANGE);
 	refuse(0, ECANCELED);
 
 	assert_int_equal(r.error, 0);
@@ -367,11 +367,11 @@ static void no_change_overtakes_a_truncation_that_is_repeated(void **state)
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_TRUNCATING(&m, 7);
 
-	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	enter(&r, &m, nullptr, 7, TRUNCATE_ORDER_CHANGE);
 	answer(0, STATUS_UNKNOWN);
 	assert_int_equal(r.error, EROFS);
 
-	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	enter(&r, &m, nullptr, 7, TRUNCATE_ORDER_CHANGE);
 	WHEN_REPEATED();
 	assert_int_equal(r.error, NOT_PASSED);
 	answer(1, 0);
@@ -390,7 +390,7 @@ static void a_refused_truncation_is_reported_and_not_sent_again(void **state)
 	failed = GIVEN_TRUNCATING(&m, 7);
 	truncate_order_expire(&m, UINT64_MAX);
 	refuse(0, ECANCELED);
-	enter(&r, &m, NULL, 7, TRUNCATE_ORDER_CHANGE);
+	enter(&r, &m, nullptr, 7, TRUNCATE_ORDER_CHANGE);
 	assert_int_equal(r.error, 0);
 
 	enter(&r, &m, failed, 7, TRUNCATE_ORDER_SYNC);
@@ -574,5 +574,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/truncate/truncate_order",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

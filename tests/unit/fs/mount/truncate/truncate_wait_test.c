@@ -57,7 +57,7 @@ static bool close_waits(int before_count, int after_count)
 	truncate_wait_opening(&r, r.handle);
 	descriptor_count = after_count;
 	/* The fixture gives each call the next thread. */
-	r.handle->opening.caller = fuse_req_ctx(NULL)->pid + 1;
+	r.handle->opening.caller = fuse_req_ctx(nullptr)->pid + 1;
 	waits = truncate_wait_is_last_close(&r);
 	truncate_order_abandon(&m, r.handle);
 	truncate_order_close(&m, other);
@@ -96,5 +96,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/mount/truncate/truncate_wait",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -24,7 +24,7 @@ static const struct lock_row row = {
 
 static void a_line_escapes_odd_names(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	(void)state;
 	lock_text_line(&row, "/x y\n\033", &out);
@@ -37,7 +37,7 @@ static void a_line_escapes_odd_names(void **state)
 
 static void json_escapes_only_what_is_not_utf8(void **state)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	(void)state;
 	lock_text_json(&row, "/x y\n", &(struct json_writer){.out = &out});
@@ -56,13 +56,13 @@ static void json_escapes_only_what_is_not_utf8(void **state)
 static void a_file_without_a_known_path_need_not_be_deleted(void **state)
 {
 	struct lock_row deleted = row;
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	(void)state;
-	lock_text_line(&row, NULL, &out);
+	lock_text_line(&row, nullptr, &out);
 	assert_non_null(strstr(buffer_text(&out), "Z (inode 7)\n"));
 	deleted.is_deleted = true;
-	lock_text_line(&deleted, NULL, &out);
+	lock_text_line(&deleted, nullptr, &out);
 	assert_non_null(strstr(buffer_text(&out), "Z (deleted, inode 7)\n"));
 	buffer_deinit(&out);
 }
@@ -72,7 +72,7 @@ static void a_run_shows_its_command_and_its_delay(void **state)
 	struct fs_run run = {.fence = 9, .delay_ms = 8000, .command = "a b\n"};
 	struct lock_row armed = {.lock = {.flags = FS_LOCK_RUN, .session = 1},
 				 .run = &run};
-	struct buffer out = {0};
+	struct buffer out = {};
 
 	(void)state;
 	lock_text_line(&armed, "/f", &out);
@@ -102,5 +102,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/server/commands/lock_text",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -16,7 +16,7 @@ static void only_points_that_were_passed_have_a_row(void **state)
 		.nodes = {{.name = "n1", .state = KV_TRACE_REPORTED},
 			  {.name = "n2", .is_leader = true}},
 	};
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	trace.nodes[0].summary = (struct trace_summary){
@@ -49,5 +49,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/server/commands/trace_text",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

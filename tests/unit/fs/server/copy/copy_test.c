@@ -32,7 +32,7 @@ static int ask(struct client *client, const struct copy_step *step)
 	copy_step_encode(step, &request);
 	request.may_defer = false; /* pipeline_test.c tests the rest */
 	assert_int_equal(client_send(client, &request), 0);
-	return server_fixture_receive(client, NULL);
+	return server_fixture_receive(client, nullptr);
 }
 
 static struct client *connect_at(const struct server_fixture *w,
@@ -118,7 +118,7 @@ static void nothing_is_committed_after_a_wrong_step(void **state)
 static void one_name_too_many_is_refused_at_once(void **state)
 {
 	struct kv_reader *r = kv_newest(((struct server_fixture *)*state)->kv);
-	struct copy copy = {0};
+	struct copy copy = {};
 
 	assert_int_equal(copy_take(&copy, r, &begin), 0);
 	copy_staged(&copy, 2);
@@ -133,7 +133,7 @@ static void a_missing_directory_may_have_more_names(void **state)
 {
 	struct kv_reader *r = kv_newest(((struct server_fixture *)*state)->kv);
 	struct copy_step begin_missing = begin;
-	struct copy copy = {0};
+	struct copy copy = {};
 
 	begin_missing.name = "/missing";
 	assert_int_equal(copy_take(&copy, r, &begin_missing), 0);
@@ -171,7 +171,7 @@ static uint64_t given_lock(const struct server_fixture *w, uint64_t ino)
 				     .owner = 1,
 				     .handle = 1,
 				     .ticket = 1};
-	struct buffer data = {0};
+	struct buffer data = {};
 
 	fs_lock_encode(&lock, &data);
 	change(w, (struct fs_op){.kind = FS_OP_LOCK,
@@ -349,7 +349,7 @@ static void stage(const struct server_fixture *w, struct revision_walk *walk,
 		  struct copy *copy)
 {
 	struct kv_reader *r = kv_newest(w->kv);
-	struct fs_result linked = {0};
+	struct fs_result linked = {};
 	struct fs_attr staging;
 	struct copy_step step;
 	struct fs_op op;
@@ -376,9 +376,9 @@ static void a_restore_names_linked_files_that_change_meanwhile(void **state)
 {
 	const char *const paths[] = {"/same", "/written", "/removed"};
 	const struct server_fixture *w = *state;
-	struct buffer warning = {0};
+	struct buffer warning = {};
 	struct fs_revisions revisions;
-	struct copy copy = {0};
+	struct copy copy = {};
 	struct revision_walk *walk;
 	struct kv_view *view;
 	struct fs_revision_reader old_tree;
@@ -539,5 +539,5 @@ int main(void)
 		TEST(limits_that_are_set_meanwhile_are_not_lost),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

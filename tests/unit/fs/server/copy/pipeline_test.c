@@ -48,7 +48,7 @@ static void *read_outcome(void *context)
 		CHECK(client_receive(u->client, &u->response) == 0);
 		u->progress_count += u->response.progress.is_present;
 	} while (u->response.more);
-	return NULL;
+	return nullptr;
 }
 
 static int ask(struct upload *u, struct copy_step step)
@@ -60,12 +60,13 @@ static int ask(struct upload *u, struct copy_step step)
 
 static void begin_reading(struct upload *u)
 {
-	assert_int_equal(pthread_create(&u->reader, NULL, read_outcome, u), 0);
+	assert_int_equal(pthread_create(&u->reader, nullptr, read_outcome, u),
+			 0);
 }
 
 static int await_outcome(struct upload *u)
 {
-	assert_int_equal(pthread_join(u->reader, NULL), 0);
+	assert_int_equal(pthread_join(u->reader, nullptr), 0);
 	return u->response.error;
 }
 
@@ -140,7 +141,7 @@ static bool copy_record(void *context, const struct staging *record)
 
 static enum staging_state staging_state(const struct server_fixture *w)
 {
-	struct staging record = {0};
+	struct staging record = {};
 
 	assert_int_equal(staging_each(kv_newest(w->kv), copy_record, &record),
 			 0);
@@ -184,7 +185,7 @@ static void a_restore_does_not_wait_for_each_file(void **state)
 	answer(w, 1);
 	answer(w, 100);
 	answer(w, 1);
-	assert_int_equal(server_fixture_receive(u.client, NULL), 0);
+	assert_int_equal(server_fixture_receive(u.client, nullptr), 0);
 	end(w, &u);
 }
 
@@ -196,7 +197,7 @@ static void lock_file(const struct server_fixture *w, int number)
 				     .owner = 1,
 				     .handle = 1,
 				     .ticket = 1};
-	struct buffer data = {0};
+	struct buffer data = {};
 	char path[16];
 
 	snprintf(path, sizeof path, "/%d", number);
@@ -351,7 +352,7 @@ static void a_stop_interrupts_what_is_in_flight(void **state)
 
 	begin_held(w, &u, 10, 0);
 	control_stop(w->control);
-	w->control = NULL;
+	w->control = nullptr;
 	assert_int_equal(fake_kv_held_count(w->kv), 1); /* the DISCARD */
 	end(w, &u);
 }
@@ -376,5 +377,5 @@ int main(void)
 		TEST(a_stop_interrupts_what_is_in_flight),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

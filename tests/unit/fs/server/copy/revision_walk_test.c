@@ -79,7 +79,7 @@ static void assert_content_steps(const char *path, uint64_t revision,
 				 const char *expected)
 {
 	struct revision_walk *w = walk_of(path, revision);
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct copy_step step;
 
 	for (int i = 0; i < 10; i++) {
@@ -129,7 +129,7 @@ static void assert_warning(const char *path, uint64_t revision,
 			   const char *expected)
 {
 	struct revision_walk *w = walk_of(path, revision);
-	struct buffer warning = {0};
+	struct buffer warning = {};
 	struct copy_step step;
 
 	do {
@@ -240,7 +240,7 @@ static void given_an_open_revision(void)
 static void assert_kept_rights(const char *expected)
 {
 	struct revision_walk *w = walk_of("/app", given.revision);
-	struct buffer text = {0};
+	struct buffer text = {};
 	struct copy_step step;
 
 	do {
@@ -384,7 +384,7 @@ static void given_database(uint64_t dir, const char *states)
 			assert_int_equal(
 				fixture_fill(k, ino, 100, 1, states[i], 0), 0);
 		}
-		if (strchr("abAB", states[i]) != NULL) {
+		if (strchr("abAB", states[i]) != nullptr) {
 			assert_int_equal(fixture_write(k, ino, 0,
 						       database_magics[i], 0),
 					 0);
@@ -410,7 +410,7 @@ static void given_an_old_database(const char *states)
 static const char *outcome_of(const char *path)
 {
 	struct revision_walk *w = walk_of(path, given.revision);
-	struct buffer warning = {0};
+	struct buffer warning = {};
 	struct copy_step step;
 	bool warns;
 	int rc;
@@ -541,5 +541,5 @@ int main(void)
 		cmocka_unit_test(a_database_that_was_opened_often_is_restored),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

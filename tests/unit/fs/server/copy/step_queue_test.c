@@ -224,7 +224,7 @@ static void describe(uint64_t ino, struct buffer *out)
 	static const char *const names[] = {"user.a", FS_CAPABILITY,
 					    FS_ACL_DEFAULT};
 	struct fs_attr attr = fixture_attr(k, ino);
-	struct buffer value = {0};
+	struct buffer value = {};
 
 	buffer_printf(out, "%o %u %zu ", attr.mode, attr.gid,
 		      (size_t)attr.size);
@@ -235,8 +235,9 @@ static void describe(uint64_t ino, struct buffer *out)
 		}
 	}
 	if (S_ISREG(attr.mode)) {
-		assert_int_equal(
-			fs_read(fixture_reader(k), ino, 0, 99, out, NULL), 0);
+		assert_int_equal(fs_read(fixture_reader(k), ino, 0, 99, out,
+					 nullptr),
+				 0);
 	}
 	buffer_deinit(&value);
 }
@@ -257,7 +258,7 @@ static bool add_pair(void *context, const struct fs_dirent *entry)
 /* The first of `pairs` is the one that is compared. */
 static void assert_equal_trees(struct pair top)
 {
-	struct buffer pairs = {0}, a = {0}, b = {0};
+	struct buffer pairs = {}, a = {}, b = {};
 
 	buffer_append(&pairs, &top, sizeof top);
 	while (pairs.size > 0) {
@@ -300,7 +301,7 @@ static void any_order_gives_the_same_files(void **state)
 
 static void assert_blamed(uint64_t number, const char *expected)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 
 	step_queue_blame(&queue, number, &path);
 	assert_string_equal(buffer_text(&path), expected);
@@ -365,5 +366,5 @@ int main(void)
 		TEST(a_discarded_directory_cancels_the_copy),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

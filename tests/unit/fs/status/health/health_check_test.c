@@ -76,7 +76,7 @@ static void THEN_IT_SAYS(enum health_severity severity, const char *line)
 	buffer_reset(&text);
 	health_check_status(&status, &health);
 	health_text(&health, &text);
-	if (strstr(buffer_text(&text), line) == NULL) {
+	if (strstr(buffer_text(&text), line) == nullptr) {
 		fail_msg("not \"%s\" but: %s", line, buffer_text(&text));
 	}
 	assert_int_equal(health_severity(&health), severity);
@@ -94,7 +94,7 @@ static void THEN_IT_SAYS(enum health_severity severity, const char *line)
 /* Of the text that THEN_IT_SAYS() has seen last. */
 static void THEN_IT_LACKS(const char *part)
 {
-	if (strstr(buffer_text(&text), part) != NULL) {
+	if (strstr(buffer_text(&text), part) != nullptr) {
 		fail_msg("\"%s\" in: %s", part, buffer_text(&text));
 	}
 }
@@ -747,5 +747,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/status/health/health_check",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -29,10 +29,10 @@ static struct loss_file examine(void *context, uint64_t ino, bool wants_keeper)
 static int setup(void **state)
 {
 	(void)state;
-	saved = (struct losses){0};
+	saved = (struct losses){};
 	first_deleted = UINT64_MAX;
 	loss_report_keep_in(&saved);
-	loss_report_set_source(examine, NULL);
+	loss_report_set_source(examine, nullptr);
 	return 0;
 }
 
@@ -44,7 +44,7 @@ static int damage(uint64_t owner, uint64_t count)
 	char line[1024];
 	int named = 0;
 
-	CHECK(original >= 0 && log != NULL);
+	CHECK(original >= 0 && log != nullptr);
 	assert_int_equal(dup2(fileno(log), STDERR_FILENO), STDERR_FILENO);
 	for (uint64_t i = 1; i <= count; i++) {
 		loss_report_add(LOSS_STORES, owner * FILES_PER_OWNER + i, 0);
@@ -52,8 +52,8 @@ static int damage(uint64_t owner, uint64_t count)
 	assert_int_equal(dup2(original, STDERR_FILENO), STDERR_FILENO);
 	close(original);
 	assert_int_equal(fseek(log, 0, SEEK_SET), 0);
-	while (fgets(line, sizeof line, log) != NULL) {
-		named += strstr(line, ": inode ") != NULL;
+	while (fgets(line, sizeof line, log) != nullptr) {
+		named += strstr(line, ": inode ") != nullptr;
 	}
 	(void)fclose(log);
 	return named;
@@ -61,10 +61,10 @@ static int damage(uint64_t owner, uint64_t count)
 
 static size_t warning_count(void)
 {
-	struct health h = {0};
+	struct health h = {};
 	size_t count;
 
-	loss_report_health(NULL, &h);
+	loss_report_health(nullptr, &h);
 	count = h.count;
 	health_deinit(&h);
 	return count;
@@ -122,5 +122,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/status/health/loss_report",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

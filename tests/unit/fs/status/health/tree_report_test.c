@@ -11,7 +11,7 @@
 
 static void assert_report(const struct fs_resources *all, const char *what)
 {
-	struct health h = {0};
+	struct health h = {};
 
 	tree_report_health(all, &h);
 	assert_int_equal(h.count, what[0] != '\0');
@@ -21,7 +21,7 @@ static void assert_report(const struct fs_resources *all, const char *what)
 
 static void assert_note(const struct fs_resources *all, const char *what)
 {
-	struct health h = {0};
+	struct health h = {};
 
 	tree_report_health(all, &h);
 	assert_int_equal(h.count, 0);
@@ -101,5 +101,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/status/health/tree_report",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

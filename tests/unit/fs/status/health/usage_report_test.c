@@ -35,9 +35,9 @@ static void given_bytes(struct tree_fixture *k, uint64_t dir, size_t size,
 static void assert_health(struct tree_fixture *k, const char *problem,
 			  const char *note)
 {
-	struct fs_census census = {0};
+	struct fs_census census = {};
 	struct fs_resources all;
-	struct health h = {0};
+	struct health h = {};
 
 	assert_int_equal(fs_resources(fixture_reader(k), &all), 0);
 	tree_report_health(&all, &h);
@@ -108,7 +108,7 @@ static void assert_step(struct tree_fixture *k, struct fs_census *c,
 static void a_count_stands_until_the_next_is_complete(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct fs_census c = {0};
+	struct fs_census c = {};
 
 	given_bytes(k, GIVEN_DIR(k, FS_ROOT, "d"), 10, 1);
 	given_bytes(k, FS_ROOT, 20, 2);
@@ -129,5 +129,5 @@ int main(void)
 		TREE_TEST(a_count_stands_until_the_next_is_complete),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

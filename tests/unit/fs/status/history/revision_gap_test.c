@@ -108,5 +108,5 @@ int main(void)
 		TEST(an_interval_may_begin_within_a_second),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

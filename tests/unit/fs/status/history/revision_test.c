@@ -56,10 +56,10 @@ static void anything_else_is_refused(void **state)
 					    "2026-02-30",
 					    "2026-03-01T25:00",
 					    "2026-03-01x",
-					    NULL};
+					    nullptr};
 
 	(void)state;
-	for (size_t i = 0; texts[i] != NULL; i++) {
+	for (size_t i = 0; texts[i] != nullptr; i++) {
 		assert_string_equal(in_utc(texts[i]), "refused");
 	}
 }
@@ -73,5 +73,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/status/history/revision", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -37,8 +37,8 @@ static void assert_health(const char *beginning)
 
 	memset(&h, 0, sizeof h);
 	holdings_report_health(&h);
-	assert_int_equal(h.count, beginning != NULL);
-	if (beginning != NULL) {
+	assert_int_equal(h.count, beginning != nullptr);
+	if (beginning != nullptr) {
 		assert_memory_equal(h.problems[0].what, beginning,
 				    strlen(beginning));
 	}
@@ -49,14 +49,14 @@ static void one_user_leaves_the_rest_to_others(void **state)
 {
 	(void)state;
 	assert_true(holding_take(KIND, 70001, 44));
-	assert_health(NULL);
+	assert_health(nullptr);
 	assert_true(holding_take(KIND, 70001, 6));
 
 	assert_false(holding_take(KIND, 70001, 1));
 	assert_true(holding_take(KIND, 70002, 30));
 	assert_health("uid 70001 holds 50 of the 50 waiting lock requests");
 	holding_release(KIND, 70001, 10);
-	assert_health(NULL);
+	assert_health(nullptr);
 }
 
 static void many_users_are_bounded_and_leave_root_its_share(void **state)
@@ -87,5 +87,5 @@ int main(void)
 		TEST(many_users_are_bounded_and_leave_root_its_share),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -30,7 +30,7 @@ static const struct kv_status alone = {
 
 static void assert_advice(const struct kv_status *status, const char *expected)
 {
-	struct buffer said = {0};
+	struct buffer said = {};
 
 	advice_give(status, &said);
 	assert_string_equal(buffer_text(&said), expected);
@@ -78,7 +78,7 @@ static void missing_nodes_are_named_until_another_has_joined(void **state)
 static void a_node_that_began_alone_is_warned(void **state)
 {
 	struct kv_status status = alone;
-	struct health health = {0};
+	struct health health = {};
 	(void)state;
 
 	advice_set_peers(three, COUNT_OF(three));
@@ -119,7 +119,7 @@ static void nothing_is_said_of_a_cluster_as_it_was_asked_for(void **state)
 
 	advice_set_peers(three, 1);
 	assert_advice(&status, "");
-	advice_set_peers(NULL, 0);
+	advice_set_peers(nullptr, 0);
 	assert_advice(&status, "");
 	status.quorum = false; /* the list of members may be outdated */
 	advice_set_peers(three, COUNT_OF(three));
@@ -131,7 +131,7 @@ static void a_listener_without_an_address_gets_advice(void **state)
 	struct kv_status status = alone;
 	(void)state;
 
-	advice_set_peers(NULL, 0);
+	advice_set_peers(nullptr, 0);
 	strcpy(status.node.listens, "0.0.0.0:7000");
 	assert_advice(&status,
 		      "the cluster does not know where others can call this "
@@ -154,6 +154,6 @@ int main(void)
 		cmocka_unit_test(a_listener_without_an_address_gets_advice),
 	};
 
-	return cmocka_run_group_tests_name("fs/status/node/advice", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/status/node/advice", tests,
+					   nullptr, nullptr);
 }

@@ -69,7 +69,7 @@ static const struct kv_status healthy = {
 
 static void a_healthy_leader_reads_line_by_line(void **state)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status_text_lines(&healthy, KV_READS_FRESH, &text);
@@ -130,7 +130,7 @@ static void without_a_quorum_it_says_why(void **state)
 				   .node.raft.role = RAFT_CANDIDATE,
 				   .why = "no quorum: n2, n3 do not answer",
 				   .cut_off = true};
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
@@ -149,7 +149,7 @@ static void without_a_quorum_it_says_why(void **state)
 static void a_member_whose_clock_is_off_is_named(void **state)
 {
 	struct kv_status status = healthy;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status.clock_ahead_ms[1] = -86400000;
@@ -173,7 +173,7 @@ static void a_member_whose_clock_is_off_is_named(void **state)
 static void a_refused_lease_is_explained(void **state)
 {
 	struct kv_status status = healthy;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status.node.raft.read_lease_refusal = RAFT_REFUSAL_DELAY;
@@ -188,7 +188,7 @@ static void a_refused_lease_is_explained(void **state)
 static void another_advertised_address_is_shown(void **state)
 {
 	struct kv_status status = healthy;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	strcpy(status.node.advertised_address, "127.0.0.1:8001");
@@ -221,7 +221,7 @@ static void an_invited_member_shows_what_it_becomes(void **state)
 				  .connected = true,
 				  .heard = NOW_MS - 7}},
 	};
-	struct buffer text = {0};
+	struct buffer text = {};
 	json_t *members;
 	json_t *root;
 	(void)state;
@@ -235,7 +235,7 @@ static void an_invited_member_shows_what_it_becomes(void **state)
 		       "heard=7ms\n"));
 	buffer_reset(&text);
 	status_json(&status, KV_READS_FRESH, &text);
-	root = json_loads(buffer_text(&text), 0, NULL);
+	root = json_loads(buffer_text(&text), 0, nullptr);
 	members = json_object_get(root, "members");
 	assert_string_equal(json_string_value(json_object_get(
 				    json_array_get(members, 0), "becomes")),
@@ -259,7 +259,7 @@ static void before_founding_members_are_founding(void **state)
 		.node.member_count = 1,
 		.node.members = {{.name = "n1", .address = "a:1"}},
 	};
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
@@ -276,7 +276,7 @@ static void an_unknown_reason_still_names_the_quorum(void **state)
 {
 	struct kv_status status = {.node.founded = true,
 				   .node.raft.role = RAFT_FOLLOWER};
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status_text_lines(&status, KV_READS_LOCAL, &text);
@@ -301,7 +301,7 @@ static void a_repair_shows_its_cause_and_its_goal(void **state)
 				  .repairing = true,
 				  .connected = true}},
 	};
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
@@ -342,13 +342,13 @@ static void lag_is_never_below_zero(void **state)
 
 static void json_holds_numbers_as_numbers(void **state)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 	json_t *root;
 	json_t *member;
 	(void)state;
 
 	status_json(&healthy, KV_READS_STRICT, &text);
-	root = json_loads(buffer_text(&text), 0, NULL);
+	root = json_loads(buffer_text(&text), 0, nullptr);
 
 	assert_non_null(root);
 	assert_int_equal(json_integer_value(json_object_get(root, "lag")), 2);
@@ -370,7 +370,7 @@ static void changes_in_progress_are_shown(void **state)
 {
 	struct kv_status status = {.node.raft.joint = true,
 				   .node.transfer = "n2"};
-	struct buffer text = {0};
+	struct buffer text = {};
 	json_t *root;
 	(void)state;
 
@@ -380,7 +380,7 @@ static void changes_in_progress_are_shown(void **state)
 
 	buffer_reset(&text);
 	status_json(&status, KV_READS_FRESH, &text);
-	root = json_loads(buffer_text(&text), 0, NULL);
+	root = json_loads(buffer_text(&text), 0, nullptr);
 	assert_true(json_is_true(json_object_get(root, "joint")));
 	assert_string_equal(
 		json_string_value(json_object_get(root, "transfer")), "n2");
@@ -391,7 +391,7 @@ static void changes_in_progress_are_shown(void **state)
 static void a_hold_is_shown_at_every_level(void **state)
 {
 	struct kv_status status = healthy;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status.node.level_held = true;
@@ -403,7 +403,7 @@ static void a_hold_is_shown_at_every_level(void **state)
 static void a_node_without_a_listener_shows_its_advertised_address(void **state)
 {
 	struct kv_status status = healthy;
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status.node.listens[0] = 0;
@@ -426,7 +426,7 @@ static void json_tells_what_the_level_waits_for(void **state)
 	struct kv_status status = {.node.level = 1,
 				   .node.level_newest = 2,
 				   .node.level_missing = "n3 (raftfs 0.1.0)"};
-	struct buffer text = {0};
+	struct buffer text = {};
 	(void)state;
 
 	status_json(&status, KV_READS_FRESH, &text);
@@ -452,12 +452,12 @@ static void json_tells_what_the_level_waits_for(void **state)
 static void json_survives_a_name_that_is_not_utf8(void **state)
 {
 	struct kv_status status = {.name = "\xff\xfe", .why = "no quorum"};
-	struct buffer text = {0};
+	struct buffer text = {};
 	json_t *root;
 	(void)state;
 
 	status_json(&status, KV_READS_FRESH, &text);
-	root = json_loads(buffer_text(&text), 0, NULL);
+	root = json_loads(buffer_text(&text), 0, nullptr);
 
 	assert_non_null(root);
 	assert_true(json_is_null(json_object_get(root, "name")));
@@ -488,6 +488,6 @@ int main(void)
 			a_node_without_a_listener_shows_its_advertised_address),
 		cmocka_unit_test(json_survives_a_name_that_is_not_utf8),
 	};
-	return cmocka_run_group_tests_name("fs/status/node/status", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/status/node/status", tests,
+					   nullptr, nullptr);
 }

@@ -97,7 +97,7 @@ static uint32_t mode_after_write(struct tree_fixture *k, uint64_t ino,
 
 static void a_write_by_others_ends_setuid_and_setgid(void **state)
 {
-	struct tree_fixture k = {0};
+	struct tree_fixture k = {};
 	uint64_t ino;
 	(void)state;
 
@@ -347,7 +347,7 @@ static void full_is_refused_and_rm_always_works(void **state)
 static void only_files_have_content(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 	uint64_t pipe;
 
 	assert_int_equal(fixture_mknod(k, FS_ROOT, "p", S_IFIFO | 0600, 0), 0);
@@ -359,11 +359,12 @@ static void only_files_have_content(void **state)
 	assert_int_equal(fixture_truncate(k, FS_ROOT, 0), EISDIR);
 	assert_int_equal(fixture_truncate(k, pipe, 0), EINVAL);
 	assert_int_equal(fixture_truncate(k, 999, 0), ESTALE);
-	assert_int_equal(fs_read(fixture_reader(k), FS_ROOT, 0, 1, &out, NULL),
+	assert_int_equal(fs_read(fixture_reader(k), FS_ROOT, 0, 1, &out,
+				 nullptr),
 			 -EISDIR);
-	assert_int_equal(fs_read(fixture_reader(k), pipe, 0, 1, &out, NULL),
+	assert_int_equal(fs_read(fixture_reader(k), pipe, 0, 1, &out, nullptr),
 			 -EINVAL);
-	assert_int_equal(fs_read(fixture_reader(k), 999, 0, 1, &out, NULL),
+	assert_int_equal(fs_read(fixture_reader(k), 999, 0, 1, &out, nullptr),
 			 -ESTALE);
 }
 
@@ -383,7 +384,7 @@ static void writing_nothing_changes_nothing(void **state)
 static void a_read_ends_at_the_end(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct fs_attr attr;
 	uint64_t ino;
 
@@ -394,10 +395,10 @@ static void a_read_ends_at_the_end(void **state)
 	assert_string_equal(buffer_text(&out), "lue");
 	assert_int_equal(attr.size, 5);
 	buffer_reset(&out);
-	assert_int_equal(fs_read(fixture_reader(k), ino, 5, 100, &out, NULL),
+	assert_int_equal(fs_read(fixture_reader(k), ino, 5, 100, &out, nullptr),
 			 0);
 	assert_int_equal(fs_read(fixture_reader(k), ino, UINT64_MAX, 100, &out,
-				 NULL),
+				 nullptr),
 			 0);
 	assert_int_equal(out.size, 0);
 	buffer_deinit(&out);
@@ -498,6 +499,6 @@ int main(void)
 		TREE_TEST(a_truncation_is_a_change_of_content),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/content/block", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/content/block", tests,
+					   nullptr, nullptr);
 }

@@ -11,7 +11,7 @@
 
 static void sides_may_differ_in_order_and_in_portions(void **state)
 {
-	struct balance b = {0};
+	struct balance b = {};
 	(void)state;
 
 	for (uint64_t n = 0; n < 1000; n++) {
@@ -28,7 +28,7 @@ static void a_wrong_detail_or_amount_tells_its_number(void **state)
 	(void)state;
 
 	for (uint64_t n = 1; n < 4000000000; n += n / 16 + 1) {
-		struct balance detail = {0}, amount = {0};
+		struct balance detail = {}, amount = {};
 		uint64_t found;
 
 		balance_add(&detail, n, 1, 1);
@@ -45,7 +45,7 @@ static void a_wrong_detail_or_amount_tells_its_number(void **state)
 
 static void one_of_many_wrong_numbers_is_found(void **state)
 {
-	struct balance b = {0};
+	struct balance b = {};
 	uint64_t found;
 	(void)state;
 
@@ -67,6 +67,6 @@ int main(void)
 		cmocka_unit_test(one_of_many_wrong_numbers_is_found),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/fsck/balance", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/fsck/balance", tests,
+					   nullptr, nullptr);
 }

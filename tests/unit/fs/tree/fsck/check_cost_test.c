@@ -85,7 +85,7 @@ static struct cost cost_of_check(struct kv_reader *r, bool weighs,
 {
 	static const struct kv_reader_ops ops = {get, scan};
 	struct cost c = {.reader.ops = &ops, .inner = r, .weighs = weighs};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	size_t before = heap_bytes();
 
 	assert_int_equal(fs_check(&c.reader, &problem),
@@ -132,7 +132,7 @@ static void more_files_take_no_more_memory(void **state)
 /* Count one more subdirectory in dir, or one less. Return a new cookie. */
 static uint64_t recount(struct kv_batch *b, uint64_t dir, int more)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 
 	assert_int_equal(inode_get(&b->reader, dir, &inode), 0);
 	inode.attr.nlink += (uint32_t)more;
@@ -147,7 +147,7 @@ static uint64_t recount(struct kv_batch *b, uint64_t dir, int more)
 static void GIVEN_CYCLE(struct kv_batch *b, uint64_t dir)
 {
 	struct bytes name = bytes_of_text("d");
-	struct inode moved = {0};
+	struct inode moved = {};
 	struct dentry entry;
 
 	assert_int_equal(dentry_get(&b->reader, FS_ROOT, name, &entry), 0);
@@ -187,7 +187,7 @@ static void nested_directories_and_their_cycle_take_linear_time(void **state)
 	assert_in_range(cost_of_check(&k.store->reader, false, "").reads, DEPTH,
 			12 * DEPTH);
 
-	b = k.store->ops->begin(k.store, NULL, NULL);
+	b = k.store->ops->begin(k.store, nullptr, nullptr);
 	GIVEN_CYCLE(b, dir);
 	assert_in_range(cost_of_check(&b->reader, false,
 				      "T8: no way leads from a directory to "
@@ -209,5 +209,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/fsck/check_cost", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -89,8 +89,8 @@ static void a_backfill_in_progress_is_accepted(void **state)
 /* Return whether the faults were found. */
 static bool check_faults(struct tree_fixture *k, uint64_t seed)
 {
-	struct kv_batch *b = k->store->ops->begin(k->store, NULL, NULL);
-	struct buffer problem = {0}, names[FAULTS_AT_ONCE_MAX] = {0};
+	struct kv_batch *b = k->store->ops->begin(k->store, nullptr, nullptr);
+	struct buffer problem = {}, names[FAULTS_AT_ONCE_MAX] = {};
 	size_t count = seed % 4 == 0 ? FAULTS_AT_ONCE_MAX : 1;
 	uint64_t subjects[FAULTS_AT_ONCE_MAX];
 	int rc;
@@ -121,7 +121,8 @@ static bool check_faults(struct tree_fixture *k, uint64_t seed)
 static void random_faults_get_an_answer(void **state)
 {
 	const char *wanted = getenv("FAULTS");
-	uint64_t count = wanted != NULL ? strtoull(wanted, NULL, 10) : FAULTS;
+	uint64_t count =
+		wanted != nullptr ? strtoull(wanted, nullptr, 10) : FAULTS;
 	(void)state;
 
 	for (uint32_t tree = 1; tree <= TREES; tree++) {
@@ -142,7 +143,7 @@ static void random_faults_get_an_answer(void **state)
 static void a_failure_of_the_reader_is_no_violation(void **state)
 {
 	static const int statuses[] = {STATUS_ENDED, STATUS_CORRUPT, STATUS_IO};
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct tree_fixture k;
 	struct failing_batch f;
 	unsigned calls;
@@ -174,5 +175,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/fsck/check_random", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -39,7 +39,7 @@ static void ignore(void *context, struct bytes notification)
 
 static void GIVEN_TREE(struct planted *p)
 {
-	*p = (struct planted){0};
+	*p = (struct planted){};
 	fixture_open(&p->k);
 	p->dir = GIVEN_DIR(&p->k, FS_ROOT, "d");
 	p->file = GIVEN_FILE(&p->k, p->dir, "f");
@@ -48,7 +48,7 @@ static void GIVEN_TREE(struct planted *p)
 	p->orphan = GIVEN_FILE(&p->k, FS_ROOT, "o");
 	assert_int_equal(fixture_unlink(&p->k, FS_ROOT, "o"), 0);
 	assert_sound(&p->k);
-	p->b = p->k.store->ops->begin(p->k.store, ignore, NULL);
+	p->b = p->k.store->ops->begin(p->k.store, ignore, nullptr);
 }
 
 static struct inode *GIVEN_INODE(struct planted *p, uint64_t ino)
@@ -60,7 +60,7 @@ static struct inode *GIVEN_INODE(struct planted *p, uint64_t ino)
 /* Assert that the report of fs_check() begins with `violation`. */
 static void assert_breach(struct planted *p, const char *violation)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(fs_check(&p->b->reader, &problem), -EUCLEAN);
 	if (strncmp(buffer_text(&problem), violation, strlen(violation)) != 0) {
@@ -331,8 +331,8 @@ static void a_damaged_record_is_not_a_result(void **state)
 {
 	struct kv_at at = {.index = 99, .time_ns = 1};
 	struct fs_op op = {.kind = FS_OP_WRITE, .data = bytes_of_text("x")};
-	struct buffer encoded = {0};
-	struct buffer result = {0};
+	struct buffer encoded = {};
+	struct buffer result = {};
 	struct fs_attr attr;
 	struct planted p;
 	struct key key;
@@ -364,7 +364,7 @@ static void records_that_are_too_short_are_found(void **state)
 	GIVEN_TREE(&p);
 	kv_put(p.b, key_pair(&key, KEY_CHUNK, p.file, 1), cut);
 	assert_int_equal(chunk_get(&p.b->reader, GIVEN_INODE(&p, p.file), 1,
-				   &(struct chunk){0}),
+				   &(struct chunk){}),
 			 -EUCLEAN);
 	assert_breach(&p, "a bad record of a chunk");
 
@@ -379,7 +379,7 @@ static void records_that_are_too_short_are_found(void **state)
 static void a_block_that_is_too_long_is_not_read(void **state)
 {
 	static const char block[LIMIT_BLOCK_BYTES + 1];
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct planted p;
 	struct key key;
 	(void)state;
@@ -389,7 +389,7 @@ static void a_block_that_is_too_long_is_not_read(void **state)
 	       key_pair(&key, KEY_BLOCK, GIVEN_INODE(&p, p.file)->chunk, 0),
 	       bytes_of(block, sizeof block));
 
-	assert_int_equal(fs_read(&p.b->reader, p.file, 0, 10, &out, NULL),
+	assert_int_equal(fs_read(&p.b->reader, p.file, 0, 10, &out, nullptr),
 			 -EUCLEAN);
 	buffer_deinit(&out);
 	assert_breach(&p, "T5: ");
@@ -413,8 +413,8 @@ static void impossible_attributes_are_found(void **state)
 
 static void conflicting_locks_are_found(void **state)
 {
-	struct lock_summary summary = {0};
-	struct lock_table table = {0};
+	struct lock_summary summary = {};
+	struct lock_table table = {};
 	struct planted p;
 	(void)state;
 	GIVEN_TREE(&p);
@@ -452,6 +452,6 @@ int main(void)
 		cmocka_unit_test(conflicting_locks_are_found),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/fsck/check", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/fsck/check", tests, nullptr,
+					   nullptr);
 }

@@ -22,11 +22,11 @@ static bool on_key(void *context, struct bytes key, struct bytes value)
 {
 	uint64_t subject = fs_subject_of(key, value);
 	struct listing *l = context;
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	fs_name_subjects(l->r, &subject, 1, &text);
 	buffer_printf(&text, "\n");
-	if (strstr(buffer_text(&l->texts), buffer_text(&text)) == NULL) {
+	if (strstr(buffer_text(&l->texts), buffer_text(&text)) == nullptr) {
 		buffer_append_bytes(&l->texts, buffer_bytes(&text));
 	}
 	buffer_deinit(&text);
@@ -126,7 +126,7 @@ static void old_versions_name_their_file(void **state)
 static void assert_despite(struct tree_fixture *k, struct bytes key,
 			   struct bytes value, const char *text)
 {
-	struct kv_batch *b = k->store->ops->begin(k->store, NULL, NULL);
+	struct kv_batch *b = k->store->ops->begin(k->store, nullptr, nullptr);
 	struct key chunks;
 
 	if (value.size > 0) {
@@ -143,7 +143,7 @@ static void one_wrong_record_does_not_hide_the_path(void **state)
 	static const char other_name[] = "\1\0\0\0\0\3\0\0\0\0\0\0\0other";
 	static const char in_itself[] = "\1\0\0\0\0\3\0\0\0\0\0\0\0ssl";
 	static const char path[] = "/etc/ssl/policy\n";
-	struct bytes missing = {0};
+	struct bytes missing = {};
 	struct bytes newer = bytes_of_text("\377 is not a version");
 	struct tree_fixture *k = *state;
 	struct key key;
@@ -171,7 +171,7 @@ static void any_bytes_have_a_subject_and_a_text(void **state)
 	memset(data, UINT8_MAX, sizeof data);
 	for (unsigned i = 0; i < 256 * sizeof data; i++) {
 		struct bytes bytes = bytes_of(data, i / 256);
-		struct buffer text = {0};
+		struct buffer text = {};
 		uint64_t subject;
 
 		data[0] = (uint8_t)i;
@@ -195,6 +195,6 @@ int main(void)
 		TREE_TEST(any_bytes_have_a_subject_and_a_text),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/fsck/subject", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/fsck/subject", tests,
+					   nullptr, nullptr);
 }

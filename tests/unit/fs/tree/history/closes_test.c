@@ -40,7 +40,7 @@ static int tear_down(void **state)
 /* expected: the names of all closes so far, each with a blank after it. */
 static void assert_closes(const char *expected)
 {
-	struct buffer names = {0}, memory = {0};
+	struct buffer names = {}, memory = {};
 	struct fs_event e;
 
 	for (uint64_t i = 0; journal_ring_get(fixture_reader(&k), KEY_CLOSES, i,
@@ -142,7 +142,7 @@ static void closes_need_their_level(void **state)
 
 static void each_of_many_open_files_is_closed_once(void **state)
 {
-	struct buffer expected = {0};
+	struct buffer expected = {};
 	uint64_t files[60];
 	char name[8];
 	(void)state;
@@ -198,5 +198,6 @@ int main(void)
 		TEST(below_their_level_the_results_are_those_of_0_2_0),
 	};
 
-	return cmocka_run_group_tests_name("tree/closes", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("tree/closes", tests, nullptr,
+					   nullptr);
 }

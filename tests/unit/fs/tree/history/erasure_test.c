@@ -237,5 +237,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/history/erasure", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -25,7 +25,7 @@ enum { ROOT = 0, GREEDY = 1000, LIMIT = 100000 };
 static void set_capacity(struct tree_fixture *k,
 			 const struct fs_capacity *wanted)
 {
-	struct buffer data = {0};
+	struct buffer data = {};
 
 	k->level = k->level != 0 ? k->level : FS_LEVEL_CONDITIONS;
 	fs_capacity_encode(wanted, &data);
@@ -252,13 +252,13 @@ static bool describe(void *context, const struct fs_dirent *entry)
 {
 	const struct picture *p = context;
 	struct picture below = {p->r, p->text, entry->ino};
-	struct buffer data = {0};
+	struct buffer data = {};
 	struct fs_attr a;
 
 	assert_int_equal(fs_getattr(p->r, entry->ino, &a), 0);
 	if (S_ISREG(a.mode)) {
-		assert_int_equal(fs_read(p->r, a.ino, 0, a.size, &data, NULL),
-				 0);
+		assert_int_equal(
+			fs_read(p->r, a.ino, 0, a.size, &data, nullptr), 0);
 	}
 	buffer_printf(p->text, "<%lu/%.*s> %lu %o %u %u %ld %lx\n", p->dir,
 		      (int)entry->name.size, (const char *)entry->name.data,
@@ -283,19 +283,19 @@ static void picture(struct kv_reader *r, struct buffer *text)
 static bool has_line(struct buffer *text, const char *line)
 {
 	return memmem(text->data, text->size, line, strcspn(line, "\n") + 1) !=
-	       NULL;
+	       nullptr;
 }
 
 /* A name may be missing only if its directory is, or says so. */
 static void assert_lack_is_told(struct fs_revision_reader *old,
 				struct buffer *now, const char *line)
 {
-	uint64_t dir = strtoul(line + 1, NULL, 10);
+	uint64_t dir = strtoul(line + 1, nullptr, 10);
 	bool is_incomplete;
 	char mark[32];
 
 	snprintf(mark, sizeof mark, "> %lu ", dir);
-	if (strstr(buffer_text(now), mark) != NULL) {
+	if (strstr(buffer_text(now), mark) != nullptr) {
 		assert_int_equal(
 			fs_revision_is_incomplete(old, dir, &is_incomplete), 0);
 		assert_true(is_incomplete);
@@ -307,7 +307,7 @@ static bool assert_revision(struct tree_fixture *k, uint64_t revision,
 			    struct buffer *then)
 {
 	struct fs_revision_reader old;
-	struct buffer now = {0};
+	struct buffer now = {};
 
 	assert_int_equal(
 		fs_revision_reader_init(&old, fixture_reader(k), revision), 0);
@@ -340,7 +340,7 @@ static void run_at_random(struct tree_fixture *k, uint64_t seed,
 			  unsigned *gap_count)
 {
 	enum { MINUTES = 40 };
-	struct buffer pictures[MINUTES + 2] = {0};
+	struct buffer pictures[MINUTES + 2] = {};
 	struct treegen g;
 
 	treegen_init(&g, seed, 10000);
@@ -375,7 +375,7 @@ static void no_revision_of_a_random_run_is_wrong_in_silence(void **state)
 		fixture_open(&k);
 		run_at_random(&k, seed, &gap_count);
 		limit(&k, 0);
-		while (tree_gc_run(&k, &(struct tree_gc){0}) > 0) {
+		while (tree_gc_run(&k, &(struct tree_gc){}) > 0) {
 			assert_sound(&k);
 		}
 		assert_int_equal(fixture_keys(&k, 'h'), 1);
@@ -390,7 +390,7 @@ static void a_name_with_too_many_versions_is_listed_as_lost_once(void **state)
 	static const char *const names[] = {"a", "b"};
 	struct tree_fixture *k = *state;
 	struct fs_revision_reader old;
-	struct buffer lost = {0};
+	struct buffer lost = {};
 	uint64_t revision;
 
 	set_capacity(k, &(struct fs_capacity){
@@ -428,5 +428,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/history/history_owner",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -55,7 +55,7 @@ static void damage(struct treegen *g, struct buffer *encoded)
 /* Apply random operations to the store of k, and record them in h. */
 static void invent(struct tree_fixture *k, uint64_t seed, struct history *h)
 {
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct treegen g;
 
 	treegen_init(&g, seed, 12 << 20);
@@ -103,15 +103,15 @@ static bool dump_key(void *context, struct bytes key, struct bytes value)
 
 static void dump(struct tree_fixture *k, struct buffer *all)
 {
-	assert_int_equal(kv_scan(fixture_reader(k), bytes_of(NULL, 0),
-				 bytes_of(NULL, 0), dump_key, all),
+	assert_int_equal(kv_scan(fixture_reader(k), bytes_of(nullptr, 0),
+				 bytes_of(nullptr, 0), dump_key, all),
 			 0);
 }
 
 static void assert_same(struct tree_fixture *a, struct tree_fixture *b)
 {
-	struct buffer x = {0};
-	struct buffer y = {0};
+	struct buffer x = {};
+	struct buffer y = {};
 
 	dump(a, &x);
 	dump(b, &y);
@@ -125,7 +125,7 @@ static void assert_same(struct tree_fixture *a, struct tree_fixture *b)
 static void GIVEN_HISTORY(struct tree_fixture *k, uint64_t seed,
 			  struct history *h)
 {
-	*h = (struct history){0};
+	*h = (struct history){};
 	fixture_open(k);
 	/* The limits are so low that the tree becomes full. */
 	fixture_limits(k, 10 << 20, 3 << 20, 60);
@@ -200,5 +200,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/history/history", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

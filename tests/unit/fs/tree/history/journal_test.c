@@ -47,7 +47,7 @@ static struct fs_journal_span span(void)
 /* Each event is the letter of its kind, its old path and its path. */
 static void assert_new_events(const char *expected)
 {
-	struct buffer memory = {0}, text = {0};
+	struct buffer memory = {}, text = {};
 	struct fs_event e;
 
 	for (; fs_journal_get(fixture_reader(&k), seen, &memory, &e) == 0;
@@ -224,8 +224,8 @@ static void long_paths_stay_within_the_bytes(void **state)
 static void assert_missed(enum key_prefix prefix, uint64_t number,
 			  const char *rule)
 {
-	struct kv_batch *b = k.store->ops->begin(k.store, NULL, NULL);
-	struct buffer problem = {0};
+	struct kv_batch *b = k.store->ops->begin(k.store, nullptr, nullptr);
+	struct buffer problem = {};
 	struct key key;
 
 	kv_remove(b, key_number(&key, prefix, number));
@@ -262,5 +262,5 @@ int main(void)
 		TEST(the_check_finds_missing_records),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -30,7 +30,7 @@ static struct tree_fixture *const k = &fixture;
 static int set_up(void **state)
 {
 	(void)state;
-	fixture = (struct tree_fixture){0};
+	fixture = (struct tree_fixture){};
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	k->time_ns = 20000 * DAY_NS;
@@ -62,8 +62,8 @@ static uint64_t next_minute(void)
 
 static int limit(enum fs_history_limit which, uint64_t value)
 {
-	struct fs_capacity wanted = {0};
-	struct buffer data = {0};
+	struct fs_capacity wanted = {};
+	struct buffer data = {};
 	int error;
 
 	wanted.history[which] = value;
@@ -131,7 +131,7 @@ static void gc(bool is_clock_right, bool is_disk_low)
 static const char *shown(const char *path, uint64_t revision)
 {
 	static char text[8];
-	struct buffer data = {0};
+	struct buffer data = {};
 	struct fs_version v;
 	struct fs_revision_reader old_tree;
 
@@ -147,7 +147,7 @@ static const char *shown(const char *path, uint64_t revision)
 		return v.state == FS_VERSION_LOST ? "(lost)" : "(absent)";
 	}
 	assert_int_equal(
-		fs_read(&old_tree.reader, v.attr.ino, 0, 3, &data, NULL), 0);
+		fs_read(&old_tree.reader, v.attr.ino, 0, 3, &data, nullptr), 0);
 	(void)snprintf(text, sizeof text, "%s", buffer_text(&data));
 	buffer_deinit(&data);
 	return text;
@@ -181,15 +181,15 @@ struct picture {
 static bool describe(void *context, const struct fs_dirent *entry)
 {
 	struct picture *p = context;
-	struct buffer data = {0};
+	struct buffer data = {};
 	struct fs_attr a;
 	int rc = fs_getxattr(p->r, entry->ino, bytes_of_text("user.a"), &data);
 
 	assert_true(rc == 0 || rc == -ENODATA);
 	assert_int_equal(fs_getattr(p->r, entry->ino, &a), 0);
 	if (S_ISREG(a.mode)) {
-		assert_int_equal(fs_read(p->r, a.ino, 0, a.size, &data, NULL),
-				 0);
+		assert_int_equal(
+			fs_read(p->r, a.ino, 0, a.size, &data, nullptr), 0);
 	} else if (S_ISLNK(a.mode)) {
 		assert_int_equal(fs_readlink(p->r, a.ino, &data), 0);
 	}
@@ -236,7 +236,7 @@ static void change_at_random(struct treegen *g)
 static void assert_revision(uint64_t revision, struct buffer *then,
 			    bool is_whole)
 {
-	struct buffer now = {0};
+	struct buffer now = {};
 	struct fs_revision_reader old_tree;
 
 	assert_int_equal(fs_revision_reader_init(&old_tree, fixture_reader(k),
@@ -275,7 +275,7 @@ static uint64_t state_bytes(void)
 static void run_at_random(uint64_t seed, uint64_t bytes_max, bool is_whole)
 {
 	enum { MINUTES = 80 };
-	struct buffer pictures[MINUTES + 2] = {0};
+	struct buffer pictures[MINUTES + 2] = {};
 	struct treegen g;
 
 	treegen_init(&g, seed, 100000);
@@ -602,7 +602,7 @@ static void what_is_forgotten_leaves_the_state(void **state)
 {
 	struct fs_op op = {.kind = FS_OP_FORGET};
 	struct bytes all = bytes_of("", 0);
-	struct buffer inos = {0};
+	struct buffer inos = {};
 
 	(void)state;
 	given_filled("key", 100, 'S');
@@ -627,14 +627,14 @@ static void what_is_forgotten_leaves_the_state(void **state)
 	assert_string_equal(shown("/key2", 2), "ooo");
 	gc(true, false);
 	assert_int_equal(
-		kv_scan(fixture_reader(k), all, all, lacks_secret, NULL), 0);
+		kv_scan(fixture_reader(k), all, all, lacks_secret, nullptr), 0);
 	buffer_deinit(&inos);
 }
 
 static void a_file_is_found_after_its_name_was_dropped(void **state)
 {
 	uint64_t ino = given_filled("key", 100, 'S');
-	struct buffer inos = {0};
+	struct buffer inos = {};
 
 	(void)state;
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
@@ -707,5 +707,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/history/revision_reader",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

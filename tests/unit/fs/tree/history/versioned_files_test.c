@@ -32,7 +32,7 @@ static int find(const char *path, struct buffer *inos)
 
 static void a_file_is_found_by_a_name_that_no_revision_has(void **state)
 {
-	struct buffer inos = {0};
+	struct buffer inos = {};
 	uint64_t ino;
 
 	(void)state;
@@ -89,8 +89,8 @@ static uint64_t given(struct fs_op op)
 
 static void given_limit(enum fs_history_limit which, uint64_t value)
 {
-	struct fs_capacity wanted = {0};
-	struct buffer data = {0};
+	struct fs_capacity wanted = {};
+	struct buffer data = {};
 
 	wanted.history[which] = value;
 	wanted.sets_history[which] = true;
@@ -401,8 +401,8 @@ static void old_content_is_found_after_its_name_has_expired(void **state)
 static bool assert_found(void *context, struct bytes key, struct bytes value)
 {
 	uint64_t ino = get_be64(key.data + HISTORY_TABLE_BYTES + 1);
-	struct buffer body = {0};
-	struct inode old = {0};
+	struct buffer body = {};
+	struct inode old = {};
 	struct version version;
 
 	(void)context;
@@ -433,7 +433,8 @@ static void every_version_is_found_below_the_root(void **state)
 		if (i % 200 == 0) {
 			search("/");
 			assert_int_equal(kv_scan(fixture_reader(k), versions,
-						 versions, assert_found, NULL),
+						 versions, assert_found,
+						 nullptr),
 					 0);
 		}
 	}
@@ -443,7 +444,7 @@ static void every_version_is_found_below_the_root(void **state)
 /* Return whether the only file below /d counts as old content. */
 static bool is_retired(void)
 {
-	struct buffer inos = {0};
+	struct buffer inos = {};
 	bool has_retired = false;
 
 	assert_int_equal(fs_versioned_files(fixture_reader(k), "/d", &inos,
@@ -474,7 +475,7 @@ static void old_content_is_recognized_at_any_depth(void **state)
 	assert_int_equal(fixture_apply(k, &replace), 0);
 
 	assert_true(is_retired());
-	assert_int_equal(find("/d/..", &(struct buffer){0}), -EINVAL);
+	assert_int_equal(find("/d/..", &(struct buffer){}), -EINVAL);
 	fixture_close(k);
 }
 
@@ -498,5 +499,5 @@ int main(void)
 		cmocka_unit_test(old_content_is_recognized_at_any_depth),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -28,7 +28,7 @@ static void set_lock(uint64_t ino, uint32_t flags, enum fs_lock_type type)
 			       .handle = HANDLE,
 			       .ticket = fixture.index};
 	struct fs_op op = {.kind = FS_OP_LOCK, .ino = ino};
-	struct buffer data = {0};
+	struct buffer data = {};
 
 	fs_lock_encode(&lock, &data);
 	op.data = buffer_bytes(&data);
@@ -185,5 +185,5 @@ int main(void)
 		TEST(the_fence_needs_level_5),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -55,7 +55,7 @@ static int apply(unsigned session, struct fs_op op)
 
 static int request(unsigned session, struct fs_op op, struct fs_lock lock)
 {
-	struct buffer data = {0};
+	struct buffer data = {};
 	int error;
 
 	lock.handle = lock.owner;
@@ -125,7 +125,7 @@ static void describe(void *context, uint64_t ino, const struct fs_lock *lock,
 static void assert_locks(const char *expected)
 {
 	buffer_reset(&text);
-	OK(fs_locks(fixture_reader(&fixture), describe, NULL));
+	OK(fs_locks(fixture_reader(&fixture), describe, nullptr));
 	assert_string_equal(buffer_text(&text), expected);
 }
 
@@ -159,8 +159,8 @@ static void the_locks_of_the_named_owners_come_back(void **state)
 
 static void only_the_session_of_a_lock_changes(void **state)
 {
-	struct lock_table before = {0}, after = {0};
-	struct buffer expected = {0};
+	struct lock_table before = {}, after = {};
+	struct buffer expected = {};
 	(void)state;
 
 	take('a', f, byte(ONE, FS_SHARED, 1));
@@ -193,7 +193,7 @@ static void owners_of_other_sessions_are_not_meant(void **state)
 
 static void a_lock_shares_an_account_if_the_ledger_is_full(void **state)
 {
-	struct lock_summary summary = {0};
+	struct lock_summary summary = {};
 	(void)state;
 
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
@@ -420,13 +420,13 @@ static void a_waiver_brings_back_the_lock_of_a_purged_file(void **state)
 static void grants_cannot_split_a_lock_without_end(void **state)
 {
 	struct kv_batch *b;
-	struct dormant d = {0};
+	struct dormant d = {};
 	(void)state;
 
 	fixture.level = FS_LEVEL_WAIVERS;
 	take('a', f, (struct fs_lock){FS_EXCLUSIVE, .last = 9, .owner = ONE});
 	end('a');
-	b = fixture.store->ops->begin(fixture.store, NULL, NULL);
+	b = fixture.store->ops->begin(fixture.store, nullptr, nullptr);
 	OK(dormant_get(&b->reader, f, &d));
 	while (d.defeated.count < DORMANT_SPLIT_MAX) {
 		lock_list_add(&d.defeated, d.intact.at[0]);
@@ -436,7 +436,7 @@ static void grants_cannot_split_a_lock_without_end(void **state)
 	dormant_deinit(&d);
 	take('x', f, byte(ONE, FS_SHARED, 5));
 
-	d = (struct dormant){0};
+	d = (struct dormant){};
 	OK(dormant_get(fixture_reader(&fixture), f, &d));
 	assert_int_equal(d.intact.count, 0);
 	assert_int_equal(d.defeated.count, DORMANT_SPLIT_MAX + 1);
@@ -500,9 +500,9 @@ static void an_owner_that_has_locked_again_gets_nothing_back(void **state)
 static void GIVEN_HELD(uint64_t ino, uint64_t count)
 {
 	struct kv_batch *b =
-		fixture.store->ops->begin(fixture.store, NULL, NULL);
-	struct lock_summary summary = {0};
-	struct lock_table table = {0};
+		fixture.store->ops->begin(fixture.store, nullptr, nullptr);
+	struct lock_summary summary = {};
+	struct lock_table table = {};
 
 	OK(lock_summary_get(&b->reader, &summary));
 	OK(lock_table_get(&b->reader, ino, &table));
@@ -591,8 +591,8 @@ static void a_forgotten_session_leaves_the_locks_of_others(void **state)
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	end('a');
 
-	b = fixture.store->ops->begin(fixture.store, NULL, NULL);
-	OK(fixture.machine.forget_session(NULL, b, &at));
+	b = fixture.store->ops->begin(fixture.store, nullptr, nullptr);
+	OK(fixture.machine.forget_session(nullptr, b, &at));
 	OK(fixture.store->ops->commit(fixture.store, b));
 
 	OK(reclaim_one());
@@ -603,7 +603,7 @@ static void a_forgotten_session_leaves_the_locks_of_others(void **state)
 static void assert_violation(struct bytes record, const char *expected)
 {
 	struct kv_batch *b =
-		fixture.store->ops->begin(fixture.store, NULL, NULL);
+		fixture.store->ops->begin(fixture.store, nullptr, nullptr);
 	struct key key;
 
 	buffer_reset(&text);
@@ -704,6 +704,6 @@ int main(void)
 		TEST(the_record_has_these_bytes_and_is_checked),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/lock/dormant", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/lock/dormant", tests,
+					   nullptr, nullptr);
 }

@@ -36,7 +36,7 @@ static int request(struct tree_fixture *k, uint32_t uid, uint64_t ino,
 	struct fs_op op = {
 		.kind = FS_OP_LOCK, .flags = FS_WAIT, .ino = ino, .uid = uid};
 	struct fs_lock lock = new_lock(type);
-	struct buffer data = {0};
+	struct buffer data = {};
 	int error;
 
 	fs_lock_encode(&lock, &data);
@@ -52,7 +52,7 @@ static void given_locks(struct tree_fixture *k, uint32_t uid, unsigned files,
 			unsigned each, bool waits)
 {
 	static uint64_t next_ino = 100;
-	struct lock_summary s = {0};
+	struct lock_summary s = {};
 
 	k->level = FS_LEVEL_CONDITIONS;
 	k->batch_size = UINT32_MAX;
@@ -181,5 +181,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/lock/lock_limits", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

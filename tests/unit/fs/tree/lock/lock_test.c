@@ -47,7 +47,7 @@ static int tear_down(void **state)
 static int apply(enum fs_op_kind kind, uint32_t op_flags, struct fs_lock lock)
 {
 	struct fs_op op = {.kind = kind, .flags = op_flags, .ino = file};
-	struct buffer data = {0};
+	struct buffer data = {};
 	int error;
 
 	fs_lock_encode(&lock, &data);
@@ -92,7 +92,7 @@ static void print_lock(void *context, uint64_t ino, const struct fs_lock *lock,
  * 5. */
 static void THEN(const char *expected)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	OK(fs_locks(fixture_reader(&fixture), print_lock, &text));
 	assert_string_equal(buffer_text(&text), expected);
@@ -340,7 +340,7 @@ static unsigned below(unsigned *seed, unsigned end)
 
 static void random_requests_agree_with_the_model(void **state)
 {
-	struct model model = {0};
+	struct model model = {};
 	unsigned seed = 1;
 
 	(void)state;
@@ -349,7 +349,7 @@ static void random_requests_agree_with_the_model(void **state)
 		unsigned last = first + below(&seed, BYTES - first);
 		unsigned owner = 'a' + below(&seed, OWNERS);
 		int error = TRY(owner, below(&seed, 3), first, last);
-		struct model stored = {0};
+		struct model stored = {};
 
 		assert_int_equal(error, model_refuses(&model, &last_request)
 						? EAGAIN
@@ -400,5 +400,5 @@ int main(void)
 		TEST(a_cycle_through_any_request_of_an_owner_is_a_deadlock),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

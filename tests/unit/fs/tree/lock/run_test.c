@@ -55,7 +55,7 @@ static int apply(unsigned session, struct fs_op op)
 
 static int request(unsigned session, struct fs_op op, struct fs_lock lock)
 {
-	struct buffer data = {0};
+	struct buffer data = {};
 	int error;
 
 	lock.last = FS_LOCK_END;
@@ -156,7 +156,7 @@ static void print_lock(void *context, uint64_t ino, const struct fs_lock *lock,
 /* "a! b? ": the lock of a is armed, and b waits. */
 static void THEN(const char *expected)
 {
-	struct buffer text = {0};
+	struct buffer text = {};
 
 	OK(fs_locks(fixture_reader(&fixture), print_lock, &text));
 	assert_string_equal(buffer_text(&text), expected);
@@ -210,7 +210,7 @@ static void every_other_end_keeps_the_lock_for_the_delay(void **state)
 
 	(void)GIVEN_RUN('a');
 	OK(request('a', (struct fs_op){.kind = FS_OP_RELEASE},
-		   (struct fs_lock){0}));
+		   (struct fs_lock){}));
 	THEN_THE_DELAY_KEEPS_B_OUT();
 }
 
@@ -451,7 +451,7 @@ static void fences_rise_in_a_tree_from_an_older_backup(void **state)
 
 static void THEN_THE_CHECK_FINDS(struct kv_batch *b, const char *expected)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_int_equal(fs_check(&b->reader, &problem), -EUCLEAN);
 	fixture.store->ops->abort(fixture.store, b);
@@ -462,7 +462,7 @@ static void THEN_THE_CHECK_FINDS(struct kv_batch *b, const char *expected)
 static struct kv_batch *damage(void)
 {
 	fixture_commit(&fixture);
-	return fixture.store->ops->begin(fixture.store, NULL, NULL);
+	return fixture.store->ops->begin(fixture.store, nullptr, nullptr);
 }
 
 static void the_check_names_the_file_of_a_wrong_record(void **state)
@@ -473,10 +473,10 @@ static void the_check_names_the_file_of_a_wrong_record(void **state)
 	(void)state;
 	run_remove(b, file);
 	THEN_THE_CHECK_FINDS(b, "RU1: a lock lacks its run: /f");
-	run_put_begin(b = damage(), file, (struct run_begin){0}, 1);
+	run_put_begin(b = damage(), file, (struct run_begin){}, 1);
 	THEN_THE_CHECK_FINDS(
 		b, "RU3: the fence of a run is above the last one: /f");
-	run_put_begin(b = damage(), 99, (struct run_begin){0}, run.fence);
+	run_put_begin(b = damage(), 99, (struct run_begin){}, run.fence);
 	THEN_THE_CHECK_FINDS(b, "RU4: the last run of a file that is gone: "
 				"inode 99, which has no name");
 	run.lost_index = 1;
@@ -508,6 +508,6 @@ int main(void)
 		TEST(the_check_names_the_file_of_a_wrong_record),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/lock/run", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/lock/run", tests, nullptr,
+					   nullptr);
 }

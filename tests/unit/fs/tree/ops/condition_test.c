@@ -241,8 +241,8 @@ static void restored_cluster_does_not_repeat_a_version(void **state)
 
 static void lower_levels_store_the_old_bytes(void **state)
 {
-	static const uint8_t mode[] = {0x80, 0x81, 0, 0}, rdev[4] = {0};
-	struct buffer record = {0};
+	static const uint8_t mode[] = {0x80, 0x81, 0, 0}, rdev[4] = {};
+	struct buffer record = {};
 	struct key key;
 	uint64_t version;
 
@@ -408,5 +408,5 @@ int main(void)
 		TEST(a_condition_works_at_any_depth),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

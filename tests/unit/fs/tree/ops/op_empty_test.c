@@ -82,7 +82,7 @@ static void assert_does_nothing(const struct fs_op *op)
 
 static size_t record_size(void)
 {
-	struct buffer record = {0};
+	struct buffer record = {};
 	struct key key;
 	size_t size;
 
@@ -345,7 +345,7 @@ static void overlap(const unsigned order[3])
 	static const char *const after_open[] = {"012", "12", "2"};
 	struct fs_op ops[3];
 	unsigned newest = 0;
-	struct buffer expected = {0};
+	struct buffer expected = {};
 
 	assert_int_equal(fixture_set(&k, FS_ROOT, "f", "old"), 0);
 	for (unsigned i = 0; i < 3; i++) {
@@ -498,7 +498,7 @@ static void a_deleted_file_is_emptied_too(void **state)
 static void a_full_disk_does_not_refuse_it(void **state)
 {
 	struct fs_op op = open_file();
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	(void)state;
 
 	fs_op_encode(&op, &encoded);
@@ -539,7 +539,7 @@ static void the_stored_lineage_has_these_bytes(void **state)
 				       "\5\0\0\0\0\0\0\0"
 				       "newer";
 	struct fs_op op = open_file();
-	struct buffer record = {0};
+	struct buffer record = {};
 	struct key key;
 	(void)state;
 
@@ -559,7 +559,7 @@ static void the_stored_lineage_has_these_bytes(void **state)
 static void a_damaged_lineage_is_found(void **state)
 {
 	static const size_t places[] = {96, 96 + 8, 96 + 16, 96 + 24, 96 + 32};
-	struct buffer record = {0}, problem = {0};
+	struct buffer record = {}, problem = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_INODE, file);
 	(void)state;
@@ -567,7 +567,8 @@ static void a_damaged_lineage_is_found(void **state)
 	extend(0, "a");
 	assert_int_equal(kv_get(fixture_reader(&k), key, &record), 0);
 	for (size_t i = 0; i < COUNT_OF(places); i++) {
-		struct kv_batch *b = k.store->ops->begin(k.store, NULL, NULL);
+		struct kv_batch *b =
+			k.store->ops->begin(k.store, nullptr, nullptr);
 
 		record.data[places[i]] ^= 1;
 		kv_put(b, key, buffer_bytes(&record));
@@ -612,5 +613,6 @@ int main(void)
 		TEST(wrong_arguments_and_lost_locks_are_refused),
 	};
 
-	return cmocka_run_group_tests_name("tree/op_empty", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("tree/op_empty", tests, nullptr,
+					   nullptr);
 }

@@ -16,7 +16,7 @@
 static void the_root_is_made_once(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct buffer init_root = {0};
+	struct buffer init_root = {};
 
 	assert_int_equal(fixture_attr(k, FS_ROOT).mode, S_IFDIR | 0755);
 	assert_int_equal(fixture_attr(k, FS_ROOT).nlink, 2);
@@ -30,7 +30,7 @@ static void the_root_is_made_once(void **state)
 static void the_root_gets_its_owner(void **state)
 {
 	struct kv_machine machine;
-	struct buffer init_root = {0};
+	struct buffer init_root = {};
 	struct fs_op op;
 	(void)state;
 
@@ -161,8 +161,8 @@ static void setgid_directories_hand_their_group_on(void **state)
 static void a_link_keeps_its_text(void **state)
 {
 	struct tree_fixture *k = *state;
-	char longest[LIMIT_LINK_BYTES + 2] = {0};
-	struct buffer text = {0};
+	char longest[LIMIT_LINK_BYTES + 2] = {};
+	struct buffer text = {};
 
 	memset(longest, 't', LIMIT_LINK_BYTES);
 
@@ -345,7 +345,7 @@ static void nonsense_changes_nothing(void **state)
 
 	assert_int_equal(fixture_apply_bytes(k, bytes_of_text("nonsense")),
 			 EINVAL);
-	assert_int_equal(fixture_apply_bytes(k, bytes_of(NULL, 0)), EINVAL);
+	assert_int_equal(fixture_apply_bytes(k, bytes_of(nullptr, 0)), EINVAL);
 }
 
 static void each_change_has_a_notification(void **state)
@@ -381,8 +381,8 @@ static void each_change_has_a_notification(void **state)
 
 static void set_link_count(struct tree_fixture *k, uint64_t dir, uint32_t count)
 {
-	struct kv_batch *b = k->store->ops->begin(k->store, NULL, NULL);
-	struct inode inode = {0};
+	struct kv_batch *b = k->store->ops->begin(k->store, nullptr, nullptr);
+	struct inode inode = {};
 
 	assert_int_equal(inode_get(&b->reader, dir, &inode), 0);
 	inode.attr.nlink = count;
@@ -461,6 +461,6 @@ int main(void)
 		TREE_TEST(the_target_of_a_link_cannot_contain_a_nul),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/ops/op_make", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/ops/op_make", tests,
+					   nullptr, nullptr);
 }

@@ -263,7 +263,7 @@ static void a_copy_replaces_the_content_or_changes_nothing(void **state)
 static void one_entry_copies_no_more_than_a_write(void **state)
 {
 	uint64_t source = GIVEN_FILE(&k, FS_ROOT, "s");
-	struct buffer op = {0};
+	struct buffer op = {};
 	(void)state;
 	assert_int_equal(fixture_truncate(&k, source, 3 * MIB), 0);
 	fs_op_encode(&(struct fs_op){.kind = FS_OP_COPY,
@@ -275,7 +275,8 @@ static void one_entry_copies_no_more_than_a_write(void **state)
 	assert_int_equal(fixture_apply_bytes(&k, buffer_bytes(&op)), 0);
 
 	assert_int_equal(k.result.written, MIB);
-	assert_int_equal(k.machine.extra_bytes(NULL, buffer_bytes(&op)), MIB);
+	assert_int_equal(k.machine.extra_bytes(nullptr, buffer_bytes(&op)),
+			 MIB);
 	buffer_deinit(&op);
 }
 
@@ -354,7 +355,7 @@ static uint64_t step_copy(struct model *m, uint64_t at, uint64_t size)
 
 static void assert_needs_no_room(uint64_t offset, size_t size)
 {
-	struct inode inode = {0};
+	struct inode inode = {};
 	uint64_t more;
 
 	assert_int_equal(inode_get(fixture_reader(&k), file, &inode), 0);
@@ -411,7 +412,7 @@ static void step(struct model *m, char fill)
 static bool file_equals(const struct model *m)
 {
 	uint8_t *seen = mem_zalloc(m->span);
-	struct buffer data = {0};
+	struct buffer data = {};
 	uint64_t at = m->base;
 	int64_t from;
 	bool is_equal;
@@ -422,7 +423,7 @@ static bool file_equals(const struct model *m)
 		buffer_reset(&data);
 		assert_int_equal(fs_read(fixture_reader(&k), file,
 					 (uint64_t)from, at - (uint64_t)from,
-					 &data, NULL),
+					 &data, nullptr),
 				 0);
 		memcpy(seen + ((uint64_t)from - m->base), data.data, data.size);
 	}
@@ -535,6 +536,6 @@ int main(void)
 		TEST(random_changes_agree_with_the_model),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/ops/op_range", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/ops/op_range", tests,
+					   nullptr, nullptr);
 }

@@ -313,6 +313,6 @@ int main(void)
 		TREE_TEST(removing_changes_the_times_of_both),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/ops/op_rename", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/ops/op_rename", tests,
+					   nullptr, nullptr);
 }

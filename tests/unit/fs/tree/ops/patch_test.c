@@ -35,7 +35,7 @@ static int tear_down(void **state)
 static int patch(uint64_t offset, const char *before, const char *now,
 		 uint64_t version)
 {
-	struct buffer data = {0}, encoded = {0};
+	struct buffer data = {}, encoded = {};
 	struct fs_op op = {.kind = FS_OP_PATCH,
 			   .ino = file,
 			   .offset = offset,
@@ -48,7 +48,7 @@ static int patch(uint64_t offset, const char *before, const char *now,
 			   (const uint8_t *)before);
 	op.data = buffer_bytes(&data);
 	fs_op_encode(&op, &encoded);
-	was_overwrite = k.machine.overwrites(NULL, fixture_reader(&k),
+	was_overwrite = k.machine.overwrites(nullptr, fixture_reader(&k),
 					     buffer_bytes(&encoded));
 	error = fixture_apply(&k, &op);
 	buffer_deinit(&encoded);
@@ -73,7 +73,7 @@ static void bytes_beyond_the_end_are_dropped(void **state)
 	assert_int_equal(fixture_truncate(&k, file, 3), 0);
 
 	assert_int_equal(patch(0, "abcdefghij", "aBcdefghiJ", 0), 0);
-	assert_int_equal(patch(3, NULL, "XYZ", 0), 0);
+	assert_int_equal(patch(3, nullptr, "XYZ", 0), 0);
 
 	assert_content(&k, file, "aBc");
 }
@@ -101,9 +101,9 @@ static void a_later_change_fails_the_condition(void **state)
 			    .version = version};
 	(void)state;
 
-	assert_int_equal(patch(0, NULL, "A", version), 0);
+	assert_int_equal(patch(0, nullptr, "A", version), 0);
 
-	assert_int_equal(patch(1, NULL, "B", version), ECANCELED);
+	assert_int_equal(patch(1, nullptr, "B", version), ECANCELED);
 	assert_int_equal(fixture_apply(&k, &cut), ECANCELED);
 	assert_content(&k, file, "Abcdefghij");
 }
@@ -146,17 +146,17 @@ static void assert_only_holes_need_room(bool is_large)
 {
 	assert_int_equal(patch(8, "ij..", "IJ..", 0), 0);
 	assert_true(was_overwrite);
-	assert_int_equal(patch(2 << 20, NULL, "beyond the end", 0), 0);
+	assert_int_equal(patch(2 << 20, nullptr, "beyond the end", 0), 0);
 	assert_true(was_overwrite);
 	assert_int_equal(patch(8, "IJ..", "IJ.x", 0),
 			 is_large ? EFBIG : ENOSPC);
 	assert_false(was_overwrite);
 	if (is_large) {
-		assert_int_equal(patch((1 << 20) + LIMIT_BLOCK_BYTES - 1, NULL,
-				       "xy", 0),
+		assert_int_equal(patch((1 << 20) + LIMIT_BLOCK_BYTES - 1,
+				       nullptr, "xy", 0),
 				 0);
 		assert_true(was_overwrite);
-		assert_int_equal(patch((1 << 20) - 1, NULL, "xy", 0), EFBIG);
+		assert_int_equal(patch((1 << 20) - 1, nullptr, "xy", 0), EFBIG);
 		assert_false(was_overwrite);
 	}
 }
@@ -198,5 +198,6 @@ int main(void)
 		TEST(a_mask_that_does_not_fit_the_values_is_refused),
 	};
 
-	return cmocka_run_group_tests_name("tree/patch", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("tree/patch", tests, nullptr,
+					   nullptr);
 }

@@ -80,7 +80,7 @@ static void describe(struct tree_fixture *k, uint64_t ino, struct buffer *out)
 	buffer_printf(out, "%o %u:%u %lld", attr.mode, attr.uid, attr.gid,
 		      (long long)attr.mtime_ns);
 	for (size_t i = 0; i < COUNT_OF(names); i++) {
-		struct buffer value = {0};
+		struct buffer value = {};
 
 		buffer_printf(out, " %s %d ", names[i],
 			      fs_getxattr(fixture_reader(k), ino,
@@ -97,8 +97,8 @@ static void applying_a_redundant_operation_changes_nothing(void **state)
 	struct tree_fixture *k = *state;
 	const uint64_t inos[] = {GIVEN_FILE(k, FS_ROOT, "f"),
 				 GIVEN_DIR(k, FS_ROOT, "d")};
-	struct buffer before = {0};
-	struct buffer after = {0};
+	struct buffer before = {};
+	struct buffer after = {};
 	unsigned attribute_count = 0;
 	unsigned acl_count = 0;
 
@@ -132,6 +132,6 @@ int main(void)
 		TREE_TEST(applying_a_redundant_operation_changes_nothing),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/redundant", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/redundant", tests, nullptr,
+					   nullptr);
 }

@@ -92,7 +92,7 @@ static uint64_t retire_everything(void)
 /* expected: the paths that the last entry has deleted, each with a blank. */
 static void assert_deleted(const char *expected)
 {
-	struct buffer paths = {0}, memory = {0};
+	struct buffer paths = {}, memory = {};
 	struct fs_event e;
 
 	for (uint64_t i = 0;
@@ -251,7 +251,7 @@ static void no_deep_path_is_followed(void **state)
 static void a_full_tree_does_not_prevent_the_end(void **state)
 {
 	struct fs_registration first;
-	struct buffer encoded = {0};
+	struct buffer encoded = {};
 	struct fs_op op;
 	(void)state;
 
@@ -263,7 +263,7 @@ static void a_full_tree_does_not_prevent_the_end(void **state)
 	fixture_limits(&k, 1, 1, 1);
 
 	assert_int_equal(try_register(3, "c"), ENOSPC);
-	assert_false(k.machine.adds(NULL, buffer_bytes(&encoded)));
+	assert_false(k.machine.adds(nullptr, buffer_bytes(&encoded)));
 	assert_int_equal(end(first), 0);
 	fixture_end_session(&k, SESSION);
 	assert_int_equal(fixture_attr(&k, dir).size, 0);
@@ -273,10 +273,10 @@ static void a_full_tree_does_not_prevent_the_end(void **state)
 static void set_account(uint32_t of, uint64_t amount)
 {
 	struct kv_batch *b;
-	struct ledger l = {0};
+	struct ledger l = {};
 
 	fixture_commit(&k);
-	b = k.store->ops->begin(k.store, NULL, NULL);
+	b = k.store->ops->begin(k.store, nullptr, nullptr);
 	assert_int_equal(ledger_get(&b->reader, LEDGER_REGISTRATIONS, &l), 0);
 	ledger_open(&l, of)->amount = amount;
 	ledger_put(b, &l);
@@ -324,7 +324,7 @@ static bool add_name(void *context, const struct fs_dirent *entry)
 static void assert_old_names(uint64_t revision, const char *expected)
 {
 	struct fs_revision_reader old;
-	struct buffer names = {0};
+	struct buffer names = {};
 
 	assert_int_equal(
 		fs_revision_reader_init(&old, fixture_reader(&k), revision), 0);
@@ -390,9 +390,9 @@ static void old_trees_have_exactly_the_ordinary_files(void **state)
 /* Expect a violation after the removal of this key, or else of the inode's mark. */
 static void assert_found(struct bytes key, uint64_t ino, const char *violation)
 {
-	struct kv_batch *b = k.store->ops->begin(k.store, NULL, NULL);
-	struct buffer problem = {0};
-	struct inode inode = {0};
+	struct kv_batch *b = k.store->ops->begin(k.store, nullptr, nullptr);
+	struct buffer problem = {};
+	struct inode inode = {};
 
 	assert_int_equal(inode_get(&b->reader, ino, &inode), 0);
 	inode.attr.is_registered = key.size > 0;
@@ -466,6 +466,6 @@ int main(void)
 		TEST(a_directory_whose_path_is_not_known_takes_registrations),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/registration", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/registration", tests,
+					   nullptr, nullptr);
 }

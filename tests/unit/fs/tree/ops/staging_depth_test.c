@@ -53,7 +53,7 @@ static void a_directory_of_any_depth_is_freed(void **state)
 	uint64_t top = given_staging(k);
 
 	GIVEN_TEXT(k, given_nested(k, top, STAGING_DEPTH_MAX + 100), "f", "v");
-	when_all_is_collected(k, &(struct tree_gc){0});
+	when_all_is_collected(k, &(struct tree_gc){});
 	assert_int_equal(fixture_keys(k, 'i'), 1);
 }
 
@@ -80,7 +80,7 @@ static void a_name_in_the_way_only_delays_it(void **state)
 
 	snprintf(name, sizeof name, "%lu", lifted);
 	GIVEN_FILE(k, top, name);
-	when_all_is_collected(k, &(struct tree_gc){0});
+	when_all_is_collected(k, &(struct tree_gc){});
 	assert_int_equal(fixture_keys(k, 'i'), 1);
 }
 
@@ -100,7 +100,7 @@ static void too_deep_to_tell_is_not_taken_for_elsewhere(void **state)
 	struct tree_fixture *k = *state;
 	uint64_t top = given_staging(k);
 	uint64_t dir = given_nested(k, top, STAGING_DEPTH_MAX + 1);
-	struct buffer path = {0};
+	struct buffer path = {};
 	uint64_t twin;
 
 	assert_int_equal(fs_find_twin(fixture_reader(k),
@@ -120,5 +120,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/ops/staging_depth", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -275,5 +275,5 @@ int main(void)
 		TEST(a_failed_read_is_never_taken_for_a_change),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -155,15 +155,15 @@ static bool add_name(void *context, const struct fs_dirent *entry)
 	return true;
 }
 
-/* If expected is NULL, the names are gone. */
+/* If expected is nullptr, the names are gone. */
 static void assert_listing(uint64_t end, const char *expected)
 {
 	struct kv_reader *r = fixture_reader(&k);
-	struct buffer names = {0};
+	struct buffer names = {};
 	uint64_t source;
 
 	assert_int_equal(fs_listing_source(r, app, end, &source), 0);
-	if (expected == NULL) {
+	if (expected == nullptr) {
 		assert_int_equal(source, 0);
 		return;
 	}
@@ -198,7 +198,7 @@ static void rights_are_exchanged_on_request(void **state)
 	assert_int_equal(replace(app, staging, FS_RIGHTS), 0);
 	assert_int_equal(fixture_attr(&k, app).mode, S_IFDIR | 0700);
 	assert_int_equal(fixture_attr(&k, app).uid, 7);
-	assert_int_equal(fs_getxattr(fixture_reader(&k), app, op.name, NULL),
+	assert_int_equal(fs_getxattr(fixture_reader(&k), app, op.name, nullptr),
 			 0);
 }
 
@@ -217,7 +217,7 @@ static void a_listing_ends_with_the_content_that_it_began_with(void **state)
 	held_ino = app;
 	assert_int_equal(gc_after(30), 0);
 	assert_int_equal(gc_after(60), 2);
-	assert_listing(first, NULL);
+	assert_listing(first, nullptr);
 	assert_int_equal(fixture_rmdir(&k, FS_ROOT, "app"), 0);
 	assert_int_equal(fixture_purge(&k, app), 0);
 	assert_int_equal(fixture_keys(&k, KEY_BOUNDARY), 0);
@@ -238,7 +238,7 @@ static void a_merge_leaves_other_names_and_directories_alone(void **state)
 static void assert_event(uint64_t number, enum fs_event_kind kind,
 			 const char *path, uint64_t replaced)
 {
-	struct buffer memory = {0};
+	struct buffer memory = {};
 	struct fs_event event;
 
 	assert_int_equal(
@@ -388,7 +388,7 @@ static void a_replacement_revokes_all_names_of_the_target(void **state)
 
 static void the_check_finds_a_directory_without_its_record(void **state)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct staging h;
 	struct key key;
 
@@ -422,5 +422,5 @@ int main(void)
 		TEST(a_subdirectory_waits_for_the_reports_of_all_nodes),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -58,7 +58,7 @@ static struct acl_rights rights_of(const struct directory *d,
 
 static bool admits_more(struct directory a, struct directory b)
 {
-	struct buffer a_acl = {0}, b_acl = {0};
+	struct buffer a_acl = {}, b_acl = {};
 	struct acl_rights x = rights_of(&a, &a_acl), y = rights_of(&b, &b_acl);
 	bool is_more = acl_admits_more(&x, &y);
 
@@ -135,5 +135,5 @@ int main(void)
 		cmocka_unit_test(long_lists_admit_more_unless_they_are_equal),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

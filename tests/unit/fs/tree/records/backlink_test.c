@@ -38,7 +38,7 @@ static void backfill(void)
 
 static void assert_path(uint64_t ino, int rc, const char *expected)
 {
-	struct buffer path = {0};
+	struct buffer path = {};
 
 	assert_int_equal(fs_display_path(fixture_reader(&k), ino, &path), rc);
 	assert_string_equal(buffer_text(&path), expected);
@@ -96,7 +96,7 @@ static void a_name_from_a_lower_level_waits_for_the_backfill(void **state)
 
 static void a_path_that_is_too_long_loses_its_first_names(void **state)
 {
-	struct buffer expected = {0};
+	struct buffer expected = {};
 	char name[256] = "";
 	uint64_t ino = FS_ROOT;
 
@@ -124,6 +124,6 @@ int main(void)
 		TEST(a_path_that_is_too_long_loses_its_first_names),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/backlink", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("fs/tree/backlink", tests, nullptr,
+					   nullptr);
 }

@@ -140,5 +140,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/in_use", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -139,5 +139,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/orphan_count",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

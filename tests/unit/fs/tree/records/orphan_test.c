@@ -177,7 +177,7 @@ static void a_removed_directory_lives_on_as_an_orphan(void **state)
 static void a_large_orphan_goes_in_slices(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct leader l = {0};
+	struct leader l = {};
 	uint64_t ino;
 
 	ino = GIVEN_FILE(k, FS_ROOT, "f");
@@ -203,7 +203,7 @@ static void a_large_orphan_goes_in_slices(void **state)
 static void chunks_cut_off_are_purged_without_a_grace_period(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct leader l = {0};
+	struct leader l = {};
 	uint64_t ino;
 
 	ino = GIVEN_FILE(k, FS_ROOT, "f");
@@ -224,7 +224,7 @@ static void chunks_cut_off_are_purged_without_a_grace_period(void **state)
 static void gc_spares_new_unreported_and_open_orphans(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct leader l = {0};
+	struct leader l = {};
 	uint64_t ino;
 	uint64_t gone;
 
@@ -248,7 +248,7 @@ static void gc_spares_new_unreported_and_open_orphans(void **state)
 static void gc_proposes_in_groups(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct leader l = {0};
+	struct leader l = {};
 
 	k->batch_size = 512;
 	for (int i = 0; i < 200; i++) {
@@ -267,7 +267,7 @@ static void gc_proposes_in_groups(void **state)
 static void gc_is_bounded(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct leader l = {0};
+	struct leader l = {};
 
 	k->batch_size = 4096;
 	for (int i = 0; i < ORPHANS_PER_GC + 10; i++) {
@@ -284,7 +284,7 @@ static void gc_is_bounded(void **state)
 static void orphans_in_use_do_not_hide_later_ones(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct leader l = {0};
+	struct leader l = {};
 
 	k->batch_size = 4096;
 	for (int i = 0; i < ORPHANS_PER_GC + 10; i++) {
@@ -307,7 +307,7 @@ static void purge_needs_the_reports_of_all_sessions(void **state)
 	op.inos[0] = GIVEN_FILE(k, FS_ROOT, "f");
 	assert_int_equal(fixture_unlink(k, FS_ROOT, "f"), 0);
 	fixture_commit(k);
-	b = k->store->ops->begin(k->store, NULL, NULL);
+	b = k->store->ops->begin(k->store, nullptr, nullptr);
 	session_stage(b, &(struct session){.id = 10, .low = 1});
 	session_stage(b, &(struct session){.id = 7, .low = 1});
 	assert_int_equal(k->store->ops->commit(k->store, b), 0);
@@ -330,7 +330,7 @@ static void a_purge_that_names_too_much_leaves_the_rest(void **state)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_PURGE};
-	struct inode inode = {0};
+	struct inode inode = {};
 
 	k->batch_size = 1024;
 	while (op.ino_count < 8) {
@@ -374,5 +374,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/orphan", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

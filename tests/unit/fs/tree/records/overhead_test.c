@@ -114,13 +114,13 @@ static void an_upgrade_counts_in_steps_and_keeps_the_room(void **state)
 	assert_int_equal(fixture_unlink(k, FS_ROOT, "l2499"), 0);
 	assert_sound(k);
 
-	tree_gc_run(k, &(struct tree_gc){0});
+	tree_gc_run(k, &(struct tree_gc){});
 
 	assert_int_equal(fixture_usage(k).inodes_used, 2501 + 2498);
 	assert_int_equal(fixture_usage(k).inodes_max, 2510 + 2498);
 	assert_int_equal(fixture_usage(k).bytes_used, 4096);
 	assert_int_equal(fixture_usage(k).bytes_max, 4000 + 4095);
-	tree_gc_run(k, &(struct tree_gc){0});
+	tree_gc_run(k, &(struct tree_gc){});
 	assert_int_equal(fixture_usage(k).inodes_max, 2510 + 2498);
 }
 
@@ -144,7 +144,7 @@ static uint64_t limit_after_19_of_20(struct tree_fixture *k, uint32_t level)
 	}
 	fixture_limits(k, MIB, MIB, 20);
 	k->level = level;
-	tree_gc_run(k, &(struct tree_gc){0});
+	tree_gc_run(k, &(struct tree_gc){});
 	assert_int_equal(fixture_usage(k).inodes_used, 19);
 	return fixture_usage(k).inodes_max;
 }
@@ -162,7 +162,7 @@ static void level_6_raises_a_limit_that_is_nearly_full(void **state)
 static void the_check_finds_a_wrong_overhead(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct counters counters;
 
 	given_level_5(k);
@@ -191,5 +191,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("fs/tree/records/overhead", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -35,7 +35,7 @@ static uint64_t given_limited(struct tree_fixture *k, uint64_t parent,
 
 static struct fs_quota quota_of(struct tree_fixture *k, uint64_t ino)
 {
-	struct fs_quota quota = {0};
+	struct fs_quota quota = {};
 
 	assert_int_equal(fs_quota_of(fixture_reader(k), ino, &quota), 0);
 	return quota;
@@ -212,7 +212,7 @@ static void an_open_file_stays_bound_after_its_directory_is_gone(void **state)
 	assert_int_equal(fixture_fill(k, gc.held_ino, 9000, 1000, 'x', 0), 0);
 	assert_int_equal(fixture_write(k, gc.held_ino, 10000, "x", 0), ENOSPC);
 	assert_used(k, gc.held_ino, 10000, 1);
-	when_all_is_collected(k, &(struct tree_gc){0});
+	when_all_is_collected(k, &(struct tree_gc){});
 	assert_int_equal(fixture_keys(k, 'Q'), 0);
 }
 
@@ -255,7 +255,7 @@ deleted_files_beyond_a_limit_take_no_room_from_the_tree(void **state)
 	assert_int_equal(fixture_set(k, by_bytes, "more", "x"), ENOSPC);
 	assert_int_equal(fixture_set(k, by_inodes, "more", "x"), ENOSPC);
 
-	when_all_is_collected(k, &(struct tree_gc){0});
+	when_all_is_collected(k, &(struct tree_gc){});
 	assert_used(k, by_bytes, 0, 0);
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 }
@@ -307,7 +307,7 @@ static void only_the_directory_itself_moves(void **state)
 static void files_outside_pay_nothing(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct buffer record = {0};
+	struct buffer record = {};
 	unsigned gets, puts;
 	struct key key;
 	uint64_t file;
@@ -358,7 +358,7 @@ static void staging_exceeds_the_limit_only_by_its_allowance(void **state)
 	assert_int_equal(fixture_apply(k, &make), ENOSPC);
 	assert_int_equal(fixture_apply(k, &replace), 0);
 	assert_used(k, top, 4, 3);
-	when_all_is_collected(k, &(struct tree_gc){0});
+	when_all_is_collected(k, &(struct tree_gc){});
 	assert_used(k, top, 0, 1);
 	assert_int_equal(quota_of(k, top).max.inodes, 7);
 }
@@ -394,7 +394,7 @@ static uint64_t given_nested(struct tree_fixture *k, uint64_t dir,
 static void deep_directories_are_swept_within_their_boundary(void **state)
 {
 	struct tree_fixture *k = *state;
-	struct tree_gc gc = {0};
+	struct tree_gc gc = {};
 	uint64_t staging;
 
 	k->level = FS_LEVEL_QUOTAS;
@@ -417,7 +417,7 @@ static void deep_directories_are_swept_within_their_boundary(void **state)
 static void assert_record_ends(struct tree_fixture *k, enum key_prefix prefix,
 			       uint64_t number, size_t size, struct bytes end)
 {
-	struct buffer value = {0};
+	struct buffer value = {};
 	struct key key;
 
 	assert_int_equal(kv_get(fixture_reader(k),
@@ -446,8 +446,8 @@ static void the_records_have_their_format(void **state)
 static void assert_found(struct tree_fixture *k, enum key_prefix prefix,
 			 uint64_t number, size_t pos, const char *text)
 {
-	struct kv_batch *b = k->store->ops->begin(k->store, NULL, NULL);
-	struct buffer value = {0}, problem = {0};
+	struct kv_batch *b = k->store->ops->begin(k->store, nullptr, nullptr);
+	struct buffer value = {}, problem = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, prefix, number);
 
@@ -548,7 +548,7 @@ static bool apply_within_limits(struct tree_fixture *k, const struct fs_op *op)
 	uint64_t ino = op->name.size > 0 && op->kind != FS_OP_SETXATTR
 			       ? op->dir
 			       : op->ino;
-	struct fs_quota before = {0}, after = {0};
+	struct fs_quota before = {}, after = {};
 	int error;
 
 	(void)!fs_quota_of(fixture_reader(k), ino, &before);
@@ -584,7 +584,7 @@ static void no_random_operation_overruns_a_limit(void **state)
 		treegen_learn(&g, &op, &k->result);
 		if (i % 500 == 0) {
 			assert_sound(k);
-			tree_gc_run(k, &(struct tree_gc){0});
+			tree_gc_run(k, &(struct tree_gc){});
 		}
 	}
 	assert_true(refused_count > 100);
@@ -658,5 +658,6 @@ int main(void)
 		TREE_TEST(replacing_one_name_frees_only_its_file),
 	};
 
-	return cmocka_run_group_tests_name("fs/tree/quota", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("fs/tree/quota", tests, nullptr,
+					   nullptr);
 }

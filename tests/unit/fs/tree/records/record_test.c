@@ -24,7 +24,7 @@ static int read_record(size_t size_min)
 {
 	static const struct kv_reader_ops ops = {.get = get_stored};
 	struct kv_reader reader = {&ops};
-	struct buffer value = {0};
+	struct buffer value = {};
 	int rc = record_get(&reader, bytes_of("i", 1), size_min, &value,
 			    -ENOENT);
 
@@ -66,5 +66,5 @@ int main(void)
 		cmocka_unit_test(so_is_one_of_a_higher_version),
 	};
 	return cmocka_run_group_tests_name("fs/tree/records/record", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

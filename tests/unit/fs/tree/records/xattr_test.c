@@ -60,7 +60,7 @@ static int unset(const char *name)
 
 static bool has(uint64_t ino, const char *name, struct bytes value)
 {
-	struct buffer out = {0};
+	struct buffer out = {};
 	bool is_equal = fs_getxattr(fixture_reader(&k), ino,
 				    bytes_of_text(name), &out) == 0 &&
 			bytes_equal(buffer_bytes(&out), value);
@@ -245,8 +245,8 @@ static void level_1_knows_none_of_this(void **state)
 
 static void assert_record_is_damage(uint64_t ino, struct bytes record)
 {
-	struct kv_batch *b = k.store->ops->begin(k.store, NULL, NULL);
-	struct buffer problem = {0};
+	struct kv_batch *b = k.store->ops->begin(k.store, nullptr, nullptr);
+	struct buffer problem = {};
 	struct key key;
 
 	kv_put(b, key_number(&key, KEY_XATTRS, ino), record);
@@ -283,5 +283,5 @@ int main(void)
 		TEST(the_check_finds_bad_records),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

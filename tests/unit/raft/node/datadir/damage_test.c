@@ -91,7 +91,7 @@ static void assert_repaired(struct fixture *fixture, struct fixture_node *k)
 	assert_true(fixture_await_status(k, is_whole, 0));
 	assert_true(fixture_await(k, NUMBERS));
 	for (size_t i = 0; i < fixture->count; i++) {
-		assert_true(fixture->nodes[i].node == NULL ||
+		assert_true(fixture->nodes[i].node == nullptr ||
 			    fixture_agree(k, &fixture->nodes[i]));
 	}
 	assert_true(shell(k, "for i in $(seq 100); do "
@@ -155,7 +155,7 @@ static void a_damaged_state_is_repaired_by_a_snapshot(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	fixture->log_bytes = FIXTURE_SHORT_LOG_BYTES;
 	k = GIVEN_STOPPED(fixture, &leader);
@@ -176,7 +176,7 @@ static void a_damaged_state_is_repaired_by_a_snapshot(void **state)
 	assert_int_equal(
 		node_want_repair(k->node, "the state is rotten", &problem), 0);
 	node_close(k->node);
-	k->node = NULL;
+	k->node = nullptr;
 	fixture_start(k);
 	assert_repaired(fixture, k);
 	assert_true(fixture_await(k, NUMBERS + FIXTURE_BEYOND_SHORT_LOG));
@@ -249,7 +249,7 @@ a_crash_before_the_directory_is_cleared_restarts_repair(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	damage_log(k);
 	assert_true(shell(k, "cp -r $D/log $D/copy"));
@@ -261,7 +261,7 @@ a_crash_before_the_directory_is_cleared_restarts_repair(void **state)
 		assert_non_null(aside);
 		mem_free(aside);
 		node_close(k->node);
-		k->node = NULL;
+		k->node = nullptr;
 		assert_true(shell(k, "diff -r $D/copy $D/damaged/log"));
 	}
 	fixture_start(k);
@@ -310,11 +310,11 @@ static void the_founder_of_a_cluster_that_grew_is_repaired(void **state)
 
 static void refuses_for(struct fixture_node *k, int status, const char *line)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	assert_true(shell(k, "rm -fr $D.copy && cp -r $D $D.copy"));
 	assert_int_equal(fixture_open(k, &problem), status);
-	if (strstr(buffer_text(&problem), line) == NULL) {
+	if (strstr(buffer_text(&problem), line) == nullptr) {
 		fail_msg("%s", buffer_text(&problem));
 	}
 	assert_true(shell(k, "diff -r $D $D.copy"));
@@ -351,8 +351,8 @@ static void a_damaged_last_member_does_not_start(void **state)
 
 		if (k != leader) {
 			assert_int_equal(fixture_change(leader, MEMBER_REMOVE,
-							k->name, NULL, NULL,
-							false),
+							k->name, nullptr,
+							nullptr, false),
 					 0);
 			fixture_stop(k);
 		}
@@ -394,7 +394,7 @@ static void write_newer(uint8_t *bytes, size_t size)
 		next.hard = r.hard;
 	}
 	e->term = next.hard.term;
-	record_encode(&place, &next, (struct raft_pos){0}, 0, bytes + at);
+	record_encode(&place, &next, (struct raft_pos){}, 0, bytes + at);
 	entry_unref(e);
 }
 
@@ -430,7 +430,7 @@ static void a_repair_that_a_newer_release_began_is_left_to_it(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
-	struct buffer file = {0};
+	struct buffer file = {};
 	struct disk *disk;
 
 	assert_int_equal(disk_system(k->directory, &disk), 0);
@@ -485,7 +485,7 @@ static void a_file_that_checks_and_is_not_understood_is_newer(void **state)
 	(void)state;
 
 	for (uint8_t kind = 1; kind <= 2; kind++) {
-		struct buffer data = {0};
+		struct buffer data = {};
 		size_t start = frame_begin(&data);
 
 		buffer_append(&data, content, sizeof content);
@@ -505,7 +505,7 @@ static void a_file_that_names_nothing_is_damaged(void **state)
 	static const uint8_t not_begun[] = {1 << 3, 0};
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
-	struct buffer data = {0};
+	struct buffer data = {};
 	struct damage got;
 	size_t start = frame_begin(&data);
 	(void)state;
@@ -548,5 +548,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/damage", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -75,7 +75,7 @@ static int add(void *context, const char *name)
 
 static void assert_holds(const struct fixture *f, const char *names)
 {
-	struct buffer found = {0};
+	struct buffer found = {};
 
 	assert_int_equal(directory_list(f->data, add, &found), 0);
 	assert_string_equal(buffer_text(&found), names);
@@ -84,7 +84,7 @@ static void assert_holds(const struct fixture *f, const char *names)
 
 #define assert_refused(f, expected, pattern)                                   \
 	do {                                                                   \
-		struct buffer said = {0};                                      \
+		struct buffer said = {};                                       \
 		struct data_directory refused;                                 \
 		assert_int_equal(data_directory_open((f)->data, &refused,      \
 						     &said),                   \
@@ -96,7 +96,7 @@ static void assert_holds(const struct fixture *f, const char *names)
 
 static void WHEN_OPENED(const struct fixture *f, struct data_directory *home)
 {
-	struct buffer said = {0};
+	struct buffer said = {};
 
 	if (data_directory_open(f->data, home, &said) != 0) {
 		fail_msg("%s", buffer_text(&said));
@@ -242,7 +242,7 @@ static void a_file_is_no_directory(void **state)
 /* Append the names of the files that were removed, in order. */
 static void read_removed(int watch, struct buffer *names)
 {
-	_Alignas(struct inotify_event) char events[4096];
+	alignas(struct inotify_event) char events[4096];
 	ssize_t size = read(watch, events, sizeof events);
 	const struct inotify_event *e;
 
@@ -266,7 +266,7 @@ static void the_identity_goes_after_the_log(void **state)
 					    "state-2",	 "state-3",  "state-4"};
 	const struct fixture *f = *state;
 	struct data_directory home;
-	struct buffer removed = {0};
+	struct buffer removed = {};
 	int watch = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 
 	WHEN_OPENED(f, &home);
@@ -302,5 +302,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/data_directory",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

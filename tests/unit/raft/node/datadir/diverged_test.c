@@ -29,7 +29,7 @@ static void make_leader(struct fixture_node *k)
 {
 	while (fixture_leader(k->fixture) != k) {
 		assert_int_equal(fixture_change(k, MEMBER_TRANSFER, k->name,
-						NULL, NULL, false),
+						nullptr, nullptr, false),
 				 0);
 	}
 }
@@ -125,7 +125,7 @@ static void a_diverged_node_stays_so_and_is_not_repaired(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = fixture->nodes;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	GIVEN_TWO_HISTORIES(fixture, 20, 3);
 	THEN_ONLY_N1_DIVERGES(fixture, 20, 3);
@@ -188,5 +188,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/diverged", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

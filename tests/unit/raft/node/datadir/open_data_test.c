@@ -113,9 +113,9 @@ static void corrupt(const char *path, off_t at)
 
 static void close_node(void)
 {
-	if (node != NULL) {
+	if (node != nullptr) {
 		node_close(node);
-		node = NULL;
+		node = nullptr;
 	}
 }
 
@@ -140,9 +140,9 @@ static int reopen(void)
 static int reopen_and_clear(void)
 {
 	int rc = reopen();
-	char *aside = rc == 0 ? node_aside(node) : NULL;
+	char *aside = rc == 0 ? node_aside(node) : nullptr;
 
-	if (aside != NULL) {
+	if (aside != nullptr) {
 		rc = node_cleared(node, &problem);
 	}
 	mem_free(aside);
@@ -308,7 +308,7 @@ static void a_repair_keeps_the_vote_but_not_the_commit_index(void **state)
 
 static int recover(void)
 {
-	struct buffer record = {0};
+	struct buffer record = {};
 
 	node_alone(node, LEVEL_FIRST, "", &record);
 	buffer_deinit(&record);
@@ -412,7 +412,7 @@ static int setup(void **state)
 {
 	(void)state;
 	log_setup("test", LOG_LEVEL_ERROR);
-	return mkdtemp(root) != NULL ? chdir(root) : -1;
+	return mkdtemp(root) != nullptr ? chdir(root) : -1;
 }
 
 static int teardown(void **state)

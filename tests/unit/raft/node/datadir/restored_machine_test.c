@@ -48,7 +48,7 @@ static bool is_a_copy(struct fixture_node *k)
 	bool is;
 
 	pthread_mutex_lock(&k->mutex);
-	is = strstr(k->failed, "is a copy") != NULL;
+	is = strstr(k->failed, "is a copy") != nullptr;
 	pthread_mutex_unlock(&k->mutex);
 	return is;
 }
@@ -62,7 +62,7 @@ static bool has_ended(void *context)
 	} else if (is_a_copy(p->original)) {
 		p->ended = p->original;
 	}
-	return p->ended != NULL;
+	return p->ended != nullptr;
 }
 
 /* Some members meet the original first, and others the copy. That must not end
@@ -175,7 +175,7 @@ enum { LONG_AGO_S = 1000 };
 static uint64_t stamp_of(const struct fixture_node *k, uint64_t set_s)
 {
 	struct acked_index_file file;
-	const struct raft_acked_index none = {0};
+	const struct raft_acked_index none = {};
 	struct disk *disk;
 	uint64_t written_s;
 
@@ -271,7 +271,7 @@ static bool names_the_wait(const struct node_status *status, uint64_t unused)
 	(void)unused;
 	return strstr(status->waiting,
 		      "as a precaution after its start, this node waits up to "
-		      "60 s for the missing voters; n4: ") != NULL;
+		      "60 s for the missing voters; n4: ") != nullptr;
 }
 
 static void GIVEN_ALL_STOPPED(struct fixture *fixture)
@@ -301,7 +301,7 @@ static void a_node_says_that_it_waits_for_voters(void **state)
 static void GIVEN_OLD_WITHOUT_A_DATE(const struct fixture_node *k)
 {
 	char *notes = mem_printf("%s/notes", k->directory);
-	struct buffer problem = {0};
+	struct buffer problem = {};
 	struct identity id;
 	struct disk *disk;
 
@@ -364,5 +364,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/datadir/restored_machine",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

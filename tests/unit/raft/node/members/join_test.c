@@ -18,8 +18,8 @@ static void a_removed_node_that_is_added_again_comes_back(void **state)
 	struct fixture_node *first = &fixture->nodes[0];
 
 	GIVEN_CLUSTER(fixture);
-	assert_int_equal(fixture_change(first, MEMBER_REMOVE, "n3", NULL, NULL,
-					false),
+	assert_int_equal(fixture_change(first, MEMBER_REMOVE, "n3", nullptr,
+					nullptr, false),
 			 0);
 	assert_true(fixture_await_failed(k, "was removed"));
 	fixture_stop(k);
@@ -88,14 +88,14 @@ static void a_node_that_cannot_bind_its_address_does_not_join(void **state)
 	if (!local_address_has_network()) {
 		skip(); /* The node would wait for its address, as at a boot. */
 	}
-	assert_int_equal(fixture_change(first, MEMBER_ADD, "n2", NULL,
+	assert_int_equal(fixture_change(first, MEMBER_ADD, "n2", nullptr,
 					"[100::1]:7420", false),
 			 0);
 	fixture_join(k, first);
 	assert_true(
 		fixture_await_failed(k, "not have the address [100::1]:7420"));
 	fixture_stop(k);
-	assert_int_equal(fixture_change(first, MEMBER_ADDRESS, "n2", NULL,
+	assert_int_equal(fixture_change(first, MEMBER_ADDRESS, "n2", nullptr,
 					k->address, false),
 			 0);
 	fixture_start(k);
@@ -137,6 +137,6 @@ int main(void)
 			     a_member_of_another_cluster_does_not_join),
 	};
 
-	return cmocka_run_group_tests_name("raft/node: joining", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node: joining", tests, nullptr,
+					   nullptr);
 }

@@ -27,7 +27,7 @@ static int replace(struct fixture_node *by, const struct fixture_node *old,
 
 static int take_away(struct fixture_node *by, const char *name)
 {
-	return fixture_change(by, MEMBER_REMOVE, name, NULL, NULL, false);
+	return fixture_change(by, MEMBER_REMOVE, name, nullptr, nullptr, false);
 }
 
 static void assert_runs(struct fixture_node *by, const struct fixture_node *k)
@@ -174,5 +174,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/members/leader_members",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -33,8 +33,8 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 
 	fixture_stop(k);
 	assert_true(fixture_await_status(leader, is_silent, 1));
-	assert_int_equal(fixture_change(leader, MEMBER_PROMOTE, "n2", NULL,
-					NULL, false),
+	assert_int_equal(fixture_change(leader, MEMBER_PROMOTE, "n2", nullptr,
+					nullptr, false),
 			 STATUS_INVALID);
 	assert_non_null(strstr(leader->change_text, "n2 does not answer: "));
 	assert_null(strstr(leader->change_text, "will be"));
@@ -43,8 +43,9 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 	fixture_propose(k, 0, 10, 100);
 	assert_all_have(fixture, 10);
 	assert_true(fixture_await_members(k, "n1:voter n2:learner"));
-	assert_int_equal(
-		fixture_change(k, MEMBER_PROMOTE, "n2", NULL, NULL, false), 0);
+	assert_int_equal(fixture_change(k, MEMBER_PROMOTE, "n2", nullptr,
+					nullptr, false),
+			 0);
 	assert_true(fixture_await_members(k, "n1:voter n2:voter"));
 }
 
@@ -63,10 +64,10 @@ static void a_name_is_not_bound_to_a_disconnected_node(void **state)
 	fixture_stop(k);
 	leader = fixture_leader(fixture);
 	fd = caller_links(k, leader);
-	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, "n3", NULL, NULL,
-					false),
+	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, "n3", nullptr,
+					nullptr, false),
 			 0);
-	assert_int_equal(fixture_change(leader, MEMBER_ADD, "n3", NULL,
+	assert_int_equal(fixture_change(leader, MEMBER_ADD, "n3", nullptr,
 					k->address, false),
 			 0);
 	assert_true(caller_is_closed(fd)); /* and no node reconnects */
@@ -96,7 +97,7 @@ static void assert_transfer_is_refused(struct fixture_node *leader,
 				       const struct fixture_node *silent)
 {
 	assert_int_equal(fixture_change(leader, MEMBER_TRANSFER, silent->name,
-					NULL, NULL, false),
+					nullptr, nullptr, false),
 			 STATUS_INVALID);
 	assert_non_null(strstr(leader->change_text, "does not answer: "));
 }
@@ -134,7 +135,7 @@ static void a_failed_transfer_is_reported_to_the_requester(void **state)
 	fixture_stop(gone);
 	fixture_propose(leader, 0, 10, 100); /* the stopped node lacks these */
 	assert_int_not_equal(fixture_change(by, MEMBER_TRANSFER, gone->name,
-					    NULL, NULL, false),
+					    nullptr, nullptr, false),
 			     0);
 	/* A request that has merely expired does not name the target. */
 	assert_non_null(strstr(by->change_text, gone->name));
@@ -164,12 +165,12 @@ static void a_removal_that_leaves_a_silent_majority_is_refused(void **state)
 
 	asked = clock_ms();
 	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, alive->name,
-					NULL, NULL, false),
+					nullptr, nullptr, false),
 			 STATUS_INVALID);
 	assert_non_null(strstr(leader->change_text, "1 of the 2 voters"));
 	assert_true(clock_ms() - asked >= 2 * (raft_ms)fixture->election_ms);
 	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, silent->name,
-					NULL, NULL, false),
+					nullptr, nullptr, false),
 			 0);
 
 	fixture_propose(alive, 0, 100, 100);
@@ -202,7 +203,7 @@ static struct fixture_node *GIVEN_N3_BY_HAND(struct fixture *fixture)
 static int GIVEN_CALL(struct fixture *fixture, struct fixture_node *to,
 		      uint64_t boot)
 {
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	int fd = caller_dial(to);
 
 	caller_hello_of(&fixture->nodes[2], to, boot, 0, &hello);
@@ -215,7 +216,7 @@ static int GIVEN_CALL(struct fixture *fixture, struct fixture_node *to,
 static struct caller_ear given_accepted_call(struct fixture *fixture,
 					     struct fixture_node *of)
 {
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	struct caller_ear ear;
 
 	caller_hello(&fixture->nodes[2], of, &hello);
@@ -229,7 +230,7 @@ static void ask_to_remove(int fd, uint64_t number, uint64_t ticket,
 {
 	struct wire_change change = {
 		.ticket = ticket, .kind = MEMBER_REMOVE, .asked = asked};
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	strcpy(change.name, name);
 	wire_encode_change(&body, &change);
@@ -292,8 +293,8 @@ static void requests_from_before_a_restart_are_forgotten(void **state)
  * request. */
 static uint64_t GIVEN_ASKED(struct fixture_node *k)
 {
-	uint64_t ticket = fixture_change_begin(k, MEMBER_REMOVE, k->name, NULL,
-					       NULL, false);
+	uint64_t ticket = fixture_change_begin(k, MEMBER_REMOVE, k->name,
+					       nullptr, nullptr, false);
 
 	fixture_propose(k, 0, 10, 100);
 	assert_true(fixture_await(k, 10));
@@ -307,7 +308,7 @@ static void an_answer_to_an_earlier_question_is_not_taken(void **state)
 	struct fixture_node *k = other_than(fixture, leader);
 	struct wire_changed changed = {.status = STATUS_INVALID, .asked = 7};
 	int fd = GIVEN_CALL(fixture, k, 1);
-	struct buffer body = {0};
+	struct buffer body = {};
 	uint64_t number = 1;
 
 	changed.ticket = GIVEN_ASKED(k);
@@ -330,13 +331,14 @@ static void an_earlier_configuration_does_not_complete_a_change(void **state)
 	struct wire_changed changed = {.index = 1000000};
 	raft_ms asked = clock_ms();
 	int fd = GIVEN_CALL(fixture, k, 1);
-	struct buffer body = {0};
+	struct buffer body = {};
 	uint64_t number = 1;
 
-	fixture_change_begin(leader, MEMBER_REMOVE, k->name, NULL, NULL, false);
+	fixture_change_begin(leader, MEMBER_REMOVE, k->name, nullptr, nullptr,
+			     false);
 	fixture_propose(leader, 0, 10, 100); /* these follow the request */
 	assert_true(fixture_await(leader, 10));
-	changed.ticket = fixture_change_begin(k, MEMBER_ADDRESS, "n3", NULL,
+	changed.ticket = fixture_change_begin(k, MEMBER_ADDRESS, "n3", nullptr,
 					      fixture->nodes[2].address, false);
 	fixture_propose(k, 10, 10, 100);
 	assert_true(fixture_await(k, 20));
@@ -377,7 +379,7 @@ static void say_core(struct stalled *s)
 {
 	const struct raft_msg *m = &message.core;
 	struct raft_msg reply = {.from = m->to, .to = m->from, .term = m->term};
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	switch (m->kind) {
 	case RAFT_PREVOTE:
@@ -393,7 +395,7 @@ static void say_core(struct stalled *s)
 		reply.last = m->last;
 		reply.round = m->round;
 	}
-	wire_encode_core(&body, &reply, NULL, 0, NULL);
+	wire_encode_core(&body, &reply, nullptr, 0, nullptr);
 	caller_say_frame(s->fd, &s->number, WIRE_CORE, &body);
 }
 
@@ -470,5 +472,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/members/leader_members",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -19,15 +19,15 @@ static void leadership_goes_where_it_is_wanted(void **state)
 
 	fixture_propose(leader, 0, 1000, 100);
 	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, other->name,
-					NULL, NULL, false),
+					nullptr, nullptr, false),
 			 0);
 	assert_ptr_equal(fixture_leader(fixture), other);
-	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, NULL, NULL,
-					NULL, false),
+	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, nullptr,
+					nullptr, nullptr, false),
 			 0);
 	assert_ptr_not_equal(fixture_leader(fixture), other);
-	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, "n8", NULL,
-					NULL, false),
+	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, "n8", nullptr,
+					nullptr, false),
 			 STATUS_NOT_FOUND);
 	assert_all_have(fixture, 1000);
 }
@@ -121,5 +121,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node: leadership transfer",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -64,8 +64,8 @@ static void upgrade(struct fixture *fixture, size_t i)
 
 static int change_level(struct fixture *fixture, enum member_change_kind kind)
 {
-	return fixture_change(&fixture->nodes[0], kind, NULL, NULL, NULL,
-			      false);
+	return fixture_change(&fixture->nodes[0], kind, nullptr, nullptr,
+			      nullptr, false);
 }
 
 static void a_cluster_begins_at_the_newest_level_all_founders_know(void **state)
@@ -162,7 +162,7 @@ static void a_held_level_does_not_rise(void **state)
 	upgrade(fixture, 1);
 	/* Only a leader that knows of levels can hold one. */
 	assert_int_equal(fixture_change(&fixture->nodes[0], MEMBER_TRANSFER,
-					"n1", NULL, NULL, false),
+					"n1", nullptr, nullptr, false),
 			 0);
 	assert_int_equal(change_level(fixture, MEMBER_LEVEL_HOLD), 0);
 	upgrade(fixture, 2);
@@ -177,7 +177,7 @@ static void a_held_level_does_not_rise(void **state)
 static void an_old_program_refuses_the_directory_of_a_higher_level(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	fixture_start_all(fixture);
 	(void)fixture_leader(fixture);
@@ -242,5 +242,5 @@ int main(void)
 			a_member_that_returns_with_an_old_release_is_refused),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

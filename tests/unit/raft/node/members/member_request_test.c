@@ -64,8 +64,8 @@ static void a_cluster_shrinks_from_five_to_three_to_one(void **state)
 		fixture_propose(&fixture->nodes[0], 2000 + 100 * (uint32_t)i,
 				100, 100);
 		assert_int_equal(fixture_change(&fixture->nodes[0],
-						MEMBER_REMOVE, k->name, NULL,
-						NULL, false),
+						MEMBER_REMOVE, k->name, nullptr,
+						nullptr, false),
 				 0);
 		assert_true(
 			fixture_await_failed(k, "was removed from cluster"));
@@ -75,8 +75,8 @@ static void a_cluster_shrinks_from_five_to_three_to_one(void **state)
 	last = &fixture->nodes[0];
 	assert_true(fixture_await_members(last, "n1:voter"));
 	assert_true(fixture_await(last, 2400));
-	assert_int_equal(fixture_change(last, MEMBER_REMOVE, "n1", NULL, NULL,
-					false),
+	assert_int_equal(fixture_change(last, MEMBER_REMOVE, "n1", nullptr,
+					nullptr, false),
 			 STATUS_INVALID);
 	assert_string_equal(last->change_text, "n1 is the only voter");
 	fixture_propose(last, 5000, 10, 100);
@@ -91,7 +91,7 @@ static void a_leader_may_be_removed_and_ends(void **state)
 
 	fixture_propose(other, 0, 1000, 100);
 	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, leader->name,
-					NULL, NULL, false),
+					nullptr, nullptr, false),
 			 0);
 	assert_true(fixture_await_failed(leader, "was removed from cluster"));
 	fixture_stop(leader);
@@ -114,8 +114,8 @@ static void a_node_that_requests_its_own_removal_is_answered(void **state)
 	struct fixture_node *other = other_than(fixture, leader);
 	char text[32];
 
-	assert_int_equal(fixture_change(other, MEMBER_REMOVE, other->name, NULL,
-					NULL, false),
+	assert_int_equal(fixture_change(other, MEMBER_REMOVE, other->name,
+					nullptr, nullptr, false),
 			 0);
 	(void)snprintf(text, sizeof text, "%s is removed", other->name);
 	assert_string_equal(other->change_text, text);
@@ -156,8 +156,9 @@ a_learner_reads_and_writes_and_stays_one_until_promoted(void **state)
 	fixture_start(k);
 	assert_true(fixture_await_status(first, has_all, index));
 
-	assert_int_equal(
-		fixture_change(k, MEMBER_PROMOTE, "n2", NULL, NULL, false), 0);
+	assert_int_equal(fixture_change(k, MEMBER_PROMOTE, "n2", nullptr,
+					nullptr, false),
+			 0);
 	assert_string_equal(k->change_text, "n2 is a voter");
 	assert_true(fixture_await_members(first, "n1:voter n2:voter"));
 }
@@ -235,7 +236,7 @@ static void a_member_that_moved_is_called_there(void **state)
 	fixture_add(first, k, false);
 	fixture_join(k, first);
 	assert_true(fixture_await_members(k, "n1:voter n2:voter"));
-	assert_int_equal(fixture_change(k, MEMBER_ADDRESS, "n2", NULL,
+	assert_int_equal(fixture_change(k, MEMBER_ADDRESS, "n2", nullptr,
 					fixture->nodes[2].address, false),
 			 0);
 	fixture_stop(k);
@@ -243,8 +244,8 @@ static void a_member_that_moved_is_called_there(void **state)
 	fixture_leader(fixture);
 	fixture_propose(first, 0, 10, 100);
 	assert_true(fixture_await(k, 10));
-	assert_int_equal(fixture_change(k, MEMBER_ADD, "n3", NULL, k->address,
-					false),
+	assert_int_equal(fixture_change(k, MEMBER_ADD, "n3", nullptr,
+					k->address, false),
 			 0); /* that address is free again */
 }
 
@@ -268,8 +269,8 @@ static void a_joint_configuration_outlives_restarts(void **state)
 	leader = GIVEN_CLUSTER(fixture);
 	other = other_than(fixture, leader);
 	fixture_stop(other);
-	fixture_change_begin(leader, MEMBER_REMOVE, other->name, NULL, NULL,
-			     false);
+	fixture_change_begin(leader, MEMBER_REMOVE, other->name, nullptr,
+			     nullptr, false);
 	assert_true(fixture_await_status(leader, is_joint, true));
 	fixture_stop(leader);
 	assert_int_equal(fixture_change_end(leader), STATUS_UNKNOWN);
@@ -293,7 +294,7 @@ static void a_change_outlives_the_leader_it_was_asked_of(void **state)
 	struct fixture_node *other = other_than(fixture, leader);
 	int rc;
 
-	fixture_change_begin(other, MEMBER_ADD, "n9", NULL, "127.0.0.1:9",
+	fixture_change_begin(other, MEMBER_ADD, "n9", nullptr, "127.0.0.1:9",
 			     true);
 	fixture_stop(leader);
 
@@ -313,8 +314,8 @@ static void without_a_leader_a_change_is_given_up(void **state)
 	struct fixture_node *other = other_than(fixture, leader);
 
 	fixture_stop(leader);
-	fixture_change_begin(other, MEMBER_REMOVE, leader->name, NULL, NULL,
-			     false);
+	fixture_change_begin(other, MEMBER_REMOVE, leader->name, nullptr,
+			     nullptr, false);
 	assert_true(fixture_await_waiting(other, "no quorum: 1 of 2"));
 	scaled_clock_set_speed(0);
 	scaled_clock_advance(LIMIT_TIMEOUT_MS);
@@ -323,14 +324,14 @@ static void without_a_leader_a_change_is_given_up(void **state)
 
 	/* Now the node knows that there is no quorum. Requests fail early until
 	 * it has a leader again. */
-	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, NULL, NULL,
-					NULL, false),
+	assert_int_equal(fixture_change(other, MEMBER_TRANSFER, nullptr,
+					nullptr, nullptr, false),
 			 STATUS_TIMED_OUT);
 	assert_non_null(strstr(other->change_text, "no quorum: 1 of 2"));
 	scaled_clock_set_speed(1);
 	fixture_start(leader);
 	assert_non_null(fixture_leader(fixture));
-	assert_int_equal(fixture_change(other, MEMBER_ADD, "n9", NULL,
+	assert_int_equal(fixture_change(other, MEMBER_ADD, "n9", nullptr,
 					"127.0.0.1:9", false),
 			 0);
 }
@@ -344,8 +345,8 @@ static void an_invited_one_is_promoted_beforehand(void **state)
 
 	fixture_add(first, &fixture->nodes[1], true);
 	scaled_clock_set_speed(0);
-	assert_int_equal(fixture_change(first, MEMBER_PROMOTE, "n2", NULL, NULL,
-					false),
+	assert_int_equal(fixture_change(first, MEMBER_PROMOTE, "n2", nullptr,
+					nullptr, false),
 			 0);
 	assert_string_equal(
 		first->change_text,
@@ -382,5 +383,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/members/member_request",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -14,7 +14,7 @@ static void move(struct fixture *fixture, struct fixture_node *k,
 		 const char *to)
 {
 	assert_int_equal(fixture_change(fixture_leader(fixture), MEMBER_ADDRESS,
-					k->name, NULL, to, false),
+					k->name, nullptr, to, false),
 			 0);
 	fixture_stop(k);
 	fixture_start(k);
@@ -78,7 +78,8 @@ static void a_leader_that_is_only_heard_is_no_quorum(void **state)
 	leader = GIVEN_STEADY(fixture);
 	k = other_than(fixture, leader);
 	assert_int_equal(fixture_change(leader, MEMBER_ADDRESS, leader->name,
-					NULL, fixture->nodes[3].address, false),
+					nullptr, fixture->nodes[3].address,
+					false),
 			 0);
 	fixture_propose(leader, 0, 10, 8);
 	assert_all_have(fixture, 10);
@@ -109,7 +110,7 @@ an_unannounced_move_is_reported_with_the_command_to_run(void **state)
 		k, "; n1: answers, but does not call (firewall? if moved: "
 		   "raftfsctl member address n3"));
 	assert_int_equal(fixture_change(&fixture->nodes[0], MEMBER_ADDRESS,
-					"n3", NULL, k->listen, false),
+					"n3", nullptr, k->listen, false),
 			 0);
 	assert_true(fixture_await_status(k, has_links, 3));
 }
@@ -129,6 +130,6 @@ int main(void)
 			     a_leader_that_is_only_heard_is_no_quorum),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/moved", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/moved", tests, nullptr,
+					   nullptr);
 }

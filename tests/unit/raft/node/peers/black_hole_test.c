@@ -34,7 +34,7 @@ static void use_connections(unsigned count)
 static int setup(void **state)
 {
 	(void)state;
-	path = (struct black_hole){0};
+	path = (struct black_hole){};
 	now = (struct black_hole_sample){.acked_bytes = 900,
 					 .flight_bytes = 5000};
 	is_heard = true;
@@ -100,5 +100,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/peers/black_hole", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -15,7 +15,7 @@ static const char SECRET[] = "thirty-two bytes that nobody has";
 /* In FIPS mode without the FIPS provider, OpenSSL finds no algorithm. */
 static void set_fips_mode(bool is_on)
 {
-	assert_int_equal(EVP_default_properties_enable_fips(NULL, is_on), 1);
+	assert_int_equal(EVP_default_properties_enable_fips(nullptr, is_on), 1);
 }
 
 static int open_alone(struct fixture *fixture, const char *secret,
@@ -39,7 +39,7 @@ static int open_alone(struct fixture *fixture, const char *secret,
 
 static void assert_refused(struct fixture *fixture, const char *secret)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	set_fips_mode(true);
 	assert_int_equal(open_alone(fixture, secret, &problem), STATUS_DENIED);
@@ -49,7 +49,7 @@ static void assert_refused(struct fixture *fixture, const char *secret)
 
 static void assert_opens(struct fixture *fixture, const char *secret)
 {
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	if (open_alone(fixture, secret, &problem) != 0) {
 		fail_msg("%s", buffer_text(&problem));
@@ -80,5 +80,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/peers/encryption", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

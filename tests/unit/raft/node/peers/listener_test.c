@@ -23,7 +23,7 @@ static struct fixture_node *GIVEN_MOVED_N2(struct fixture *fixture,
 	GIVEN_CLUSTER(fixture);
 	fixture_stop(k);
 	assert_int_equal(fixture_change(fixture_leader(fixture), MEMBER_ADDRESS,
-					"n2", NULL, to, false),
+					"n2", nullptr, to, false),
 			 0);
 	return k;
 }
@@ -114,7 +114,7 @@ static void a_move_to_a_network_address_requires_insecure(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = GIVEN_MOVED_N2(fixture, "255.255.255.255:7");
-	struct buffer problem = {0};
+	struct buffer problem = {};
 
 	fixture->only_loopback = true;
 	fixture_start(k); /* it learns its new address */
@@ -124,7 +124,7 @@ static void a_move_to_a_network_address_requires_insecure(void **state)
 	assert_int_equal(fixture_open(k, &problem), STATUS_DENIED);
 	assert_non_null(strstr(buffer_text(&problem), "use --insecure"));
 	buffer_deinit(&problem);
-	k->node = NULL;
+	k->node = nullptr;
 }
 
 /* The instructions in the invitation must work. */
@@ -133,19 +133,19 @@ static void an_invitation_says_how_to_start_it(void **state)
 	struct fixture *fixture = *state;
 	const struct fixture_node *first = &fixture->nodes[0];
 	struct fixture_node *k = &fixture->nodes[0];
-	struct buffer line = {0};
+	struct buffer line = {};
 
 	fixture->count = 3;
 	GIVEN_CLUSTER(fixture);
 	buffer_printf(&line, "n4 at %s", first->address);
-	assert_int_equal(fixture_change(k, MEMBER_ADD, "n4", NULL,
+	assert_int_equal(fixture_change(k, MEMBER_ADD, "n4", nullptr,
 					fixture->nodes[3].address, false),
 			 0);
 	assert_string_equal(k->invited_text, buffer_text(&line));
 
 	buffer_reset(&line);
 	buffer_printf(&line, "n5 from afar at %s", first->address);
-	assert_int_equal(fixture_change(k, MEMBER_ADD, "n5", NULL,
+	assert_int_equal(fixture_change(k, MEMBER_ADD, "n5", nullptr,
 					"[100::1]:7420", true),
 			 0);
 	assert_string_equal(k->invited_text, buffer_text(&line));
@@ -179,5 +179,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/peers/listener", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

@@ -29,7 +29,7 @@ static void reach(raft_index index)
 static int setup(void **state)
 {
 	(void)state;
-	progress = (struct own_progress){0};
+	progress = (struct own_progress){};
 	now = (struct own_progress_sample){.leader_commit = 10};
 	reach(10);
 	sweep(1);
@@ -173,5 +173,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/peers/own_progress",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

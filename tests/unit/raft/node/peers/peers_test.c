@@ -51,11 +51,11 @@ static unsigned count(const struct ear *ear, const char *state)
 	unsigned found = 0;
 
 	assert_non_null(f);
-	while (fgets(line, sizeof line, f) != NULL) {
+	while (fgets(line, sizeof line, f) != nullptr) {
 		const char *at = strstr(line, " link ");
 
-		found += strstr(line, " debug ") != NULL && at != NULL &&
-			 strstr(at, state) != NULL;
+		found += strstr(line, " debug ") != nullptr && at != nullptr &&
+			 strstr(at, state) != nullptr;
 	}
 	fclose(f);
 	return found;
@@ -94,6 +94,6 @@ int main(void)
 		FIXTURE_TEST(GIVEN_THREE, the_core_is_told_of_each_link_once),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/peers/peers", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/peers/peers", tests,
+					   nullptr, nullptr);
 }

@@ -58,7 +58,7 @@ static void a_wiped_node_is_told_by_a_member_that_joined_later(void **state)
 					  "n1:voter n2:voter "
 					  "n3:voter n4:voter"));
 	assert_int_equal(fixture_change(&fixture->nodes[0], MEMBER_TRANSFER,
-					"n4", NULL, NULL, false),
+					"n4", nullptr, nullptr, false),
 			 0);
 	fixture_stop(lost);
 	fixture_wipe(lost);
@@ -104,7 +104,7 @@ static bool is_denied(struct caller_ear *ear)
 static bool is_denied_when_called(struct fixture_node *k,
 				  struct fixture_node *by)
 {
-	struct buffer answer = {0};
+	struct buffer answer = {};
 	struct caller_ear ear;
 
 	caller_hello_empty(k, by, &answer);
@@ -147,13 +147,13 @@ static void GIVEN_N3_AWAY(struct fixture *fixture, struct fixture_node **leader,
 static void a_removed_member_is_told_whatever_its_log_ends_with(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	struct fixture_node *leader;
-	struct caller_ear ear = {0};
+	struct caller_ear ear = {};
 
 	GIVEN_N3_AWAY(fixture, &leader, &hello);
-	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, "n3", NULL, NULL,
-					false),
+	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, "n3", nullptr,
+					nullptr, false),
 			 0);
 
 	ear.fd = caller_dial(leader);
@@ -167,7 +167,7 @@ static void a_removed_member_is_told_whatever_its_hello_said(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	struct fixture_node *leader;
 	struct caller_ear ear;
 	int fd;
@@ -177,8 +177,8 @@ static void a_removed_member_is_told_whatever_its_hello_said(void **state)
 	caller_say(fd, buffer_bytes(&hello));
 	ear = caller_called_by(k, leader, buffer_bytes(&hello));
 
-	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, k->name, NULL,
-					NULL, false),
+	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, k->name, nullptr,
+					nullptr, false),
 			 0);
 
 	assert_true(is_denied(&ear));
@@ -266,7 +266,7 @@ static void the_data_of_another_cluster_is_refused_by_its_node(void **state)
 static void GIVEN_N2_ENDS_A_CALL_OF_N1(struct fixture *fixture)
 {
 	struct caller_ear ear = {.fd = caller_called(&fixture->nodes[1])};
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	struct bytes body;
 
 	assert_true(caller_hears(&ear, WIRE_HELLO, &body));
@@ -366,7 +366,7 @@ static void assert_goes_on(struct fixture *fixture)
 static void noise_is_closed_and_counted(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer noise = {0};
+	struct buffer noise = {};
 	int fd;
 
 	GIVEN_CLUSTER(fixture);
@@ -388,7 +388,7 @@ static void noise_is_closed_and_counted(void **state)
 static void a_length_beyond_the_bound_is_closed_at_once(void **state)
 {
 	struct fixture *fixture = *state;
-	uint8_t header[FRAME_HEADER_BYTES] = {0};
+	uint8_t header[FRAME_HEADER_BYTES] = {};
 	int fd;
 
 	GIVEN_CLUSTER(fixture);
@@ -411,7 +411,7 @@ static void a_length_beyond_the_bound_is_closed_at_once(void **state)
 static void another_protocol_version_is_closed(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	int fd;
 
 	GIVEN_CLUSTER(fixture);
@@ -427,7 +427,7 @@ static void another_protocol_version_is_closed(void **state)
 static void a_truncated_frame_is_waited_for_only_so_long(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	int fd;
 
 	GIVEN_CLUSTER(fixture);
@@ -442,7 +442,7 @@ static void a_truncated_frame_is_waited_for_only_so_long(void **state)
 static void a_replayed_frame_is_closed_and_counted(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	int fd;
 
 	GIVEN_CLUSTER(fixture);
@@ -459,7 +459,7 @@ static void a_replayed_frame_is_closed_and_counted(void **state)
 static void a_hello_of_an_earlier_start_is_refused(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer hello = {0};
+	struct buffer hello = {};
 	int fd;
 
 	GIVEN_CLUSTER(fixture);
@@ -478,7 +478,7 @@ static void a_hello_of_an_earlier_start_is_refused(void **state)
 static void a_message_in_the_name_of_another_is_refused(void **state)
 {
 	struct fixture *fixture = *state;
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct raft_msg msg = {
 		.kind = RAFT_VOTE,
 		.from = fixture->nodes[2].id,
@@ -493,7 +493,7 @@ static void a_message_in_the_name_of_another_is_refused(void **state)
 	msg.to = fixture->nodes[0].id;
 	GIVEN_HELLO_OF_N2(fixture, &out);
 	start = frame_begin(&out);
-	wire_encode_core(&out, &msg, NULL, 0, NULL);
+	wire_encode_core(&out, &msg, nullptr, 0, nullptr);
 	frame_seal(&out, start, WIRE_CORE, 1);
 	fd = caller_dial(&fixture->nodes[0]);
 	caller_say(fd, buffer_bytes(&out));
@@ -578,7 +578,7 @@ static int append_as_n2(struct fixture *fixture, raft_term term,
 			       .last = last + count};
 	struct entry *e = entry_new(ENTRY_MEMBERS, config.data, config.size);
 	struct entry *entries[LIMIT_MESSAGE_ENTRIES];
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	assert_true(fixture_await_status(&fixture->nodes[0], has_saved, last));
 	msg.pos = (struct raft_pos){log_term(k->node->log, last), last};
@@ -586,7 +586,7 @@ static int append_as_n2(struct fixture *fixture, raft_term term,
 	for (size_t i = 0; i < count; i++) {
 		entries[i] = e;
 	}
-	wire_encode_core(&body, &msg, entries, count, NULL);
+	wire_encode_core(&body, &msg, entries, count, nullptr);
 	entry_unref(e);
 	return say_as_n2(fixture, WIRE_CORE, &body);
 }
@@ -595,7 +595,7 @@ static int append_as_n2(struct fixture *fixture, raft_term term,
 static raft_index takes(struct fixture_node *k, uint32_t level, size_t count)
 {
 	const struct raft_status before = status_of(k).raft;
-	struct buffer record = {0};
+	struct buffer record = {};
 	struct wire_config config;
 	int fd;
 
@@ -640,7 +640,7 @@ static void invalid_frames_of_a_member_are_closed_and_counted(void **state)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = GIVEN_N1_ALONE(fixture);
-	struct buffer body = {0}, hello = {0};
+	struct buffer body = {}, hello = {};
 	uint64_t bad = status_of(k).bad_frames;
 	const struct wire_denied of_another_cluster = {
 		.reason = WIRE_DENIED_REMOVED, .cluster = {1}, .name = "n1"};
@@ -716,6 +716,6 @@ int main(void)
 			a_lone_node_does_not_pretend_to_join_with_encryption),
 	};
 
-	return cmocka_run_group_tests_name("raft/node/refuse", tests, NULL,
-					   NULL);
+	return cmocka_run_group_tests_name("raft/node/refuse", tests, nullptr,
+					   nullptr);
 }

@@ -29,7 +29,7 @@ int __wrap_driver_step(struct node *n, struct raft_event *ev)
 static int setup(void **state)
 {
 	(void)state;
-	in = out = (struct conn){0};
+	in = out = (struct conn){};
 	peer = (struct peer){
 		.state = PEER_UP, .links = 1, .in = &in, .out = &out};
 	node.now = 1000;
@@ -66,7 +66,7 @@ static void a_closed_connection_ends_the_doubt(void **state)
 	(void)state;
 	in.whole.size = FLIGHT_FIRST_BYTES;
 	in.slow_part_moved = node.now;
-	peer.in = NULL;
+	peer.in = nullptr;
 	assert_false(slow_link_may_exist(&node));
 }
 
@@ -106,5 +106,6 @@ int main(void)
 			setup),
 	};
 
-	return cmocka_run_group_tests_name("node/slow_link", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("node/slow_link", tests, nullptr,
+					   nullptr);
 }

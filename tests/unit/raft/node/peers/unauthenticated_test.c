@@ -36,7 +36,7 @@ static unsigned granted_of_100(struct unauthenticated *s, unsigned host_group)
 
 static void handshakes_are_limited_for_each_host_and_in_all(void **state)
 {
-	struct unauthenticated s = {0};
+	struct unauthenticated s = {};
 
 	(void)state;
 	for (unsigned group = 0; group < 4; group++) {
@@ -55,5 +55,5 @@ int main(void)
 			handshakes_are_limited_for_each_host_and_in_all),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -154,7 +154,7 @@ static void a_node_recovers_from_a_crash_before_the_state_swap(void **state)
 	fixture_start(away);
 	assert_all_have(fixture, 100 + LONG);
 	fixture_stop(away);
-	away->keep_before = NULL;
+	away->keep_before = nullptr;
 	go_back_to(away, "kept");
 	fixture_forget(away);
 
@@ -179,7 +179,7 @@ static void a_node_recovers_from_a_crash_before_the_log_reset(void **state)
 	fixture_start(away);
 	assert_all_have(fixture, 100 + LONG);
 	fixture_stop(away);
-	away->keep_after = NULL;
+	away->keep_after = nullptr;
 	installed = away->installed.index;
 	assert_int_equal(installed, away->applied);
 	go_back_to(away, "kept");
@@ -206,5 +206,6 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name(
-		"raft/node/transfer/snap: interruptions", tests, NULL, NULL);
+		"raft/node/transfer/snap: interruptions", tests, nullptr,
+		nullptr);
 }

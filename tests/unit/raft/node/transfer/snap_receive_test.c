@@ -74,7 +74,7 @@ static int teardown(void **state)
 
 static struct talk GIVEN_TALK(struct fixture *fixture) {
 	struct talk t = {.number = 1};
-	struct buffer out = {0};
+	struct buffer out = {};
 	struct bytes body;
 
 	caller_hello_snapshot(&fixture->nodes[0], &fixture->nodes[2], &out);
@@ -136,7 +136,7 @@ static void offer(struct talk *t, struct fixture_node *k, struct raft_pos pos,
 		.members = buffer_bytes(&k->members),
 		.count = 2,
 	};
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	fill_files(k, pos);
 	snap_encode_offer(&body, &o, files);
@@ -151,7 +151,7 @@ static void say_chunk(struct talk *t, uint32_t file, uint64_t at, size_t size,
 		.at = at,
 		.data = bytes_of(content[file].data + at, size),
 	};
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	if (at + size == content[file].size) {
 		chunk.hash =
@@ -165,7 +165,7 @@ static void say_chunk(struct talk *t, uint32_t file, uint64_t at, size_t size,
 
 static void say_all(struct talk *t)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	say_chunk(t, 0, 0, SNAP_CHUNK_BYTES, 0, 0);
 	say_chunk(t, 0, SNAP_CHUNK_BYTES, SNAP_CHUNK_BYTES, 0, 0);
@@ -254,7 +254,7 @@ static void a_receiver_reports_that_it_is_busy_with_an_offer(void **state)
 	struct snap_file large = {"000001.sst", LARGE_BYTES};
 	char *path = mem_printf("%s/incoming", k->directory);
 	char *file = mem_printf("%s/000001.sst", path);
-	struct buffer body = {0};
+	struct buffer body = {};
 	struct bytes ping;
 
 	(void)mkdir(path, 0700);
@@ -378,7 +378,7 @@ static void frames_out_of_place_end_the_connection(void **state)
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
 	struct raft_pos pos = pos_of(k, AHEAD);
-	struct buffer body = {0};
+	struct buffer body = {};
 	struct talk t;
 
 	fill_files(k, pos);
@@ -410,7 +410,7 @@ static void a_snapshot_that_has_lost_a_file_is_not_loaded(void **state)
 	struct fixture_node *k = &fixture->nodes[2];
 	struct talk t = GIVEN_OFFER(fixture, pos_of(k, AHEAD));
 	char *path = mem_printf("%s/incoming/000001.sst", k->directory);
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	say_chunk(&t, 0, 0, SNAP_CHUNK_BYTES, 0, 0);
 	assert_true(hears(&t, SNAP_ACK));
@@ -459,5 +459,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap_receive",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

@@ -105,7 +105,7 @@ static void close_accepted_call(struct caller_ear *ear)
 		close(ear->fd);
 	}
 	buffer_deinit(&ear->in);
-	*ear = (struct caller_ear){0};
+	*ear = (struct caller_ear){};
 }
 
 static int teardown(void **state)
@@ -113,7 +113,7 @@ static int teardown(void **state)
 	struct stand_in *s = &stand_in;
 
 	shutdown(s->link.fd, SHUT_RDWR);
-	pthread_join(s->thread, NULL);
+	pthread_join(s->thread, nullptr);
 	close_accepted_call(&s->link);
 	close_accepted_call(&s->snap);
 	close(s->in);
@@ -128,8 +128,8 @@ static int teardown(void **state)
  * connections get no answer. */
 static struct caller_ear answer(struct stand_in *s, enum wire_purpose purpose)
 {
-	struct caller_ear ear = {0};
-	struct buffer hello = {0};
+	struct caller_ear ear = {};
+	struct buffer hello = {};
 	struct bytes body;
 	double began = seconds();
 
@@ -159,9 +159,9 @@ static void reject(struct stand_in *s, const struct raft_msg *append)
 		.round = append->round,
 		.reject = true,
 	};
-	struct buffer out = {0};
+	struct buffer out = {};
 
-	wire_encode_core(&out, &msg, NULL, 0, NULL);
+	wire_encode_core(&out, &msg, nullptr, 0, nullptr);
 	caller_say_frame(s->in, &s->in_number, WIRE_CORE, &out);
 }
 
@@ -177,7 +177,7 @@ static void *stand_there(void *context)
 			reject(s, &core_said.core);
 		}
 	}
-	return NULL;
+	return nullptr;
 }
 
 /* Bring the link up and let the leader learn how far behind the member is. */
@@ -190,7 +190,8 @@ static struct stand_in *GIVEN_STAND_IN(void)
 	s->link.echo_number = 1;
 	s->in = caller_links(s->away, s->leader);
 	s->in_number = 1;
-	assert_int_equal(pthread_create(&s->thread, NULL, stand_there, s), 0);
+	assert_int_equal(pthread_create(&s->thread, nullptr, stand_there, s),
+			 0);
 	return s;
 }
 
@@ -234,7 +235,7 @@ static void GIVEN_OFFER(struct stand_in *s)
 static void say_have(struct stand_in *s, const struct snap_piece *pieces,
 		     size_t count)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	snap_encode_have(&body, pieces, count);
 	caller_say_frame(s->snap.fd, &s->snap_number, SNAP_HAVE, &body);
@@ -242,7 +243,7 @@ static void say_have(struct stand_in *s, const struct snap_piece *pieces,
 
 static void say_ack(struct stand_in *s, uint64_t bytes)
 {
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	snap_encode_ack(&body, bytes);
 	caller_say_frame(s->snap.fd, &s->snap_number, SNAP_ACK, &body);
@@ -251,7 +252,7 @@ static void say_ack(struct stand_in *s, uint64_t bytes)
 static void say_verdict(struct stand_in *s, int status, raft_index index)
 {
 	struct snap_verdict verdict = {status, index};
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	snap_encode_verdict(&body, &verdict);
 	caller_say_frame(s->snap.fd, &s->snap_number, SNAP_VERDICT, &body);
@@ -296,8 +297,8 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 			fixture_stop(k); /* nothing is committed from here on */
 		}
 	}
-	fixture_change_begin(s->leader, MEMBER_ADD, "n9", NULL, "127.0.0.1:9",
-			     false);
+	fixture_change_begin(s->leader, MEMBER_ADD, "n9", nullptr,
+			     "127.0.0.1:9", false);
 	assert_true(
 		fixture_await_status(s->leader, has_a_change_in_progress, 0));
 	say_verdict(s, STATUS_NO_SPACE, 0);
@@ -322,7 +323,7 @@ static void chunks_wait_for_the_receiver(void **state)
 	(void)state;
 
 	GIVEN_OFFER(s);
-	say_have(s, NULL, 0);
+	say_have(s, nullptr, 0);
 	while (came < FLIGHT_FIRST_BYTES) {
 		assert_true(hears(s, SNAP_CHUNK));
 		came += message.chunk.data.size;
@@ -341,14 +342,14 @@ static void chunks_wait_for_the_receiver(void **state)
 static void data_that_the_receiver_has_is_skipped(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
-	struct snap_piece first = {0};
+	struct snap_piece first = {};
 	uint64_t came = 0, total;
 	XXH3_state_t *hash = XXH3_createState();
 	(void)state;
 
 	/* The first file is taken, then the connection breaks. */
 	GIVEN_OFFER(s);
-	say_have(s, NULL, 0);
+	say_have(s, nullptr, 0);
 	XXH3_64bits_reset(hash);
 	while (came < MIB) {
 		if (came > 0) {
@@ -382,7 +383,7 @@ static void data_that_the_receiver_has_is_skipped(void **state)
 static void say_ping(struct stand_in *s, enum snap_ping ping)
 {
 	const uint8_t byte = (uint8_t)ping;
-	struct buffer body = {0};
+	struct buffer body = {};
 
 	buffer_append(&body, &byte, sizeof byte);
 	caller_say_frame(s->snap.fd, &s->snap_number, WIRE_PING, &body);
@@ -454,11 +455,11 @@ static void a_refused_offer_is_repeated_later(void **state)
 static void nonsense_ends_the_transfer(void **state)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
-	struct buffer noise = {0};
+	struct buffer noise = {};
 	(void)state;
 
 	GIVEN_OFFER(s);
-	say_have(s, NULL, 0);
+	say_have(s, nullptr, 0);
 	say_ack(s, 1ULL << 40); /* more than was sent */
 	assert_true(fixture_await_status(s->leader, has_failed, 1));
 	close_accepted_call(&s->snap);
@@ -486,16 +487,16 @@ static void a_copy_that_cannot_be_read_is_made_again(void **state)
 	(void)state;
 
 	GIVEN_OFFER(s);
-	assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+	assert_int_equal(glob(pattern, 0, nullptr, &found), 0);
 	assert_int_equal(unlink(found.gl_pathv[0]), 0);
 	globfree(&found);
 	mem_free(pattern);
-	say_have(s, NULL, 0);
+	say_have(s, nullptr, 0);
 	assert_true(fixture_await_status(s->leader, has_failed, 1));
 	close_accepted_call(&s->snap);
 
 	GIVEN_OFFER(s);
-	say_have(s, NULL, 0);
+	say_have(s, nullptr, 0);
 
 	assert_true(hears(s, SNAP_CHUNK));
 }
@@ -557,5 +558,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap_send",
-					   tests, NULL, NULL);
+					   tests, nullptr, nullptr);
 }

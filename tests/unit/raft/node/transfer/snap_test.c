@@ -173,12 +173,12 @@ static void a_suspect_leader_sends_none_and_keeps_its_quorum(void **state)
 	assert_true(fixture_await_status(leader, has_failed, failed + 1));
 
 	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, other->name,
-					NULL, NULL, false),
+					nullptr, nullptr, false),
 			 STATUS_INVALID);
 	assert_non_null(strstr(leader->change_text, "needs a snapshot"));
 	assert_int_equal(away->loaded, 0);
-	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, away->name, NULL,
-					NULL, false),
+	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, away->name,
+					nullptr, nullptr, false),
 			 0);
 }
 
@@ -196,5 +196,5 @@ int main(void)
 	};
 
 	return cmocka_run_group_tests_name("raft/node/transfer/snap", tests,
-					   NULL, NULL);
+					   nullptr, nullptr);
 }

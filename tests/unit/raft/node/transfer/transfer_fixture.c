@@ -45,7 +45,7 @@ struct fixture_node *GIVEN_ONE_AWAY(struct fixture *fixture,
 	for (size_t i = 0; i < fixture->count; i++) {
 		struct fixture_node *k = &fixture->nodes[i];
 
-		if (k->node != NULL) {
+		if (k->node != nullptr) {
 			assert_true(fixture_await(k, 100 + LONG));
 			node_flushed(k->node, fixture_index(k));
 			assert_true(fixture_await_status(k, begins_after,

@@ -35,10 +35,10 @@ FILE *__wrap_fopen(const char *path, const char *mode);
 
 FILE *__wrap_fopen(const char *path, const char *mode)
 {
-	if (lacks_lists && strstr(path, "/children") != NULL) {
+	if (lacks_lists && strstr(path, "/children") != nullptr) {
 		has_missed_a_list = true;
 		errno = ENOENT;
-		return NULL;
+		return nullptr;
 	}
 	return __real_fopen(path, mode);
 }
@@ -73,7 +73,7 @@ static void *fork_in_thread(void *context)
 	(void)context;
 	if (fork() == 0) {
 		sigemptyset(&none);
-		sigprocmask(SIG_SETMASK, &none, NULL);
+		sigprocmask(SIG_SETMASK, &none, nullptr);
 	}
 	stay();
 }
@@ -88,7 +88,7 @@ static pid_t start_family(void)
 	if (pid == 0) {
 		if (fork() == 0) {
 			setsid();
-			thread_start(&thread, NULL, fork_in_thread, NULL);
+			thread_start(&thread, nullptr, fork_in_thread, nullptr);
 		}
 		stay();
 	}
@@ -178,7 +178,7 @@ static void process_that_keeps_changing_its_id_is_caught(void **state)
 	}
 	assert_int_equal(read(ready[0], &byte, 1), 1);
 	assert_true(kill_all() > 0);
-	assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
+	assert_int_equal(waitpid(-1, nullptr, WNOHANG), -1);
 }
 
 int main(void)
@@ -191,7 +191,7 @@ int main(void)
 		cmocka_unit_test(process_that_keeps_changing_its_id_is_caught),
 	};
 
-	return cmocka_run_group_tests(tests, setup, NULL) +
-		       cmocka_run_group_tests(tests, setup_scan, NULL) ||
+	return cmocka_run_group_tests(tests, setup, nullptr) +
+		       cmocka_run_group_tests(tests, setup_scan, nullptr) ||
 	       !has_missed_a_list;
 }
