@@ -28,7 +28,7 @@ bool name_valid(const char *name);
 void name_copy(char *to, size_t to_size, const char *from);
 
 /* Split HOST:PORT or [IPv6]:PORT. STATUS_INVALID: anything else. */
-MUST_USE int address_parse(const char *text, struct address *address);
+[[nodiscard]] int address_parse(const char *text, struct address *address);
 /* Does address_parse() accept it? */
 bool address_valid(const char *text);
 

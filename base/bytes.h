@@ -52,8 +52,8 @@ void buffer_append(struct buffer *b, const void *data, size_t size);
 void buffer_append_bytes(struct buffer *b, struct bytes bytes);
 /* Append two lower-case hex digits for each byte. */
 void buffer_append_hex(struct buffer *b, const uint8_t *data, size_t size);
-void buffer_printf(struct buffer *b, const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
+[[gnu::format(printf, 2, 3)]]
+void buffer_printf(struct buffer *b, const char *format, ...);
 /* The bytes in use; lent until the next call on b. */
 struct bytes buffer_bytes(const struct buffer *b);
 /* The same as a NUL-terminated text. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* check.h - assertions and attributes for contracts.
+/* check.h - assertions for contracts.
  *
  * CHECK states a condition that only a bug in this program can break. Every
  * build has it. If the condition is false, it prints one line and aborts. Never
@@ -10,11 +10,6 @@
 
 #include <stddef.h>
 
-/* The compiler reports a caller that ignores the result. */
-#define MUST_USE __attribute__((warn_unused_result))
-#define NORETURN __attribute__((noreturn))
-#define PRINTF_LIKE(text, first) __attribute__((format(printf, text, first)))
-
 #define CHECK(condition)                                                       \
 	((condition) ? (void)0 : check_failed(#condition, __FILE__, __LINE__))
 
@@ -24,6 +19,7 @@
 #define CONTAINER_OF(pointer, type, member)                                    \
 	((type *)(void *)((char *)(pointer) - offsetof(type, member)))
 
-NORETURN void check_failed(const char *condition, const char *file, int line);
+[[noreturn]] void check_failed(const char *condition, const char *file,
+			       int line);
 
 #endif

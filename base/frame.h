@@ -45,8 +45,8 @@ void frame_seal(struct buffer *out, size_t start, uint8_t kind,
  *                     for more than LIMIT_FRAME_BYTES.
  *   STATUS_VERSION    The frame has another protocol version.
  *   STATUS_CORRUPT    The checksum is wrong. */
-MUST_USE int frame_parse(struct bytes in, uint64_t number, struct frame *frame,
-			 size_t *used);
+[[nodiscard]] int frame_parse(struct bytes in, uint64_t number,
+			      struct frame *frame, size_t *used);
 
 /* After STATUS_VERSION: is `in` exactly one frame of a later version? Later
  * releases keep the form of the header and the checksum, so damage is not
@@ -57,6 +57,6 @@ bool frame_is_later(struct bytes in, uint64_t number);
  * Errors:
  *   STATUS_VERSION  The file is intact, and a later release wrote it.
  *   STATUS_CORRUPT  Anything else, also bytes that are missing or left over. */
-MUST_USE int frame_parse_file(struct bytes file, struct frame *frame);
+[[nodiscard]] int frame_parse_file(struct bytes file, struct frame *frame);
 
 #endif

@@ -18,9 +18,9 @@ struct invitation {
 };
 
 /* STATUS_INVALID: the text is not an invitation. */
-MUST_USE int invitation_parse(const char *text, struct invitation *out);
+[[nodiscard]] int invitation_parse(const char *text, struct invitation *out);
 /* The same for the first invitation among the words of a text that was pasted. */
-MUST_USE int invitation_find(const char *text, struct invitation *out);
+[[nodiscard]] int invitation_find(const char *text, struct invitation *out);
 void invitation_print(const struct invitation *invitation, struct buffer *out);
 /* Return a number that tells secrets apart, and is too short to reveal one. */
 uint32_t invitation_checksum(const struct invitation *invitation);

@@ -171,8 +171,8 @@ static void stamp(struct log_line *line, enum log_level level)
 
 /* Append the escaped text. If it is too long, it is cut off so that a newline
  * still fits. */
-__attribute__((format(printf, 2, 0))) static void
-add_args(struct log_line *line, const char *format, va_list args)
+[[gnu::format(printf, 2, 0)]]
+static void add_args(struct log_line *line, const char *format, va_list args)
 {
 	char text[LOG_LINE_BYTES_MAX] = "";
 
@@ -183,8 +183,8 @@ add_args(struct log_line *line, const char *format, va_list args)
 				  ESCAPE_KEEP_BACKSLASHES);
 }
 
-static void add(struct log_line *line, const char *format, ...)
-	PRINTF_LIKE(2, 3);
+[[gnu::format(printf, 2, 3)]]
+static void add(struct log_line *line, const char *format, ...);
 static void add(struct log_line *line, const char *format, ...)
 {
 	va_list args;
@@ -232,8 +232,8 @@ static struct log_writer to_stderr = {
 	.mutex = PTHREAD_MUTEX_INITIALIZER,
 };
 
-__attribute__((format(printf, 2, 0))) static void
-emit(enum log_level level, const char *format, va_list args)
+[[gnu::format(printf, 2, 0)]]
+static void emit(enum log_level level, const char *format, va_list args)
 {
 	struct log_line line;
 	size_t head;

@@ -48,21 +48,26 @@ void log_to_syslog(void);
  * `directory` is a descriptor, which must stay open until the process exits.
  * Return 0, or STATUS_IO with errno set; nothing has changed then. Call this
  * only once. Other threads may be logging. */
-MUST_USE int log_to_file(int directory, const char *name);
+[[nodiscard]] int log_to_file(int directory, const char *name);
 
 /* Wait until all lines so far are written, but at most two seconds. exit()
  * calls this, too. */
 void log_flush(void);
 
-void log_error(const char *format, ...) PRINTF_LIKE(1, 2);
-void log_warn(const char *format, ...) PRINTF_LIKE(1, 2);
-void log_info(const char *format, ...) PRINTF_LIKE(1, 2);
-void log_debug(const char *format, ...) PRINTF_LIKE(1, 2);
+[[gnu::format(printf, 1, 2)]]
+void log_error(const char *format, ...);
+[[gnu::format(printf, 1, 2)]]
+void log_warn(const char *format, ...);
+[[gnu::format(printf, 1, 2)]]
+void log_info(const char *format, ...);
+[[gnu::format(printf, 1, 2)]]
+void log_debug(const char *format, ...);
 
 /* Log the line as an error and exit with code 1, at once and
  * without cleaning up. It is for a node that cannot go on, for example after a
  * failed sync. */
-NORETURN void log_fatal(const char *format, ...) PRINTF_LIKE(1, 2);
+[[gnu::format(printf, 1, 2)]] [[noreturn]] void log_fatal(const char *format,
+							  ...);
 /* Have log_fatal() call this between its line and the exit, on its own thread.
  * Set it before other threads can fail. */
 typedef void (*log_last_words)(void *context, const char *line);

@@ -18,7 +18,8 @@ struct log_limit {
 
 /* As log_warn(), but at most LOG_LIMIT_LINES in a period. The last of them says
  * that further ones are left out. Return whether the line was logged. */
+[[gnu::format(printf, 3, 4)]]
 bool log_limit_warn(struct log_limit *limit, uint64_t now_ms,
-		    const char *format, ...) PRINTF_LIKE(3, 4);
+		    const char *format, ...);
 
 #endif

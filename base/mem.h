@@ -18,9 +18,10 @@ void *mem_realloc(void *block, size_t size);
 void *mem_grow(void *array, size_t *capacity, size_t count, size_t item_bytes);
 void *mem_copy(const void *from, size_t size);
 char *mem_strdup(const char *text);
-char *mem_printf(const char *format, ...) __attribute__((format(printf, 1, 2)));
-char *mem_vprintf(const char *format, va_list args)
-	__attribute__((format(printf, 1, 0)));
+[[gnu::format(printf, 1, 2)]]
+char *mem_printf(const char *format, ...);
+[[gnu::format(printf, 1, 0)]]
+char *mem_vprintf(const char *format, va_list args);
 void mem_free(void *block); /* block may be nullptr */
 
 enum { MEM_LARGE_BYTES = 64 << 10 };

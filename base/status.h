@@ -63,7 +63,7 @@ const char *status_errno_text(int error);
  * errno does not change. */
 int status_failed(struct buffer *problem, const char *what, const char *name);
 /* Append the text to problem and return STATUS_INVALID. */
-PRINTF_LIKE(2, 3)
+[[gnu::format(printf, 2, 3)]]
 int status_invalid(struct buffer *problem, const char *format, ...);
 
 #endif

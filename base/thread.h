@@ -13,8 +13,8 @@
 /* name is what ps(1) shows, in at most 15 bytes; nullptr: the name of the caller's
  * thread. It is set before run() begins. Return 0, or the errno of
  * pthread_create(3). */
-MUST_USE int thread_try_start(pthread_t *thread, const char *name,
-			      void *(*run)(void *), void *context);
+[[nodiscard]] int thread_try_start(pthread_t *thread, const char *name,
+				   void *(*run)(void *), void *context);
 /* The same, but a failure makes the process exit with one line. */
 void thread_start(pthread_t *thread, const char *name, void *(*run)(void *),
 		  void *context);

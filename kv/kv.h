@@ -117,8 +117,8 @@ struct kv_config {
  * STATUS_INVALID: the list of peers makes no sense.
  * STATUS_CORRUPT, STATUS_DENIED, STATUS_IO, STATUS_NO_SPACE: the directory
  * cannot be used. */
-MUST_USE int kv_open(const struct kv_config *config, struct kv **kv,
-		     struct buffer *problem);
+[[nodiscard]] int kv_open(const struct kv_config *config, struct kv **kv,
+			  struct buffer *problem);
 /* End the session (waiting at most a second), stop the threads,
  * flush the state and unlock the directory. Outstanding calls are answered with
  * STATUS_ENDED, or with STATUS_UNKNOWN if a proposal was handed over and may

@@ -156,21 +156,22 @@ extern const struct kv_backend kv_backend_rocksdb;
 /* Open and recover kv without starting it. Only kv_drop() or the start may
  * follow. If repair is set, a damaged node that has peers begins its repair;
  * otherwise the error is STATUS_CORRUPT. */
-MUST_USE int kv_prepare(const struct kv_config *config,
-			const struct kv_backend *backend, bool repair,
-			struct kv **kv, struct buffer *problem);
+[[nodiscard]] int kv_prepare(const struct kv_config *config,
+			     const struct kv_backend *backend, bool repair,
+			     struct kv **kv, struct buffer *problem);
 void kv_drop(struct kv *kv);
 /* As kv_restore(), kv_recover() and kv_open(), on the given backend. */
-MUST_USE int kv_restore_on(const struct kv_config *config,
-			   const struct kv_backend *backend, const char *file,
-			   struct kv_backup_info *info, struct buffer *problem);
-MUST_USE int kv_recover_on(const struct kv_config *config,
-			   const struct kv_backend *backend,
-			   struct kv_survivor *survivor, bool go,
-			   struct buffer *problem);
-MUST_USE int kv_open_on(const struct kv_config *config,
-			const struct kv_backend *backend, struct kv **kv,
-			struct buffer *problem);
+[[nodiscard]] int kv_restore_on(const struct kv_config *config,
+				const struct kv_backend *backend,
+				const char *file, struct kv_backup_info *info,
+				struct buffer *problem);
+[[nodiscard]] int kv_recover_on(const struct kv_config *config,
+				const struct kv_backend *backend,
+				struct kv_survivor *survivor, bool go,
+				struct buffer *problem);
+[[nodiscard]] int kv_open_on(const struct kv_config *config,
+			     const struct kv_backend *backend, struct kv **kv,
+			     struct buffer *problem);
 
 /* session_resume.c: continue the session of the resume point if it is alive. No
  * thread may run. */

@@ -81,19 +81,19 @@ struct kv_space_due {
 	raft_id to; /* transfer the leadership to this voter; 0: do not */
 };
 /* Decide that. status is the node's current one. Lock held. */
-MUST_USE struct kv_space_due kv_space_tick(struct kv *kv,
-					   const struct node_status *status);
+[[nodiscard]] struct kv_space_due
+kv_space_tick(struct kv *kv, const struct node_status *status);
 void kv_space_do(struct kv *kv, const struct kv_space_due *due);
 
 /* Apply the entries as one batch if the disk has enough free space; a part of
  * the reserve is released if necessary. Called by the applier, or before the
  * start. STATUS_NO_SPACE: nothing has happened. Other errors as for
  * applier_apply(). bytes: the sum of their applier_bytes(). */
-MUST_USE int kv_space_try_apply(struct kv *kv, struct entry **entries,
-				size_t count, size_t bytes);
+[[nodiscard]] int kv_space_try_apply(struct kv *kv, struct entry **entries,
+				     size_t count, size_t bytes);
 /* Wait on one of kv's conditions before the next attempt on a full disk. Return
  * false if there must be none, because the node stops or a snapshot will
  * replace the entries that wait. */
-MUST_USE bool kv_space_pause(struct kv *kv, pthread_cond_t *wake);
+[[nodiscard]] bool kv_space_pause(struct kv *kv, pthread_cond_t *wake);
 
 #endif

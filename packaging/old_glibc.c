@@ -9,7 +9,7 @@
 #include <sys/random.h>
 
 /* The shared libraries of the system keep using those of its glibc. */
-#define HIDDEN __attribute__((visibility("hidden")))
+#define HIDDEN [[gnu::visibility("hidden")]]
 
 /* For std::random_device. Like the function of glibc, it aborts if the kernel refuses. */
 HIDDEN uint32_t arc4random(void)

@@ -38,7 +38,7 @@ raft_index runs_agree(const struct runs *t, raft_index index, raft_term term);
 bool runs_has_space(const struct runs *t, raft_term term);
 /* Add entries of one term, up to and including last. Return false and change
  * nothing if there is no space for the term. */
-MUST_USE bool runs_append(struct runs *t, raft_term term, raft_index last);
+[[nodiscard]] bool runs_append(struct runs *t, raft_term term, raft_index last);
 /* Drop the entries above keep. keep must not be below the base. */
 void runs_truncate(struct runs *t, raft_index keep);
 /* Drop the entries up to index. That entry becomes the base. */

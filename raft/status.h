@@ -130,8 +130,8 @@ struct raft_peer_status {
 	bool is_waiting;
 };
 /* STATUS_NOT_FOUND: this node is not the leader, or has no such member. */
-MUST_USE int raft_peer(const struct raft *r, raft_id id,
-		       struct raft_peer_status *status);
+[[nodiscard]] int raft_peer(const struct raft *r, raft_id id,
+			    struct raft_peer_status *status);
 
 const char *raft_role_text(enum raft_role role);
 const char *raft_reason_text(enum raft_reason reason);

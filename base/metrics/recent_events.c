@@ -57,8 +57,8 @@ static void store(const struct recent_event *e, bool replaces)
 	pthread_mutex_unlock(&mutex);
 }
 
-__attribute__((format(printf, 2, 0))) static void
-store_now(struct recent_event *e, const char *format, va_list args)
+[[gnu::format(printf, 2, 0)]]
+static void store_now(struct recent_event *e, const char *format, va_list args)
 {
 	if (process_metrics.started_ns != 0) {
 		e->time_ms = (int64_t)clock_ms();

@@ -43,11 +43,11 @@ struct recent_event {
 };
 
 /* Record what this node has just done. It replaces an event with the same key. */
-void recent_did(enum recent_kind kind, uint64_t key, const char *format, ...)
-	PRINTF_LIKE(3, 4);
+[[gnu::format(printf, 3, 4)]]
+void recent_did(enum recent_kind kind, uint64_t key, const char *format, ...);
 /* Record what this node has just observed, unless an event has that key already. */
-void recent_saw(enum recent_kind kind, uint64_t key, const char *format, ...)
-	PRINTF_LIKE(3, 4);
+[[gnu::format(printf, 3, 4)]]
+void recent_saw(enum recent_kind kind, uint64_t key, const char *format, ...);
 /* Record what another node reports that it did. It replaces an event with the same key,
  * and may be reported any number of times. */
 void recent_merge(const struct recent_event *event);

@@ -21,8 +21,8 @@ struct lookups {
 /* Resolve a valid HOST:PORT for a TCP socket, unless that has begun already. The list is
  * lent until lookups_forget(). Return 0 or the error of getaddrinfo(3).
  * EAI_INPROGRESS: ask again later. */
-MUST_USE int lookups_find(struct lookups *all, const char *address,
-			  const struct addrinfo **list);
+[[nodiscard]] int lookups_find(struct lookups *all, const char *address,
+			       const struct addrinfo **list);
 /* Drop all answers, including those that have yet to come. */
 void lookups_forget(struct lookups *all);
 

@@ -46,19 +46,19 @@ struct mount_table {
 int mount_table_open(struct mount_table *table, const char *pid);
 /* Read the next mount. The texts in line are lent until the next call. False:
  * there are no more. */
-MUST_USE bool mount_table_next(struct mount_table *table,
-			       struct mount_table_line *line);
+[[nodiscard]] bool mount_table_next(struct mount_table *table,
+				    struct mount_table_line *line);
 void mount_table_close(struct mount_table *table);
 
 /* The rest of this file uses the table of the calling process. */
 
 /* Append the mount point of the first mount of raftfs, if there is one. Return
  * whether it is the only one. */
-MUST_USE bool mount_table_find_only(struct buffer *place);
+[[nodiscard]] bool mount_table_find_only(struct buffer *place);
 /* Find the topmost mount at this absolute path. False: nothing is mounted
  * there, or the table cannot be read. */
-MUST_USE bool mount_table_at(const char *place,
-			     struct mount_table_mount *mount);
+[[nodiscard]] bool mount_table_at(const char *place,
+				  struct mount_table_mount *mount);
 /* Append the longest mount point, other than the root, that the path begins with. No name
  * is looked up. Return whether raftfs is mounted there. */
 bool mount_table_above(struct bytes path, struct buffer *place);
@@ -77,9 +77,9 @@ void mount_table_watch_again(struct mount_table_watch *watch,
 			     const struct mount_table_mount *mount);
 /* Was the watched mount unmounted? Also true if it was only detached (umount
  * -l), or if copies of it remain elsewhere. */
-MUST_USE bool mount_table_is_gone(const struct mount_table_watch *watch);
+[[nodiscard]] bool mount_table_is_gone(const struct mount_table_watch *watch);
 /* Was it unmounted, together with every bind mount of it in this namespace? */
-MUST_USE bool mount_table_is_unused(const struct mount_table_watch *watch);
+[[nodiscard]] bool mount_table_is_unused(const struct mount_table_watch *watch);
 void mount_table_unwatch(struct mount_table_watch *watch);
 
 #endif

@@ -16,7 +16,8 @@ static bool is_socket(int fd, const void *socket)
 	return fd == *(const int *)socket;
 }
 
-static NORETURN void run_child(const struct subprocess_task *task, int socket)
+[[noreturn]] static void run_child(const struct subprocess_task *task,
+				   int socket)
 {
 	sigset_t all;
 

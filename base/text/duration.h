@@ -10,6 +10,6 @@
 /* Read a decimal number of at most nine digits before its point, and one of the units
  * ms, s, m, h, d and w, which may follow a blank and be spelled out. Without a unit it
  * means seconds. The result is rounded up. False: the text is something else. */
-MUST_USE bool duration_parse(const char *text, uint64_t *duration_ms);
+[[nodiscard]] bool duration_parse(const char *text, uint64_t *duration_ms);
 
 #endif

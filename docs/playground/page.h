@@ -22,8 +22,8 @@ void IMPORT(page_number)(const char *name, uint64_t value);
 void IMPORT(page_text)(const char *name, const char *value);
 void IMPORT(page_record)(const char *type);
 /* Throws an exception. The module must not be used afterwards. */
-NORETURN void IMPORT(page_abort)(const char *condition, const char *file,
-				 int line);
+[[noreturn]] void IMPORT(page_abort)(const char *condition, const char *file,
+				     int line);
 
 /* A set of nodes has bit i for node i. Functions that return an int return the
  * status of raft_step(). */

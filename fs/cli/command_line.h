@@ -13,7 +13,7 @@
  * and `COMMAND --help` becomes `help COMMAND`. Return 0, or STATUS_INVALID with one
  * line in problem. a->command is set even then, if the user has named one. Call
  * arguments_deinit() in either case. */
-MUST_USE int command_line_parse(struct arguments *a, int argc, char **argv,
-				struct buffer *problem);
+[[nodiscard]] int command_line_parse(struct arguments *a, int argc, char **argv,
+				     struct buffer *problem);
 
 #endif

@@ -14,8 +14,8 @@
 enum { EXIT_CONDITION_FAILED = 4 };
 
 /* Put the condition of the command line into the request, if there is one. */
-MUST_USE int condition_take(struct run *run);
+[[nodiscard]] int condition_take(struct run *run);
 /* Do what run_send() does, and tell a failed condition from other failures. */
-MUST_USE int condition_send(struct run *run);
+[[nodiscard]] int condition_send(struct run *run);
 
 #endif

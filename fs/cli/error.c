@@ -12,7 +12,7 @@
 
 static const char *usage_advice;
 
-PRINTF_LIKE(2, 0)
+[[gnu::format(printf, 2, 0)]]
 static void print_line(const char *suffix, const char *format,
 		       va_list arguments)
 {

@@ -99,7 +99,8 @@ bool find_socket_lets_wait(const char *path)
 
 typedef void (*looker)(const char *path, struct answer *answer);
 
-NORETURN static void look_and_tell(looker look, const char *path, int pipe_fd)
+[[noreturn]] static void look_and_tell(looker look, const char *path,
+				       int pipe_fd)
 {
 	struct answer answer = {.error = 0};
 

@@ -11,8 +11,8 @@
  * -ENOENT, -ENOTDIR, -ENOTCONN, ...: no raftfs is mounted there; -EXDEV: the path
  * is inside a mount; -ETIMEDOUT: its daemon does not answer; and the errors of
  * find_socket_ask_holder(). */
-MUST_USE int find_socket(const struct arguments *a, struct buffer *socket,
-			 struct buffer *problem);
+[[nodiscard]] int find_socket(const struct arguments *a, struct buffer *socket,
+			      struct buffer *problem);
 
 /* If path is in a mount for which a holder answers, say so in problem, and return
  * the negated error of fs/control/holder_question.h. Otherwise return 0, within a
@@ -27,8 +27,9 @@ bool find_socket_is_served(const char *mountpoint);
 bool find_socket_is_served_by(const char *mountpoint, const char *socket);
 /* For a user who may not use the socket: append .raftfs/health from a mount of its daemon.
  * False: none was found, or it does not answer. */
-MUST_USE bool find_socket_read_health(const struct arguments *a,
-				      const char *socket, struct buffer *out);
+[[nodiscard]] bool find_socket_read_health(const struct arguments *a,
+					   const char *socket,
+					   struct buffer *out);
 /* Is there a directory with this name? If there is no answer within a second, the
  * name is in a mount whose daemon hangs. It counts as a directory then, and
  * find_socket() reports the problem. */

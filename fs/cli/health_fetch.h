@@ -12,8 +12,9 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 				  struct buffer *out);
 /* If the user may not ask the daemon, append the lines that its mount shows to everybody,
  * never JSON. False: the user may ask, or there is no such mount. */
-MUST_USE bool health_fetch_from_mount(const struct arguments *a,
-				      const char *socket, struct buffer *out);
+[[nodiscard]] bool health_fetch_from_mount(const struct arguments *a,
+					   const char *socket,
+					   struct buffer *out);
 /* Report that there is no daemon to ask. error: a negative errno. */
 enum health_severity health_fetch_failed(const struct arguments *a, int error,
 					 const char *problem,

@@ -40,7 +40,8 @@ enum tree_path_use {
 
 /* Check the path, find the socket, and put the path into the request. It is lent as
  * long as the run. nullptr: the user has given none. */
-MUST_USE int tree_path_take(struct run *run, const char *path, unsigned use);
+[[nodiscard]] int tree_path_take(struct run *run, const char *path,
+				 unsigned use);
 /* Append each name of the path with a slash before it, and apply "." and "..". Return
  * the size of the path up to the last of those, or 0. */
 size_t tree_path_append(const char *path, struct buffer *plain);
@@ -57,6 +58,6 @@ bool tree_path_may_mean_mount(const struct run *run);
  * there. */
 bool tree_path_is_surely_absent(const struct run *run);
 /* All of a command whose only argument is a path. */
-MUST_USE int tree_path_run(const struct arguments *a, unsigned use);
+[[nodiscard]] int tree_path_run(const struct arguments *a, unsigned use);
 
 #endif

@@ -9,6 +9,6 @@
 /* Append the value and a newline, as echo(1) would. For nullptr and "-", append all of
  * stdin instead, or one byte more than LIMIT_WRITE_BYTES. Return 0, or the errno of
  * reading stdin. */
-MUST_USE int value_read(const char *value, struct buffer *content);
+[[nodiscard]] int value_read(const char *value, struct buffer *content);
 
 #endif

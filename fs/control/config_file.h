@@ -35,13 +35,13 @@ struct config_file {
 	size_t count;
 };
 
-MUST_USE int config_file_read(struct config_file *f, const char *path,
-			      struct buffer *problem);
+[[nodiscard]] int config_file_read(struct config_file *f, const char *path,
+				   struct buffer *problem);
 /* The same in two steps. */
-MUST_USE int config_file_load(const char *path, struct buffer *text,
-			      struct buffer *problem);
-MUST_USE int config_file_parse(struct config_file *f, const char *path,
-			       struct bytes text, struct buffer *problem);
+[[nodiscard]] int config_file_load(const char *path, struct buffer *text,
+				   struct buffer *problem);
+[[nodiscard]] int config_file_parse(struct config_file *f, const char *path,
+				    struct bytes text, struct buffer *problem);
 void config_file_deinit(struct config_file *f);
 
 /* The arguments are borrowed. If the line is malformed, problem has its message, and

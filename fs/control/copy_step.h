@@ -47,7 +47,7 @@ struct copy_step {
 void copy_step_encode(const struct copy_step *step,
 		      struct message_request *request);
 /* The step points into the request. STATUS_MALFORMED. */
-MUST_USE int copy_step_decode(const struct message_request *request,
-			      struct copy_step *step);
+[[nodiscard]] int copy_step_decode(const struct message_request *request,
+				   struct copy_step *step);
 
 #endif

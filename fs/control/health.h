@@ -72,16 +72,15 @@ struct health {
 
 /* Add a problem, and return it. The format gives `what`; `action` is copied. Problems
  * beyond HEALTH_PROBLEMS are dropped, and nullptr is returned. */
-PRINTF_LIKE(5, 6)
-struct health_problem *health_add(struct health *h,
-				  enum health_severity severity,
-				  const char *about, const char *action,
-				  const char *format, ...);
+[[gnu::format(printf, 5, 6)]]
+struct health_problem *
+health_add(struct health *h, enum health_severity severity, const char *about,
+	   const char *action, const char *format, ...);
 /* Add a note, whose text must be ASCII. Every user can read it, so it
  * has no paths. It has no ";", which separates the notes of a line, and no "|",
  * with which the performance data of a monitoring plugin begins. Notes beyond
  * HEALTH_NOTES are dropped. */
-PRINTF_LIKE(3, 4)
+[[gnu::format(printf, 3, 4)]]
 void health_note(struct health *h, const char *about, const char *format, ...);
 void health_deinit(struct health *h);
 

@@ -13,13 +13,13 @@
 
 /* A limit that the request does not name is 0. -EINVAL: problem has one line that
  * says what is wrong. */
-MUST_USE int limit_args_parse(const struct message_request *request,
-			      struct fs_capacity *wanted,
-			      struct buffer *problem);
+[[nodiscard]] int limit_args_parse(const struct message_request *request,
+				   struct fs_capacity *wanted,
+				   struct buffer *problem);
 /* The same for the limits of a directory. One that is not named is FS_QUOTA_KEEP, and
  * "none" is 0. */
-MUST_USE int limit_args_parse_directory(const struct message_request *request,
-					struct usage_part *wanted,
-					struct buffer *problem);
+[[nodiscard]] int
+limit_args_parse_directory(const struct message_request *request,
+			   struct usage_part *wanted, struct buffer *problem);
 
 #endif

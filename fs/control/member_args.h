@@ -13,7 +13,8 @@
 bool member_args_only_show(const struct message_request *request);
 /* Read any other request. The change points into it. Return nullptr, or the usage of
  * the command if the arguments are wrong. */
-MUST_USE const char *member_args_parse(const struct message_request *request,
-				       struct member_change *change);
+[[nodiscard]] const char *
+member_args_parse(const struct message_request *request,
+		  struct member_change *change);
 
 #endif

@@ -76,9 +76,9 @@ void message_encode_response(const struct message_response *response,
 
 /* Decode the body of a frame. STATUS_MALFORMED: that fails, or a limit is
  * exceeded. */
-MUST_USE int message_decode_request(struct bytes body,
-				    struct message_request *request);
-MUST_USE int message_decode_response(struct bytes body,
-				     struct message_response *response);
+[[nodiscard]] int message_decode_request(struct bytes body,
+					 struct message_request *request);
+[[nodiscard]] int message_decode_response(struct bytes body,
+					  struct message_response *response);
 
 #endif

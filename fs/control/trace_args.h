@@ -9,7 +9,7 @@
 #include "fs/control/message.h"
 
 /* -EINVAL: problem has one line that says what is wrong. */
-MUST_USE int trace_args_parse(const struct message_request *request,
-			      uint32_t *seconds, struct buffer *problem);
+[[nodiscard]] int trace_args_parse(const struct message_request *request,
+				   uint32_t *seconds, struct buffer *problem);
 
 #endif

@@ -28,9 +28,9 @@ enum watch_arg {
 	WATCH_ARG_COUNT,
 };
 
-MUST_USE bool watch_count_parse(const char *text, uint64_t *count);
-MUST_USE bool watch_position_parse(const char *text,
-				   struct fs_position *position);
+[[nodiscard]] bool watch_count_parse(const char *text, uint64_t *count);
+[[nodiscard]] bool watch_position_parse(const char *text,
+					struct fs_position *position);
 void watch_position_print(struct fs_position position, struct buffer *out);
 
 #endif

@@ -31,7 +31,7 @@ struct daemon {
 /* Check what can be checked before the forks: the limit of open files, the mount
  * point, and that no other daemon uses the data directory. STATUS_BUSY: one does,
  * or the mount point is in use. After any error, problem has one line. */
-MUST_USE int daemon_prepare(struct daemon *d, struct buffer *problem);
+[[nodiscard]] int daemon_prepare(struct daemon *d, struct buffer *problem);
 /* Serve until the shutdown, and return the exit code. */
 int daemon_run(struct daemon *d);
 /* Return the configuration of the node. It points into d. */

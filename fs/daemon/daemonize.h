@@ -42,7 +42,7 @@ void daemonize_drop_inherited(const struct reexec *r, const char *file);
 /* Fork; call it before any thread is started. In the parent, return true after
  * the child's report, and set the exit code. In the child, return false: it has
  * a session of its own and its working directory is "/". */
-MUST_USE bool daemonize_begin(struct daemonize *d, int *exit_code);
+[[nodiscard]] bool daemonize_begin(struct daemonize *d, int *exit_code);
 /* Leave the report to a child of this process. */
 void daemonize_delegate(struct daemonize *d);
 /* Start the threads of the log, after the last fork. In the background it goes

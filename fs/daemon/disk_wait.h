@@ -18,7 +18,7 @@ enum { EXIT_DISK_HAS_COME = 75 }; /* raftfs.service starts the next daemon */
 
 /* Wait for as long as the caller of the daemon may be held up, and check the options
  * again. Call it before the forks. Errors as for options_parse(). */
-MUST_USE int disk_wait_briefly(struct daemon *d, struct buffer *problem);
+[[nodiscard]] int disk_wait_briefly(struct daemon *d, struct buffer *problem);
 /* Call it before anything is done about the mount point. If that is on the missing disk,
  * too, this process gets no_mount, because the disk would hide its mount. */
 void disk_wait_prepare(struct options *o);

@@ -14,7 +14,8 @@
  * may take half a minute. One that still serves gets 3 s, because it may have
  * been told to exit just now. STATUS_BUSY: it is still there; problem has one
  * line. Blocks; locks nothing. */
-MUST_USE int previous_daemon_wait(const char *data, struct buffer *problem);
+[[nodiscard]] int previous_daemon_wait(const char *data,
+				       struct buffer *problem);
 /* Has a guard restarted the daemon of this directory, with the arguments of
  * this process? A script that has killed a daemon may go on to start it
  * again. */

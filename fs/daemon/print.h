@@ -8,6 +8,7 @@
 #include "base/check.h"
 
 /* Print the text, escaped as in the log (base/text/escape.h), and a newline. */
-void print_line(FILE *to, const char *format, ...) PRINTF_LIKE(2, 3);
+[[gnu::format(printf, 2, 3)]]
+void print_line(FILE *to, const char *format, ...);
 
 #endif

@@ -19,24 +19,24 @@ struct mount;
  * STATUS_INVALID: not a directory, or an unknown option; STATUS_BUSY: a running
  * raftfs is mounted there; STATUS_TIMED_OUT: it does not answer;
  * STATUS_DENIED; STATUS_IO. problem: one line. */
-MUST_USE int mount_prepare(const struct mount_config *config,
-			   struct buffer *problem);
+[[nodiscard]] int mount_prepare(const struct mount_config *config,
+				struct buffer *problem);
 /* Mount. The tree is visible on return. Errors as for mount_prepare(). */
-MUST_USE int mount_open(const struct mount_config *config, struct mount **mount,
-			struct buffer *problem);
+[[nodiscard]] int mount_open(const struct mount_config *config,
+			     struct mount **mount, struct buffer *problem);
 /* Mount without serving, for the holder. INIT is answered, and is recorded in
  * config->takeover_state. *device is returned; a daemon takes it over with
  * inherited_device. kv is not needed, and no thread is started. Errors as for
  * mount_prepare(). */
-MUST_USE int mount_hold(const struct mount_config *config, int *device,
-			struct buffer *problem);
+[[nodiscard]] int mount_hold(const struct mount_config *config, int *device,
+			     struct buffer *problem);
 int mount_device(const struct mount *mount); /* its /dev/fuse */
 /* Serve until mount_stop(), an unmount from outside, or a failure of the device
  * (STATUS_IO). Blocks. An unmount from outside counts once the last mount of
  * the tree in this mount namespace is gone, bind mounts included. Programs that
  * still use the tree through a copy of the mount in a container, or after
  * umount -l, lose it then (ENOTCONN). */
-MUST_USE int mount_serve(struct mount *mount);
+[[nodiscard]] int mount_serve(struct mount *mount);
 /* Have the kernel write back the dirty pages of memory maps, because the next
  * daemon could not tell what has changed in them. Any thread; blocks for at
  * most timeout_ms. */

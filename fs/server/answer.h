@@ -20,8 +20,8 @@ enum call_progress answer_part(struct command_call *call, call_step next);
  * when the connection's next request has arrived. */
 enum call_progress answer_and_listen(struct command_call *call, call_step next);
 /* Add a line for the user's stderr to the response that follows. */
-void answer_warn(struct command_call *call, const char *format, ...)
-	PRINTF_LIKE(2, 3);
+[[gnu::format(printf, 2, 3)]]
+void answer_warn(struct command_call *call, const char *format, ...);
 /* Call this after the first response of a read has been filled in, also with an
  * error. If the node has no quorum, add a warning. Return `progress`. */
 enum call_progress answer_mark_stale(struct command_call *call,
@@ -32,8 +32,9 @@ enum call_progress answer_mark_stale(struct command_call *call,
 /* Answer with a positive errno, or with success and no data for 0. */
 enum call_progress answer_errno(struct command_call *call, int error);
 /* The same with a reason for the user. */
+[[gnu::format(printf, 3, 4)]]
 enum call_progress answer_refuse(struct command_call *call, int error,
-				 const char *format, ...) PRINTF_LIKE(3, 4);
+				 const char *format, ...);
 /* Answer that a barrier or a proposal has failed with this status. The reason is
  * the cluster's, if it has one. */
 enum call_progress answer_status(struct command_call *call, int status);

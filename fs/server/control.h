@@ -46,8 +46,9 @@ struct control;
 
 /* STATUS_IO, STATUS_DENIED, STATUS_INVALID (the path is too long for a socket).
  * problem: one line. */
-MUST_USE int control_start(const struct control_config *config,
-			   struct control **result, struct buffer *problem);
+[[nodiscard]] int control_start(const struct control_config *config,
+				struct control **result,
+				struct buffer *problem);
 void control_stop(struct control *control); /* removes the socket; blocks */
 
 #endif

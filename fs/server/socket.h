@@ -11,14 +11,14 @@
  * the open directory of the file, for socket_remove(). STATUS_INVALID: the path
  * is too long for a socket. STATUS_DENIED. STATUS_IO: also if the path exists
  * and is not a socket. */
-MUST_USE int socket_bind(const char *path, int *fd, int *directory,
-			 struct buffer *problem);
+[[nodiscard]] int socket_bind(const char *path, int *fd, int *directory,
+			      struct buffer *problem);
 /* Remove the file from its directory and close `directory`. If the path leads
  * to another directory by now, what is there stays. */
 void socket_remove(const char *path, int directory);
 
 /* Append one line that describes errno, and return the status for it. */
-MUST_USE int socket_fail(struct buffer *problem, const char *path,
-			 const char *what);
+[[nodiscard]] int socket_fail(struct buffer *problem, const char *path,
+			      const char *what);
 
 #endif

@@ -42,7 +42,7 @@ void watch_set_remove(struct watch_set *s, const struct waiting_watch *watch);
 /* Read at most WATCH_SET_SCAN_EVENTS events from the view r. Remove each watch that
  * one concerns, or whose next event cannot be read, and pass it to wake(), which
  * must not use the set. Return whether events are left for another scan. */
-MUST_USE bool watch_set_scan(struct watch_set *s, struct kv_reader *r,
-			     void (*wake)(struct waiting_watch *watch));
+[[nodiscard]] bool watch_set_scan(struct watch_set *s, struct kv_reader *r,
+				  void (*wake)(struct waiting_watch *watch));
 
 #endif

@@ -36,6 +36,7 @@ struct fs_capacity {
 uint32_t fs_capacity_level(const struct fs_capacity *capacity);
 void fs_capacity_encode(const struct fs_capacity *capacity, struct buffer *out);
 /* Read the limits in force. Errors as for fs_getattr() of the root. */
-MUST_USE int fs_capacity(struct kv_reader *r, struct fs_capacity *capacity);
+[[nodiscard]] int fs_capacity(struct kv_reader *r,
+			      struct fs_capacity *capacity);
 
 #endif

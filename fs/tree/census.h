@@ -26,8 +26,8 @@ struct fs_census {
 
 /* Read further inodes for so many units. After the last, the next step begins a new
  * count. 0, or a negative errno (records/record.h). */
-MUST_USE int fs_census_step(struct fs_census *c, struct kv_reader *r,
-			    size_t units);
+[[nodiscard]] int fs_census_step(struct fs_census *c, struct kv_reader *r,
+				 size_t units);
 /* Free its memory, and make it all zeros again. */
 void fs_census_reset(struct fs_census *c);
 

@@ -45,33 +45,34 @@ int64_t change_now(const struct change *c);
  * the operation returns. Use this for reads after the first staged change. */
 void change_keep_failure(struct change *c, int rc);
 
-MUST_USE int change_counters(struct change *c);
+[[nodiscard]] int change_counters(struct change *c);
 /* Return a number that was never used before. Call change_counters() first. */
 uint64_t change_draw(struct change *c);
 /* Stage the counters and the quota, if they have changed. */
 void change_stage_sums(struct change *c);
 /* -ENOSPC: so much more for inode would exceed a limit of the tree or of its quota. */
-MUST_USE int change_require_room(struct change *c, const struct inode *inode,
-				 struct usage_part more);
+[[nodiscard]] int change_require_room(struct change *c,
+				      const struct inode *inode,
+				      struct usage_part more);
 /* A part of inode that was charged `before` bytes now takes `after`. -ENOSPC: it
  * grows, and would exceed a limit. */
-MUST_USE int change_usage(struct change *c, const struct inode *inode,
-			  uint64_t before, uint64_t after);
+[[nodiscard]] int change_usage(struct change *c, const struct inode *inode,
+			       uint64_t before, uint64_t after);
 /* Record that inode holds `stored` bytes, and charge it for them (inode.h, T2
  * and T3). -ENOSPC: it would exceed a limit. A smaller charge is never
  * refused. */
-MUST_USE int change_charge(struct change *c, struct inode *inode,
-			   uint64_t stored);
+[[nodiscard]] int change_charge(struct change *c, struct inode *inode,
+				uint64_t stored);
 /* The same if the operation goes on to change the padding of inode by so much
  * (overhead.h). The quota judges the sum of both. */
-MUST_USE int change_charge_padded(struct change *c, struct inode *inode,
-				  uint64_t stored, int64_t padding_bytes);
+[[nodiscard]] int change_charge_padded(struct change *c, struct inode *inode,
+				       uint64_t stored, int64_t padding_bytes);
 
 /* Read the directory in which name is to be looked up, made or removed. -EPERM:
  * name is .raftfs in the root; -ESTALE; -ENOTDIR; -ENOENT: the directory was
  * removed. */
-MUST_USE int change_dir(struct change *c, uint64_t ino, struct bytes name,
-			struct inode *dir);
+[[nodiscard]] int change_dir(struct change *c, uint64_t ino, struct bytes name,
+			     struct inode *dir);
 bool name_is_dots(struct bytes name);			/* "." or ".." */
 bool name_is_reserved(uint64_t dir, struct bytes name); /* .raftfs */
 
@@ -85,8 +86,8 @@ void change_touch_content(struct change *c, struct inode *inode);
 /* All content of a file is about to be removed (lineage.h, LI1). */
 void change_note_emptying(struct change *c, struct inode *file);
 /* Check the condition of fs_op.version. -ECANCELED: it does not hold. */
-MUST_USE int change_require_version(const struct change *c,
-				    const struct inode *inode);
+[[nodiscard]] int change_require_version(const struct change *c,
+					 const struct inode *inode);
 /* Return the attributes of inode as the result of the operation. */
 void change_result(struct change *c, const struct inode *inode);
 
@@ -96,8 +97,8 @@ void change_result(struct change *c, const struct inode *inode);
  * link it yet. Its mode, uid and gid are those of the operation, and a
  * set-group-ID bit, a default ACL and the quota of dir are honored. -ENOSPC: too many
  * inodes, or no space for the ACL. */
-MUST_USE int change_make(struct change *c, struct inode *dir, uint32_t type,
-			 struct inode *made);
+[[nodiscard]] int change_make(struct change *c, struct inode *dir,
+			      uint32_t type, struct inode *made);
 /* Stage a name in dir for inode, together with dir and inode themselves. */
 void change_link(struct change *c, struct inode *dir, struct bytes name,
 		 struct inode *inode);
@@ -118,58 +119,59 @@ void notification_add_entry(struct change *c, uint64_t dir, struct bytes name,
 
 /* --- The operations (op_table.c) ------------------------------------------ */
 
-MUST_USE int op_init_root(struct change *c);
-MUST_USE int op_create(struct change *c);
-MUST_USE int op_mkdir(struct change *c);
-MUST_USE int op_symlink(struct change *c);
-MUST_USE int op_mknod(struct change *c);
-MUST_USE int op_link(struct change *c);
-MUST_USE int op_unlink(struct change *c);
-MUST_USE int op_rmdir(struct change *c);
-MUST_USE int op_rename(struct change *c);
-MUST_USE int op_write(struct change *c);
-MUST_USE int op_set(struct change *c);
-MUST_USE int op_setattr(struct change *c);
-MUST_USE int op_empty(struct change *c);
-MUST_USE int op_xattr(struct change *c); /* SETXATTR and REMOVEXATTR */
-MUST_USE int op_purge(struct change *c);
-MUST_USE int op_limits(struct change *c);
-MUST_USE int op_lock(struct change *c); /* all four kinds of lock.h */
-MUST_USE int op_reclaim(struct change *c);
-MUST_USE int op_range(struct change *c); /* ALLOCATE, PUNCH and ZERO */
-MUST_USE int op_copy(struct change *c);
-MUST_USE int op_patch(struct change *c);
-MUST_USE int op_stage(struct change *c);
-MUST_USE int op_replace(struct change *c);
-MUST_USE int op_discard(struct change *c);
-MUST_USE int op_quota(struct change *c);
+[[nodiscard]] int op_init_root(struct change *c);
+[[nodiscard]] int op_create(struct change *c);
+[[nodiscard]] int op_mkdir(struct change *c);
+[[nodiscard]] int op_symlink(struct change *c);
+[[nodiscard]] int op_mknod(struct change *c);
+[[nodiscard]] int op_link(struct change *c);
+[[nodiscard]] int op_unlink(struct change *c);
+[[nodiscard]] int op_rmdir(struct change *c);
+[[nodiscard]] int op_rename(struct change *c);
+[[nodiscard]] int op_write(struct change *c);
+[[nodiscard]] int op_set(struct change *c);
+[[nodiscard]] int op_setattr(struct change *c);
+[[nodiscard]] int op_empty(struct change *c);
+[[nodiscard]] int op_xattr(struct change *c); /* SETXATTR and REMOVEXATTR */
+[[nodiscard]] int op_purge(struct change *c);
+[[nodiscard]] int op_limits(struct change *c);
+[[nodiscard]] int op_lock(struct change *c); /* all four kinds of lock.h */
+[[nodiscard]] int op_reclaim(struct change *c);
+[[nodiscard]] int op_range(struct change *c); /* ALLOCATE, PUNCH and ZERO */
+[[nodiscard]] int op_copy(struct change *c);
+[[nodiscard]] int op_patch(struct change *c);
+[[nodiscard]] int op_stage(struct change *c);
+[[nodiscard]] int op_replace(struct change *c);
+[[nodiscard]] int op_discard(struct change *c);
+[[nodiscard]] int op_quota(struct change *c);
 
 /* Put op->limits into dir->quota_max. -EINVAL: one is out of range. */
-MUST_USE int op_quota_take(const struct fs_op *op, struct inode *dir);
+[[nodiscard]] int op_quota_take(const struct fs_op *op, struct inode *dir);
 /* Do what op_write() does, with this data instead of that of the operation. */
-MUST_USE int op_write_data(struct change *c, struct bytes data);
+[[nodiscard]] int op_write_data(struct change *c, struct bytes data);
 /* The content of inode was written to: clear its privileges, update its times,
  * stage it and tell the watchers. This is never refused. */
-MUST_USE int op_write_finish(struct change *c, struct inode *inode);
+[[nodiscard]] int op_write_finish(struct change *c, struct inode *inode);
 /* The same after a change that is no rewrite and leaves the file with this lineage. */
-MUST_USE int op_write_finish_with(struct change *c, struct inode *inode,
-				  const struct lineage *lineage);
+[[nodiscard]] int op_write_finish_with(struct change *c, struct inode *inode,
+				       const struct lineage *lineage);
 /* Would this PATCH store no more bytes than r has? False if that is not known. */
 bool op_patch_fills_no_hole(struct kv_reader *r, const struct fs_op *op);
 /* Return how many bytes a COPY writes if its source is long enough. */
 size_t op_copy_bytes_max(const struct fs_op *op);
 
 /* Give a new inode the default ACL of dir, or else apply the umask. -ENOSPC. */
-MUST_USE int op_xattr_inherit(struct change *c, struct inode *dir,
-			      struct inode *made);
+[[nodiscard]] int op_xattr_inherit(struct change *c, struct inode *dir,
+				   struct inode *made);
 /* The content or the owner of inode changes: remove its file capabilities. With
  * FS_KILLPRIV also clear setuid, and setgid if the group may execute or with
  * FS_KILL_SETGID. This is never refused, so it may follow staging. The caller
  * puts the inode. */
-MUST_USE int op_xattr_drop_privileges(struct change *c, struct inode *inode);
+[[nodiscard]] int op_xattr_drop_privileges(struct change *c,
+					   struct inode *inode);
 
 /* Remove the locks and requests of c->at->session. There is no c->op. */
-MUST_USE int op_lock_end_session(struct change *c);
+[[nodiscard]] int op_lock_end_session(struct change *c);
 /* Propose FS_OP_GRANT for each file where it would grant something. */
 void op_lock_gc(const struct kv_gc *t);
 

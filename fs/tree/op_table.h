@@ -64,6 +64,6 @@ bool op_table_has_claims(const struct fs_op *op);
 
 /* Decode the fields of an operation without checking their values (op.c).
  * STATUS_MALFORMED: the bytes are no valid message. */
-MUST_USE int op_decode_unchecked(struct bytes encoded, struct fs_op *op);
+[[nodiscard]] int op_decode_unchecked(struct bytes encoded, struct fs_op *op);
 
 #endif

@@ -10,7 +10,7 @@
 
 /* The read is a look-up of name in the directory ino or, if name is empty, one of ino itself.
  * False: the state cannot be read. r must be a view. */
-MUST_USE bool fs_read_keys(struct kv_reader *r, uint64_t ino, struct bytes name,
-			   struct kv_cache_keys *keys);
+[[nodiscard]] bool fs_read_keys(struct kv_reader *r, uint64_t ino,
+				struct bytes name, struct kv_cache_keys *keys);
 
 #endif

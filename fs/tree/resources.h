@@ -36,6 +36,7 @@ struct fs_resources {
 void fs_resource_consider(struct fs_resource *resource, uint32_t uid,
 			  uint64_t used);
 /* Errors as for fs_getattr() of the root. */
-MUST_USE int fs_resources(struct kv_reader *r, struct fs_resources *resources);
+[[nodiscard]] int fs_resources(struct kv_reader *r,
+			       struct fs_resources *resources);
 
 #endif

@@ -28,7 +28,8 @@ json_t *driver_serve_without_tree(const struct plugin *p,
 				  const struct volume_request *request,
 				  const char *cause);
 /* The text may have any bytes. */
-json_t *driver_error(const char *format, ...) PRINTF_LIKE(1, 2);
+[[gnu::format(printf, 1, 2)]]
+json_t *driver_error(const char *format, ...);
 bool driver_is_error(const json_t *answer);
 
 #endif

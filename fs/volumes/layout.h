@@ -45,20 +45,21 @@ enum {
 
 /* Open the directories, and make those that are missing. Return 0 or an error. Call
  * layout_close() in either case. */
-MUST_USE int layout_open(struct layout *l, const struct layout_place *place);
+[[nodiscard]] int layout_open(struct layout *l,
+			      const struct layout_place *place);
 void layout_close(struct layout *l);
 /* Return a descriptor of .plugin/removed, or an error. Only a removal makes it, so that
  * the other calls need neither a quorum nor space after an upgrade from 0.3.0. */
-MUST_USE int layout_open_removed(const struct layout *l, bool may_make);
+[[nodiscard]] int layout_open_removed(const struct layout *l, bool may_make);
 /* Open a subdirectory as LY1 requires. Return a descriptor or a negative errno.
  * -ENOTDIR: it is a symbolic link or a file; -EXDEV: something is mounted on it. */
-MUST_USE int layout_descend(const struct layout *l, int parent,
-			    const char *name);
+[[nodiscard]] int layout_descend(const struct layout *l, int parent,
+				 const char *name);
 /* For a name that no other node chooses. */
 uint64_t layout_random(void);
 /* Wait until a quorum confirms that this node is current, whatever --reads says.
  * Return 0 or a negative errno. */
-MUST_USE int layout_barrier(const struct layout *l);
+[[nodiscard]] int layout_barrier(const struct layout *l);
 /* Does this error mean that the node is stopped, or cannot answer yet? */
 bool layout_is_away(int rc);
 /* Is this path in a tree, or would it be if it were made? */

@@ -11,6 +11,6 @@
  * which nobody listens is replaced. Return the descriptor or a negative errno.
  * -EADDRINUSE: somebody listens there, or it is no socket. It changes the umask for a
  * moment, so call it before other threads start. */
-MUST_USE int listener_open(const char *path);
+[[nodiscard]] int listener_open(const char *path);
 
 #endif

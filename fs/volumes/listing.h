@@ -16,8 +16,8 @@ struct listing {
 
 /* Return 0 or a negative errno. Call listing_deinit() in either case. The directory
  * is opened anew, so several threads may share the descriptor. */
-MUST_USE int listing_read(struct listing *l, int directory,
-			  enum listing_kind kind);
+[[nodiscard]] int listing_read(struct listing *l, int directory,
+			       enum listing_kind kind);
 bool listing_has(const struct listing *l, const char *name);
 void listing_deinit(struct listing *l);
 

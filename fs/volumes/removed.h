@@ -21,8 +21,8 @@
 bool removed_has_volume(int removed, const char *entry);
 /* Move the volumes that are a day old into the trash, and delete the empty entries. Return
  * 0 or a negative errno. */
-MUST_USE int removed_expire(const struct layout *l, int removed,
-			    struct ages *ages);
+[[nodiscard]] int removed_expire(const struct layout *l, int removed,
+				 struct ages *ages);
 /* Are more than 90 % of the bytes or inodes in use? The limits are those of the tree, or of
  * a limited directory that contains the volumes. */
 bool removed_needs_room(const struct layout *l);
@@ -30,7 +30,7 @@ bool removed_needs_room(const struct layout *l);
 bool removed_find_oldest(int removed, char entry[NAME_MAX + 1]);
 /* Move a volume into the trash before its time. Return 1, 0 if somebody else has taken it,
  * or a negative errno. */
-MUST_USE int removed_evict(const struct layout *l, int removed,
-			   const char *entry);
+[[nodiscard]] int removed_evict(const struct layout *l, int removed,
+				const char *entry);
 
 #endif

@@ -48,11 +48,12 @@ struct volume_request {
 };
 
 /* False: no call has this path. */
-MUST_USE bool volume_call_find(const char *path, enum volume_call *call);
+[[nodiscard]] bool volume_call_find(const char *path, enum volume_call *call);
 /* False: the body is invalid, and the cause is appended to problem. */
-MUST_USE bool volume_request_parse(enum volume_call call, struct bytes body,
-				   struct volume_request *request,
-				   struct buffer *problem);
+[[nodiscard]] bool volume_request_parse(enum volume_call call,
+					struct bytes body,
+					struct volume_request *request,
+					struct buffer *problem);
 /* A valid name is a single file name. It has no "@" and does not begin with a dot. */
 bool volume_name_is_valid(const char *name);
 

@@ -22,14 +22,15 @@
 struct uses *uses_open(int directory);
 /* Count a Mount, and take the handle of `registered`, also after an error. If it has
  * none, uses_restore() registers the use. The errors are those of the local disk. */
-MUST_USE int uses_begin(struct uses *u, const struct volume_request *request,
-			struct volume_use *registered);
+[[nodiscard]] int uses_begin(struct uses *u,
+			     const struct volume_request *request,
+			     struct volume_use *registered);
 /* Count an Unmount. One for an unknown use is ignored. */
 void uses_end(struct uses *u, const struct volume_request *request);
 bool uses_include(struct uses *u, const char *name);
 /* Register each use whose file is missing. End and log each use whose volume has been
  * removed or made anew, because Docker sends no Unmount for a volume that it cannot find.
  * One thread at a time. */
-MUST_USE int uses_restore(struct uses *u, const struct layout *l);
+[[nodiscard]] int uses_restore(struct uses *u, const struct layout *l);
 
 #endif

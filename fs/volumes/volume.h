@@ -52,29 +52,29 @@ struct volume_use {
 };
 
 /* -ENOENT is confirmed by a quorum. Success needs none. */
-MUST_USE int volume_find(const struct layout *l, const char *name,
-			 struct stat *st);
+[[nodiscard]] int volume_find(const struct layout *l, const char *name,
+			      struct stat *st);
 /* st is from volume_find(). A directory that was made by hand gives its last change. */
 time_t volume_creation_time(const struct layout *l, const char *name,
 			    const struct stat *st);
 /* -ENODATA: the volume has never had limits. */
-MUST_USE int volume_limits(const struct layout *l, const char *name,
-			   struct raftfs_limits *limits);
+[[nodiscard]] int volume_limits(const struct layout *l, const char *name,
+				struct raftfs_limits *limits);
 /* It is no error if the volume exists and agrees with the options that are given.
  * -EEXIST: it disagrees; VOLUME_SIZE_NEEDS_LEVEL, VOLUME_SIZE_IS_NESTED. */
-MUST_USE int volume_create(const struct layout *l, const char *name,
-			   const struct volume_options *options);
+[[nodiscard]] int volume_create(const struct layout *l, const char *name,
+				const struct volume_options *options);
 /* -EBUSY: the volume is in use, and the name of one host that uses it is appended to
  * `host`. */
-MUST_USE int volume_remove(const struct layout *l, const char *name,
-			   struct buffer *host);
+[[nodiscard]] int volume_remove(const struct layout *l, const char *name,
+				struct buffer *host);
 /* After an error, use->handle is -1. */
-MUST_USE int volume_use(const struct layout *l, const char *name,
-			struct volume_use *use);
+[[nodiscard]] int volume_use(const struct layout *l, const char *name,
+			     struct volume_use *use);
 /* The same, but without a quorum it succeeds if this node's copy of the tree has the
  * volume. Then use->handle is -1, and VO3 does not hold. */
-MUST_USE int volume_use_or_find(const struct layout *l, const char *name,
-				struct volume_use *use);
+[[nodiscard]] int volume_use_or_find(const struct layout *l, const char *name,
+				     struct volume_use *use);
 /* Close the handle, if there is one. With a quorum, the file is gone on return. */
 void volume_end_use(struct volume_use *use);
 /* The same without waiting. The file goes a moment later. */

@@ -41,7 +41,7 @@ struct kv_command {
 
 /* STATUS_MALFORMED: it does not decode, or breaks a rule of kv.proto.
  * STATUS_VERSION: this build does not know its kind. */
-MUST_USE int command_decode(struct kv_command *c, struct bytes payload);
+[[nodiscard]] int command_decode(struct kv_command *c, struct bytes payload);
 
 /* Return an entry with the operation, which has at most
  * COMMAND_OPERATION_BYTES. It has no session and number yet: call
@@ -136,7 +136,7 @@ enum peer_kind { PEER_ALIVE, PEER_HEARD };
 
 /* Decode a message into *a or *h and set *kind accordingly. STATUS_MALFORMED:
  * it does not decode. */
-MUST_USE int peer_decode(struct bytes message, enum peer_kind *kind,
-			 struct alive *a, struct heard *h);
+[[nodiscard]] int peer_decode(struct bytes message, enum peer_kind *kind,
+			      struct alive *a, struct heard *h);
 
 #endif

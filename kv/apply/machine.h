@@ -42,18 +42,18 @@ static inline uint64_t kv_at_stamp_ns(const struct kv_at *at)
 /* Add up the ids of the live sessions. gc() relies on the reports of these
  * sessions, so apply() can check that the leader has known them all.
  * STATUS_CORRUPT, STATUS_IO: the store failed. */
-MUST_USE int kv_sessions_sum(struct kv_reader *r, uint64_t *sum);
+[[nodiscard]] int kv_sessions_sum(struct kv_reader *r, uint64_t *sum);
 
 /* STATUS_NOT_FOUND: the session has ended. STATUS_CORRUPT, STATUS_IO: the store failed. */
-MUST_USE int kv_session_find_live(struct kv_reader *r, uint64_t session);
+[[nodiscard]] int kv_session_find_live(struct kv_reader *r, uint64_t session);
 
 /* From this level on, a session that ends is kept (session.h, SE4). */
 enum { KV_LEVEL_KEPT_SESSIONS = 6 };
 /* Is the session `kept` kept, and does it belong to the node of the session
  * `live`? If live is 0, it may belong to any node. STATUS_NOT_FOUND: no.
  * STATUS_CORRUPT, STATUS_IO: the store failed. */
-MUST_USE int kv_session_find_kept(struct kv_reader *r, uint64_t kept,
-				  uint64_t live);
+[[nodiscard]] int kv_session_find_kept(struct kv_reader *r, uint64_t kept,
+				       uint64_t live);
 
 /* What gc() may use. It runs only on the leader, whose state may be wrong. So
  * apply() must check whatever gc() concludes from it. */

@@ -37,8 +37,8 @@ struct record_key record_result(uint64_t session, uint64_t number);
 void membership_stage(struct kv_batch *b, uint64_t index, struct bytes payload);
 /* Read it back. index 0 and an empty payload: there is none yet.
  * STATUS_CORRUPT, STATUS_IO: the store failed. */
-MUST_USE int membership_load(struct kv_reader *r, uint64_t *index,
-			     struct buffer *payload);
+[[nodiscard]] int membership_load(struct kv_reader *r, uint64_t *index,
+				  struct buffer *payload);
 
 struct applied {
 	uint64_t index;
@@ -64,30 +64,31 @@ struct session {
 
 /* All fields are 0 if the state is empty. STATUS_CORRUPT, STATUS_IO: the store
  * failed. */
-MUST_USE int applied_load(struct kv_reader *r, struct applied *a);
+[[nodiscard]] int applied_load(struct kv_reader *r, struct applied *a);
 void applied_stage(struct kv_batch *b, const struct applied *a);
 
 /* STATUS_NOT_FOUND: the session has ended or was never opened. STATUS_CORRUPT,
  * STATUS_IO: the store failed. */
-MUST_USE int session_load(struct kv_reader *r, uint64_t id, struct session *s);
+[[nodiscard]] int session_load(struct kv_reader *r, uint64_t id,
+			       struct session *s);
 void session_stage(struct kv_batch *b, const struct session *s);
 
 /* Replace `result` by that of an operation. STATUS_NOT_FOUND: there is none.
  * STATUS_CORRUPT, STATUS_IO: the store failed. */
-MUST_USE int result_load(struct kv_reader *r, uint64_t session, uint64_t number,
-			 struct buffer *result);
+[[nodiscard]] int result_load(struct kv_reader *r, uint64_t session,
+			      uint64_t number, struct buffer *result);
 
 /* Visit every live session in rising order of id. Return false from visit to
  * end this. */
 typedef bool (*session_visit)(void *context, const struct session *s);
-MUST_USE int session_each(struct kv_reader *r, session_visit visit,
-			  void *context);
+[[nodiscard]] int session_each(struct kv_reader *r, session_visit visit,
+			       void *context);
 
 /* The same three for kept sessions (session.h, SE4). */
-MUST_USE int kept_session_load(struct kv_reader *r, uint64_t id,
-			       struct session *s);
+[[nodiscard]] int kept_session_load(struct kv_reader *r, uint64_t id,
+				    struct session *s);
 void kept_session_stage(struct kv_batch *b, const struct session *s);
-MUST_USE int kept_session_each(struct kv_reader *r, session_visit visit,
-			       void *context);
+[[nodiscard]] int kept_session_each(struct kv_reader *r, session_visit visit,
+				    void *context);
 
 #endif

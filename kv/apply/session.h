@@ -40,9 +40,9 @@ enum session_verdict {
 /* Look up an operation and remove the results below its low. result is replaced
  * if the verdict is SESSION_SETTLED. STATUS_CORRUPT, STATUS_IO: the store
  * failed. */
-MUST_USE int session_check(struct kv_batch *b, const struct kv_command *c,
-			   enum session_verdict *verdict,
-			   struct buffer *result);
+[[nodiscard]] int session_check(struct kv_batch *b, const struct kv_command *c,
+				enum session_verdict *verdict,
+				struct buffer *result);
 void session_store(struct kv_batch *b, const struct kv_command *c,
 		   struct bytes result);
 
@@ -59,16 +59,16 @@ struct session_change {
 /* Open session at->index for owner and end the one that owner had. A copy of the
  * command that opened the live session changes nothing, but names that session
  * in `opened`. A copy of an older one is ignored. */
-MUST_USE int session_open(struct kv_batch *b, const struct kv_at *at,
-			  const struct session_owner *owner,
-			  struct session_change *change);
+[[nodiscard]] int session_open(struct kv_batch *b, const struct kv_at *at,
+			       const struct session_owner *owner,
+			       struct session_change *change);
 /* End at->session. */
-MUST_USE int session_end(struct kv_batch *b, const struct kv_at *at,
-			 struct session_change *change);
+[[nodiscard]] int session_end(struct kv_batch *b, const struct kv_at *at,
+			      struct session_change *change);
 /* Remove the kept sessions that an opening at now_ns forgets (SE5), and append
  * their ids to `ids`, little-endian. */
-MUST_USE int session_forget(struct kv_batch *b,
-			    const struct kv_command *opening, uint64_t now_ns,
-			    struct buffer *ids);
+[[nodiscard]] int session_forget(struct kv_batch *b,
+				 const struct kv_command *opening,
+				 uint64_t now_ns, struct buffer *ids);
 
 #endif

@@ -44,16 +44,16 @@ struct archive {
  * STATUS_INTERRUPTED: cancelled was set. STATUS_EXISTS: refused by AR4.
  * STATUS_NOT_FOUND: the directory for the file does not exist.
  * STATUS_IO, STATUS_NO_SPACE, STATUS_DENIED: it could not be written. */
-MUST_USE int archive_save(const char *path, const char *directory,
-			  struct archive *a, const atomic_bool *cancelled,
-			  struct buffer *problem);
+[[nodiscard]] int archive_save(const char *path, const char *directory,
+			       struct archive *a, const atomic_bool *cancelled,
+			       struct buffer *problem);
 /* The same, but give the bytes to `take`, which may block. If that returns false,
  * the result is STATUS_INTERRUPTED. */
 typedef bool (*archive_take)(void *context, struct bytes part);
-MUST_USE int archive_stream(archive_take take, void *context,
-			    const char *directory, struct archive *a,
-			    const atomic_bool *cancelled,
-			    struct buffer *problem);
+[[nodiscard]] int archive_stream(archive_take take, void *context,
+				 const char *directory, struct archive *a,
+				 const atomic_bool *cancelled,
+				 struct buffer *problem);
 /* Called after each part that was read. size_bytes is 0 for a pipe. */
 typedef void (*archive_report)(void *context, uint64_t done_bytes,
 			       uint64_t size_bytes);
@@ -64,9 +64,9 @@ typedef void (*archive_report)(void *context, uint64_t done_bytes,
  * STATUS_NOT_FOUND, STATUS_DENIED, STATUS_IO: the file cannot be read.
  * STATUS_NO_SPACE, STATUS_DENIED, STATUS_IO: the directory cannot be
  * written. */
-MUST_USE int archive_load(const char *path, const char *into, struct archive *a,
-			  archive_report report, void *context,
-			  struct buffer *problem);
+[[nodiscard]] int archive_load(const char *path, const char *into,
+			       struct archive *a, archive_report report,
+			       void *context, struct buffer *problem);
 
 /* An open file or pipe with a backup. */
 struct archive_source {
@@ -79,8 +79,8 @@ struct archive_source {
 /* Verify the rest of the source, and write its files into the empty directory
  * `into`, which is temporary: nothing is made durable, and the caller removes it
  * after an error, too. Errors as for archive_load(). */
-MUST_USE int archive_unpack(const struct archive_source *source,
-			    const char *into, struct archive *a,
-			    struct buffer *problem);
+[[nodiscard]] int archive_unpack(const struct archive_source *source,
+				 const char *into, struct archive *a,
+				 struct buffer *problem);
 
 #endif

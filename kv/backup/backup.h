@@ -56,8 +56,9 @@ void kv_backup_damaged(struct kv *kv);
  * result is a new cluster of this node alone, to which others can be added. The
  * whole file is verified first. STATUS_EXISTS: the directory is not empty.
  * Other errors as for kv_open(). */
-MUST_USE int kv_restore(const struct kv_config *config, const char *file,
-			struct kv_backup_info *info, struct buffer *problem);
+[[nodiscard]] int kv_restore(const struct kv_config *config, const char *file,
+			     struct kv_backup_info *info,
+			     struct buffer *problem);
 
 /* What kv_recover() found in the data directory. */
 struct kv_survivor {
@@ -82,8 +83,8 @@ struct kv_survivor {
  * the name is read from the directory.
  * STATUS_NOT_FOUND: the directory is not that of a node.
  * Other errors as for kv_open(). */
-MUST_USE int kv_recover(const struct kv_config *config,
-			struct kv_survivor *survivor, bool go,
-			struct buffer *problem);
+[[nodiscard]] int kv_recover(const struct kv_config *config,
+			     struct kv_survivor *survivor, bool go,
+			     struct buffer *problem);
 
 #endif

@@ -24,10 +24,10 @@ struct backup_contents {
  * STATUS_NOT_FOUND: it was saved before its node had a root.
  * STATUS_NO_SPACE: the directory cannot hold it.
  * STATUS_DENIED, STATUS_IO: it cannot be read or written. */
-MUST_USE int backup_contents_open(struct backup_contents *c,
-				  const struct archive_source *source,
-				  const char *directory,
-				  struct buffer *problem);
+[[nodiscard]] int backup_contents_open(struct backup_contents *c,
+				       const struct archive_source *source,
+				       const char *directory,
+				       struct buffer *problem);
 void backup_contents_close(struct backup_contents *c);
 
 #endif

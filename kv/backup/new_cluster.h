@@ -19,14 +19,14 @@
 #include "kv/kv_internal.h"
 
 /* Open kv only to change it. kv_drop() closes it. Errors as for kv_open(). */
-MUST_USE int new_cluster_open(const struct kv_config *config,
-			      const struct kv_backend *backend, struct kv **kv,
-			      struct buffer *problem);
+[[nodiscard]] int new_cluster_open(const struct kv_config *config,
+				   const struct kv_backend *backend,
+				   struct kv **kv, struct buffer *problem);
 /* Make the opened kv the only member of a new cluster. kv->state_file must
  * describe the present state. address is where others will find the node; nullptr:
  * the old one. */
-MUST_USE int new_cluster_found(struct kv *kv, const char *address,
-			       struct buffer *problem);
+[[nodiscard]] int new_cluster_found(struct kv *kv, const char *address,
+				    struct buffer *problem);
 /* Return the address that the options give to this node; nullptr: they give
  * none. */
 const char *new_cluster_address(const struct kv_config *config);

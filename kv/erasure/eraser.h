@@ -82,8 +82,9 @@ void eraser_on_flush(void *context);
 /* EZ2, on the thread of a backup. On failure text receives one line.
  * STATUS_INTERRUPTED: it was canceled. STATUS_NO_SPACE, STATUS_IO: the tables
  * cannot be rewritten. */
-MUST_USE int eraser_await_backup(struct kv *kv, const atomic_bool *is_canceled,
-				 struct buffer *text);
+[[nodiscard]] int eraser_await_backup(struct kv *kv,
+				      const atomic_bool *is_canceled,
+				      struct buffer *text);
 
 /* Return how far this node is with the request of this index. */
 struct kv_erasure_report eraser_report(struct kv *kv, uint64_t index);

@@ -18,10 +18,10 @@
 struct kv;
 
 /* If the node begins a repair, move the state aside as well. */
-MUST_USE int kv_set_aside(struct kv *kv, struct buffer *problem);
+[[nodiscard]] int kv_set_aside(struct kv *kv, struct buffer *problem);
 /* kv_load() has found the damage that problem describes. Return whether the next
  * open will deal with it. If not, the reason is appended. */
-MUST_USE bool kv_record_damage(struct kv *kv, struct buffer *problem);
+[[nodiscard]] bool kv_record_damage(struct kv *kv, struct buffer *problem);
 /* Exit so that the next start gives up log and vote. The caller knows that the
  * cluster can do without them. This returns if the repair cannot be requested. */
 void kv_repair_now(struct kv *kv, const char *what);
@@ -36,6 +36,6 @@ void kv_exit_if_damaged(struct kv *kv, int rc, const char *what);
 void kv_on_damage(void *kv, const char *path); /* swappable_damaged */
 /* Read all of a copy of the state. STATUS_CORRUPT: it is damaged. STATUS_ENDED:
  * kv is closing. */
-MUST_USE int kv_verify(struct kv *kv, struct store *copy);
+[[nodiscard]] int kv_verify(struct kv *kv, struct store *copy);
 
 #endif

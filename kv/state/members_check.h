@@ -16,9 +16,10 @@ struct kv;
 
 /* Record the configuration of the state r in *file. STATUS_CORRUPT, STATUS_IO:
  * the store failed. */
-MUST_USE int members_check_record(struct kv_reader *r, struct state_file *file);
+[[nodiscard]] int members_check_record(struct kv_reader *r,
+				       struct state_file *file);
 /* Between open and start, before any entry is applied. STATUS_CORRUPT: the
  * configuration is wrong, or the store or the log is damaged. */
-MUST_USE int members_check(struct kv *kv, struct buffer *problem);
+[[nodiscard]] int members_check(struct kv *kv, struct buffer *problem);
 
 #endif

@@ -16,11 +16,11 @@ struct kv;
 /* Open the state and apply what it lacks. No thread may run.
  * STATUS_CORRUPT: the state is damaged or does not fit the log. Other errors as
  * for kv_open(). */
-MUST_USE int kv_load(struct kv *kv, struct buffer *problem);
+[[nodiscard]] int kv_load(struct kv *kv, struct buffer *problem);
 /* Apply the log up to `commit`. No thread may run. STATUS_NO_SPACE, or
  * STATUS_ENDED (kv_config.is_shutting_down): only a part is applied, and the
  * store is consistent. */
-MUST_USE int kv_replay(struct kv *kv, raft_index commit,
-		       struct buffer *problem);
+[[nodiscard]] int kv_replay(struct kv *kv, raft_index commit,
+			    struct buffer *problem);
 
 #endif

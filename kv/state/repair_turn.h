@@ -45,7 +45,7 @@ struct repair_turn {
 
 /* Mark the state as damaged, durably. False: the node cannot be repaired, or the
  * disk has failed. Any thread. */
-MUST_USE bool repair_turn_mark(struct kv *kv, const char *what);
+[[nodiscard]] bool repair_turn_mark(struct kv *kv, const char *what);
 bool repair_turn_is_marked(const struct kv *kv);
 /* At open: read the mark into kv->repair_turn.what. */
 void repair_turn_load(struct kv *kv);
@@ -56,6 +56,6 @@ void repair_turn_on_replaced(struct kv *kv);
 bool repair_turn_is_awaited_by(void *context, raft_id id);
 /* At the end of kv_open(): wait some seconds for the turn, which spares the process
  * a restart. True: the repair is requested, and kv must be opened again. */
-MUST_USE bool repair_turn_await(struct kv *kv);
+[[nodiscard]] bool repair_turn_await(struct kv *kv);
 
 #endif

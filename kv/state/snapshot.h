@@ -41,8 +41,8 @@ int kv_on_load(void *context, const char *directory, struct raft_pos pos);
 /* The two halves of kv_on_snapshot(), between which a backup answers its user.
  * STATUS_CORRUPT: the state is damaged, and kv_snapshot_damaged() must follow.
  * That may not return (kv_damaged()). */
-MUST_USE int kv_snapshot_make(struct kv *kv, const char *directory,
-			      struct snap_info *info);
+[[nodiscard]] int kv_snapshot_make(struct kv *kv, const char *directory,
+				   struct snap_info *info);
 void kv_snapshot_damaged(struct kv *kv);
 
 /* A state that is ready to replace the present one. */

@@ -31,13 +31,13 @@ struct state_file {
 /* Read the state file. On failure problem receives one line.
  * STATUS_NOT_FOUND: there is none yet. STATUS_VERSION: a newer raftfs wrote it.
  * STATUS_CORRUPT, STATUS_IO, STATUS_DENIED: it cannot be read. */
-MUST_USE int state_file_load(int directory, const char *data,
-			     struct state_file *m, struct buffer *problem);
+[[nodiscard]] int state_file_load(int directory, const char *data,
+				  struct state_file *m, struct buffer *problem);
 /* Replace the state file, durably. STATUS_IO, STATUS_NO_SPACE, STATUS_DENIED:
  * the old one remains. */
-MUST_USE int state_file_save(int directory, const char *data,
-			     const struct state_file *m,
-			     struct buffer *problem);
+[[nodiscard]] int state_file_save(int directory, const char *data,
+				  const struct state_file *m,
+				  struct buffer *problem);
 /* Return the path of the state directory that m names; mem_free() it. */
 char *state_file_directory(const char *data, const struct state_file *m);
 /* Does that directory exist already? */

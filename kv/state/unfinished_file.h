@@ -10,7 +10,7 @@
 #include "base/check.h"
 
 /* Both are durable on return. On failure, problem receives one line. */
-MUST_USE int unfinished_create(const char *data, struct buffer *problem);
+[[nodiscard]] int unfinished_create(const char *data, struct buffer *problem);
 int unfinished_remove(const char *data, struct buffer *problem);
 bool unfinished_exists(const char *data);
 

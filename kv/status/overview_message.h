@@ -19,7 +19,7 @@ void overview_message_encode(const struct overview_message *m, uint64_t now_ms,
 			     struct buffer *out);
 /* The times of the events count from the encoding, so they are 0 or negative. Events of
  * unknown kinds are skipped. STATUS_MALFORMED: it is not such a message. */
-MUST_USE int overview_message_decode(struct bytes encoded,
-				     struct overview_message *m);
+[[nodiscard]] int overview_message_decode(struct bytes encoded,
+					  struct overview_message *m);
 
 #endif

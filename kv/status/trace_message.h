@@ -25,7 +25,7 @@ struct trace_message {
 void trace_message_encode(const struct trace_message *m, struct buffer *out);
 /* Points that this build does not know are skipped. STATUS_MALFORMED: it is not
  * a valid message about a trace. */
-MUST_USE int trace_message_decode(struct bytes encoded,
-				  struct trace_message *m);
+[[nodiscard]] int trace_message_decode(struct bytes encoded,
+				       struct trace_message *m);
 
 #endif

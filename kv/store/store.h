@@ -113,12 +113,12 @@ struct store_ops {
  * STATUS_VERSION: a newer RocksDB wrote it.
  * STATUS_BUSY: another process has locked it.
  * STATUS_IO, STATUS_NO_SPACE, STATUS_DENIED: the directory cannot be used. */
-MUST_USE int store_open_rocksdb(const char *path, struct store **store,
-				struct buffer *problem);
+[[nodiscard]] int store_open_rocksdb(const char *path, struct store **store,
+				     struct buffer *problem);
 /* Open a checkpoint for reading only. Nothing in the directory is changed. Only
  * views, scrub and close may be used. STATUS_CORRUPT: it does not open.
  * STATUS_VERSION: a newer RocksDB wrote it. */
-MUST_USE int store_peek_rocksdb(const char *path, struct store **store,
-				struct buffer *problem);
+[[nodiscard]] int store_peek_rocksdb(const char *path, struct store **store,
+				     struct buffer *problem);
 
 #endif

@@ -49,7 +49,7 @@ uint64_t rocks_property(struct rocks *r, const char *name);
 int rocks_stopped(struct rocks *r, const char *what, char *error);
 
 /* Write all commits to RocksDB, where they are not durable yet. */
-MUST_USE int rocks_write_back(struct rocks *r);
+[[nodiscard]] int rocks_write_back(struct rocks *r);
 
 /* store_erase.c: the operation of store_ops. */
 int rocks_erase(struct store *s, store_erase_pace pace, void *context);

@@ -31,17 +31,17 @@ struct scrubbed_file {
 
 /* store_scrub.c: replace f->data by so many bytes of the file, and call
  * pace(). */
-MUST_USE int scrub_read(struct scrubbed_file *f, uint64_t offset,
-			uint64_t size);
+[[nodiscard]] int scrub_read(struct scrubbed_file *f, uint64_t offset,
+			     uint64_t size);
 /* Continue a CRC-32C, which begins at 0. */
 uint32_t scrub_crc(uint32_t crc, struct bytes more);
 /* Return a CRC in the form in which RocksDB stores it. */
 uint32_t scrub_masked(uint32_t crc);
 
 /* store_scrub_table.c: verify every byte of a table. */
-MUST_USE int scrub_table(struct scrubbed_file *f);
+[[nodiscard]] int scrub_table(struct scrubbed_file *f);
 /* store_scrub_manifest.c: verify a manifest. Its last record may be
  * incomplete. */
-MUST_USE int scrub_manifest(struct scrubbed_file *f);
+[[nodiscard]] int scrub_manifest(struct scrubbed_file *f);
 
 #endif

@@ -65,7 +65,7 @@ static inline bool digest_equal(struct digest a, struct digest b)
 /* Append at most SKETCH_BYTES. Empty cells at the end are left out. */
 void sketch_encode(const struct sketch *s, struct buffer *out);
 /* STATUS_MALFORMED: sketch_encode() has not written these bytes. */
-MUST_USE int sketch_decode(struct bytes encoded, struct sketch *s);
+[[nodiscard]] int sketch_decode(struct bytes encoded, struct sketch *s);
 
 /* Call `found` for subjects whose keys differ between the two states, perhaps
  * twice. If only one differs, it is always found. Of a few, nearly all are

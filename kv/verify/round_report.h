@@ -55,7 +55,8 @@ void round_report_encode(const struct round_report *r, struct bytes sketch,
 			 struct buffer *out);
 /* *sketch points into the message. STATUS_NOT_FOUND: the message is of another
  * kind. STATUS_MALFORMED: it does not decode. */
-MUST_USE int round_report_decode(struct bytes message, struct round_report *r,
-				 struct bytes *sketch);
+[[nodiscard]] int round_report_decode(struct bytes message,
+				      struct round_report *r,
+				      struct bytes *sketch);
 
 #endif

@@ -37,8 +37,8 @@ struct acked_index_file {
 
 /* Open the file, or create it, and read it. STATUS_IO, STATUS_NO_SPACE and
  * others; the node can continue without the file. */
-MUST_USE int acked_index_file_open(struct acked_index_file *f,
-				   struct disk *disk);
+[[nodiscard]] int acked_index_file_open(struct acked_index_file *f,
+					struct disk *disk);
 void acked_index_file_close(struct acked_index_file *f);
 /* Replace the acked indexes in the file; now_s is the time of the wall clock.
  * If the write fails, the old acked indexes remain, and the next call writes

@@ -27,14 +27,15 @@ struct committed_file {
  * says, and to 0 when its checksum fails (a torn write, or a new file), which
  * is not an error. Errors: those of the disk, such as STATUS_IO and
  * STATUS_NO_SPACE. */
-MUST_USE int committed_file_open(struct committed_file *f, struct disk *disk);
+[[nodiscard]] int committed_file_open(struct committed_file *f,
+				      struct disk *disk);
 void committed_file_close(struct committed_file *f);
 /* The log has just been begun anew, so the index in the file belongs to an
  * earlier log. Durable on return, so that the old index does not come back
  * after a power cut. After an error of the disk, which problem describes,
  * the new log must not be used, and f may only be closed. */
-MUST_USE int committed_file_reset(struct committed_file *f,
-				  struct buffer *problem);
+[[nodiscard]] int committed_file_reset(struct committed_file *f,
+				       struct buffer *problem);
 /* Call this before the entries up to index are applied. A failed write is
  * ignored: it loses nothing that is durable. */
 void committed_file_set(struct committed_file *f, raft_index index);

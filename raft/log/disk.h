@@ -68,18 +68,18 @@ struct disk_ops {
 
 /* The directory `path` of the real file system, which must exist. The caller
  * owns *disk and frees it through its table. */
-MUST_USE int disk_system(const char *path, struct disk **disk);
+[[nodiscard]] int disk_system(const char *path, struct disk **disk);
 
 /* Read the whole file `name` into data, and set *size. STATUS_CORRUPT: it has
  * more than `capacity` bytes. */
-MUST_USE int disk_read_file(struct disk *d, const char *name, uint8_t *data,
-			    size_t capacity, size_t *size);
+[[nodiscard]] int disk_read_file(struct disk *d, const char *name,
+				 uint8_t *data, size_t capacity, size_t *size);
 
 /* Replace the content of the file `name`. The data is written to the file
  * `beside` first, so a crash at any point leaves the old content or the new
  * one. Durable on return. */
-MUST_USE int disk_replace(struct disk *d, const char *name, const char *beside,
-			  struct bytes data);
+[[nodiscard]] int disk_replace(struct disk *d, const char *name,
+			       const char *beside, struct bytes data);
 
 /* The reason for an operation that has just failed, as text for the user. For
  * STATUS_IO this is the text of errno. */

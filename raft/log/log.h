@@ -59,8 +59,8 @@ enum { LOG_RECORD_BYTES_MAX = LIMIT_FRAME_BYTES };
  * new log. problem receives one line for the user: what is damaged and where
  * (file, offset), or what was cut. STATUS_CORRUPT: damage. STATUS_VERSION:
  * written in another format. STATUS_IO, STATUS_NO_SPACE, STATUS_DENIED. */
-MUST_USE int log_open(const struct log_config *config, struct log **log,
-		      struct buffer *problem);
+[[nodiscard]] int log_open(const struct log_config *config, struct log **log,
+			   struct buffer *problem);
 /* Writes nothing, so recovery is the same after a close as after a crash. */
 void log_close(struct log *log);
 
@@ -91,7 +91,7 @@ void log_runs(const struct log *log, struct raft_run **runs, size_t *run_count,
  * The record's keep must be at least base and at most last, and not below the
  * commit index. Its bytes must be at most log_record_bytes_max(). A commit
  * index below the saved one leaves the saved one unchanged. */
-MUST_USE int log_save(struct log *log, const struct log_record *record);
+[[nodiscard]] int log_save(struct log *log, const struct log_record *record);
 /* Call this after giving up, for lack of space, a save that would have
  * discarded the entries above `keep`. The entries it was to replace were never
  * committed and must not be taken for committed ones. So the log now ends at
@@ -119,14 +119,15 @@ raft_index log_find(const struct log *log, enum entry_kind kind,
 
 /* Read the entry at index. The caller gets one reference. STATUS_NOT_FOUND:
  * index is outside (base, last]. STATUS_CORRUPT, STATUS_IO. */
-MUST_USE int log_read(struct log *log, raft_index index, struct entry **entry);
+[[nodiscard]] int log_read(struct log *log, raft_index index,
+			   struct entry **entry);
 
 /* Drop entries up to index, oldest first and only in whole segments. Entries
  * above `index` and the segment in use always remain. log_state() then has the
  * new base. The files may be kept for reuse. A crash midway leaves a valid log.
  * STATUS_NO_SPACE: the file system needs space to remove a file; the next call
  * tries again. Other errors poison the log. */
-MUST_USE int log_compact(struct log *log, raft_index index);
+[[nodiscard]] int log_compact(struct log *log, raft_index index);
 
 /* The last entry of the segment that holds the entry at index. 0: there is no
  * such segment, or it is the one in use. Any thread. */
@@ -139,7 +140,7 @@ raft_index log_segment_end(const struct log *log, raft_index index);
  *
  * 0: the files have nothing of these entries. STATUS_PENDING: call it again
  * after log_compact() or log_prepare(). Other errors as for log_compact(). */
-MUST_USE int log_wipe(struct log *log, raft_index index);
+[[nodiscard]] int log_wipe(struct log *log, raft_index index);
 
 /* Drop all entries, so that the log is empty after pos, which is committed.
  * Term and vote remain. Durable on return. A crash midway leaves the log as it
@@ -148,14 +149,14 @@ MUST_USE int log_wipe(struct log *log, raft_index index);
  * STATUS_INVALID: pos is below the commit index, or its term is above the
  * log's. STATUS_NO_SPACE: the disk has no space for a segment; nothing has
  * changed. Other errors poison the log, as in log_save(). */
-MUST_USE int log_reset(struct log *log, struct raft_pos pos);
+[[nodiscard]] int log_reset(struct log *log, struct raft_pos pos);
 
 /* The next segment is usually prepared in advance, by one other thread
  * (preparer.h). If it is not ready when a save needs it, the save prepares it.
  * When log_wants_spare() is true, log_prepare() makes the file. A failure
  * (STATUS_NO_SPACE and others) has no effect on the log. Any thread. */
 bool log_wants_spare(struct log *log);
-MUST_USE int log_prepare(struct log *log);
+[[nodiscard]] int log_prepare(struct log *log);
 
 /* Even a failed attempt to make a segment fills the disk for a moment. That stops a flush of
  * the state, without which the log cannot be cut. After this call, a segment that would leave

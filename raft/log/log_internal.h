@@ -96,11 +96,11 @@ void log_add_segment(struct log *log, uint64_t number, uint32_t bytes,
 		     struct disk_file *file);
 /* Durably overwrite the record of `size` bytes at `at` with zeros, its header
  * last. A power cut at any point then leaves a torn record. */
-MUST_USE int log_erase(struct log *log, struct disk_file *file, uint32_t at,
-		       uint32_t size);
+[[nodiscard]] int log_erase(struct log *log, struct disk_file *file,
+			    uint32_t at, uint32_t size);
 /* Set the problem, "NAME: WHAT: why rc", and return rc. */
-MUST_USE int log_trouble(struct log *log, int rc, const char *name,
-			 const char *what);
+[[nodiscard]] int log_trouble(struct log *log, int rc, const char *name,
+			      const char *what);
 
 /* The last segment. The saver only: nobody else adds or drops segments, so it
  * needs no mutex. */
@@ -124,7 +124,7 @@ uint32_t log_block_end(uint32_t at);
 void log_writer_open(struct log *log, uint32_t written);
 void log_writer_close(struct log *log); /* also if it was not opened */
 /* Write the record at log->end, without a sync. */
-MUST_USE int log_write(struct log *log, struct bytes record);
+[[nodiscard]] int log_write(struct log *log, struct bytes record);
 
 /* log_segments.c */
 
@@ -134,18 +134,18 @@ void log_expect(struct log *log, size_t record_size);
 /* Begin the next segment, from the spare or from a new file. STATUS_NO_SPACE:
  * the disk has no space for it, nothing has changed, and the caller may try
  * again. The saver only. */
-MUST_USE int log_advance(struct log *log);
+[[nodiscard]] int log_advance(struct log *log);
 /* Begin the next segment as the first one of a log that is empty after base.
  * Once it is durable, the segments before it no longer count. The saver
  * only. */
-MUST_USE int log_begin_empty(struct log *log, struct raft_pos base);
+[[nodiscard]] int log_begin_empty(struct log *log, struct raft_pos base);
 /* Durably remove the file of a segment that is no longer needed, or keep it as
  * material for the next spare. STATUS_NO_SPACE: the file still exists. The
  * saver only. */
-MUST_USE int log_retire(struct log *log, uint64_t number);
+[[nodiscard]] int log_retire(struct log *log, uint64_t number);
 /* Durably remove a file that log_retire() has kept, if it still has entries.
  * STATUS_PENDING: it is being overwritten or replaced. The saver only. */
-MUST_USE int log_remove_retired(struct log *log);
+[[nodiscard]] int log_remove_retired(struct log *log);
 /* Can log_advance() take a prepared segment? */
 bool log_has_spare(struct log *log);
 

@@ -25,19 +25,19 @@ struct record_layout {
 
 /* Open the file, or create an empty one. Unless is_new is nullptr, *is_new tells
  * which. After an error, *file is nullptr. */
-MUST_USE int record_file_open(struct disk *disk, const char *name,
-			      struct disk_file **file, bool *is_new);
+[[nodiscard]] int record_file_open(struct disk *disk, const char *name,
+				   struct disk_file **file, bool *is_new);
 /* Close *file unless it is nullptr, and set it to nullptr. */
 void record_file_close(struct disk *disk, struct disk_file **file);
 
 /* Read record number `slot` of the file, counted from 0. Return false if it is
  * missing, cannot be read or has a wrong checksum. */
-MUST_USE bool record_file_read(struct disk *disk, struct disk_file *file,
-			       struct record_layout layout, uint64_t slot,
-			       uint8_t *record);
+[[nodiscard]] bool record_file_read(struct disk *disk, struct disk_file *file,
+				    struct record_layout layout, uint64_t slot,
+				    uint8_t *record);
 /* Put the checksum into `record`, and store it with a single write. */
-MUST_USE int record_file_write(struct disk *disk, struct disk_file *file,
-			       struct record_layout layout, uint64_t slot,
-			       uint8_t *record);
+[[nodiscard]] int record_file_write(struct disk *disk, struct disk_file *file,
+				    struct record_layout layout, uint64_t slot,
+				    uint8_t *record);
 
 #endif

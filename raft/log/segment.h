@@ -85,7 +85,8 @@ void segment_encode(const struct segment_header *h, uint8_t *block);
 /* Set the block's checksum. segment_encode() does this, too. */
 void segment_seal(uint8_t *block);
 /* STATUS_CORRUPT; STATUS_VERSION: the block is intact but of another format. */
-MUST_USE int segment_decode(const uint8_t *block, struct segment_header *h);
+[[nodiscard]] int segment_decode(const uint8_t *block,
+				 struct segment_header *h);
 
 /* The position of a record in the chain. */
 struct record_place {
@@ -143,8 +144,8 @@ size_t record_after(struct bytes segment, size_t at,
  * found well-formed. */
 void record_next(struct bytes *entries, struct record_entry *e);
 /* Check and decode `in`, which holds exactly one entry. STATUS_CORRUPT. */
-MUST_USE int record_entry_decode(struct bytes in, uint64_t seed,
-				 raft_index index, struct record_entry *e);
+[[nodiscard]] int record_entry_decode(struct bytes in, uint64_t seed,
+				      raft_index index, struct record_entry *e);
 
 /* The size of bytes without trailing zeros. */
 size_t segment_used(struct bytes bytes);

@@ -33,14 +33,14 @@ struct vote_file {
 
 /* Open the file, or create it. An invalid file is no error. STATUS_IO,
  * STATUS_NO_SPACE and others. */
-MUST_USE int vote_file_open(struct vote_file *f, struct disk *disk);
+[[nodiscard]] int vote_file_open(struct vote_file *f, struct disk *disk);
 void vote_file_close(struct vote_file *f);
 /* Save term, vote and others: durable on return. Values that this process has
  * saved already are not written again. If there is no space to rewrite the
  * values that were read at the start, they remain as they are, and that is no
  * error. After an error, also STATUS_NO_SPACE, the file has the old values or
  * the new ones. */
-MUST_USE int vote_file_save(struct vote_file *f, struct raft_hard hard,
-			    bool others);
+[[nodiscard]] int vote_file_save(struct vote_file *f, struct raft_hard hard,
+				 bool others);
 
 #endif

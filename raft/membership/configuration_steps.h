@@ -29,20 +29,21 @@
  * refused, problem receives one line. STATUS_NOT_FOUND, STATUS_EXISTS,
  * STATUS_FULL, STATUS_INVALID. STATUS_PENDING: the configuration is joint, so
  * the command has to wait. */
-MUST_USE int config_change(struct wire_config *c,
-			   const struct wire_change *change,
-			   struct buffer *problem);
+[[nodiscard]] int config_change(struct wire_config *c,
+				const struct wire_change *change,
+				struct buffer *problem);
 /* Does c already show the result of the command? */
 bool config_shows(const struct wire_config *c,
 		  const struct wire_change *change);
 
 /* Bind the invited name to this incarnation. STATUS_NOT_FOUND: the name is not
  * invited. STATUS_EXISTS: the incarnation already has a name. */
-MUST_USE int config_bind(struct wire_config *c, const char *name, raft_id id);
+[[nodiscard]] int config_bind(struct wire_config *c, const char *name,
+			      raft_id id);
 /* Begin to make a learner a voter, and to remove the member that it replaces.
  * STATUS_NOT_FOUND: there is no such learner, or it is to stay one.
  * STATUS_FULL: there would be too many voters. */
-MUST_USE int config_promote(struct wire_config *c, raft_id id);
+[[nodiscard]] int config_promote(struct wire_config *c, raft_id id);
 /* Leave the joint configuration. */
 void config_leave(struct wire_config *c);
 

@@ -58,8 +58,8 @@ void founding_make(const struct founding *f, const uint8_t *cluster,
 /* May an empty node take over this record? STATUS_FOREIGN: no, because the
  * record has other names or another incarnation of this node (F1), or a level
  * that this build does not know. */
-MUST_USE int founding_accept(const struct founding *f,
-			     const struct wire_config *founding);
+[[nodiscard]] int founding_accept(const struct founding *f,
+				  const struct wire_config *founding);
 /* Append what the founding waits for, for example "the cluster is not founded
  * yet, waiting for n2 (10.0.0.2:7000); n2: connection refused". */
 void founding_waiting(const struct founding *f, struct buffer *out);
@@ -83,15 +83,15 @@ struct founding_self {
 	const struct wire_member *members; /* --peers, before founding */
 	size_t count;
 };
-MUST_USE int founding_check(const struct founding_self *self,
-			    const struct wire_hello *hello,
-			    const char *expected, struct buffer *problem);
+[[nodiscard]] int founding_check(const struct founding_self *self,
+				 const struct wire_hello *hello,
+				 const char *expected, struct buffer *problem);
 
 /* Checks only level.h, LV3, for a caller that does not know which node will
  * answer at the address. STATUS_VERSION, with a line in problem. */
-MUST_USE int founding_check_level(const struct founding_self *self,
-				  const struct wire_hello *hello,
-				  struct buffer *problem);
+[[nodiscard]] int founding_check_level(const struct founding_self *self,
+				       const struct wire_hello *hello,
+				       struct buffer *problem);
 
 /* Do both belong to a cluster, but not to the same one? */
 bool founding_is_foreign(const struct identity *self,

@@ -52,8 +52,8 @@ struct identity {
 
 /* Lock the directory until *fd is closed. Creates the lock file if necessary.
  * STATUS_BUSY: another process holds the lock. */
-MUST_USE int identity_lock(const char *directory, int *fd,
-			   struct buffer *problem);
+[[nodiscard]] int identity_lock(const char *directory, int *fd,
+				struct buffer *problem);
 
 /* Make a new incarnation that has never been started. */
 void identity_make(struct identity *id, const char *name);
@@ -64,11 +64,11 @@ void identity_start(struct identity *id, uint64_t now_ms);
  * STATUS_NOT_FOUND: there is no file. STATUS_VERSION: the file has a higher
  * level. STATUS_CORRUPT, STATUS_IO, STATUS_DENIED. Each error but
  * STATUS_NOT_FOUND comes with a line in problem. */
-MUST_USE int identity_load(struct disk *disk, uint32_t newest,
-			   struct identity *id, struct buffer *problem);
+[[nodiscard]] int identity_load(struct disk *disk, uint32_t newest,
+				struct identity *id, struct buffer *problem);
 /* Durable on return. After an error of the disk, the old file still exists. */
-MUST_USE int identity_save(struct disk *disk, const struct identity *id,
-			   struct buffer *problem);
+[[nodiscard]] int identity_save(struct disk *disk, const struct identity *id,
+				struct buffer *problem);
 
 /* Take over a founding record. record has its bytes, *founding the decoded
  * record. */

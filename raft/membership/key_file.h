@@ -10,8 +10,8 @@
 #include "raft/transport/node_key.h"
 
 /* STATUS_NOT_FOUND: there is no file. STATUS_CORRUPT, STATUS_VERSION. */
-MUST_USE int key_file_load(struct disk *disk, struct node_key *key);
+[[nodiscard]] int key_file_load(struct disk *disk, struct node_key *key);
 /* Durable on return. */
-MUST_USE int key_file_save(struct disk *disk, const struct node_key *key);
+[[nodiscard]] int key_file_save(struct disk *disk, const struct node_key *key);
 
 #endif

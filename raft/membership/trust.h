@@ -35,8 +35,9 @@ bool trust_shares_secret(const struct trust_self *self, const struct tls *tls,
 			 const struct wire_hello *hello);
 /* Check only TR1. */
 bool trust_is_pinned(const struct trust_self *self, raft_id id, struct pin pin);
-MUST_USE bool trust_check(const struct trust_self *self, const struct tls *tls,
-			  const struct wire_hello *hello);
+[[nodiscard]] bool trust_check(const struct trust_self *self,
+			       const struct tls *tls,
+			       const struct wire_hello *hello);
 /* Return what a leader tells a caller that trust_check() has refused. */
 enum wire_denial trust_denial(const struct trust_self *self,
 			      const struct tls *tls,

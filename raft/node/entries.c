@@ -7,7 +7,7 @@
 
 /* Request a repair before the process exits, because the next start would
  * otherwise run into the same damage. */
-static NORETURN void end_damaged(struct node *n, raft_index index)
+[[noreturn]] static void end_damaged(struct node *n, raft_index index)
 {
 	char *what = mem_printf("the log is damaged: entry %llu does not read",
 				(unsigned long long)index);

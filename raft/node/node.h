@@ -193,9 +193,9 @@ bool node_knows_level(const struct node *node, uint32_t level,
  * STATUS_NOT_READY: the node has never been a member of a cluster. name is set.
  * STATUS_CORRUPT, STATUS_VERSION, STATUS_DENIED, STATUS_IO: it cannot be
  * read. */
-MUST_USE int node_name_in(const char *data,
-			  char name[LIMIT_NODE_NAME_BYTES + 1],
-			  struct buffer *problem);
+[[nodiscard]] int node_name_in(const char *data,
+			       char name[LIMIT_NODE_NAME_BYTES + 1],
+			       struct buffer *problem);
 /* Has the node of this data directory founded its cluster alone, and is it still the
  * only voter? That is what a start without --peers and --join leaves. Nothing is
  * changed. False also if the directory cannot be read. */
@@ -213,8 +213,8 @@ bool node_will_encrypt(const char *data, bool has_secret);
  * STATUS_INVALID: the options make no sense.
  * STATUS_CORRUPT, STATUS_DENIED, STATUS_IO, STATUS_NO_SPACE: the directory
  * cannot be used. */
-MUST_USE int node_open(const struct node_config *config, struct node **node,
-		       struct buffer *problem);
+[[nodiscard]] int node_open(const struct node_config *config,
+			    struct node **node, struct buffer *problem);
 void node_identity(const struct node *node, struct node_identity *identity);
 
 /* Between open and start: does a repair begin? If so, return the directory to
@@ -224,7 +224,7 @@ void node_identity(const struct node *node, struct node_identity *identity);
  * begins with an empty state. The log is empty already. Until node_cleared()
  * succeeds, each open begins with this again. nullptr: nothing is to be done. */
 char *node_aside(const struct node *node);
-MUST_USE int node_cleared(struct node *node, struct buffer *problem);
+[[nodiscard]] int node_cleared(struct node *node, struct buffer *problem);
 /* Was a repair in progress when the node was opened? If so, it may lack entries
  * whose effect it has already shown. */
 bool node_repairs(const struct node *node);
@@ -236,10 +236,10 @@ bool node_may_repair(const struct node *node);
  * STATUS_CORRUPT: this node cannot be repaired, and nothing is changed. problem
  * gets the reason, unless the node is alone.
  * Other errors come from the disk. */
-MUST_USE int node_want_repair(struct node *node, const char *what,
-			      struct buffer *problem);
+[[nodiscard]] int node_want_repair(struct node *node, const char *what,
+				   struct buffer *problem);
 /* (any) End the process after that request has succeeded. */
-NORETURN void node_exit_for_repair(struct node *node, const char *what);
+[[noreturn]] void node_exit_for_repair(struct node *node, const char *what);
 
 /* (any) Has this node diverged from its cluster (diverged.h)? It then has no
  * leader for good, and the client must not serve its state. */
@@ -251,8 +251,8 @@ void node_log(const struct node *node, raft_index *base, raft_index *commit,
 	      raft_index *last);
 /* Between open and start: read an entry; the caller gets one reference. Errors
  * as for log_read(). */
-MUST_USE int node_read(struct node *node, raft_index index,
-		       struct entry **entry);
+[[nodiscard]] int node_read(struct node *node, raft_index index,
+			    struct entry **entry);
 
 /* Between open and start: return the term of the entry at index, which may be
  * the base. 0: the log does not have it. */
@@ -261,8 +261,8 @@ raft_term node_term(const struct node *node, raft_index index);
  * durably. This is needed if a snapshot that ends at pos has replaced the
  * state, but the log was not reset. STATUS_CORRUPT: the log cannot continue at
  * pos. Other errors as for log_save(). */
-MUST_USE int node_reset(struct node *node, struct raft_pos pos,
-			struct buffer *problem);
+[[nodiscard]] int node_reset(struct node *node, struct raft_pos pos,
+			     struct buffer *problem);
 
 /* Between open and start: begin a new cluster of this node alone with an
  * existing state, from a backup or from what is left of a cluster. This draws a
@@ -275,8 +275,8 @@ void node_alone(struct node *node, uint32_t level, const char *address,
 /* After node_alone(): make the log empty after pos, and then save the new
  * identity. The node must be closed and opened again. STATUS_CORRUPT: the log
  * cannot continue at pos. */
-MUST_USE int node_begin_alone(struct node *node, struct raft_pos pos,
-			      struct buffer *problem);
+[[nodiscard]] int node_begin_alone(struct node *node, struct raft_pos pos,
+				   struct buffer *problem);
 
 /* What the client's state contains. */
 struct node_state {
@@ -293,7 +293,7 @@ bool node_is_alone(const struct node *node, const struct node_state *state);
  * committed and must not be above the last entry. It may be above the log's
  * commit index, which is sometimes saved later than the state. state is
  * borrowed. STATUS_CORRUPT: the state does not fit the log. */
-MUST_USE int node_start(struct node *node, const struct node_state *state);
+[[nodiscard]] int node_start(struct node *node, const struct node_state *state);
 /* Stop the threads. Read leases run out first, and a leader then tries for up
  * to a second to hand over. On return no callback runs or will run. Blocks. */
 void node_stop(struct node *node);
@@ -384,7 +384,7 @@ void node_hand_over(struct node *node, raft_id to);
  * STATUS_TIMED_OUT: there is no leader.
  * STATUS_NOT_FOUND, STATUS_EXISTS, STATUS_INVALID, STATUS_FULL, STATUS_PENDING,
  * STATUS_ENDED: refused. Nothing was changed. */
-MUST_USE int node_change(struct node *node, uint64_t ticket,
-			 const struct member_change *change);
+[[nodiscard]] int node_change(struct node *node, uint64_t ticket,
+			      const struct member_change *change);
 
 #endif

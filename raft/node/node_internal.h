@@ -229,8 +229,8 @@ static inline bool node_leads(const struct node *n)
 
 /* Open the data directory as `name`. On failure problem receives one line, and
  * open_data_close() closes what was opened. */
-MUST_USE int open_data(struct node *n, const char *name,
-		       struct buffer *problem);
+[[nodiscard]] int open_data(struct node *n, const char *name,
+			    struct buffer *problem);
 void open_data_close(struct node *n); /* the log and its threads */
 
 /* start.c */
@@ -244,7 +244,7 @@ void start_on_join(struct node *n, struct conn *c, struct peer *p);
  * other side had dialed. */
 void start_on_denied(struct node *n, struct conn *c, struct peer *p);
 /* Write entry 1 to an empty log, once. */
-MUST_USE int start_log(struct node *n, struct buffer *problem);
+[[nodiscard]] int start_log(struct node *n, struct buffer *problem);
 void start_core(struct node *n);
 /* Return the highest index known to be committed, from the log or from the file
  * `committed`. */

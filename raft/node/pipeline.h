@@ -110,7 +110,8 @@ void driver_deinit(struct node *n);
 /* entries.c */
 /* Fetch the entries (after, last] into n->scratch.gathered, with one reference
  * each. Return false if the log no longer has all of them. */
-MUST_USE bool entries_gather(struct node *n, raft_index after, raft_index last);
+[[nodiscard]] bool entries_gather(struct node *n, raft_index after,
+				  raft_index last);
 /* Return the entry from memory or disk, with one reference. nullptr: it was cut
  * off the log. If the log cannot be read, the process exits. */
 struct entry *entries_get(struct node *n, raft_index index);

@@ -31,8 +31,8 @@ typedef int (*snap_copy_fill)(void *context, const char *directory,
  * those of the client and of the disk; STATUS_INVALID: the snapshot has a file
  * that cannot be sent;
  * STATUS_TOO_BIG. */
-MUST_USE int snap_copy_make(snap_copy_fill fill, void *context,
-			    const char *path, struct snap_copy **copy);
+[[nodiscard]] int snap_copy_make(snap_copy_fill fill, void *context,
+				 const char *path, struct snap_copy **copy);
 /* Removes the directory, too. nullptr is fine. */
 void snap_copy_free(struct snap_copy *copy);
 
@@ -55,9 +55,9 @@ enum snap_read {
 /* Take the next step. The data of *chunk is lent until the next call, and *sum
  * is its checksum. Errors of the disk; STATUS_SHORT: a file is shorter than it
  * was. */
-MUST_USE int snap_reader_next(struct snap_reader *r, size_t bytes_max,
-			      enum snap_read *what, struct snap_chunk *chunk,
-			      uint64_t *sum);
+[[nodiscard]] int snap_reader_next(struct snap_reader *r, size_t bytes_max,
+				   enum snap_read *what,
+				   struct snap_chunk *chunk, uint64_t *sum);
 /* The bytes of the receiver's pieces that were found to be the same, so far. */
 uint64_t snap_reader_kept(const struct snap_reader *r);
 

@@ -51,8 +51,8 @@ const struct snap_piece *snap_intake_pieces(const struct snap_intake *i,
 					    size_t *count);
 uint64_t snap_intake_missing(const struct snap_intake *i);
 /* Write a chunk, which is copied. False: no more is accepted now (IN1). */
-MUST_USE bool snap_intake_write(struct snap_intake *i,
-				const struct snap_chunk *chunk);
+[[nodiscard]] bool snap_intake_write(struct snap_intake *i,
+				     const struct snap_chunk *chunk);
 /* Call this last: everything has been received. */
 void snap_intake_finish(struct snap_intake *i);
 

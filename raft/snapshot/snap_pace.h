@@ -15,7 +15,8 @@ struct snap_pace {
 /* May that many bytes be sent now? If so, they are deducted from the budget.
  * Unused budget is kept for 50 ms, in addition to the bytes of one call. now
  * never falls. */
-MUST_USE bool snap_pace_take(struct snap_pace *p, raft_ms now, uint64_t bytes);
+[[nodiscard]] bool snap_pace_take(struct snap_pace *p, raft_ms now,
+				  uint64_t bytes);
 /* After snap_pace_take() has returned false: the milliseconds until it will
  * return true, at least 1. */
 raft_ms snap_pace_wait(const struct snap_pace *p, uint64_t bytes);

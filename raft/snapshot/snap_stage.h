@@ -35,8 +35,9 @@ void snap_stage_free(struct snap_stage *s); /* nullptr is fine */
 /* Examine the files in the directory: remove those that are of no use, and list
  * the others in pieces, which has space for `count` of them. STATUS_ENDED:
  * stopped. Errors of the disk. */
-MUST_USE int snap_stage_scan(struct snap_stage *s, struct snap_piece *pieces,
-			     size_t *piece_count);
+[[nodiscard]] int snap_stage_scan(struct snap_stage *s,
+				  struct snap_piece *pieces,
+				  size_t *piece_count);
 /* The bytes that are still missing if the sender confirms all pieces. */
 uint64_t snap_stage_missing(const struct snap_stage *s);
 
@@ -44,10 +45,10 @@ uint64_t snap_stage_missing(const struct snap_stage *s);
  * later one (G4), at 0 or at the end of the piece that was found.
  * STATUS_INVALID: it does neither. STATUS_CORRUPT: the file is complete but its
  * hash is wrong; it has been removed. Errors of the disk. */
-MUST_USE int snap_stage_write(struct snap_stage *s,
-			      const struct snap_chunk *chunk);
+[[nodiscard]] int snap_stage_write(struct snap_stage *s,
+				   const struct snap_chunk *chunk);
 /* Everything has been received: make it durable. STATUS_SHORT: something is
  * missing. STATUS_ENDED: stopped. Errors of the disk. */
-MUST_USE int snap_stage_finish(struct snap_stage *s);
+[[nodiscard]] int snap_stage_finish(struct snap_stage *s);
 
 #endif

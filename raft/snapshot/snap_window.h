@@ -34,7 +34,7 @@ void snap_window_init(struct snap_window *w, uint32_t slack_ms,
 size_t snap_window_chunk_bytes(const struct snap_window *w, raft_ms now);
 void snap_window_sent(struct snap_window *w, size_t bytes, raft_ms now);
 /* False: that is less than before, or more than was sent. */
-MUST_USE bool snap_window_ack(struct snap_window *w, uint64_t taken,
-			      raft_ms now);
+[[nodiscard]] bool snap_window_ack(struct snap_window *w, uint64_t taken,
+				   raft_ms now);
 
 #endif

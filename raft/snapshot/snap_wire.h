@@ -105,8 +105,8 @@ struct snap_message {
 
 /* Decode and check the body of a frame of that kind. Slices in *out are valid
  * as long as body is. STATUS_MALFORMED; STATUS_CORRUPT: SW3 does not hold. */
-MUST_USE int snap_decode(struct bytes body, uint8_t kind,
-			 struct snap_message *out);
+[[nodiscard]] int snap_decode(struct bytes body, uint8_t kind,
+			      struct snap_message *out);
 
 /* May a file of a snapshot have this name? */
 bool snap_name_valid(const char *name);

@@ -73,7 +73,8 @@ void bulk_queue_deinit(struct bulk_queue *q);
 
 /* May a data frame of that size be sent at once, as a whole? If so, it counts
  * as sent. */
-MUST_USE bool bulk_queue_passes(struct bulk_queue *q, size_t size, raft_ms now);
+[[nodiscard]] bool bulk_queue_passes(struct bulk_queue *q, size_t size,
+				     raft_ms now);
 /* Otherwise queue the frame. body is copied. */
 void bulk_queue_wait(struct bulk_queue *q, uint8_t kind, struct bytes body);
 /* Append to the stream as much waiting data as the link can carry now, and a
@@ -83,13 +84,13 @@ void bulk_queue_fill(struct bulk_queue *q, struct bulk_queue_stream to,
 /* Has an echo been awaited for too long (BQ2)? */
 bool bulk_queue_is_silent(const struct bulk_queue *q, raft_ms now);
 /* An ECHO has arrived. False: it answers no mark of this side. */
-MUST_USE bool bulk_queue_echo(struct bulk_queue *q, struct bytes body,
-			      raft_ms now);
+[[nodiscard]] bool bulk_queue_echo(struct bulk_queue *q, struct bytes body,
+				   raft_ms now);
 
 /* The receiver's side: append a PART or LAST to `whole`, which holds the
  * frame's kind and the bytes received so far. False: the part does not belong
  * to the same frame, or the frame would exceed bytes_max. */
-MUST_USE bool bulk_queue_join(struct buffer *whole, struct bytes body,
-			      size_t bytes_max);
+[[nodiscard]] bool bulk_queue_join(struct buffer *whole, struct bytes body,
+				   size_t bytes_max);
 
 #endif

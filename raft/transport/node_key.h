@@ -17,13 +17,14 @@ struct node_key {
 
 /* False if OpenSSL offers no Ed25519, as in some builds and in the FIPS mode of
  * some systems. No key can be made or used then. */
-MUST_USE bool node_key_is_supported(void);
+[[nodiscard]] bool node_key_is_supported(void);
 /* Any KEY_BYTES random bytes are a private key. */
 void node_key_init(struct node_key *key, const uint8_t *private_key);
 void node_key_sign(const struct node_key *key, struct bytes message,
 		   uint8_t signature[KEY_SIGNATURE_BYTES]);
-MUST_USE bool node_key_verify(const uint8_t *public_key, struct bytes message,
-			      const uint8_t *signature);
+[[nodiscard]] bool node_key_verify(const uint8_t *public_key,
+				   struct bytes message,
+				   const uint8_t *signature);
 
 struct pin pin_of(const uint8_t *public_key);
 bool pin_equal(struct pin a, struct pin b);

@@ -41,12 +41,13 @@ bool tls_recognize(const uint8_t *first);
 /* Take bytes from the network and append what they decrypt to. `in` may lie in
  * the unused capacity of `plain`. STATUS_MALFORMED: the session is over, and
  * *why is a static text. */
-MUST_USE int tls_receive(struct tls *t, struct bytes in, struct buffer *plain,
-			 const char **why);
+[[nodiscard]] int tls_receive(struct tls *t, struct bytes in,
+			      struct buffer *plain, const char **why);
 /* Append for the network what the handshake has to send, and then `plain`,
  * encrypted. plain must be empty until the session is established.
  * STATUS_IO: the session is over. */
-MUST_USE int tls_send(struct tls *t, struct bytes plain, struct buffer *out);
+[[nodiscard]] int tls_send(struct tls *t, struct bytes plain,
+			   struct buffer *out);
 bool tls_is_established(const struct tls *t);
 
 /* The following need an established session. */
@@ -59,7 +60,8 @@ struct pin tls_peer(const struct tls *t);
 struct tls_proof tls_prove(const struct tls *t, const char *purpose,
 			   struct bytes secret);
 /* Has the other side made this proof with the same purpose and secret? */
-MUST_USE bool tls_verify(const struct tls *t, const char *purpose,
-			 struct bytes secret, const struct tls_proof *proof);
+[[nodiscard]] bool tls_verify(const struct tls *t, const char *purpose,
+			      struct bytes secret,
+			      const struct tls_proof *proof);
 
 #endif

@@ -106,7 +106,7 @@ static bool record_receive(int fd)
 }
 
 /* The first reply says that the follower is ready. */
-static _Noreturn void follow(int fd, const char *directory, int number)
+[[noreturn]] static void follow(int fd, const char *directory, int number)
 {
 	log_open(directory, number);
 	while (socket_send(fd, "y", 1) && record_receive(fd)) {

@@ -41,7 +41,7 @@ static char value[VALUE_BYTES + 1];
 static FILE *replies[CLIENTS_MAX];
 static uint32_t call_count[CLIENTS_MAX];
 
-static _Noreturn void refuse(const char *what)
+[[noreturn]] static void refuse(const char *what)
 {
 	errno = EPROTO;
 	die(what);

@@ -22,7 +22,7 @@ void samples_deinit(struct samples *s);
 void samples_print(const char *name, struct samples *all, size_t count,
 		   int64_t elapsed_ns);
 /* Print what went wrong with `what`, and exit. */
-_Noreturn void die(const char *what);
+[[noreturn]] void die(const char *what);
 /* Return `memory`, or exit if it is nullptr. */
 void *allocated(void *memory);
 

@@ -56,7 +56,8 @@ static void map_counters(void)
 }
 
 /* It runs after gcov's constructors, which have a priority. */
-__attribute__((constructor)) static void start_counting(void)
+[[gnu::constructor]]
+static void start_counting(void)
 {
 	map_counters();
 	if (getenv("COVERAGE_DUMP")) {

@@ -30,8 +30,8 @@ void *__wrap_malloc(size_t size);
 void *__wrap_calloc(size_t count, size_t size);
 void *__wrap_realloc(void *block, size_t size);
 void __wrap_free(void *block);
-int __wrap_vasprintf(char **text, const char *format, va_list args)
-	__attribute__((format(printf, 2, 0)));
+[[gnu::format(printf, 2, 0)]]
+int __wrap_vasprintf(char **text, const char *format, va_list args);
 XXH3_state_t *__wrap_XXH3_createState(void);
 XXH_errorcode __wrap_XXH3_freeState(XXH3_state_t *state);
 
@@ -65,8 +65,8 @@ void *arena_alloc(int owner, size_t size)
 
 /* If a library allocated the block, this reads out of bounds. Those bytes are
  * readable, and they do not hold HEADER_MARK. */
-__attribute__((no_sanitize_address)) static struct header *
-header_of(void *block)
+[[gnu::no_sanitize_address]]
+static struct header *header_of(void *block)
 {
 	struct header *h = (struct header *)block - 1;
 

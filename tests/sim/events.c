@@ -51,9 +51,9 @@ void emit_event(enum sim_event_kind kind, int node, int other, uint64_t number,
 	sim_leave(was);
 }
 
-__attribute__((format(printf, 4, 0))) static void
-emit_line(enum sim_event_kind kind, int node, int other, const char *format,
-	  va_list args)
+[[gnu::format(printf, 4, 0)]]
+static void emit_line(enum sim_event_kind kind, int node, int other,
+		      const char *format, va_list args)
 {
 	char text[512];
 
@@ -81,8 +81,8 @@ void sim_note(int node, const char *format, ...)
 
 /* --- The nodes' log ------------------------------------------------------- */
 
-__attribute__((format(printf, 1, 0))) static void log_line(const char *format,
-							   va_list args)
+[[gnu::format(printf, 1, 0)]]
+static void log_line(const char *format, va_list args)
 {
 	struct sim_task *t = task_current();
 	int node = t != nullptr ? t->node : SIM_WORLD;
@@ -170,11 +170,11 @@ void sim_fail(const char *format, ...)
 	}
 }
 
-NORETURN void __wrap_check_failed(const char *condition, const char *file,
-				  int line);
-NORETURN void __wrap_abort(void);
-NORETURN void __wrap_exit(int code);
-NORETURN void __wrap__exit(int code);
+[[noreturn]] void __wrap_check_failed(const char *condition, const char *file,
+				      int line);
+[[noreturn]] void __wrap_abort(void);
+[[noreturn]] void __wrap_exit(int code);
+[[noreturn]] void __wrap__exit(int code);
 
 static const char *who_text(void)
 {
@@ -186,8 +186,8 @@ static const char *who_text(void)
 
 /* A failed CHECK in a node fails the run. One in the simulator aborts the
  * process as usual, because the simulator may be unable to continue. */
-NORETURN void __wrap_check_failed(const char *condition, const char *file,
-				  int line)
+[[noreturn]] void __wrap_check_failed(const char *condition, const char *file,
+				      int line)
 {
 	if (task_current() == nullptr || strncmp(file, "tests/sim/", 10) == 0) {
 		fprintf(stderr, "seed %" PRIu64 ": broken: %s (%s:%d), %s\n",
@@ -198,13 +198,13 @@ NORETURN void __wrap_check_failed(const char *condition, const char *file,
 	__real_abort();
 }
 
-NORETURN void __wrap_abort(void)
+[[noreturn]] void __wrap_abort(void)
 {
 	sim_fail("%s: abort()", who_text());
 	__real_abort();
 }
 
-NORETURN void __wrap_exit(int code)
+[[noreturn]] void __wrap_exit(int code)
 {
 	if (task_current() == nullptr) {
 		__real_exit(code);
@@ -212,7 +212,7 @@ NORETURN void __wrap_exit(int code)
 	life_fatal("exit()");
 }
 
-NORETURN void __wrap__exit(int code)
+[[noreturn]] void __wrap__exit(int code)
 {
 	__wrap_exit(code);
 }

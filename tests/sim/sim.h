@@ -117,7 +117,8 @@ uint64_t sim_hash(void);
 void sim_trace(uint64_t value);
 /* Fail the run and end it. Only the first failure is recorded. If a node or any
  * task calls this function, it does not return. */
-void sim_fail(const char *format, ...) PRINTF_LIKE(1, 2);
+[[gnu::format(printf, 1, 2)]]
+void sim_fail(const char *format, ...);
 bool sim_failed(void);
 
 /* A private stream of random numbers. Each call of sim_stream() begins another one. */
@@ -270,7 +271,8 @@ struct sim_event {
 };
 /* Emit an event of the oracle (SIM_EV_CLIENT). It is passed to the hook event()
  * and added to the trace hash. */
-void sim_note(int node, const char *format, ...) PRINTF_LIKE(2, 3);
+[[gnu::format(printf, 2, 3)]]
+void sim_note(int node, const char *format, ...);
 
 /* All hooks run as the world. All but begin() and satisfied() may be nullptr. */
 struct sim_oracle {

@@ -149,9 +149,9 @@ bool task_wait(struct sim_wait *w, uint64_t ns);
 void task_wake_one(struct sim_wait *w);
 void task_kill_all(int node);
 void task_hold(int node, bool hold); /* pauses or resumes the node */
-NORETURN void task_exit(void);
+[[noreturn]] void task_exit(void);
 /* Switch to the scheduler and never run again. A dying node does this. */
-NORETURN void task_abandon(void);
+[[noreturn]] void task_abandon(void);
 struct sim_task *task_current(void); /* nullptr: the scheduler */
 /* Run the scheduler until sim.over is set. */
 void task_run(void);
@@ -243,7 +243,7 @@ void life_reap(void);
 /* The block is being freed. If it is a core, sim_core() no longer returns it. */
 void life_on_free(const void *block);
 /* A task of a node calls this when the daemon's code ends the process. */
-NORETURN void life_fatal(const char *line);
+[[noreturn]] void life_fatal(const char *line);
 
 /* --- Releases (upgrade.c) ------------------------------------------------- */
 
@@ -338,14 +338,14 @@ bool state_has_rotten_copy(int node);
 
 /* --- Events (events.c) ---------------------------------------------------- */
 
-NORETURN void __real_abort(void);
-NORETURN void __real_exit(int code);
+[[noreturn]] void __real_abort(void);
+[[noreturn]] void __real_exit(int code);
 /* Describe a frame in words, for a report. */
 void describe_frame(struct bytes frame, char *text, size_t size);
 void emit_event(enum sim_event_kind kind, int node, int other, uint64_t number,
 		const char *text);
-void report(enum sim_event_kind kind, int node, const char *format, ...)
-	PRINTF_LIKE(3, 4);
+[[gnu::format(printf, 3, 4)]]
+void report(enum sim_event_kind kind, int node, const char *format, ...);
 
 /* --- The run -------------------------------------------------------------- */
 

@@ -301,14 +301,14 @@ static void entry(void)
 	task_exit();
 }
 
-NORETURN void task_exit(void)
+[[noreturn]] void task_exit(void)
 {
 	sim.who = SIM_WORLD;
 	sim_wake(&tasks.current->over);
 	task_abandon();
 }
 
-NORETURN void task_abandon(void)
+[[noreturn]] void task_abandon(void)
 {
 	struct sim_task *t = tasks.current;
 

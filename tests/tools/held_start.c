@@ -36,7 +36,8 @@ static void hold(const char *step, int sleep_ms)
 }
 
 /* It stays runnable, as on a machine that has no CPU for it. */
-__attribute__((constructor)) static void load(void)
+[[gnu::constructor]]
+static void load(void)
 {
 	hold("load", 0);
 }

@@ -40,8 +40,8 @@ struct judge {
 	size_t violations;
 };
 
-__attribute__((format(printf, 2, 3))) void violation(struct judge *j,
-						     const char *format, ...);
+[[gnu::format(printf, 2, 3)]]
+void violation(struct judge *j, const char *format, ...);
 /* Return the content of a file in a tree, or nullptr. The caller frees it. */
 char *content(const struct judge *j, size_t tree, const char *file,
 	      size_t *size);

@@ -6,7 +6,8 @@
 
 #include "fs/cli/arguments.h"
 
-MUST_USE int snapshot_save_file(const struct arguments *a, const char *file);
-MUST_USE int snapshot_save_stdout(const struct arguments *a);
+[[nodiscard]] int snapshot_save_file(const struct arguments *a,
+				     const char *file);
+[[nodiscard]] int snapshot_save_stdout(const struct arguments *a);
 
 #endif

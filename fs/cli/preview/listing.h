@@ -21,8 +21,8 @@ struct listing {
 enum { LISTING_OLD_DAEMON = -1 };
 
 /* List the path of the run, which is an apply or a restore. Return an exit code (run.h). */
-MUST_USE int listing_fetch(struct listing *l, const struct run *run,
-			   bool is_for_restore);
+[[nodiscard]] int listing_fetch(struct listing *l, const struct run *run,
+				bool is_for_restore);
 /* List a local directory as apply would copy it. False: apply would fail, and problem
  * says why. Not thread-safe. */
 bool listing_read(struct listing *l, const char *directory,

@@ -8,10 +8,10 @@
 #include "fs/cli/run.h"
 
 /* Print each name that an apply of the local directory would add, change or remove. */
-MUST_USE int preview_list(const struct run *run, const char *directory);
+[[nodiscard]] int preview_list(const struct run *run, const char *directory);
 /* If a person may have typed the command without --yes or RAFTFS_YES=1, and it would destroy
  * something for good or apply to the root, ask. directory is nullptr for a restore.
  * EXIT_SUCCESS: go on. */
-MUST_USE int preview_confirm(const struct run *run, const char *directory);
+[[nodiscard]] int preview_confirm(const struct run *run, const char *directory);
 
 #endif

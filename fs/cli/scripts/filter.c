@@ -54,7 +54,7 @@ static int open_input(struct child *c, struct bytes input)
 								      : errno;
 }
 
-static _Noreturn void execute(const struct child *c, pid_t parent)
+[[noreturn]] static void execute(const struct child *c, pid_t parent)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent || dup2(c->input, STDIN_FILENO) < 0 ||

@@ -26,7 +26,7 @@ void filter_ending_signals(sigset_t *set);
  *
  * An ending signal is passed on to the filter and its descendants, and then ends this
  * process. The standard descriptors must be open. */
-MUST_USE int filter_run(struct filter *f, struct bytes input,
-			struct buffer *output);
+[[nodiscard]] int filter_run(struct filter *f, struct bytes input,
+			     struct buffer *output);
 
 #endif

@@ -13,7 +13,7 @@
 /* Register the file, run the command, and remove the file. argv is nullptr if there is
  * no command; then a signal ends the registration. Return the exit code. The rules
  * of supervisor_run() apply. */
-MUST_USE int keep_registered_run(const char *file, struct bytes content,
-				 const char *const *argv);
+[[nodiscard]] int keep_registered_run(const char *file, struct bytes content,
+				      const char *const *argv);
 
 #endif

@@ -18,14 +18,14 @@ struct lock_file {
 
 /* Create it with its directories if it is missing. Permission to read is enough.
  * EINVAL: it is neither a regular file nor a directory. */
-MUST_USE int lock_file_open(struct lock_file *f, const char *typed);
+[[nodiscard]] int lock_file_open(struct lock_file *f, const char *typed);
 void lock_file_close(struct lock_file *f);
 
 /* Take the exclusive flock(2) lock. EAGAIN: somebody else has it. */
-MUST_USE int lock_file_try(const struct lock_file *f);
+[[nodiscard]] int lock_file_try(const struct lock_file *f);
 /* Wait for the lock. EINTR: the time has passed, unless it is UINT64_MAX, or this
  * process was stopped. It uses SIGALRM. */
-MUST_USE int lock_file_wait(const struct lock_file *f, uint64_t wait_ms);
+[[nodiscard]] int lock_file_wait(const struct lock_file *f, uint64_t wait_ms);
 
 /* Is it known that the path does not name this file any more? */
 bool lock_file_is_replaced(const struct lock_file *f);

@@ -38,13 +38,14 @@ enum {
 
 /* Follow all symbolic links of `typed`, also those whose target is missing, and
  * check the mount. Nothing is changed. `typed` is lent as long as p. */
-MUST_USE int mount_path_find(struct mount_path *p, const char *typed);
+[[nodiscard]] int mount_path_find(struct mount_path *p, const char *typed);
 /* Make the missing directories, as `mkdir -p` does. MOUNT_PATH_FOREIGN: the mount has
  * gone since it was found. */
-MUST_USE int mount_path_make_directories(const struct mount_path *p);
+[[nodiscard]] int mount_path_make_directories(const struct mount_path *p);
 /* Open the deepest directory of the path that exists and that the user may read,
  * with O_CLOEXEC. It is on the same filesystem as the deepest that exists. */
-MUST_USE int mount_path_open_directory(const struct mount_path *p, int *fd);
+[[nodiscard]] int mount_path_open_directory(const struct mount_path *p,
+					    int *fd);
 
 /* Is this the errno of a call that no quorum has answered? EROFS may also mean that
  * the mount is read-only. */

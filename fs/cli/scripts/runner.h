@@ -30,6 +30,6 @@ struct runner_options {
 };
 
 /* Return the exit code, under the rules of supervisor_run(). */
-MUST_USE int runner_run(const struct runner_options *options);
+[[nodiscard]] int runner_run(const struct runner_options *options);
 
 #endif

@@ -31,16 +31,17 @@ struct update_file {
 };
 
 /* `typed` is lent until update_file_deinit(), which follows in any case. */
-MUST_USE int update_file_init(struct update_file *f, const char *typed);
+[[nodiscard]] int update_file_init(struct update_file *f, const char *typed);
 void update_file_deinit(struct update_file *f);
 
 /* Each attempt calls these three in order. The first sets fd and st. EINVAL: it
  * is not a regular file. */
-MUST_USE int update_file_open(struct update_file *f);
+[[nodiscard]] int update_file_open(struct update_file *f);
 /* EFBIG: it exceeds LIMIT_WRITE_BYTES. ESTALE: the path leads to a file that has left
  * the tree, as a bind mount can. ENOENT: its directory is missing. By now, a user who
  * may not store has been refused. */
-MUST_USE int update_file_read(struct update_file *f);
-MUST_USE int update_file_store(struct update_file *f, struct bytes content);
+[[nodiscard]] int update_file_read(struct update_file *f);
+[[nodiscard]] int update_file_store(struct update_file *f,
+				    struct bytes content);
 
 #endif

@@ -13,10 +13,12 @@
  * IPv6 address. The result may be invalid. Pure. */
 void network_add_port(const char *text, const char *port, struct buffer *out);
 /* Append the IP address of the default route, or else the machine's only one. */
-MUST_USE int network_own_host(struct buffer *host, struct buffer *problem);
+[[nodiscard]] int network_own_host(struct buffer *host, struct buffer *problem);
 /* Could a node listen at this valid HOST:PORT? */
-MUST_USE int network_try_listen(const char *address, struct buffer *problem);
+[[nodiscard]] int network_try_listen(const char *address,
+				     struct buffer *problem);
 /* Does something accept connections at this valid HOST:PORT within a few seconds? */
-MUST_USE int network_try_connect(const char *address, struct buffer *problem);
+[[nodiscard]] int network_try_connect(const char *address,
+				      struct buffer *problem);
 
 #endif

@@ -43,8 +43,8 @@ struct plan {
 
 /* directory: of the configuration, with a final slash. Return 0, or STATUS_INVALID with
  * a line in problem. Call plan_deinit() in either case. */
-MUST_USE int plan_make(struct plan *p, const struct plan_request *request,
-		       const char *directory, struct buffer *problem);
+[[nodiscard]] int plan_make(struct plan *p, const struct plan_request *request,
+			    const char *directory, struct buffer *problem);
 void plan_deinit(struct plan *p);
 
 /* Has a node begun to use this data directory? */

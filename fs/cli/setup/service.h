@@ -16,16 +16,16 @@ bool service_has_systemd(void);
 char *service_config_directory(struct buffer *problem);
 
 /* Let the daemon judge the text of a configuration. Its secret is not read. */
-MUST_USE int service_check(struct bytes text, struct buffer *problem);
+[[nodiscard]] int service_check(struct bytes text, struct buffer *problem);
 /* Is the unit active, although no daemon answers in this data directory? */
 bool service_runs_elsewhere(const char *data);
 /* Start the node, unless it runs. It need not serve yet on return. */
-MUST_USE int service_start(const char *config, const char *data,
-			   struct buffer *problem);
+[[nodiscard]] int service_start(const char *config, const char *data,
+				struct buffer *problem);
 /* Append why the daemon has exited since service_start(). */
 void service_explain_exit(const char *data, struct buffer *problem);
 /* Have the node started at boot. Without systemd, this does nothing. */
-MUST_USE int service_enable(struct buffer *problem);
+[[nodiscard]] int service_enable(struct buffer *problem);
 /* Stop the node, and wait until it has left its data directory. */
 void service_stop(const char *data);
 

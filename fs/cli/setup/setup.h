@@ -11,7 +11,7 @@
 #include "fs/cli/setup/plan.h"
 
 /* Print the outcome, and return the exit code. */
-MUST_USE int setup_run(const struct arguments *a,
-		       const struct plan_request *request);
+[[nodiscard]] int setup_run(const struct arguments *a,
+			    const struct plan_request *request);
 
 #endif

@@ -12,6 +12,6 @@ enum health_severity display_health(const struct arguments *a,
 /* Show the live view until the user quits. Without a terminal, write one frame to
  * stdout; the caller flushes it. False: no daemon answers at first, and stderr
  * has a line about that. */
-MUST_USE bool display_top(const struct arguments *a, const char *socket);
+[[nodiscard]] bool display_top(const struct arguments *a, const char *socket);
 
 #endif

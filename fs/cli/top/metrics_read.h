@@ -8,8 +8,8 @@
 
 /* Return the value of a series, or NAN if the text lacks it. The format gives its
  * name and labels, without "raftfs_". */
-double metrics_value(const char *text, const char *format, ...)
-	PRINTF_LIKE(2, 3);
+[[gnu::format(printf, 2, 3)]]
+double metrics_value(const char *text, const char *format, ...);
 /* Fill in the numbers of p, whose task is PROGRESS_BACKUP or PROGRESS_SNAPSHOT.
  * Return whether it is in progress. */
 bool metrics_transfer(const char *text, struct progress *p);

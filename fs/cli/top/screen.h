@@ -17,6 +17,6 @@ struct screen_source {
 /* Run until the user quits or the terminal is gone. ncurses also restores the
  * terminal at SIGINT and SIGTERM. False: nothing was shown, because stdin or stdout
  * is not a terminal, or for a reason that has been printed. */
-MUST_USE bool screen_run(const struct screen_source *source);
+[[nodiscard]] bool screen_run(const struct screen_source *source);
 
 #endif

@@ -22,10 +22,11 @@ struct draft_target {
 };
 
 /* -EEXIST, -EBUSY: the name exists. */
-MUST_USE int draft_create(const struct draft_target *t, struct bytes content);
+[[nodiscard]] int draft_create(const struct draft_target *t,
+			       struct bytes content);
 /* fd is open for writing. -ECANCELED: the file has another version, or no name;
  * -EAGAIN: it is about to change. */
-MUST_USE int draft_replace(int fd, uint64_t version, struct bytes content);
+[[nodiscard]] int draft_replace(int fd, uint64_t version, struct bytes content);
 
 /* May the change for which these functions have returned rc still take effect? If
  * not, nothing has changed. */

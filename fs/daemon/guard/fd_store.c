@@ -343,8 +343,8 @@ void fd_store_yield_to_holder(const struct fd_store *s)
 
 /* The start that is in progress would resume the session, and with it the locks of
  * the mount. So the program is executed again. */
-static NORETURN void give_up_and_restart(const struct fd_store *s,
-					 const char *why)
+[[noreturn]] static void give_up_and_restart(const struct fd_store *s,
+					     const char *why)
 {
 	struct reexec restart = *s->reexec;
 

@@ -88,8 +88,8 @@ void fd_store_load_config(const struct reexec *r, struct options *o);
 /* Examine the mount of the previous daemon. If it cannot be taken over, it is
  * given up. False: a user has unmounted it meanwhile, so this daemon must exit.
  * r and o are lent forever. */
-MUST_USE bool fd_store_inherit(struct fd_store *s, struct reexec *r,
-			       const struct options *o);
+[[nodiscard]] bool fd_store_inherit(struct fd_store *s, struct reexec *r,
+				    const struct options *o);
 /* Call it after the forks, which may add a guard and leave systemd behind. */
 void fd_store_forked(struct fd_store *s);
 /* A holder has the mount now, so the guard and systemd must let go of it. */

@@ -32,7 +32,7 @@ enum guard_message {
 /* Fork; call it before any thread is started. In the guard, return true when no
  * daemon is left, and set the exit code. In the daemon, return false, with
  * r->guard set and the shutdown signals blocked. */
-MUST_USE bool guard_begin(struct reexec *r, struct daemonize *daemonize,
-			  int *exit_code);
+[[nodiscard]] bool guard_begin(struct reexec *r, struct daemonize *daemonize,
+			       int *exit_code);
 
 #endif

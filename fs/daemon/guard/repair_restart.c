@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "fs/daemon/shutdown.h"
 
-static NORETURN void give_up(const char *what)
+[[noreturn]] static void give_up(const char *what)
 {
 	log_error("%s: this node stops, because it has been repaired %d times "
 		  "in a row; check its disk and its memory, and start it again",

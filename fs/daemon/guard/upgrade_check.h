@@ -19,9 +19,9 @@
 #define UPGRADE_CHECK_YES "can take over"
 
 /* Ask next->program. False: `why` has one line. Blocks for some seconds. */
-MUST_USE bool upgrade_check_run(const struct reexec *next,
-				const struct options *o, uint32_t level,
-				struct buffer *why);
+[[nodiscard]] bool upgrade_check_run(const struct reexec *next,
+				     const struct options *o, uint32_t level,
+				     struct buffer *why);
 /* The main() of the program that is asked. */
 int upgrade_check_main(int argc, char **argv);
 

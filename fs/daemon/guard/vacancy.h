@@ -37,7 +37,7 @@ struct vacancy_load {
 
 /* Call it at the deadline. It blocks and fails calls while a successor is being loaded.
  * Return the next deadline, or 0 if the mount must be given up. */
-MUST_USE uint64_t vacancy_await_load(const struct vacancy_load *load);
+[[nodiscard]] uint64_t vacancy_await_load(const struct vacancy_load *load);
 
 /* --- For the successor ---------------------------------------------------- */
 
@@ -52,8 +52,8 @@ struct vacancy {
 
 /* Wait for the lock of VA2 to end, after unserved_ms has been set. A raftfs-vacancy that
  * keeps it for a second is killed. False: it has lasted for timeout_ms more. */
-MUST_USE bool vacancy_await_device(const struct takeover_state *state,
-				   uint32_t timeout_ms);
+[[nodiscard]] bool vacancy_await_device(const struct takeover_state *state,
+					uint32_t timeout_ms);
 /* Start raftfs-vacancy, in the main thread, while no other but the log's runs. The
  * functions below do nothing if that has failed, or if v is all zeros. */
 void vacancy_start(struct vacancy *v);
@@ -61,9 +61,9 @@ void vacancy_start(struct vacancy *v);
  * not. Allow it for steps that wait for other threads, processes or nodes. */
 void vacancy_allow_sleep(const struct vacancy *v, bool may_sleep);
 /* Take the device from raftfs-vacancy. False: see vacancy_await_device(). Any thread. */
-MUST_USE bool vacancy_stop(const struct vacancy *v);
+[[nodiscard]] bool vacancy_stop(const struct vacancy *v);
 /* The same, and postpone the deadlines once more, for mount_open(). */
-MUST_USE bool vacancy_hand_over(const struct vacancy *v);
+[[nodiscard]] bool vacancy_hand_over(const struct vacancy *v);
 /* Stop it, and free what is left. */
 void vacancy_end(struct vacancy *v);
 

@@ -26,8 +26,8 @@ void watchdog_disarm(void);
 /* This one may wait for systemd, because the message must not be lost. */
 void watchdog_report_ready(void);
 /* Set the line that `systemctl status` shows. It may be called at any time. */
-__attribute__((format(printf, 1, 2))) void
-watchdog_set_status(const char *format, ...);
+[[gnu::format(printf, 1, 2)]]
+void watchdog_set_status(const char *format, ...);
 
 /* In the sentry: watch the daemon until its socket can be read. It may return earlier
  * if there is nothing to watch. */

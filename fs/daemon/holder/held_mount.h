@@ -17,16 +17,18 @@ struct held_mount {
 
 /* Mount, in place of a dead mount if there is one. No mount of raftfs that is
  * alive may be at the mount point. Errors as for mount_prepare(). */
-MUST_USE int held_mount_make(struct held_mount *m, const struct options *o,
-			     struct buffer *problem);
+[[nodiscard]] int held_mount_make(struct held_mount *m, const struct options *o,
+				  struct buffer *problem);
 /* Keep a mount that another process has made. The descriptors are given if this
  * succeeds. STATUS_INVALID: they are not those of a mount that this process can
  * see. */
-MUST_USE int held_mount_adopt(struct held_mount *m, struct descriptors *mount,
-			      struct buffer *problem);
+[[nodiscard]] int held_mount_adopt(struct held_mount *m,
+				   struct descriptors *mount,
+				   struct buffer *problem);
 /* Abort the mount, and make a new one. After an error there is none. */
-MUST_USE int held_mount_renew(struct held_mount *m, const struct options *o,
-			      struct buffer *problem);
+[[nodiscard]] int held_mount_renew(struct held_mount *m,
+				   const struct options *o,
+				   struct buffer *problem);
 /* Unmount, even if the mount is in use. Its copies die with the device. */
 void held_mount_remove(struct held_mount *m, const struct options *o);
 /* Only close the descriptors. */

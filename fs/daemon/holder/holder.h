@@ -20,11 +20,12 @@ struct holder;
  * holder replaces a stand-in that runs at its socket. o is lent until
  * holder_close(). STATUS_BUSY: a holder runs there. Other errors as for
  * mount_prepare(). problem: one line. */
-MUST_USE int holder_open(const struct options *o, bool is_stand_in,
-			 struct holder **holder, struct buffer *problem);
+[[nodiscard]] int holder_open(const struct options *o, bool is_stand_in,
+			      struct holder **holder, struct buffer *problem);
 /* Hold the mount until it is unmounted, a client ends this holder, or stop_fd
  * becomes readable. After an error, problem says why no mount could be made. */
-MUST_USE int holder_run(struct holder *h, int stop_fd, struct buffer *problem);
+[[nodiscard]] int holder_run(struct holder *h, int stop_fd,
+			     struct buffer *problem);
 /* Unmount, unless a daemon or another holder has the mount. */
 void holder_close(struct holder *h);
 

@@ -25,10 +25,11 @@ bool holder_link_is_possible(const char *path);
  * none. mount: the descriptors that the daemon already has, or none; borrowed.
  * previous: the socket of the holder that has had them, or nullptr for o->holder. o
  * is lent until holder_link_close(). This may fork. */
-MUST_USE int holder_link_open(const char *previous, const struct options *o,
-			      const struct descriptors *mount,
-			      struct holder_link **link,
-			      struct buffer *problem);
+[[nodiscard]] int holder_link_open(const char *previous,
+				   const struct options *o,
+				   const struct descriptors *mount,
+				   struct holder_link **link,
+				   struct buffer *problem);
 /* Start the thread, after the last fork. */
 void holder_link_start(struct holder_link *l);
 const char *holder_link_path(const struct holder_link *l);
@@ -36,11 +37,12 @@ const char *holder_link_path(const struct holder_link *l);
  * lent until holder_link_release(). Any thread. */
 struct descriptors holder_link_descriptors(const struct holder_link *l);
 /* Have the holder give the mount up and make a new one. */
-MUST_USE int holder_link_renew(struct holder_link *l, struct buffer *problem);
+[[nodiscard]] int holder_link_renew(struct holder_link *l,
+				    struct buffer *problem);
 /* On return this daemon alone may read the device. Then the holder at o->holder
  * keeps the mount, or none without o->keeps_mount. Any other is dismissed. */
-MUST_USE int holder_link_take_device(struct holder_link *l,
-				     struct buffer *problem);
+[[nodiscard]] int holder_link_take_device(struct holder_link *l,
+					  struct buffer *problem);
 /* The daemon stops. Return whether a holder will keep the mount. If the holder
  * has exited and the mount is in this namespace, this waits for the next one, as
  * the thread would. It may be called again. */

@@ -29,8 +29,8 @@ char *holder_socket_default(const char *mountpoint);
  * directory is made if it is missing. STATUS_BUSY: a holder runs there.
  * STATUS_DENIED: also if the directory belongs to another user.
  * STATUS_INVALID: the path is another kind of file. STATUS_IO. */
-MUST_USE int holder_socket_open(struct holder_socket *s, const char *path,
-				struct buffer *problem);
+[[nodiscard]] int holder_socket_open(struct holder_socket *s, const char *path,
+				     struct buffer *problem);
 /* Does the path still lead to this socket? Somebody may have removed it. */
 bool holder_socket_is_reachable(const struct holder_socket *s);
 /* Return the next connection. -1: there is none, or it was of another user. */
@@ -39,7 +39,7 @@ void holder_socket_close(struct holder_socket *s); /* removes both files */
 
 /* STATUS_NOT_FOUND: nobody listens or accepts; problem is unchanged.
  * STATUS_DENIED: another user listens, or this one may not connect. STATUS_IO. */
-MUST_USE int holder_socket_connect(const char *path, int *fd,
-				   struct buffer *problem);
+[[nodiscard]] int holder_socket_connect(const char *path, int *fd,
+					struct buffer *problem);
 
 #endif

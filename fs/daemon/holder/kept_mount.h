@@ -14,17 +14,17 @@
 
 /* Set s->link, s->takeover_state and s->device. Call it before
  * fd_store_begin(). */
-MUST_USE int kept_mount_claim(struct fd_store *s, struct buffer *problem);
+[[nodiscard]] int kept_mount_claim(struct fd_store *s, struct buffer *problem);
 /* Replace a mount that has shown another tree than that of kv. Nothing but kv
  * may use the takeover state, because that is replaced too. */
-MUST_USE int kept_mount_renew(struct fd_store *s, struct kv *kv,
-			      struct buffer *problem);
+[[nodiscard]] int kept_mount_renew(struct fd_store *s, struct kv *kv,
+				   struct buffer *problem);
 /* Call it repeatedly while the node waits for its cluster. The calls in a hard mount
  * wait as long as that goes on, unless this daemon has turned the option off. */
 void kept_mount_postpone(const struct fd_store *s);
 /* On return the holder no longer answers, and the mount must be opened. */
-MUST_USE int kept_mount_take(struct fd_store *s, struct kv *kv,
-			     struct buffer *problem);
+[[nodiscard]] int kept_mount_take(struct fd_store *s, struct kv *kv,
+				  struct buffer *problem);
 
 /* These two may be called for any daemon. */
 

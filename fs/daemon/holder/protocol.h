@@ -61,6 +61,6 @@ bool holder_send(int socket, enum holder_letter letter, const char *text,
 /* STATUS_PENDING: there is no message. STATUS_ENDED: the other side has closed
  * the connection. STATUS_MALFORMED: the message is empty, or has a wrong number
  * of descriptors. */
-MUST_USE int holder_receive(int socket, struct holder_message *m);
+[[nodiscard]] int holder_receive(int socket, struct holder_message *m);
 
 #endif

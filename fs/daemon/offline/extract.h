@@ -43,12 +43,12 @@ struct extract {
 
 /* Prepare the copy. The rules of scratch_open() apply.
  * STATUS_EXISTS: the destination exists. */
-MUST_USE int extract_open(struct extract *x, const char *destination,
-			  struct buffer *problem);
+[[nodiscard]] int extract_open(struct extract *x, const char *destination,
+			       struct buffer *problem);
 /* Make the copy; at most once. Errors as for tree_walk() and extract_open(), and those
  * of the disk. */
-MUST_USE int extract_run(struct extract *x, struct kv_reader *r,
-			 const char *path, struct buffer *problem);
+[[nodiscard]] int extract_run(struct extract *x, struct kv_reader *r,
+			      const char *path, struct buffer *problem);
 void extract_close(struct extract *x);
 
 #endif

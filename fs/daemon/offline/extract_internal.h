@@ -19,13 +19,13 @@ int extract_fail(struct extract *x, const struct tree_walk_entry *entry);
 void extract_omit(struct extract *x, const struct tree_walk_entry *entry,
 		  const char *what);
 /* Do one of the two, as errno demands (extract.h, EX4). */
-MUST_USE int extract_omit_or_fail(struct extract *x,
-				  const struct tree_walk_entry *entry,
-				  const char *what);
+[[nodiscard]] int extract_omit_or_fail(struct extract *x,
+				       const struct tree_walk_entry *entry,
+				       const char *what);
 
 /* extract_attributes.c: give the entry, whose content is complete, its owner,
  * extended attributes, mode and times. */
-MUST_USE int extract_attributes(struct extract *x,
-				const struct tree_walk_entry *entry);
+[[nodiscard]] int extract_attributes(struct extract *x,
+				     const struct tree_walk_entry *entry);
 
 #endif

@@ -28,8 +28,8 @@ struct scratch {
  * 0700, and passes no group or ACL on to what is made in it. No name directly in it
  * may begin with a dot. s must not move until it is closed. On failure, return a
  * status and append a line to problem. */
-MUST_USE int scratch_open(struct scratch *s, const char *parent,
-			  const char *prefix, struct buffer *problem);
+[[nodiscard]] int scratch_open(struct scratch *s, const char *parent,
+			       const char *prefix, struct buffer *problem);
 /* Close the newest one that is open. It is gone on return. */
 void scratch_close(struct scratch *s);
 

@@ -30,9 +30,9 @@ struct tree_walk_visitor {
 /* Begin at the absolute path. Symbolic links are not followed.
  * STATUS_NOT_FOUND: the path leads nowhere. STATUS_CORRUPT: the tree is damaged.
  * problem gets a line for both. */
-MUST_USE int tree_walk(struct kv_reader *r, const char *path,
-		       const struct tree_walk_visitor *visitor,
-		       struct buffer *problem);
+[[nodiscard]] int tree_walk(struct kv_reader *r, const char *path,
+			    const struct tree_walk_visitor *visitor,
+			    struct buffer *problem);
 
 struct tree_counts {
 	uint64_t directories; /* the first one included */
@@ -43,16 +43,16 @@ struct tree_counts {
 };
 
 /* Add what the walk finds to counts. Errors as for tree_walk(). */
-MUST_USE int tree_walk_count(struct kv_reader *r, const char *path,
-			     struct tree_counts *counts,
-			     struct buffer *problem);
+[[nodiscard]] int tree_walk_count(struct kv_reader *r, const char *path,
+				  struct tree_counts *counts,
+				  struct buffer *problem);
 
 /* Describe the negative errno of a function of tree.h that read `path`. Return
  * STATUS_NOT_FOUND or STATUS_CORRUPT. */
 int tree_walk_explain(int error, const char *path, struct buffer *problem);
 
 /* Do what fs_resolve() does, but take a registered file for absent. */
-MUST_USE int tree_walk_resolve(struct kv_reader *r, const char *path,
-			       struct fs_attr *attr);
+[[nodiscard]] int tree_walk_resolve(struct kv_reader *r, const char *path,
+				    struct fs_attr *attr);
 
 #endif

@@ -10,9 +10,10 @@
 /* Check every checksum of the database and the invariants of the tree, and count its
  * files. On failure problem receives a line, in which the backup is called `name`.
  * STATUS_CORRUPT: it is damaged. STATUS_IO: it could not be checked. */
-MUST_USE int verify_backup(const struct backup_contents *contents,
-			   const char *name, struct progress_bar *bar,
-			   struct tree_counts *counts, struct buffer *problem);
+[[nodiscard]] int verify_backup(const struct backup_contents *contents,
+				const char *name, struct progress_bar *bar,
+				struct tree_counts *counts,
+				struct buffer *problem);
 /* Append the output of `snapshot verify`. */
 void verify_backup_describe(const struct backup_contents *c,
 			    const struct tree_counts *counts, bool is_json,

@@ -12,9 +12,10 @@
  * options_validate(). STATUS_INVALID: problem has one line. If the cause is in
  * the file, it begins with "FILE:LINE:". With o->holds, mistakes in the file are
  * only added to o->warnings, as long as it has a mount point. */
-MUST_USE int options_file_read(struct options *o, struct buffer *problem);
+[[nodiscard]] int options_file_read(struct options *o, struct buffer *problem);
 /* The same for a node whose file has been parsed. */
-MUST_USE int options_file_apply(struct options *o, const struct config_file *f,
-				struct buffer *problem);
+[[nodiscard]] int options_file_apply(struct options *o,
+				     const struct config_file *f,
+				     struct buffer *problem);
 
 #endif

@@ -7,8 +7,8 @@
 #include "fs/daemon/options/options.h"
 
 /* Read a comma-separated list. STATUS_INVALID: problem has one line. */
-MUST_USE int mount_options_read(struct options *o, const char *list,
-				struct buffer *problem);
+[[nodiscard]] int mount_options_read(struct options *o, const char *list,
+				     struct buffer *problem);
 /* Is it a setting of raftfs, with a value if and only if it takes one? */
 bool mount_options_is_setting(const char *item);
 /* Is it for libfuse or the kernel? */

@@ -84,11 +84,11 @@ struct options {
 
 /* Read the command line into the zeroed o. Return 0, or STATUS_INVALID with one
  * line for the user in problem. Call options_deinit() in either case. */
-MUST_USE int options_parse(struct options *o, int argc, char **argv,
-			   struct buffer *problem);
+[[nodiscard]] int options_parse(struct options *o, int argc, char **argv,
+				struct buffer *problem);
 /* Look for the data disk again, and run the skipped checks if it is there. Errors as
  * above. */
-MUST_USE int options_recheck(struct options *o, struct buffer *problem);
+[[nodiscard]] int options_recheck(struct options *o, struct buffer *problem);
 void options_deinit(struct options *o);
 
 /* Append the line that --check-config prints about a good file, without a

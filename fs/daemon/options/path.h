@@ -18,8 +18,8 @@ char *path_resolved(const char *path);
 char *path_reachable(const char *path);
 /* Make the directories above an absolute path, or the directory itself too.
  * STATUS_DENIED: problem has one line. */
-MUST_USE int path_make_parents(const char *path, struct buffer *problem);
-MUST_USE int path_make_directory(const char *path, struct buffer *problem);
+[[nodiscard]] int path_make_parents(const char *path, struct buffer *problem);
+[[nodiscard]] int path_make_directory(const char *path, struct buffer *problem);
 /* Is path the directory itself or something below it? Both must be absolute. */
 bool path_is_within(const char *path, const char *directory);
 

@@ -17,11 +17,11 @@ char *peer_list_trim(char *text);
 /* Does the text have the form ID=HOST:PORT? */
 bool peer_list_is_peer(const char *text);
 /* Add one ID=HOST:PORT. STATUS_INVALID: problem names the bad item. */
-MUST_USE int peer_list_add(struct options *o, const char *item,
-			   struct buffer *problem);
+[[nodiscard]] int peer_list_add(struct options *o, const char *item,
+				struct buffer *problem);
 /* Add every item of a list. Commas, blanks or line ends separate the items. */
-MUST_USE int peer_list_add_all(struct options *o, const char *list,
-			       struct buffer *problem);
+[[nodiscard]] int peer_list_add_all(struct options *o, const char *list,
+				    struct buffer *problem);
 
 /* Return the peer with this name, lent by o. If no name matches exactly, case
  * is ignored, provided that only one peer matches then. nullptr: none. */

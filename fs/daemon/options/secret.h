@@ -9,13 +9,14 @@
 
 /* Split an invitation into o->id, o->invitation and o->join, read the secret,
  * and set o->is_encrypted. o->data must be set. */
-MUST_USE int secret_read(struct options *o, struct buffer *problem);
+[[nodiscard]] int secret_read(struct options *o, struct buffer *problem);
 /* False: the address is beyond loopback, and would be used without encryption and
  * without --insecure. */
 bool secret_allows_address(const struct options *o, const char *address);
 /* Refuse such an address. `doing` is "listening on" or "joining at". */
-MUST_USE int secret_check_address(const struct options *o, const char *doing,
-				  const char *address, struct buffer *problem);
+[[nodiscard]] int secret_check_address(const struct options *o,
+				       const char *doing, const char *address,
+				       struct buffer *problem);
 /* Is this a file of Docker or systemd? They choose its mode, and keep others out by
  * other means. */
 bool secret_is_managed(const char *path);

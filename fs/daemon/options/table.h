@@ -37,8 +37,8 @@ extern const struct setting options_table[];
 /* Return the setting with this long name, or nullptr. */
 const struct setting *options_table_find(const char *name);
 /* value: "" if it takes none. STATUS_INVALID: problem has one line. */
-MUST_USE int options_table_set(struct options *o, const struct setting *s,
-			       const char *value, struct buffer *problem);
+[[nodiscard]] int options_table_set(struct options *o, const struct setting *s,
+				    const char *value, struct buffer *problem);
 /* Set the defaults, which do not count as given. */
 void options_table_preset(struct options *o, struct buffer *problem);
 /* Return the bit of options.given that options_table_set() sets for s. */

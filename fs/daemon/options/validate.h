@@ -8,6 +8,6 @@
 /* Set what was not given, and check that the options fit together. Reads the
  * data directory, because it contains the name of the node. STATUS_INVALID:
  * problem has one line. */
-MUST_USE int options_validate(struct options *o, struct buffer *problem);
+[[nodiscard]] int options_validate(struct options *o, struct buffer *problem);
 
 #endif

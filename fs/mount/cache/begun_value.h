@@ -33,9 +33,10 @@ void begun_values_free(struct begun_values *all);
  * value, which only begun_value_read() may then continue. */
 bool begun_value_on_arrival(struct begun_values *all, struct handle *handle);
 /* The same as fs_read() from a view, but by the rules above. `out` must be empty. */
-MUST_USE int begun_value_read(struct begun_values *all, struct handle *handle,
-			      uint64_t offset, size_t size, struct buffer *out,
-			      struct fs_attr *attr);
+[[nodiscard]] int begun_value_read(struct begun_values *all,
+				   struct handle *handle, uint64_t offset,
+				   size_t size, struct buffer *out,
+				   struct fs_attr *attr);
 /* End the value of the handle, if it has one. Call this also before the handle is freed. */
 void begun_value_end(struct begun_values *all, struct handle *handle);
 

@@ -73,9 +73,10 @@ void read_ahead_advise(struct read_ahead *a, struct read_run *run,
 /* Lend the range until read_ahead_return(). Only the end of the file shortens
  * it. The call waits for pieces that are being loaded. False: the range is
  * empty or not all there, and the caller reads it from the database. */
-MUST_USE bool read_ahead_borrow(struct read_ahead *a,
-				const struct fs_attr *attr, uint64_t offset,
-				size_t size, struct read_loan *loan);
+[[nodiscard]] bool read_ahead_borrow(struct read_ahead *a,
+				     const struct fs_attr *attr,
+				     uint64_t offset, size_t size,
+				     struct read_loan *loan);
 /* A piece that was lent up to its last byte is kept or becomes free. */
 void read_ahead_return(struct read_ahead *a, const struct read_loan *loan);
 

@@ -24,10 +24,10 @@ struct wal_cursor {
 
 /* Expect a frame at pos. False: the header of the file is not valid, or no frame
  * can begin there. */
-MUST_USE bool wal_cursor_init(struct wal_cursor *c, struct bytes header,
-			      uint64_t pos);
+[[nodiscard]] bool wal_cursor_init(struct wal_cursor *c, struct bytes header,
+				   uint64_t pos);
 /* Advance over a write. False: it is not the expected one, and c is unchanged. */
-MUST_USE bool wal_cursor_advance(struct wal_cursor *c, uint64_t pos,
-				 struct bytes data);
+[[nodiscard]] bool wal_cursor_advance(struct wal_cursor *c, uint64_t pos,
+				      struct bytes data);
 
 #endif

@@ -38,7 +38,7 @@ bool wal_frames_may_keep(struct mount *m, uint64_t ino);
 
 /* r->op is a write. True: it is kept, and the caller answers it. Otherwise the
  * caller proposes r->op, which may now begin with kept bytes. */
-MUST_USE bool wal_frames_keep(struct request *r);
+[[nodiscard]] bool wal_frames_keep(struct request *r);
 /* That proposal has ended. This makes r->op describe r's own bytes again. */
 void wal_frames_written(struct request *r, int error);
 

@@ -66,8 +66,8 @@ void wal_transaction_send(struct wal_transaction *t);
 void wal_transaction_begin(struct mount *m, uint64_t ino, struct wal_lock lock,
 			   uint32_t uid);
 /* Keep more bytes. False: the takeover state cannot store them. */
-MUST_USE bool wal_transaction_append(struct wal_transaction *t,
-				     struct bytes data);
+[[nodiscard]] bool wal_transaction_append(struct wal_transaction *t,
+					  struct bytes data);
 /* The flight has ended with this errno or 0. This may free t. */
 void wal_transaction_settle(struct wal_transaction *t, int error);
 /* Free t, now or when its flight ends. */

@@ -35,7 +35,7 @@ struct process_status {
 /* Return a descriptor of the thread's status file, or -1. */
 int process_open(pid_t thread);
 /* False: the thread is gone, or the read has failed (errno). */
-MUST_USE bool process_read(int fd, struct process_status *status);
+[[nodiscard]] bool process_read(int fd, struct process_status *status);
 /* Return a number that no other process gets until the next boot. Before Linux
  * 6.9, it is the same for all. 0: it is unknown. */
 uint64_t process_identity(pid_t process);
@@ -57,8 +57,8 @@ struct ancestry {
 };
 
 /* False: the thread is gone, an ancestor is hidden, or there are too many. */
-MUST_USE bool ancestry_find(struct ancestry *a, pid_t thread,
-			    struct lineage *lineage);
+[[nodiscard]] bool ancestry_find(struct ancestry *a, pid_t thread,
+				 struct lineage *lineage);
 /* Empty the cache, and close its descriptors. One such call at a time. */
 void ancestry_forget(struct ancestry *a);
 

@@ -34,8 +34,9 @@ void enrollments_free(struct enrollments *e); /* e may be nullptr */
  * ESRCH: /proc does not show the process, or may not show its descendants.
  * ELOOP: they would have more than FS_CALLER_FENCE_MAX locks.
  * EDQUOT: the user has too many enrollments (fs/status/local/holdings.h). */
-MUST_USE int enrollments_add(struct enrollments *e, struct fs_run_lock lock,
-			     pid_t thread, uint32_t uid);
+[[nodiscard]] int enrollments_add(struct enrollments *e,
+				  struct fs_run_lock lock, pid_t thread,
+				  uint32_t uid);
 /* End the enrollments with the lock of this handle. False: there were none. */
 bool enrollments_end(struct enrollments *e, uint64_t handle);
 bool enrollments_has(struct enrollments *e, uint64_t handle);

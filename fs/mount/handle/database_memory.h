@@ -41,12 +41,13 @@ void database_memory_free(struct database_memory *d); /* or nullptr */
 
 /* Keep a write-back, which begins at the start of a page, and set *kept to how many of
  * its first bytes that covers (DM3). False: the system refuses the memory. */
-MUST_USE bool database_memory_write(struct database_memory *d, uint64_t offset,
-				    struct bytes pages, size_t *kept);
+[[nodiscard]] bool database_memory_write(struct database_memory *d,
+					 uint64_t offset, struct bytes pages,
+					 size_t *kept);
 /* The same while no daemon runs, for a file that has a record. False: not all was kept. */
-MUST_USE bool database_memory_write_recorded(struct takeover_state *state,
-					     uint64_t ino, uint64_t offset,
-					     struct bytes pages);
+[[nodiscard]] bool database_memory_write_recorded(struct takeover_state *state,
+						  uint64_t ino, uint64_t offset,
+						  struct bytes pages);
 /* write(2) has put these bytes into the tree. Put them into the kept pages, too. */
 void database_memory_update(struct database_memory *d, uint64_t offset,
 			    struct bytes data);

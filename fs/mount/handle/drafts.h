@@ -46,24 +46,24 @@ void drafts_free(struct drafts *d);
 /* Append a part, and get the token. At offset 0 a new draft replaces the old one.
  * After an error there is no draft. ENODATA: it does not end at offset; EFBIG: it
  * would exceed LIMIT_WRITE_BYTES; ENOBUFS: DR3. */
-MUST_USE int drafts_add(struct drafts *d, struct draft_caller caller,
-			size_t offset, struct bytes part,
-			char token[RAFTFS_TOKEN_BYTES]);
+[[nodiscard]] int drafts_add(struct drafts *d, struct draft_caller caller,
+			     size_t offset, struct bytes part,
+			     char token[RAFTFS_TOKEN_BYTES]);
 void drafts_discard(struct drafts *d, uint64_t handle);
 
 /* Does the name have the form of a token? */
 bool drafts_is_token(const char *name);
-MUST_USE int drafts_permit(struct drafts *d, const char *token,
-			   const struct draft_permit *permit);
+[[nodiscard]] int drafts_permit(struct drafts *d, const char *token,
+				const struct draft_permit *permit);
 
 /* These two end the draft, whatever they return. If it has `size` bytes, they are
  * given to `content`, which must be empty. */
-MUST_USE int drafts_take(struct drafts *d, uint64_t handle, size_t size,
-			 struct buffer *content);
+[[nodiscard]] int drafts_take(struct drafts *d, uint64_t handle, size_t size,
+			      struct buffer *content);
 /* EACCES: the caller has no permit. ENODATA: also if it has expired. */
-MUST_USE int drafts_take_permitted(struct drafts *d, struct draft_caller caller,
-				   size_t size, uint64_t now_ms,
-				   struct buffer *content,
-				   struct draft_permit *permit);
+[[nodiscard]] int drafts_take_permitted(struct drafts *d,
+					struct draft_caller caller, size_t size,
+					uint64_t now_ms, struct buffer *content,
+					struct draft_permit *permit);
 
 #endif

@@ -60,9 +60,9 @@ void generated_files_unuse(struct generated_files *g,
 
 /* A use of `file` becomes the open file `id`, until generated_files_close(). False:
  * the user holds too much, and the use stays the caller's. */
-MUST_USE bool generated_files_open(struct generated_files *g,
-				   struct generated_file *file, uint64_t id,
-				   uint32_t uid);
+[[nodiscard]] bool generated_files_open(struct generated_files *g,
+					struct generated_file *file,
+					uint64_t id, uint32_t uid);
 const struct generated_file *generated_files_get(struct generated_files *g,
 						 uint64_t id);
 void generated_files_close(struct generated_files *g,

@@ -26,10 +26,10 @@ enum handle_fence_use { HANDLE_FENCE_TRUNCATION, HANDLE_FENCE_MAPS };
 
 /* Add to the fence of a handle, which has this id or is about to get it.
  * False: the user may hold no more (HF3), and only a part was added. */
-MUST_USE bool handle_fence_add(struct handles *h, struct handle *handle,
-			       uint64_t id, enum handle_fence_use use,
-			       const struct fs_caller_fence *fence,
-			       uint32_t uid);
+[[nodiscard]] bool handle_fence_add(struct handles *h, struct handle *handle,
+				    uint64_t id, enum handle_fence_use use,
+				    const struct fs_caller_fence *fence,
+				    uint32_t uid);
 void handle_fence_of_truncation(struct handles *h, const struct handle *handle,
 				struct fs_caller_fence *fence);
 /* Append each struct fs_run_lock of HF2. There may be more than a fence has room

@@ -8,11 +8,12 @@
 
 /* Check the device and the mount point for mount_prepare(), with its errors. A
  * mount that is there gets somewhat longer than timeout_ms to answer. */
-MUST_USE int mount_point_prepare(const char *mountpoint, uint32_t timeout_ms,
-				 struct buffer *problem);
+[[nodiscard]] int mount_point_prepare(const char *mountpoint,
+				      uint32_t timeout_ms,
+				      struct buffer *problem);
 /* Is there a mount of raftfs that no daemon serves? This forks, and blocks while
  * a process that could serve or keep the mount does not answer. */
-MUST_USE bool mount_point_is_dead(const char *mountpoint);
+[[nodiscard]] bool mount_point_is_dead(const char *mountpoint);
 /* Unmount lazily, also as a user. 0, or -1 if that fails. */
 int mount_point_detach(const char *mountpoint);
 

@@ -12,6 +12,6 @@
 /* Move the mount at `from` to the place of the one at `to`, which is detached.
  * Neither gets a request. False: that has failed, and the mount at `to` may be
  * gone. The one at `from` is gone in any case. */
-MUST_USE bool mount_swap(const char *from, const char *to);
+[[nodiscard]] bool mount_swap(const char *from, const char *to);
 
 #endif

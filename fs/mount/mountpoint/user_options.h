@@ -19,7 +19,8 @@ struct mount_user {
 /* options: comma-separated; may be nullptr. STATUS_DENIED: this user may not use
  * one of them. STATUS_INVALID: this machine does not support one. problem: one
  * line. */
-MUST_USE int user_options_check(const struct mount_user *user,
-				const char *options, struct buffer *problem);
+[[nodiscard]] int user_options_check(const struct mount_user *user,
+				     const char *options,
+				     struct buffer *problem);
 
 #endif

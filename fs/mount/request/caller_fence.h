@@ -33,11 +33,11 @@ bool caller_fence_has_room(struct request *r);
  * (handle_fence.h, HF3). r must fail then. */
 
 /* The truncation that r is about to defer in the handle gets the fence of r. */
-MUST_USE int caller_fence_defer_truncation(struct request *r,
-					   struct handle *handle);
+[[nodiscard]] int caller_fence_defer_truncation(struct request *r,
+						struct handle *handle);
 /* r opens r->handle or fills pages through it, so its caller may store into a
  * shared memory map of the file. */
-MUST_USE int caller_fence_expect_stores(struct request *r);
+[[nodiscard]] int caller_fence_expect_stores(struct request *r);
 /* Has a run lost its lock that may store into the file of r (handle_fence.h, HF2)? */
 bool caller_fence_refuses_stores(const struct request *r);
 

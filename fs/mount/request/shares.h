@@ -19,14 +19,15 @@
 #include "fs/mount/request/request.h"
 
 /* False: the request must fail with EAGAIN. */
-MUST_USE bool shares_admit_read(struct request *r);
-MUST_USE bool shares_admit_change(struct request *r, const struct fs_op *op);
+[[nodiscard]] bool shares_admit_read(struct request *r);
+[[nodiscard]] bool shares_admit_change(struct request *r,
+				       const struct fs_op *op);
 void shares_release(struct request *r);
 
 /* False: this request of the kernel would open a file beyond its user's share, and must
  * fail with EMFILE. A file counts only once it is open, so opens that overlap may pass
  * the share together. */
-MUST_USE bool shares_admit_open(struct bytes request,
-				const struct pending *pending);
+[[nodiscard]] bool shares_admit_open(struct bytes request,
+				     const struct pending *pending);
 
 #endif

@@ -17,7 +17,7 @@ enum piece {
 	PIECE_REFUSED,
 };
 void handle_queue_piece(struct handles *h, struct request *r);
-MUST_USE enum piece handle_next_piece(struct handles *h, struct request *r,
-				      bool may_be_first);
+[[nodiscard]] enum piece handle_next_piece(struct handles *h, struct request *r,
+					   bool may_be_first);
 
 #endif

@@ -13,14 +13,14 @@
 struct fuse_in_header kernel_request_header(struct bytes request);
 /* Copy the arguments that follow the header of a request. False: the request is
  * too short. */
-MUST_USE bool kernel_request_arguments(struct bytes request, void *arguments,
-				       size_t size);
+[[nodiscard]] bool kernel_request_arguments(struct bytes request,
+					    void *arguments, size_t size);
 /* Is it a WRITE that does not come from pages? If so, *in is set. */
-MUST_USE bool kernel_request_is_direct_write(struct bytes request,
-					     struct fuse_write_in *in);
+[[nodiscard]] bool kernel_request_is_direct_write(struct bytes request,
+						  struct fuse_write_in *in);
 /* The same for a WRITE that does. */
-MUST_USE bool kernel_request_is_write_back(struct bytes request,
-					   struct fuse_write_in *in);
+[[nodiscard]] bool kernel_request_is_write_back(struct bytes request,
+						struct fuse_write_in *in);
 /* Is it a SETLK or SETLKW that unlocks? */
 bool kernel_request_is_unlock(struct bytes request);
 

@@ -9,6 +9,6 @@
 void init_negotiate(void *context, struct fuse_conn_info *conn);
 /* Route libfuse's use of the device, which is open, through this module. 0 or a
  * negative errno. */
-MUST_USE int init_attach_device(struct mount *m, int device);
+[[nodiscard]] int init_attach_device(struct mount *m, int device);
 
 #endif

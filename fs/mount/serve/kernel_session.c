@@ -21,7 +21,7 @@
  * pieces. */
 static thread_local struct buffer *captured;
 
-PRINTF_LIKE(2, 0)
+[[gnu::format(printf, 2, 0)]]
 static void on_fuse_log(enum fuse_log_level level, const char *format,
 			va_list args)
 {

@@ -9,7 +9,7 @@
 
 /* Set the session and the watch of m->common, and m->has_selinux. Mount, unless the device is
  * inherited. No request is served yet. Errors as for mount_prepare(). */
-MUST_USE int kernel_session_open(struct mount *m, struct buffer *problem);
+[[nodiscard]] int kernel_session_open(struct mount *m, struct buffer *problem);
 /* Unmount, unless the mount was left to the next daemon. No request is served
  * any more. */
 void kernel_session_close(struct mount *m);

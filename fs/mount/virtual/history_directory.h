@@ -42,7 +42,7 @@ void history_directory_readdir(fuse_req_t req, uint64_t node, size_t size,
 			       off_t offset, bool is_plus);
 
 /* As fs_getxattr(), or as fs_listxattr() if name is nullptr. */
-MUST_USE int history_directory_xattr(fuse_req_t req, uint64_t node,
-				     const char *name, struct buffer *out);
+[[nodiscard]] int history_directory_xattr(fuse_req_t req, uint64_t node,
+					  const char *name, struct buffer *out);
 
 #endif

@@ -23,8 +23,8 @@ struct erasure_wait {
 };
 
 /* Call this when the last FORGET is applied. -EIO, -EUCLEAN. */
-MUST_USE int erasure_wait_init(struct erasure_wait *w, struct kv *kv,
-			       struct bytes inos);
+[[nodiscard]] int erasure_wait_init(struct erasure_wait *w, struct kv *kv,
+				    struct bytes inos);
 /* The step after kv_erasure_poll() of w->erasure: send the result, or else the
  * progress. `next` then polls again. */
 enum call_progress erasure_wait_answer(struct command_call *call,

@@ -37,8 +37,8 @@ void copy_deinit(struct copy *c);
  * up in r, with the errors of fs_resolve(). -EINVAL: the step is out of order; -E2BIG:
  * too many names; -EISDIR, -ENOTDIR: the path has the other type; -EBUSY: at the
  * COMMIT, the directory no longer has its path. */
-MUST_USE int copy_take(struct copy *c, struct kv_reader *r,
-		       const struct copy_step *step);
+[[nodiscard]] int copy_take(struct copy *c, struct kv_reader *r,
+			    const struct copy_step *step);
 /* The staging directory joins the quota of the target. */
 struct fs_op copy_stage_op(const struct copy *c);
 /* That operation has made this directory. */

@@ -15,10 +15,10 @@
 #include "fs/server/copy/copy.h"
 
 /* Call this after BEGIN, if c->quota is not 0. It sets the allowance. */
-MUST_USE int copy_quota_begin(struct copy *c, struct kv_reader *r);
+[[nodiscard]] int copy_quota_begin(struct copy *c, struct kv_reader *r);
 /* Call this before the commit, if c->quota is not 0. links_dir is that of
  * copy_keep.h, or 0. -ENOSPC: the new content does not fit in place of the old. */
-MUST_USE int copy_quota_check(const struct copy *c, struct kv_reader *r,
-			      uint64_t links_dir);
+[[nodiscard]] int copy_quota_check(const struct copy *c, struct kv_reader *r,
+				   uint64_t links_dir);
 
 #endif

@@ -23,8 +23,8 @@ enum database_state {
 /* Get the state of the database to which the absolute path belongs, or 0 if there is
  * none or nothing differs. is_alone: only this path is restored. Otherwise its directory
  * is, and only the path of a WAL or journal finds the database. 0, -EIO or -EUCLEAN. */
-MUST_USE int database_state_after(struct fs_revision_reader *old,
-				  const char *path, bool is_alone,
-				  unsigned *state);
+[[nodiscard]] int database_state_after(struct fs_revision_reader *old,
+				       const char *path, bool is_alone,
+				       unsigned *state);
 
 #endif

@@ -34,10 +34,10 @@ void kept_rights_deinit(struct kept_rights *k);
 void kept_rights_enter(struct kept_rights *k, uint32_t depth, uint64_t old,
 		       uint64_t present);
 /* A present file is linked at this depth, below the directories entered last. */
-MUST_USE int kept_rights_keep(struct kept_rights *k, uint32_t depth,
-			      uint64_t file, bool is_newer);
+[[nodiscard]] int kept_rights_keep(struct kept_rights *k, uint32_t depth,
+				   uint64_t file, bool is_newer);
 /* Check KR2 in the newest state. -EAGAIN: it is violated. */
-MUST_USE int kept_rights_check(const struct kept_rights *k,
-			       struct kv_reader *newest);
+[[nodiscard]] int kept_rights_check(const struct kept_rights *k,
+				    struct kv_reader *newest);
 
 #endif

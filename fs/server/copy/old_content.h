@@ -32,9 +32,9 @@ struct old_content {
 
 /* Find the top, which may also be a file. r must not change, and is lent until the
  * end. Both functions return 0 or a negative errno; -ENOENT: nothing is left. */
-MUST_USE int old_content_begin(struct old_content *w, struct kv_reader *r,
-			       uint64_t top, uint64_t room_bytes);
-MUST_USE int old_content_next(struct old_content *w);
+[[nodiscard]] int old_content_begin(struct old_content *w, struct kv_reader *r,
+				    uint64_t top, uint64_t room_bytes);
+[[nodiscard]] int old_content_next(struct old_content *w);
 void old_content_deinit(struct old_content *w);
 
 #endif

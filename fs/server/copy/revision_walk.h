@@ -27,15 +27,15 @@ void revision_walk_free(struct revision_walk *w);
  * cannot be linked. -ENAMETOOLONG: a name lies too deep, and to leave it out would
  * delete what has its path now. -ENOLINK: a lost file is across such a boundary.
  * -ENOTRECOVERABLE: the files of a database would get two states (database_state.h). */
-MUST_USE int revision_walk_next(struct revision_walk *w,
-				struct copy_step *step);
+[[nodiscard]] int revision_walk_next(struct revision_walk *w,
+				     struct copy_step *step);
 /* Append the path of the step that has failed, below that of the walk. */
 void revision_walk_blame(const struct revision_walk *w,
 			 const struct copy_step *step, struct buffer *out);
 /* Call this just before the commit. -EAGAIN: a linked file or a directory above it
  * has changed in such a way that the commit would let more users read the file. */
-MUST_USE int revision_walk_check(const struct revision_walk *w,
-				 struct kv_reader *newest);
+[[nodiscard]] int revision_walk_check(const struct revision_walk *w,
+				      struct kv_reader *newest);
 /* The commit has moved the old content into `retired`, and r has the state after
  * it. Find the large files that have changed or left since they were linked. */
 void revision_walk_review(struct revision_walk *w, struct kv_reader *r,

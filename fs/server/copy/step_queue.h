@@ -70,8 +70,8 @@ bool step_queue_peek(struct step_queue *q, struct fs_op *op, uint64_t *number);
 void step_queue_proposed(struct step_queue *q, uint64_t number);
 /* Return 0, or the negative errno with which the copy fails. -ECANCELED: the staging
  * directory was discarded; -ENOTUNIQ: an earlier step has made the same name. */
-MUST_USE int step_queue_applied(struct step_queue *q, uint64_t number,
-				const struct fs_result *result);
+[[nodiscard]] int step_queue_applied(struct step_queue *q, uint64_t number,
+				     const struct fs_result *result);
 /* Append the path of a step that has failed. It begins with a slash, which stands for
  * depth 0. Only step_queue_deinit() may follow. */
 void step_queue_blame(struct step_queue *q, uint64_t number,

@@ -15,7 +15,8 @@ bool event_text_moves_subtree(const struct fs_event *e);
 const char *event_text_type(uint32_t mode);
 /* Append the line of the event with this number, unless the event does not
  * concern `path`. Errors as for fs_journal_get(). */
-MUST_USE int event_text(struct kv_reader *r, uint64_t number, const char *path,
-			bool is_json, struct buffer *out);
+[[nodiscard]] int event_text(struct kv_reader *r, uint64_t number,
+			     const char *path, bool is_json,
+			     struct buffer *out);
 
 #endif

@@ -8,13 +8,13 @@
 
 /* Open the tree of a version or time in the view r. -EINVAL: the text is
  * neither; -ERANGE: the history does not have it. */
-MUST_USE int revision_open(struct kv_reader *r, const char *text,
-			   struct fs_revision_reader *reader);
+[[nodiscard]] int revision_open(struct kv_reader *r, const char *text,
+				struct fs_revision_reader *reader);
 /* The same for PATH@VERSION-or-TIME, which is cut down to PATH. After -EINVAL
  * and -ERANGE, problem has one line for the user. After 0 it may have a
  * warning: that the time is in doubt, or that of revision_gap.h. */
-MUST_USE int revision_open_path(struct kv_reader *r, char *path,
-				struct fs_revision_reader *reader,
-				struct buffer *problem);
+[[nodiscard]] int revision_open_path(struct kv_reader *r, char *path,
+				     struct fs_revision_reader *reader,
+				     struct buffer *problem);
 
 #endif

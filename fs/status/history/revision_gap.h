@@ -12,8 +12,8 @@
 /* Append one line for the user if the revision lacks a change at or below the
  * absolute path that was made before the second time_s, or if the journal no
  * longer reaches back far enough to tell. 0, or a negative errno. */
-MUST_USE int revision_gap_describe(const struct fs_revision_reader *reader,
-				   const char *path, int64_t time_s,
-				   struct buffer *out);
+[[nodiscard]] int revision_gap_describe(const struct fs_revision_reader *reader,
+					const char *path, int64_t time_s,
+					struct buffer *out);
 
 #endif

@@ -55,7 +55,8 @@ struct holding_use {
 void holding_set_limits(enum holding kind, struct holding_limits limits);
 
 /* False: that would exceed a limit, and nothing is counted. */
-MUST_USE bool holding_take(enum holding kind, uint32_t uid, uint64_t amount);
+[[nodiscard]] bool holding_take(enum holding kind, uint32_t uid,
+				uint64_t amount);
 /* Would holding_take() grant it now? */
 bool holding_has_room(enum holding kind, uint32_t uid, uint64_t amount);
 /* Count the amount whatever the limits are. */

@@ -47,18 +47,20 @@ static_assert((int)CHUNK_BLOCKS <= (int)LIMIT_PURGE_BLOCKS,
 /* Write data at offset; with cut, truncate the file to size 0 first. Both are
  * checked together: after -EFBIG or -ENOSPC nothing is staged. *inode is
  * changed in memory, including its size; the caller puts it. */
-MUST_USE int content_write(struct change *c, struct inode *inode, bool cut,
-			   uint64_t offset, struct bytes data);
+[[nodiscard]] int content_write(struct change *c, struct inode *inode, bool cut,
+				uint64_t offset, struct bytes data);
 /* Get by how many bytes content_write() without cut would make the file grow. */
-MUST_USE int content_measure_write(struct kv_reader *r,
-				   const struct inode *inode, uint64_t offset,
-				   size_t size, uint64_t *bytes);
+[[nodiscard]] int content_measure_write(struct kv_reader *r,
+					const struct inode *inode,
+					uint64_t offset, size_t size,
+					uint64_t *bytes);
 /* Set the size. Truncated content is removed; an extension is a hole. -EFBIG:
  * too long. */
-MUST_USE int content_cut(struct change *c, struct inode *inode, uint64_t size);
+[[nodiscard]] int content_cut(struct change *c, struct inode *inode,
+			      uint64_t size);
 /* Remove all content of inode but keep its size. *keys grows by the number of
  * keys touched. */
-MUST_USE int content_detach(struct change *c, struct inode *inode,
-			    uint64_t *keys);
+[[nodiscard]] int content_detach(struct change *c, struct inode *inode,
+				 uint64_t *keys);
 
 #endif

@@ -19,8 +19,8 @@ struct chunk {
 uint64_t chunk_padding(const struct chunk *chunk);
 
 /* Get chunk n of inode. If there is none, all fields are 0. */
-MUST_USE int chunk_get(struct kv_reader *r, const struct inode *inode,
-		       uint64_t n, struct chunk *chunk);
+[[nodiscard]] int chunk_get(struct kv_reader *r, const struct inode *inode,
+			    uint64_t n, struct chunk *chunk);
 void chunk_put(struct change *c, struct inode *inode, uint64_t n,
 	       const struct chunk *chunk);
 /* List the numbers of the chunks from `from` on, in ascending order. */
@@ -28,27 +28,28 @@ struct chunk_list {
 	size_t count;
 	uint64_t numbers[LIMIT_FILE_CHUNKS];
 };
-MUST_USE int chunk_find(struct kv_reader *r, const struct inode *inode,
-			uint64_t from, struct chunk_list *list);
+[[nodiscard]] int chunk_find(struct kv_reader *r, const struct inode *inode,
+			     uint64_t from, struct chunk_list *list);
 /* Decode a record that a scan of KEY_CHUNK found. -EUCLEAN: damaged. */
-MUST_USE int chunk_of_record(struct bytes value, struct chunk *chunk);
+[[nodiscard]] int chunk_of_record(struct bytes value, struct chunk *chunk);
 /* Detach chunk n from inode; it has at most `blocks` blocks. Return the number
  * of keys touched. */
 uint64_t chunk_detach(struct change *c, struct inode *inode, uint64_t n,
 		      const struct chunk *chunk, uint64_t blocks);
 /* Delete the blocks of a detached chunk and its record. *keys grows by the
  * number of keys touched. */
-MUST_USE int chunk_purge(struct kv_batch *b, uint64_t id, uint64_t *keys);
+[[nodiscard]] int chunk_purge(struct kv_batch *b, uint64_t id, uint64_t *keys);
 
 /* Get block n of a chunk; it is empty if it does not exist. */
-MUST_USE int block_get(struct kv_reader *r, const struct chunk *chunk,
-		       uint64_t n, struct buffer *block);
-MUST_USE int block_size(struct kv_reader *r, const struct chunk *chunk,
-			uint64_t n, size_t *size);
+[[nodiscard]] int block_get(struct kv_reader *r, const struct chunk *chunk,
+			    uint64_t n, struct buffer *block);
+[[nodiscard]] int block_size(struct kv_reader *r, const struct chunk *chunk,
+			     uint64_t n, size_t *size);
 
 /* Append size bytes of a regular file from offset on. The range must lie within
  * the size of the file. */
-MUST_USE int content_read(struct kv_reader *r, const struct inode *inode,
-			  uint64_t offset, size_t size, struct buffer *out);
+[[nodiscard]] int content_read(struct kv_reader *r, const struct inode *inode,
+			       uint64_t offset, size_t size,
+			       struct buffer *out);
 
 #endif

@@ -12,20 +12,20 @@
 
 /* Make the range read as zeros, and free what need not be stored any more. This
  * is never refused, and the size stays. The caller puts *inode. */
-MUST_USE int hole_punch(struct change *c, struct inode *inode, uint64_t from,
-			uint64_t to);
+[[nodiscard]] int hole_punch(struct change *c, struct inode *inode,
+			     uint64_t from, uint64_t to);
 /* The same for the first bytes of the file, but all that is stored after them stays
  * stored, even zeros. */
-MUST_USE int hole_punch_start(struct change *c, struct inode *inode,
-			      uint64_t bytes);
+[[nodiscard]] int hole_punch_start(struct change *c, struct inode *inode,
+				   uint64_t bytes);
 /* Get a lower bound of the bytes that writing the whole range would add. No
  * block is read, so all bytes of a chunk at an end of the range are assumed to
  * lie inside it. */
-MUST_USE int hole_measure(struct kv_reader *r, const struct inode *inode,
-			  uint64_t from, uint64_t to, uint64_t *bytes);
+[[nodiscard]] int hole_measure(struct kv_reader *r, const struct inode *inode,
+			       uint64_t from, uint64_t to, uint64_t *bytes);
 /* Move *offset forward over inline content and over chunks that have no hole, at most
  * to the end of the file. */
-MUST_USE int hole_skip_stored(struct kv_reader *r, const struct inode *inode,
-			      uint64_t *offset);
+[[nodiscard]] int hole_skip_stored(struct kv_reader *r,
+				   const struct inode *inode, uint64_t *offset);
 
 #endif

@@ -54,8 +54,8 @@ struct check {
 
 bool check_has_failed(const struct check *k);
 /* Report a violation. Return false, which ends a scan. */
-bool check_fail(struct check *k, uint64_t subject, const char *format, ...)
-	PRINTF_LIKE(3, 4);
+[[gnu::format(printf, 3, 4)]]
+bool check_fail(struct check *k, uint64_t subject, const char *format, ...);
 /* Report a violation by this record. Return false. */
 bool check_fail_record(struct check *k, struct bytes key, struct bytes value,
 		       const char *violation);

@@ -23,13 +23,13 @@
 struct change;
 
 /* Append the numbers of the files that the session has marked, as uint64_t. */
-MUST_USE int fs_unclosed(struct kv_reader *r, uint64_t session,
-			 struct buffer *inos);
+[[nodiscard]] int fs_unclosed(struct kv_reader *r, uint64_t session,
+			      struct buffer *inos);
 
 /* These leave a failure of the store in c->failure. */
 void closes_before(struct change *c); /* CL1 */
 void closes_after(struct change *c);  /* CL2; the operation has succeeded */
 /* There is no c->op. */
-MUST_USE int closes_end_session(struct change *c);
+[[nodiscard]] int closes_end_session(struct change *c);
 
 #endif

@@ -23,19 +23,20 @@
 #include "fs/tree/change.h"
 
 /* A FORGET has named ino. If that is an orphan, mark it. */
-MUST_USE int erasure_mark(struct change *c, uint64_t ino);
+[[nodiscard]] int erasure_mark(struct change *c, uint64_t ino);
 /* Make a request, because this operation has forgotten something. */
-MUST_USE int erasure_request(struct change *c);
+[[nodiscard]] int erasure_request(struct change *c);
 /* A marked orphan is being purged. The entry `deleted` had removed its last
  * name. */
-MUST_USE int erasure_on_purged(struct change *c, uint64_t deleted);
+[[nodiscard]] int erasure_on_purged(struct change *c, uint64_t deleted);
 
 /* Propose FS_OP_ERASE if a request is freed. */
 void erasure_gc(const struct kv_gc *t);
-MUST_USE int op_erase(struct change *c);
+[[nodiscard]] int op_erase(struct change *c);
 
 /* Read what kv_machine.forgotten() returns. */
-MUST_USE int erasure_get(struct kv_reader *r, struct kv_forgotten *forgotten);
+[[nodiscard]] int erasure_get(struct kv_reader *r,
+			      struct kv_forgotten *forgotten);
 /* Is ino a marked orphan? A failure of the store counts as yes. */
 bool erasure_is_kept(struct kv_reader *r, uint64_t ino);
 

@@ -30,22 +30,26 @@ enum { FORMER_NAME_PREFIX = 'a' };
 
 /* The name with this key is about to get a record or, if that is empty, to be
  * removed. history_keep() has been called for it (FN1). */
-MUST_USE int former_name_before_change(struct history *h, struct bytes name_key,
-				       struct bytes record);
+[[nodiscard]] int former_name_before_change(struct history *h,
+					    struct bytes name_key,
+					    struct bytes record);
 /* A version of the name, which led to entry and had this owner, was dropped (FN2). */
-MUST_USE int former_name_after_trim(struct history *h, struct bytes name_key,
-				    const struct dentry *entry, uint32_t owner);
+[[nodiscard]] int former_name_after_trim(struct history *h,
+					 struct bytes name_key,
+					 const struct dentry *entry,
+					 uint32_t owner);
 /* The operation has succeeded (FN3). */
-MUST_USE int former_name_after_operation(struct history *h);
+[[nodiscard]] int former_name_after_operation(struct history *h);
 /* Return the body for the record of a revision that begins now (FN4). */
 struct bytes former_name_revision_body(const struct history *h);
 
 /* Do FN1 to FN3 hold for all revisions that can be read? Not while a full history has
  * dropped names for their owner (history_owner.h). */
-MUST_USE int former_name_is_complete(struct kv_reader *r, bool *is_complete);
+[[nodiscard]] int former_name_is_complete(struct kv_reader *r,
+					  bool *is_complete);
 /* Visit what the name in dir, or any name if it is empty, has formerly led to. The
  * entries have no cookie. */
-MUST_USE int
+[[nodiscard]] int
 former_name_each(struct kv_reader *r, uint64_t dir, struct bytes name,
 		 void (*visit)(void *context, const struct dentry *entry),
 		 void *context);

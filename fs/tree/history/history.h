@@ -42,50 +42,53 @@ struct history {
 
 /* Run an operation and return its error. From FS_LEVEL_HISTORY on, c->history
  * is set meanwhile, and c->b is watched. */
-MUST_USE int history_apply(struct change *c,
-			   int (*operation)(struct change *c));
+[[nodiscard]] int history_apply(struct change *c,
+				int (*operation)(struct change *c));
 /* Begin a new interval with this operation, so that it can be undone. Call it
  * before anything is staged. */
 void history_cut(struct change *c);
-MUST_USE int history_load(struct history *h);
+[[nodiscard]] int history_load(struct history *h);
 /* Save the stored state of an object, unless this interval has done so. next: the
  * record that replaces that of a name; else it may be empty. */
-MUST_USE int history_keep(struct history *h, struct bytes object,
-			  struct bytes next);
+[[nodiscard]] int history_keep(struct history *h, struct bytes object,
+			       struct bytes next);
 /* Give an object that has no records a version of this interval, in place of an
  * earlier one. */
-MUST_USE int history_keep_bare(struct history *h, struct bytes object,
-			       uint32_t owner);
+[[nodiscard]] int history_keep_bare(struct history *h, struct bytes object,
+				    uint32_t owner);
 
 /* --- history_share.c ------------------------------------------------------ */
 
 /* Call one of these when the operation can no longer be refused, before blocks
  * of inode are changed, or before all of them are removed. If versions need
  * chunk 0, the first gives inode a copy and the second takes it away. */
-MUST_USE int history_share_before_change(struct change *c, struct inode *inode);
-MUST_USE int history_share_before_detach(struct change *c, struct inode *inode);
+[[nodiscard]] int history_share_before_change(struct change *c,
+					      struct inode *inode);
+[[nodiscard]] int history_share_before_detach(struct change *c,
+					      struct inode *inode);
 /* Share the chunk of inode with its version of the newest revision. */
-MUST_USE int history_share_add(struct history *h, const struct inode *inode);
+[[nodiscard]] int history_share_add(struct history *h,
+				    const struct inode *inode);
 /* This version of an inode is being dropped. Free the share that it owns. */
-MUST_USE int history_share_drop(struct history *h, uint64_t revision,
-				struct bytes body);
+[[nodiscard]] int history_share_drop(struct history *h, uint64_t revision,
+				     struct bytes body);
 
 /* --- history_expiry.c ----------------------------------------------------- */
 
 /* Drop the oldest version of an object that has one. */
-MUST_USE int history_expiry_drop(struct history *h, struct bytes object);
+[[nodiscard]] int history_expiry_drop(struct history *h, struct bytes object);
 /* Remove the body of this version of a file, and its owner. *count grows if it
  * had a body. */
-MUST_USE int history_expiry_blank(struct history *h, struct bytes object,
-				  uint64_t revision, uint64_t *count);
+[[nodiscard]] int history_expiry_blank(struct history *h, struct bytes object,
+				       uint64_t revision, uint64_t *count);
 /* The object now has `count` versions. Enforce the limit on their number. */
-MUST_USE int history_expiry_trim(struct history *h, struct bytes object,
-				 uint64_t count);
+[[nodiscard]] int history_expiry_trim(struct history *h, struct bytes object,
+				      uint64_t count);
 /* Free space for what the operation has added. */
-MUST_USE int history_expiry_make_space(struct history *h);
+[[nodiscard]] int history_expiry_make_space(struct history *h);
 /* Propose FS_OP_EXPIRE if it has something to do. */
 void history_expiry_gc(const struct kv_gc *t);
-MUST_USE int op_expire(struct change *c);
-MUST_USE int op_forget(struct change *c);
+[[nodiscard]] int op_expire(struct change *c);
+[[nodiscard]] int op_forget(struct change *c);
 
 #endif

@@ -41,25 +41,26 @@
 uint32_t history_owner_of(const struct fs_attr *attr);
 /* Get the owner for the version of a name. record: the name as it was or, if it
  * is new, as it will be. */
-MUST_USE int history_owner_of_name(struct history *h, struct bytes record,
-				   uint32_t *owner);
+[[nodiscard]] int history_owner_of_name(struct history *h, struct bytes record,
+					uint32_t *owner);
 
 /* --- Accounting ----------------------------------------------------------- */
 
 /* Read the ledger into h->owners, unless the operation has done so. */
-MUST_USE int history_owner_load(struct history *h);
+[[nodiscard]] int history_owner_load(struct history *h);
 /* The version at this place of the queue is new, and costs so much. */
-MUST_USE int history_owner_add(struct history *h, uint32_t owner,
-			       uint64_t place, uint64_t bytes);
+[[nodiscard]] int history_owner_add(struct history *h, uint32_t owner,
+				    uint64_t place, uint64_t bytes);
 /* The version at this place is dropped, or has no owner from now on. *owner gets
  * the one that it had; it may be nullptr. */
-MUST_USE int history_owner_remove(struct history *h, uint64_t place,
-				  uint32_t *owner);
+[[nodiscard]] int history_owner_remove(struct history *h, uint64_t place,
+				       uint32_t *owner);
 /* The version of ino in this revision gains a share, or loses it. */
-MUST_USE int history_owner_adjust(struct history *h, uint64_t ino,
-				  uint64_t revision, int64_t bytes);
+[[nodiscard]] int history_owner_adjust(struct history *h, uint64_t ino,
+				       uint64_t revision, int64_t bytes);
 /* The last version of an object is dropped. */
-MUST_USE int history_owner_end_chain(struct history *h, struct bytes object);
+[[nodiscard]] int history_owner_end_chain(struct history *h,
+					  struct bytes object);
 /* Stage the ledger, if the operation has changed it. */
 void history_owner_commit(struct history *h);
 
@@ -70,6 +71,6 @@ void history_owner_commit(struct history *h);
 bool history_owner_has_less(struct history *h, const struct inode *inode);
 /* Deal with the oldest version of the owner who has most (OW2). -ENOENT: the
  * oldest revision is to expire instead. */
-MUST_USE int history_owner_evict(struct history *h);
+[[nodiscard]] int history_owner_evict(struct history *h);
 
 #endif

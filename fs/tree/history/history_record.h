@@ -133,26 +133,28 @@ struct bytes history_key_version(struct history_key *key, struct bytes object,
 struct bytes history_key_owned(struct history_key *key, uint32_t uid,
 			       uint64_t place);
 /* body: that of a version of the name `object`, not empty. */
-MUST_USE int history_key_listing(struct history_key *key, struct bytes object,
-				 uint64_t revision, struct bytes body);
+[[nodiscard]] int history_key_listing(struct history_key *key,
+				      struct bytes object, uint64_t revision,
+				      struct bytes body);
 
 /* fields: a struct of numbers of 8 bytes. body may be nullptr; it is replaced. */
-MUST_USE int history_record_decode(struct bytes value, void *fields,
-				   size_t size, struct buffer *body);
+[[nodiscard]] int history_record_decode(struct bytes value, void *fields,
+					size_t size, struct buffer *body);
 /* -ENOENT. */
-MUST_USE int history_record_get(struct kv_reader *r, struct bytes key,
-				void *fields, size_t size);
+[[nodiscard]] int history_record_get(struct kv_reader *r, struct bytes key,
+				     void *fields, size_t size);
 void history_record_put(struct kv_batch *b, struct bytes key,
 			const void *fields, size_t size, struct bytes body);
 /* Replace *key by the first key from there on that shares its first
  * prefix_size bytes, and decode its record. -ENOENT. */
-MUST_USE int history_record_seek(struct kv_reader *r, struct history_key *key,
-				 size_t prefix_size, void *fields, size_t size,
-				 struct buffer *body);
+[[nodiscard]] int history_record_seek(struct kv_reader *r,
+				      struct history_key *key,
+				      size_t prefix_size, void *fields,
+				      size_t size, struct buffer *body);
 
 /* A tree without the record has the defaults. */
-MUST_USE int history_summary_get(struct kv_reader *r,
-				 struct history_summary *s);
+[[nodiscard]] int history_summary_get(struct kv_reader *r,
+				      struct history_summary *s);
 void history_summary_put(struct kv_batch *b, const struct history_summary *s);
 bool history_summary_is_on(const struct history_summary *s);
 /* Return the limit that was set, and the one that applies now. The second is
@@ -163,26 +165,28 @@ uint64_t history_summary_limit_now(const struct history_summary *s,
 				   uint64_t tree_bytes_max);
 
 /* -ERANGE: the revision has expired or is yet to come. */
-MUST_USE int history_time_get(struct kv_reader *r,
-			      const struct history_summary *s,
-			      uint64_t revision, struct history_time *time);
+[[nodiscard]] int history_time_get(struct kv_reader *r,
+				   const struct history_summary *s,
+				   uint64_t revision,
+				   struct history_time *time);
 void history_time_put(struct kv_batch *b, uint64_t revision,
 		      const struct history_time *time, struct bytes mark);
 
 /* An object without versions has a chain of zeros. */
-MUST_USE int history_chain_get(struct kv_reader *r, struct bytes object,
-			       struct chain *chain);
+[[nodiscard]] int history_chain_get(struct kv_reader *r, struct bytes object,
+				    struct chain *chain);
 /* Get the first version of this revision or a later one. -ENOENT. */
-MUST_USE int history_version_get(struct kv_reader *r, struct bytes object,
-				 uint64_t revision, struct version *version,
-				 struct buffer *body);
+[[nodiscard]] int history_version_get(struct kv_reader *r, struct bytes object,
+				      uint64_t revision,
+				      struct version *version,
+				      struct buffer *body);
 /* Get the version of exactly this revision, which must exist. */
-MUST_USE int history_version_at(struct kv_reader *r, struct bytes object,
-				uint64_t revision, struct version *version,
-				struct buffer *body);
+[[nodiscard]] int history_version_at(struct kv_reader *r, struct bytes object,
+				     uint64_t revision, struct version *version,
+				     struct buffer *body);
 uint64_t history_version_cost(struct bytes object, size_t body_size);
 /* -ENOENT. */
-MUST_USE int history_share_get(struct kv_reader *r, uint64_t id,
-			       struct share *share);
+[[nodiscard]] int history_share_get(struct kv_reader *r, uint64_t id,
+				    struct share *share);
 
 #endif

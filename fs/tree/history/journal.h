@@ -57,29 +57,31 @@ struct fs_position {
 	uint32_t part; /* 0: after all events of this index */
 };
 
-MUST_USE int fs_journal_span(struct kv_reader *r, struct fs_journal_span *span);
+[[nodiscard]] int fs_journal_span(struct kv_reader *r,
+				  struct fs_journal_span *span);
 /* The paths of the event point into memory. -ENOENT: it is outside the span. */
-MUST_USE int fs_journal_get(struct kv_reader *r, uint64_t number,
-			    struct buffer *memory, struct fs_event *event);
+[[nodiscard]] int fs_journal_get(struct kv_reader *r, uint64_t number,
+				 struct buffer *memory, struct fs_event *event);
 /* Get the position after an event. Errors as for fs_journal_get(). */
-MUST_USE int fs_journal_position(struct kv_reader *r, uint64_t number,
-				 struct fs_position *position);
+[[nodiscard]] int fs_journal_position(struct kv_reader *r, uint64_t number,
+				      struct fs_position *position);
 /* Get the number of the first event after the position, or else span.next. r
  * must not change. -ERANGE: events after the position may have been dropped. */
-MUST_USE int fs_journal_find(struct kv_reader *r, struct fs_position position,
-			     uint64_t *number);
+[[nodiscard]] int fs_journal_find(struct kv_reader *r,
+				  struct fs_position position,
+				  uint64_t *number);
 /* Get the staging directory that has the old content after an FS_EVENT_REPLACE,
  * or 0 if there is none. */
-MUST_USE int fs_journal_old_content(struct kv_reader *r,
-				    const struct fs_event *event,
-				    uint64_t *dir);
+[[nodiscard]] int fs_journal_old_content(struct kv_reader *r,
+					 const struct fs_event *event,
+					 uint64_t *dir);
 
 /* As fs_journal_span() and fs_journal_get(), for KEY_JOURNAL or KEY_CLOSES. */
-MUST_USE int journal_ring_span(struct kv_reader *r, enum key_prefix ring,
-			       struct fs_journal_span *span);
-MUST_USE int journal_ring_get(struct kv_reader *r, enum key_prefix ring,
-			      uint64_t number, struct buffer *memory,
-			      struct fs_event *event);
+[[nodiscard]] int journal_ring_span(struct kv_reader *r, enum key_prefix ring,
+				    struct fs_journal_span *span);
+[[nodiscard]] int journal_ring_get(struct kv_reader *r, enum key_prefix ring,
+				   uint64_t number, struct buffer *memory,
+				   struct fs_event *event);
 
 /* --- For operations ------------------------------------------------------- */
 
@@ -104,10 +106,10 @@ void journal_operation(struct change *c, enum fs_event_kind usual);
 /* Record a close for the names of ino (closes.h). */
 void journal_close(struct change *c, uint64_t ino);
 /* Store an event with its paths, and with the index, time and origin of c. */
-MUST_USE int journal_append(struct change *c, enum key_prefix ring,
-			    const struct fs_event *event);
+[[nodiscard]] int journal_append(struct change *c, enum key_prefix ring,
+				 const struct fs_event *event);
 /* Verify JO1 and JO2, as fs_check() does. */
-MUST_USE int journal_check(struct kv_reader *r, enum key_prefix ring,
-			   struct buffer *problem);
+[[nodiscard]] int journal_check(struct kv_reader *r, enum key_prefix ring,
+				struct buffer *problem);
 
 #endif

@@ -32,35 +32,38 @@ struct fs_revision_reader {
 };
 
 /* -ERANGE: the revision has expired or is yet to come. */
-MUST_USE int fs_revision_reader_init(struct fs_revision_reader *old_tree,
-				     struct kv_reader *r, uint64_t revision);
+[[nodiscard]] int fs_revision_reader_init(struct fs_revision_reader *old_tree,
+					  struct kv_reader *r,
+					  uint64_t revision);
 /* Is the name missing from dir only because its file is lost? */
-MUST_USE int fs_revision_is_lost(struct fs_revision_reader *old_tree,
-				 uint64_t dir, struct bytes name,
-				 bool *is_lost);
+[[nodiscard]] int fs_revision_is_lost(struct fs_revision_reader *old_tree,
+				      uint64_t dir, struct bytes name,
+				      bool *is_lost);
 /* Put the names of dir whose files are lost into the empty buffer, each with a
  * NUL. A name of which no version is left is not found. */
-MUST_USE int fs_revision_lost_names(struct fs_revision_reader *old_tree,
-				    uint64_t dir, struct buffer *names);
+[[nodiscard]] int fs_revision_lost_names(struct fs_revision_reader *old_tree,
+					 uint64_t dir, struct buffer *names);
 
 /* May dir have had further names, of which a full history has left nothing? */
-MUST_USE int fs_revision_has_unknown_names(struct fs_revision_reader *old_tree,
-					   uint64_t dir, bool *has);
+[[nodiscard]] int
+fs_revision_has_unknown_names(struct fs_revision_reader *old_tree, uint64_t dir,
+			      bool *has);
 /* Does the revision have gaps, and dir lack any name? */
-MUST_USE int fs_revision_is_incomplete(struct fs_revision_reader *old_tree,
-				       uint64_t dir, bool *is_incomplete);
+[[nodiscard]] int fs_revision_is_incomplete(struct fs_revision_reader *old_tree,
+					    uint64_t dir, bool *is_incomplete);
 
 /* The revisions from oldest to present can be read. */
 struct fs_revisions {
 	uint64_t oldest;
 	uint64_t present;
 };
-MUST_USE int fs_revisions(struct kv_reader *r, struct fs_revisions *revisions);
+[[nodiscard]] int fs_revisions(struct kv_reader *r,
+			       struct fs_revisions *revisions);
 /* Get how many bytes of removed files one interval is sure to keep. 0: the history is off. */
-MUST_USE int fs_revision_room(struct kv_reader *r, uint64_t *bytes);
+[[nodiscard]] int fs_revision_room(struct kv_reader *r, uint64_t *bytes);
 /* Append the inode number (uint64_t) of each staging directory with replaced content,
  * which has yet to enter the history. */
-MUST_USE int fs_revision_pending(struct kv_reader *r, struct buffer *dirs);
+[[nodiscard]] int fs_revision_pending(struct kv_reader *r, struct buffer *dirs);
 struct fs_dated_revision {
 	uint64_t revision;
 	bool is_in_doubt; /* a leader's clock went back, so another may be meant */
@@ -68,12 +71,13 @@ struct fs_dated_revision {
 /* Find the newest revision whose last change is dated before time_s (seconds since
  * 1970). If a leader's clock went back, several can fit, and the likeliest is chosen.
  * now_s is the caller's wall clock. -ERANGE: the history does not reach back that far. */
-MUST_USE int fs_revision_at(struct kv_reader *r, int64_t time_s, int64_t now_s,
-			    struct fs_dated_revision *found);
+[[nodiscard]] int fs_revision_at(struct kv_reader *r, int64_t time_s,
+				 int64_t now_s,
+				 struct fs_dated_revision *found);
 /* Get the first second after the last change that the revision includes.
  * -ERANGE. */
-MUST_USE int fs_revision_time(struct kv_reader *r, uint64_t revision,
-			      int64_t *time_s);
+[[nodiscard]] int fs_revision_time(struct kv_reader *r, uint64_t revision,
+				   int64_t *time_s);
 
 enum fs_version_state { FS_VERSION_ABSENT, FS_VERSION_KEPT, FS_VERSION_LOST };
 struct fs_version {
@@ -87,7 +91,7 @@ struct fs_version {
 };
 /* Find what an absolute path named in a revision. -ERANGE, -ENAMETOOLONG;
  * -EINVAL: the path has "." or "..". */
-MUST_USE int fs_version_at(struct kv_reader *r, const char *path,
-			   uint64_t revision, struct fs_version *version);
+[[nodiscard]] int fs_version_at(struct kv_reader *r, const char *path,
+				uint64_t revision, struct fs_version *version);
 
 #endif

@@ -19,13 +19,13 @@
  *
  * *has_retired: one of the files is old content in a staging directory
  * (staging.h). It gets another version when that is emptied. */
-MUST_USE int fs_versioned_files(struct kv_reader *r, const char *path,
-				struct buffer *inos, bool *has_retired);
+[[nodiscard]] int fs_versioned_files(struct kv_reader *r, const char *path,
+				     struct buffer *inos, bool *has_retired);
 /* Append the files that have versions although no path of any revision leads to
  * them: their names were dropped by number, or were only in a staging directory
  * at the start of an interval. This reads all names of the tree, unless
  * former_name_is_complete(): then there are none. */
-MUST_USE int fs_pathless_versioned_files(struct kv_reader *r,
-					 struct buffer *inos);
+[[nodiscard]] int fs_pathless_versioned_files(struct kv_reader *r,
+					      struct buffer *inos);
 
 #endif

@@ -20,8 +20,8 @@ struct claim_file {
 };
 
 /* r is lent until the deinit. Return 0 or an error of the store (tree.h). */
-MUST_USE int claim_file_get(struct kv_reader *r, uint64_t ino, uint64_t session,
-			    struct claim_file *file);
+[[nodiscard]] int claim_file_get(struct kv_reader *r, uint64_t ino,
+				 uint64_t session, struct claim_file *file);
 void claim_file_deinit(struct claim_file *file);
 /* Return the number of the session's defeated locks, for fs_reclaim_waive(). */
 uint64_t claim_file_defeats(const struct claim_file *file, uint64_t session);

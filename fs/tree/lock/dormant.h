@@ -44,24 +44,25 @@ struct dormant {
 
 void dormant_deinit(struct dormant *d);
 /* Both lists are empty if the file has no dormant locks. */
-MUST_USE int dormant_get(struct kv_reader *r, uint64_t ino, struct dormant *d);
-MUST_USE int dormant_decode(struct bytes key, struct bytes value,
-			    struct dormant *d);
+[[nodiscard]] int dormant_get(struct kv_reader *r, uint64_t ino,
+			      struct dormant *d);
+[[nodiscard]] int dormant_decode(struct bytes key, struct bytes value,
+				 struct dormant *d);
 /* Stage d without the locks whose type was set to FS_UNLOCKED. */
 void dormant_put(struct kv_batch *b, struct dormant *d);
 
 uint64_t dormant_count_defeats(const struct dormant *d, uint64_t session);
 /* Without a name, the locks of a file come back only by a waiver (lock.h). */
-MUST_USE int dormant_find_name(struct kv_reader *r, uint64_t ino,
-			       bool *has_name);
+[[nodiscard]] int dormant_find_name(struct kv_reader *r, uint64_t ino,
+				    bool *has_name);
 
 /* These three are never refused. */
 
 /* c->at->session is ending: copy the locks that it holds in t. */
-MUST_USE int dormant_keep(struct change *c, const struct lock_table *t);
+[[nodiscard]] int dormant_keep(struct change *c, const struct lock_table *t);
 /* Defeat what conflicts with t->granted. */
-MUST_USE int dormant_defeat(struct change *c, const struct lock_table *t);
+[[nodiscard]] int dormant_defeat(struct change *c, const struct lock_table *t);
 /* Remove the dormant locks of a session from all files. */
-MUST_USE int dormant_forget(struct kv_batch *b, uint64_t session);
+[[nodiscard]] int dormant_forget(struct kv_batch *b, uint64_t session);
 
 #endif

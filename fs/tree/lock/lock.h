@@ -122,24 +122,26 @@ void fs_reclaim_waive(struct buffer *data, uint64_t ino, bool is_nameless,
 
 /* Find a held lock that conflicts with `wanted`, as F_GETLK does. If there is
  * none, found->type is FS_UNLOCKED. */
-MUST_USE int fs_lock_test(struct kv_reader *r, uint64_t ino,
-			  const struct fs_lock *wanted, struct fs_lock *found);
+[[nodiscard]] int fs_lock_test(struct kv_reader *r, uint64_t ino,
+			       const struct fs_lock *wanted,
+			       struct fs_lock *found);
 
 typedef void (*fs_lock_visit)(void *context, uint64_t ino,
 			      const struct fs_lock *lock, bool is_waiting);
 /* Visit the requests that wait for ino, oldest first. */
-MUST_USE int fs_lock_waits(struct kv_reader *r, uint64_t ino,
-			   fs_lock_visit visit, void *context);
+[[nodiscard]] int fs_lock_waits(struct kv_reader *r, uint64_t ino,
+				fs_lock_visit visit, void *context);
 /* Visit all locks of the tree by ascending inode number. The held locks of a
  * file come before its waiting requests. */
-MUST_USE int fs_locks(struct kv_reader *r, fs_lock_visit visit, void *context);
+[[nodiscard]] int fs_locks(struct kv_reader *r, fs_lock_visit visit,
+			   void *context);
 /* The same for one file. */
-MUST_USE int fs_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
-			 void *context);
+[[nodiscard]] int fs_locks_of(struct kv_reader *r, uint64_t ino,
+			      fs_lock_visit visit, void *context);
 
 /* Visit the dormant locks of one file that can still come back (dormant.h). */
-MUST_USE int fs_dormant_locks_of(struct kv_reader *r, uint64_t ino,
-				 fs_lock_visit visit, void *context);
+[[nodiscard]] int fs_dormant_locks_of(struct kv_reader *r, uint64_t ino,
+				      fs_lock_visit visit, void *context);
 
 /* --- Keeping locked files over a REPLACE (staging_keep.h) ------------------ */
 
@@ -153,8 +155,8 @@ enum {
 /* Return the name of the extra link for this copy. It points into memory. */
 struct bytes fs_keep_name(char memory[FS_KEEP_NAME_BYTES], uint64_t copy);
 /* Append the claim that the file, as r has it, equals the copy. */
-MUST_USE int fs_keep_claim(struct kv_reader *r, uint64_t file, uint64_t copy,
-			   struct buffer *claims);
+[[nodiscard]] int fs_keep_claim(struct kv_reader *r, uint64_t file,
+				uint64_t copy, struct buffer *claims);
 
 /* Two directories whose contents are compared path by path. */
 struct fs_dir_pair {
@@ -165,8 +167,8 @@ struct fs_dir_pair {
  * *twin is the inode with that path below pair.to, or 0. -EXDEV: dir is not
  * pair.from or below it; -ELOOP: it is too deep to tell; -EAGAIN: a name on the
  * way is not known (backlink.h). */
-MUST_USE int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair,
-			  uint64_t dir, struct bytes name, struct buffer *path,
-			  uint64_t *twin);
+[[nodiscard]] int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair,
+			       uint64_t dir, struct bytes name,
+			       struct buffer *path, uint64_t *twin);
 
 #endif

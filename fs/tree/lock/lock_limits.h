@@ -20,13 +20,13 @@
  * it was read. */
 
 /* The request has changed t. Is there room for what it has added? */
-MUST_USE int lock_limits_check_count(const struct lock_table *t,
-				     const struct lock_summary *s,
-				     const struct fs_lock *request);
+[[nodiscard]] int lock_limits_check_count(const struct lock_table *t,
+					  const struct lock_summary *s,
+					  const struct fs_lock *request);
 /* May the request begin to wait for the file of t? */
-MUST_USE int lock_limits_check_wait(const struct lock_table *t,
-				    const struct lock_summary *s,
-				    const struct fs_lock *request);
+[[nodiscard]] int lock_limits_check_wait(const struct lock_table *t,
+					 const struct lock_summary *s,
+					 const struct fs_lock *request);
 /* Are so many locks of one file and of the tree within the limits with both
  * reserves? */
 bool lock_limits_hold(uint64_t file_count, uint64_t tree_count);

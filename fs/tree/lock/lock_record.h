@@ -25,8 +25,8 @@ void lock_list_add(struct lock_list *list, struct fs_lock lock);
 void lock_list_compact(struct lock_list *list);
 /* Decode a record with two lists, which has not been checked yet, into empty
  * lists. */
-MUST_USE int lock_lists_decode(struct bytes value, struct lock_list *first,
-			       struct lock_list *second);
+[[nodiscard]] int lock_lists_decode(struct bytes value, struct lock_list *first,
+				    struct lock_list *second);
 /* Stage such a record, or remove it if both lists are empty. */
 void lock_lists_put(struct kv_batch *b, struct bytes key,
 		    const struct lock_list *first,
@@ -44,13 +44,14 @@ struct lock_table {
 size_t lock_table_count(const struct lock_table *t);
 void lock_table_deinit(struct lock_table *t);
 /* Read the table of ino. It is empty if the file has no locks. */
-MUST_USE int lock_table_get(struct kv_reader *r, uint64_t ino,
-			    struct lock_table *t);
+[[nodiscard]] int lock_table_get(struct kv_reader *r, uint64_t ino,
+				 struct lock_table *t);
 /* Visit the table of each file that has locks. It is borrowed for the call, and
  * may be changed in memory. */
-MUST_USE int lock_table_each(struct kv_reader *r,
-			     void (*visit)(void *context, struct lock_table *t),
-			     void *context);
+[[nodiscard]] int lock_table_each(struct kv_reader *r,
+				  void (*visit)(void *context,
+						struct lock_table *t),
+				  void *context);
 
 struct lock_summary {
 	uint64_t count;
@@ -61,7 +62,7 @@ struct lock_summary {
 };
 
 void lock_summary_deinit(struct lock_summary *s);
-MUST_USE int lock_summary_get(struct kv_reader *r, struct lock_summary *s);
+[[nodiscard]] int lock_summary_get(struct kv_reader *r, struct lock_summary *s);
 bool lock_summary_lists(const struct lock_summary *s, uint64_t ino);
 /* Subtract the table, as it was read, from s->accounts. */
 void lock_summary_subtract(struct lock_summary *s, const struct lock_table *t);
@@ -72,6 +73,6 @@ void lock_summary_put(struct kv_batch *b, const struct lock_summary *s);
 
 /* Decode one lock from the front of *rest, and advance that. False: the bytes
  * are no valid lock. */
-MUST_USE bool lock_decode(struct bytes *rest, struct fs_lock *lock);
+[[nodiscard]] bool lock_decode(struct bytes *rest, struct fs_lock *lock);
 
 #endif

@@ -57,9 +57,9 @@ bool lock_grant_waiting(struct lock_table *t, const struct kv_at *at);
 
 /* lock_deadlock.c: may `wanted` begin to wait for the file of t? -EDEADLK: a
  * lock owner that it would wait for waits, directly or not, for its owner. */
-MUST_USE int lock_check_deadlock(struct kv_reader *r,
-				 const struct lock_summary *s,
-				 const struct lock_table *t,
-				 const struct fs_lock *wanted);
+[[nodiscard]] int lock_check_deadlock(struct kv_reader *r,
+				      const struct lock_summary *s,
+				      const struct lock_table *t,
+				      const struct fs_lock *wanted);
 
 #endif

@@ -9,7 +9,7 @@
 #include "fs/tree/change.h"
 #include "fs/tree/lock/lock_record.h"
 
-MUST_USE int op_run(struct change *c); /* all four kinds */
+[[nodiscard]] int op_run(struct change *c); /* all four kinds */
 /* Propose FS_OP_RUN_EXPIRE for each lost lock whose delay has passed. */
 void op_run_timers(struct kv_timers *t);
 
@@ -22,6 +22,6 @@ bool op_run_on_request(const struct change *c, struct lock_table *t,
 void op_run_on_session_end(const struct change *c, struct lock_table *t);
 /* Stage the loss that one of these two has made, if any. This is never
  * refused. */
-MUST_USE int op_run_put_loss(struct change *c, const struct lock_table *t);
+[[nodiscard]] int op_run_put_loss(struct change *c, const struct lock_table *t);
 
 #endif

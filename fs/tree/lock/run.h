@@ -67,10 +67,11 @@ static inline uint64_t fs_run_wait_ms(uint32_t delay_ms)
 }
 
 /* -ENOENT: the file has no run. */
-MUST_USE int fs_run_get(struct kv_reader *r, uint64_t ino, struct fs_run *run);
+[[nodiscard]] int fs_run_get(struct kv_reader *r, uint64_t ino,
+			     struct fs_run *run);
 /* Is the lock of this handle armed? -ENOLCK: it is held, but not armed;
  * -ECANCELED: it is not held; -ESTALE: the file has no name in the tree. */
-MUST_USE int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
-			    uint64_t handle);
+[[nodiscard]] int fs_run_confirm(struct kv_reader *r, uint64_t ino,
+				 uint64_t session, uint64_t handle);
 
 #endif

@@ -14,9 +14,9 @@ struct fs_lock *run_find_lock(const struct lock_table *t);
 struct fs_lock *run_find_own(const struct lock_table *t, uint64_t session,
 			     uint64_t handle);
 /* -ESTALE: the file has no name in the tree, so its lock keeps nobody out. */
-MUST_USE int run_require_name(struct kv_reader *r, uint64_t ino);
+[[nodiscard]] int run_require_name(struct kv_reader *r, uint64_t ino);
 
-MUST_USE int run_decode(struct bytes value, struct fs_run *run);
+[[nodiscard]] int run_decode(struct bytes value, struct fs_run *run);
 void run_put(struct kv_batch *b, uint64_t ino, const struct fs_run *run);
 void run_remove(struct kv_batch *b, uint64_t ino);
 
@@ -31,17 +31,18 @@ struct run_begin {
 	struct run_time reader; /* zeros: the last run was a writer's */
 };
 
-MUST_USE int run_decode_number(struct bytes value, uint64_t *number);
-MUST_USE int run_decode_begin(struct bytes value, struct run_begin *begin);
+[[nodiscard]] int run_decode_number(struct bytes value, uint64_t *number);
+[[nodiscard]] int run_decode_begin(struct bytes value, struct run_begin *begin);
 /* Get the fence of the last run of the tree; 0: there was none. */
-MUST_USE int run_get_last_fence(struct kv_reader *r, uint64_t *fence);
+[[nodiscard]] int run_get_last_fence(struct kv_reader *r, uint64_t *fence);
 /* -ENOENT: the file has had no run, and *begin is all zeros. */
-MUST_USE int run_get_begin(struct kv_reader *r, uint64_t ino,
-			   struct run_begin *begin);
+[[nodiscard]] int run_get_begin(struct kv_reader *r, uint64_t ino,
+				struct run_begin *begin);
 /* Stage both for a run that begins. */
 void run_put_begin(struct kv_batch *b, uint64_t ino, struct run_begin begin,
 		   uint64_t fence);
 /* The file is purged. Add the number of removed keys to *keys. */
-MUST_USE int run_purge_begin(struct kv_batch *b, uint64_t ino, uint64_t *keys);
+[[nodiscard]] int run_purge_begin(struct kv_batch *b, uint64_t ino,
+				  uint64_t *keys);
 
 #endif

@@ -29,11 +29,11 @@
  * -EISDIR, -ELOOP, -EINVAL: the name is not a regular file, so it has no
  * version. With FS_EXCL, -EEXIST: the name exists; -ENOENT: dir is not in the
  * tree. */
-MUST_USE int condition_check_name(struct change *c);
+[[nodiscard]] int condition_check_name(struct change *c);
 /* The same for FS_IF_VERSION of an operation on `ino`. It does not hold for a
  * file that has no name in the tree. */
-MUST_USE int condition_check_inode(struct change *c);
+[[nodiscard]] int condition_check_inode(struct change *c);
 /* -ENOENT: the file has no name in the tree (CO3); -ESTALE: it is purged. */
-MUST_USE int condition_require_name(struct kv_reader *r, uint64_t ino);
+[[nodiscard]] int condition_require_name(struct kv_reader *r, uint64_t ino);
 
 #endif

@@ -47,22 +47,23 @@ struct fs_registration {
 };
 
 /* -ENOENT: the registrant has no registration. */
-MUST_USE int fs_registration_get(struct kv_reader *r, uint64_t session,
-				 uint64_t registrant,
-				 struct fs_registration *found);
+[[nodiscard]] int fs_registration_get(struct kv_reader *r, uint64_t session,
+				      uint64_t registrant,
+				      struct fs_registration *found);
 /* Append the registrants of the session's registrations, as uint64_t. */
-MUST_USE int fs_registration_registrants(struct kv_reader *r, uint64_t session,
-					 struct buffer *registrants);
+[[nodiscard]] int fs_registration_registrants(struct kv_reader *r,
+					      uint64_t session,
+					      struct buffer *registrants);
 /* Return the operation that ends a registration. It points into that. For one that
  * was not found, only `registrant` is set. */
 struct fs_op fs_registration_end(const struct fs_registration *registration);
 
 struct change;
 
-MUST_USE int op_register(struct change *c);
-MUST_USE int op_unregister(struct change *c);
+[[nodiscard]] int op_register(struct change *c);
+[[nodiscard]] int op_unregister(struct change *c);
 /* End the registrations of c->at->session. There is no c->op. */
-MUST_USE int registration_end_session(struct change *c);
+[[nodiscard]] int registration_end_session(struct change *c);
 
 /* What fs_check() needs of a record. */
 struct registration_record {
@@ -71,7 +72,7 @@ struct registration_record {
 	uint32_t account;
 };
 /* -EUCLEAN: the key or the value is damaged. */
-MUST_USE int registration_decode(struct bytes key, struct bytes value,
-				 struct registration_record *record);
+[[nodiscard]] int registration_decode(struct bytes key, struct bytes value,
+				      struct registration_record *record);
 
 #endif

@@ -55,23 +55,24 @@ struct staging {
 };
 
 /* -ECANCELED: ino is not a staging directory (any more). */
-MUST_USE int staging_get(struct kv_reader *r, uint64_t ino,
-			 struct staging *record);
+[[nodiscard]] int staging_get(struct kv_reader *r, uint64_t ino,
+			      struct staging *record);
 void staging_put(struct kv_batch *b, const struct staging *record);
 /* Visit all staging directories, until visit returns false. */
-MUST_USE int staging_each(struct kv_reader *r,
-			  bool (*visit)(void *context,
-					const struct staging *record),
-			  void *context);
+[[nodiscard]] int staging_each(struct kv_reader *r,
+			       bool (*visit)(void *context,
+					     const struct staging *record),
+			       void *context);
 /* Follow the parents of dir to FS_ROOT or to a staging directory. -ENOENT: dir
  * does not exist; -ELOOP: it is too deep to tell. */
-MUST_USE int staging_find_top(struct kv_reader *r, uint64_t dir, uint64_t *top);
+[[nodiscard]] int staging_find_top(struct kv_reader *r, uint64_t dir,
+				   uint64_t *top);
 /* -ECANCELED: dir is neither a DISCARDED directory nor below one. */
-MUST_USE int staging_require_discarded(struct kv_reader *r, uint64_t dir);
+[[nodiscard]] int staging_require_discarded(struct kv_reader *r, uint64_t dir);
 
 /* Get the highest cookie of dir before its last REPLACE; 0: there was none. */
-MUST_USE int staging_get_boundary(struct kv_reader *r, uint64_t dir,
-				  uint64_t *cookie);
+[[nodiscard]] int staging_get_boundary(struct kv_reader *r, uint64_t dir,
+				       uint64_t *cookie);
 void staging_put_boundary(struct kv_batch *b, uint64_t dir, uint64_t cookie);
 
 /* Propose to discard the staging directories that nobody uses, and to empty
@@ -81,6 +82,6 @@ enum { STAGING_PROPOSALS_PER_GC = 1024 };
 
 /* Verify that each record belongs to a suitable directory, as fs_check()
  * does. */
-MUST_USE int staging_check(struct kv_reader *r, struct buffer *problem);
+[[nodiscard]] int staging_check(struct kv_reader *r, struct buffer *problem);
 
 #endif

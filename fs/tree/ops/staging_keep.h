@@ -30,8 +30,8 @@ struct change;
 
 /* -EINVAL: the claims are malformed or too many; -ECANCELED: links_dir was
  * discarded. */
-MUST_USE int staging_keep_check(struct change *c);
+[[nodiscard]] int staging_keep_check(struct change *c);
 /* Stage the exchange for each claim that holds. This is never refused. */
-MUST_USE int staging_keep_apply(struct change *c);
+[[nodiscard]] int staging_keep_apply(struct change *c);
 
 #endif

@@ -36,23 +36,23 @@ struct bytes fs_name_text(const struct fs_name *name);
 /* Visit the names of ino, the primary one first. There are up to LIMIT_LINKS.
  * -ENOENT: it has none. -EAGAIN: none is known, but the backfill may find
  * one. */
-MUST_USE int fs_names(struct kv_reader *r, uint64_t ino, fs_name_visit visit,
-		      void *context);
+[[nodiscard]] int fs_names(struct kv_reader *r, uint64_t ino,
+			   fs_name_visit visit, void *context);
 /* Append the absolute path of name in dir or, if name is empty, the primary
  * path of the inode `dir`, which may be of any type. Errors as for fs_names(),
  * and -ENAMETOOLONG: it exceeds LIMIT_PATH_BYTES. Nothing is appended then. */
-MUST_USE int fs_path(struct kv_reader *r, uint64_t dir, struct bytes name,
-		     struct buffer *out);
+[[nodiscard]] int fs_path(struct kv_reader *r, uint64_t dir, struct bytes name,
+			  struct buffer *out);
 /* The same, but also -ENAMETOOLONG if the path has more than depth_max names. That
  * bounds the number of reads. 0: there is no such limit. */
-MUST_USE int fs_shallow_path(struct kv_reader *r, uint64_t dir,
-			     struct bytes name, unsigned depth_max,
-			     struct buffer *out);
+[[nodiscard]] int fs_shallow_path(struct kv_reader *r, uint64_t dir,
+				  struct bytes name, unsigned depth_max,
+				  struct buffer *out);
 /* Append a path of ino for people to read. Names in a staging directory have no
  * path and are skipped. If the path exceeds LIMIT_PATH_BYTES, "..." replaces
  * its first names. Errors as for fs_names(); nothing is appended then. */
-MUST_USE int fs_display_path(struct kv_reader *r, uint64_t ino,
-			     struct buffer *out);
+[[nodiscard]] int fs_display_path(struct kv_reader *r, uint64_t ino,
+				  struct buffer *out);
 
 /* An operation calls these for each entry that it makes or removes. They do
  * nothing at lower levels. A failure of the store is left in c->failure. */
@@ -64,16 +64,16 @@ void backlink_add_primary(struct change *c, uint64_t ino, uint64_t dir,
 void backlink_remove(struct change *c, uint64_t ino, uint64_t dir,
 		     struct bytes name);
 /* Add the backlinks of the next entries. This is never refused. */
-MUST_USE int backlink_backfill(struct change *c);
+[[nodiscard]] int backlink_backfill(struct change *c);
 void backlink_gc(const struct kv_gc *t);
-MUST_USE int backlink_is_complete(struct kv_reader *r, bool *is_complete);
+[[nodiscard]] int backlink_is_complete(struct kv_reader *r, bool *is_complete);
 
 /* Return false to stop. name is borrowed. */
 typedef bool (*backlink_visit)(void *context, uint64_t ino, uint64_t dir,
 			       struct bytes name);
 /* Visit all backlinks, for fs_check(). -EUCLEAN: a record of the inode *ino is
  * bad, or violates BL2. */
-MUST_USE int backlink_each(struct kv_reader *r, backlink_visit visit,
-			   void *context, uint64_t *ino);
+[[nodiscard]] int backlink_each(struct kv_reader *r, backlink_visit visit,
+				void *context, uint64_t *ino);
 
 #endif

@@ -27,7 +27,7 @@ void counters_init(struct counters *counters);
 /* Return the limits, and all that counts against them. */
 struct fs_usage counters_total(const struct counters *counters);
 /* -ESTALE: the tree does not exist yet. */
-MUST_USE int counters_get(struct kv_reader *r, struct counters *counters);
+[[nodiscard]] int counters_get(struct kv_reader *r, struct counters *counters);
 void counters_put(struct kv_batch *b, const struct counters *counters);
 
 #endif

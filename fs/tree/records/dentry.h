@@ -23,8 +23,8 @@ struct dentry {
 enum { DENTRY_COOKIE_NONE = 2 }; /* "." and ".." come first in a listing */
 
 /* -ENOENT. */
-MUST_USE int dentry_get(struct kv_reader *r, uint64_t dir, struct bytes name,
-			struct dentry *entry);
+[[nodiscard]] int dentry_get(struct kv_reader *r, uint64_t dir,
+			     struct bytes name, struct dentry *entry);
 void dentry_put(struct kv_batch *b, uint64_t dir, struct bytes name,
 		const struct dentry *entry);
 void dentry_remove(struct kv_batch *b, uint64_t dir, struct bytes name,
@@ -37,8 +37,8 @@ struct bytes dentry_cookie_record(uint8_t value[DENTRY_COOKIE_BYTES_MAX],
 				  const struct dentry *entry);
 
 /* Decode a record of either kind that a scan found. -EUCLEAN: damaged. */
-MUST_USE int dentry_of_name(struct bytes value, struct dentry *entry);
-MUST_USE int dentry_of_cookie(struct bytes key, struct bytes value,
-			      struct dentry *entry, struct bytes *name);
+[[nodiscard]] int dentry_of_name(struct bytes value, struct dentry *entry);
+[[nodiscard]] int dentry_of_cookie(struct bytes key, struct bytes value,
+				   struct dentry *entry, struct bytes *name);
 
 #endif

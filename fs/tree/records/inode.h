@@ -49,12 +49,13 @@ struct inode {
 void inode_init(struct inode *inode, uint64_t ino, uint32_t mode);
 void inode_deinit(struct inode *inode);
 /* -ESTALE: no such inode. */
-MUST_USE int inode_get(struct kv_reader *r, uint64_t ino, struct inode *inode);
-/* The same for a regular file. -EISDIR, -EINVAL: it is something else. */
-MUST_USE int inode_get_file(struct kv_reader *r, uint64_t ino,
+[[nodiscard]] int inode_get(struct kv_reader *r, uint64_t ino,
 			    struct inode *inode);
+/* The same for a regular file. -EISDIR, -EINVAL: it is something else. */
+[[nodiscard]] int inode_get_file(struct kv_reader *r, uint64_t ino,
+				 struct inode *inode);
 /* Decode only the header of a record. Nothing needs to be freed. -EUCLEAN. */
-MUST_USE int inode_of_head(struct bytes record, struct inode *inode);
+[[nodiscard]] int inode_of_head(struct bytes record, struct inode *inode);
 void inode_put(struct kv_batch *b, struct inode *inode);
 /* Set attr.quota and attr.is_quota_top of an inode that has no inline content. */
 void inode_set_quota(struct inode *inode, uint64_t number, bool is_top);

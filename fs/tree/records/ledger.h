@@ -44,8 +44,8 @@ struct ledger {
 
 void ledger_deinit(struct ledger *l);
 /* A ledger without a record is empty. */
-MUST_USE int ledger_get(struct kv_reader *r, enum ledger_kind kind,
-			struct ledger *l);
+[[nodiscard]] int ledger_get(struct kv_reader *r, enum ledger_kind kind,
+			     struct ledger *l);
 void ledger_put(struct kv_batch *b, const struct ledger *l);
 
 /* Are all numbers of all accounts 0? */

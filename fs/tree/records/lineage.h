@@ -72,6 +72,6 @@ bool lineage_is_sound(const struct lineage *l, uint64_t version, uint64_t size);
 size_t lineage_encoded_size(const struct lineage *l);
 void lineage_encode(const struct lineage *l, uint8_t *out);
 /* Decode the start of `encoded`. -EUCLEAN: it is damaged. */
-MUST_USE int lineage_decode(struct bytes encoded, struct lineage *l);
+[[nodiscard]] int lineage_decode(struct bytes encoded, struct lineage *l);
 
 #endif

@@ -24,22 +24,22 @@ void orphan_gc(const struct kv_gc *t);
 /* index: of the entry that removed its last name. Return false to stop. */
 typedef bool (*orphan_visit)(void *context, uint64_t ino, uint64_t index);
 /* Visit the orphans. Return false if they cannot be read. */
-MUST_USE bool orphan_each(struct kv_reader *r, orphan_visit visit,
-			  void *context);
+[[nodiscard]] bool orphan_each(struct kv_reader *r, orphan_visit visit,
+			       void *context);
 
 /* Was the orphan deleted less than this long ago? */
 bool orphan_is_younger(const struct kv_gc *t, uint64_t ino, uint64_t limit_ms);
 
 /* These four are for erasure.h. */
 /* -ENOENT: ino is no orphan, or is marked already. */
-MUST_USE int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino);
+[[nodiscard]] int orphan_mark_forgotten(struct kv_batch *b, uint64_t ino);
 /* -ENOENT: ino is not a marked orphan. */
-MUST_USE int orphan_find_forgotten(struct kv_reader *r, uint64_t ino);
+[[nodiscard]] int orphan_find_forgotten(struct kv_reader *r, uint64_t ino);
 /* Was an orphan deleted by this index that orphan_gc() may soon purge? One that
  * is known to be in use does not count. True also if the store fails. */
 bool orphan_awaits_purge(const struct kv_gc *t, uint64_t index);
 /* Is there a detached chunk with an id below id_end? -ENOENT: no. */
-MUST_USE int orphan_find_detached(struct kv_reader *r, uint64_t id_end);
+[[nodiscard]] int orphan_find_detached(struct kv_reader *r, uint64_t id_end);
 
 enum { ORPHANS_PER_GC = 16384 };
 

@@ -36,18 +36,18 @@ struct orphan_count {
 };
 
 /* Decode a record that a scan of KEY_COUNTED found. -EUCLEAN: damaged. */
-MUST_USE int orphan_count_decode(struct bytes key, struct bytes value,
-				 struct orphan_count *count);
+[[nodiscard]] int orphan_count_decode(struct bytes key, struct bytes value,
+				      struct orphan_count *count);
 
 /* Return what it adds to counters.orphans (OC2, OC3). */
 struct usage_part orphan_count_in_tree(const struct orphan_count *count);
 
 /* These two do nothing unless ino is counted, and are never refused. */
 /* The operation has staged a change of ino. Keep OC1. */
-MUST_USE int orphan_count_update(struct change *c, uint64_t ino);
-MUST_USE int orphan_count_remove(struct change *c, uint64_t ino);
+[[nodiscard]] int orphan_count_update(struct change *c, uint64_t ino);
+[[nodiscard]] int orphan_count_remove(struct change *c, uint64_t ino);
 
-MUST_USE int op_count_orphans(struct change *c);
+[[nodiscard]] int op_count_orphans(struct change *c);
 /* Propose to count the orphans that are in use, and no others: at most
  * ORPHANS_PER_GC of each kind. */
 void orphan_count_gc(const struct kv_gc *t);

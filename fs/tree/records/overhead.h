@@ -25,13 +25,13 @@ void overhead_add(struct change *c, const struct inode *inode, int64_t links,
 		  int64_t padding_bytes);
 /* Add the overhead of the inode with this key and record to *sum. *keys grows by
  * the number of further keys read. 0, or a negative errno (record.h). */
-MUST_USE int overhead_measure(struct kv_reader *r, struct bytes key,
-			      struct bytes record, struct usage_part *sum,
-			      uint64_t *keys);
+[[nodiscard]] int overhead_measure(struct kv_reader *r, struct bytes key,
+				   struct bytes record, struct usage_part *sum,
+				   uint64_t *keys);
 
 /* Count the next inodes, if any are left. This changes only c->counters, and is
  * never refused. */
-MUST_USE int op_count(struct change *c);
+[[nodiscard]] int op_count(struct change *c);
 void overhead_gc(const struct kv_gc *t);
 
 #endif

@@ -39,33 +39,34 @@ struct fs_quota {
 
 /* Get the quota that ino is in, or is the top of. -ENODATA: there is none. Other
  * errors as for fs_getattr(). */
-MUST_USE int fs_quota_of(struct kv_reader *r, uint64_t ino,
-			 struct fs_quota *quota);
+[[nodiscard]] int fs_quota_of(struct kv_reader *r, uint64_t ino,
+			      struct fs_quota *quota);
 /* Get the limits from the top itself. Only this works in an old tree. */
-MUST_USE int fs_quota_limits(struct kv_reader *r, uint64_t top,
-			     struct usage_part *max);
+[[nodiscard]] int fs_quota_limits(struct kv_reader *r, uint64_t top,
+				  struct usage_part *max);
 /* Visit all quotas, until visit returns false. */
-MUST_USE int fs_quota_each(struct kv_reader *r,
-			   bool (*visit)(void *context,
-					 const struct fs_quota *quota),
-			   void *context);
+[[nodiscard]] int fs_quota_each(struct kv_reader *r,
+				bool (*visit)(void *context,
+					      const struct fs_quota *quota),
+				void *context);
 /* Return the number of the quota that an inode is charged to (QU1), or 0. */
 uint64_t fs_quota_charged(const struct fs_attr *attr);
 /* Decode a record that a scan of KEY_QUOTA found. -EUCLEAN: damaged. */
-MUST_USE int quota_decode(struct bytes key, struct bytes value,
-			  struct fs_quota *quota);
+[[nodiscard]] int quota_decode(struct bytes key, struct bytes value,
+			       struct fs_quota *quota);
 
 /* --- Before a REPLACE (staging_quota.c); r must not change ---------------- */
 
 /* Measure what the quota gets back some time after a REPLACE: all that is below dir, or
  * else the file `name` in it; links_dir (staging_keep.h), unless that is 0; the old
  * content of earlier ones; and the inode of its staging directory. */
-MUST_USE int fs_quota_freed(struct kv_reader *r, const struct fs_quota *quota,
-			    uint64_t dir, struct bytes name, uint64_t links_dir,
-			    struct usage_part *freed);
+[[nodiscard]] int fs_quota_freed(struct kv_reader *r,
+				 const struct fs_quota *quota, uint64_t dir,
+				 struct bytes name, uint64_t links_dir,
+				 struct usage_part *freed);
 /* Find the top of a quota below dir. *top is 0 if there is none. */
-MUST_USE int fs_quota_find_below(struct kv_reader *r, uint64_t dir,
-				 uint64_t *top);
+[[nodiscard]] int fs_quota_find_below(struct kv_reader *r, uint64_t dir,
+				      uint64_t *top);
 
 /* --- Changing ------------------------------------------------------------- */
 
@@ -74,8 +75,9 @@ MUST_USE int fs_quota_find_below(struct kv_reader *r, uint64_t dir,
  * one. A failure of the store is left in c->failure. */
 
 /* -ENOSPC: so much more for this inode would violate QU5. */
-MUST_USE int quota_require_room(struct change *c, const struct inode *inode,
-				struct usage_part more);
+[[nodiscard]] int quota_require_room(struct change *c,
+				     const struct inode *inode,
+				     struct usage_part more);
 /* What inode is charged changes by these numbers. This is never refused. */
 void quota_add(struct change *c, const struct inode *inode, int64_t bytes,
 	       int64_t inodes);

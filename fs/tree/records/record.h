@@ -18,15 +18,15 @@ enum { RECORD_VERSION = 1 }; /* first byte of every record */
 /* Check a record that a scan found. -EUCLEAN: it is shorter than size_min or
  * has another version. No newer release can have written that, because a build
  * opens no state of a level that it does not know. */
-MUST_USE int record_check(struct bytes value, size_t size_min);
+[[nodiscard]] int record_check(struct bytes value, size_t size_min);
 /* Replace value by the record of key, and check it. If there is none, return
  * `absent`. */
-MUST_USE int record_get(struct kv_reader *r, struct bytes key, size_t size_min,
-			struct buffer *value, int absent);
+[[nodiscard]] int record_get(struct kv_reader *r, struct bytes key,
+			     size_t size_min, struct buffer *value, int absent);
 /* Convert the status of a scan to a negative errno, and back. For a kv_get(),
  * a missing key counts as damage. */
-MUST_USE int record_error(int status);
-MUST_USE int record_status(int error);
+[[nodiscard]] int record_error(int status);
+[[nodiscard]] int record_status(int error);
 /* Is this a failure of the store rather than an outcome? */
 bool record_failed(int error);
 

@@ -25,13 +25,13 @@ struct xattr {
  * fs_xattr_check_name(), and -EINVAL: a malformed ACL; -EACCES: a default ACL
  * on something other than a directory; -EOPNOTSUPP: an ACL on a symbolic
  * link. */
-MUST_USE int xattr_refusal(uint32_t mode, struct xattr xattr);
+[[nodiscard]] int xattr_refusal(uint32_t mode, struct xattr xattr);
 bool xattr_is(struct bytes name, const char *text);
 bool xattr_is_acl(struct bytes name);
 
 /* Read the record into inode->xattrs. The functions below require that, unless
  * the inode is new. */
-MUST_USE int xattr_load(struct kv_reader *r, struct inode *inode);
+[[nodiscard]] int xattr_load(struct kv_reader *r, struct inode *inode);
 /* *value is lent until the next change of the attributes. */
 bool xattr_find(const struct inode *inode, struct bytes name,
 		struct bytes *value);

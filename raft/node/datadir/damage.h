@@ -42,10 +42,10 @@ struct damage {
 
 /* Read the file `repair`. A damaged file counts as damage of the node.
  * STATUS_VERSION: a newer release wrote it. */
-MUST_USE int damage_load(struct disk *disk, struct damage *d);
+[[nodiscard]] int damage_load(struct disk *disk, struct damage *d);
 /* Write the file, or remove it if the phase is REPAIR_NONE. Durable on
  * return. */
-MUST_USE int damage_save(struct disk *disk, const struct damage *d);
+[[nodiscard]] int damage_save(struct disk *disk, const struct damage *d);
 
 struct node;
 
@@ -53,14 +53,14 @@ struct node;
  * at open, or at the next start. Any thread. STATUS_CORRUPT: this node cannot
  * be repaired because of DM1, DM2 or DM4, or repairs are not enabled. problem
  * gets the reason if it is not obvious. */
-MUST_USE int damage_want(struct node *n, const char *what,
-			 struct buffer *problem);
+[[nodiscard]] int damage_want(struct node *n, const char *what,
+			      struct buffer *problem);
 /* At open, in phase WANTED: move the log aside. None of its files may be
  * open. STATUS_CORRUPT: the vote is not known, so nothing is moved (DM2). */
-MUST_USE int damage_set_aside(struct node *n, struct buffer *problem);
+[[nodiscard]] int damage_set_aside(struct node *n, struct buffer *problem);
 /* At open, during a repair: give the log the term and the vote of the file
  * `promise`. */
-MUST_USE int damage_restore_vote(struct node *n, struct buffer *problem);
+[[nodiscard]] int damage_restore_vote(struct node *n, struct buffer *problem);
 /* On the loop: end the repair if the core finds the node whole. */
 void damage_iterate(struct node *n);
 

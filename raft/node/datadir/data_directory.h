@@ -32,9 +32,9 @@ struct data_directory {
  * STATUS_DENIED: refused by DD2, or there is no permission.
  * STATUS_INVALID: it is not a directory.
  * STATUS_IO, STATUS_NO_SPACE: it cannot be created or read. */
-MUST_USE int data_directory_open(const char *path,
-				 struct data_directory *data_directory,
-				 struct buffer *problem);
+[[nodiscard]] int data_directory_open(const char *path,
+				      struct data_directory *data_directory,
+				      struct buffer *problem);
 /* Does it have neither an identity nor a log, and is not refused by DD1? */
 bool data_directory_is_unused(const char *path);
 /* DD3: remove all files of the node except its text log, the file `lock` last.

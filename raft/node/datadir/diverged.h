@@ -39,9 +39,9 @@ struct peer;
 struct wire_hello;
 
 /* At open: look for the file. Errors come from the disk. */
-MUST_USE int diverged_load(struct node *n);
+[[nodiscard]] int diverged_load(struct node *n);
 /* Remove the file, durably. Errors come from the disk. */
-MUST_USE int diverged_forget(struct node *n);
+[[nodiscard]] int diverged_forget(struct node *n);
 
 /* After each step of the core, before its actions are carried out. */
 void diverged_look(struct node *n);

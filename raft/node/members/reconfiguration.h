@@ -86,15 +86,17 @@ struct level_raise {
 
 /* Before the start: read the newest configurations from the log.
  * STATUS_CORRUPT, STATUS_IO: the log cannot be read. */
-MUST_USE int log_configurations_open(struct node *n, struct buffer *problem);
+[[nodiscard]] int log_configurations_open(struct node *n,
+					  struct buffer *problem);
 /* Then take from the state what the log lacks. STATUS_CORRUPT: the state's
  * configuration does not decode. */
-MUST_USE int log_configurations_start(struct node *n,
-				      const struct node_state *state);
+[[nodiscard]] int log_configurations_start(struct node *n,
+					   const struct node_state *state);
 void log_configurations_boot(const struct node *n, struct raft_boot *boot);
 /* Add the configurations among the entries of n->scratch.message to ev. Return
  * false if one of them does not decode. */
-MUST_USE bool log_configurations_receive(struct node *n, struct raft_event *ev);
+[[nodiscard]] bool log_configurations_receive(struct node *n,
+					      struct raft_event *ev);
 /* The log now ends with these entries, which follow `keep`, or they are about
  * to be saved. */
 void log_configurations_saved(struct node *n, raft_index keep,
@@ -149,23 +151,23 @@ void marks_log_wait(const struct node *n);
 bool marks_due(struct node *n, struct wire_config *draft);
 /* On the leader: do the level and the marks allow the change? STATUS_INVALID:
  * problem says why not. */
-MUST_USE int marks_check(struct node *n, const struct wire_change *change,
-			 struct buffer *problem);
+[[nodiscard]] int marks_check(struct node *n, const struct wire_change *change,
+			      struct buffer *problem);
 
 /* level_raise.c */
 
 /* May an entry or a snapshot of that level be accepted? False: not yet, or the
  * node does not know the level and fails. */
-MUST_USE bool level_raise_admits(struct node *n, uint32_t level);
+[[nodiscard]] bool level_raise_admits(struct node *n, uint32_t level);
 void level_raise_sweep(struct node *n);
 /* On the leader: is the next level due? If so, *draft is its configuration. */
 bool level_raise_due(struct node *n, struct wire_config *draft);
 /* Make the configuration that a MEMBER_LEVEL_* asks for. STATUS_INVALID:
  * problem says why it cannot be. */
-MUST_USE int level_raise_change(struct node *n,
-				const struct wire_change *change,
-				struct wire_config *draft,
-				struct buffer *problem);
+[[nodiscard]] int level_raise_change(struct node *n,
+				     const struct wire_change *change,
+				     struct wire_config *draft,
+				     struct buffer *problem);
 void level_raise_publish(struct node *n, struct node_status *s);
 
 #endif

@@ -36,8 +36,8 @@ void encryption_deinit(struct encryption *e);
 /* Load the key after the identity, or make one if it is needed for the first
  * time. STATUS_DENIED: the pinned key is lost, or OpenSSL offers no Ed25519.
  * Others come from the disk. */
-MUST_USE int encryption_open(struct node *n, struct buffer *problem);
-MUST_USE int encryption_save_key(struct node *n, struct buffer *problem);
+[[nodiscard]] int encryption_open(struct node *n, struct buffer *problem);
+[[nodiscard]] int encryption_save_key(struct node *n, struct buffer *problem);
 enum wire_encryption encryption_mode(const struct node *n);
 /* Put the pins into a founding record, if this node requires TLS. */
 void encryption_found(struct node *n, struct wire_config *founding);
@@ -57,14 +57,14 @@ void encryption_publish(struct node *n, struct node_status *s);
 void authenticate_self(struct node *n, const struct conn *c,
 		       struct wire_hello *hello);
 /* May the HELLO that has arrived on c be believed? */
-MUST_USE bool authenticate_hello(struct node *n, struct conn *c,
-				 const struct wire_hello *hello);
+[[nodiscard]] bool authenticate_hello(struct node *n, struct conn *c,
+				      const struct wire_hello *hello);
 /* The same for a caller, and for the answer of a peer. If they return false,
  * they have reported the reason and closed the connection. */
-MUST_USE bool authenticate_caller(struct node *n, struct conn *c,
-				  const struct wire_hello *hello);
-MUST_USE bool authenticate_answer(struct peer *p,
-				  const struct wire_hello *hello);
+[[nodiscard]] bool authenticate_caller(struct node *n, struct conn *c,
+				       const struct wire_hello *hello);
+[[nodiscard]] bool authenticate_answer(struct peer *p,
+				       const struct wire_hello *hello);
 /* The peer has answered over TLS with a DENIED instead of a HELLO. This closes
  * the connection. */
 void authenticate_denial(struct peer *p, struct bytes body);

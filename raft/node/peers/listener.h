@@ -32,11 +32,11 @@ struct node_listener {
 
 /* Listen on address. Only an empty node waits until its name is resolved.
  * STATUS_BUSY, STATUS_INVALID, ...: problem says why not. */
-MUST_USE int listener_bind(struct node *n, const char *address, bool is_empty,
-			   struct buffer *problem);
+[[nodiscard]] int listener_bind(struct node *n, const char *address,
+				bool is_empty, struct buffer *problem);
 /* If the node does not listen yet, listen on the address that the cluster or
  * --peers has for it. */
-MUST_USE int listener_bind_known(struct node *n, struct buffer *problem);
+[[nodiscard]] int listener_bind_known(struct node *n, struct buffer *problem);
 /* The cluster is encrypted now. Listen if the node has waited for that; on the loop. */
 void listener_on_encrypted(struct node *n);
 /* Append why other nodes cannot call a node with is_hidden. */

@@ -25,8 +25,8 @@ void unauthenticated_arrive(struct unauthenticated *s, struct conn *c);
  * a peer, in the group that has most of those. nullptr: all have a peer. */
 struct conn *unauthenticated_victim(struct conn *const *accepted, size_t count);
 /* May c begin a handshake? If so, it is counted. */
-MUST_USE bool unauthenticated_take_handshake(struct unauthenticated *s,
-					     const struct conn *c);
+[[nodiscard]] bool unauthenticated_take_handshake(struct unauthenticated *s,
+						  const struct conn *c);
 void unauthenticated_sweep(struct unauthenticated *s);
 
 #endif

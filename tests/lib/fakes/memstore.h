@@ -31,9 +31,9 @@ void memdisk_crash(struct memdisk *d, size_t kept);
  * `checkpoint` operation writes such files through disk_system().
  * STATUS_NOT_FOUND: the directory holds no checkpoint.
  * STATUS_CORRUPT: the checkpoint is damaged. */
-MUST_USE int memdisk_load(const char *directory, struct memdisk **disk);
+[[nodiscard]] int memdisk_load(const char *directory, struct memdisk **disk);
 /* This implements the store's `checkpoint` operation. */
-MUST_USE int memstore_checkpoint(struct store *s, const char *directory);
+[[nodiscard]] int memstore_checkpoint(struct store *s, const char *directory);
 
 /* If disk is nullptr, the store gets a private one that is freed at close. */
 struct store *memstore_open(struct memdisk *disk);

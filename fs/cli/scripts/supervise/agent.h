@@ -34,7 +34,7 @@ void agent_limit(struct agent *a, uint64_t limit_ms);
 
 /* False: the supervisor is stopped or is exiting, so the command could not start
  * now. Give back what others are waiting for, and call agent_retreat(). */
-MUST_USE bool agent_commit(struct agent *a);
+[[nodiscard]] bool agent_commit(struct agent *a);
 /* Be a waiting agent again. This blocks while the supervisor is stopped. */
 void agent_retreat(struct agent *a);
 
@@ -57,6 +57,6 @@ void agent_revoke(struct agent *a, const char *reason);
 enum agent_news agent_wait(struct agent *a, uint64_t until_ms);
 
 /* For supervisor.c: be the agent, in a child of the supervisor. */
-NORETURN void agent_run(struct supervision *shared, int socket);
+[[noreturn]] void agent_run(struct supervision *shared, int socket);
 
 #endif

@@ -34,7 +34,7 @@ struct keeper {
 	timer_t alarm; /* it sends SIGCONT (supervisor.h, SV6) */
 };
 
-static NORETURN void fail(const struct keeper *k)
+[[noreturn]] static void fail(const struct keeper *k)
 {
 	error_print("%s %s: cannot start the command: %s", k->shared->task.name,
 		    k->shared->task.path, strerror(errno));
@@ -72,7 +72,7 @@ static void restore_signals(const struct supervision *shared)
 	sigprocmask(SIG_SETMASK, &mask, nullptr);
 }
 
-static NORETURN void wait_for_signal(void)
+[[noreturn]] static void wait_for_signal(void)
 {
 	process_title_set("raftfs-pause");
 	closefrom(0);
@@ -81,7 +81,7 @@ static NORETURN void wait_for_signal(void)
 	}
 }
 
-static NORETURN void run_command(const struct keeper *k, pid_t keeper)
+[[noreturn]] static void run_command(const struct keeper *k, pid_t keeper)
 {
 	struct supervision *shared = k->shared;
 

@@ -27,7 +27,7 @@ struct keeper_signal {
 
 /* Be the keeper, in a child of the supervisor. It sends MESSAGE_READY, or prints one
  * line and exits. */
-NORETURN void keeper_run(struct supervision *shared,
-			 const struct keeper_descriptors *fds);
+[[noreturn]] void keeper_run(struct supervision *shared,
+			     const struct keeper_descriptors *fds);
 
 #endif

@@ -10,8 +10,8 @@
 #include "base/check.h"
 
 /* Return 0 if the program, and the interpreter of a script, can be executed. */
-MUST_USE int program_check(const char *name, const char *program);
+[[nodiscard]] int program_check(const char *name, const char *program);
 /* It returns only after an error. */
-MUST_USE int program_execute(const char *name, const char *const *argv);
+[[nodiscard]] int program_execute(const char *name, const char *const *argv);
 
 #endif

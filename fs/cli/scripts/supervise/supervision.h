@@ -74,8 +74,8 @@ struct supervision_waiter {
 };
 
 /* The signals must be blocked. False: errno says why. */
-MUST_USE bool supervision_waiter_open(struct supervision_waiter *w,
-				      const sigset_t *signals);
+[[nodiscard]] bool supervision_waiter_open(struct supervision_waiter *w,
+					   const sigset_t *signals);
 void supervision_waiter_close(struct supervision_waiter *w);
 
 /* Return the setting of a timer that expires at this time of clock_ms(). */

@@ -61,6 +61,6 @@ struct supervisor_task {
  *
  * Call it once, without other threads and without a descriptor of the mount, and
  * exit afterwards. */
-MUST_USE int supervisor_run(const struct supervisor_task *task);
+[[nodiscard]] int supervisor_run(const struct supervisor_task *task);
 
 #endif

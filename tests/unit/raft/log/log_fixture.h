@@ -51,7 +51,7 @@ struct log_fixture {
 
 void log_fixture_init(struct log_fixture *k); /* an empty disk, no log yet */
 void log_fixture_deinit(struct log_fixture *k);
-MUST_USE int log_fixture_open(struct log_fixture *k);
+[[nodiscard]] int log_fixture_open(struct log_fixture *k);
 void log_fixture_close(struct log_fixture *k);
 const char *log_fixture_problem(struct log_fixture *k);
 
@@ -61,9 +61,9 @@ void log_fixture_apply(struct log_fixture_model *m,
 /* Update the model for a reset to pos. */
 void log_fixture_reset(struct log_fixture_model *m, struct raft_pos pos);
 /* Save s to the log. m is the model after that save. */
-MUST_USE int log_fixture_write(struct log_fixture *k,
-			       const struct log_fixture_save *s,
-			       const struct log_fixture_model *m);
+[[nodiscard]] int log_fixture_write(struct log_fixture *k,
+				    const struct log_fixture_save *s,
+				    const struct log_fixture_model *m);
 /* Append entries of one term and size after keep, to the model and to the log.
  * The save must succeed. */
 void log_fixture_append(struct log_fixture *k, struct log_fixture_model *m,

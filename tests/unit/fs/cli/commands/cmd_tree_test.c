@@ -65,7 +65,8 @@ static int run_line(char *line)
 }
 
 /* Run the words of the line, and return the exit code. */
-PRINTF_LIKE(1, 2) static int ctl(const char *format, ...)
+[[gnu::format(printf, 1, 2)]]
+static int ctl(const char *format, ...)
 {
 	FILE *saved_out = begin_capture(&stdout, out);
 	FILE *saved_err = begin_capture(&stderr, err);

@@ -63,7 +63,7 @@ ssize_t pread(int fd, void *buffer, size_t size, off_t offset)
 	return syscall(SYS_pread64, fd, buffer, size, offset);
 }
 
-static NORETURN void be_link(int report, size_t length)
+[[noreturn]] static void be_link(int report, size_t length)
 {
 	pid_t self;
 

@@ -157,7 +157,7 @@ static void a_released_state_gets_the_later_tables(void **state)
 
 enum { RECORD_BYTES = 640 };
 
-static NORETURN void rewrite_until_killed(void)
+[[noreturn]] static void rewrite_until_killed(void)
 {
 	uint8_t record[RECORD_BYTES];
 	uint32_t slot = takeover_state_head(takeover_state)

@@ -57,7 +57,7 @@ static int setup_scan(void **state)
 	return 0;
 }
 
-static NORETURN void stay(void)
+[[noreturn]] static void stay(void)
 {
 	alarm((unsigned)deadline_seconds());
 	CHECK(write(ready[1], "", 1) == 1);
