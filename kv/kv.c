@@ -28,17 +28,15 @@ enum {
 	MAINTENANCE_MS = 1000, /* between two rounds of that thread at most */
 };
 
-static int open_rocksdb(void *context, const char *path, struct store **store,
+static int open_rocksdb(void *, const char *path, struct store **store,
 			struct buffer *problem)
 {
-	(void)context;
 	return store_open_rocksdb(path, store, problem);
 }
 
-static int peek_rocksdb(void *context, const char *path, struct store **store,
+static int peek_rocksdb(void *, const char *path, struct store **store,
 			struct buffer *problem)
 {
-	(void)context;
 	return store_peek_rocksdb(path, store, problem);
 }
 

@@ -15,11 +15,10 @@ enum { EXIT_MS = 2000, EXIT_POLL_MS = 5 };
 
 /* --- Taking over ---------------------------------------------------------- */
 
-static void on_settled(void *context, int status, struct bytes result)
+static void on_settled(void *context, int status, struct bytes)
 {
 	struct kv *kv = context;
 
-	(void)result;
 	pthread_mutex_lock(&kv->lock);
 	kv->session.void_count--;
 	kv->session.has_unsettled |= status != 0;
@@ -256,13 +255,9 @@ bool kv_has_regained(struct kv *kv, uint64_t index, bool *has_gone_back)
 
 /* --- Exiting -------------------------------------------------------------- */
 
-static void ignore_answer(void *context, int status, const char *text,
-			  const struct member_invited *invited)
+static void ignore_answer(void *, int, const char *,
+			  const struct member_invited *)
 {
-	(void)invited;
-	(void)context;
-	(void)status;
-	(void)text;
 }
 
 /* Does this node lead although another could, or is the next leader not elected

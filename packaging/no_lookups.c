@@ -56,8 +56,7 @@ const char *gai_strerror(int error)
 		       : "out of memory";
 }
 
-struct passwd *getpwuid(uid_t uid)
+struct passwd *getpwuid(uid_t)
 {
-	(void)uid;
 	return nullptr;
 }

@@ -29,12 +29,11 @@ struct search {
 	uintptr_t eh_frame;
 };
 
-static int examine(struct dl_phdr_info *object, size_t size, void *context)
+static int examine(struct dl_phdr_info *object, size_t, void *context)
 {
 	struct search *s = context;
 	bool is_inside = false;
 
-	(void)size;
 	s->eh_frame = 0;
 	for (size_t i = 0; i < object->dlpi_phnum; i++) {
 		const Elf64_Phdr *segment = &object->dlpi_phdr[i];

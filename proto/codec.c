@@ -39,11 +39,10 @@ void codec_give(pb_callback_t *field, struct bytes *bytes)
 	}
 }
 
-static bool take(pb_istream_t *stream, const pb_field_t *field, void **arg)
+static bool take(pb_istream_t *stream, const pb_field_t *, void **arg)
 {
 	struct codec_slice *slice = *arg;
 
-	(void)field;
 	slice->found = bytes_of(stream->state, stream->bytes_left);
 	slice->seen++;
 	/* If the wire type is wrong, the field is a temporary copy. */

@@ -181,10 +181,9 @@ static int find(bool (*is_wanted)(const struct mount_table_mount *m,
 	return rc;
 }
 
-static bool is_at(const struct mount_table_mount *m, const char *place,
+static bool is_at(const struct mount_table_mount *, const char *place,
 		  const void *context)
 {
-	(void)m;
 	return strcmp(place, context) == 0;
 }
 
@@ -198,12 +197,11 @@ bool mount_table_at(const char *place, struct mount_table_mount *mount)
 /* A mount remains the same when it is moved, so its place is not compared. Its
  * id may belong to another mount by now, but no other mount has this device
  * while the daemon serves. */
-static bool is_same(const struct mount_table_mount *m, const char *place,
+static bool is_same(const struct mount_table_mount *m, const char *,
 		    const void *context)
 {
 	const struct mount_table_mount *watched = context;
 
-	(void)place;
 	return m->id == watched->id && strcmp(m->device, watched->device) == 0;
 }
 
@@ -231,12 +229,11 @@ bool mount_table_is_gone(const struct mount_table_watch *watch)
 	       find(is_same, &watch->mount, &m) == STATUS_NOT_FOUND;
 }
 
-static bool is_of_device(const struct mount_table_mount *m, const char *place,
+static bool is_of_device(const struct mount_table_mount *m, const char *,
 			 const void *context)
 {
 	const struct mount_table_mount *watched = context;
 
-	(void)place;
 	return strcmp(m->device, watched->device) == 0;
 }
 

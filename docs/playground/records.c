@@ -117,13 +117,10 @@ void records_flush(struct core_cluster *w)
 	}
 }
 
-void records_action(void *context, struct core_cluster *w, raft_id node,
+void records_action(void *, struct core_cluster *w, raft_id node,
 		    const struct raft_action *action,
-		    const struct core_cluster_message *message)
+		    const struct core_cluster_message *)
 {
-	(void)context;
-	(void)message;
-
 	if (action->kind == RAFT_DO_ROLE) {
 		page_number("node", node);
 		page_text("reason", raft_reason_text(action->role.reason));

@@ -153,13 +153,12 @@ static const char *find_comment(const char *line, const char *value)
 	return at + strcspn(at, "#;");
 }
 
-static int on_setting(void *context, const char *section, const char *name,
+static int on_setting(void *context, const char *, const char *name,
 		      const char *value)
 {
 	struct parser *p = context;
 	struct config_setting *s;
 
-	(void)section;
 	if (p->file->count == CONFIG_FILE_SETTINGS) {
 		p->cause = "too many settings";
 		return 1;

@@ -192,9 +192,8 @@ static void advise_on_owner(const struct options *o, struct buffer *problem)
 	mem_free(name);
 }
 
-static bool is_shutting_down(void *context)
+static bool is_shutting_down(void *)
 {
-	(void)context;
 	return shutdown_wait(0);
 }
 

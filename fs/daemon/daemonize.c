@@ -238,13 +238,12 @@ void daemonize_as_successor(struct daemonize *d, bool in_background)
 
 /* A library that cannot write may abort without mentioning the disk, as a
  * background thread of RocksDB does. So this handler reports a full disk. */
-static void on_abort(int number)
+static void on_abort(int)
 {
 	static const char line[] =
 		"raftfs: aborted while the data disk was full or nearly so\n";
 	struct statfs st;
 
-	(void)number;
 	if (fstatfs(data_directory, &st) == 0 &&
 	    (uint64_t)st.f_bavail * (uint64_t)st.f_bsize <
 		    4ULL * LIMIT_SEGMENT_BYTES &&

@@ -124,9 +124,8 @@ enum call_progress call_propose(struct command_call *call,
 	return call_wait(call, next, interrupt_proposal);
 }
 
-static void on_empty_change(void *context, int status, struct bytes result)
+static void on_empty_change(void *context, int status, struct bytes)
 {
-	(void)result;
 	if (status == 0) {
 		on_ready(context, 0, false);
 	} else {

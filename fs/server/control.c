@@ -358,10 +358,9 @@ static void respond(struct connection *c,
 	}
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *piece)
+static void on_alloc(uv_handle_t *handle, size_t, uv_buf_t *piece)
 {
 	struct connection *c = handle->data;
-	(void)suggested;
 
 	*piece = uv_buf_init(c->control->received, READ_BYTES);
 }
@@ -412,12 +411,10 @@ static void on_scan(uv_timer_t *timer)
 }
 
 /* The applier calls this, so its cost must not depend on the watches. */
-static void on_notification(void *context, uint64_t index,
-			    struct bytes notification)
+static void on_notification(void *context, uint64_t, struct bytes)
 {
 	struct control *control = context;
 
-	(void)index, (void)notification;
 	if (atomic_exchange(&control->wants_change, false)) {
 		CHECK(uv_async_send(&control->wake) == 0);
 	}

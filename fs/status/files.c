@@ -45,11 +45,10 @@ static void file_status_json(struct kv *kv, enum kv_reads reads,
 	mem_free(status);
 }
 
-static void file_health(struct kv *kv, enum kv_reads reads, struct buffer *out)
+static void file_health(struct kv *kv, enum kv_reads, struct buffer *out)
 {
 	struct kv_status *status = mem_zalloc(sizeof *status);
 	struct health *health = mem_zalloc(sizeof *health);
-	(void)reads;
 
 	kv_status(kv, status);
 	health_of_daemon(kv, status, nullptr, health);
@@ -59,10 +58,9 @@ static void file_health(struct kv *kv, enum kv_reads reads, struct buffer *out)
 	mem_free(status);
 }
 
-static void file_leader(struct kv *kv, enum kv_reads reads, struct buffer *out)
+static void file_leader(struct kv *kv, enum kv_reads, struct buffer *out)
 {
 	struct kv_status *status = mem_zalloc(sizeof *status);
-	(void)reads;
 
 	kv_status(kv, status);
 	if (status->leader[0]) {
@@ -71,11 +69,8 @@ static void file_leader(struct kv *kv, enum kv_reads reads, struct buffer *out)
 	mem_free(status);
 }
 
-static void file_socket(struct kv *kv, enum kv_reads reads, struct buffer *out)
+static void file_socket(struct kv *, enum kv_reads, struct buffer *out)
 {
-	(void)kv;
-	(void)reads;
-
 	pthread_mutex_lock(&socket_lock);
 	if (socket_path[0]) {
 		buffer_printf(out, "%s\n", socket_path);
@@ -92,19 +87,15 @@ static void append_name(struct kv *kv, struct buffer *out)
 	mem_free(status);
 }
 
-static void file_name(struct kv *kv, enum kv_reads reads, struct buffer *out)
+static void file_name(struct kv *kv, enum kv_reads, struct buffer *out)
 {
-	(void)reads;
-
 	append_name(kv, out);
 	buffer_printf(out, "\n");
 }
 
 /* The target is relative, so that it holds at any mount point. */
-static void link_local(struct kv *kv, enum kv_reads reads, struct buffer *out)
+static void link_local(struct kv *kv, enum kv_reads, struct buffer *out)
 {
-	(void)reads;
-
 	buffer_printf(out, "../nodes/");
 	append_name(kv, out);
 }

@@ -84,7 +84,7 @@ static int decode(struct bytes operation, uint32_t level, struct fs_op *op)
 	return rc == 0 && level < fs_op_level(op) ? STATUS_VERSION : rc;
 }
 
-static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
+static int apply(void *, struct kv_batch *b, const struct kv_at *at,
 		 struct bytes operation, struct buffer *result)
 {
 	struct fs_op op;
@@ -98,7 +98,6 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	};
 	int rc = decode(operation, at->level, &op);
 
-	(void)context;
 	if (rc == STATUS_VERSION && at->level >= LEVEL_STRICT) {
 		return rc;
 	}
@@ -117,13 +116,11 @@ static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
 	return 0;
 }
 
-static int end_session(void *context, struct kv_batch *b,
-		       const struct kv_at *at)
+static int end_session(void *, struct kv_batch *b, const struct kv_at *at)
 {
 	struct change c = {.b = b, .r = &b->reader, .at = at};
 	int rc = op_lock_end_session(&c);
 
-	(void)context;
 	if (rc == 0) {
 		rc = closes_end_session(&c);
 	}
@@ -133,20 +130,17 @@ static int end_session(void *context, struct kv_batch *b,
 	return rc == 0 ? 0 : record_status(rc);
 }
 
-static int forget_session(void *context, struct kv_batch *b,
-			  const struct kv_at *at)
+static int forget_session(void *, struct kv_batch *b, const struct kv_at *at)
 {
 	int rc = dormant_forget(b, at->session);
 
-	(void)context;
 	return rc == 0 ? 0 : record_status(rc);
 }
 
-static bool adds(void *context, struct bytes operation)
+static bool adds(void *, struct bytes operation)
 {
 	struct fs_op op;
 
-	(void)context;
 	if (fs_op_decode(operation, &op) != 0) {
 		return false;
 	}
@@ -155,21 +149,18 @@ static bool adds(void *context, struct bytes operation)
 		op.data.size > 0);
 }
 
-static bool overwrites(void *context, struct kv_reader *r,
-		       struct bytes operation)
+static bool overwrites(void *, struct kv_reader *r, struct bytes operation)
 {
 	struct fs_op op;
 
-	(void)context;
 	return fs_op_decode(operation, &op) == 0 && op.kind == FS_OP_PATCH &&
 	       op_patch_fills_no_hole(r, &op);
 }
 
-static size_t extra_bytes(void *context, struct bytes operation)
+static size_t extra_bytes(void *, struct bytes operation)
 {
 	struct fs_op op;
 
-	(void)context;
 	if (fs_op_decode(operation, &op) != 0 ||
 	    op_table_row(&op)->extra_bytes == nullptr) {
 		return 0;
@@ -178,12 +169,11 @@ static size_t extra_bytes(void *context, struct bytes operation)
 }
 
 /* An operation that does not decode changes nothing. */
-static void cache_keys(void *context, struct bytes operation,
+static void cache_keys(void *, struct bytes operation,
 		       struct kv_cache_keys *changed)
 {
 	struct fs_op op;
 
-	(void)context;
 	if (fs_op_decode(operation, &op) == 0) {
 		*changed = fs_cache_keys_of_op(&op);
 	}
@@ -204,9 +194,8 @@ static void init_root(void *context, struct buffer *operation)
 	fs_op_encode(&op, operation);
 }
 
-static void gc(void *context, const struct kv_gc *t)
+static void gc(void *, const struct kv_gc *t)
 {
-	(void)context;
 	orphan_count_gc(t);
 	orphan_gc(t);
 	overhead_gc(t);
@@ -217,18 +206,15 @@ static void gc(void *context, const struct kv_gc *t)
 	erasure_gc(t);
 }
 
-static void timers(void *context, struct kv_timers *t)
+static void timers(void *, struct kv_timers *t)
 {
-	(void)context;
 	op_run_timers(t);
 }
 
-static int forgotten(void *context, struct kv_reader *r,
-		     struct kv_forgotten *result)
+static int forgotten(void *, struct kv_reader *r, struct kv_forgotten *result)
 {
 	int rc = erasure_get(r, result);
 
-	(void)context;
 	return rc == 0 ? 0 : record_status(rc);
 }
 

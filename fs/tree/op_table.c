@@ -18,17 +18,15 @@
 #include "fs/tree/records/overhead.h"
 
 /* Files are closed before any operation is applied (closes.h, CL1). */
-static int do_nothing(struct change *c)
+static int do_nothing(struct change *)
 {
-	(void)c;
 	return 0;
 }
 
 /* --- Extra bytes ---------------------------------------------------------- */
 
-static size_t blocks_at_both_ends(const struct fs_op *op)
+static size_t blocks_at_both_ends(const struct fs_op *)
 {
-	(void)op;
 	return 2 * (size_t)LIMIT_BLOCK_BYTES;
 }
 
@@ -46,9 +44,8 @@ static size_t zeroed_part(const struct fs_op *op)
 }
 
 /* This is an estimate for a directory with many names. */
-static size_t moved_names(const struct fs_op *op)
+static size_t moved_names(const struct fs_op *)
 {
-	(void)op;
 	return LIMIT_WRITE_BYTES;
 }
 

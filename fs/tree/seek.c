@@ -27,12 +27,11 @@ static void meet(struct search *s, uint64_t from, uint64_t to)
 	}
 }
 
-static bool visit_block(void *context, struct bytes key, struct bytes value)
+static bool visit_block(void *context, struct bytes key, struct bytes)
 {
 	struct search *s = context;
 	uint64_t n = s->first + key_second(key);
 
-	(void)value;
 	meet(s, n, n + 1);
 	return !s->is_found;
 }

@@ -142,12 +142,11 @@ static enum MHD_Result finish(const struct plugin *p,
 static enum MHD_Result on_request(void *plugin,
 				  struct MHD_Connection *connection,
 				  const char *path, const char *method,
-				  const char *version, const char *data,
-				  size_t *size, void **state)
+				  const char *, const char *data, size_t *size,
+				  void **state)
 {
 	size_t part_size = *size;
 
-	(void)version;
 	*size = 0;
 	if (*state == nullptr) {
 		return begin(connection, path, method, state);
@@ -158,12 +157,11 @@ static enum MHD_Result on_request(void *plugin,
 
 /* A caller that has gone before the answer to its Mount sends no Unmount. On a Unix
  * socket, the write of that answer fails. */
-static void on_completed(void *plugin, struct MHD_Connection *connection,
-			 void **state, enum MHD_RequestTerminationCode code)
+static void on_completed(void *plugin, struct MHD_Connection *, void **state,
+			 enum MHD_RequestTerminationCode code)
 {
 	struct exchange *e = *state;
 
-	(void)connection;
 	if (e == nullptr) {
 		return;
 	}
@@ -178,13 +176,9 @@ static void on_completed(void *plugin, struct MHD_Connection *connection,
 	*state = nullptr;
 }
 
-static void on_connection(void *context, struct MHD_Connection *connection,
-			  void **state,
+static void on_connection(void *, struct MHD_Connection *, void **,
 			  enum MHD_ConnectionNotificationCode code)
 {
-	(void)context;
-	(void)connection;
-	(void)state;
 	connection_count += code == MHD_CONNECTION_NOTIFY_STARTED ? 1 : -1;
 }
 

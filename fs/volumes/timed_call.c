@@ -22,9 +22,8 @@ struct call {
 
 static atomic_int overdue_count; /* threads of abandoned calls */
 
-static void on_abandonment(int number)
+static void on_abandonment(int)
 {
-	(void)number;
 }
 
 /* A hard mount that cannot recognize this process ends a wait after any signal.

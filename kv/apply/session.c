@@ -169,9 +169,8 @@ static bool add_if_forgotten(void *context, const struct session *s)
 	return true;
 }
 
-static bool pass_result(void *context, struct bytes key, struct bytes value)
+static bool pass_result(void *context, struct bytes key, struct bytes)
 {
-	(void)value;
 	if (key.size == RECORD_KEY_BYTES) {
 		*(uint64_t *)context = get_be64(key.data + key.size - 8) + 1;
 	}

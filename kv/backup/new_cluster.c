@@ -5,12 +5,11 @@
 
 #include "kv/apply/session.h"
 
-static bool add_key(void *context, struct bytes key, struct bytes value)
+static bool add_key(void *context, struct bytes key, struct bytes)
 {
 	struct buffer *keys = context;
 	uint8_t size[4];
 
-	(void)value;
 	put_le32(size, (uint32_t)key.size);
 	buffer_append(keys, size, sizeof size);
 	buffer_append_bytes(keys, key);

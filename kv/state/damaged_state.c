@@ -145,20 +145,17 @@ void kv_on_damage(void *context, const char *path)
 
 /* --- Searching for damage ------------------------------------------------- */
 
-static bool go_on(void *context, struct bytes key, struct bytes value)
+static bool go_on(void *context, struct bytes, struct bytes)
 {
 	struct kv *kv = context;
 
-	(void)key;
-	(void)value;
 	return !atomic_load(&kv->ending);
 }
 
-static bool scrub_on(void *context, size_t bytes)
+static bool scrub_on(void *context, size_t)
 {
 	struct kv *kv = context;
 
-	(void)bytes;
 	return !atomic_load(&kv->ending);
 }
 

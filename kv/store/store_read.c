@@ -265,11 +265,10 @@ struct kv_view *rocks_view_for_scan(struct store *s)
 	return view_open(s, true);
 }
 
-void rocks_view_close(struct store *s, struct kv_view *view)
+void rocks_view_close(struct store *, struct kv_view *view)
 {
 	struct rocks_view *v = view_of(&view->reader);
 
-	(void)s;
 	source_close(&v->source);
 	mem_free(v);
 }

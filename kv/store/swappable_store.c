@@ -166,12 +166,11 @@ static struct kv_view *front_view_for_scan(struct store *s)
 	return view_open(s, true);
 }
 
-static void front_view_close(struct store *s, struct kv_view *view)
+static void front_view_close(struct store *, struct kv_view *view)
 {
 	struct front_view *v = CONTAINER_OF(view, struct front_view, view);
 	struct store *target = v->target->store;
 
-	(void)s;
 	target->ops->view_close(target, v->inner);
 	release(v->target);
 	mem_free(v);

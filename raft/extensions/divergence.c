@@ -151,9 +151,8 @@ static void object(struct raft *r)
 	action_send(r, m, 0);
 }
 
-static uint64_t may_accept(const struct raft *r, const struct raft_progress *p)
+static uint64_t may_accept(const struct raft *, const struct raft_progress *p)
 {
-	(void)r;
 	return !p->divergence.objects;
 }
 

@@ -141,12 +141,11 @@ static bool compact_ahead(struct saver *s)
 
 typedef int (*disk_action)(struct saver *s, struct raft_pos pos);
 
-static int save_batch(struct saver *s, struct raft_pos unused)
+static int save_batch(struct saver *s, struct raft_pos)
 {
 	uint64_t began_ns = metric_begin();
 	int rc;
 
-	(void)unused;
 	disk_priority_begin();
 	rc = log_save(s->log, &s->batch.record);
 	disk_priority_end();
@@ -161,9 +160,8 @@ static int reset_to(struct saver *s, struct raft_pos pos)
 	return log_reset(s->log, pos);
 }
 
-static int save_vote_file(struct saver *s, struct raft_pos unused)
+static int save_vote_file(struct saver *s, struct raft_pos)
 {
-	(void)unused;
 	return vote_file_save(s->vote_file, s->hard, s->others);
 }
 

@@ -35,15 +35,13 @@ bool snap_name_valid(const char *name)
 
 /* --- OFFER ---------------------------------------------------------------- */
 
-static bool decode_file(pb_istream_t *stream, const pb_field_t *field,
-			void **arg)
+static bool decode_file(pb_istream_t *stream, const pb_field_t *, void **arg)
 {
 	struct snap_message *out = *arg;
 	struct snap_offer *offer = &out->offer;
 	snap_File message = snap_File_init_zero;
 	struct snap_file *file;
 
-	(void)field;
 	if (offer->count == SNAP_FILES_MAX ||
 	    !pb_decode(stream, snap_File_fields, &message) ||
 	    !snap_name_valid(message.name) ||
@@ -91,14 +89,12 @@ static bool decode_offer(pb_istream_t *stream, struct bytes body,
 
 /* --- HAVE ----------------------------------------------------------------- */
 
-static bool decode_piece(pb_istream_t *stream, const pb_field_t *field,
-			 void **arg)
+static bool decode_piece(pb_istream_t *stream, const pb_field_t *, void **arg)
 {
 	struct snap_message *out = *arg;
 	struct snap_piece *piece = &out->piece[out->pieces];
 	snap_Piece message = snap_Piece_init_zero;
 
-	(void)field;
 	if (out->pieces == SNAP_FILES_MAX ||
 	    !pb_decode(stream, snap_Piece_fields, &message) ||
 	    message.file >= SNAP_FILES_MAX || message.size == 0 ||

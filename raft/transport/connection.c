@@ -179,12 +179,11 @@ static void parse(struct conn *c)
 	}
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *handle, size_t, uv_buf_t *buf)
 {
 	struct conn *c = handle->data;
 	size_t rest = c->in.size - c->in_start;
 
-	(void)suggested;
 	if (rest == 0) {
 		shrink(&c->in);
 	} else if (c->in_start > 0) {
@@ -253,11 +252,10 @@ static void receive(struct conn *c, size_t size)
 	parse(c);
 }
 
-static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buf)
+static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *)
 {
 	struct conn *c = stream->data;
 
-	(void)buf;
 	if (size == UV_EOF && c->tls != nullptr &&
 	    !tls_is_established(c->tls)) {
 		conn_close(c, STATUS_IO,

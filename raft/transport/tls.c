@@ -57,11 +57,10 @@ static X509 *certificate_of(EVP_PKEY *pair)
 
 /* This replaces the validation of a chain. OpenSSL still verifies that the key
  * has signed the handshake. */
-static int has_node_key(X509_STORE_CTX *store, void *unused)
+static int has_node_key(X509_STORE_CTX *store, void *)
 {
 	EVP_PKEY *key = X509_get0_pubkey(X509_STORE_CTX_get0_cert(store));
 
-	(void)unused;
 	return key != nullptr && EVP_PKEY_get_id(key) == EVP_PKEY_ED25519;
 }
 

@@ -26,15 +26,13 @@ static bool is_printable(const char *text)
 
 /* --- Entries -------------------------------------------------------------- */
 
-static bool decode_entry(pb_istream_t *stream, const pb_field_t *field,
-			 void **arg)
+static bool decode_entry(pb_istream_t *stream, const pb_field_t *, void **arg)
 {
 	struct wire_message *out = *arg;
 	raft_Entry message = raft_Entry_init_zero;
 	struct codec_slice data, digest;
 	struct wire_entry *e;
 
-	(void)field;
 	if (out->count == LIMIT_MESSAGE_ENTRIES) {
 		return false;
 	}

@@ -116,10 +116,8 @@ static void on_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	fuse_reply_entry(req, &entry);
 }
 
-static void on_getattr(fuse_req_t req, fuse_ino_t ino,
-		       struct fuse_file_info *fi)
+static void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *)
 {
-	(void)fi;
 	fuse_reply_attr(req, &inode_of(ino)->st, CACHE_SECONDS);
 }
 
@@ -150,30 +148,26 @@ static void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	fuse_reply_open(req, fi);
 }
 
-static void on_close(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+static void on_close(fuse_req_t req, fuse_ino_t, struct fuse_file_info *)
 {
-	(void)ino;
-	(void)fi;
 	fuse_reply_err(req, 0);
 }
 
 static void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t pos,
-		    struct fuse_file_info *fi)
+		    struct fuse_file_info *)
 {
 	const struct inode *n = inode_of(ino);
 	size_t rest = pos < n->st.st_size ? (size_t)(n->st.st_size - pos) : 0;
 
-	(void)fi;
 	fuse_reply_buf(req, rest > 0 ? n->data + pos : nullptr,
 		       rest < size ? rest : size);
 }
 
 static void on_write(fuse_req_t req, fuse_ino_t ino, const char *data,
-		     size_t size, off_t pos, struct fuse_file_info *fi)
+		     size_t size, off_t pos, struct fuse_file_info *)
 {
 	struct inode *n = inode_of(ino);
 
-	(void)fi;
 	commit(data, size);
 	if (pos + (off_t)size > n->st.st_size) {
 		resize(n, (size_t)pos + size);
@@ -183,14 +177,13 @@ static void on_write(fuse_req_t req, fuse_ino_t ino, const char *data,
 }
 
 static void on_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size,
-			   off_t pos, struct fuse_file_info *fi)
+			   off_t pos, struct fuse_file_info *)
 {
 	struct inode *n = pos == 0 ? inode_of(ino)->children
 				   : inode_of((fuse_ino_t)pos)->hh.next;
 	char *listing = allocated(malloc(size));
 	size_t used = 0;
 
-	(void)fi;
 	for (; n != nullptr; n = n->hh.next) {
 		struct fuse_entry_param entry = entry_of(n);
 		size_t needed =
@@ -209,9 +202,8 @@ static void on_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size,
 
 /* --- Only in the floor ---------------------------------------------------- */
 
-static void on_init(void *context, struct fuse_conn_info *conn)
+static void on_init(void *, struct fuse_conn_info *conn)
 {
-	(void)context;
 	conn->want &= ~(
 		unsigned)(FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_READDIRPLUS_AUTO |
 			  FUSE_CAP_HANDLE_KILLPRIV | FUSE_CAP_SPLICE_READ);
@@ -229,13 +221,10 @@ static void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st,
 }
 
 /* After EOPNOTSUPP, ls does not ask for the label of another file. */
-static void on_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
-			size_t size)
+static void on_getxattr(fuse_req_t req, fuse_ino_t, const char *name, size_t)
 {
 	bool is_label = strcmp(name, "security.selinux") == 0;
 
-	(void)ino;
-	(void)size;
 	fuse_reply_err(req, is_label ? EOPNOTSUPP : ENODATA);
 }
 

@@ -18,21 +18,18 @@ enum { SMALL_BYTES = 100 };
 
 static char content[BARE_COMMIT_BYTES_MAX];
 
-static void sync_small(struct client *c)
+static void sync_small(struct client *)
 {
-	(void)c;
 	bare_commit_locally(content, SMALL_BYTES);
 }
 
-static void commit_small(struct client *c)
+static void commit_small(struct client *)
 {
-	(void)c;
 	bare_commit(content, SMALL_BYTES);
 }
 
-static void commit_large(struct client *c)
+static void commit_large(struct client *)
 {
-	(void)c;
 	bare_commit(content, sizeof content);
 }
 

@@ -17,9 +17,8 @@ enum { ENTRIES_MAX = 256 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void on_subject(void *context, uint64_t subject)
+static void on_subject(void *, uint64_t subject)
 {
-	(void)context;
 	CHECK(subject < UINT64_C(1) << 61);
 }
 

@@ -15,11 +15,10 @@ static uint64_t first_session;
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void ignore(void *context, struct bytes note)
+static void ignore(void *, struct bytes note)
 {
 	struct fs_notification decoded;
 
-	(void)context;
 	CHECK(fs_notification_decode(note, &decoded) == 0);
 }
 

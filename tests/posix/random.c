@@ -192,9 +192,8 @@ static bool seed_passes(unsigned long seed)
 	return false;
 }
 
-static void on_alarm(int signal)
+static void on_alarm(int)
 {
-	(void)signal;
 }
 
 static void play(struct player *p, unsigned long first, unsigned long end)

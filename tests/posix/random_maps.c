@@ -163,9 +163,8 @@ int maps_close(int slot)
 	return unmap(m) != 0 || unlock(m) != 0 ? -1 : close(m->fd);
 }
 
-static void on_sigbus(int signal)
+static void on_sigbus(int)
 {
-	(void)signal;
 	siglongjmp(after_sigbus, 1);
 }
 

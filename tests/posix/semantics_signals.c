@@ -11,9 +11,8 @@
 
 enum { EVERY_US = 300, ROUNDS = 60 };
 
-static void on_alarm(int number)
+static void on_alarm(int)
 {
-	(void)number;
 }
 
 static void set_alarms(suseconds_t every_us)

@@ -90,16 +90,14 @@ void cmd_cut(struct stage *s, const struct words *words)
 	s->w->cut[a][b] = s->w->cut[b][a] = true;
 }
 
-void cmd_heal(struct stage *s, const struct words *words)
+void cmd_heal(struct stage *s, const struct words *)
 {
-	(void)words;
 	memset(s->w->cut, 0, sizeof(s->w->cut));
 }
 
-void cmd_messages(struct stage *s, const struct words *words)
+void cmd_messages(struct stage *s, const struct words *)
 {
 	const struct core_cluster_message *m;
-	(void)words;
 
 	for (m = s->w->messages; m != nullptr; m = m->next) {
 		fprintf(s->out, "%c -> %c ", letter(m->msg.from),

@@ -110,9 +110,8 @@ void cmd_lose(struct stage *s, const struct words *words)
 	core_cluster_lose(s->w, node_of(s, words->word[1]));
 }
 
-void cmd_fork(struct stage *s, const struct words *words)
+void cmd_fork(struct stage *s, const struct words *)
 {
-	(void)words;
 	s->w->is_forked = true;
 }
 

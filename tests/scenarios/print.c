@@ -137,12 +137,11 @@ static void print_snapshot_event(FILE *out, raft_id node,
 	}
 }
 
-void print_event(void *context, struct core_cluster *w, raft_id node,
+void print_event(void *context, struct core_cluster *, raft_id node,
 		 const struct raft_event *ev,
 		 const struct core_cluster_message *message)
 {
 	struct stage *s = context;
-	(void)w;
 
 	if (s->quiet) {
 		return;
@@ -178,11 +177,10 @@ static void print_save_line(struct stage *s, raft_id node,
 
 void print_action_line(void *context, struct core_cluster *w, raft_id node,
 		       const struct raft_action *action,
-		       const struct core_cluster_message *message)
+		       const struct core_cluster_message *)
 {
 	struct stage *s = context;
 	char who = letter(node);
-	(void)message;
 
 	switch (action->kind) {
 	case RAFT_DO_SAVE:

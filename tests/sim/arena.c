@@ -102,16 +102,13 @@ void arena_reset(int owner)
 	}
 }
 
-uint64_t arena_used(int owner)
+uint64_t arena_used(int)
 {
-	(void)owner;
 	return 0;
 }
 
-void arena_save(int owner, struct machine_image *image)
+void arena_save(int, struct machine_image *)
 {
-	(void)owner;
-	(void)image;
 	CHECK(MACHINE_IMAGES_WORK);
 }
 
@@ -347,8 +344,7 @@ XXH_errorcode __wrap_XXH3_freeState(XXH3_state_t *state)
 int __wrap_malloc_trim(size_t pad);
 
 /* A node's memory is in its arena, so the heap has nothing of it to return. */
-int __wrap_malloc_trim(size_t pad)
+int __wrap_malloc_trim(size_t)
 {
-	(void)pad;
 	return 0;
 }

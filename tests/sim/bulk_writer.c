@@ -23,10 +23,8 @@ static struct {
 	struct sim_random random;
 } bulk;
 
-static void on_written(void *context, int status, struct bytes result)
+static void on_written(void *, int status, struct bytes)
 {
-	(void)context;
-	(void)result;
 	if (status == 0) {
 		bulk.written_ns = sim.now;
 	}
@@ -48,7 +46,7 @@ uint64_t bulk_written_ns(void)
 	return bulk.written_ns;
 }
 
-static void write_one(void *context)
+static void write_one(void *)
 {
 	struct kv *kv = sim_kv(bulk.node);
 	struct fs_op op = {.kind = FS_OP_SET, .dir = FS_ROOT, .mode = 0644};
@@ -57,7 +55,6 @@ static void write_one(void *context)
 	size_t size = (size_t)sim_below(&bulk.random, bulk.bytes);
 	char name[16];
 
-	(void)context;
 	(void)snprintf(name, sizeof name, "%s%u", PREFIX,
 		       (unsigned)sim_below(&bulk.random, bulk.files));
 	while (data.size < size) {
@@ -78,9 +75,8 @@ static void write_one(void *context)
 	buffer_deinit(&data);
 }
 
-static void run(void *context)
+static void run(void *)
 {
-	(void)context;
 	for (unsigned left = WRITES_MAX; left > 0 && sim.phase != SIM_RECOVERY;
 	     left--) {
 		sim_sleep(1 + sim_below(&bulk.random, 2 * bulk.gap_ns));

@@ -107,11 +107,10 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *time)
 	return 0;
 }
 
-ssize_t __wrap_getrandom(void *data, size_t size, unsigned flags)
+ssize_t __wrap_getrandom(void *data, size_t size, unsigned)
 {
 	uint8_t *to = data;
 
-	(void)flags;
 	for (size_t i = 0; i < size; i++) {
 		to[i] = (uint8_t)sim_draw(&sim.nodes);
 	}

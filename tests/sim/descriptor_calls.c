@@ -214,14 +214,11 @@ int __wrap_options_listen(const char *text, int *fd, struct buffer *problem,
 			  const struct addrinfo *list);
 
 /* The descriptor has no socket behind it, because stream.c needs none. */
-int __wrap_options_listen(const char *text, int *fd, struct buffer *problem,
-			  const struct addrinfo *list)
+int __wrap_options_listen(const char *, int *fd, struct buffer *,
+			  const struct addrinfo *)
 {
 	struct call c = call_begin();
 
-	(void)text;
-	(void)problem;
-	(void)list;
 	*fd = descriptor_new(c.node, nullptr);
 	return call_end(c, 0, 0);
 }

@@ -97,10 +97,8 @@ static void log_line(const char *format, va_list args)
 	emit_event(SIM_EV_LOG, node, SIM_WORLD, 0, text);
 }
 
-void log_setup(const char *name, enum log_level most)
+void log_setup(const char *, enum log_level)
 {
-	(void)name;
-	(void)most;
 }
 
 void log_to_syslog(void)
@@ -133,9 +131,8 @@ void log_info(const char *format, ...)
 	LOG_LINE();
 }
 
-void log_debug(const char *format, ...)
+void log_debug(const char *, ...)
 {
-	(void)format;
 }
 
 void log_fatal(const char *format, ...)

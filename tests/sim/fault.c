@@ -237,11 +237,10 @@ static void do_stall(void)
 	report(SIM_EV_DISK, node, "the disk stalls");
 }
 
-static void on_free_space(void *context, uint64_t number)
+static void on_free_space(void *context, uint64_t)
 {
 	struct host *h = context;
 
-	(void)number;
 	h->freed_life = h->life;
 	h->foreign = 0;
 	h->free_bytes_max = 0;
@@ -412,9 +411,8 @@ static const char *draw_partition(void)
 	}
 }
 
-static void on_heal(void *context, uint64_t number)
+static void on_heal(void *, uint64_t number)
 {
-	(void)context;
 	if (number == partition.number && sim.phase != SIM_RECOVERY &&
 	    !old_disks_is_on()) {
 		memset(partition.cut, 0, sizeof partition.cut);
@@ -584,9 +582,8 @@ void fault_give_up(void)
 	task_abandon();
 }
 
-void fault_main(void *context)
+void fault_main(void *)
 {
-	(void)context;
 	found();
 	sim.phase = SIM_FAULTS;
 	report(SIM_EV_PHASE, SIM_WORLD, "faults");

@@ -304,9 +304,8 @@ uint64_t files_size(const struct vnode *file)
 	return size > file->reserved ? size : file->reserved;
 }
 
-static void add_bytes(void *context, const char *name, struct vnode *file)
+static void add_bytes(void *context, const char *, struct vnode *file)
 {
-	(void)name;
 	*(uint64_t *)context += files_size(file);
 }
 

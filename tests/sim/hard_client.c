@@ -112,9 +112,8 @@ static void on_locked(struct locker_call *call)
 	answer(CONTAINER_OF(call, struct process, call), call->error);
 }
 
-static int request_patience(struct locker_call *call)
+static int request_patience(struct locker_call *)
 {
-	(void)call;
 	return 0;
 }
 
@@ -174,10 +173,8 @@ static bool has_lost(void *context)
 	return locker_process_has_lost(p->locker, p->pid, p->called_ms);
 }
 
-static int change_patience(void *context, bool is_proposed)
+static int change_patience(void *, bool)
 {
-	(void)context;
-	(void)is_proposed;
 	return 0;
 }
 
@@ -372,10 +369,8 @@ static void on_wake(void *context)
 	n->is_tick_due = true;
 }
 
-static bool holds_nothing_back(void *context, uint64_t since_ms)
+static bool holds_nothing_back(void *, uint64_t)
 {
-	(void)context;
-	(void)since_ms;
 	return false;
 }
 
@@ -447,10 +442,9 @@ bool hard_client_busy(int node)
 
 /* --- The recovery phase --------------------------------------------------- */
 
-static void describe_leftover(void *problem, uint64_t ino,
+static void describe_leftover(void *problem, uint64_t,
 			      const struct fs_lock *lock, bool is_waiting)
 {
-	(void)ino;
 	if (lock->process[0] != '\0') {
 		buffer_printf(problem, "HW2 request %s %s; ", lock->process,
 			      is_waiting ? "still waits" : "is still held");

@@ -118,12 +118,11 @@ static size_t some_read(const struct history *h, uint64_t *seed)
 	return at;
 }
 
-static void long_histories_are_decided(void **state)
+static void long_histories_are_decided(void **)
 {
 	static struct history h;
 	uint64_t seed = 7;
 	uint64_t steps = 0;
-	(void)state;
 
 	for (int i = 0; i < 200; i++) {
 		struct linear_report report;
@@ -139,12 +138,11 @@ static void long_histories_are_decided(void **state)
 
 /* One read gets the value of a much earlier read, or one that was never
  * written. */
-static void one_wrong_line_in_a_long_history_is_found(void **state)
+static void one_wrong_line_in_a_long_history_is_found(void **)
 {
 	static struct history h;
 	uint64_t seed = 8;
 	size_t undecided = 0;
-	(void)state;
 
 	for (int i = 0; i < 200; i++) {
 		enum linear_verdict v;

@@ -25,9 +25,8 @@
 	linear_holds((const struct linear_op[]){__VA_ARGS__},                  \
 		     COUNT_OF(((const struct linear_op[]){__VA_ARGS__})))
 
-static void the_log_order_explains_the_observed_results(void **state)
+static void the_log_order_explains_the_observed_results(void **)
 {
-	(void)state;
 	assert_true(HOLDS(OP(READ, "a\n", 4, 6, 1, ), OP(SET, "a\n", 1, 9, 1, ),
 			  OP(SET, "b\n", 5, 8, 4, ), OP(READ, "b\n", 7, 9, 7, ),
 			  OP(READ, "b\n", 8, 9, 4, )));
@@ -36,9 +35,8 @@ static void the_log_order_explains_the_observed_results(void **state)
 			   OP(READ, "a\n", 7, 9, 7, )));
 }
 
-static void an_operation_that_never_applied_has_no_position(void **state)
+static void an_operation_that_never_applied_has_no_position(void **)
 {
-	(void)state;
 	assert_true(HOLDS(OP(SET, "a\n", 1, 2, 1, ),
 			  OP(SET, "b\n", 3, LINEAR_NEVER, 0, UNKNOWN),
 			  OP(READ, "a\n", 4, 5, 1, )));
@@ -49,9 +47,8 @@ static void an_operation_that_never_applied_has_no_position(void **state)
 			   OP(READ, "a\n", 5, 6, 1, )));
 }
 
-static void an_order_against_time_does_not_hold(void **state)
+static void an_order_against_time_does_not_hold(void **)
 {
-	(void)state;
 	assert_false(HOLDS(OP(SET, "a\n", 3, 4, 1, ), OP(SET, "b\n", 1, 2, 2, ),
 			   OP(READ, "b\n", 5, 6, 2, )));
 	/* Real time also orders operations that are not adjacent. */
@@ -62,9 +59,8 @@ static void an_order_against_time_does_not_hold(void **state)
 			  OP(READ, "b\n", 3, 4, 2, )));
 }
 
-static void an_order_against_the_model_does_not_hold(void **state)
+static void an_order_against_the_model_does_not_hold(void **)
 {
-	(void)state;
 	assert_false(
 		HOLDS(OP(SET, "a\n", 1, 2, 1, ), OP(READ, "b\n", 3, 4, 1, )));
 	assert_false(HOLDS(OP(CREATE, "", 1, 2, 1, ),

@@ -90,34 +90,30 @@ verdict(const struct line *lines, size_t count, struct linear_report *report)
 
 /* --- Legal ---------------------------------------------------------------- */
 
-static void one_after_the_other_is_legal(void **state)
+static void one_after_the_other_is_legal(void **)
 {
-	(void)state;
 	LEGAL(READ(0, nullptr, 1, 2, MISSING), SET(0, "a", 3, 4),
 	      READ(0, "a", 5, 6), APPEND(0, "b", 7, 8), READ(0, "ab", 9, 10),
 	      REMOVE(0, nullptr, 11, 12), READ(0, nullptr, 13, 14, MISSING),
 	      CREATE(0, "", 15, 16), READ(0, "", 17, 18));
 }
 
-static void a_read_beside_a_write_sees_either(void **state)
+static void a_read_beside_a_write_sees_either(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 9), READ(0, "a", 4, 5),
 	      READ(0, "b", 6, 7), READ(0, "b", 10, 11));
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 9), READ(0, "b", 4, 5));
 }
 
 /* The first to return need not be the first to take effect. */
-static void writes_side_by_side_take_any_order(void **state)
+static void writes_side_by_side_take_any_order(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 9), SET(0, "b", 1, 3), SET(0, "c", 1, 5),
 	      READ(0, "b", 6, 8), READ(0, "a", 7, 9));
 }
 
-static void an_unknown_write_shows_late_or_never(void **state)
+static void an_unknown_write_shows_late_or_never(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 0), READ(0, "a", 4, 5),
 	      READ(0, "a", 6, 7), READ(0, "b", 8, 9));
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 0), SET(0, "c", 4, 5),
@@ -126,9 +122,8 @@ static void an_unknown_write_shows_late_or_never(void **state)
 	      READ(0, "c", 6, 7), READ(0, "b", 8, 9));
 }
 
-static void an_unknown_change_explains_a_refusal(void **state)
+static void an_unknown_change_explains_a_refusal(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 0), CREATE(0, "", 2, 3, EXISTS),
 	      READ(0, "a", 4, 5));
 	LEGAL(SET(0, "a", 1, 2), REMOVE(0, nullptr, 3, 0), CREATE(0, "", 4, 5),
@@ -138,24 +133,21 @@ static void an_unknown_change_explains_a_refusal(void **state)
 }
 
 /* Two appends have an unknown outcome, and the second becomes visible first. */
-static void unknown_appends_show_in_any_order(void **state)
+static void unknown_appends_show_in_any_order(void **)
 {
-	(void)state;
 	LEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 0), APPEND(0, "y", 4, 0),
 	      APPEND(0, "z", 5, 6), READ(0, "z", 7, 8), READ(0, "zy", 9, 10),
 	      READ(0, "zyx", 11, 12));
 }
 
-static void an_append_to_what_is_gone_has_no_effect(void **state)
+static void an_append_to_what_is_gone_has_no_effect(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 2), APPEND(0, "b", 3, 0), REMOVE(0, nullptr, 4, 5),
 	      READ(0, nullptr, 6, 7, MISSING), APPEND(0, "c", 8, 9, MISSING));
 }
 
-static void a_file_moves_between_names(void **state)
+static void a_file_moves_between_names(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 4, .to = 1),
 	      READ(0, nullptr, 5, 6, MISSING), READ(1, "a", 5, 6),
 	      SET(0, "b", 7, 8), EXCHANGE(0, nullptr, 9, 10, .to = 1),
@@ -167,61 +159,54 @@ static void a_file_moves_between_names(void **state)
 
 /* Both names seem missing: one is read before the rename, the other after
  * it. */
-static void a_move_hides_from_two_reads(void **state)
+static void a_move_hides_from_two_reads(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 9, .to = 1),
 	      READ(1, nullptr, 4, 5, MISSING), READ(0, nullptr, 6, 7, MISSING));
 }
 
-static void equal_times_are_concurrent(void **state)
+static void equal_times_are_concurrent(void **)
 {
-	(void)state;
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 2, 3), READ(0, "a", 3, 4));
 	LEGAL(READ(0, "a", 2, 2), SET(0, "a", 2, 2));
 }
 
 /* --- Planted violations --------------------------------------------------- */
 
-static void a_stale_read_is_found(void **state)
+static void a_stale_read_is_found(void **)
 {
-	(void)state;
 	ILLEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 4), READ(0, "a", 5, 6));
 	ILLEGAL(SET(0, "a", 1, 2), READ(0, nullptr, 3, 4, MISSING));
 	ILLEGAL(SET(0, "a", 1, 2), REMOVE(0, nullptr, 3, 4),
 		READ(0, "a", 5, 6));
 }
 
-static void readers_do_not_go_back(void **state)
+static void readers_do_not_go_back(void **)
 {
-	(void)state;
 	ILLEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 9), READ(0, "b", 4, 5),
 		READ(0, "a", 6, 7));
 	ILLEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 0), READ(0, "b", 4, 5),
 		READ(0, "a", 6, 7));
 }
 
-static void readers_agree_on_one_order(void **state)
+static void readers_agree_on_one_order(void **)
 {
-	(void)state;
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 9), APPEND(0, "y", 3, 9),
 		READ(0, "x", 4, 8), READ(0, "y", 4, 8), READ(0, "xy", 10, 11));
 	ILLEGAL(SET(0, "a", 1, 9), SET(0, "b", 1, 9), READ(0, "a", 2, 3),
 		READ(0, "b", 4, 5), READ(0, "a", 6, 7));
 }
 
-static void a_lost_write_is_found(void **state)
+static void a_lost_write_is_found(void **)
 {
-	(void)state;
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 4), APPEND(0, "y", 5, 6),
 		READ(0, "y", 7, 8));
 	ILLEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 4), APPEND(0, "c", 5, 6),
 		READ(0, "ac", 7, 8));
 }
 
-static void a_double_apply_is_found(void **state)
+static void a_double_apply_is_found(void **)
 {
-	(void)state;
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 0), READ(0, "xx", 4, 5));
 	ILLEGAL(SET(0, "a", 1, 0), READ(0, "a", 2, 3), SET(0, "b", 4, 5),
 		READ(0, "b", 6, 7), READ(0, "a", 8, 9));
@@ -230,34 +215,30 @@ static void a_double_apply_is_found(void **state)
 		READ(0, nullptr, 8, 9, MISSING));
 }
 
-static void a_value_from_nowhere_is_found(void **state)
+static void a_value_from_nowhere_is_found(void **)
 {
-	(void)state;
 	ILLEGAL(SET(0, "a", 1, 2), READ(0, "b", 3, 4));
 	ILLEGAL(READ(0, "a", 1, 2), SET(0, "a", 3, 4));
 	ILLEGAL(SET(0, "ab", 1, 2), READ(0, "a", 3, 4));
 	ILLEGAL(SET(0, "a", 1, 2), READ(1, "a", 3, 4));
 }
 
-static void lines_stand_in_the_order_of_time(void **state)
+static void lines_stand_in_the_order_of_time(void **)
 {
-	(void)state;
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 4), APPEND(0, "y", 5, 6),
 		READ(0, "yx", 7, 8));
 }
 
-static void a_race_has_one_winner(void **state)
+static void a_race_has_one_winner(void **)
 {
-	(void)state;
 	ILLEGAL(CREATE(0, "", 1, 5), CREATE(0, "", 1, 5));
 	ILLEGAL(CREATE(0, "", 1, 2, EXISTS), CREATE(0, "", 3, 4));
 	ILLEGAL(SET(0, "a", 1, 2), REMOVE(0, nullptr, 3, 4),
 		REMOVE(0, nullptr, 5, 6));
 }
 
-static void a_file_is_in_one_place(void **state)
+static void a_file_is_in_one_place(void **)
 {
-	(void)state;
 	ILLEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 4, .to = 1),
 		READ(0, "a", 5, 6));
 	ILLEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 9, .to = 1),
@@ -268,12 +249,11 @@ static void a_file_is_in_one_place(void **state)
 	ILLEGAL(SET(0, "a", 1, 2), EXCHANGE(0, nullptr, 3, 4, .to = 1));
 }
 
-static void the_operation_that_fits_nowhere_is_named(void **state)
+static void the_operation_that_fits_nowhere_is_named(void **)
 {
 	const struct line lines[] = {SET(0, "a", 1, 2), SET(0, "b", 3, 4),
 				     READ(0, "a", 5, 6), READ(0, "b", 7, 8)};
 	struct linear_report report;
-	(void)state;
 
 	assert_int_equal(verdict(lines, COUNT_OF(lines), &report), LINEAR_NO);
 	assert_int_equal(report.stuck, 2);
@@ -297,19 +277,18 @@ static size_t GIVEN_A_HARD_ONE(struct linear_op *ops)
 	return count;
 }
 
-static void an_exhausted_step_budget_leaves_a_history_undecided(void **state)
+static void an_exhausted_step_budget_leaves_a_history_undecided(void **)
 {
 	const struct linear_limits few = {.steps = 1000,
 					  .memory_bytes = 1 << 20};
 	struct linear_op ops[32];
 	size_t count = GIVEN_A_HARD_ONE(ops);
-	(void)state;
 
 	assert_int_equal(linear_check(ops, count, &few, nullptr),
 			 LINEAR_UNDECIDED);
 }
 
-static void the_verdict_is_the_same_without_memoization(void **state)
+static void the_verdict_is_the_same_without_memoization(void **)
 {
 	const struct linear_limits none = {.steps = 1000000};
 	const struct line bad = READ(0, "a", 7, 8);
@@ -320,7 +299,6 @@ static void the_verdict_is_the_same_without_memoization(void **state)
 		GIVEN_OP(&(struct line)READ(0, "b", 5, 6)),
 	};
 	struct linear_op more[5];
-	(void)state;
 
 	assert_int_equal(linear_check(ops, 4, &none, nullptr), LINEAR_YES);
 	memcpy(more, ops, sizeof ops);
@@ -520,11 +498,10 @@ static void GIVEN_SMALL(struct small *s, uint64_t *seed)
 	}
 }
 
-static void it_agrees_with_trying_every_order(void **state)
+static void it_agrees_with_trying_every_order(void **)
 {
 	uint64_t seed = 42;
 	size_t legal = 0;
-	(void)state;
 
 	for (int i = 0; i < 20000; i++) {
 		struct small s;

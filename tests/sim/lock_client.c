@@ -258,10 +258,8 @@ static void on_wake(void *context)
 	n->is_tick_due = true;
 }
 
-static bool holds_nothing_back(void *context, uint64_t since_ms)
+static bool holds_nothing_back(void *, uint64_t)
 {
-	(void)context;
-	(void)since_ms;
 	return false;
 }
 
@@ -326,10 +324,9 @@ bool lock_client_busy(int node)
 
 /* --- The recovery phase --------------------------------------------------- */
 
-static void describe_leftover(void *problem, uint64_t ino,
+static void describe_leftover(void *problem, uint64_t,
 			      const struct fs_lock *lock, bool is_waiting)
 {
-	(void)ino;
 	if (is_waiting) {
 		locks.oldest_ns = MIN(locks.oldest_ns, lock->since_ns);
 		locks.newest_ns = MAX(locks.newest_ns, lock->since_ns);

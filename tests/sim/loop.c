@@ -74,9 +74,8 @@ void loop_active(void *handle, bool active)
 	h->flags = active ? h->flags | FLAG_ACTIVE : h->flags & ~1u;
 }
 
-static void on_close_nothing(uv_handle_t *handle)
+static void on_close_nothing(uv_handle_t *)
 {
-	(void)handle;
 }
 
 void uv_close(uv_handle_t *h, uv_close_cb close_cb)

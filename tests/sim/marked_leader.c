@@ -219,9 +219,8 @@ static void look_at_pair(int leader, int voter)
 	p->earlier_last = status_of(leader).last;
 }
 
-static void watch(void *context)
+static void watch(void *)
 {
-	(void)context;
 	for (;;) {
 		sim_sleep(LOOK_MS * SIM_MS);
 		for (int a = 0; a < (int)sim_nodes(); a++) {

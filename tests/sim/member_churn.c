@@ -40,12 +40,11 @@ static int draw(int count)
 /* --- Asking --------------------------------------------------------------- */
 
 static void on_changed(void *context, int status, const char *text,
-		       const struct member_invited *invited)
+		       const struct member_invited *)
 {
 	struct ask *ask = context;
 	int was = sim_enter(SIM_WORLD);
 
-	(void)invited;
 	if (ask->answered) {
 		sim_fail("%s answers a change twice", sim_name(ask->node));
 	}
@@ -313,11 +312,10 @@ static bool is_time_for_changes(void)
 }
 
 /* The last mark comes when the healed quorum can show the hand-over. */
-static void run_marks(void *context)
+static void run_marks(void *)
 {
 	uint64_t most_ns = (1000 * SIM_MS) << draw(3);
 
-	(void)context;
 	while (sim.phase != SIM_RECOVERY) {
 		sim_sleep(1 + sim_below(&churn_random, most_ns));
 		if (is_time_for_changes()) {
@@ -410,11 +408,10 @@ static void change_something(void)
 	}
 }
 
-static void run(void *context)
+static void run(void *)
 {
 	uint64_t mean_ns = sim.rates.churn_ms * SIM_MS;
 
-	(void)context;
 	while (sim.phase != SIM_RECOVERY) {
 		sim_sleep(1 + sim_below(&churn_random, 2 * mean_ns));
 		if (is_time_for_changes() && sim.plan.spares > 0) {

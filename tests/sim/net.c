@@ -97,11 +97,10 @@ static void fail_end(struct end *e, int error)
 
 static void watch(struct end *e);
 
-static void on_watch(void *context, uint64_t number)
+static void on_watch(void *context, uint64_t)
 {
 	struct end *e = context;
 
-	(void)number;
 	e->is_watched = false;
 	if (e->sent == e->acknowledged || !e->is_open || e->error != 0) {
 		return;
@@ -135,11 +134,10 @@ static void acknowledge(struct end *from)
 
 /* --- Arrivals ------------------------------------------------------------- */
 
-static void on_reset(void *context, uint64_t number)
+static void on_reset(void *context, uint64_t)
 {
 	struct end *e = context;
 
-	(void)number;
 	if (sim_reaches(e->other->node, e->node)) {
 		fail_end(e, UV_ECONNRESET);
 	}
@@ -233,11 +231,10 @@ static void arrive_in_order(struct packet *p)
 	}
 }
 
-static void on_due(void *context, uint64_t number)
+static void on_due(void *context, uint64_t)
 {
 	struct packet *p = context;
 
-	(void)number;
 	if (sim.links.cut[p->to->other->node][p->to->node]) {
 		p->next = nullptr;
 		*p->to->held.last = p;
@@ -546,28 +543,26 @@ static void answer(struct end *e, int error)
 	poke(e);
 }
 
-static void on_accepted(void *context, uint64_t number)
+static void on_accepted(void *context, uint64_t)
 {
 	struct end *e = context;
 
-	(void)number;
 	if (sim_reaches(e->other->node, e->node)) {
 		answer(e, 0);
 	}
 }
 
-static void on_refused(void *context, uint64_t number)
+static void on_refused(void *context, uint64_t)
 {
 	struct end *e = context;
 
-	(void)number;
 	if (sim_reaches(e->other->node, e->node)) {
 		answer(e, UV_ECONNREFUSED);
 	}
 }
 
 /* The connection request has arrived. */
-static void on_dialled(void *context, uint64_t number)
+static void on_dialled(void *context, uint64_t)
 {
 	struct end *e = context;
 	struct end *other = e->other;
@@ -575,7 +570,6 @@ static void on_dialled(void *context, uint64_t number)
 	struct listener *l = h->listener;
 	uint64_t back = delay(other->node, e->node);
 
-	(void)number;
 	if (!sim_reaches(e->node, other->node)) {
 		return; /* no answer */
 	}

@@ -583,9 +583,8 @@ static void let_image_age(int node)
 						     : has_new_voter(node))));
 }
 
-static void run(void *context)
+static void run(void *)
 {
-	(void)context;
 	while (sim.phase == SIM_FAULTS) {
 		int node = (int)sim_below(&rewind_state.random, sim_nodes());
 

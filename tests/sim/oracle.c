@@ -185,9 +185,8 @@ static bool on_busy(int node)
 	       hard_client_busy(node) || takeover_client_busy(node);
 }
 
-static void on_died(int node, enum sim_death why, const char *line)
+static void on_died(int node, enum sim_death why, const char *)
 {
-	(void)line;
 	workload_died(node);
 	final_checks_died(node);
 	agreement_died(node);

@@ -122,20 +122,16 @@ static void describe(struct fs_op *op)
 	}
 }
 
-static void nobody_waits(void *context, int status, struct bytes result)
+static void nobody_waits(void *, int, struct bytes)
 {
-	(void)context;
-	(void)status;
-	(void)result;
 }
 
-static void propose_one(void *context)
+static void propose_one(void *)
 {
 	struct kv *kv = sim_kv(q.node);
 	struct fs_op op = {.mode = 0755, .uid = OWNER};
 	struct buffer operation = {};
 
-	(void)context;
 	if (kv_level(kv) < FS_LEVEL_QUOTAS) {
 		return;
 	}
@@ -148,11 +144,10 @@ static void propose_one(void *context)
 }
 
 /* Operations come in bursts, so that those of different nodes compete. */
-static void run(void *context)
+static void run(void *)
 {
 	uint64_t gap_ns = sim_plan()->faults_ms * SIM_MS / (50 + below(100));
 
-	(void)context;
 	for (int i = 0; i < OPERATIONS_MAX && sim_phase() != SIM_RECOVERY;
 	     i++) {
 		if (below(4) == 0) {

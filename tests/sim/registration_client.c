@@ -199,9 +199,8 @@ static void on_wake(void *context)
 	n->is_tick_due = true;
 }
 
-static bool is_open(void *context, uint64_t handle)
+static bool is_open(void *, uint64_t handle)
 {
-	(void)context;
 	return registration_history_is_open(handle);
 }
 

@@ -85,10 +85,8 @@ static bool has_lost(void *context)
 				       p->called_ms);
 }
 
-static int waits_for_ever(void *context, bool is_proposed)
+static int waits_for_ever(void *, bool)
 {
-	(void)context;
-	(void)is_proposed;
 	return 0;
 }
 
@@ -219,10 +217,8 @@ static void on_wake(void *context)
 	((struct machine *)context)->is_tick_due = true;
 }
 
-static bool holds_nothing_back(void *context, uint64_t since_ms)
+static bool holds_nothing_back(void *, uint64_t)
 {
-	(void)context;
-	(void)since_ms;
 	return false;
 }
 
@@ -236,11 +232,10 @@ static void free_forgotten_locks(struct machine *m)
 	}
 }
 
-static void mount_main(void *context)
+static void mount_main(void *)
 {
 	struct machine *m = mem_zalloc(sizeof *m);
 
-	(void)context;
 	m->node = sim_who();
 	while (kv_level(sim_kv(m->node)) < sim_plan()->level_newest) {
 		sim_sleep(TICK_MS * SIM_MS);
@@ -284,13 +279,11 @@ static void on_begin(void)
 }
 
 static void on_stepped(int node, const struct raft *core,
-		       const struct raft_event *event, int rc,
+		       const struct raft_event *, int,
 		       const struct raft_out *out)
 {
 	struct raft_status status;
 
-	(void)event;
-	(void)rc;
 	raft_status(core, &status);
 	if (status.loading) {
 		rollback_history_loads_snapshot(node);

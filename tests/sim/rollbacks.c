@@ -207,27 +207,21 @@ static void use_image(void)
 
 /* --- The run -------------------------------------------------------------- */
 
-static void ignore_answer(void *context, int status, const char *text,
-			  const struct member_invited *invited)
+static void ignore_answer(void *, int, const char *,
+			  const struct member_invited *)
 {
-	(void)context;
-	(void)status;
-	(void)text;
-	(void)invited;
 }
 
-static void demote_fourth(void *context)
+static void demote_fourth(void *)
 {
 	struct member_change change = {.kind = MEMBER_DEMOTE,
 				       .name = sim_name(3)};
 
-	(void)context;
 	(void)kv_change(sim_kv(0), &change, ignore_answer, nullptr);
 }
 
-static void run(void *context)
+static void run(void *)
 {
-	(void)context;
 	await_progress(SIM_WORLD);
 	if (sim_nodes() > 3 && sim_call(0, demote_fourth, nullptr)) {
 		sim_sleep(SIM_S);

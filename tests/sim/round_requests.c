@@ -14,9 +14,8 @@ static struct {
 	int node; /* the one that is asked */
 } requests;
 
-static void request(void *context)
+static void request(void *)
 {
-	(void)context;
 	(void)kv_verify_request(sim_kv(requests.node));
 }
 
@@ -40,11 +39,10 @@ static bool is_round_running(void)
 	return false;
 }
 
-static void run(void *context)
+static void run(void *)
 {
 	uint64_t most_ms = 400ULL << sim_below(&requests.random, 6);
 
-	(void)context;
 	while (sim.phase != SIM_RECOVERY) {
 		request_after(1 + sim_below(&requests.random, most_ms));
 	}

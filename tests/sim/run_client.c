@@ -195,9 +195,8 @@ static bool propose_under_lock(struct run_client *c, struct fs_op op)
 	return op.fence != 0 && propose(c, &op);
 }
 
-static void on_ready(void *context, int status, bool fell_back)
+static void on_ready(void *context, int status, bool)
 {
-	(void)fell_back;
 	answer(context, status);
 }
 

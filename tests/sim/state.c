@@ -550,9 +550,8 @@ static int front_scrub(struct store *s, store_pace pace, void *context)
 }
 
 /* These failures come from RocksDB's own threads and are not simulated. */
-static uint64_t front_failures(struct store *s)
+static uint64_t front_failures(struct store *)
 {
-	(void)s;
 	return 0;
 }
 
@@ -679,13 +678,12 @@ int state_open(void *context, const char *path, struct store **store,
 }
 
 int state_peek(void *context, const char *path, struct store **store,
-	       struct buffer *problem)
+	       struct buffer *)
 {
 	struct host *h = context;
 	struct store *inner;
 	int was, rc;
 
-	(void)problem;
 	task_point();
 	was = sim_enter(SIM_DEVICE);
 	rc = state_disk_peek(path, &inner);

@@ -25,12 +25,8 @@
 
 static const char HELD[] = "held";
 
-static int remove_one(const char *path, const struct stat *st, int type,
-		      struct FTW *where)
+static int remove_one(const char *path, const struct stat *, int, struct FTW *)
 {
-	(void)st;
-	(void)type;
-	(void)where;
 	return remove(path);
 }
 

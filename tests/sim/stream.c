@@ -45,16 +45,9 @@ int uv_ip6_addr(const char *ip, int port, struct sockaddr_in6 *to)
 }
 
 /* The simulator has only numeric addresses. */
-int uv_getaddrinfo(uv_loop_t *uv, uv_getaddrinfo_t *request,
-		   uv_getaddrinfo_cb cb, const char *node, const char *service,
-		   const struct addrinfo *hints)
+int uv_getaddrinfo(uv_loop_t *, uv_getaddrinfo_t *, uv_getaddrinfo_cb,
+		   const char *, const char *, const struct addrinfo *)
 {
-	(void)uv;
-	(void)request;
-	(void)cb;
-	(void)node;
-	(void)service;
-	(void)hints;
 	return UV_EAI_NONAME;
 }
 
@@ -63,9 +56,8 @@ void uv_freeaddrinfo(struct addrinfo *list)
 	CHECK(list == nullptr);
 }
 
-int uv_cancel(uv_req_t *request)
+int uv_cancel(uv_req_t *)
 {
-	(void)request;
 	return UV_EBUSY;
 }
 
@@ -112,23 +104,18 @@ int uv_tcp_init(uv_loop_t *uv, uv_tcp_t *tcp)
 	return 0;
 }
 
-int uv_tcp_open(uv_tcp_t *tcp, uv_os_sock_t socket)
+int uv_tcp_open(uv_tcp_t *, uv_os_sock_t)
 {
-	(void)tcp;
-	(void)socket;
 	return 0;
 }
 
-int uv_tcp_nodelay(uv_tcp_t *tcp, int enable)
+int uv_tcp_nodelay(uv_tcp_t *, int)
 {
-	(void)tcp;
-	(void)enable;
 	return 0;
 }
 
-int uv_fileno(const uv_handle_t *handle, uv_os_fd_t *fd)
+int uv_fileno(const uv_handle_t *, uv_os_fd_t *fd)
 {
-	(void)handle;
 	*fd = 1 << 20; /* FD_FIRST, for which setsockopt() does nothing */
 	return 0;
 }
@@ -149,12 +136,11 @@ int uv_tcp_getpeername(const uv_tcp_t *tcp, struct sockaddr *name, int *size)
 	return 0;
 }
 
-int uv_listen(uv_stream_t *stream, int backlog, uv_connection_cb cb)
+int uv_listen(uv_stream_t *stream, int, uv_connection_cb cb)
 {
 	struct host *h = &sim.hosts[task_current()->node];
 	int was = sim_enter(SIM_WORLD);
 
-	(void)backlog;
 	h->listener = mem_zalloc(sizeof *h->listener);
 	h->listener->node = task_current()->node;
 	h->listener->life = h->life;

@@ -166,10 +166,8 @@ static bool has_lost(void *context)
 				       p->change.began_ms);
 }
 
-static int change_patience(void *context, bool is_proposed)
+static int change_patience(void *, bool)
 {
-	(void)context;
-	(void)is_proposed;
 	return 0;
 }
 
@@ -251,9 +249,8 @@ static void on_locked(struct locker_call *call)
 	sim_wake(&p->wait);
 }
 
-static int request_patience(struct locker_call *call)
+static int request_patience(struct locker_call *)
 {
-	(void)call;
 	return 0;
 }
 
@@ -642,17 +639,13 @@ static void on_wake(void *context)
 	m->is_tick_due = true;
 }
 
-static bool holds_nothing_back(void *context, uint64_t since_ms)
+static bool holds_nothing_back(void *, uint64_t)
 {
-	(void)context;
-	(void)since_ms;
 	return false;
 }
 
-static void on_lost(void *context, uint32_t pid, uint64_t handle)
+static void on_lost(void *, uint32_t pid, uint64_t)
 {
-	(void)context;
-	(void)handle;
 	takeover_history_lost(pid);
 }
 

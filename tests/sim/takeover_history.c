@@ -605,10 +605,9 @@ static void mark_all_wanted(void)
 	}
 }
 
-static void add_listed(void *context, uint64_t ino, const struct fs_lock *lock,
+static void add_listed(void *, uint64_t ino, const struct fs_lock *lock,
 		       bool is_waiting)
 {
-	(void)context;
 	CHECK(history.listed_count < LISTED_MAX);
 	history.listed[history.listed_count++] =
 		(struct listed){ino, *lock, is_waiting};

@@ -29,9 +29,8 @@ static_assert(sizeof(struct condition) <= sizeof(pthread_cond_t), "it fits");
 
 /* --- Mutexes -------------------------------------------------------------- */
 
-WRAP(int, pthread_mutex_init, pthread_mutex_t *m, const pthread_mutexattr_t *a)
+WRAP(int, pthread_mutex_init, pthread_mutex_t *m, const pthread_mutexattr_t *)
 {
-	(void)a;
 	memset(m, 0, sizeof *m);
 	return 0;
 }
@@ -97,22 +96,19 @@ WRAP(int, pthread_condattr_init, pthread_condattr_t *a)
 	return 0;
 }
 
-WRAP(int, pthread_condattr_setclock, pthread_condattr_t *a, clockid_t clock)
+WRAP(int, pthread_condattr_setclock, pthread_condattr_t *, clockid_t clock)
 {
-	(void)a;
 	CHECK(clock == CLOCK_MONOTONIC); /* the one that timedwait reads */
 	return 0;
 }
 
-WRAP(int, pthread_condattr_destroy, pthread_condattr_t *a)
+WRAP(int, pthread_condattr_destroy, pthread_condattr_t *)
 {
-	(void)a;
 	return 0;
 }
 
-WRAP(int, pthread_cond_init, pthread_cond_t *c, const pthread_condattr_t *a)
+WRAP(int, pthread_cond_init, pthread_cond_t *c, const pthread_condattr_t *)
 {
-	(void)a;
 	memset(c, 0, sizeof *c);
 	return 0;
 }
@@ -185,19 +181,17 @@ static void run_thread(void *context)
 	t->result = t->start(t->context);
 }
 
-static void begin_thread(void *unused)
+static void begin_thread(void *)
 {
-	(void)unused;
 	run_thread(task_current());
 }
 
-WRAP(int, pthread_create, pthread_t *thread, const pthread_attr_t *a,
+WRAP(int, pthread_create, pthread_t *thread, const pthread_attr_t *,
      void *(*start)(void *), void *context)
 {
 	struct sim_task *t =
 		task_new(task_current()->node, "thread", begin_thread, context);
 
-	(void)a;
 	t->start = start;
 	t->is_joined = true;
 	memcpy(thread, &t, sizeof t);
@@ -221,27 +215,20 @@ WRAP(int, pthread_join, pthread_t thread, void **result)
 	return 0;
 }
 
-WRAP(int, pthread_setname_np, pthread_t thread, const char *name)
+WRAP(int, pthread_setname_np, pthread_t, const char *)
 {
-	(void)thread;
-	(void)name;
 	return 0;
 }
 
-WRAP(int, pthread_sigmask, int how, const sigset_t *set, sigset_t *old)
+WRAP(int, pthread_sigmask, int, const sigset_t *, sigset_t *old)
 {
-	(void)how;
-	(void)set;
 	if (old != nullptr) {
 		sigemptyset(old);
 	}
 	return 0;
 }
 
-WRAP(int, setpriority, int which, id_t who, int priority)
+WRAP(int, setpriority, int, id_t, int)
 {
-	(void)which;
-	(void)who;
-	(void)priority;
 	return 0;
 }

@@ -194,14 +194,13 @@ static void on_ack(void *context, uint64_t delivered_bytes)
 
 /* --- The receiver --------------------------------------------------------- */
 
-static void on_arrival(void *context, uint64_t number)
+static void on_arrival(void *context, uint64_t)
 {
 	struct segment *s = context;
 	struct flow *f = s->flow;
 	struct segment *first;
 	size_t size = 0;
 
-	(void)number;
 	if (f->is_aborted) {
 		return;
 	}

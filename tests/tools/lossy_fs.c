@@ -67,18 +67,15 @@ static void on_forget(fuse_req_t req, fuse_ino_t ino, uint64_t count)
 	fuse_reply_none(req);
 }
 
-static void on_getattr(fuse_req_t req, fuse_ino_t ino,
-		       struct fuse_file_info *fi)
+static void on_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *)
 {
-	(void)fi;
 	fuse_reply_attr(req, &file_of(ino)->st, 0);
 }
 
 static void on_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *st, int set,
-		       struct fuse_file_info *fi)
+		       struct fuse_file_info *)
 {
 	struct file *f = file_of(ino);
-	(void)fi;
 
 	if (set & FUSE_SET_ATTR_MODE) {
 		f->st.st_mode =
@@ -223,11 +220,10 @@ static void on_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 }
 
 static void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t at,
-		    struct fuse_file_info *fi)
+		    struct fuse_file_info *)
 {
 	struct file *f = file_of(ino);
 	off_t left = f->st.st_size - at;
-	(void)fi;
 
 	if (left <= 0) {
 		fuse_reply_buf(req, nullptr, 0);
@@ -238,18 +234,16 @@ static void on_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t at,
 }
 
 static void on_write(fuse_req_t req, fuse_ino_t ino, const char *data,
-		     size_t size, off_t at, struct fuse_file_info *fi)
+		     size_t size, off_t at, struct fuse_file_info *)
 {
-	(void)fi;
 	file_write(file_of(ino), (size_t)at, data, size);
 	fuse_reply_write(req, size);
 }
 
 static void on_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t at,
-			 off_t size, struct fuse_file_info *fi)
+			 off_t size, struct fuse_file_info *)
 {
 	struct file *f = file_of(ino);
-	(void)fi;
 
 	if (mode & FALLOC_FL_PUNCH_HOLE) {
 		file_zero(f, (size_t)at, (size_t)size);
@@ -259,11 +253,9 @@ static void on_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t at,
 	fuse_reply_err(req, 0);
 }
 
-static void on_fsync(fuse_req_t req, fuse_ino_t ino, int data_only,
-		     struct fuse_file_info *fi)
+static void on_fsync(fuse_req_t req, fuse_ino_t ino, int,
+		     struct fuse_file_info *)
 {
-	(void)data_only;
-	(void)fi;
 	forget_sync(&store, file_of(ino));
 	fuse_reply_err(req, 0);
 }
@@ -310,12 +302,11 @@ static void on_opendir(fuse_req_t req, fuse_ino_t ino,
 	fuse_reply_open(req, fi);
 }
 
-static void on_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t at,
+static void on_readdir(fuse_req_t req, fuse_ino_t, size_t size, off_t at,
 		       struct fuse_file_info *fi)
 {
 	struct listing *l = (struct listing *)(uintptr_t)fi->fh;
 	size_t from = (size_t)at, until = from;
-	(void)ino;
 
 	for (size_t i = 0; i < l->count; i++) { /* whole entries only */
 		if (l->ends[i] > from && l->ends[i] - from <= size) {
@@ -325,11 +316,9 @@ static void on_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t at,
 	fuse_reply_buf(req, l->data + from, until - from);
 }
 
-static void on_releasedir(fuse_req_t req, fuse_ino_t ino,
-			  struct fuse_file_info *fi)
+static void on_releasedir(fuse_req_t req, fuse_ino_t, struct fuse_file_info *fi)
 {
 	struct listing *l = (struct listing *)(uintptr_t)fi->fh;
-	(void)ino;
 
 	free(l->data);
 	free(l->ends);
@@ -337,7 +326,7 @@ static void on_releasedir(fuse_req_t req, fuse_ino_t ino,
 	fuse_reply_err(req, 0);
 }
 
-static void on_statfs(fuse_req_t req, fuse_ino_t ino)
+static void on_statfs(fuse_req_t req, fuse_ino_t)
 {
 	const struct statvfs st = {.f_bsize = PAGE_BYTES,
 				   .f_frsize = PAGE_BYTES,
@@ -347,7 +336,6 @@ static void on_statfs(fuse_req_t req, fuse_ino_t ino)
 				   .f_files = 1 << 20,
 				   .f_ffree = 1 << 20,
 				   .f_namemax = 255};
-	(void)ino;
 
 	fuse_reply_statfs(req, &st);
 }

@@ -5,14 +5,12 @@
 int __wrap_fdatasync(int fd);
 int __wrap_fsync(int fd);
 
-int __wrap_fdatasync(int fd)
+int __wrap_fdatasync(int)
 {
-	(void)fd;
 	return 0;
 }
 
-int __wrap_fsync(int fd)
+int __wrap_fsync(int)
 {
-	(void)fd;
 	return 0;
 }

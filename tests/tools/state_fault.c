@@ -88,14 +88,13 @@ static bool mix(void *context, struct bytes key, struct bytes value)
 	return true;
 }
 
-static int hash(struct store *store, char **words)
+static int hash(struct store *store, char **)
 {
 	struct bytes all = bytes_of("", 0);
 	struct applied applied;
 	uint64_t sum = 0;
 	int rc = applied_load(&store->reader, &applied);
 
-	(void)words;
 	if (rc == 0) {
 		rc = kv_scan(&store->reader, all, all, mix, &sum);
 		printf("%" PRIu64 " %016" PRIx64 "\n", applied.index, sum);

@@ -10,10 +10,8 @@
 #include "kv/backup/archive.h"
 #include "kv/store/store.h"
 
-static bool print_number(void *context, struct bytes key, struct bytes value)
+static bool print_number(void *, struct bytes key, struct bytes)
 {
-	(void)context;
-	(void)value;
 	return printf("%" PRIu64 "\n", key_first(key)) > 0;
 }
 

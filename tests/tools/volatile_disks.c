@@ -113,11 +113,10 @@ static void tear(struct disk *d, const struct cached_write *w, size_t piece)
 }
 
 static int on_getattr(const char *path, struct stat *st,
-		      struct fuse_file_info *fi)
+		      struct fuse_file_info *)
 {
 	const struct disk *d = disk_of(path);
 
-	(void)fi;
 	st->st_nlink = 1;
 	st->st_mode = d != nullptr ? S_IFREG | 0600 : S_IFDIR | 0700;
 	st->st_size = d != nullptr ? d->size : 0;
@@ -125,11 +124,10 @@ static int on_getattr(const char *path, struct stat *st,
 }
 
 static int on_read(const char *path, char *data, size_t size, off_t at,
-		   struct fuse_file_info *fi)
+		   struct fuse_file_info *)
 {
 	const struct disk *d = disk_of(path);
 
-	(void)fi;
 	if (d == nullptr || at + (off_t)size > d->size) {
 		return -EIO;
 	}
@@ -138,11 +136,10 @@ static int on_read(const char *path, char *data, size_t size, off_t at,
 }
 
 static int on_write(const char *path, const char *data, size_t size, off_t at,
-		    struct fuse_file_info *fi)
+		    struct fuse_file_info *)
 {
 	struct disk *d = disk_of(path);
 
-	(void)fi;
 	if (d == nullptr || at + (off_t)size > d->size) {
 		return -EIO;
 	}
@@ -174,12 +171,10 @@ static void stall(void)
 }
 
 /* A flush takes some time, so that most cuts find writes in a cache. */
-static int on_fsync(const char *path, int data_only, struct fuse_file_info *fi)
+static int on_fsync(const char *path, int, struct fuse_file_info *)
 {
 	struct disk *d = disk_of(path);
 
-	(void)data_only;
-	(void)fi;
 	if (d == nullptr || STAILQ_EMPTY(&d->cache)) {
 		return 0;
 	}

@@ -40,9 +40,8 @@ static bool draw(struct progress_bar *bar, const char *socket, bool is_saved)
 
 static volatile sig_atomic_t is_interrupted;
 
-static void on_interrupt(int number)
+static void on_interrupt(int)
 {
-	(void)number;
 	is_interrupted = 1;
 }
 

@@ -91,9 +91,8 @@ int lock_file_try(const struct lock_file *f)
 	return flock(f->fd, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
 }
 
-static void interrupt(int number)
+static void interrupt(int)
 {
-	(void)number;
 }
 
 /* The alarm repeats, because the first one may come before flock(2) is called. */

@@ -65,9 +65,8 @@ static enum rival find_rival(int fd)
 	return is_turn_on_time(&lock) ? RIVAL_ON_TIME : RIVAL_IGNORED;
 }
 
-static void on_timer(int number)
+static void on_timer(int)
 {
-	(void)number;
 }
 
 /* Return 0 or an errno; EINTR: WAIT_S have passed. An alarm(2) of the caller

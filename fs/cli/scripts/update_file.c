@@ -22,9 +22,8 @@ enum {
 /* If the daemon cannot recognize this process, any signal ends a call that waits. */
 static volatile sig_atomic_t has_expired;
 
-static void on_expiry(int number)
+static void on_expiry(int)
 {
-	(void)number;
 	has_expired = true;
 }
 

@@ -200,10 +200,8 @@ static int check_data(const struct plan *p, bool continues,
 		       : 0;
 }
 
-static int refuse_name(void *context, const char *name)
+static int refuse_name(void *, const char *)
 {
-	(void)context;
-	(void)name;
 	return STATUS_EXISTS;
 }
 

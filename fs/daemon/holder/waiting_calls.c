@@ -116,9 +116,9 @@ static void enqueue(struct waiting_calls *w, const struct call *call,
 		    call->is_hard ? now_ms + HARD_POLL_MS : call->due_ms);
 }
 
-static void on_alarm(int number)
+static void on_alarm(int)
 {
-	(void)number; /* the signal only has to interrupt a read(2) */
+	/* The signal only has to interrupt a read(2). */
 }
 
 static void catch_alarm(void)

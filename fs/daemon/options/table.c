@@ -204,9 +204,8 @@ static int set_mount_options(const struct assignment *a)
 	return mount_options_read(a->options, a->value, a->problem);
 }
 
-static int ignore(const struct assignment *a)
+static int ignore(const struct assignment *)
 {
-	(void)a;
 	return 0;
 }
 

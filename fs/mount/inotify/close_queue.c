@@ -76,12 +76,11 @@ void close_queue_add(struct close_queue *q, uint64_t ino)
 
 /* --- Entries of their own ------------------------------------------------- */
 
-static void sent(void *context, int status, struct bytes result)
+static void sent(void *context, int status, struct bytes)
 {
 	struct sending *s = context;
 	struct mount_common *c = s->queue->common;
 
-	(void)result;
 	settle(s->queue, &s->inos, status);
 	mem_free(s);
 	mount_done(c);

@@ -255,11 +255,10 @@ static int carry_out(const struct injector_order *o)
 	return dir < 0 ? -1 : close_after(dir, call(o, dir));
 }
 
-static void serve(int socket, const void *context)
+static void serve(int socket, const void *)
 {
 	struct injector_order order;
 
-	(void)context;
 	while (recv(socket, &order, sizeof order, 0) > 0) {
 		int error = carry_out(&order) == 0 ? 0 : errno;
 

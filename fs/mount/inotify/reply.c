@@ -34,12 +34,11 @@ struct barrier_wait {
 	int status;
 };
 
-static void on_ready(void *context, int status, bool fell_back)
+static void on_ready(void *context, int status, bool)
 {
 	struct barrier_wait *w = context;
 	struct inotify *inotify = w->inotify;
 
-	(void)fell_back;
 	pthread_mutex_lock(&inotify->lock);
 	w->status = status;
 	w->is_over = true;

@@ -37,12 +37,11 @@ static void get_ready(struct request *r, int error)
 }
 
 /* Without a quorum it answers from this node's copy, as df does. */
-void directory_limits_get(struct request *r, const void *argument)
+void directory_limits_get(struct request *r, const void *)
 {
 	bool is_local = r->mount->config.reads == KV_READS_LOCAL;
 	int error = refusal(r);
 
-	(void)argument;
 	if (error != 0) {
 		request_reply_error(r, error);
 	} else {

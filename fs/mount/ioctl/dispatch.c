@@ -54,14 +54,13 @@ static void reply_info(fuse_req_t req)
 }
 
 /* As on NFS, there are no other ioctls, and so no flags for chattr(1). */
-void ioctl_dispatch(fuse_req_t req, fuse_ino_t ino, unsigned command,
-		    void *address, struct fuse_file_info *fi, unsigned flags,
-		    const void *in, size_t in_size, size_t out_size)
+void ioctl_dispatch(fuse_req_t req, fuse_ino_t ino, unsigned command, void *,
+		    struct fuse_file_info *fi, unsigned, const void *in,
+		    size_t in_size, size_t)
 {
 	ioctl_handler handler = find_handler(command);
 	struct request *r;
 
-	(void)address, (void)flags, (void)out_size;
 	if (command == RAFTFS_INFO) {
 		reply_info(req);
 	} else if (handler == nullptr) {

@@ -133,9 +133,8 @@ static void wait_done(struct registrar_wait *wait)
 }
 
 /* A wait takes a place in the takeover state, as one for a lock does. */
-void registered_file_wait(struct request *r, const void *argument)
+void registered_file_wait(struct request *r, const void *)
 {
-	(void)argument;
 	if (!holding_take(HOLDING_LOCK_WAITS, fuse_req_ctx(r->req)->uid, 1)) {
 		reply(r, ENOLCK);
 		return;
@@ -162,7 +161,7 @@ static void end_applied(struct request *r, int error)
 
 /* It is proposed even if this node knows of no registration, because a RAFTFS_CREATE
  * with an unknown outcome may have made one. */
-void registered_file_end(struct request *r, const void *argument)
+void registered_file_end(struct request *r, const void *)
 {
 	struct kv *kv = r->mount->kv;
 	struct fs_registration found;
@@ -170,7 +169,6 @@ void registered_file_end(struct request *r, const void *argument)
 				     r->handle->id, &found);
 	struct fs_op op = fs_registration_end(&found);
 
-	(void)argument;
 	if (rc != 0 && rc != -ENOENT) {
 		reply(r, -rc);
 		return;

@@ -109,13 +109,12 @@ void ioctl_run_begin(struct request *r, const void *argument)
 	request_propose(r, &op, begin_applied);
 }
 
-void ioctl_run_enroll(struct request *r, const void *argument)
+void ioctl_run_enroll(struct request *r, const void *)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
 	struct fs_run_lock lock = {r->ino, r->handle->id};
 	int error = caller_fence_check_lock(r->mount, lock);
 
-	(void)argument;
 	if (error == 0) {
 		error = enrollments_add(r->mount->config.enrollments, lock,
 					caller->pid, caller->uid);
@@ -144,9 +143,8 @@ static void confirm_ready(struct request *r, int error)
 
 /* The barrier is strict whatever --reads says. A lease would add its own
  * assumption about clocks, and a fallback would be no evidence at all. */
-void ioctl_run_confirm(struct request *r, const void *argument)
+void ioctl_run_confirm(struct request *r, const void *)
 {
-	(void)argument;
 	request_barrier(r, KV_READS_STRICT, confirm_ready);
 }
 
@@ -164,9 +162,8 @@ static void end_done(struct locker_call *call)
 	reply(r, call->error);
 }
 
-static void end_now(struct request *r, int error)
+static void end_now(struct request *r, int)
 {
-	(void)error;
 	r->call = (struct locker_call){
 		.ino = r->ino,
 		.lock = {.flags = FS_LOCK_FLOCK | FS_LOCK_RUN,
@@ -211,9 +208,8 @@ static void end_run(struct work *work)
 	}
 }
 
-void ioctl_run_end(struct request *r, const void *argument)
+void ioctl_run_end(struct request *r, const void *)
 {
-	(void)argument;
 	r->busy_ms = r->arrived_ms;
 	r->work.run = end_run;
 	end_run(&r->work);

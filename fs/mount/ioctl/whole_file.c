@@ -45,9 +45,8 @@ static void version_ready(struct request *r, int error)
 	}
 }
 
-void whole_file_version(struct request *r, const void *argument)
+void whole_file_version(struct request *r, const void *)
 {
-	(void)argument;
 	request_barrier(r, KV_READS_STRICT, version_ready);
 }
 

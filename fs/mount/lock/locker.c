@@ -219,12 +219,11 @@ static void on_file_changed(struct lock_file *f,
 	lock_file_advance(f);
 }
 
-static void on_notification(void *context, uint64_t index, struct bytes encoded)
+static void on_notification(void *context, uint64_t, struct bytes encoded)
 {
 	struct locker *l = context;
 	struct fs_notification n;
 
-	(void)index;
 	if (encoded.size == 0) {
 		pthread_mutex_lock(&l->mutex);
 		locker_watch_session(l);

@@ -486,13 +486,11 @@ static int by_ticket(const void *a, const void *b)
 	return memcmp(a, b, sizeof(struct ticket));
 }
 
-static void add_ticket(void *context, uint64_t ino, const struct fs_lock *lock,
-		       bool is_waiting)
+static void add_ticket(void *context, uint64_t, const struct fs_lock *lock,
+		       bool)
 {
 	struct ticket ticket = {lock->session, lock->ticket};
 
-	(void)ino;
-	(void)is_waiting;
 	buffer_append(context, &ticket, sizeof ticket);
 }
 
@@ -552,10 +550,8 @@ static void withdraw_if_interrupted(struct lock_file *f, struct lock_command *c,
 
 /* --- All commands of a file ----------------------------------------------- */
 
-static void abort_command(struct lock_file *f, struct lock_command *c,
-			  uint64_t now_ms)
+static void abort_command(struct lock_file *f, struct lock_command *c, uint64_t)
 {
-	(void)now_ms;
 	answer(f, c, ENOTCONN);
 	if (c != f->proposed) {
 		finish(f, c, 0);

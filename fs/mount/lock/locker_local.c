@@ -107,12 +107,11 @@ struct stored {
 	uint8_t exclusive;
 };
 
-static void add_stored(void *context, uint64_t ino, const struct fs_lock *lock,
+static void add_stored(void *context, uint64_t, const struct fs_lock *lock,
 		       bool is_waiting)
 {
 	struct stored *s = context;
 
-	(void)ino;
 	s->held |= bits_of(lock);
 	s->exclusive |=
 		is_waiting || lock->type == FS_EXCLUSIVE ? bits_of(lock) : 0;

@@ -69,9 +69,8 @@ static void write_refused(struct request *r, int error)
 	request_reply_error(r, error);
 }
 
-static void write_dropped(struct request *r, int error)
+static void write_dropped(struct request *r, int)
 {
-	(void)error;
 	r->mount->writes_in_drops--;
 	write_reply(r);
 }

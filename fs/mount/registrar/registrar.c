@@ -379,12 +379,11 @@ static void take_notification(struct registrar *g,
 	}
 }
 
-static void on_notification(void *context, uint64_t index, struct bytes encoded)
+static void on_notification(void *context, uint64_t, struct bytes encoded)
 {
 	struct registrar *g = context;
 	struct fs_notification notification;
 
-	(void)index;
 	pthread_mutex_lock(&g->mutex);
 	if (fs_notification_decode(encoded, &notification) == 0) {
 		take_notification(g, &notification);

@@ -110,7 +110,7 @@ static void count_if_above_limit(struct deleted_files *d,
 }
 
 /* A removal notifies of the entry, and a rename of the attributes of what it replaces. */
-static void on_notification(void *context, uint64_t index, struct bytes encoded)
+static void on_notification(void *context, uint64_t, struct bytes encoded)
 {
 	struct deleted_files *d = context;
 	struct mount *m = d->mount;
@@ -118,7 +118,6 @@ static void on_notification(void *context, uint64_t index, struct bytes encoded)
 	struct fs_quota quota;
 	struct fs_attr attr;
 
-	(void)index;
 	if (fs_notification_decode(encoded, &n) != 0 ||
 	    (n.kind != FS_NOTIFICATION_ENTRY &&
 	     n.kind != FS_NOTIFICATION_ATTR) ||

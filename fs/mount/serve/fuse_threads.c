@@ -15,9 +15,9 @@
 
 enum { JOIN_PAUSE_NS = 100000, JOINS_PER_SIGNAL = 50 };
 
-static void on_wake_up(int number)
+static void on_wake_up(int)
 {
-	(void)number; /* the signal only has to interrupt a read(2) */
+	/* The signal only has to interrupt a read(2). */
 }
 
 /* All pages of the takeover state's inbox are touched first. A page fault fails

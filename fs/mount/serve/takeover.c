@@ -108,14 +108,12 @@ static bool has_cluster(const struct takeover_state_head *head)
 	return memcmp(head->cluster, none, sizeof none) != 0;
 }
 
-void takeover_on_notification(void *context, uint64_t index,
-			      struct bytes notification)
+void takeover_on_notification(void *context, uint64_t index, struct bytes)
 {
 	struct mount *m = context;
 	struct takeover_state *state = m->config.takeover_state;
 	struct takeover_state_head *head;
 
-	(void)notification;
 	if (state == nullptr || mount_has_left(&m->common)) {
 		return;
 	}

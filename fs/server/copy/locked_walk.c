@@ -7,11 +7,10 @@
 #include "fs/tree/records/backlink.h"
 
 static void add_file(void *context, uint64_t ino, const struct fs_lock *lock,
-		     bool is_waiting)
+		     bool)
 {
 	struct locked_walk *w = context;
 
-	(void)is_waiting;
 	if (ino != w->file) {
 		w->file = ino;
 		buffer_append(&w->inos, &ino, sizeof ino);

@@ -299,12 +299,11 @@ struct visitor {
 	int rc;
 };
 
-static bool on_chain(void *context, struct bytes key, struct bytes value)
+static bool on_chain(void *context, struct bytes key, struct bytes)
 {
 	struct visitor *v = context;
 	const uint8_t *tail;
 
-	(void)value;
 	if (key.size < HISTORY_TABLE_BYTES + NAME_POS + TAIL_BYTES) {
 		v->rc = -EUCLEAN;
 		return false;

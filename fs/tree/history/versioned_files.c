@@ -29,9 +29,8 @@ static int by_number(const void *a, const void *b)
 	return ((uintptr_t)a > (uintptr_t)b) - ((uintptr_t)a < (uintptr_t)b);
 }
 
-static void free_nothing(void *number)
+static void free_nothing(void *)
 {
-	(void)number;
 }
 
 static void found_deinit(struct found *f)
@@ -294,12 +293,11 @@ static bool on_staging(void *context, const struct staging *record)
 }
 
 /* A name that is too deep to tell may be in any old content. */
-static bool on_link(void *context, uint64_t dir, struct bytes name)
+static bool on_link(void *context, uint64_t dir, struct bytes)
 {
 	struct search *s = context;
 	uint64_t top = FS_ROOT;
 
-	(void)name;
 	s->rc = staging_find_top(s->r, dir, &top);
 	s->is_staged = s->rc == 0 && top != FS_ROOT;
 	if (s->rc == -ELOOP) {

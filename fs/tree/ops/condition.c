@@ -66,11 +66,10 @@ struct name_search {
 };
 
 /* The work is bounded: a file with more names than are examined passes. */
-static bool on_name(void *context, uint64_t dir, struct bytes name)
+static bool on_name(void *context, uint64_t dir, struct bytes)
 {
 	struct name_search *s = context;
 
-	(void)name;
 	s->rc = s->count++ < LIMIT_JOURNAL_NAMES ? require_in_tree(s->r, dir)
 						 : 0;
 	return s->rc == -ENOENT;

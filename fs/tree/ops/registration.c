@@ -123,11 +123,10 @@ int fs_registration_get(struct kv_reader *r, uint64_t session,
 	return rc == -ENOENT || rc == -ENAMETOOLONG ? 0 : rc;
 }
 
-static bool add_registrant(void *context, struct bytes key, struct bytes value)
+static bool add_registrant(void *context, struct bytes key, struct bytes)
 {
 	uint64_t registrant = key_second(key);
 
-	(void)value;
 	buffer_append(context, &registrant, sizeof registrant);
 	return true;
 }

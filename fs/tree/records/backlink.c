@@ -155,12 +155,11 @@ struct visitor {
 	int error;
 };
 
-static bool on_other(void *context, struct bytes key, struct bytes value)
+static bool on_other(void *context, struct bytes key, struct bytes)
 {
 	struct visitor *v = context;
 	struct backlink link;
 
-	(void)value;
 	v->error = set_name(&link, key, PAIR_KEY_BYTES);
 	return v->error == 0 &&
 	       v->visit(v->context, key_second(key), name_of(&link));

@@ -54,11 +54,10 @@ static enum kv_staging classify(struct kv_reader *r, uint64_t ino)
 		       : KV_STAGED;
 }
 
-bool in_use_scan(void *context, struct kv_usage_scan *c)
+bool in_use_scan(void *, struct kv_usage_scan *c)
 {
 	struct search s = {.usage_scan = c};
 
-	(void)context;
 	if (!orphan_each(c->reader, on_orphan, &s) || s.is_canceled ||
 	    staging_each(c->reader, on_staging, &s) != 0) {
 		return false;

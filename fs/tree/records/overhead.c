@@ -39,12 +39,11 @@ struct measure {
 	int rc;
 };
 
-static bool on_chunk(void *context, struct bytes key, struct bytes value)
+static bool on_chunk(void *context, struct bytes, struct bytes value)
 {
 	struct measure *m = context;
 	struct chunk chunk;
 
-	(void)key;
 	++*m->keys;
 	m->rc = chunk_of_record(value, &chunk);
 	m->sum->bytes += m->rc == 0 ? chunk.padding : 0;

@@ -46,11 +46,10 @@ static void run_clean(struct snap_job *job)
 	}
 }
 
-static void clean_done(struct snap_job *job, bool ran)
+static void clean_done(struct snap_job *job, bool)
 {
 	struct snap *snap = CONTAINER_OF(job, struct snap, clean);
 
-	(void)ran;
 	snap->cleaning = false;
 	snap->clean_all = false;
 }

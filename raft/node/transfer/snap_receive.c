@@ -309,9 +309,8 @@ static void stage(struct snap_receive *r)
 }
 
 /* Each call also shows the sender that this disk makes progress. */
-static bool goes_on(void *work, size_t bytes)
+static bool goes_on(void *work, size_t)
 {
-	(void)bytes;
 	return !snap_work_stopping(work);
 }
 

@@ -97,10 +97,8 @@ static long add(struct kv *kv, long *count, long change)
 
 /* --- Applying ------------------------------------------------------------- */
 
-static void drop_notification(void *context, struct bytes notification)
+static void drop_notification(void *, struct bytes)
 {
-	(void)context;
-	(void)notification;
 }
 
 static void apply(struct kv *kv, struct bytes operation, struct buffer *result)
@@ -331,12 +329,10 @@ static void make_first_state(struct kv *kv)
 	buffer_deinit(&result);
 }
 
-int kv_open(const struct kv_config *config, struct kv **out,
-	    struct buffer *problem)
+int kv_open(const struct kv_config *config, struct kv **out, struct buffer *)
 {
 	struct kv *kv = mem_zalloc(sizeof *kv);
 
-	(void)problem;
 	(void)mkdir(config->data, 0700); /* for the control socket */
 	kv->machine = *config->machine;
 	kv->store = memstore_open(nullptr);
@@ -372,20 +368,16 @@ void kv_close(struct kv *kv)
 	mem_free(kv);
 }
 
-int kv_restore(const struct kv_config *config, const char *file,
-	       struct kv_backup_info *info, struct buffer *problem)
+int kv_restore(const struct kv_config *, const char *file,
+	       struct kv_backup_info *, struct buffer *problem)
 {
-	(void)config;
-	(void)info;
 	buffer_printf(problem, "no %s here", file);
 	return STATUS_NOT_FOUND;
 }
 
-int kv_recover(const struct kv_config *config, struct kv_survivor *survivor,
-	       bool go, struct buffer *problem)
+int kv_recover(const struct kv_config *config, struct kv_survivor *, bool,
+	       struct buffer *problem)
 {
-	(void)survivor;
-	(void)go;
 	buffer_printf(problem, "nothing in %s to recover", config->data);
 	return STATUS_NOT_FOUND;
 }
@@ -461,29 +453,25 @@ bool kv_is_unchanged(struct kv *kv, const struct kv_cache_keys *cache_keys,
 	return kv_is_fresh(kv, cache_keys, since);
 }
 
-void kv_barrier_interrupt(struct kv *kv, uint64_t number)
+void kv_barrier_interrupt(struct kv *kv, uint64_t)
 {
 	(void)kv; /* every barrier is answered soon */
-	(void)number;
 }
 
-bool kv_has_diverged(struct kv *kv)
+bool kv_has_diverged(struct kv *)
 {
-	(void)kv;
 	return false;
 }
 
-uint32_t kv_level(struct kv *kv)
+uint32_t kv_level(struct kv *)
 {
 	const char *level = getenv("FAKE_KV_LEVEL");
 
-	(void)kv;
 	return level != nullptr ? (uint32_t)atoi(level) : LEVEL_NEWEST;
 }
 
-uint64_t kv_session(struct kv *kv)
+uint64_t kv_session(struct kv *)
 {
-	(void)kv;
 	return 1;
 }
 
@@ -492,10 +480,8 @@ bool kv_session_is_confirmed(struct kv *kv, uint64_t session)
 	return session == kv_session(kv);
 }
 
-bool kv_session_has_ended(struct kv *kv, uint64_t session)
+bool kv_session_has_ended(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)session;
 	return false;
 }
 
@@ -526,9 +512,8 @@ void kv_view_close(struct kv *kv, struct kv_view *view)
 
 /* --- kv.h: there is never a read lease ------------------------------------ */
 
-uint64_t kv_applied(struct kv *kv)
+uint64_t kv_applied(struct kv *)
 {
-	(void)kv;
 	return 0;
 }
 
@@ -537,10 +522,8 @@ uint64_t kv_newest_index(struct kv *kv)
 	return kv_applied(kv);
 }
 
-uint64_t kv_read_lease(struct kv *kv, const struct kv_cache_keys *cache_keys,
-		       uint64_t since)
+uint64_t kv_read_lease(struct kv *, const struct kv_cache_keys *, uint64_t)
 {
-	(void)kv, (void)cache_keys, (void)since;
 	return 0;
 }
 
@@ -550,9 +533,8 @@ bool kv_is_fresh(struct kv *kv, const struct kv_cache_keys *cache_keys,
 	return kv_read_lease(kv, cache_keys, since) != 0;
 }
 
-void kv_set_cache(struct kv *kv, const struct kv_cache *cache)
+void kv_set_cache(struct kv *, const struct kv_cache *)
 {
-	(void)kv, (void)cache;
 }
 
 /* --- kv.h: everything else ------------------------------------------------ */
@@ -564,10 +546,8 @@ void kv_watch(struct kv *kv, kv_notified notified, void *context)
 	kv->notified_context = context;
 }
 
-void kv_unwatch(struct kv *kv, kv_notified notified, void *context)
+void kv_unwatch(struct kv *kv, kv_notified, void *)
 {
-	(void)notified;
-	(void)context;
 	kv->notified = nullptr;
 }
 
@@ -576,86 +556,73 @@ void fake_kv_notify(struct kv *kv)
 	kv->notified(kv->notified_context, 0, bytes_of("", 0));
 }
 
-void kv_ref(struct kv *kv, uint64_t id)
+void kv_ref(struct kv *kv, uint64_t)
 {
-	(void)id;
 	add(kv, &kv->refs, 1);
 }
 
-void kv_unref(struct kv *kv, uint64_t id)
+void kv_unref(struct kv *kv, uint64_t)
 {
-	(void)id;
 	add(kv, &kv->refs, -1);
 }
 
 /* Below /x there is no space. */
-void kv_backup(struct kv *kv, const char *path, kv_saved saved, void *context)
+void kv_backup(struct kv *, const char *path, kv_saved saved, void *context)
 {
-	(void)kv;
 	saved(context, path[1] == 'x' ? STATUS_NO_SPACE : 0, path);
 }
 
-void kv_backup_stream(struct kv *kv, kv_backup_take take, kv_saved saved,
+void kv_backup_stream(struct kv *, kv_backup_take take, kv_saved saved,
 		      void *context)
 {
-	(void)kv;
 	saved(context,
 	      take(context, bytes_of_text("backup")) ? 0 : STATUS_INTERRUPTED,
 	      "saved");
 }
 
 /* Nothing is ever forgotten, and no member answers a poll. */
-const char *kv_erasure_backup_warning(struct kv *kv)
+const char *kv_erasure_backup_warning(struct kv *)
 {
-	(void)kv;
 	return nullptr;
 }
 
-struct kv_forgotten kv_forgotten(struct kv *kv)
+struct kv_forgotten kv_forgotten(struct kv *)
 {
-	(void)kv;
 	return (struct kv_forgotten){};
 }
 
-void kv_erasure_poll(struct kv *kv, struct kv_erasure *e,
+void kv_erasure_poll(struct kv *, struct kv_erasure *,
 		     void (*done)(void *context), void *context)
 {
-	(void)kv, (void)e;
 	done(context);
 }
 
-void kv_erasure_interrupt(struct kv *kv, struct kv_erasure *e)
+void kv_erasure_interrupt(struct kv *, struct kv_erasure *)
 {
-	(void)kv, (void)e;
 }
 
-bool kv_erasure_is_silent(const struct kv_erasure_member *m, uint64_t now_ms)
+bool kv_erasure_is_silent(const struct kv_erasure_member *, uint64_t)
 {
-	(void)m, (void)now_ms;
 	return true;
 }
 
-bool kv_erasure_is_working(const struct kv_erasure_member *m, uint64_t now_ms)
+bool kv_erasure_is_working(const struct kv_erasure_member *, uint64_t)
 {
-	(void)m, (void)now_ms;
 	return false;
 }
 
-void kv_backup_damaged(struct kv *kv)
+void kv_backup_damaged(struct kv *)
 {
-	(void)kv;
 }
 
-void kv_backup_interrupt(struct kv *kv, const void *context)
+void kv_backup_interrupt(struct kv *, const void *)
 {
-	(void)kv, (void)context;
 }
 
 /* Only a removal is refused. */
-uint64_t kv_change(struct kv *kv, const struct member_change *change,
+uint64_t kv_change(struct kv *, const struct member_change *change,
 		   kv_changed changed, void *context)
 {
-	(void)kv;
 	if (change->kind == MEMBER_REMOVE) {
 		changed(context, STATUS_INVALID, "n1 is the only voter",
 			nullptr);
@@ -665,18 +632,14 @@ uint64_t kv_change(struct kv *kv, const struct member_change *change,
 	return 1;
 }
 
-void kv_change_interrupt(struct kv *kv, uint64_t number)
+void kv_change_interrupt(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)number;
 }
 
 /* There are no members to trace. */
-void kv_trace_start(struct kv *kv, struct kv_trace *trace, kv_traced done,
+void kv_trace_start(struct kv *, struct kv_trace *, kv_traced done,
 		    void *context)
 {
-	(void)kv;
-	(void)trace;
 	done(context);
 }
 
@@ -686,10 +649,8 @@ void kv_trace_collect(struct kv *kv, struct kv_trace *trace, kv_traced done,
 	kv_trace_start(kv, trace, done, context);
 }
 
-void kv_trace_interrupt(struct kv *kv, const struct kv_trace *trace)
+void kv_trace_interrupt(struct kv *, const struct kv_trace *)
 {
-	(void)kv;
-	(void)trace;
 }
 
 void kv_status(struct kv *kv, struct kv_status *status)

@@ -451,11 +451,10 @@ raft_index fakenode_flushed(struct node *n)
 /* --- What kv calls (raft/node/node.h) ------------------------------------- */
 
 int node_open(const struct node_config *config, struct node **node,
-	      struct buffer *problem)
+	      struct buffer *)
 {
 	struct node *n = mem_zalloc(sizeof *n);
 
-	(void)problem;
 	CHECK(log_in_use != nullptr);
 	n->client = config->client;
 	n->context = config->context;
@@ -495,16 +494,13 @@ int node_read(struct node *n, raft_index index, struct entry **entry)
 	return 0;
 }
 
-char *node_aside(const struct node *n)
+char *node_aside(const struct node *)
 {
-	(void)n;
 	return nullptr;
 }
 
-int node_cleared(struct node *n, struct buffer *problem)
+int node_cleared(struct node *, struct buffer *)
 {
-	(void)n;
-	(void)problem;
 	return 0;
 }
 
@@ -514,23 +510,18 @@ bool node_repairs(const struct node *n)
 }
 
 /* The fake has no peers that could repair it. */
-void node_exit_for_repair(struct node *node, const char *what)
+void node_exit_for_repair(struct node *, const char *what)
 {
-	(void)node;
 	check_failed(what, __FILE__, __LINE__); /* no request succeeds */
 }
 
-bool node_may_repair(const struct node *n)
+bool node_may_repair(const struct node *)
 {
-	(void)n;
 	return false;
 }
 
-int node_want_repair(struct node *n, const char *what, struct buffer *problem)
+int node_want_repair(struct node *, const char *, struct buffer *)
 {
-	(void)n;
-	(void)what;
-	(void)problem;
 	return STATUS_CORRUPT;
 }
 
@@ -614,9 +605,8 @@ void node_flushed(struct node *n, raft_index index)
 	pthread_mutex_unlock(&n->lock);
 }
 
-void node_withhold(struct node *n, raft_index index)
+void node_withhold(struct node *, raft_index)
 {
-	(void)n, (void)index;
 }
 
 /* The log counts as erased at once. */
@@ -646,15 +636,12 @@ void node_read_index(struct node *n, uint64_t ticket, bool lease)
 	pthread_mutex_unlock(&n->lock);
 }
 
-void node_want_read_lease(struct node *node, bool wanted)
+void node_want_read_lease(struct node *, bool)
 {
-	(void)node;
-	(void)wanted;
 }
 
-raft_ms node_read_lease(const struct node *node)
+raft_ms node_read_lease(const struct node *)
 {
-	(void)node;
 	return 0;
 }
 
@@ -713,26 +700,22 @@ void node_status(struct node *n, struct node_status *status)
 	pthread_mutex_unlock(&n->lock);
 }
 
-void node_space_look(struct node *node)
+void node_space_look(struct node *)
 {
-	(void)node;
 }
 
-bool node_space_has(struct node *node, uint64_t bytes)
+bool node_space_has(struct node *node, uint64_t)
 {
-	(void)bytes;
 	return !atomic_load(&node->out_of_space);
 }
 
-void node_space_refused(struct node *node, uint64_t bytes)
+void node_space_refused(struct node *node, uint64_t)
 {
-	(void)bytes;
 	atomic_fetch_add(&node->refusals, 1);
 }
 
-uint64_t node_space_pace(const struct node *node)
+uint64_t node_space_pace(const struct node *)
 {
-	(void)node;
 	return UINT64_MAX;
 }
 

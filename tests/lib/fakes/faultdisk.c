@@ -446,9 +446,8 @@ static int op_space(struct disk *d, uint64_t *free, uint64_t *total)
 	return 0;
 }
 
-static void op_free(struct disk *d)
+static void op_free(struct disk *)
 {
-	(void)d;
 }
 
 static const struct disk_ops faultdisk_ops = {

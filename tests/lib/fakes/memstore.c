@@ -181,11 +181,10 @@ static struct kv_view *memstore_view(struct store *s)
 	return &v->view;
 }
 
-static void memstore_view_close(struct store *s, struct kv_view *view)
+static void memstore_view_close(struct store *, struct kv_view *view)
 {
 	struct memview *v = CONTAINER_OF(view, struct memview, view);
 
-	(void)s;
 	version_unref(v->version);
 	mem_free(v);
 }
@@ -296,15 +295,13 @@ static int memstore_flush(struct store *s)
 	return rc;
 }
 
-static uint64_t memstore_need(struct store *s)
+static uint64_t memstore_need(struct store *)
 {
-	(void)s;
 	return 0;
 }
 
-static bool memstore_fits(struct store *s, uint64_t bytes)
+static bool memstore_fits(struct store *, uint64_t bytes)
 {
-	(void)s;
 	return bytes <= 4 << 10;
 }
 

@@ -5,16 +5,13 @@
 
 #include "base/limits.h"
 
-static int test_machine_apply(void *context, struct kv_batch *b,
-			      const struct kv_at *at, struct bytes operation,
-			      struct buffer *result)
+static int test_machine_apply(void *, struct kv_batch *b, const struct kv_at *,
+			      struct bytes operation, struct buffer *result)
 {
 	struct bytes key = bytes_of_text("log");
 	struct buffer log = {};
 	int rc;
 
-	(void)context;
-	(void)at;
 	if (bytes_equal(operation, bytes_of_text("skip"))) {
 		buffer_printf(result, "skipped");
 		return 0;
@@ -35,9 +32,8 @@ static int test_machine_apply(void *context, struct kv_batch *b,
 	return rc;
 }
 
-static void test_machine_init_root(void *context, struct buffer *operation)
+static void test_machine_init_root(void *, struct buffer *operation)
 {
-	(void)context;
 	buffer_printf(operation, "root");
 }
 
@@ -55,17 +51,14 @@ static void test_machine_gc(void *context, const struct kv_gc *t)
 	buffer_deinit(&operation);
 }
 
-static bool test_machine_adds(void *context, struct bytes operation)
+static bool test_machine_adds(void *, struct bytes operation)
 {
-	(void)context;
 	return !bytes_starts_with(operation, bytes_of_text("free"));
 }
 
-static bool test_machine_overwrites(void *context, struct kv_reader *r,
+static bool test_machine_overwrites(void *, struct kv_reader *,
 				    struct bytes operation)
 {
-	(void)context;
-	(void)r;
 	return bytes_starts_with(operation, bytes_of_text("over"));
 }
 

@@ -10,10 +10,9 @@ struct view {
 	raft_index commit;
 };
 
-static bool has_entry(const void *context, raft_index index, raft_term term)
+static bool has_entry(const void *context, raft_index index, raft_term)
 {
 	const struct view *v = context;
-	(void)term;
 
 	return index <= v->n->log.last &&
 	       core_cluster_is_same(&v->n->log.entry[index],

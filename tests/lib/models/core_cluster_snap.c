@@ -124,11 +124,10 @@ void core_cluster_snap_deliver(struct core_cluster *w,
 	answer(w, snapshot, rc == 0);
 }
 
-void core_cluster_snap_load(struct core_cluster *w, struct core_cluster_node *n,
+void core_cluster_snap_load(struct core_cluster *, struct core_cluster_node *n,
 			    struct raft_pos pos)
 {
 	const struct core_cluster_snapshot *snapshot = n->loading;
-	(void)w;
 
 	CHECK(snapshot != nullptr && pos.index == snapshot->pos.index &&
 	      pos.term == snapshot->pos.term);

@@ -883,9 +883,8 @@ void model_apply(struct model *m, const struct fs_op *op)
 	}
 }
 
-static bool count_entry(void *context, const struct fs_dirent *entry)
+static bool count_entry(void *context, const struct fs_dirent *)
 {
-	(void)entry;
 	++*(uint64_t *)context;
 	return true;
 }

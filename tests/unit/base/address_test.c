@@ -11,10 +11,9 @@
 #include "base/address.h"
 #include "base/status.h"
 
-static void host_and_port_are_told_apart(void **state)
+static void host_and_port_are_told_apart(void **)
 {
 	struct address a;
-	(void)state;
 
 	assert_int_equal(address_parse("db-1.example.org:7001", &a), 0);
 	assert_string_equal(a.host, "db-1.example.org");
@@ -25,7 +24,7 @@ static void host_and_port_are_told_apart(void **state)
 	assert_string_equal(a.port, "1");
 }
 
-static void bad_addresses_are_refused(void **state)
+static void bad_addresses_are_refused(void **)
 {
 	static const char *const bad[] = {
 		"",	   "n1",       ":7001",
@@ -35,17 +34,14 @@ static void bad_addresses_are_refused(void **state)
 		"n1:70\n", "[::1:7",
 	};
 	struct address a;
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(bad); i++) {
 		assert_int_equal(address_parse(bad[i], &a), STATUS_INVALID);
 	}
 }
 
-static void names_are_words(void **state)
+static void names_are_words(void **)
 {
-	(void)state;
-
 	assert_true(name_valid("n1"));
 	assert_true(name_valid("rack-2_b.left"));
 	assert_false(name_valid(""));
@@ -57,7 +53,7 @@ static void names_are_words(void **state)
 				"012345678901234567890123"));
 }
 
-static void only_a_literal_loopback_host_counts_as_loopback(void **state)
+static void only_a_literal_loopback_host_counts_as_loopback(void **)
 {
 	static const char *const own[] = {"127.0.0.1:1", "127.200.3.4:7",
 					  "[::1]:7", "localhost:7"};
@@ -65,7 +61,6 @@ static void only_a_literal_loopback_host_counts_as_loopback(void **state)
 					   "[::]:1",	 "[fe80::1]:1",
 					   "n1:1",	 "127.n1:1",
 					   "nonsense"};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(own); i++) {
 		assert_true(address_is_loopback(own[i]));
@@ -75,7 +70,7 @@ static void only_a_literal_loopback_host_counts_as_loopback(void **state)
 	}
 }
 
-static void a_wildcard_is_no_address_to_call(void **state)
+static void a_wildcard_is_no_address_to_call(void **)
 {
 	static const char *const one[] = {"127.0.0.1:1", "10.0.0.1:7",
 					  "n1:7",	 "[fe80::1]:7",
@@ -83,7 +78,6 @@ static void a_wildcard_is_no_address_to_call(void **state)
 	static const char *const every[] = {"0.0.0.0:7", "0:7",
 					    "[::]:7",	 "[0::0]:7",
 					    "",		 "[::ffff:0.0.0.0]:7"};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(one); i++) {
 		assert_true(address_is_callable(one[i]));
@@ -93,9 +87,8 @@ static void a_wildcard_is_no_address_to_call(void **state)
 	}
 }
 
-static void addresses_are_checked(void **state)
+static void addresses_are_checked(void **)
 {
-	(void)state;
 	assert_true(address_valid("host:1"));
 	assert_true(address_valid("[fe80::1]:65535"));
 	assert_false(address_valid("host:0"));

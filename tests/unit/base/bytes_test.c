@@ -11,10 +11,8 @@
 #include "base/check.h"
 #include "base/status.h"
 
-static void a_prefix_sorts_before_the_longer_slice(void **state)
+static void a_prefix_sorts_before_the_longer_slice(void **)
 {
-	(void)state;
-
 	assert_true(bytes_compare(bytes_of_text("ab"), bytes_of_text("abc")) <
 		    0);
 	assert_true(bytes_compare(bytes_of_text("b"), bytes_of_text("abc")) >
@@ -25,19 +23,16 @@ static void a_prefix_sorts_before_the_longer_slice(void **state)
 		bytes_compare(bytes_of(nullptr, 0), bytes_of(nullptr, 0)), 0);
 }
 
-static void high_bytes_sort_above_low_ones(void **state)
+static void high_bytes_sort_above_low_ones(void **)
 {
-	(void)state;
-
 	assert_true(bytes_compare(bytes_of("\xff", 1), bytes_of("\x01", 1)) >
 		    0);
 }
 
-static void big_endian_integers_sort_as_their_bytes(void **state)
+static void big_endian_integers_sort_as_their_bytes(void **)
 {
 	uint8_t low[8];
 	uint8_t high[8];
-	(void)state;
 
 	put_be64(low, 0x00000000ffffffffULL);
 	put_be64(high, 0x0000000100000000ULL);
@@ -46,10 +41,9 @@ static void big_endian_integers_sort_as_their_bytes(void **state)
 	assert_true(get_be64(high) == 0x0000000100000000ULL);
 }
 
-static void little_endian_integers_round_trip(void **state)
+static void little_endian_integers_round_trip(void **)
 {
 	uint8_t at[8];
-	(void)state;
 
 	put_le16(at, 0x0102);
 	assert_int_equal(at[0], 2);
@@ -62,10 +56,9 @@ static void little_endian_integers_round_trip(void **state)
 	assert_true(get_le64(at) == 0xfedcba9876543210ULL);
 }
 
-static void a_buffer_keeps_its_bytes_while_it_grows(void **state)
+static void a_buffer_keeps_its_bytes_while_it_grows(void **)
 {
 	struct buffer b = {};
-	(void)state;
 
 	for (int i = 0; i < 1000; i++) {
 		buffer_printf(&b, "%03d ", i);
@@ -78,10 +71,9 @@ static void a_buffer_keeps_its_bytes_while_it_grows(void **state)
 	assert_null(b.data);
 }
 
-static void a_reset_buffer_is_empty_and_reusable(void **state)
+static void a_reset_buffer_is_empty_and_reusable(void **)
 {
 	struct buffer b = {};
-	(void)state;
 
 	buffer_append(&b, "old", 3);
 	buffer_reset(&b);

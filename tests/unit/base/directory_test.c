@@ -16,16 +16,14 @@
 
 static char home[64];
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	strcpy(home, "/tmp/test_directory.XXXXXX");
 	return mkdtemp(home) == nullptr ? -1 : 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	return directory_remove(home);
 }
 
@@ -65,10 +63,9 @@ static void GIVEN_FULL_DIRECTORY(void)
 	assert_int_equal(symlink(home, at("a/link")), 0);
 }
 
-static void a_new_directory_is_private(void **state)
+static void a_new_directory_is_private(void **)
 {
 	struct stat s;
-	(void)state;
 
 	assert_int_equal(directory_make(at("a")), 0);
 	assert_int_equal(stat(at("a"), &s), 0);
@@ -77,9 +74,8 @@ static void a_new_directory_is_private(void **state)
 	assert_int_equal(directory_make(at("no/a")), STATUS_NOT_FOUND);
 }
 
-static void a_directory_moves_whole(void **state)
+static void a_directory_moves_whole(void **)
 {
-	(void)state;
 	GIVEN_FULL_DIRECTORY();
 	assert_int_equal(directory_move(at("a"), at("b")), 0);
 	assert_true(there("b/inner/two"));
@@ -91,9 +87,8 @@ static void a_directory_moves_whole(void **state)
 	assert_int_equal(directory_move(at("a"), at("d")), STATUS_NOT_FOUND);
 }
 
-static void a_removed_directory_is_gone_and_nothing_else(void **state)
+static void a_removed_directory_is_gone_and_nothing_else(void **)
 {
-	(void)state;
 	GIVEN_FULL_DIRECTORY();
 	assert_int_equal(directory_remove(at("a")), 0);
 	assert_false(there("a"));
@@ -102,9 +97,8 @@ static void a_removed_directory_is_gone_and_nothing_else(void **state)
 	assert_int_equal(directory_remove(at("a")), 0);
 }
 
-static void a_removal_cut_short_is_finished_by_the_next(void **state)
+static void a_removal_cut_short_is_finished_by_the_next(void **)
 {
-	(void)state;
 	GIVEN_FULL_DIRECTORY();
 	assert_int_equal(rename(at("a"), at("a.gone")), 0);
 	assert_int_equal(directory_remove(at("a")), 0);
@@ -119,10 +113,9 @@ static int visit(void *context, const char *name)
 	return 0;
 }
 
-static void a_list_has_every_name_once(void **state)
+static void a_list_has_every_name_once(void **)
 {
 	char names[64] = "";
-	(void)state;
 
 	assert_int_equal(directory_list(home, visit, names), 0);
 	assert_string_equal(names, "");
@@ -142,11 +135,10 @@ static int remove_one(void *context, const char *name)
 	return *calls == 1 ? directory_remove(at(name)) : STATUS_BUSY;
 }
 
-static void what_is_listed_may_be_removed_meanwhile(void **state)
+static void what_is_listed_may_be_removed_meanwhile(void **)
 {
 	unsigned calls = 0;
 	char names[64] = "";
-	(void)state;
 
 	assert_int_equal(directory_make(at("a")), 0);
 	assert_int_equal(directory_make(at("b")), 0);
@@ -159,11 +151,10 @@ static void what_is_listed_may_be_removed_meanwhile(void **state)
 	assert_int_equal(strlen(names), 2);
 }
 
-static void space_is_what_the_disk_has(void **state)
+static void space_is_what_the_disk_has(void **)
 {
 	uint64_t unused = 0;
 	uint64_t total = 0;
-	(void)state;
 
 	assert_int_equal(directory_space(home, &unused, &total), 0);
 	assert_true(unused > 0 && unused <= total);

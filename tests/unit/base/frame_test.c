@@ -22,12 +22,11 @@ static void GIVEN_FRAME(struct buffer *out, uint8_t kind, const char *body,
 	frame_seal(out, start, kind, number);
 }
 
-static void a_frame_comes_back_as_it_was(void **state)
+static void a_frame_comes_back_as_it_was(void **)
 {
 	struct buffer b = {};
 	struct frame frame;
 	size_t used;
-	(void)state;
 
 	GIVEN_FRAME(&b, 7, "hello", 0);
 	GIVEN_FRAME(&b, 8, "world!", 1);
@@ -43,12 +42,11 @@ static void a_frame_comes_back_as_it_was(void **state)
 	buffer_deinit(&b);
 }
 
-static void half_a_frame_says_how_much_it_needs(void **state)
+static void half_a_frame_says_how_much_it_needs(void **)
 {
 	struct buffer b = {};
 	struct frame frame;
 	size_t used;
-	(void)state;
 
 	GIVEN_FRAME(&b, 7, "hello", 0);
 
@@ -63,12 +61,11 @@ static void half_a_frame_says_how_much_it_needs(void **state)
 	buffer_deinit(&b);
 }
 
-static void every_flipped_bit_is_noticed(void **state)
+static void every_flipped_bit_is_noticed(void **)
 {
 	struct buffer b = {};
 	struct frame frame;
 	size_t used;
-	(void)state;
 
 	GIVEN_FRAME(&b, 7, "hello", 3);
 
@@ -82,12 +79,11 @@ static void every_flipped_bit_is_noticed(void **state)
 	buffer_deinit(&b);
 }
 
-static void a_replayed_frame_does_not_check(void **state)
+static void a_replayed_frame_does_not_check(void **)
 {
 	struct buffer b = {};
 	struct frame frame;
 	size_t used;
-	(void)state;
 
 	GIVEN_FRAME(&b, 7, "hello", 0);
 
@@ -96,12 +92,11 @@ static void a_replayed_frame_does_not_check(void **state)
 	buffer_deinit(&b);
 }
 
-static void an_oversized_length_is_refused_from_the_header_alone(void **state)
+static void an_oversized_length_is_refused_from_the_header_alone(void **)
 {
 	uint8_t header[FRAME_HEADER_BYTES] = {};
 	struct frame frame;
 	size_t used;
-	(void)state;
 
 	put_le32(header, LIMIT_FRAME_BYTES + 1);
 	header[4] = FRAME_VERSION;
@@ -111,12 +106,11 @@ static void an_oversized_length_is_refused_from_the_header_alone(void **state)
 			 STATUS_MALFORMED);
 }
 
-static void an_empty_body_is_refused(void **state)
+static void an_empty_body_is_refused(void **)
 {
 	uint8_t header[FRAME_HEADER_BYTES] = {};
 	struct frame frame;
 	size_t used;
-	(void)state;
 
 	header[4] = FRAME_VERSION;
 
@@ -125,12 +119,11 @@ static void an_empty_body_is_refused(void **state)
 			 STATUS_MALFORMED);
 }
 
-static void another_protocol_version_is_told_apart(void **state)
+static void another_protocol_version_is_told_apart(void **)
 {
 	struct buffer b = {};
 	struct frame frame;
 	size_t used;
-	(void)state;
 
 	GIVEN_FRAME(&b, 7, "hello", 0);
 	b.data[4] = FRAME_VERSION + 1;

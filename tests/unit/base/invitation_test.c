@@ -12,7 +12,7 @@
 
 #define WORD "n2-000102030405060708090a0b0c0d0eff@[fd00::1]:7000"
 
-static void pasted_invitation_is_found(void **state)
+static void pasted_invitation_is_found(void **)
 {
 	static const char *const texts[] = {
 		WORD,
@@ -24,7 +24,6 @@ static void pasted_invitation_is_found(void **state)
 		"n2 is invited; start it: raftfs --join " WORD " /mnt/raftfs",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(texts); i++) {
 		struct invitation found;
 
@@ -35,7 +34,7 @@ static void pasted_invitation_is_found(void **state)
 	}
 }
 
-static void damaged_invitation_is_not_found(void **state)
+static void damaged_invitation_is_not_found(void **)
 {
 	static const char *const texts[] = {
 		"",
@@ -45,7 +44,6 @@ static void damaged_invitation_is_not_found(void **state)
 		"n2-0001020304050607 08090a0b0c0d0eff@h:1",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(texts); i++) {
 		struct invitation found;
 

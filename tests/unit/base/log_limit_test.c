@@ -10,12 +10,11 @@
 
 #include "base/log_limit.h"
 
-static void a_flood_is_cut_until_the_next_period(void **state)
+static void a_flood_is_cut_until_the_next_period(void **)
 {
 	struct log_limit flood = {}, other = {};
 	unsigned count = 0;
 
-	(void)state;
 	for (uint64_t now_ms = 0; now_ms < 600000; now_ms += 100) {
 		count += log_limit_warn(&flood, now_ms, "flood");
 	}

@@ -125,9 +125,8 @@ static int log_to_a_hanging_system_log(void)
 	return 0;
 }
 
-static void a_system_log_that_hangs_holds_up_nobody(void **state)
+static void a_system_log_that_hangs_holds_up_nobody(void **)
 {
-	(void)state;
 	run(log_to_a_hanging_system_log);
 }
 
@@ -156,9 +155,8 @@ static int log_to_a_full_pipe(void)
 	return 0;
 }
 
-static void a_pipe_that_nobody_reads_holds_up_nobody(void **state)
+static void a_pipe_that_nobody_reads_holds_up_nobody(void **)
 {
-	(void)state;
 	run(log_to_a_full_pipe);
 }
 
@@ -174,9 +172,8 @@ static int die_with_a_full_pipe(void)
 	exit(0);
 }
 
-static void a_process_exits_although_its_lines_are_not_read(void **state)
+static void a_process_exits_although_its_lines_are_not_read(void **)
 {
-	(void)state;
 	run(die_with_a_full_pipe);
 }
 

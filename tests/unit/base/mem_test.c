@@ -9,12 +9,11 @@
 
 #include "base/mem.h"
 
-static void appending_doubles_the_capacity(void **state)
+static void appending_doubles_the_capacity(void **)
 {
 	size_t capacity = 0;
 	size_t *items = nullptr;
 
-	(void)state;
 	for (size_t i = 0; i < 1000; i++) {
 		items = mem_grow(items, &capacity, i + 1, sizeof *items);
 		items[i] = i;
@@ -26,12 +25,11 @@ static void appending_doubles_the_capacity(void **state)
 	mem_free(items);
 }
 
-static void a_large_step_gets_what_it_asks_for(void **state)
+static void a_large_step_gets_what_it_asks_for(void **)
 {
 	size_t capacity = 0;
 	char *items = mem_grow(nullptr, &capacity, 2, 1);
 
-	(void)state;
 	items = mem_grow(items, &capacity, 100, 1);
 	assert_int_equal(capacity, 100);
 	assert_ptr_equal(mem_grow(items, &capacity, 3, 1), items);

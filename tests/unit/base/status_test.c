@@ -11,10 +11,8 @@
 #include "base/check.h"
 #include "base/status.h"
 
-static void every_status_has_a_text(void **state)
+static void every_status_has_a_text(void **)
 {
-	(void)state;
-
 	for (int s = 0; s >= STATUS_SESSION_ENDED; s--) {
 		assert_non_null(status_text(s));
 		assert_string_not_equal(status_text(s), "no such status");
@@ -23,7 +21,7 @@ static void every_status_has_a_text(void **state)
 	assert_string_equal(status_text(-1000), "no such status");
 }
 
-static void each_errno_has_its_status(void **state)
+static void each_errno_has_its_status(void **)
 {
 	const struct {
 		int error;
@@ -44,7 +42,6 @@ static void each_errno_has_its_status(void **state)
 		{ENOTDIR, STATUS_IO},
 		{0, STATUS_IO}, /* a failure even if errno is 0 */
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(rows); i++) {
 		assert_int_equal(status_of_errno(rows[i].error),
@@ -52,10 +49,9 @@ static void each_errno_has_its_status(void **state)
 	}
 }
 
-static void a_failure_message_names_what_failed(void **state)
+static void a_failure_message_names_what_failed(void **)
 {
 	struct buffer problem = {};
-	(void)state;
 
 	errno = ENOSPC;
 	assert_int_equal(status_failed(&problem, "write", "/data/state"),

@@ -27,17 +27,15 @@ static void assert_named(const char *given, const char *expected)
 	assert_string_equal(name, expected);
 }
 
-static void a_thread_without_a_name_inherits_one(void **state)
+static void a_thread_without_a_name_inherits_one(void **)
 {
-	(void)state;
 	assert_int_equal(pthread_setname_np(pthread_self(), "raftfs-0.3"), 0);
 	assert_named(nullptr, "raftfs-0.3");
 }
 
 /* In some rounds, the new thread runs before its creator goes on. */
-static void a_thread_has_its_name_from_the_beginning(void **state)
+static void a_thread_has_its_name_from_the_beginning(void **)
 {
-	(void)state;
 	for (int i = 0; i < 500; i++) {
 		assert_named("raftfs-volumes", "raftfs-volumes");
 	}

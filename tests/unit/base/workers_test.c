@@ -41,12 +41,11 @@ static void start(struct workers *w)
 	workers_start(w, "raftfs-pool", 1);
 }
 
-static void a_stop_runs_what_is_queued_in_order(void **state)
+static void a_stop_runs_what_is_queued_in_order(void **)
 {
 	struct job jobs[100];
 	struct workers w;
 
-	(void)state;
 	start(&w);
 	for (int i = 0; i < 100; i++) {
 		jobs[i] = (struct job){.work.run = run};
@@ -59,13 +58,12 @@ static void a_stop_runs_what_is_queued_in_order(void **state)
 	}
 }
 
-static void later_work_waits_for_its_time(void **state)
+static void later_work_waits_for_its_time(void **)
 {
 	struct job job = {.work.run = run};
 	uint64_t began_ms = clock_ms();
 	struct workers w;
 
-	(void)state;
 	start(&w);
 	workers_submit_later(&w, &job.work);
 	assert_int_equal(sem_wait(&ended), 0);

@@ -70,11 +70,10 @@ static void a_lagging_node_ends_without_catching_up(void **state)
 
 /* While a is applied, queue one batch that begins with b, and c behind it.
  * While b is applied, c is all that waits, far from the queue's beginning. */
-static void refill(void *context, uint64_t index, struct bytes notification)
+static void refill(void *context, uint64_t, struct bytes notification)
 {
 	struct kv_fixture *fixture = context;
 
-	(void)index;
 	if (bytes_equal(notification, bytes_of_text("a"))) {
 		commit_soon(fixture, "b", 2);
 		for (size_t i = 1; i < LIMIT_APPLY_ENTRIES; i++) {

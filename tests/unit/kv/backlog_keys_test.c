@@ -14,9 +14,8 @@ enum { WAITS = 1 };
 
 static int status;
 
-static void on_ready(void *context, int result, bool fell_back)
+static void on_ready(void *, int result, bool fell_back)
 {
-	(void)context;
 	assert_false(fell_back);
 	status = result;
 }
@@ -93,10 +92,9 @@ static void a_late_answer_clears_no_key(void **state)
 }
 
 /* The first byte of an operation is its cache key. */
-static void cache_keys_of(void *context, struct bytes operation,
+static void cache_keys_of(void *, struct bytes operation,
 			  struct kv_cache_keys *cache_keys)
 {
-	(void)context;
 	*cache_keys = (struct kv_cache_keys){1, {operation.data[0]}};
 }
 

@@ -77,12 +77,11 @@ static void assert_no_ask(struct reads *r, uint64_t now)
 	assert_int_equal(barriers_ask(&r->b, now, false, &lease), 0);
 }
 
-static void barriers_that_wait_together_share_a_ticket(void **state)
+static void barriers_that_wait_together_share_a_ticket(void **)
 {
 	struct reads r;
 	struct waiter a, b;
 	uint64_t ticket;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -98,13 +97,12 @@ static void barriers_that_wait_together_share_a_ticket(void **state)
 	drop(&r);
 }
 
-static void a_barrier_never_joins_a_ticket_in_flight(void **state)
+static void a_barrier_never_joins_a_ticket_in_flight(void **)
 {
 	struct reads r;
 	struct waiter a, b;
 	uint64_t first;
 	uint64_t second;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -120,13 +118,12 @@ static void a_barrier_never_joins_a_ticket_in_flight(void **state)
 	drop(&r);
 }
 
-static void a_strict_barrier_takes_no_lease(void **state)
+static void a_strict_barrier_takes_no_lease(void **)
 {
 	struct reads r;
 	struct waiter a, b;
 	uint64_t first;
 	uint64_t second;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -142,13 +139,12 @@ static void a_strict_barrier_takes_no_lease(void **state)
 	drop(&r);
 }
 
-static void a_refusal_is_asked_again_after_a_pause(void **state)
+static void a_refusal_is_asked_again_after_a_pause(void **)
 {
 	struct reads r;
 	struct waiter a;
 	bool lease;
 	uint64_t ticket;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -165,13 +161,12 @@ static void a_refusal_is_asked_again_after_a_pause(void **state)
 	drop(&r);
 }
 
-static void a_lost_ticket_is_followed_by_another(void **state)
+static void a_lost_ticket_is_followed_by_another(void **)
 {
 	struct reads r;
 	struct waiter a;
 	uint64_t first;
 	uint64_t second;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -186,12 +181,11 @@ static void a_lost_ticket_is_followed_by_another(void **state)
 	drop(&r);
 }
 
-static void a_barrier_that_waits_too_long_cuts_the_node_off(void **state)
+static void a_barrier_that_waits_too_long_cuts_the_node_off(void **)
 {
 	struct reads r;
 	struct waiter a, b, c;
 	uint64_t ticket;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -215,11 +209,10 @@ static void a_barrier_that_waits_too_long_cuts_the_node_off(void **state)
 	drop(&r);
 }
 
-static void a_strict_barrier_fails_without_a_quorum(void **state)
+static void a_strict_barrier_fails_without_a_quorum(void **)
 {
 	struct reads r;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", true, 0);
@@ -233,11 +226,10 @@ static void a_strict_barrier_fails_without_a_quorum(void **state)
 }
 
 /* Otherwise a path of three names would take three times as long to fail. */
-static void waiting_strict_barriers_fail_when_the_node_is_cut_off(void **state)
+static void waiting_strict_barriers_fail_when_the_node_is_cut_off(void **)
 {
 	struct reads r;
 	struct waiter a, b;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -260,11 +252,10 @@ static void hear_leader(struct reads *r, uint64_t from, uint64_t end)
 
 /* The path to the status leads through the root. It must stay reachable while
  * the node catches up. */
-static void a_yielding_barrier_waits_a_second_during_catch_up(void **state)
+static void a_yielding_barrier_waits_a_second_during_catch_up(void **)
 {
 	struct reads r;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_READS(&r);
 	a = (struct waiter){&r, "a"};
@@ -280,11 +271,10 @@ static void a_yielding_barrier_waits_a_second_during_catch_up(void **state)
 
 /* A disk that stalls repeatedly looks like a series of pauses. They must not
  * each restart the whole timeout. */
-static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **state)
+static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **)
 {
 	struct reads r;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", true, 0);
@@ -299,11 +289,10 @@ static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **state)
 }
 
 /* The node must not answer after a second with data that may be of any age. */
-static void a_barrier_waits_and_then_fails_during_catch_up(void **state)
+static void a_barrier_waits_and_then_fails_during_catch_up(void **)
 {
 	struct reads r;
 	struct waiter a, b, s;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -326,12 +315,11 @@ static void a_barrier_waits_and_then_fails_during_catch_up(void **state)
 }
 
 /* The answer is queued behind the entries that the node has yet to receive. */
-static void a_slow_answer_of_a_leader_that_is_heard_is_waited_for(void **state)
+static void a_slow_answer_of_a_leader_that_is_heard_is_waited_for(void **)
 {
 	struct reads r;
 	struct waiter a;
 	uint64_t ticket;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -345,11 +333,10 @@ static void a_slow_answer_of_a_leader_that_is_heard_is_waited_for(void **state)
 	drop(&r);
 }
 
-static void reads_fall_back_if_the_leader_is_lost_during_catch_up(void **state)
+static void reads_fall_back_if_the_leader_is_lost_during_catch_up(void **)
 {
 	struct reads r;
 	struct waiter a, s;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -367,11 +354,10 @@ static void reads_fall_back_if_the_leader_is_lost_during_catch_up(void **state)
 	drop(&r);
 }
 
-static void hearing_a_leader_ends_the_cut_off_state(void **state)
+static void hearing_a_leader_ends_the_cut_off_state(void **)
 {
 	struct reads r;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_READS(&r);
 	barriers_heard(&r.b, 100);
@@ -389,11 +375,10 @@ static void hearing_a_leader_ends_the_cut_off_state(void **state)
 
 /* Otherwise the read would fail before the node knows that there is no leader.
  * However short the timeout, a leader may be late by an election timeout. */
-static void with_a_short_timeout_it_falls_back_instead_of_failing(void **state)
+static void with_a_short_timeout_it_falls_back_instead_of_failing(void **)
 {
 	struct reads r;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_READS(&r);
 	barriers_init(&r.b, 300);
@@ -410,11 +395,10 @@ static void with_a_short_timeout_it_falls_back_instead_of_failing(void **state)
 
 /* See barrier.h, B4. If that applies for another reason, too, it still does
  * when the node reaches the index. */
-static void reads_fall_back_only_once_served_entries_are_reapplied(void **state)
+static void reads_fall_back_only_once_served_entries_are_reapplied(void **)
 {
 	struct reads r;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_READS(&r);
 	barriers_set_shown(&r.b, 7);
@@ -434,14 +418,13 @@ static void reads_fall_back_only_once_served_entries_are_reapplied(void **state)
 	drop(&r);
 }
 
-static void an_interrupted_barrier_is_answered_at_once(void **state)
+static void an_interrupted_barrier_is_answered_at_once(void **)
 {
 	struct reads r;
 	struct waiter a, b;
 	uint64_t first;
 	uint64_t second;
 	uint64_t ticket;
-	(void)state;
 
 	GIVEN_READS(&r);
 	first = add(&r, &a, "a", false, 0);
@@ -457,11 +440,10 @@ static void an_interrupted_barrier_is_answered_at_once(void **state)
 	drop(&r);
 }
 
-static void tickets_in_flight_are_bounded(void **state)
+static void tickets_in_flight_are_bounded(void **)
 {
 	struct reads r;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_READS(&r);
 	add(&r, &a, "a", false, 0);
@@ -473,12 +455,11 @@ static void tickets_in_flight_are_bounded(void **state)
 	drop(&r);
 }
 
-static void a_leader_behind_a_slow_link_may_be_silent_longer(void **state)
+static void a_leader_behind_a_slow_link_may_be_silent_longer(void **)
 {
 	struct reads r;
 	struct waiter a;
 
-	(void)state;
 	GIVEN_READS(&r);
 	r.b.has_slow_link = true;
 	barriers_heard(&r.b, 1000);

@@ -59,9 +59,8 @@ struct cluster {
 
 /* --- Lifecycle ------------------------------------------------------------ */
 
-static void on_failed(void *context, const char *line)
+static void on_failed(void *, const char *line)
 {
-	(void)context;
 	fprintf(stderr, "node failed: %s\n", line);
 	abort();
 }
@@ -139,12 +138,11 @@ static int teardown(void **state)
 
 /* --- Writing -------------------------------------------------------------- */
 
-static void on_done(void *context, int status, struct bytes result)
+static void on_done(void *context, int status, struct bytes)
 {
 	struct operation *o = context;
 	struct cluster *c = o->member->cluster;
 
-	(void)result;
 	pthread_mutex_lock(&c->lock);
 	o->status = status;
 	o->member->waiting--;

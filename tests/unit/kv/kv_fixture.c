@@ -82,9 +82,8 @@ static int peek_memory(void *context, const char *path, struct store **store,
 	return 0;
 }
 
-static void on_failed(void *context, const char *line)
+static void on_failed(void *, const char *line)
 {
-	(void)context;
 	fail_msg("%s", line);
 }
 
@@ -216,12 +215,10 @@ static void on_ready(void *context, int status, bool fell_back)
 	pthread_mutex_unlock(&w->fixture->lock);
 }
 
-void kv_fixture_notified(void *context, uint64_t index,
-			 struct bytes notification)
+void kv_fixture_notified(void *context, uint64_t, struct bytes notification)
 {
 	struct kv_fixture *fixture = context;
 
-	(void)index;
 	pthread_mutex_lock(&fixture->lock);
 	buffer_printf(&fixture->told, "(%.*s) ", (int)notification.size,
 		      (const char *)notification.data);

@@ -591,9 +591,8 @@ static void a_missing_or_damaged_marker_is_refused(void **state)
 	assert_refused(fixture, "missing");
 }
 
-static void on_refused(void *context, int status, const char *text)
+static void on_refused(void *context, int status, const char *)
 {
-	(void)text;
 	*(int *)context = status;
 }
 
@@ -622,9 +621,8 @@ static void a_node_that_closes_refuses_requests_at_once(void **state)
 
 static sem_t check_has_begun, check_may_end;
 
-static int check_slowly(struct kv_reader *r, struct buffer *problem)
+static int check_slowly(struct kv_reader *, struct buffer *)
 {
-	(void)r, (void)problem;
 	sem_post(&check_has_begun);
 	sem_wait(&check_may_end);
 	return 0;

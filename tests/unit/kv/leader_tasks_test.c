@@ -192,9 +192,8 @@ static char told[32];
 static bool is_overtaken; /* an older report arrives during gc() */
 static struct kv_fixture *gc_fixture;
 
-static void ask_about_5(void *context, const struct kv_gc *t)
+static void ask_about_5(void *, const struct kv_gc *t)
 {
-	(void)context;
 	if (is_overtaken) {
 		hear_alive(gc_fixture, (struct alive){.applied = 2});
 	}
@@ -296,9 +295,8 @@ static void without_a_lease_the_tasks_go_on(void **state)
 static atomic_uint_fast64_t timer_index;
 static atomic_bool has_timer_passed;
 
-static void timers(void *context, struct kv_timers *t)
+static void timers(void *, struct kv_timers *t)
 {
-	(void)context;
 	if (timer_index != 0 && t->has_passed(t, timer_index, 3000)) {
 		has_timer_passed = true;
 	}

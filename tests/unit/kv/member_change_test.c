@@ -18,11 +18,10 @@ struct asker {
 };
 
 static void on_changed(void *context, int status, const char *text,
-		       const struct member_invited *invited)
+		       const struct member_invited *)
 {
 	struct asker *a = context;
 
-	(void)invited;
 	a->answers++;
 	a->status = status;
 	(void)snprintf(a->text, sizeof a->text, "%s", text);

@@ -247,18 +247,16 @@ static struct core_cluster {
 	struct buffer calls;
 } core_cluster;
 
-static enum kv_staging classify(struct kv_reader *r, uint64_t id)
+static enum kv_staging classify(struct kv_reader *, uint64_t id)
 {
-	(void)r;
 	buffer_printf(&core_cluster.calls, "classify%u ", (unsigned)id);
 	return id == 10	  ? KV_STAGED
 	       : id == 11 ? KV_NEVER_STAGED
 			  : KV_NOT_STAGED;
 }
 
-static bool name_objects(void *context, struct kv_usage_scan *c)
+static bool name_objects(void *, struct kv_usage_scan *c)
 {
-	(void)context;
 	buffer_printf(&core_cluster.calls, "scan ");
 	for (uint64_t i = 0; i < core_cluster.deleted_count; i++) {
 		assert_true(c->deleted(c, 100 + i, 2));
@@ -270,16 +268,14 @@ static bool name_objects(void *context, struct kv_usage_scan *c)
 	return !core_cluster.is_unreadable;
 }
 
-static uint64_t on_settled(void *context)
+static uint64_t on_settled(void *)
 {
-	(void)context;
 	buffer_printf(&core_cluster.calls, "settled ");
 	return core_cluster.settled;
 }
 
-static bool on_uses(void *context, uint64_t id)
+static bool on_uses(void *, uint64_t id)
 {
-	(void)context;
 	buffer_printf(&core_cluster.calls, "uses%u ", (unsigned)id);
 	if (core_cluster.stall_ms > 0) {
 		fakenode_sleep(core_cluster.fixture->node,

@@ -114,12 +114,11 @@ static void assert_only_the_first_is_in_the_background(struct told *t)
 /* --- Promises ------------------------------------------------------------- */
 
 /* No read lease is charged for it (raft/extensions/read_lease.h, RL5). */
-static void a_proposal_without_a_callback_is_in_the_background(void **state)
+static void a_proposal_without_a_callback_is_in_the_background(void **)
 {
 	struct told t;
 	struct waiter a;
 	int status = 0;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, 7);
@@ -137,11 +136,10 @@ static void a_proposal_without_a_callback_is_in_the_background(void **state)
 	drop(&t);
 }
 
-static void a_proposal_waits_for_a_session(void **state)
+static void a_proposal_waits_for_a_session(void **)
 {
 	struct told t;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	add(&t, &a, "a");
@@ -156,11 +154,10 @@ static void a_proposal_waits_for_a_session(void **state)
 	drop(&t);
 }
 
-static void low_is_the_lowest_number_unanswered(void **state)
+static void low_is_the_lowest_number_unanswered(void **)
 {
 	struct told t;
 	struct waiter a, b, c, d;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -179,11 +176,10 @@ static void low_is_the_lowest_number_unanswered(void **state)
 	drop(&t);
 }
 
-static void a_lost_route_resends_under_the_same_number(void **state)
+static void a_lost_route_resends_under_the_same_number(void **)
 {
 	struct told t;
 	struct waiter a, b, c;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -204,11 +200,10 @@ static void a_lost_route_resends_under_the_same_number(void **state)
 	drop(&t);
 }
 
-static void an_applied_proposal_is_not_resent(void **state)
+static void an_applied_proposal_is_not_resent(void **)
 {
 	struct told t;
 	struct waiter a, b;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -226,13 +221,12 @@ static void an_applied_proposal_is_not_resent(void **state)
 }
 
 /* A copy in a log does not change when its proposal is offered again. */
-static void a_second_copy_is_another_entry(void **state)
+static void a_second_copy_is_another_entry(void **)
 {
 	struct told t;
 	struct waiter a, b;
 	struct entry *first;
 	struct entry *second;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -252,11 +246,10 @@ static void a_second_copy_is_another_entry(void **state)
 	drop(&t);
 }
 
-static void an_unsent_proposal_times_out(void **state)
+static void an_unsent_proposal_times_out(void **)
 {
 	struct told t;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	add(&t, &a, "a");
@@ -272,11 +265,10 @@ static void an_unsent_proposal_times_out(void **state)
 	drop(&t);
 }
 
-static void a_sent_proposal_has_an_unknown_outcome_at_the_deadline(void **state)
+static void a_sent_proposal_has_an_unknown_outcome_at_the_deadline(void **)
 {
 	struct told t;
 	struct waiter a, b;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -297,11 +289,10 @@ static void a_sent_proposal_has_an_unknown_outcome_at_the_deadline(void **state)
 	drop(&t);
 }
 
-static void the_end_of_the_session_gives_a_new_number(void **state)
+static void the_end_of_the_session_gives_a_new_number(void **)
 {
 	struct told t;
 	struct waiter a, b, c;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -327,12 +318,10 @@ static void the_end_of_the_session_gives_a_new_number(void **state)
 
 /* The end of the session was applied before any copy of the proposal. So the
  * proposal certainly had no effect. */
-static void
-a_timeout_after_the_session_ended_is_a_definite_failure(void **state)
+static void a_timeout_after_the_session_ended_is_a_definite_failure(void **)
 {
 	struct told t;
 	struct waiter a;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -349,14 +338,13 @@ a_timeout_after_the_session_ended_is_a_definite_failure(void **state)
 }
 
 /* kv/propose.h, P3a: only a snapshot shows that the session has ended. */
-static void proposals_of_a_lost_session_have_an_unknown_outcome(void **state)
+static void proposals_of_a_lost_session_have_an_unknown_outcome(void **)
 {
 	struct told t;
 	struct waiter a;
 	struct waiter b;
 	struct waiter c;
 	struct waiter d;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	(void)add(&t, &a, "a");
@@ -381,11 +369,10 @@ static void proposals_of_a_lost_session_have_an_unknown_outcome(void **state)
 	drop(&t);
 }
 
-static void a_suspended_session_hands_nothing_over(void **state)
+static void a_suspended_session_hands_nothing_over(void **)
 {
 	struct told t;
 	struct waiter a, b;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -402,12 +389,11 @@ static void a_suspended_session_hands_nothing_over(void **state)
 	drop(&t);
 }
 
-static void an_interrupt_answers_an_unsent_proposal_at_once(void **state)
+static void an_interrupt_answers_an_unsent_proposal_at_once(void **)
 {
 	struct told t;
 	struct waiter a;
 	uint64_t id;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	id = add(&t, &a, "a");
@@ -420,14 +406,13 @@ static void an_interrupt_answers_an_unsent_proposal_at_once(void **state)
 	drop(&t);
 }
 
-static void an_interrupt_gives_a_sent_proposal_a_second(void **state)
+static void an_interrupt_gives_a_sent_proposal_a_second(void **)
 {
 	struct told t;
 	struct waiter a, b;
 	uint64_t first;
 	uint64_t second;
 	int status;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -450,11 +435,10 @@ static void an_interrupt_gives_a_sent_proposal_a_second(void **state)
 	drop(&t);
 }
 
-static void the_window_bounds_what_is_handed_over(void **state)
+static void the_window_bounds_what_is_handed_over(void **)
 {
 	struct told t;
 	static struct waiter many[LIMIT_WINDOW_PROPOSALS + 1];
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -474,7 +458,7 @@ static void the_window_bounds_what_is_handed_over(void **state)
 	drop(&t);
 }
 
-static void large_proposals_wait_for_space(void **state)
+static void large_proposals_wait_for_space(void **)
 {
 	struct told t;
 	struct waiter w[20];
@@ -482,7 +466,6 @@ static void large_proposals_wait_for_space(void **state)
 	size_t taken = 0;
 	struct entry *e;
 	int status;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);
@@ -502,14 +485,13 @@ static void large_proposals_wait_for_space(void **state)
 	free(megabyte);
 }
 
-static void what_is_too_big_or_too_many_is_refused(void **state)
+static void what_is_too_big_or_too_many_is_refused(void **)
 {
 	struct told t;
 	uint8_t *bytes = calloc(1, LIMIT_ENTRY_BYTES);
 	struct waiter w = {&t, "w"};
 	int status = 0;
 	size_t count = 0;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	assert_int_equal(proposals_add(t.p, bytes_of(bytes, LIMIT_ENTRY_BYTES),
@@ -528,11 +510,10 @@ static void what_is_too_big_or_too_many_is_refused(void **state)
 	free(bytes);
 }
 
-static void closing_tells_failed_from_unknown_outcomes(void **state)
+static void closing_tells_failed_from_unknown_outcomes(void **)
 {
 	struct told t;
 	struct waiter a, b;
-	(void)state;
 
 	GIVEN_PROPOSALS(&t);
 	proposals_open(t.p, SESSION);

@@ -22,40 +22,35 @@ uint64_t clock_ms(void)
 	return now_ms;
 }
 
-raft_ms node_read_lease(const struct node *node)
+raft_ms node_read_lease(const struct node *)
 {
-	(void)node;
 	return until_ms;
 }
 
-void node_want_read_lease(struct node *node, bool wanted)
+void node_want_read_lease(struct node *, bool wanted)
 {
-	(void)node;
 	is_wanted = wanted;
 }
 
-void node_log(const struct node *node, raft_index *base, raft_index *commit,
+void node_log(const struct node *, raft_index *base, raft_index *commit,
 	      raft_index *last)
 {
-	(void)node;
 	*base = 0;
 	*commit = 8;
 	*last = 10;
 }
 
 /* Each byte of an operation is a cache key. */
-static void cache_keys_of(void *context, struct bytes operation,
+static void cache_keys_of(void *, struct bytes operation,
 			  struct kv_cache_keys *cache_keys)
 {
-	(void)context;
 	for (size_t i = 0; i < operation.size; i++) {
 		cache_keys->at[cache_keys->count++] = operation.data[i];
 	}
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	kv = mem_zalloc(sizeof *kv);
 	kv->machine.cache_keys = cache_keys_of;
 	now_ms = 1000;
@@ -66,9 +61,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	kv_read_lease_deinit(&kv->read_lease);
 	mem_free(kv);
 	return 0;
@@ -95,10 +89,8 @@ static uint64_t covers(uint64_t cache_key, uint64_t since)
 			     since);
 }
 
-static void nothing_is_covered_without_a_lease(void **state)
+static void nothing_is_covered_without_a_lease(void **)
 {
-	(void)state;
-
 	atomic_store(&kv->applied, 10);
 	assert_int_equal(covers('a', 10), 1400);
 	assert_true(kv_read_lease_covers_all(kv));
@@ -107,10 +99,8 @@ static void nothing_is_covered_without_a_lease(void **state)
 	assert_false(kv_read_lease_covers_all(kv));
 }
 
-static void an_entry_uncovers_only_its_cache_keys(void **state)
+static void an_entry_uncovers_only_its_cache_keys(void **)
 {
-	(void)state;
-
 	atomic_store(&kv->applied, 10);
 	append(11, "ab");
 	append_entry(12, command_init_root(bytes_of_text("c")));
@@ -122,46 +112,36 @@ static void an_entry_uncovers_only_its_cache_keys(void **state)
 	assert_false(kv_read_lease_covers_all(kv));
 }
 
-static void a_read_from_before_an_entry_stays_uncovered(void **state)
+static void a_read_from_before_an_entry_stays_uncovered(void **)
 {
-	(void)state;
-
 	append(11, "a");
 	atomic_store(&kv->applied, 11);
 	assert_false(covers('a', 10));
 }
 
-static void other_entries_uncover_no_cache_key(void **state)
+static void other_entries_uncover_no_cache_key(void **)
 {
-	(void)state;
-
 	append_entry(11, entry_new(ENTRY_NOOP, "", 0));
 	append_entry(12, command_verify(false));
 	append_entry(13, entry_new(ENTRY_COMMAND, "a", 1)); /* malformed */
 	assert_true(covers('a', 10));
 }
 
-static void the_log_at_the_start_may_change_anything(void **state)
+static void the_log_at_the_start_may_change_anything(void **)
 {
-	(void)state;
-
 	assert_false(covers('a', 9));
 	assert_true(covers('a', 10));
 }
 
-static void a_snapshot_may_change_anything(void **state)
+static void a_snapshot_may_change_anything(void **)
 {
-	(void)state;
-
 	kv_read_lease_on_load(kv, 50);
 	assert_false(covers('a', 10));
 	assert_true(covers('a', 50));
 }
 
-static void a_truncation_keeps_earlier_entries_in_force(void **state)
+static void a_truncation_keeps_earlier_entries_in_force(void **)
 {
-	(void)state;
-
 	append(11, "a");
 	append(12, "b");
 	append(13, "a");
@@ -170,23 +150,20 @@ static void a_truncation_keeps_earlier_entries_in_force(void **state)
 	assert_true(covers('a', 12));
 }
 
-static void on_revoke(void *context, const struct kv_cache_keys *cache_keys)
+static void on_revoke(void *, const struct kv_cache_keys *cache_keys)
 {
-	(void)context;
 	revoked = cache_keys->at[0];
 	assert_false(covers(revoked, 10));
 }
 
-static bool has_revoked(void *context)
+static bool has_revoked(void *)
 {
-	(void)context;
 	return is_revoked;
 }
 
-static void the_cache_revokes_when_it_can_promise_no_more(void **state)
+static void the_cache_revokes_when_it_can_promise_no_more(void **)
 {
 	const struct kv_cache cache = {nullptr, on_revoke, has_revoked};
-	(void)state;
 
 	kv_set_cache(kv, &cache);
 	append(11, "a");
@@ -202,11 +179,10 @@ static void the_cache_revokes_when_it_can_promise_no_more(void **state)
 	assert_true(kv_read_lease_has_revoked(kv));
 }
 
-static void the_end_of_a_session_may_change_anything(void **state)
+static void the_end_of_a_session_may_change_anything(void **)
 {
 	const struct kv_cache cache = {nullptr, on_revoke, has_revoked};
 	const struct session_owner owner = {1, 1, 1};
-	(void)state;
 
 	kv_set_cache(kv, &cache);
 	append_entry(11, command_end(1));
@@ -227,10 +203,8 @@ static bool wants_at(uint64_t ms)
 	return is_wanted;
 }
 
-static void a_lease_is_wanted_for_a_while_after_a_read(void **state)
+static void a_lease_is_wanted_for_a_while_after_a_read(void **)
 {
-	(void)state;
-
 	assert_true(covers('a', 10)); /* that is no read */
 	assert_false(wants_at(1000));
 	assert_true(kv_is_fresh(kv, &(struct kv_cache_keys){}, 10));
@@ -240,10 +214,8 @@ static void a_lease_is_wanted_for_a_while_after_a_read(void **state)
 	assert_false(wants_at(3000));
 }
 
-static void no_lease_is_wanted_below_its_level(void **state)
+static void no_lease_is_wanted_below_its_level(void **)
 {
-	(void)state;
-
 	kv->level = LEVEL_READ_LEASES - 1;
 	kv_read_lease_use(kv);
 	assert_false(wants_at(1000));

@@ -14,11 +14,8 @@
 static struct kv_resume_point resume_point;
 static struct kv_saved_result saved_result;
 
-static void ignore(void *context, int status, struct bytes result)
+static void ignore(void *, int, struct bytes)
 {
-	(void)context;
-	(void)status;
-	(void)result;
 }
 
 /* Return the entry of the proposal "a", which is on its way to the leader. */

@@ -157,11 +157,10 @@ static void overwrites_go_on_until_the_own_margin_is_gone(void **state)
 	}
 }
 
-static void count_answer(void *context, int status, struct bytes result)
+static void count_answer(void *context, int status, struct bytes)
 {
 	atomic_uint *counts = context;
 
-	(void)result;
 	counts[status == 0 ? 0 : status == STATUS_NO_SPACE ? 1 : 2]++;
 }
 

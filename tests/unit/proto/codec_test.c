@@ -28,11 +28,10 @@ static void GIVEN_COMMAND(struct buffer *out, uint64_t session,
 	codec_encode(out, kv_Command_fields, &m, 64);
 }
 
-static void a_message_is_appended(void **state)
+static void a_message_is_appended(void **)
 {
 	struct buffer out = {};
 	kv_Command m = kv_Command_init_zero;
-	(void)state;
 
 	buffer_append(&out, "head", 4);
 	GIVEN_COMMAND(&out, 7, "x");
@@ -43,12 +42,11 @@ static void a_message_is_appended(void **state)
 	buffer_deinit(&out);
 }
 
-static void a_long_field_is_found_where_it_lies(void **state)
+static void a_long_field_is_found_where_it_lies(void **)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
-	(void)state;
 
 	GIVEN_COMMAND(&out, 7, "operation");
 	codec_take(&m.operation, &slice, buffer_bytes(&out));
@@ -60,12 +58,11 @@ static void a_long_field_is_found_where_it_lies(void **state)
 	buffer_deinit(&out);
 }
 
-static void an_empty_field_is_left_out(void **state)
+static void an_empty_field_is_left_out(void **)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
-	(void)state;
 
 	GIVEN_COMMAND(&out, 7, "");
 	codec_take(&m.operation, &slice, buffer_bytes(&out));
@@ -77,12 +74,11 @@ static void an_empty_field_is_left_out(void **state)
 }
 
 /* The caller also learns how often the field occurred. */
-static void the_last_of_several_counts(void **state)
+static void the_last_of_several_counts(void **)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
-	(void)state;
 
 	GIVEN_COMMAND(&out, 7, "first");
 	GIVEN_COMMAND(&out, 8, "second");
@@ -95,24 +91,22 @@ static void the_last_of_several_counts(void **state)
 }
 
 /* nanopb hands such a field over in a copy that does not outlive the call. */
-static void a_field_of_a_wrong_type_is_refused(void **state)
+static void a_field_of_a_wrong_type_is_refused(void **)
 {
 	static const uint8_t body[] = {
 		kv_Command_operation_tag << 3 | PB_WT_VARINT, 5};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
-	(void)state;
 
 	codec_take(&m.operation, &slice, bytes_of(body, sizeof body));
 	assert_false(decode(bytes_of(body, sizeof body), &m));
 }
 
-static void what_ends_within_the_field_is_refused(void **state)
+static void what_ends_within_the_field_is_refused(void **)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
 	kv_Command m = kv_Command_init_zero;
-	(void)state;
 
 	GIVEN_COMMAND(&out, 7, "operation");
 	out.size--;

@@ -68,10 +68,8 @@ static void wait_quiet(void)
 	single_core_clock(&s, s.config.election_ms);
 }
 
-static void row_64_a_rolled_back_node_does_not_stand(void **state)
+static void row_64_a_rolled_back_node_does_not_stand(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	given_acked_index();
 	assert_int_equal(single_core_status(&s).lost.index, 9);
@@ -80,10 +78,8 @@ static void row_64_a_rolled_back_node_does_not_stand(void **state)
 	single_core_deinit(&s);
 }
 
-static void row_64_a_rolled_back_node_votes_only_for_complete_logs(void **state)
+static void row_64_a_rolled_back_node_votes_only_for_complete_logs(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	given_acked_index();
 	connect(3, (struct raft_greeting){.term = 3});
@@ -96,7 +92,7 @@ static void row_64_a_rolled_back_node_votes_only_for_complete_logs(void **state)
 }
 
 /* Only the candidate knows of the lost entry, and its own log lacks it too. */
-static void a_vote_request_carries_an_acked_index(void **state)
+static void a_vote_request_carries_an_acked_index(void **)
 {
 	struct raft_msg ask = {
 		.kind = RAFT_VOTE,
@@ -105,7 +101,6 @@ static void a_vote_request_carries_an_acked_index(void **state)
 		.pos = {3, 8},
 		.acked_index = {1, 3, {3, 9}},
 	};
-	(void)state;
 
 	given_restart(3, false);
 	wait_quiet();
@@ -114,10 +109,8 @@ static void a_vote_request_carries_an_acked_index(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_candidate_withdraws_when_told_of_its_rollback(void **state)
+static void a_candidate_withdraws_when_told_of_its_rollback(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
 	assert_int_equal(single_core_status(&s).role, RAFT_PRECANDIDATE);
@@ -129,10 +122,8 @@ static void a_candidate_withdraws_when_told_of_its_rollback(void **state)
 	single_core_deinit(&s);
 }
 
-static void it_is_a_normal_member_once_its_log_is_back(void **state)
+static void it_is_a_normal_member_once_its_log_is_back(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	given_acked_index();
 	connect(3, (struct raft_greeting){.term = 3});
@@ -151,10 +142,8 @@ static void it_is_a_normal_member_once_its_log_is_back(void **state)
 
 /* The acked index of node 2 is from T2 and the disk is from T3. So the log was
  * truncated since. */
-static void a_log_that_was_cut_has_lost_nothing(void **state)
+static void a_log_that_was_cut_has_lost_nothing(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	connect(2, (struct raft_greeting){.acked_index = {1, 2, {2, 9}}});
 	assert_int_equal(single_core_status(&s).lost.index, 0);
@@ -166,10 +155,8 @@ static void a_log_that_was_cut_has_lost_nothing(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_leader_rolled_back_with_its_memory_resigns(void **state)
+static void a_leader_rolled_back_with_its_memory_resigns(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s);
 	connect(3, (struct raft_greeting){.acked_index = {1, 2, {2, 9}}});
@@ -179,10 +166,9 @@ static void a_leader_rolled_back_with_its_memory_resigns(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_loss_is_known_to_the_next_start(void **state)
+static void a_loss_is_known_to_the_next_start(void **)
 {
 	struct raft_acked_index acked_indexes[LIMIT_PEERS];
-	(void)state;
 
 	given_restart(3, false);
 	given_acked_index();
@@ -197,10 +183,9 @@ static void a_loss_is_known_to_the_next_start(void **state)
 
 /* Term 7 is on the disk. A crash would lose the entries again, and an acked index
  * of term 3 would then have no effect. */
-static void a_loss_is_kept_until_the_entries_are_durable(void **state)
+static void a_loss_is_kept_until_the_entries_are_durable(void **)
 {
 	struct raft_acked_index acked_indexes[LIMIT_PEERS];
-	(void)state;
 
 	given_restart(3, false);
 	given_acked_index();
@@ -219,10 +204,9 @@ static void a_loss_is_kept_until_the_entries_are_durable(void **state)
 }
 
 /* The leader of term 8 replaces entry 10 while none of the entries is durable. */
-static void a_truncation_does_not_make_up_for_a_loss(void **state)
+static void a_truncation_does_not_make_up_for_a_loss(void **)
 {
 	struct raft_acked_index acked_indexes[LIMIT_PEERS];
-	(void)state;
 
 	given_restart(3, false);
 	given_acked_index();
@@ -239,10 +223,8 @@ static void a_truncation_does_not_make_up_for_a_loss(void **state)
 
 /* The reply to the leader of term 4 waits for a save, and is sent even though the
  * entry has been replaced by then. */
-static void an_entry_that_was_cut_before_its_save_is_no_loss(void **state)
+static void an_entry_that_was_cut_before_its_save_is_no_loss(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	single_core_append(&s, 4, POS(3, 3), 0, LOG(4));
 	single_core_append(&s, 5, POS(3, 3), 0, LOG(3));
@@ -254,7 +236,7 @@ static void an_entry_that_was_cut_before_its_save_is_no_loss(void **state)
 
 /* The node has learned of a loss in term 1, and has restarted in term 3. Node 3
  * knows that it has lost even more. */
-static void a_further_acked_index_does_not_hide_a_loss(void **state)
+static void a_further_acked_index_does_not_hide_a_loss(void **)
 {
 	static const struct raft_acked_index saved = {1, 3, {1, 5}};
 	struct raft_boot boot = {
@@ -263,7 +245,6 @@ static void a_further_acked_index_does_not_hide_a_loss(void **state)
 		.acked_indexes = &saved,
 		.acked_index_count = 1,
 	};
-	(void)state;
 
 	single_core_init(&s, 3, 3, 0, EMPTY);
 	boot.now = s.now;
@@ -289,10 +270,9 @@ static void acknowledge(raft_id from, raft_index match)
 					   .round = 1});
 }
 
-static void heartbeats_spread_what_members_acknowledged(void **state)
+static void heartbeats_spread_what_members_acknowledged(void **)
 {
 	raft_index told[4] = {};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s); /* entry 2 */
@@ -314,10 +294,8 @@ static void heartbeats_spread_what_members_acknowledged(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_leader_that_resigned_still_knows(void **state)
+static void a_leader_that_resigned_still_knows(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s);
 	acknowledge(2, 2);
@@ -328,10 +306,8 @@ static void a_leader_that_resigned_still_knows(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_leader_that_compacted_still_knows(void **state)
+static void a_leader_that_compacted_still_knows(void **)
 {
-	(void)state;
-
 	single_core_init_leader(&s);
 	single_core_propose(&s);
 	single_core_save_newest(&s);
@@ -349,10 +325,8 @@ static void a_leader_that_compacted_still_knows(void **state)
 
 static const struct raft_greeting plain = {.term = 3, .last = {3, 3}};
 
-static void an_old_disk_waits_for_every_voter(void **state)
+static void an_old_disk_waits_for_every_voter(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	wait_quiet();
@@ -365,10 +339,8 @@ static void an_old_disk_waits_for_every_voter(void **state)
 	single_core_deinit(&s);
 }
 
-static void an_old_disk_goes_on_without_those_who_never_come(void **state)
+static void an_old_disk_goes_on_without_those_who_never_come(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	single_core_clock(&s, 59999);
@@ -382,10 +354,8 @@ static void an_old_disk_goes_on_without_those_who_never_come(void **state)
 }
 
 /* The disk may have lost more entries than node 2 knows of. */
-static void a_rolled_back_node_waits_for_every_voter(void **state)
+static void a_rolled_back_node_waits_for_every_voter(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	given_acked_index();
 	single_core_clock(&s, 59999);
@@ -397,10 +367,8 @@ static void a_rolled_back_node_waits_for_every_voter(void **state)
 
 /* Node 3 has an entry that no acked index covers. This node may have
  * acknowledged it. */
-static void an_old_disk_votes_for_the_longest_log_it_has_met(void **state)
+static void an_old_disk_votes_for_the_longest_log_it_has_met(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	connect(3, (struct raft_greeting){.term = 6, .last = {3, 4}});
@@ -412,10 +380,8 @@ static void an_old_disk_votes_for_the_longest_log_it_has_met(void **state)
 }
 
 /* The node may have led or voted in T4. */
-static void an_old_disk_does_not_stand_in_a_forgotten_term(void **state)
+static void an_old_disk_does_not_stand_in_a_forgotten_term(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	connect(3, (struct raft_greeting){.term = 4, .last = {3, 3}});
@@ -428,10 +394,8 @@ static void an_old_disk_does_not_stand_in_a_forgotten_term(void **state)
 }
 
 /* Node 3 may have led in T4, with the vote that this node has forgotten. */
-static void a_late_heartbeat_does_not_end_the_wait_for_a_voter(void **state)
+static void a_late_heartbeat_does_not_end_the_wait_for_a_voter(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
@@ -445,10 +409,8 @@ static void a_late_heartbeat_does_not_end_the_wait_for_a_voter(void **state)
 
 /* This node may have committed entry 4 early. Its leader, node 3, has no acked
  * index for that if the acknowledgment was lost. */
-static void an_old_disk_waits_until_it_has_caught_up(void **state)
+static void an_old_disk_waits_until_it_has_caught_up(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	connect(3, (struct raft_greeting){.term = 3, .last = {3, 4}});
@@ -466,11 +428,8 @@ static void an_old_disk_waits_until_it_has_caught_up(void **state)
 }
 
 /* The same with an image that is too new to be noticed. Node 3 has stepped down. */
-static void
-a_restarted_node_votes_only_for_logs_with_an_open_offer(void **state)
+static void a_restarted_node_votes_only_for_logs_with_an_open_offer(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	connect(3, (struct raft_greeting){
 			   .term = 3, .last = {3, 5}, .open_offer = {3, 4}});
@@ -485,10 +444,9 @@ a_restarted_node_votes_only_for_logs_with_an_open_offer(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_disk_stays_old_until_the_entries_are_durable(void **state)
+static void a_disk_stays_old_until_the_entries_are_durable(void **)
 {
 	raft_seq seq;
-	(void)state;
 
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){.term = 3, .last = {3, 4}});
@@ -506,10 +464,8 @@ static void a_disk_stays_old_until_the_entries_are_durable(void **state)
 }
 
 /* The node may have voted in term 4, and its wait has run out. */
-static void a_disk_stays_old_while_it_could_vote_twice(void **state)
+static void a_disk_stays_old_while_it_could_vote_twice(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){.term = 4, .last = {4, 4}});
 	single_core_clock(&s, 60000);
@@ -569,10 +525,9 @@ static bool confirms(raft_index commit)
 }
 
 /* This node may have voted in T4 for node 3. Node 2 need not know of that leader. */
-static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **state)
+static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **)
 {
 	struct raft_msg reply;
-	(void)state;
 
 	given_restart(3, true);
 	connect(2, plain);
@@ -587,10 +542,9 @@ static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_normal_restart_counts_at_once(void **state)
+static void a_normal_restart_counts_at_once(void **)
 {
 	struct raft_msg reply;
-	(void)state;
 
 	given_restart(3, false);
 	reply = reply_to_entries(4);
@@ -603,10 +557,8 @@ static void a_normal_restart_counts_at_once(void **state)
 }
 
 /* The entries that it lacks may name another voter. */
-static void an_old_disk_counts_with_all_voters_and_the_log(void **state)
+static void an_old_disk_counts_with_all_voters_and_the_log(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){
 			   .term = 3, .last = {3, 5}, .members_index = 4});
@@ -619,10 +571,8 @@ static void an_old_disk_counts_with_all_voters_and_the_log(void **state)
 }
 
 /* Otherwise a leader that needs this node would resign during each attempt to catch it up. */
-static void an_old_disk_that_knows_the_voters_counts_while_it_lags(void **state)
+static void an_old_disk_that_knows_the_voters_counts_while_it_lags(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){.term = 3, .last = {3, 900}});
 	assert_false(confirms(900));
@@ -631,10 +581,8 @@ static void an_old_disk_that_knows_the_voters_counts_while_it_lags(void **state)
 	single_core_deinit(&s);
 }
 
-static void an_old_disk_counts_after_a_minute_without_a_voter(void **state)
+static void an_old_disk_counts_after_a_minute_without_a_voter(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	single_core_clock(&s, 59999);
@@ -645,10 +593,8 @@ static void an_old_disk_counts_after_a_minute_without_a_voter(void **state)
 }
 
 /* Node 3 may lead in T4 with this node's vote. That is so after the wait, too. */
-static void an_old_disk_deposes_the_leader_of_an_earlier_term(void **state)
+static void an_old_disk_deposes_the_leader_of_an_earlier_term(void **)
 {
-	(void)state;
-
 	for (raft_ms waited = 0; waited <= 60000; waited += 60000) {
 		given_restart(3, true);
 		connect(2, plain);
@@ -662,10 +608,8 @@ static void an_old_disk_deposes_the_leader_of_an_earlier_term(void **state)
 }
 
 /* It may have lost a vote together with the entries. */
-static void a_rolled_back_node_still_waits_with_its_entries_back(void **state)
+static void a_rolled_back_node_still_waits_with_its_entries_back(void **)
 {
-	(void)state;
-
 	given_restart(3, false);
 	connect(2, (struct raft_greeting){.term = 3,
 					  .last = {3, 5},
@@ -680,7 +624,7 @@ static void a_rolled_back_node_still_waits_with_its_entries_back(void **state)
 }
 
 /* It may have voted after the image was made. */
-static void an_old_disk_does_not_count_as_fresh(void **state)
+static void an_old_disk_does_not_count_as_fresh(void **)
 {
 	static const struct raft_run run = {1, 1};
 	static const uint32_t size = 10;
@@ -694,7 +638,6 @@ static void an_old_disk_does_not_count_as_fresh(void **state)
 		.fresh = true,
 		.old = true,
 	};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, LOG(1));
 	boot.now = s.now;
@@ -714,10 +657,8 @@ static bool is_transfer_granted(void)
 }
 
 /* This node may have voted in T4 for node 3, while the order to stand was on its way to 2. */
-static void an_old_disk_supports_a_transfer_only_with_all_voters(void **state)
+static void an_old_disk_supports_a_transfer_only_with_all_voters(void **)
 {
-	(void)state;
-
 	given_restart(3, true);
 	connect(2, plain);
 	confirms(3);
@@ -727,14 +668,13 @@ static void an_old_disk_supports_a_transfer_only_with_all_voters(void **state)
 	single_core_deinit(&s);
 }
 
-static void an_old_disk_takes_no_snapshot_of_a_replaced_leader(void **state)
+static void an_old_disk_takes_no_snapshot_of_a_replaced_leader(void **)
 {
 	struct raft_change change = {
 		.index = 1, .members = {.voter_count = 3, .voters = {1, 2, 3}}};
 	struct raft_event ev = {
 		.kind = RAFT_EV_SNAP_RECEIVED,
 		.snap_received = {.from = 2, .term = 3, .pos = {3, 3}}};
-	(void)state;
 
 	given_restart(3, true);
 	connect(3, (struct raft_greeting){.term = 4});
@@ -745,10 +685,8 @@ static void an_old_disk_takes_no_snapshot_of_a_replaced_leader(void **state)
 
 /* --- The only voter of an old disk ---------------------------------------- */
 
-static void the_only_voter_leads_at_once(void **state)
+static void the_only_voter_leads_at_once(void **)
 {
-	(void)state;
-
 	given_restart(1, false);
 	single_core_clock(&s, 0);
 	assert_int_equal(single_core_status(&s).role, RAFT_CANDIDATE);
@@ -756,10 +694,8 @@ static void the_only_voter_leads_at_once(void **state)
 }
 
 /* Other members may have joined since. They would reconnect within seconds. */
-static void the_only_voter_of_an_old_disk_waits_for_a_call(void **state)
+static void the_only_voter_of_an_old_disk_waits_for_a_call(void **)
 {
-	(void)state;
-
 	given_restart(1, true);
 	single_core_clock(&s, 3999);
 	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
@@ -769,11 +705,8 @@ static void the_only_voter_of_an_old_disk_waits_for_a_call(void **state)
 	single_core_deinit(&s);
 }
 
-static void
-row_64_the_only_voter_that_is_told_of_a_loss_does_not_stand(void **state)
+static void row_64_the_only_voter_that_is_told_of_a_loss_does_not_stand(void **)
 {
-	(void)state;
-
 	given_restart(1, true);
 	given_acked_index();
 	single_core_clock(&s, 60000);

@@ -13,10 +13,9 @@
 
 static struct single_core s;
 
-static void an_entry_is_acknowledged_once_it_is_saved(void **state)
+static void an_entry_is_acknowledged_once_it_is_saved(void **)
 {
 	const struct raft_action *save, *early, *reply;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(1, 1), 1, LOG(2, 2));
@@ -35,10 +34,9 @@ static void an_entry_is_acknowledged_once_it_is_saved(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_copy_is_acknowledged_with_the_pending_save(void **state)
+static void a_copy_is_acknowledged_with_the_pending_save(void **)
 {
 	const struct raft_action *reply;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(1, 1), 1, LOG(2));
@@ -55,10 +53,8 @@ static void a_copy_is_acknowledged_with_the_pending_save(void **state)
 /* tests/PITFALLS.md, 22: a save of (T2,2) is overwritten by (T3,2), and that
  * by (T4,2). The completion of the first says nothing about the current entry
  * 2. */
-static void completion_of_an_overwritten_save_does_not_count(void **state)
+static void completion_of_an_overwritten_save_does_not_count(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(1, 1), 1, LOG(2));
 	single_core_append(&s, 3, POS(1, 1), 1, LOG(3));
@@ -76,10 +72,8 @@ static void completion_of_an_overwritten_save_does_not_count(void **state)
 
 /* Pitfall 24: index 5 is beyond the log; its term "unknown" must not equal
  * 0. */
-static void an_unknown_term_before_the_first_entry_is_no_match(void **state)
+static void an_unknown_term_before_the_first_entry_is_no_match(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(0, 5), 6, EMPTY);
 
@@ -96,12 +90,11 @@ static void an_unknown_term_before_the_first_entry_is_no_match(void **state)
 }
 
 /* Pitfall 26: (prev none, first = 50). */
-static void entries_with_a_gap_are_ignored(void **state)
+static void entries_with_a_gap_are_ignored(void **)
 {
 	const struct raft_run run = {.term = 2, .last = 60};
 	const uint32_t sizes[60] = {};
 	struct raft_event ev = {.kind = RAFT_EV_RECV};
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	ev.recv.msg = (struct raft_msg){
@@ -124,10 +117,8 @@ static void entries_with_a_gap_are_ignored(void **state)
 	single_core_deinit(&s);
 }
 
-static void what_is_committed_is_never_cut(void **state)
+static void what_is_committed_is_never_cut(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 2, LOG(1, 2, 2));
 	single_core_append(&s, 3, POS(1, 1), 3, LOG(3, 3));
 
@@ -137,10 +128,9 @@ static void what_is_committed_is_never_cut(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_refusal_skips_a_whole_term(void **state)
+static void a_refusal_skips_a_whole_term(void **)
 {
 	const struct raft_action *reply;
-	(void)state;
 
 	single_core_init(&s, 3, 4, 0, LOG(1, 1, 4, 4, 4));
 	single_core_append(&s, 5, POS(3, 5), 0, LOG(5));
@@ -153,10 +143,9 @@ static void a_refusal_skips_a_whole_term(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_conflict_is_cut_at_its_first_entry(void **state)
+static void a_conflict_is_cut_at_its_first_entry(void **)
 {
 	const struct raft_action *save;
-	(void)state;
 
 	single_core_init(&s, 3, 3, 1, LOG(1, 2, 3, 3));
 	single_core_append(&s, 4, POS(1, 1), 1, LOG(2, 4));
@@ -170,10 +159,9 @@ static void a_conflict_is_cut_at_its_first_entry(void **state)
 	single_core_deinit(&s);
 }
 
-static void committed_entries_are_applied_once_saved(void **state)
+static void committed_entries_are_applied_once_saved(void **)
 {
 	const struct raft_action *apply;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(1, 1), 2, LOG(2, 2));
@@ -190,10 +178,9 @@ static void committed_entries_are_applied_once_saved(void **state)
 	single_core_deinit(&s);
 }
 
-static void an_old_leader_is_told_the_term(void **state)
+static void an_old_leader_is_told_the_term(void **)
 {
 	const struct raft_action *reply;
-	(void)state;
 
 	single_core_init(&s, 3, 5, 1, LOG(1));
 	single_core_append(&s, 4, POS(1, 1), 1, LOG(4));
@@ -207,10 +194,9 @@ static void an_old_leader_is_told_the_term(void **state)
 
 /* More saves are pending than the core tracks separately. An acknowledgment may
  * then be late, but never early. */
-static void a_very_slow_disk_only_delays_acknowledgements(void **state)
+static void a_very_slow_disk_only_delays_acknowledgements(void **)
 {
 	raft_index i;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	for (i = 1; i <= 300; i++) {
@@ -256,11 +242,10 @@ static void GIVEN_NO_SPACE_FOR_A_TERM(raft_term term)
 	single_core_save_newest(&s);
 }
 
-static void an_entry_whose_term_has_no_space_is_not_acknowledged(void **state)
+static void an_entry_whose_term_has_no_space_is_not_acknowledged(void **)
 {
 	const raft_term term = RUNS_MAX + 1;
 	const struct raft_action *save, *reply;
-	(void)state;
 
 	GIVEN_NO_SPACE_FOR_A_TERM(term);
 

@@ -13,18 +13,16 @@
 
 static struct single_core s;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	single_core_init_leader(&s);
 	s.core->config.notice_ms = 3;
 	s.core->config.slow_save_ms = 2;
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	return 0;
 }
@@ -52,18 +50,16 @@ static void GIVEN_A_NOTICE_HELD_BACK(void)
 	assert_int_equal(told(), 0);
 }
 
-static void an_idle_member_is_told_after_the_delay(void **state)
+static void an_idle_member_is_told_after_the_delay(void **)
 {
-	(void)state;
 	GIVEN_A_NOTICE_HELD_BACK();
 	assert_int_equal(raft_deadline(s.core), s.now + 3);
 	single_core_clock(&s, 3);
 	assert_int_equal(told(), 3);
 }
 
-static void a_late_append_replaces_the_notice(void **state)
+static void a_late_append_replaces_the_notice(void **)
 {
-	(void)state;
 	GIVEN_A_NOTICE_HELD_BACK();
 	assert_int_equal(single_core_propose(&s), 0);
 	assert_int_equal(told(), 2);
@@ -74,9 +70,8 @@ static void a_late_append_replaces_the_notice(void **state)
 	assert_int_equal(told(), 0);
 }
 
-static void one_slow_save_changes_nothing(void **state)
+static void one_slow_save_changes_nothing(void **)
 {
-	(void)state;
 	assert_int_equal(single_core_propose(&s), 0);
 	s.now += 2;
 	commit_entry_3();
@@ -84,9 +79,8 @@ static void one_slow_save_changes_nothing(void **state)
 	assert_int_equal(told(), 2);
 }
 
-static void each_append_tells_while_saves_are_slow(void **state)
+static void each_append_tells_while_saves_are_slow(void **)
 {
-	(void)state;
 	s.core->commit_notice.slow_saves = 15;
 	assert_int_equal(single_core_propose(&s), 0);
 	s.now += 2;
@@ -103,9 +97,8 @@ static void each_append_tells_while_saves_are_slow(void **state)
 	assert_int_equal(told(), 3);
 }
 
-static void a_read_brings_the_notice(void **state)
+static void a_read_brings_the_notice(void **)
 {
-	(void)state;
 	GIVEN_A_NOTICE_HELD_BACK();
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ,
 					       .from = 2,
@@ -115,12 +108,11 @@ static void a_read_brings_the_notice(void **state)
 	assert_int_equal(told(), 3);
 }
 
-static void the_proposer_is_told_at_once(void **state)
+static void the_proposer_is_told_at_once(void **)
 {
 	const uint32_t size = 10;
 	const raft_id origin = 2;
 
-	(void)state;
 	single_core_step(&s,
 			 (struct raft_event){.kind = RAFT_EV_PROPOSE,
 					     .propose = {.sizes = &size,
@@ -131,9 +123,8 @@ static void the_proposer_is_told_at_once(void **state)
 	assert_int_equal(told(), 3);
 }
 
-static void a_configuration_is_told_at_once(void **state)
+static void a_configuration_is_told_at_once(void **)
 {
-	(void)state;
 	assert_int_equal(
 		single_core_change(&s, MEMBERS(VOTERS(1, 2, 3), LEARNERS(4))),
 		0);

@@ -26,11 +26,10 @@ static void given_joint(void)
 	single_core_acknowledge(&s, 4, 3);
 }
 
-static void a_change_is_an_entry_and_counts_at_once(void **state)
+static void a_change_is_an_entry_and_counts_at_once(void **)
 {
 	const struct raft_action *save;
 	struct raft_status st;
-	(void)state;
 
 	single_core_init_leader(&s);
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 4),
@@ -54,7 +53,7 @@ static void a_change_is_an_entry_and_counts_at_once(void **state)
 	single_core_deinit(&s);
 }
 
-static void only_legal_successors_are_taken(void **state)
+static void only_legal_successors_are_taken(void **)
 {
 	const struct raft_members many = {
 		.voter_count = LIMIT_VOTERS + 1,
@@ -62,7 +61,6 @@ static void only_legal_successors_are_taken(void **state)
 		.outgoing_count = 3,
 		.outgoing = {1, 2, 3},
 	};
-	(void)state;
 
 	single_core_init_leader(&s);
 	/* Voters change only by joint consensus, starting from the current
@@ -104,10 +102,8 @@ static void only_legal_successors_are_taken(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_joint_configuration_leads_only_to_its_new_voters(void **state)
+static void a_joint_configuration_leads_only_to_its_new_voters(void **)
 {
-	(void)state;
-
 	given_joint();
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 3))),
 			 STATUS_INVALID);
@@ -126,10 +122,9 @@ static void a_joint_configuration_leads_only_to_its_new_voters(void **state)
 }
 
 /* tests/PITFALLS.md, 30, 32 and 38. */
-static void every_change_has_the_same_preconditions(void **state)
+static void every_change_has_the_same_preconditions(void **)
 {
 	const struct raft_members *next = MEMBERS(VOTERS(1, 2, 3), LEARNERS(4));
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	assert_int_equal(single_core_change(&s, next), STATUS_NOT_LEADER);
@@ -146,11 +141,10 @@ static void every_change_has_the_same_preconditions(void **state)
 	single_core_deinit(&s);
 }
 
-static void changes_count_against_the_bytes_allowed(void **state)
+static void changes_count_against_the_bytes_allowed(void **)
 {
 	const uint32_t sizes[] = {10000};
 	struct raft_event ev = {.kind = RAFT_EV_PROPOSE};
-	(void)state;
 
 	single_core_init_leader(&s);
 	ev.propose.sizes = sizes;
@@ -163,10 +157,8 @@ static void changes_count_against_the_bytes_allowed(void **state)
 	single_core_deinit(&s);
 }
 
-static void entries_with_a_quorum_after_a_change_commit_at_once(void **state)
+static void entries_with_a_quorum_after_a_change_commit_at_once(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 2, 1, 1, LOG(1));
 	single_core_lead(&s);
 	single_core_acknowledge(&s, 2, 2);
@@ -187,10 +179,9 @@ static void entries_with_a_quorum_after_a_change_commit_at_once(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_remaining_member_keeps_its_progress(void **state)
+static void a_remaining_member_keeps_its_progress(void **)
 {
 	struct raft_peer_status peer;
-	(void)state;
 
 	given_joint();
 	assert_int_equal(

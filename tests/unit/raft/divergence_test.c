@@ -12,16 +12,14 @@
 static struct single_core s;
 
 /* The log is (1,1) (2,2) (2,3) (2,4) (2,5), and is committed up to 4. */
-static int GIVEN_FOLLOWER(void **state)
+static int GIVEN_FOLLOWER(void **)
 {
-	(void)state;
 	single_core_init(&s, 3, 2, 4, LOG(1, 2, 2, 2, 2));
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	return 0;
 }
@@ -90,40 +88,35 @@ static void THEN_IT_DIVERGES(void)
 	assert_int_equal(raft_term_at(s.core, 4), 2);
 }
 
-static void another_committed_entry_contradicts(void **state)
+static void another_committed_entry_contradicts(void **)
 {
-	(void)state;
 	single_core_append(&s, 3, POS(2, 2), 3, LOG(3, 3, 3, 3));
 	THEN_IT_DIVERGES();
 }
 
-static void a_shorter_log_of_a_later_term_contradicts(void **state)
+static void a_shorter_log_of_a_later_term_contradicts(void **)
 {
-	(void)state;
 	single_core_recv(&s, heartbeat(POS(3, 3), 3));
 	THEN_IT_DIVERGES();
 }
 
-static void a_later_term_below_the_base_contradicts(void **state)
+static void a_later_term_below_the_base_contradicts(void **)
 {
-	(void)state;
 	cut_log(4);
 	single_core_recv(&s, heartbeat(POS(3, 2), 2));
 	THEN_IT_DIVERGES();
 }
 
-static void an_earlier_term_beyond_the_log_contradicts(void **state)
+static void an_earlier_term_beyond_the_log_contradicts(void **)
 {
-	(void)state;
 	single_core_recv(&s, heartbeat(POS(1, 70), 70));
 	THEN_IT_DIVERGES();
 }
 
 /* The leader has cut its log up to 70, so only a snapshot could follow. */
-static void a_term_that_began_too_early_contradicts(void **state)
+static void a_term_that_began_too_early_contradicts(void **)
 {
 	struct raft_msg m = heartbeat(POS(3, 70), 80);
-	(void)state;
 
 	m.term_start = 4;
 	single_core_recv(&s, m);
@@ -132,10 +125,9 @@ static void a_term_that_began_too_early_contradicts(void **state)
 	THEN_IT_DIVERGES();
 }
 
-static void another_entry_of_the_same_term_contradicts(void **state)
+static void another_entry_of_the_same_term_contradicts(void **)
 {
 	struct raft_event ev = {.kind = RAFT_EV_RECV};
-	(void)state;
 
 	ev.recv.msg = heartbeat(POS(2, 4), 4);
 	ev.recv.is_other_entry = true;
@@ -143,19 +135,17 @@ static void another_entry_of_the_same_term_contradicts(void **state)
 	THEN_IT_DIVERGES();
 }
 
-static void a_snapshot_contradicts_by_its_last_entry(void **state)
+static void a_snapshot_contradicts_by_its_last_entry(void **)
 {
-	(void)state;
 	assert_int_equal(snapshot(POS(3, 4)), STATUS_NOT_LEADER);
 	assert_int_equal(single_core_status(&s).suspect, 2);
 	single_core_recv(&s, heartbeat(POS(1, 1), 4));
 	THEN_IT_DIVERGES();
 }
 
-static void a_read_index_that_contradicts_serves_no_read(void **state)
+static void a_read_index_that_contradicts_serves_no_read(void **)
 {
 	const struct raft_event read = {.kind = RAFT_EV_READ};
-	(void)state;
 
 	single_core_recv(&s, heartbeat(POS(1, 1), 3));
 	single_core_step(&s, read);
@@ -166,18 +156,16 @@ static void a_read_index_that_contradicts_serves_no_read(void **state)
 	THEN_IT_DIVERGES();
 }
 
-static void a_leader_without_a_majority_settles_nothing(void **state)
+static void a_leader_without_a_majority_settles_nothing(void **)
 {
-	(void)state;
 	single_core_recv(&s, heartbeat(POS(3, 3), 3));
 	answer(read_number(), 0, true);
 	assert_false(single_core_status(&s).has_diverged);
 }
 
-static void a_node_with_another_leader_keeps_it(void **state)
+static void a_node_with_another_leader_keeps_it(void **)
 {
 	struct raft_msg own = heartbeat(POS(2, 5), 4);
-	(void)state;
 
 	own.from = 3;
 	own.term = 2;
@@ -187,10 +175,9 @@ static void a_node_with_another_leader_keeps_it(void **state)
 	assert_int_equal(single_core_status(&s).leader, 3);
 }
 
-static void what_either_has_not_committed_is_no_contradiction(void **state)
+static void what_either_has_not_committed_is_no_contradiction(void **)
 {
 	struct raft_msg behind = heartbeat(POS(3, 70), 80);
-	(void)state;
 
 	single_core_append(&s, 3, POS(2, 2), 2, LOG(3, 3));
 	behind.term_start = 5;
@@ -200,11 +187,10 @@ static void what_either_has_not_committed_is_no_contradiction(void **state)
 	assert_int_equal(single_core_status(&s).commit, 6);
 }
 
-static void what_only_a_diverged_node_has_is_not_waited_for(void **state)
+static void what_only_a_diverged_node_has_is_not_waited_for(void **)
 {
 	struct raft_event ev = {.kind = RAFT_EV_LINK,
 				.link = {.peer = 3, .up = true}};
-	(void)state;
 
 	ev.link.greeting.acked_index =
 		(struct raft_acked_index){.id = 1, .term = 7, .pos = {7, 9}};
@@ -247,9 +233,8 @@ static bool helps_node_3(raft_term term, struct raft_pos pos)
 	return !single_core_sent(&s, RAFT_PREVOTE_REPLY, 3, 0)->send.reject;
 }
 
-static void a_loss_that_only_the_suspect_names_costs_no_vote(void **state)
+static void a_loss_that_only_the_suspect_names_costs_no_vote(void **)
 {
-	(void)state;
 	name_loss(3, POS(2, 5));
 	name_loss(2, POS(3, 8));
 	name_loss(2, POS(3, 9));
@@ -262,11 +247,10 @@ static void a_loss_that_only_the_suspect_names_costs_no_vote(void **state)
 	assert_false(helps_node_3(3, POS(2, 5)));
 }
 
-static void the_original_of_a_clone_can_be_elected(void **state)
+static void the_original_of_a_clone_can_be_elected(void **)
 {
 	struct raft_msg grant = {
 		.kind = RAFT_PREVOTE_REPLY, .from = 3, .term = 4};
-	(void)state;
 
 	name_loss(3, POS(2, 4));
 	name_loss(2, POS(3, 9));
@@ -288,25 +272,22 @@ static void THEN_IT_REQUIRES_ENTRY_7(void)
 	assert_true(helps_node_3(4, POS(2, 7)));
 }
 
-static void a_loss_that_another_node_named_before_counts(void **state)
+static void a_loss_that_another_node_named_before_counts(void **)
 {
-	(void)state;
 	name_loss(3, POS(2, 7));
 	name_loss(2, POS(3, 9));
 	THEN_IT_REQUIRES_ENTRY_7();
 }
 
-static void a_loss_that_another_node_names_later_counts(void **state)
+static void a_loss_that_another_node_names_later_counts(void **)
 {
-	(void)state;
 	name_loss(2, POS(3, 9));
 	name_loss(3, POS(2, 7));
 	THEN_IT_REQUIRES_ENTRY_7();
 }
 
-static void the_only_voter_does_not_disregard_its_suspect(void **state)
+static void the_only_voter_does_not_disregard_its_suspect(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	single_core_init(&s, 1, 2, 4, LOG(1, 2, 2, 2, 2));
 	name_loss(2, POS(3, 9));

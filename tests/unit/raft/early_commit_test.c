@@ -28,9 +28,8 @@ static void acknowledge(raft_index match)
 					       .has_slow_link = has_slow_link});
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	single_core_init_leader(&s);
 	s.core->config.notice_ms = 3;
 	takes_offers = true;
@@ -41,9 +40,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	return 0;
 }
@@ -74,9 +72,8 @@ static struct raft_msg sent(void)
 	return action != nullptr ? action->send : (struct raft_msg){};
 }
 
-static void the_offer_takes_the_place_of_the_notice(void **state)
+static void the_offer_takes_the_place_of_the_notice(void **)
 {
-	(void)state;
 	forward();
 	assert_int_equal(sent().offer.index, 3);
 	acknowledge(3);
@@ -86,9 +83,8 @@ static void the_offer_takes_the_place_of_the_notice(void **state)
 	assert_int_equal(sent().kind, RAFT_MSG_NONE);
 }
 
-static void a_large_entry_is_not_offered_over_a_slow_link(void **state)
+static void a_large_entry_is_not_offered_over_a_slow_link(void **)
 {
-	(void)state;
 	s.core->config.uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES;
 	entry_size = 1 << 20;
 	forward();
@@ -103,17 +99,15 @@ static void a_large_entry_is_not_offered_over_a_slow_link(void **state)
 	assert_int_equal(sent().offer.index, 5);
 }
 
-static void entries_of_others_are_not_offered(void **state)
+static void entries_of_others_are_not_offered(void **)
 {
-	(void)state;
 	assert_int_equal(single_core_propose(&s), 0);
 	single_core_save_newest(&s);
 	assert_int_equal(sent().kind, RAFT_MSG_NONE);
 }
 
-static void an_earlier_release_gets_the_notice_and_no_offer(void **state)
+static void an_earlier_release_gets_the_notice_and_no_offer(void **)
 {
-	(void)state;
 	takes_offers = false;
 	acknowledge(2);
 	forward();
@@ -122,9 +116,8 @@ static void an_earlier_release_gets_the_notice_and_no_offer(void **state)
 	assert_int_equal(sent().commit, 3);
 }
 
-static void a_holder_that_does_not_revoke_gets_the_notice(void **state)
+static void a_holder_that_does_not_revoke_gets_the_notice(void **)
 {
-	(void)state;
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ_LEASE_REPORT,
 					       .from = 2,
 					       .term = 2,
@@ -140,9 +133,8 @@ static void a_holder_that_does_not_revoke_gets_the_notice(void **state)
 	assert_int_equal(sent().commit, 3);
 }
 
-static void an_offer_is_repeated_over_a_new_connection(void **state)
+static void an_offer_is_repeated_over_a_new_connection(void **)
 {
-	(void)state;
 	forward();
 	single_core_step(&s,
 			 (struct raft_event){.kind = RAFT_EV_LINK,
@@ -157,9 +149,8 @@ static void an_offer_is_repeated_over_a_new_connection(void **state)
 }
 
 /* Reads would wait for it, however slow the link is. */
-static void an_entry_that_was_not_sent_is_not_offered(void **state)
+static void an_entry_that_was_not_sent_is_not_offered(void **)
 {
-	(void)state;
 	for (uint32_t i = 0; i < s.config.inflight_messages; i++) {
 		forward();
 	}
@@ -169,9 +160,8 @@ static void an_entry_that_was_not_sent_is_not_offered(void **state)
 	assert_int_equal(read_index_now(s.core), 6);
 }
 
-static void an_offer_is_open_until_it_is_known_to_be_committed(void **state)
+static void an_offer_is_open_until_it_is_known_to_be_committed(void **)
 {
-	(void)state;
 	forward();
 	acknowledge(3);
 	assert_int_equal(raft_open_offer(s.core).index, 0);
@@ -186,9 +176,8 @@ static void an_offer_is_open_until_it_is_known_to_be_committed(void **state)
 }
 
 /* An empty append may overtake the entries that its offer names. */
-static void an_offer_does_not_outlast_its_term(void **state)
+static void an_offer_does_not_outlast_its_term(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND,
@@ -210,10 +199,9 @@ static bool heartbeat_reply_takes_offers(void)
 }
 
 /* Reads on all nodes would wait for its disk. */
-static void a_member_whose_disk_stalls_wants_no_offer(void **state)
+static void a_member_whose_disk_stalls_wants_no_offer(void **)
 {
 	raft_seq seq;
-	(void)state;
 
 	single_core_deinit(&s);
 	single_core_init(&s, 3, 1, 1, LOG(1));

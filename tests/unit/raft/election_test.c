@@ -19,11 +19,10 @@ static struct raft_msg vote(raft_id from, raft_term term)
 }
 
 /* Timeouts are drawn from [election_ms, 2 * election_ms). */
-static void timeouts_lie_between_one_and_two_election_times(void **state)
+static void timeouts_lie_between_one_and_two_election_times(void **)
 {
 	raft_ms least = UINT64_MAX, most = 0, timeout;
 	int i;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	for (i = 0; i < 2000; i++) {
@@ -40,10 +39,8 @@ static void timeouts_lie_between_one_and_two_election_times(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_lease_promise_outlives_a_change_of_term(void **state)
+static void the_lease_promise_outlives_a_change_of_term(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 0, EMPTY);
 	single_core_append(&s, 2, (struct raft_pos){0, 0}, 0, EMPTY);
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND_REPLY,
@@ -60,11 +57,10 @@ static void the_lease_promise_outlives_a_change_of_term(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_grant_waits_for_its_save(void **state)
+static void a_grant_waits_for_its_save(void **)
 {
 	const struct raft_action *save, *reply;
 	raft_seq seq;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_recv(&s, vote(3, 4));
@@ -86,10 +82,9 @@ static void a_grant_waits_for_its_save(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_leader_resigns_when_its_quorum_is_silent(void **state)
+static void a_leader_resigns_when_its_quorum_is_silent(void **)
 {
 	raft_ms since;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_lead(&s);
@@ -107,12 +102,11 @@ static void a_leader_resigns_when_its_quorum_is_silent(void **state)
 	single_core_deinit(&s);
 }
 
-static void data_that_arrives_delays_the_resignation_briefly(void **state)
+static void data_that_arrives_delays_the_resignation_briefly(void **)
 {
 	struct raft_event ev = {.kind = RAFT_EV_DATA_ARRIVED,
 				.data_arrived.peer = 2};
 	raft_ms since;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_lead(&s);
@@ -130,11 +124,10 @@ static void data_that_arrives_delays_the_resignation_briefly(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_paused_leader_takes_no_proposal(void **state)
+static void a_paused_leader_takes_no_proposal(void **)
 {
 	const uint32_t size = 1;
 	struct raft_event ev = {.kind = RAFT_EV_PROPOSE};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_lead(&s);
@@ -147,10 +140,8 @@ static void a_paused_leader_takes_no_proposal(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_stalled_disk_grants_no_prevote_and_does_not_stand(void **state)
+static void a_stalled_disk_grants_no_prevote_and_does_not_stand(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_append(&s, 2, (struct raft_pos){0, 0}, 0, EMPTY);
 	single_core_clock(&s, 4000);
@@ -169,11 +160,10 @@ static void a_stalled_disk_grants_no_prevote_and_does_not_stand(void **state)
 }
 
 /* tests/PITFALLS.md, 13: the node may be a member without knowing it yet. */
-static void an_observer_votes_and_follows_but_does_not_stand(void **state)
+static void an_observer_votes_and_follows_but_does_not_stand(void **)
 {
 	struct raft_boot boot = {.now = 1000, .fresh = true};
 	const struct raft_action *reply;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	boot.members.voter_count = 2;
@@ -200,13 +190,12 @@ static void an_observer_votes_and_follows_but_does_not_stand(void **state)
 }
 
 /* A node that is not a member sends a vote, an acknowledgment and a read. */
-static void answers_of_non_members_do_not_count(void **state)
+static void answers_of_non_members_do_not_count(void **)
 {
 	const enum raft_msg_kind kinds[] = {RAFT_PREVOTE_REPLY, RAFT_VOTE_REPLY,
 					    RAFT_APPEND_REPLY, RAFT_READ,
 					    RAFT_READ_REPLY};
 	size_t i;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	for (i = 0; i < COUNT_OF(kinds); i++) {

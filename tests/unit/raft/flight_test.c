@@ -35,14 +35,12 @@ static void pass_all(unsigned times, uint64_t rate, uint64_t way_ms)
 	}
 }
 
-static void
-the_limit_settles_at_what_the_link_carries_in_the_slack(void **state)
+static void the_limit_settles_at_what_the_link_carries_in_the_slack(void **)
 {
 	static const uint64_t rates[] = {MBIT, (uint64_t)10 * MBIT,
 					 (uint64_t)100 * MBIT};
 	size_t i;
 
-	(void)state;
 	for (i = 0; i < COUNT_OF(rates); i++) {
 		begin();
 		pass_all(30, rates[i], 0);
@@ -51,9 +49,8 @@ the_limit_settles_at_what_the_link_carries_in_the_slack(void **state)
 	}
 }
 
-static void it_at_most_doubles_with_each_answer(void **state)
+static void it_at_most_doubles_with_each_answer(void **)
 {
-	(void)state;
 	begin();
 	assert_int_equal(flight_limit(&f, now), FLIGHT_FIRST_BYTES);
 	pass_all(1, 1000000, 0);
@@ -62,18 +59,16 @@ static void it_at_most_doubles_with_each_answer(void **state)
 	assert_int_equal(flight_limit(&f, now), 2048 * FLIGHT_FIRST_BYTES);
 }
 
-static void high_latency_is_not_low_bandwidth(void **state)
+static void high_latency_is_not_low_bandwidth(void **)
 {
-	(void)state;
 	begin();
 	flight_trip(&f, 250);
 	pass_all(30, (uint64_t)100 * MBIT, 250);
 	assert_true(flight_limit(&f, now) >= 100 * MBIT * SLACK_MS / 2);
 }
 
-static void a_link_that_becomes_slow_is_noticed(void **state)
+static void a_link_that_becomes_slow_is_noticed(void **)
 {
-	(void)state;
 	begin();
 	pass_all(12, (uint64_t)1000 * MBIT, 0);
 	assert_true(flight_limit(&f, now) > (8 << 20));
@@ -83,11 +78,10 @@ static void a_link_that_becomes_slow_is_noticed(void **state)
 	assert_true(flight_limit(&f, now) <= (size_t)MBIT * SLACK_MS);
 }
 
-static void one_pause_costs_no_more_than_half(void **state)
+static void one_pause_costs_no_more_than_half(void **)
 {
 	uint64_t before;
 
-	(void)state;
 	begin();
 	pass_all(8, (uint64_t)1000 * MBIT, 0);
 	before = flight_limit(&f, now);
@@ -95,11 +89,10 @@ static void one_pause_costs_no_more_than_half(void **state)
 	assert_int_equal(flight_limit(&f, now), before / 2);
 }
 
-static void what_is_not_used_is_forgotten(void **state)
+static void what_is_not_used_is_forgotten(void **)
 {
 	uint64_t before;
 
-	(void)state;
 	begin();
 	pass_all(8, (uint64_t)1000 * MBIT, 0);
 	before = flight_limit(&f, now);
@@ -110,9 +103,8 @@ static void what_is_not_used_is_forgotten(void **state)
 	assert_int_equal(flight_limit(&f, now), FLIGHT_FIRST_BYTES);
 }
 
-static void a_forgotten_mark_tells_nothing(void **state)
+static void a_forgotten_mark_tells_nothing(void **)
 {
-	(void)state;
 	begin();
 	flight_mark(&f, 1 << 20, now);
 	flight_forget(&f);

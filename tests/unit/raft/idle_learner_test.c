@@ -39,9 +39,8 @@ static void commit_up_to(raft_index index)
 }
 
 /* The learner has the log up to its configuration, entry 3. */
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	single_core_init_leader(&s);
 	s.core->config.notice_ms = 3;
 	s.core->config.learner_batch_ms = BATCH_MS;
@@ -53,9 +52,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	return 0;
 }
@@ -69,9 +67,8 @@ static void GIVEN_HELD_BACK(raft_index index)
 	assert_null(sent());
 }
 
-static void entries_and_their_commit_share_one_append(void **state)
+static void entries_and_their_commit_share_one_append(void **)
 {
-	(void)state;
 	GIVEN_HELD_BACK(4);
 	single_core_clock(&s, 5);
 	GIVEN_HELD_BACK(5);
@@ -83,9 +80,8 @@ static void entries_and_their_commit_share_one_append(void **state)
 	GIVEN_HELD_BACK(6);
 }
 
-static void a_commit_after_the_batch_comes_with_the_next(void **state)
+static void a_commit_after_the_batch_comes_with_the_next(void **)
 {
-	(void)state;
 	assert_int_equal(single_core_propose(&s), 0);
 	single_core_save_newest(&s);
 	single_core_clock(&s, BATCH_MS);
@@ -109,24 +105,21 @@ static void assert_served_at_once_after(enum raft_msg_kind kind)
 	assert_sent(5, 4);
 }
 
-static void a_reader_is_served_at_once(void **state)
+static void a_reader_is_served_at_once(void **)
 {
-	(void)state;
 	assert_served_at_once_after(RAFT_READ);
 }
 
-static void the_holder_of_a_lease_is_served_at_once(void **state)
+static void the_holder_of_a_lease_is_served_at_once(void **)
 {
-	(void)state;
 	assert_served_at_once_after(RAFT_READ_LEASE_REPORT);
 }
 
-static void a_writer_is_served_at_once(void **state)
+static void a_writer_is_served_at_once(void **)
 {
 	const uint32_t size = 10;
 	const raft_id origin = LEARNER;
 
-	(void)state;
 	GIVEN_HELD_BACK(4);
 	single_core_step(&s,
 			 (struct raft_event){.kind = RAFT_EV_PROPOSE,
@@ -137,18 +130,16 @@ static void a_writer_is_served_at_once(void **state)
 	assert_sent(5, 4);
 }
 
-static void a_configuration_is_sent_at_once(void **state)
+static void a_configuration_is_sent_at_once(void **)
 {
-	(void)state;
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 3),
 							LEARNERS(LEARNER, 5))),
 			 0);
 	assert_sent(4, 3);
 }
 
-static void the_rest_of_a_batch_waits_only_for_the_window(void **state)
+static void the_rest_of_a_batch_waits_only_for_the_window(void **)
 {
-	(void)state;
 	s.core->config.message_entries = 1;
 	s.core->config.inflight_messages = 1;
 	GIVEN_HELD_BACK(4);

@@ -12,10 +12,8 @@
 
 static struct single_core s;
 
-static void a_joint_commit_needs_both_halves(void **state)
+static void a_joint_commit_needs_both_halves(void **)
 {
-	(void)state;
-
 	single_core_init_leader(&s);
 	single_core_change(&s, MEMBERS(VOTERS(1, 4, 5), OUTGOING(1, 2, 3)));
 	single_core_save_newest(&s);
@@ -30,10 +28,9 @@ static void a_joint_commit_needs_both_halves(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_joint_lease_and_round_need_both_halves(void **state)
+static void a_joint_lease_and_round_need_both_halves(void **)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ};
-	(void)state;
 
 	single_core_init_leader(&s);
 	assert_true(single_core_status(&s).leader_lease_until > s.now);
@@ -50,10 +47,9 @@ static void a_joint_lease_and_round_need_both_halves(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_joint_leader_needs_to_hear_both_halves(void **state)
+static void a_joint_leader_needs_to_hear_both_halves(void **)
 {
 	raft_ms end;
-	(void)state;
 
 	single_core_init_leader(&s);
 	single_core_change(&s, MEMBERS(VOTERS(4, 5, 6), OUTGOING(1, 2, 3)));
@@ -69,12 +65,11 @@ static void a_joint_leader_needs_to_hear_both_halves(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_joint_candidate_needs_both_halves(void **state)
+static void a_joint_candidate_needs_both_halves(void **)
 {
 	const struct raft_change joint = {
 		3, {VOTERS(1, 4, 5), OUTGOING(1, 2, 3), LEARNERS(6)}};
 	struct raft_msg reply = {.kind = RAFT_PREVOTE_REPLY};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1), &joint, 1);
@@ -99,13 +94,12 @@ static void a_joint_candidate_needs_both_halves(void **state)
 	single_core_deinit(&s);
 }
 
-static void one_refusing_half_ends_a_campaign(void **state)
+static void one_refusing_half_ends_a_campaign(void **)
 {
 	const struct raft_change joint = {3,
 					  {VOTERS(1, 4, 5), OUTGOING(1, 2, 3)}};
 	struct raft_msg reply = {
 		.kind = RAFT_PREVOTE_REPLY, .term = 2, .reject = true};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1), &joint, 1);
@@ -121,10 +115,9 @@ static void one_refusing_half_ends_a_campaign(void **state)
 }
 
 /* tests/PITFALLS.md, 37. */
-static void a_lone_voter_in_one_half_is_not_the_only_voter(void **state)
+static void a_lone_voter_in_one_half_is_not_the_only_voter(void **)
 {
 	const struct raft_change joint = {2, {VOTERS(1), OUTGOING(1, 2, 3)}};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1), &joint, 1);

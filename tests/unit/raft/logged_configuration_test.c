@@ -12,13 +12,12 @@
 
 static struct single_core s;
 
-static void a_follower_takes_the_newest_of_a_message(void **state)
+static void a_follower_takes_the_newest_of_a_message(void **)
 {
 	const struct raft_change changes[] = {
 		{2, {VOTERS(1, 2, 3), LEARNERS(4)}},
 		{4, {VOTERS(1, 2, 4), OUTGOING(1, 2, 3)}},
 	};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1, 1), changes, 2);
@@ -30,11 +29,10 @@ static void a_follower_takes_the_newest_of_a_message(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_copy_of_a_message_changes_nothing(void **state)
+static void a_copy_of_a_message_changes_nothing(void **)
 {
 	const struct raft_change joint = {2,
 					  {VOTERS(1, 2, 4), OUTGOING(1, 2, 3)}};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1), &joint, 1);
@@ -47,12 +45,11 @@ static void a_copy_of_a_message_changes_nothing(void **state)
 
 /* tests/PITFALLS.md, 33: the previous configuration is in force again. A later one at
  * the same index is a different configuration. */
-static void a_truncated_configuration_is_out_of_force(void **state)
+static void a_truncated_configuration_is_out_of_force(void **)
 {
 	const struct raft_change first = {2,
 					  {VOTERS(1, 2, 4), OUTGOING(1, 2, 3)}};
 	const struct raft_change second = {2, {VOTERS(1, 2, 3), LEARNERS(9)}};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1), &first, 1);
@@ -73,13 +70,12 @@ static void a_truncated_configuration_is_out_of_force(void **state)
 
 /* The second newest configuration is committed, so no leader can truncate
  * it. */
-static void no_message_cuts_two_configurations(void **state)
+static void no_message_cuts_two_configurations(void **)
 {
 	const struct raft_change changes[] = {
 		{2, {VOTERS(1, 2, 3), LEARNERS(4)}},
 		{3, {VOTERS(1, 2, 4), OUTGOING(1, 2, 3)}},
 	};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1), changes, 2);
@@ -90,13 +86,12 @@ static void no_message_cuts_two_configurations(void **state)
 	single_core_deinit(&s);
 }
 
-static void unsound_configurations_are_ignored(void **state)
+static void unsound_configurations_are_ignored(void **)
 {
 	const struct raft_change none = {2, {.voter_count = 0}};
 	const struct raft_change outside = {9, {VOTERS(1, 2, 3)}};
 	const struct raft_change twice[] = {{2, {VOTERS(1, 2, 3)}},
 					    {2, {VOTERS(1, 2)}}};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1), &none, 1);
@@ -108,7 +103,7 @@ static void unsound_configurations_are_ignored(void **state)
 	single_core_deinit(&s);
 }
 
-static void boot_knows_the_configurations_of_the_log(void **state)
+static void boot_knows_the_configurations_of_the_log(void **)
 {
 	struct raft_boot boot = {
 		.now = 1000,
@@ -121,7 +116,6 @@ static void boot_knows_the_configurations_of_the_log(void **state)
 		.commit = 1,
 		.applied = 1,
 	};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.core = raft_init(s.core, &s.config, &boot);
@@ -136,7 +130,7 @@ static void boot_knows_the_configurations_of_the_log(void **state)
 
 /* Pitfall 63, for a node that has become the only voter. The previous leader
  * may still answer reads under a lease that this node acknowledged. */
-static void a_new_sole_voter_waits_after_a_restart(void **state)
+static void a_new_sole_voter_waits_after_a_restart(void **)
 {
 	struct raft_run runs[] = {{2, 9}, {3, 12}};
 	struct raft_boot boot = {
@@ -150,7 +144,6 @@ static void a_new_sole_voter_waits_after_a_restart(void **state)
 		.commit = 8,
 		.applied = 8,
 	};
-	(void)state;
 
 	single_core_init(&s, 1, 1, 1, LOG(1));
 	s.core = raft_init(s.core, &s.config, &boot);
@@ -171,10 +164,9 @@ static void a_new_sole_voter_waits_after_a_restart(void **state)
 
 /* The node still follows a leader and is that leader's whole majority.
  * Completing a save must not make it start an election. */
-static void an_only_voter_does_not_stand_against_its_leader(void **state)
+static void an_only_voter_does_not_stand_against_its_leader(void **)
 {
 	const struct raft_change alone = {3, {VOTERS(1)}};
-	(void)state;
 
 	single_core_init(&s, 2, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1), &alone, 1);
@@ -191,11 +183,10 @@ static void an_only_voter_does_not_stand_against_its_leader(void **state)
 
 /* The node's promise still holds after it has forgotten its leader. So a save
  * must not start an election then either. */
-static void an_only_voter_keeps_its_promise(void **state)
+static void an_only_voter_keeps_its_promise(void **)
 {
 	const struct raft_change alone = {3, {VOTERS(1), LEARNERS(3)}};
 	struct raft_status st;
-	(void)state;
 
 	single_core_init(&s, 2, 1, 1, LOG(1));
 	single_core_append_changes(&s, LOG(1, 1), &alone, 1);

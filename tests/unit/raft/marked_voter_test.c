@@ -36,19 +36,15 @@ static void assert_timeouts(uint32_t marked, raft_ms least, raft_ms limit)
 	single_core_deinit(&s);
 }
 
-static void a_marked_voter_stands_late_but_stands(void **state)
+static void a_marked_voter_stands_late_but_stands(void **)
 {
-	(void)state;
-
 	assert_timeouts(FIRST, 1200, 1500);
 	assert_timeouts(FIRST | THIRD, 1200, 1500);
 	assert_timeouts(THIRD, 600, 1200);
 }
 
-static void nobody_waits_if_all_are_marked(void **state)
+static void nobody_waits_if_all_are_marked(void **)
 {
-	(void)state;
-
 	assert_timeouts(FIRST | SECOND | THIRD, 600, 1200);
 }
 
@@ -70,20 +66,16 @@ static void assert_default_target(raft_id target)
 	single_core_deinit(&s);
 }
 
-static void an_unmarked_voter_is_preferred_to_a_higher_match(void **state)
+static void an_unmarked_voter_is_preferred_to_a_higher_match(void **)
 {
-	(void)state;
-
 	GIVEN_LEADER_WITH_MARKED_SECOND();
 	single_core_acknowledge(&s, 3, 2);
 
 	assert_default_target(3);
 }
 
-static void a_marked_voter_is_preferred_to_a_silent_one(void **state)
+static void a_marked_voter_is_preferred_to_a_silent_one(void **)
 {
-	(void)state;
-
 	GIVEN_LEADER_WITH_MARKED_SECOND();
 	single_core_acknowledge(&s, 3, 3);
 	single_core_clock(&s, 599);
@@ -93,10 +85,8 @@ static void a_marked_voter_is_preferred_to_a_silent_one(void **state)
 	assert_default_target(2);
 }
 
-static void a_marked_voter_is_preferred_to_one_with_an_unknown_log(void **state)
+static void a_marked_voter_is_preferred_to_one_with_an_unknown_log(void **)
 {
-	(void)state;
-
 	GIVEN_LEADER_WITH_MARKED_SECOND();
 
 	assert_default_target(2);

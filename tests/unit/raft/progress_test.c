@@ -23,10 +23,8 @@ static void given_replicating(raft_index last)
 	progress_accept(&p, last, last);
 }
 
-static void one_probe_at_a_time(void **state)
+static void one_probe_at_a_time(void **)
 {
-	(void)state;
-
 	progress_init(&p, 2, 5, 0);
 	assert_true(progress_ready(&p, &config, 10));
 	progress_sent(&p, 6, 10);
@@ -35,10 +33,9 @@ static void one_probe_at_a_time(void **state)
 	assert_int_equal(p.next, 6);
 }
 
-static void probes_strictly_fall_and_never_below_match(void **state)
+static void probes_strictly_fall_and_never_below_match(void **)
 {
 	raft_index refused;
-	(void)state;
 
 	progress_init(&p, 2, 9, 0);
 	p.match = 6;
@@ -53,10 +50,8 @@ static void probes_strictly_fall_and_never_below_match(void **state)
 }
 
 /* The peer's disk was restored from an image during this leader's term. */
-static void a_follower_that_lost_acknowledged_entries_is_probed(void **state)
+static void a_follower_that_lost_acknowledged_entries_is_probed(void **)
 {
-	(void)state;
-
 	given_replicating(200);
 	progress_reset(&p, 200);
 	assert_int_equal(p.next, 201);
@@ -68,10 +63,8 @@ static void a_follower_that_lost_acknowledged_entries_is_probed(void **state)
 	assert_int_equal(p.match, 100);
 }
 
-static void a_late_refusal_means_nothing(void **state)
+static void a_late_refusal_means_nothing(void **)
 {
-	(void)state;
-
 	progress_init(&p, 2, 9, 0);
 	assert_true(progress_reject(&p, 9, 5));
 	assert_false(progress_reject(&p, 9, 3)); /* a duplicate */
@@ -83,10 +76,8 @@ static void a_late_refusal_means_nothing(void **state)
 }
 
 /* After a lost link, probing restarts at a higher index. */
-static void a_refusal_of_no_outstanding_probe_means_nothing(void **state)
+static void a_refusal_of_no_outstanding_probe_means_nothing(void **)
 {
-	(void)state;
-
 	progress_init(&p, 2, 9, 0);
 	assert_true(progress_reject(&p, 9, 5));
 	progress_reset(&p, 9);
@@ -95,10 +86,8 @@ static void a_refusal_of_no_outstanding_probe_means_nothing(void **state)
 	assert_int_equal(p.next, 10);
 }
 
-static void the_window_is_bounded_by_messages(void **state)
+static void the_window_is_bounded_by_messages(void **)
 {
-	(void)state;
-
 	given_replicating(5);
 	progress_sent(&p, 6, 1);
 	assert_true(progress_ready(&p, &config, 1));
@@ -110,10 +99,8 @@ static void the_window_is_bounded_by_messages(void **state)
 	progress_check(&p, 9);
 }
 
-static void the_window_is_bounded_by_bytes_unless_empty(void **state)
+static void the_window_is_bounded_by_bytes_unless_empty(void **)
 {
-	(void)state;
-
 	given_replicating(5);
 	assert_true(progress_ready(&p, &config, 500));
 	progress_sent(&p, 6, 90);
@@ -121,10 +108,8 @@ static void the_window_is_bounded_by_bytes_unless_empty(void **state)
 	assert_false(progress_ready(&p, &config, 11));
 }
 
-static void a_gap_empties_the_window_and_probes(void **state)
+static void a_gap_empties_the_window_and_probes(void **)
 {
-	(void)state;
-
 	given_replicating(5);
 	progress_sent(&p, 6, 1);
 	progress_sent(&p, 7, 1);
@@ -137,10 +122,8 @@ static void a_gap_empties_the_window_and_probes(void **state)
 	progress_check(&p, 7);
 }
 
-static void a_lost_link_starts_again_after_the_match(void **state)
+static void a_lost_link_starts_again_after_the_match(void **)
 {
-	(void)state;
-
 	given_replicating(5);
 	progress_sent(&p, 6, 1);
 	progress_reset(&p, 6);
@@ -151,10 +134,8 @@ static void a_lost_link_starts_again_after_the_match(void **state)
 	assert_true(progress_ready(&p, &config, 1));
 }
 
-static void held_but_not_saved_is_no_match(void **state)
+static void held_but_not_saved_is_no_match(void **)
 {
-	(void)state;
-
 	progress_init(&p, 2, 5, 0);
 	progress_accept(&p, 2, 5);
 
@@ -163,10 +144,8 @@ static void held_but_not_saved_is_no_match(void **state)
 	assert_int_equal(p.state, PROGRESS_REPLICATE);
 }
 
-static void a_paused_peer_resumes_when_it_has_caught_up(void **state)
+static void a_paused_peer_resumes_when_it_has_caught_up(void **)
 {
-	(void)state;
-
 	progress_init(&p, 2, 5, 0);
 	assert_true(progress_reject(&p, 5, 1));
 	progress_snapshot(&p);

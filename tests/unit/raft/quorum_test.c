@@ -11,12 +11,11 @@
 
 /* For every vector of small values, brute force finds the greatest value that
  * more than half of them reach (tests/PITFALLS.md, 17). */
-static void value_agrees_with_brute_force(void **state)
+static void value_agrees_with_brute_force(void **)
 {
 	uint64_t values[6], best, candidate;
 	size_t count, i, reach;
 	unsigned int vector, rest;
-	(void)state;
 
 	for (count = 1; count <= 6; count++) {
 		for (vector = 0; vector < 1u << (2 * count); vector++) {
@@ -39,10 +38,9 @@ static void value_agrees_with_brute_force(void **state)
 	}
 }
 
-static void nine_voters_need_five(void **state)
+static void nine_voters_need_five(void **)
 {
 	const uint64_t values[] = {9, 1, 8, 2, 7, 3, 6, 4, 5};
-	(void)state;
 
 	assert_int_equal(quorum_value(values, 9), 5);
 	assert_int_equal(quorum_size(9), 5);
@@ -50,10 +48,9 @@ static void nine_voters_need_five(void **state)
 }
 
 /* An election is undecided while the missing votes could change the result. */
-static void votes_agree_with_brute_force(void **state)
+static void votes_agree_with_brute_force(void **)
 {
 	size_t voters, yes, no;
-	(void)state;
 
 	for (voters = 1; voters <= 9; voters++) {
 		for (yes = 0; yes <= voters; yes++) {

@@ -582,14 +582,13 @@ static void one_run(uint64_t seed)
 	core_cluster_free(run.w);
 }
 
-static void random_clusters_keep_every_promise(void **state)
+static void random_clusters_keep_every_promise(void **)
 {
 	const char *seed = getenv("RANDOM_SEED");
 	const char *count = getenv("RANDOM_COUNT");
 	uint64_t first = seed ? strtoull(seed, nullptr, 10) : 1;
 	uint64_t runs = count ? strtoull(count, nullptr, 10) : seed ? 1 : SEEDS;
 	uint64_t i;
-	(void)state;
 
 	for (i = first; i < first + runs; i++) {
 		if (count != nullptr) {

@@ -44,20 +44,17 @@ static void given_follower(void)
 	single_core_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
 }
 
-static void no_leader_no_read(void **state)
+static void no_leader_no_read(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 1, 1, LOG(1));
 
 	assert_int_equal(read_one(1, true), STATUS_NOT_LEADER);
 	single_core_deinit(&s);
 }
 
-static void reads_gather_for_the_next_round(void **state)
+static void reads_gather_for_the_next_round(void **)
 {
 	const struct raft_action *action;
-	(void)state;
 
 	given_leader();
 	acknowledge(1, 2);
@@ -84,10 +81,9 @@ static void reads_gather_for_the_next_round(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_lease_answers_at_once_but_never_a_strict_read(void **state)
+static void the_lease_answers_at_once_but_never_a_strict_read(void **)
 {
 	const struct raft_action *action;
-	(void)state;
 
 	given_leader();
 	acknowledge(1, 2);
@@ -101,10 +97,9 @@ static void the_lease_answers_at_once_but_never_a_strict_read(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_lease_ends_exactly(void **state)
+static void the_lease_ends_exactly(void **)
 {
 	raft_ms until;
-	(void)state;
 
 	given_leader();
 	acknowledge(1, 2);
@@ -120,10 +115,8 @@ static void the_lease_ends_exactly(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_lone_voter_always_has_the_lease(void **state)
+static void a_lone_voter_always_has_the_lease(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 1, 1, 0, LOG(1));
 	single_core_clock(&s, 0);
 	single_core_saved(&s, 1);
@@ -137,10 +130,9 @@ static void a_lone_voter_always_has_the_lease(void **state)
 	single_core_deinit(&s);
 }
 
-static void lost_leadership_answers_every_read(void **state)
+static void lost_leadership_answers_every_read(void **)
 {
 	size_t i;
-	(void)state;
 
 	given_leader();
 	acknowledge(1, 2);
@@ -164,12 +156,11 @@ static void lost_leadership_answers_every_read(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_follower_asks_once_for_all_that_gathered(void **state)
+static void a_follower_asks_once_for_all_that_gathered(void **)
 {
 	struct raft_msg reply = {
 		.kind = RAFT_READ_REPLY, .from = 2, .term = 2, .pos.index = 2};
 	const struct raft_action *ask;
-	(void)state;
 
 	given_follower();
 	read_one(1, true);
@@ -192,10 +183,9 @@ static void a_follower_asks_once_for_all_that_gathered(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_follower_repeats_a_lost_request(void **state)
+static void a_follower_repeats_a_lost_request(void **)
 {
 	uint64_t number;
-	(void)state;
 
 	given_follower();
 	read_one(1, false);
@@ -210,10 +200,9 @@ static void a_follower_repeats_a_lost_request(void **state)
 	single_core_deinit(&s);
 }
 
-static void another_leader_ends_a_followers_reads(void **state)
+static void another_leader_ends_a_followers_reads(void **)
 {
 	const struct raft_action *action;
-	(void)state;
 
 	given_follower();
 	read_one(1, false);
@@ -229,11 +218,10 @@ static void another_leader_ends_a_followers_reads(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_repeated_request_is_held_once(void **state)
+static void a_repeated_request_is_held_once(void **)
 {
 	const struct raft_msg ask = {
 		.kind = RAFT_READ, .from = 3, .term = 2, .round = 7};
-	(void)state;
 
 	given_leader();
 	acknowledge(1, 2);

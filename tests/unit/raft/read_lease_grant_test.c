@@ -17,17 +17,15 @@ static struct single_core s;
 static uint64_t start;		  /* of the holder */
 static enum raft_refusal refusal; /* in the last answer */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	single_core_init_leader(&s);
 	start = 7;
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	return 0;
 }
@@ -105,10 +103,8 @@ static void pass(raft_ms ms)
 
 /* --- RL1 ------------------------------------------------------------------ */
 
-static void a_commit_goes_as_far_as_the_holder_has_revoked(void **state)
+static void a_commit_goes_as_far_as_the_holder_has_revoked(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	write_entry();
 	write_entry();
@@ -120,29 +116,23 @@ static void a_commit_goes_as_far_as_the_holder_has_revoked(void **state)
 	assert_int_equal(commit(), 4);
 }
 
-static void a_member_that_does_not_ask_delays_nothing(void **state)
+static void a_member_that_does_not_ask_delays_nothing(void **)
 {
-	(void)state;
-
 	report(POS(2, 2), false);
 	write_entry();
 	assert_int_equal(commit(), 3);
 }
 
-static void a_member_behind_the_commit_index_gets_no_lease(void **state)
+static void a_member_behind_the_commit_index_gets_no_lease(void **)
 {
-	(void)state;
-
 	write_entry();
 	assert_false(ask(2));
 	assert_int_equal(refusal, RAFT_REFUSAL_BEHIND);
 	assert_true(ask(3));
 }
 
-static void a_late_or_impossible_report_is_ignored(void **state)
+static void a_late_or_impossible_report_is_ignored(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	write_entry();
 	report(POS(1, 3), false);
@@ -156,11 +146,10 @@ static void a_late_or_impossible_report_is_ignored(void **state)
 	assert_int_equal(commit(), 4);
 }
 
-static void the_leader_waits_for_its_own_revocation(void **state)
+static void the_leader_waits_for_its_own_revocation(void **)
 {
 	struct raft_event revoked = {.kind = RAFT_EV_READ_LEASE,
 				     .read_lease = {true, true}};
-	(void)state;
 
 	single_core_step(&s, revoked);
 	assert_int_equal(single_core_status(&s).read_lease_until, s.now + 416);
@@ -170,10 +159,8 @@ static void the_leader_waits_for_its_own_revocation(void **state)
 	assert_int_equal(commit(), 3);
 }
 
-static void a_removed_member_is_awaited_until_its_lease_ends(void **state)
+static void a_removed_member_is_awaited_until_its_lease_ends(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2),
 							OUTGOING(1, 2, 3))),
@@ -191,10 +178,8 @@ static void a_removed_member_is_awaited_until_its_lease_ends(void **state)
 
 /* --- RL2 ------------------------------------------------------------------ */
 
-static void a_lease_ends_earlier_for_its_holder(void **state)
+static void a_lease_ends_earlier_for_its_holder(void **)
 {
-	(void)state;
-
 	assert_int_equal(ask(2), 416);
 	write_entry();
 	single_core_clock(&s, 499);
@@ -206,10 +191,8 @@ static void a_lease_ends_earlier_for_its_holder(void **state)
 
 /* --- RL3 ------------------------------------------------------------------ */
 
-static void no_lease_outlasts_that_of_the_leader(void **state)
+static void no_lease_outlasts_that_of_the_leader(void **)
 {
-	(void)state;
-
 	single_core_clock(&s, 380);
 	assert_int_equal(ask(2), 100); /* five sixths of 120 ms */
 	single_core_clock(&s, 120);
@@ -217,10 +200,8 @@ static void no_lease_outlasts_that_of_the_leader(void **state)
 	assert_int_equal(refusal, RAFT_REFUSAL_LEADER);
 }
 
-static void a_transfer_waits_for_the_leases_while_writes_go_on(void **state)
+static void a_transfer_waits_for_the_leases_while_writes_go_on(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	assert_int_equal(single_core_transfer(&s, 2), 0);
 	assert_null(single_core_sent(&s, RAFT_TIMEOUT_NOW, 2, 0));
@@ -244,10 +225,8 @@ static bool grants_vote(void)
 	return !single_core_sent(&s, RAFT_VOTE_REPLY, 2, 0)->send.reject;
 }
 
-static void a_former_leader_votes_only_after_the_leases(void **state)
+static void a_former_leader_votes_only_after_the_leases(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND_REPLY,
 					       .from = 2,
@@ -275,47 +254,42 @@ static raft_ms restart(struct raft_boot boot)
 	return raft_deadline(s.core) - s.now;
 }
 
-static void a_restarted_only_voter_waits_for_its_learner(void **state)
+static void a_restarted_only_voter_waits_for_its_learner(void **)
 {
 	struct raft_boot boot = {.members = {VOTERS(1), LEARNERS(3)},
 				 .members_index = 2,
 				 .commit = 3};
-	(void)state;
 
 	assert_int_equal(restart(boot), 0);
 	boot.read_leases = true;
 	assert_in_range(restart(boot), 600, 1200);
 }
 
-static void it_also_waits_if_the_removal_is_not_committed(void **state)
+static void it_also_waits_if_the_removal_is_not_committed(void **)
 {
 	struct raft_boot boot = {.members = {VOTERS(1)},
 				 .members_index = 2,
 				 .before = {1, {VOTERS(1), LEARNERS(3)}},
 				 .commit = 1,
 				 .read_leases = true};
-	(void)state;
 
 	assert_in_range(restart(boot), 600, 1200);
 }
 
-static void the_only_member_waits_for_its_last_start(void **state)
+static void the_only_member_waits_for_its_last_start(void **)
 {
 	struct raft_boot boot = {.members = {VOTERS(1)},
 				 .members_index = 2,
 				 .commit = 3,
 				 .read_leases = true};
-	(void)state;
 
 	assert_int_equal(restart(boot), 600);
 }
 
 /* --- RL4 ------------------------------------------------------------------ */
 
-static void the_next_start_cannot_revoke_for_the_last(void **state)
+static void the_next_start_cannot_revoke_for_the_last(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	write_entry();
 	start = 8;
@@ -338,10 +312,8 @@ static void delay_a_write(raft_ms ms)
 
 /* The waits take 759 ms and cost 750. That is 250 ms more than may be owed, so
  * paying it back takes 5,000 ms from their beginning. */
-static void the_pause_is_twenty_times_the_excess(void **state)
+static void the_pause_is_twenty_times_the_excess(void **)
 {
-	(void)state;
-
 	delay_a_write(103);
 	delay_a_write(303);
 	delay_a_write(353);
@@ -353,10 +325,8 @@ static void the_pause_is_twenty_times_the_excess(void **state)
 	assert_true(ask(5));
 }
 
-static void a_silent_holder_owes_only_the_rest_of_its_lease(void **state)
+static void a_silent_holder_owes_only_the_rest_of_its_lease(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	write_entry();
 	pass(3000);
@@ -378,10 +348,8 @@ static raft_ms wait_for_one_that_only_asks(void)
 	return s.now - began;
 }
 
-static void a_holder_that_only_asks_delays_a_write_once(void **state)
+static void a_holder_that_only_asks_delays_a_write_once(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	write_entry();
 	assert_int_equal(wait_for_one_that_only_asks(), 500);
@@ -402,20 +370,16 @@ static void holder_proposes(void)
 }
 
 /* Other nodes' reads may wait for that entry. */
-static void it_cannot_hold_back_its_own_write_for_ever(void **state)
+static void it_cannot_hold_back_its_own_write_for_ever(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	holder_proposes();
 	majority_saves();
 	assert_int_equal(wait_for_one_that_only_asks(), 1000);
 }
 
-static void its_own_write_does_not_hide_that_of_another(void **state)
+static void its_own_write_does_not_hide_that_of_another(void **)
 {
-	(void)state;
-
 	assert_true(ask(2));
 	assert_int_equal(single_core_propose(&s), 0);
 	holder_proposes();

@@ -13,17 +13,15 @@
 static struct single_core s;
 
 /* Node 1 follows node 2 in term 2, and the time is 1000. */
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	single_core_init(&s, 3, 2, 2, LOG(1, 2));
 	single_core_append(&s, 2, POS(2, 2), 2, EMPTY);
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	return 0;
 }
@@ -64,10 +62,8 @@ static raft_ms grant(raft_id from, uint64_t start, raft_ms until)
 	return single_core_status(&s).read_lease_until;
 }
 
-static void it_asks_twice_a_heartbeat_while_it_wants_a_lease(void **state)
+static void it_asks_twice_a_heartbeat_while_it_wants_a_lease(void **)
 {
-	(void)state;
-
 	tell(false, true);
 	assert_null(report());
 	ask();
@@ -81,10 +77,9 @@ static void it_asks_twice_a_heartbeat_while_it_wants_a_lease(void **state)
 }
 
 /* RL2 */
-static void a_late_grant_neither_prolongs_nor_shortens_the_lease(void **state)
+static void a_late_grant_neither_prolongs_nor_shortens_the_lease(void **)
 {
 	uint64_t start = ask();
-	(void)state;
 
 	tell(false, false);
 	single_core_clock(&s, 300);
@@ -93,19 +88,17 @@ static void a_late_grant_neither_prolongs_nor_shortens_the_lease(void **state)
 	assert_int_equal(single_core_status(&s).read_lease_binds_until, 1800);
 }
 
-static void a_grant_of_another_node_or_for_too_long_is_ignored(void **state)
+static void a_grant_of_another_node_or_for_too_long_is_ignored(void **)
 {
 	uint64_t start = ask();
-	(void)state;
 
 	assert_int_equal(grant(3, start, 1400), 0);
 	assert_int_equal(grant(2, start, 1501), 0);
 }
 
-static void a_refusal_is_shown_while_a_lease_is_wanted(void **state)
+static void a_refusal_is_shown_while_a_lease_is_wanted(void **)
 {
 	uint64_t start = ask();
-	(void)state;
 
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ_LEASE_GRANT,
 					       .from = 2,
@@ -123,17 +116,13 @@ static void a_refusal_is_shown_while_a_lease_is_wanted(void **state)
 }
 
 /* RL4 */
-static void a_grant_for_another_start_is_ignored(void **state)
+static void a_grant_for_another_start_is_ignored(void **)
 {
-	(void)state;
-
 	assert_int_equal(grant(2, ask() + 1, 1400), 0);
 }
 
-static void a_new_term_ends_the_lease_and_needs_an_entry(void **state)
+static void a_new_term_ends_the_lease_and_needs_an_entry(void **)
 {
-	(void)state;
-
 	assert_int_equal(grant(2, ask(), 1400), 1400);
 	s.now += 100;
 	single_core_append(&s, 3, POS(2, 2), 2, EMPTY);
@@ -145,10 +134,8 @@ static void a_new_term_ends_the_lease_and_needs_an_entry(void **state)
 }
 
 /* RL1 */
-static void an_entry_is_not_reported_before_it_is_revoked(void **state)
+static void an_entry_is_not_reported_before_it_is_revoked(void **)
 {
-	(void)state;
-
 	ask();
 	single_core_append(&s, 2, POS(2, 2), 2, LOG(2));
 	single_core_save_newest(&s);
@@ -158,10 +145,8 @@ static void an_entry_is_not_reported_before_it_is_revoked(void **state)
 	assert_int_equal(report()->pos.index, 3);
 }
 
-static void an_entry_that_replaces_a_revoked_one_is_unrevoked(void **state)
+static void an_entry_that_replaces_a_revoked_one_is_unrevoked(void **)
 {
-	(void)state;
-
 	single_core_append(&s, 2, POS(2, 2), 2, LOG(2));
 	tell(true, true);
 	assert_false(single_core_status(&s).unrevoked);
@@ -169,10 +154,8 @@ static void an_entry_that_replaces_a_revoked_one_is_unrevoked(void **state)
 	assert_true(single_core_status(&s).unrevoked);
 }
 
-static void a_report_does_not_wait_long_for_the_disk(void **state)
+static void a_report_does_not_wait_long_for_the_disk(void **)
 {
-	(void)state;
-
 	ask();
 	single_core_append(&s, 2, POS(2, 2), 2, LOG(2));
 	tell(true, true);
@@ -184,10 +167,8 @@ static void a_report_does_not_wait_long_for_the_disk(void **state)
 		single_core_sent(&s, RAFT_READ_LEASE_REPORT, 2, 0)->after, 0);
 }
 
-static void it_reports_as_long_as_a_lost_grant_may_last(void **state)
+static void it_reports_as_long_as_a_lost_grant_may_last(void **)
 {
-	(void)state;
-
 	ask();
 	tell(false, false);
 	s.now = 1499;

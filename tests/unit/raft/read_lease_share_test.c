@@ -220,9 +220,8 @@ static void given_readers(uint32_t count, struct reader reader)
 	assert_int_equal(status_of(LEADER).role, RAFT_LEADER);
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < SLOTS; i++) {
 		while (world.arriving[i] != nullptr) {
 			struct core_cluster_message *m = world.arriving[i];
@@ -266,30 +265,24 @@ static const struct writer steady = {.proposer = LEADER, .pause_ms = 170};
 
 /* --- The share ------------------------------------------------------------ */
 
-static void most_writes_do_not_wait_for_a_far_reader(void **state)
+static void most_writes_do_not_wait_for_a_far_reader(void **)
 {
-	(void)state;
-
 	given_readers(1, (struct reader){.trip_ms = 20});
 	when_it_writes(busy, MINUTE_MS);
 	then_the_share_is_small();
 	assert_true(world.writer.slow_writes < world.writer.writes / 20);
 }
 
-static void a_far_reader_delays_a_slow_stream_little(void **state)
+static void a_far_reader_delays_a_slow_stream_little(void **)
 {
-	(void)state;
-
 	given_readers(1, (struct reader){.trip_ms = 40});
 	when_it_writes(steady, MINUTE_MS);
 	then_the_share_is_small();
 	assert_true(world.reader[READER].leased_ms > MINUTE_MS / 5);
 }
 
-static void a_reader_that_crashes_every_second_stalls_little(void **state)
+static void a_reader_that_crashes_every_second_stalls_little(void **)
 {
-	(void)state;
-
 	given_readers(1, (struct reader){.period_ms = 1000,
 					 .reads_ms = 900,
 					 .crashes = true});
@@ -298,10 +291,8 @@ static void a_reader_that_crashes_every_second_stalls_little(void **state)
 	assert_in_range(world.writer.longest_ms, 300, 480);
 }
 
-static void far_readers_that_take_turns_share_one_budget(void **state)
+static void far_readers_that_take_turns_share_one_budget(void **)
 {
-	(void)state;
-
 	given_readers(8, (struct reader){.trip_ms = 40,
 					 .period_ms = 8000,
 					 .reads_ms = 1000});
@@ -309,10 +300,8 @@ static void far_readers_that_take_turns_share_one_budget(void **state)
 	then_the_share_is_small();
 }
 
-static void far_readers_together_delay_a_burst_as_one_does(void **state)
+static void far_readers_together_delay_a_burst_as_one_does(void **)
 {
-	(void)state;
-
 	given_readers(8, (struct reader){.trip_ms = 40});
 	when_it_writes(busy, 5000);
 	assert_in_range(world.writer.delayed_ms, 480, 1100);
@@ -320,10 +309,8 @@ static void far_readers_together_delay_a_burst_as_one_does(void **state)
 
 /* --- Who keeps a lease ---------------------------------------------------- */
 
-static void a_near_reader_keeps_its_lease_beside_a_busy_writer(void **state)
+static void a_near_reader_keeps_its_lease_beside_a_busy_writer(void **)
 {
-	(void)state;
-
 	given_readers(1, (struct reader){.trip_ms = 2});
 	when_it_writes((struct writer){.proposer = LEADER, .pause_ms = 1},
 		       10000);
@@ -331,10 +318,8 @@ static void a_near_reader_keeps_its_lease_beside_a_busy_writer(void **state)
 }
 
 /* Once a second, the near reader answers 20 ms late. */
-static void a_near_reader_does_not_pay_for_a_far_one(void **state)
+static void a_near_reader_does_not_pay_for_a_far_one(void **)
 {
-	(void)state;
-
 	given_readers(2, (struct reader){});
 	world.reader[READER + 1].trip_ms = 40;
 	when_it_writes(busy, 0);
@@ -349,10 +334,8 @@ static void a_near_reader_does_not_pay_for_a_far_one(void **state)
 }
 
 /* Creating, writing and closing a file are three entries. */
-static void occasional_writes_cost_far_readers_nothing(void **state)
+static void occasional_writes_cost_far_readers_nothing(void **)
 {
-	(void)state;
-
 	given_readers(4, (struct reader){.trip_ms = 150});
 	when_it_writes((struct writer){.proposer = LEADER,
 				       .burst = 3,
@@ -362,10 +345,8 @@ static void occasional_writes_cost_far_readers_nothing(void **state)
 }
 
 /* The leader removes what the reader has deleted, once a second. */
-static void a_node_s_own_writes_never_cost_it_its_lease(void **state)
+static void a_node_s_own_writes_never_cost_it_its_lease(void **)
 {
-	(void)state;
-
 	given_readers(1, (struct reader){.trip_ms = 160});
 	world.second_writer = (struct writer){
 		.proposer = LEADER, .is_background = true, .pause_ms = 800};

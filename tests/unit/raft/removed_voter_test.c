@@ -14,7 +14,7 @@ static struct single_core s;
 
 /* tests/PITFALLS.md, 40: the removed voter may hold the only copy of the last
  * configuration. */
-static void a_removed_voter_stands_until_its_removal_commits(void **state)
+static void a_removed_voter_stands_until_its_removal_commits(void **)
 {
 	const struct raft_change without = {2, {VOTERS(2, 3)}};
 	struct raft_boot boot = {
@@ -29,7 +29,6 @@ static void a_removed_voter_stands_until_its_removal_commits(void **state)
 		.applied = 1,
 		.fresh = true,
 	};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.core = raft_init(s.core, &s.config, &boot);
@@ -44,7 +43,7 @@ static void a_removed_voter_stands_until_its_removal_commits(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_removed_candidate_does_not_count_its_own_vote(void **state)
+static void a_removed_candidate_does_not_count_its_own_vote(void **)
 {
 	struct raft_boot boot = {
 		.now = 1000,
@@ -60,7 +59,6 @@ static void a_removed_candidate_does_not_count_its_own_vote(void **state)
 	};
 	struct raft_msg reply = {
 		.kind = RAFT_PREVOTE_REPLY, .from = 2, .term = 2};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.core = raft_init(s.core, &s.config, &boot);
@@ -102,10 +100,9 @@ static void given_removed_leader(void)
 	assert_int_equal(single_core_status(&s).role, RAFT_LEADER);
 }
 
-static void a_removed_leader_tells_hands_over_and_resigns(void **state)
+static void a_removed_leader_tells_hands_over_and_resigns(void **)
 {
 	size_t i, told = 0, timeout = 0;
-	(void)state;
 
 	given_removed_leader();
 	single_core_acknowledge(&s, 3, 4);
@@ -129,10 +126,9 @@ static void a_removed_leader_tells_hands_over_and_resigns(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_removed_leader_waits_for_a_laggard_but_not_for_ever(void **state)
+static void a_removed_leader_waits_for_a_laggard_but_not_for_ever(void **)
 {
 	raft_ms until;
-	(void)state;
 
 	given_removed_leader();
 	assert_int_equal(single_core_propose(&s), 0); /* entry 5 */
@@ -159,7 +155,7 @@ static void a_removed_leader_waits_for_a_laggard_but_not_for_ever(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_removed_leaders_followers_read_and_stand(void **state)
+static void a_removed_leaders_followers_read_and_stand(void **)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ};
 	struct raft_boot boot = {
@@ -175,7 +171,6 @@ static void a_removed_leaders_followers_read_and_stand(void **state)
 	};
 	struct raft_msg reply = {
 		.kind = RAFT_READ_REPLY, .from = 2, .term = 2, .pos.index = 1};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.core = raft_init(s.core, &s.config, &boot);

@@ -62,10 +62,8 @@ static void append(raft_index before, bool entry, uint64_t repair,
 	single_core_step(&s, ev);
 }
 
-static void a_node_under_repair_neither_votes_nor_stands(void **state)
+static void a_node_under_repair_neither_votes_nor_stands(void **)
 {
-	(void)state;
-
 	given_loss();
 	single_core_clock(&s, 10 * (raft_ms)s.config.election_ms);
 	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
@@ -82,14 +80,13 @@ static void a_node_under_repair_neither_votes_nor_stands(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_only_voter_does_not_stand_either(void **state)
+static void the_only_voter_does_not_stand_either(void **)
 {
 	struct raft_boot boot = {
 		.hard = {.term = 5, .vote = 1},
 		.members = {.voter_count = 1, .voters = {1}},
 		.repair = NUMBER,
 	};
-	(void)state;
 
 	single_core_init(&s, 1, 1, 0, EMPTY);
 	boot.now = s.now;
@@ -100,10 +97,8 @@ static void the_only_voter_does_not_stand_either(void **state)
 	single_core_deinit(&s);
 }
 
-static void leaders_of_lower_terms_repair_nothing(void **state)
+static void leaders_of_lower_terms_repair_nothing(void **)
 {
-	(void)state;
-
 	given_loss();
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND,
 					       .from = 2,
@@ -114,10 +109,8 @@ static void leaders_of_lower_terms_repair_nothing(void **state)
 	single_core_deinit(&s);
 }
 
-static void row_45_repair_ends_when_the_target_is_durable(void **state)
+static void row_45_repair_ends_when_the_target_is_durable(void **)
 {
-	(void)state;
-
 	given_loss();
 	append(0, true, NUMBER, 2);
 	assert_int_equal(single_core_status(&s).repair_target, 2);
@@ -138,10 +131,8 @@ static void row_45_repair_ends_when_the_target_is_durable(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_target_for_another_start_is_ignored(void **state)
+static void a_target_for_another_start_is_ignored(void **)
 {
-	(void)state;
-
 	given_loss();
 	append(0, true, 0, 0);
 	single_core_save_newest(&s);
@@ -189,10 +180,9 @@ static raft_seq propose(void)
 	return single_core_action(&s, RAFT_DO_SAVE, 0)->save.seq;
 }
 
-static void the_old_match_of_a_node_under_repair_does_not_count(void **state)
+static void the_old_match_of_a_node_under_repair_does_not_count(void **)
 {
 	raft_seq save;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s); /* entry 2 */
@@ -215,10 +205,9 @@ static void the_old_match_of_a_node_under_repair_does_not_count(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_target_is_the_last_index_at_the_first_report(void **state)
+static void the_target_is_the_last_index_at_the_first_report(void **)
 {
 	const struct raft_action *action;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s); /* entry 2 */
@@ -239,10 +228,9 @@ static void the_target_is_the_last_index_at_the_first_report(void **state)
 	single_core_deinit(&s);
 }
 
-static void leadership_does_not_go_to_a_node_under_repair(void **state)
+static void leadership_does_not_go_to_a_node_under_repair(void **)
 {
 	struct raft_event ev = {.kind = RAFT_EV_TRANSFER};
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s);

@@ -44,18 +44,16 @@ static bool heartbeat_overtakes(bool gets_references)
 	return is_ahead;
 }
 
-static void a_reference_does_not_show_that_a_link_is_fast(void **state)
+static void a_reference_does_not_show_that_a_link_is_fast(void **)
 {
-	(void)state;
 	assert_false(heartbeat_overtakes(false));
 	assert_true(heartbeat_overtakes(true));
 }
 
-static void only_a_member_that_answers_can_lag(void **state)
+static void only_a_member_that_answers_can_lag(void **)
 {
 	struct single_core s;
 
-	(void)state;
 	single_core_init_leader(&s);
 	propose(&s, 1000); /* entry 3 */
 	propose(&s, 1000);
@@ -89,19 +87,17 @@ static enum raft_role role_after_replies(bool confirms_rounds)
 	return role;
 }
 
-static void a_waiting_voter_keeps_no_leader_in_office(void **state)
+static void a_waiting_voter_keeps_no_leader_in_office(void **)
 {
-	(void)state;
 	assert_int_equal(role_after_replies(true), RAFT_LEADER);
 	assert_int_equal(role_after_replies(false), RAFT_FOLLOWER);
 }
 
 /* Node 3 has confirmed nothing for long. It could never catch up without a snapshot. */
-static void a_waiting_voter_gets_a_snapshot(void **state)
+static void a_waiting_voter_gets_a_snapshot(void **)
 {
 	struct single_core s;
 
-	(void)state;
 	single_core_init_leader(&s);
 	for (raft_ms end = s.now + s.config.election_ms; s.now <= end;) {
 		single_core_clock(&s, s.config.heartbeat_ms);

@@ -24,10 +24,8 @@ static void given_runs(const raft_term *terms)
 }
 #define GIVEN_RUNS(...) given_runs((const raft_term[]){__VA_ARGS__, 0})
 
-static void an_empty_log_ends_at_its_base(void **state)
+static void an_empty_log_ends_at_its_base(void **)
 {
-	(void)state;
-
 	runs_init(&t, (struct raft_pos){3, 7});
 
 	assert_int_equal(runs_last(&t), 7);
@@ -36,10 +34,8 @@ static void an_empty_log_ends_at_its_base(void **state)
 	assert_int_equal(runs_term(&t, 8), 0);
 }
 
-static void entries_of_one_term_are_one_run(void **state)
+static void entries_of_one_term_are_one_run(void **)
 {
-	(void)state;
-
 	GIVEN_RUNS(1, 1, 1, 2);
 
 	assert_int_equal(t.count, 2);
@@ -49,10 +45,8 @@ static void entries_of_one_term_are_one_run(void **state)
 }
 
 /* A new leader overwrites a suffix: the older run must shrink, not vanish. */
-static void truncate_inside_a_run_keeps_its_head(void **state)
+static void truncate_inside_a_run_keeps_its_head(void **)
 {
-	(void)state;
-
 	GIVEN_RUNS(1, 1, 1, 2);
 	runs_truncate(&t, 2);
 
@@ -61,10 +55,8 @@ static void truncate_inside_a_run_keeps_its_head(void **state)
 	assert_int_equal(runs_term(&t, 3), 0);
 }
 
-static void compact_inside_a_run_keeps_its_tail(void **state)
+static void compact_inside_a_run_keeps_its_tail(void **)
 {
-	(void)state;
-
 	GIVEN_RUNS(1, 1, 1, 2);
 	runs_compact(&t, 2);
 
@@ -75,10 +67,8 @@ static void compact_inside_a_run_keeps_its_tail(void **state)
 	assert_int_equal(runs_term(&t, 4), 2);
 }
 
-static void compact_to_the_tip_leaves_the_base(void **state)
+static void compact_to_the_tip_leaves_the_base(void **)
 {
-	(void)state;
-
 	GIVEN_RUNS(1, 1, 2);
 	runs_compact(&t, 3);
 
@@ -87,10 +77,8 @@ static void compact_to_the_tip_leaves_the_base(void **state)
 	assert_int_equal(runs_last_pos(&t).term, 2);
 }
 
-static void agree_skips_whole_terms(void **state)
+static void agree_skips_whole_terms(void **)
 {
-	(void)state;
-
 	GIVEN_RUNS(1, 1, 4, 4, 4, 6);
 
 	assert_int_equal(runs_agree(&t, 6, 6), 6);
@@ -100,10 +88,9 @@ static void agree_skips_whole_terms(void **state)
 	assert_int_equal(runs_agree(&t, 4, 0), 0);
 }
 
-static void a_new_run_is_refused_when_all_are_taken(void **state)
+static void a_new_run_is_refused_when_all_are_taken(void **)
 {
 	raft_term term;
-	(void)state;
 
 	runs_init(&t, (struct raft_pos){0, 0});
 	for (term = 1; term <= RUNS_MAX; term++) {
@@ -118,13 +105,12 @@ static void a_new_run_is_refused_when_all_are_taken(void **state)
 }
 
 /* Compare the runs with a plain array of terms over a long random history. */
-static void random_histories_agree_with_an_array(void **state)
+static void random_histories_agree_with_an_array(void **)
 {
 	static raft_term array[1 << 16];
 	uint64_t random = 7;
 	raft_index base = 0, last = 0, i;
 	int step;
-	(void)state;
 
 	runs_init(&t, (struct raft_pos){0, 0});
 	for (step = 0; step < 5000; step++) {

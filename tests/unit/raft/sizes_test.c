@@ -12,10 +12,8 @@
 
 static struct sizes z;
 
-static void what_is_unknown_counts_as_the_largest(void **state)
+static void what_is_unknown_counts_as_the_largest(void **)
 {
-	(void)state;
-
 	sizes_init(&z, 3);
 	sizes_append(&z, 4, 10);
 	sizes_append(&z, 5, 20);
@@ -28,10 +26,9 @@ static void what_is_unknown_counts_as_the_largest(void **state)
 	assert_int_equal(sizes_sum(&z, 5, 5), 0);
 }
 
-static void the_ring_forgets_the_oldest(void **state)
+static void the_ring_forgets_the_oldest(void **)
 {
 	raft_index i;
-	(void)state;
 
 	sizes_init(&z, 0);
 	for (i = 1; i <= SIZES_MAX + 2; i++) {
@@ -44,10 +41,9 @@ static void the_ring_forgets_the_oldest(void **state)
 }
 
 /* After a truncation a slot may hold the size of an entry that is gone. */
-static void a_forgotten_size_stays_forgotten(void **state)
+static void a_forgotten_size_stays_forgotten(void **)
 {
 	raft_index i;
-	(void)state;
 
 	sizes_init(&z, 0);
 	for (i = 1; i <= SIZES_MAX + 5; i++) {
@@ -59,13 +55,12 @@ static void a_forgotten_size_stays_forgotten(void **state)
 	assert_int_equal(sizes_at(&z, 100), 9);
 }
 
-static void a_lent_ring_keeps_the_known_sizes_and_takes_more(void **state)
+static void a_lent_ring_keeps_the_known_sizes_and_takes_more(void **)
 {
 	static uint32_t memory[2 * SIZES_MAX];
 	static struct sizes moved;
 	uint32_t i;
 
-	(void)state;
 	for (i = 1; i <= 100000; i++) {
 		sizes_append(&moved, i, i);
 	}

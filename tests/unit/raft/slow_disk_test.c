@@ -16,17 +16,15 @@ enum { MIB = 1 << 20, ENTRIES = 12, LAST = 2 + ENTRIES };
 static struct single_core s;
 static raft_seq saves[ENTRIES];
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	single_core_init_leader(&s);
 	s.core->config.uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES;
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	single_core_deinit(&s);
 	return 0;
 }
@@ -52,9 +50,8 @@ static bool has_stalled_after(raft_ms ms)
 	return single_core_status(&s).disk_stalled;
 }
 
-static void a_stall_counts_from_the_last_large_save(void **state)
+static void a_stall_counts_from_the_last_large_save(void **)
 {
-	(void)state;
 	replicate(MIB);
 	for (size_t i = 0; i < 5; i++) {
 		assert_false(has_stalled_after(2000));
@@ -65,9 +62,8 @@ static void a_stall_counts_from_the_last_large_save(void **state)
 	assert_true(has_stalled_after(1));
 }
 
-static void a_small_save_does_not_postpone_a_stall(void **state)
+static void a_small_save_does_not_postpone_a_stall(void **)
 {
-	(void)state;
 	replicate(100);
 	assert_false(has_stalled_after(2000));
 	single_core_saved(&s, saves[0]);
@@ -75,9 +71,8 @@ static void a_small_save_does_not_postpone_a_stall(void **state)
 	assert_true(has_stalled_after(1000));
 }
 
-static void the_commit_is_at_most_8_mib_ahead_of_the_disk(void **state)
+static void the_commit_is_at_most_8_mib_ahead_of_the_disk(void **)
 {
-	(void)state;
 	replicate(MIB);
 	assert_int_equal(single_core_status(&s).commit, 10);
 
@@ -87,9 +82,8 @@ static void the_commit_is_at_most_8_mib_ahead_of_the_disk(void **state)
 	assert_int_equal(single_core_status(&s).commit, LAST);
 }
 
-static void small_entries_are_committed_without_the_disk(void **state)
+static void small_entries_are_committed_without_the_disk(void **)
 {
-	(void)state;
 	replicate(100);
 
 	assert_int_equal(single_core_status(&s).commit, LAST);

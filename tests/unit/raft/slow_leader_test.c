@@ -30,10 +30,8 @@ static enum raft_role role_after_data_of(raft_id peer)
 	return role;
 }
 
-static void only_data_of_the_leader_postpones_an_election(void **state)
+static void only_data_of_the_leader_postpones_an_election(void **)
 {
-	(void)state;
-
 	assert_int_equal(role_after_data_of(2), RAFT_FOLLOWER);
 	assert_int_not_equal(role_after_data_of(3), RAFT_FOLLOWER);
 }

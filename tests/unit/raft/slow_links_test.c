@@ -20,7 +20,6 @@ enum {
 	MBIT = 125, /* bytes a millisecond */
 	HEAD_BYTES = 130,
 	NEVER = 100000,
-
 };
 
 /* One direction between two nodes. */
@@ -292,12 +291,11 @@ static void write_for(unsigned seconds, uint32_t size, unsigned writers)
 		    (uint64_t)seconds * 1000 * net.rate[lead]);
 }
 
-static void writes_of_1_mib_change_no_leader(void **state)
+static void writes_of_1_mib_change_no_leader(void **)
 {
 	static const uint32_t counts[] = {3, 5};
 	size_t i;
 
-	(void)state;
 	for (i = 0; i < COUNT_OF(counts); i++) {
 		given_nodes(counts[i], MBIT, false);
 		elect();
@@ -306,9 +304,8 @@ static void writes_of_1_mib_change_no_leader(void **state)
 	}
 }
 
-static void many_small_writes_change_no_leader(void **state)
+static void many_small_writes_change_no_leader(void **)
 {
-	(void)state;
 	given_nodes(3, MBIT, false);
 	elect();
 	write_for(60, 4096, 200);
@@ -316,12 +313,11 @@ static void many_small_writes_change_no_leader(void **state)
 }
 
 /* No message overtakes entries sent to an old node, so few may be in flight. */
-static void nodes_of_the_first_release_keep_up_too(void **state)
+static void nodes_of_the_first_release_keep_up_too(void **)
 {
 	static const uint32_t sizes[] = {1500, 4096, 16384};
 	size_t i;
 
-	(void)state;
 	for (i = 0; i < COUNT_OF(sizes); i++) {
 		given_nodes(3, MBIT, true);
 		elect();
@@ -330,9 +326,8 @@ static void nodes_of_the_first_release_keep_up_too(void **state)
 	}
 }
 
-static void sixty_four_members_keep_their_leader(void **state)
+static void sixty_four_members_keep_their_leader(void **)
 {
-	(void)state;
 	given_nodes(LIMIT_PEERS, MBIT, false);
 	elect();
 	write_for(20, LIMIT_WRITE_BYTES, 2);
@@ -341,13 +336,12 @@ static void sixty_four_members_keep_their_leader(void **state)
 
 /* The entries have arrived and the disks are slow. The leader has nothing more
  * to send. */
-static void a_slow_disk_is_not_asked_again_and_again(void **state)
+static void a_slow_disk_is_not_asked_again_and_again(void **)
 {
 	struct raft_status before, after;
 	raft_id lead;
 	int ms;
 
-	(void)state;
 	given_nodes(3, 1000 * MBIT, false);
 	elect();
 	lead = leader();
@@ -369,11 +363,10 @@ static void a_slow_disk_is_not_asked_again_and_again(void **state)
 
 /* The links to most members were fast and have now stalled. Everything that the
  * leader has sent to them stays in its memory. */
-static void what_is_in_flight_to_all_members_is_bounded(void **state)
+static void what_is_in_flight_to_all_members_is_bounded(void **)
 {
 	raft_id lead, id;
 
-	(void)state;
 	given_nodes(LIMIT_PEERS, 10000 * MBIT, false);
 	elect();
 	lead = leader();
@@ -392,11 +385,10 @@ static void what_is_in_flight_to_all_members_is_bounded(void **state)
 }
 
 /* Most members are slow. A fast one still gets all that the leader can send. */
-static void slow_members_hold_up_no_fast_one(void **state)
+static void slow_members_hold_up_no_fast_one(void **)
 {
 	raft_id lead, id;
 
-	(void)state;
 	given_nodes(LIMIT_PEERS, MBIT, false);
 	elect();
 	lead = leader();

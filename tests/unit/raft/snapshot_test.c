@@ -83,10 +83,8 @@ static const char *state_of(raft_id id)
 	return peer.state;
 }
 
-static void compacted_entries_are_sent_as_a_snapshot_once(void **state)
+static void compacted_entries_are_sent_as_a_snapshot_once(void **)
 {
-	(void)state;
-
 	given_leader_with_a_cut_log();
 
 	assert_int_equal(
@@ -99,11 +97,10 @@ static void compacted_entries_are_sent_as_a_snapshot_once(void **state)
 	single_core_deinit(&s);
 }
 
-static void after_the_snapshot_its_end_is_probed(void **state)
+static void after_the_snapshot_its_end_is_probed(void **)
 {
 	const struct raft_action *append;
 	struct raft_peer_status peer;
-	(void)state;
 
 	given_leader_with_a_cut_log();
 	sent(3, 4, true);
@@ -117,10 +114,9 @@ static void after_the_snapshot_its_end_is_probed(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_failed_snapshot_is_repeated_later(void **state)
+static void a_failed_snapshot_is_repeated_later(void **)
 {
 	raft_ms since;
-	(void)state;
 
 	given_leader_with_a_cut_log();
 	sent(3, 0, false);
@@ -149,7 +145,7 @@ static void a_failed_snapshot_is_repeated_later(void **state)
 	single_core_deinit(&s);
 }
 
-static void no_snapshot_is_sent_to_a_silent_follower(void **state)
+static void no_snapshot_is_sent_to_a_silent_follower(void **)
 {
 	const struct raft_msg from_2 = {.kind = RAFT_APPEND_REPLY,
 					.from = 2,
@@ -163,7 +159,6 @@ static void no_snapshot_is_sent_to_a_silent_follower(void **state)
 					.last = 3,
 					.reject = true};
 	int i;
-	(void)state;
 
 	given_leader_with_a_cut_log();
 	sent(3, 0, false);
@@ -180,10 +175,9 @@ static void no_snapshot_is_sent_to_a_silent_follower(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_lost_link_begins_no_second_snapshot(void **state)
+static void a_lost_link_begins_no_second_snapshot(void **)
 {
 	struct raft_event link = {.kind = RAFT_EV_LINK, .link.peer = 3};
-	(void)state;
 
 	given_leader_with_a_cut_log();
 	single_core_step(&s, link);
@@ -209,10 +203,8 @@ static void a_lost_link_begins_no_second_snapshot(void **state)
 
 /* tests/PITFALLS.md, 51: the log was cut further while the snapshot was on its
  * way. */
-static void a_snapshot_before_the_base_is_followed_by_another(void **state)
+static void a_snapshot_before_the_base_is_followed_by_another(void **)
 {
-	(void)state;
-
 	given_leader_with_a_cut_log();
 	sent(3, 2, true);
 
@@ -221,10 +213,8 @@ static void a_snapshot_before_the_base_is_followed_by_another(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_end_of_an_unknown_transfer_means_nothing(void **state)
+static void the_end_of_an_unknown_transfer_means_nothing(void **)
 {
-	(void)state;
-
 	given_leader_with_a_cut_log();
 	sent(2, 1, true);
 	sent(9, 1, true);
@@ -234,10 +224,9 @@ static void the_end_of_an_unknown_transfer_means_nothing(void **state)
 	single_core_deinit(&s);
 }
 
-static void loading_waits_for_every_save(void **state)
+static void loading_waits_for_every_save(void **)
 {
 	const struct raft_action *save, *load;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(1, 1), 1, LOG(2));
@@ -254,10 +243,9 @@ static void loading_waits_for_every_save(void **state)
 }
 
 /* Pitfall 48: entry 2 of the log differs from the snapshot's last entry. */
-static void a_loaded_snapshot_is_the_whole_log(void **state)
+static void a_loaded_snapshot_is_the_whole_log(void **)
 {
 	struct raft_status st;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1, 1, 1, 1));
 	received(2, POS(2, 3), &voters_1234);
@@ -281,10 +269,8 @@ static void a_loaded_snapshot_is_the_whole_log(void **state)
 }
 
 /* Pitfall 49. */
-static void what_is_committed_is_not_loaded_again(void **state)
+static void what_is_committed_is_not_loaded_again(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 3, LOG(1, 2, 2, 2));
 	assert_int_equal(received(2, POS(2, 3), &voters_123), 0);
 
@@ -293,10 +279,8 @@ static void what_is_committed_is_not_loaded_again(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_log_that_agrees_is_kept_and_committed(void **state)
+static void a_log_that_agrees_is_kept_and_committed(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 1, LOG(1, 2, 2, 2));
 	assert_int_equal(received(2, POS(2, 3), &voters_123), 0);
 
@@ -308,10 +292,9 @@ static void a_log_that_agrees_is_kept_and_committed(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_snapshot_of_no_leader_of_ours_is_refused(void **state)
+static void a_snapshot_of_no_leader_of_ours_is_refused(void **)
 {
 	const struct raft_change none = {.index = 0};
-	(void)state;
 
 	single_core_init(&s, 3, 5, 1, LOG(1));
 	assert_int_equal(received(4, POS(4, 3), &voters_123),
@@ -333,10 +316,8 @@ static void a_snapshot_of_no_leader_of_ours_is_refused(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_leader_takes_no_snapshot(void **state)
+static void a_leader_takes_no_snapshot(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_lead(&s);
 
@@ -345,10 +326,8 @@ static void a_leader_takes_no_snapshot(void **state)
 	single_core_deinit(&s);
 }
 
-static void one_is_loaded_at_a_time(void **state)
+static void one_is_loaded_at_a_time(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	received(2, POS(2, 5), &voters_123);
 
@@ -362,10 +341,8 @@ static void one_is_loaded_at_a_time(void **state)
 
 /* Pitfall 54. The node does not vote either, because it may save nothing
  * during the load. */
-static void an_installing_node_neither_stands_nor_votes_nor_saves(void **state)
+static void an_installing_node_neither_stands_nor_votes_nor_saves(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	received(2, POS(2, 5), &voters_123);
 	single_core_clock(&s, 5000);
@@ -401,10 +378,9 @@ static void an_installing_node_neither_stands_nor_votes_nor_saves(void **state)
 
 /* Otherwise the leader of two nodes would step down while the other one
  * loads. */
-static void an_installing_node_still_answers_its_leader(void **state)
+static void an_installing_node_still_answers_its_leader(void **)
 {
 	const struct raft_action *reply;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	received(2, POS(2, 5), &voters_123);
@@ -417,10 +393,8 @@ static void an_installing_node_still_answers_its_leader(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_candidate_follows_whoever_sent_the_snapshot(void **state)
+static void a_candidate_follows_whoever_sent_the_snapshot(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.now = raft_deadline(s.core);
 	single_core_clock(&s, 0);

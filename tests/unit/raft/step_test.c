@@ -328,10 +328,9 @@ static int step(raft_seq *newest, struct raft_event ev)
 
 /* Feed the core false, absurd and badly timed events. A failed CHECK would end
  * the test. */
-static void no_message_breaks_an_invariant(void **state)
+static void no_message_breaks_an_invariant(void **)
 {
 	uint64_t seed;
-	(void)state;
 
 	for (seed = 1; seed <= 300; seed++) {
 		raft_seq newest = 0;
@@ -347,10 +346,8 @@ static void no_message_breaks_an_invariant(void **state)
 
 /* Random events seldom make a leader that has a lease, so these runs begin with
  * one. */
-static void no_message_breaks_a_read_lease(void **state)
+static void no_message_breaks_a_read_lease(void **)
 {
-	(void)state;
-
 	for (uint64_t seed = 1; seed <= 500; seed++) {
 		raft_seq newest = 2; /* the vote and the no-op */
 
@@ -365,13 +362,12 @@ static void no_message_breaks_a_read_lease(void **state)
 	assert_true(leases_granted > 10 && leases_held > 10);
 }
 
-static void equal_state_and_event_give_equal_actions(void **state)
+static void equal_state_and_event_give_equal_actions(void **)
 {
 	struct raft *copy = mem_alloc(raft_size());
 	struct raft_out out = {.capacity = raft_actions_max()};
 	raft_seq newest = 0;
 	int i;
-	(void)state;
 
 	out.actions = mem_alloc(out.capacity * sizeof(out.actions[0]));
 	begin(42, 3);
@@ -395,14 +391,13 @@ static void equal_state_and_event_give_equal_actions(void **state)
 
 /* There are 9 voters and 55 learners. All windows are open and all reads
  * wait. */
-static void the_largest_cluster_fits_the_actions(void **state)
+static void the_largest_cluster_fits_the_actions(void **)
 {
 	static const uint32_t sizes[64] = {};
 	struct raft_boot boot = {.now = 1000, .fresh = true};
 	struct raft_event ev = {.kind = RAFT_EV_PROPOSE};
 	raft_id id;
 	size_t round;
-	(void)state;
 
 	single_core_init(&s, 3, 0, 0, EMPTY);
 	s.config.message_entries = 1;
@@ -459,10 +454,9 @@ static void the_largest_cluster_fits_the_actions(void **state)
 	single_core_deinit(&s);
 }
 
-static void only_a_leader_reports_a_peers_progress(void **state)
+static void only_a_leader_reports_a_peers_progress(void **)
 {
 	struct raft_peer_status peer;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	assert_int_equal(raft_peer(s.core, 2, &peer), STATUS_NOT_FOUND);
@@ -474,13 +468,12 @@ static void only_a_leader_reports_a_peers_progress(void **state)
 }
 
 /* Empty entries never reach the limit on bytes. */
-static void the_number_of_uncommitted_entries_is_limited(void **state)
+static void the_number_of_uncommitted_entries_is_limited(void **)
 {
 	static const uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
 	const struct raft_event ev = {.kind = RAFT_EV_PROPOSE,
 				      .propose = {.sizes = sizes,
 						  .count = COUNT_OF(sizes)}};
-	(void)state;
 
 	single_core_init_leader(&s);
 	for (size_t i = 0; i < RAFT_OWN_SIZES / COUNT_OF(sizes); i++) {

@@ -21,10 +21,8 @@ static void two_grant(enum raft_msg_kind kind)
 			 (struct raft_msg){.kind = kind, .from = 3, .term = 2});
 }
 
-static void a_leader_without_a_commit_hands_over_by_name(void **state)
+static void a_leader_without_a_commit_hands_over_by_name(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 5, 1, 1, LOG(1));
 	s.now = raft_deadline(s.core);
 	single_core_clock(&s, 0);

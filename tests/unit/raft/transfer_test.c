@@ -19,10 +19,8 @@ static void timeout_now(raft_id from, raft_term term)
 					       .term = term});
 }
 
-static void the_target_is_told_once_it_has_everything(void **state)
+static void the_target_is_told_once_it_has_everything(void **)
 {
-	(void)state;
-
 	single_core_init_leader(&s);
 	assert_int_equal(single_core_transfer(&s, 3), 0);
 	assert_null(single_core_sent(&s, RAFT_TIMEOUT_NOW, 3, 0));
@@ -37,10 +35,8 @@ static void the_target_is_told_once_it_has_everything(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_default_target_has_the_highest_match(void **state)
+static void the_default_target_has_the_highest_match(void **)
 {
-	(void)state;
-
 	single_core_init_leader(&s);
 	assert_int_equal(single_core_transfer(&s, 0), 0);
 
@@ -48,10 +44,8 @@ static void the_default_target_has_the_highest_match(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_default_target_must_be_responsive(void **state)
+static void the_default_target_must_be_responsive(void **)
 {
-	(void)state;
-
 	single_core_init_leader(&s);
 	single_core_acknowledge(&s, 3, 1);
 	single_core_clock(&s, 599);
@@ -63,13 +57,12 @@ static void the_default_target_must_be_responsive(void **state)
 	single_core_deinit(&s);
 }
 
-static void proposals_are_refused_during_a_transfer(void **state)
+static void proposals_are_refused_during_a_transfer(void **)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
 	const struct raft_members same = {.voter_count = 3,
 					  .voters = {1, 2, 3}};
 	struct raft_event read = {.kind = RAFT_EV_READ};
-	(void)state;
 
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 3);
@@ -83,10 +76,8 @@ static void proposals_are_refused_during_a_transfer(void **state)
 	single_core_deinit(&s);
 }
 
-static void refusals_say_why(void **state)
+static void refusals_say_why(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	assert_int_equal(single_core_transfer(&s, 2), STATUS_NOT_LEADER);
 	single_core_lead(&s);
@@ -106,7 +97,7 @@ static void refusals_say_why(void **state)
 
 /* A leader that stops during a joint configuration hands over as usual. Its
  * successor needs both majorities, and leaves the joint configuration. */
-static void a_joint_configuration_is_handed_over(void **state)
+static void a_joint_configuration_is_handed_over(void **)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
 	const struct raft_members next = {
@@ -115,7 +106,6 @@ static void a_joint_configuration_is_handed_over(void **state)
 		.outgoing_count = 3,
 		.outgoing = {1, 2, 3},
 	};
-	(void)state;
 
 	single_core_init_leader(&s);
 	single_core_acknowledge(&s, 3, 2);
@@ -137,7 +127,7 @@ static void a_joint_configuration_is_handed_over(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_learner_is_no_target(void **state)
+static void a_learner_is_no_target(void **)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
 	const struct raft_members next = {
@@ -146,7 +136,6 @@ static void a_learner_is_no_target(void **state)
 		.learner_count = 1,
 		.learners = {4},
 	};
-	(void)state;
 
 	single_core_init_leader(&s);
 	change.change.members = &next;
@@ -157,10 +146,9 @@ static void a_learner_is_no_target(void **state)
 }
 
 /* tests/PITFALLS.md, 60. */
-static void a_transfer_is_aborted_after_an_election_timeout(void **state)
+static void a_transfer_is_aborted_after_an_election_timeout(void **)
 {
 	raft_ms until;
-	(void)state;
 
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 3);
@@ -181,10 +169,8 @@ static void a_transfer_is_aborted_after_an_election_timeout(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_transfer_expires_without_a_timer_event(void **state)
+static void a_transfer_expires_without_a_timer_event(void **)
 {
-	(void)state;
-
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 3);
 	single_core_clock(&s, 300);
@@ -195,10 +181,9 @@ static void a_transfer_expires_without_a_timer_event(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_transfer_ends_when_the_target_disconnects(void **state)
+static void a_transfer_ends_when_the_target_disconnects(void **)
 {
 	struct raft_event link = {.kind = RAFT_EV_LINK, .link.peer = 2};
-	(void)state;
 
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 3);
@@ -214,12 +199,11 @@ static void a_transfer_ends_when_the_target_disconnects(void **state)
 }
 
 /* Pitfall 58. */
-static void the_lease_does_not_come_back_in_this_term(void **state)
+static void the_lease_does_not_come_back_in_this_term(void **)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ, .read.lease = true};
 	struct raft_event link = {.kind = RAFT_EV_LINK, .link.peer = 2};
 	const struct raft_action *append;
-	(void)state;
 
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 2);
@@ -242,10 +226,8 @@ static void the_lease_does_not_come_back_in_this_term(void **state)
 	single_core_deinit(&s);
 }
 
-static void the_next_term_has_its_own_lease(void **state)
+static void the_next_term_has_its_own_lease(void **)
 {
-	(void)state;
-
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 2);
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND_REPLY,
@@ -268,10 +250,9 @@ static void the_next_term_has_its_own_lease(void **state)
 	single_core_deinit(&s);
 }
 
-static void timeout_now_starts_a_transfer_election_at_once(void **state)
+static void timeout_now_starts_a_transfer_election_at_once(void **)
 {
 	const struct raft_action *vote;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
@@ -290,10 +271,9 @@ static void timeout_now_starts_a_transfer_election_at_once(void **state)
 }
 
 /* If the target loses that election, its next one is an ordinary election. */
-static void the_transfer_flag_ends_with_the_election(void **state)
+static void the_transfer_flag_ends_with_the_election(void **)
 {
 	const struct raft_action *vote;
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
@@ -311,10 +291,8 @@ static void the_transfer_flag_ends_with_the_election(void **state)
 	single_core_deinit(&s);
 }
 
-static void timeout_now_is_accepted_only_from_the_leader(void **state)
+static void timeout_now_is_accepted_only_from_the_leader(void **)
 {
-	(void)state;
-
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	timeout_now(2, 2); /* the node knows no leader yet */
 	single_core_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
@@ -326,10 +304,9 @@ static void timeout_now_is_accepted_only_from_the_leader(void **state)
 	single_core_deinit(&s);
 }
 
-static void waiting_reads_of_the_target_are_answered(void **state)
+static void waiting_reads_of_the_target_are_answered(void **)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ};
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
@@ -343,11 +320,10 @@ static void waiting_reads_of_the_target_are_answered(void **state)
 
 /* Pitfall 59: a voter grants this vote even if it has just heard from a
  * leader or has just started. */
-static void a_transfer_vote_is_granted_despite_the_lease(void **state)
+static void a_transfer_vote_is_granted_despite_the_lease(void **)
 {
 	struct raft_msg vote = {
 		.kind = RAFT_VOTE, .from = 3, .term = 3, .pos = {1, 1}};
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
@@ -366,14 +342,13 @@ static void a_transfer_vote_is_granted_despite_the_lease(void **state)
 	single_core_deinit(&s);
 }
 
-static void a_transfer_vote_needs_a_current_log_and_an_unused_vote(void **state)
+static void a_transfer_vote_needs_a_current_log_and_an_unused_vote(void **)
 {
 	struct raft_msg vote = {.kind = RAFT_VOTE,
 				.from = 3,
 				.term = 3,
 				.pos = {1, 1},
 				.transfer = true};
-	(void)state;
 
 	single_core_init(&s, 3, 2, 1, LOG(1, 2));
 	single_core_recv(&s, vote);

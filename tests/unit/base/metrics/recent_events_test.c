@@ -20,9 +20,8 @@ static size_t count_of(const char *text)
 	return found;
 }
 
-static void a_flapping_link_evicts_no_election(void **state)
+static void a_flapping_link_evicts_no_election(void **)
 {
-	(void)state;
 	recent_did(RECENT_ELECTION, 1, "elected");
 	for (int i = 0; i < 100; i++) {
 		recent_saw(RECENT_LINK, 0, "link");
@@ -31,12 +30,11 @@ static void a_flapping_link_evicts_no_election(void **state)
 	assert_int_equal(count_of("link"), 8);
 }
 
-static void a_report_replaces_an_observation_for_good(void **state)
+static void a_report_replaces_an_observation_for_good(void **)
 {
 	struct recent_event report = {
 		.kind = RECENT_ELECTION, .key = 2, .text = "reported"};
 
-	(void)state;
 	recent_saw(RECENT_ELECTION, 2, "observed");
 	recent_merge(&report);
 	recent_merge(&report);
@@ -45,14 +43,13 @@ static void a_report_replaces_an_observation_for_good(void **state)
 	assert_int_equal(count_of("observed"), 0);
 }
 
-static void an_old_report_evicts_nothing_newer(void **state)
+static void an_old_report_evicts_nothing_newer(void **)
 {
 	struct recent_event report = {.kind = RECENT_CATCH_UP,
 				      .key = 1,
 				      .time_ms = -5,
 				      .text = "old"};
 
-	(void)state;
 	for (int i = 0; i < 8; i++) {
 		recent_saw(RECENT_CATCH_UP, 0, "new");
 	}

@@ -35,9 +35,8 @@ static void pass_after(uint64_t us, enum trace_point point, uint64_t last)
 	trace_entries(point, last);
 }
 
-static void a_point_reads_no_clock_while_it_is_off(void **state)
+static void a_point_reads_no_clock_while_it_is_off(void **)
 {
-	(void)state;
 	trace_start(1);
 	(void)stop_trace();
 	clock_reads = 0;
@@ -50,10 +49,9 @@ static void a_point_reads_no_clock_while_it_is_off(void **state)
 	assert_int_equal(clock_reads, 0);
 }
 
-static void a_step_counts_from_what_the_point_waited_for(void **state)
+static void a_step_counts_from_what_the_point_waited_for(void **)
 {
 	struct trace_summary s;
-	(void)state;
 
 	trace_start(1);
 	trace_change(TRACE_REQUESTED, keys);
@@ -83,10 +81,9 @@ static void a_step_counts_from_what_the_point_waited_for(void **state)
 	assert_int_equal(s.other[TRACE_APPLIED].total_p50_us, 127);
 }
 
-static void reads_and_overwritten_entries_leave_no_times(void **state)
+static void reads_and_overwritten_entries_leave_no_times(void **)
 {
 	struct trace_summary s;
-	(void)state;
 
 	trace_start(1);
 	trace_change(TRACE_REQUESTED, keys);
@@ -102,10 +99,9 @@ static void reads_and_overwritten_entries_leave_no_times(void **state)
 	assert_int_equal(s.other[TRACE_APPLIED].total_p99_us, 9);
 }
 
-static void percentiles_cover_more_entries_than_there_are_slots(void **state)
+static void percentiles_cover_more_entries_than_there_are_slots(void **)
 {
 	struct timeline_row row;
-	(void)state;
 
 	trace_start(1);
 	for (uint64_t i = 1; i <= 10000; i++) {
@@ -132,10 +128,9 @@ static void *change_all_at_once(void *unused)
 	return unused;
 }
 
-static void counts_stay_right_when_threads_overfill_the_tables(void **state)
+static void counts_stay_right_when_threads_overfill_the_tables(void **)
 {
 	pthread_t thread;
-	(void)state;
 
 	trace_start(1);
 	assert_int_equal(pthread_create(&thread, nullptr, change_all_at_once,
@@ -147,11 +142,10 @@ static void counts_stay_right_when_threads_overfill_the_tables(void **state)
 	assert_int_equal(stop_trace().changes, 40000);
 }
 
-static void a_trace_may_be_replaced_while_points_are_passed(void **state)
+static void a_trace_may_be_replaced_while_points_are_passed(void **)
 {
 	struct trace_summary s;
 	pthread_t thread;
-	(void)state;
 
 	trace_start(2);
 	assert_int_equal(pthread_create(&thread, nullptr, change_all_at_once,

@@ -9,9 +9,8 @@
 
 #include "base/os/disk_priority.h"
 
-static void a_late_write_has_priority_until_it_ends(void **state)
+static void a_late_write_has_priority_until_it_ends(void **)
 {
-	(void)state;
 	disk_priority_begin();
 	assert_false(disk_priority_is_claimed(1000));
 	assert_false(disk_priority_is_claimed(1399));
@@ -20,9 +19,8 @@ static void a_late_write_has_priority_until_it_ends(void **state)
 	assert_false(disk_priority_is_claimed(1400));
 }
 
-static void a_stalled_write_loses_its_priority(void **state)
+static void a_stalled_write_loses_its_priority(void **)
 {
-	(void)state;
 	disk_priority_begin();
 	assert_false(disk_priority_is_claimed(1000));
 	assert_true(disk_priority_is_claimed(3999));

@@ -15,11 +15,10 @@
 #include "base/mem.h"
 #include "base/os/heap_trim.h"
 
-static void work_is_followed_by_one_trim(void **state)
+static void work_is_followed_by_one_trim(void **)
 {
 	struct heap_trim t = {};
 
-	(void)state;
 	assert_false(heap_trim_watch(&t, 5000, 20));
 	assert_false(heap_trim_watch(&t, 10000, 270)); /* busy */
 	assert_false(heap_trim_watch(&t, 15000, 520)); /* still busy */
@@ -29,11 +28,10 @@ static void work_is_followed_by_one_trim(void **state)
 	assert_false(heap_trim_watch(&t, 3600000, 20000));
 }
 
-static void a_request_waits_for_an_idle_period(void **state)
+static void a_request_waits_for_an_idle_period(void **)
 {
 	struct heap_trim t = {};
 
-	(void)state;
 	heap_trim_request(&t);
 	assert_true(heap_trim_watch(&t, 5000, 20));
 	heap_trim_request(&t);
@@ -42,11 +40,10 @@ static void a_request_waits_for_an_idle_period(void **state)
 	assert_false(heap_trim_watch(&t, 20000, 3040));
 }
 
-static void endless_work_is_trimmed_twice_a_minute(void **state)
+static void endless_work_is_trimmed_twice_a_minute(void **)
 {
 	struct heap_trim t = {};
 
-	(void)state;
 	for (uint64_t ms = 5000; ms <= 60000; ms += 5000) {
 		assert_int_equal(heap_trim_watch(&t, ms, ms), ms % 30000 == 0);
 	}
@@ -80,9 +77,8 @@ static bool is_trimmed_on_the_way_to(size_t mib)
 	return (residency & 1) == 0;
 }
 
-static void only_a_large_process_that_has_grown_is_trimmed(void **state)
+static void only_a_large_process_that_has_grown_is_trimmed(void **)
 {
-	(void)state;
 	if (mallinfo2().arena == 0) {
 		return; /* a sanitizer has its own allocator */
 	}

@@ -15,16 +15,14 @@
 
 static char root[64];
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	(void)snprintf(root, sizeof root, "/tmp/memory_limit_test.XXXXXX");
 	return mkdtemp(root) != nullptr ? 0 : -1;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	return directory_remove(root);
 }
 
@@ -45,11 +43,10 @@ static void GIVEN_FILE(const char *name, const char *text)
 	assert_int_equal(fclose(file), 0);
 }
 
-static void without_a_limit_the_machine_counts(void **state)
+static void without_a_limit_the_machine_counts(void **)
 {
 	uint64_t machine = memory_limit_bytes(root);
 
-	(void)state;
 	assert_in_range(machine, 1ULL << 26, 1ULL << 50);
 	GIVEN_FILE("/proc/self/cgroup", "\nnonsense\n4:memory:/\n0::/\n");
 	GIVEN_FILE("/sys/fs/cgroup/memory.max", "max\n");
@@ -58,9 +55,8 @@ static void without_a_limit_the_machine_counts(void **state)
 	assert_int_equal(memory_limit_bytes(root), machine);
 }
 
-static void the_lowest_limit_of_all_ancestors_counts(void **state)
+static void the_lowest_limit_of_all_ancestors_counts(void **)
 {
-	(void)state;
 	GIVEN_FILE("/proc/self/cgroup", "0::/a.slice/b.service\n");
 	GIVEN_FILE("/sys/fs/cgroup/other/memory.max", "1000\n");
 	GIVEN_FILE("/sys/fs/cgroup/a.slice/b.service/memory.max", "4000\n");
@@ -70,9 +66,8 @@ static void the_lowest_limit_of_all_ancestors_counts(void **state)
 }
 
 /* The container sees its own group as the root, under the host's name. */
-static void a_container_with_version_1_finds_its_limit(void **state)
+static void a_container_with_version_1_finds_its_limit(void **)
 {
-	(void)state;
 	GIVEN_FILE("/proc/self/cgroup", "5:cpu:/x\n4:memory:/docker/1f\n");
 	GIVEN_FILE("/sys/fs/cgroup/memory/memory.limit_in_bytes", "5000\n");
 	assert_int_equal(memory_limit_bytes(root), 5000);

@@ -26,23 +26,19 @@ static const char *at(const char *name)
 	return path;
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	return mkdtemp(home) != nullptr ? 0 : -1;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	return directory_remove(home);
 }
 
 /* /proc is a mount on every machine. */
-static void a_path_into_a_mount_is_found(void **state)
+static void a_path_into_a_mount_is_found(void **)
 {
-	(void)state;
-
 	assert_true(path_walk_enters("/proc", "proc"));
 	assert_true(path_walk_enters("/proc/", "proc"));
 	assert_true(path_walk_enters("//tmp/..//proc/no/such/name", "proc"));
@@ -51,10 +47,8 @@ static void a_path_into_a_mount_is_found(void **state)
 	assert_false(path_walk_enters("/no/such/directory", "proc"));
 }
 
-static void symbolic_links_are_followed(void **state)
+static void symbolic_links_are_followed(void **)
 {
-	(void)state;
-
 	assert_int_equal(symlink("/proc", at("absolute")), 0);
 	assert_int_equal(symlink("../../proc/sys", at("relative")), 0);
 	assert_int_equal(symlink("absolute", at("twice")), 0);
@@ -66,21 +60,18 @@ static void symbolic_links_are_followed(void **state)
 	assert_false(path_walk_enters(at("loop/x"), "proc"));
 }
 
-static void a_path_that_only_passes_a_mount_is_not_inside_it(void **state)
+static void a_path_that_only_passes_a_mount_is_not_inside_it(void **)
 {
-	(void)state;
-
 	assert_false(path_walk_enters("/proc/../tmp/x", "proc"));
 	assert_true(path_walk_enters("/proc/../proc/x", "proc"));
 }
 
-static void the_table_lists_proc_with_its_type(void **state)
+static void the_table_lists_proc_with_its_type(void **)
 {
 	struct mount_table table;
 	struct mount_table_line line;
 	bool found = false;
 
-	(void)state;
 	assert_int_equal(mount_table_open(&table, "self"), 0);
 	while (mount_table_next(&table, &line)) {
 		found = found ||
@@ -91,12 +82,11 @@ static void the_table_lists_proc_with_its_type(void **state)
 	assert_true(found);
 }
 
-static void the_table_of_a_missing_process_is_empty(void **state)
+static void the_table_of_a_missing_process_is_empty(void **)
 {
 	struct mount_table table;
 	struct mount_table_line line;
 
-	(void)state;
 	assert_int_equal(mount_table_open(&table, "0"), ENOENT);
 	assert_false(mount_table_next(&table, &line));
 	mount_table_close(&table);

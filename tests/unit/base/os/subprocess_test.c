@@ -19,7 +19,7 @@ static void tell_if_open(int socket, const void *fd)
 	(void)send(socket, &is_open, sizeof is_open, 0);
 }
 
-static void it_closes_them_if_its_sockets_took_the_last_free_ones(void **state)
+static void it_closes_them_if_its_sockets_took_the_last_free_ones(void **)
 {
 	int kept = open("/dev/null", O_RDONLY);
 	struct subprocess child;
@@ -27,7 +27,6 @@ static void it_closes_them_if_its_sockets_took_the_last_free_ones(void **state)
 	bool is_open = true;
 	int next[2];
 
-	(void)state;
 	assert_int_equal(pipe(next), 0);
 	close(next[0]);
 	close(next[1]);

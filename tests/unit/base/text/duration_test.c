@@ -18,9 +18,8 @@ static uint64_t ms_of(const char *text)
 	return ms;
 }
 
-static void number_has_a_unit_or_means_seconds(void **state)
+static void number_has_a_unit_or_means_seconds(void **)
 {
-	(void)state;
 	assert_int_equal(ms_of("0"), 0);
 	assert_int_equal(ms_of("010"), 10000);
 	assert_int_equal(ms_of("250ms"), 250);
@@ -31,9 +30,8 @@ static void number_has_a_unit_or_means_seconds(void **state)
 	assert_int_equal(ms_of("999999999w"), 604799999395200000);
 }
 
-static void unit_may_follow_a_blank_and_be_spelled_out(void **state)
+static void unit_may_follow_a_blank_and_be_spelled_out(void **)
 {
-	(void)state;
 	assert_int_equal(ms_of("5 s"), 5000);
 	assert_int_equal(ms_of("30sec"), 30000);
 	assert_int_equal(ms_of("1 second"), 1000);
@@ -43,16 +41,15 @@ static void unit_may_follow_a_blank_and_be_spelled_out(void **state)
 	assert_int_equal(ms_of("2days"), 172800000);
 }
 
-static void fraction_is_rounded_up(void **state)
+static void fraction_is_rounded_up(void **)
 {
-	(void)state;
 	assert_int_equal(ms_of(".5"), 500);
 	assert_int_equal(ms_of("1.250"), 1250);
 	assert_int_equal(ms_of("1.5h"), 5400000);
 	assert_int_equal(ms_of("0.000000000000000000000001"), 1);
 }
 
-static void other_text_is_refused(void **state)
+static void other_text_is_refused(void **)
 {
 	static const char *const texts[] = {
 		"",	      ".",   "s",    "-1",  "+1",   " 1",
@@ -60,7 +57,6 @@ static void other_text_is_refused(void **state)
 		"1000000000", "5M",  "5 ss", "5mi"};
 	uint64_t ms;
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(texts); i++) {
 		if (duration_parse(texts[i], &ms)) {
 			fail_msg("'%s' was accepted", texts[i]);

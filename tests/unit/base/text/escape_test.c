@@ -21,11 +21,10 @@ static void assert_escaped(const char *text, unsigned flags,
 	buffer_deinit(&out);
 }
 
-static void each_flag_has_its_effect(void **state)
+static void each_flag_has_its_effect(void **)
 {
 	const char *text = "a b\\\n\33\303\274";
 
-	(void)state;
 	assert_escaped("", 0, "");
 	assert_escaped(text, 0, "a b\\134\\012\\033\303\274");
 	assert_escaped(text, ESCAPE_LETTERS, "a b\\\\\\n\\033\303\274");
@@ -39,9 +38,8 @@ static void each_flag_has_its_effect(void **state)
 		       "\\006\\a\\b\\t\\v\\f\\r\\016");
 }
 
-static void an_unsafe_character_is_escaped_whole(void **state)
+static void an_unsafe_character_is_escaped_whole(void **)
 {
-	(void)state;
 	assert_escaped("a\302\205b", 0, "a\\302\\205b");
 	assert_escaped("a\342\200\250b", 0, "a\\342\\200\\250b");
 	assert_escaped("\330\234\330\247", 0, "\\330\\234\330\247");
@@ -55,11 +53,10 @@ static bool is_kept(const uint8_t *text, size_t size)
 			   ESCAPE_KEEP_BACKSLASHES) == size;
 }
 
-static void exactly_the_listed_characters_are_escaped(void **state)
+static void exactly_the_listed_characters_are_escaped(void **)
 {
 	struct buffer escaped = {};
 
-	(void)state;
 	for (unsigned code = 0x80; code < 0xd800; code++) {
 		uint8_t text[] = {(uint8_t)(0xe0 | code >> 12),
 				  (uint8_t)(0x80 | (code >> 6 & 0x3f)),
@@ -79,9 +76,8 @@ static void exactly_the_listed_characters_are_escaped(void **state)
 
 /* The first two bytes decide about overlong forms, surrogates and the end of
  * Unicode. No character that ends in 0xbf is unsafe. */
-static void invalid_utf8_is_what_jansson_refuses(void **state)
+static void invalid_utf8_is_what_jansson_refuses(void **)
 {
-	(void)state;
 	for (unsigned pair = 0x8080; pair <= 0xffff; pair++) {
 		uint8_t text[] = {(uint8_t)(pair >> 8), (uint8_t)pair, 0xbf,
 				  0xbf};
@@ -98,12 +94,11 @@ static void invalid_utf8_is_what_jansson_refuses(void **state)
 	assert_escaped("cut \342\202", 0, "cut \\342\\202");
 }
 
-static void a_copy_is_cut_between_characters(void **state)
+static void a_copy_is_cut_between_characters(void **)
 {
 	static const size_t expected[] = {0, 1, 1, 3, 3, 3, 3, 7, 8, 8};
 	struct bytes text = bytes_of_text("a\303\274\nb");
 
-	(void)state;
 	for (size_t size_max = 0; size_max < 10; size_max++) {
 		char out[] = "..........";
 

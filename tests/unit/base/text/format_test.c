@@ -9,11 +9,10 @@
 
 #include "base/text/format.h"
 
-static void times_are_in_utc(void **state)
+static void times_are_in_utc(void **)
 {
 	char text[FORMAT_TIME_BYTES];
 
-	(void)state;
 	assert_string_equal(format_time(text, -1), "1969-12-31T23:59:59Z");
 	assert_string_equal(format_time(text, 1772373900),
 			    "2026-03-01T14:05:00Z");
@@ -34,9 +33,8 @@ static void assert_size(uint64_t bytes, const char *expected)
 	buffer_deinit(&out);
 }
 
-static void sizes_have_the_largest_unit_that_fits(void **state)
+static void sizes_have_the_largest_unit_that_fits(void **)
 {
-	(void)state;
 	assert_size(0, "0 B, 0.0 KiB");
 	assert_size(1023, "1023 B, 1.0 KiB");
 	assert_size(1025, "1.001 KiB, 1.0 KiB");

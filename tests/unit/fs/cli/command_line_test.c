@@ -71,10 +71,8 @@ static void assert_read_as(const char *line, const char *expected)
 	buffer_deinit(&text);
 }
 
-static void options_stand_anywhere_in_both_forms(void **state)
+static void options_stand_anywhere_in_both_forms(void **)
 {
-	(void)state;
-
 	assert_read_as("ls /x -0", "ls -0= | /x");
 	assert_read_as("ls -0 /x", "ls -0= | /x");
 	assert_read_as("invite --learner n4", "invite --learner= | n4");
@@ -94,10 +92,8 @@ static void options_stand_anywhere_in_both_forms(void **state)
 	assert_int_equal(unsetenv("POSIXLY_CORRECT"), 0);
 }
 
-static void arguments_may_begin_with_a_dash(void **state)
+static void arguments_may_begin_with_a_dash(void **)
 {
-	(void)state;
-
 	assert_read_as("set /temperature -5", "set | /temperature -5");
 	assert_read_as("set /v --help", "set | /v --help");
 	assert_read_as("set /v -- --", "set | /v --");
@@ -112,10 +108,8 @@ static void arguments_may_begin_with_a_dash(void **state)
 	assert_wrong("set -5 /v", "no such option: -5");
 }
 
-static void odd_lines_of_the_first_releases_keep_their_meaning(void **state)
+static void odd_lines_of_the_first_releases_keep_their_meaning(void **)
 {
-	(void)state;
-
 	assert_read_as("member -- add n4 h:1 --learner",
 		       "member --learner= | add n4 h:1");
 	assert_read_as("watch --exec -- true", "watch --exec=true |");
@@ -127,10 +121,8 @@ static void odd_lines_of_the_first_releases_keep_their_meaning(void **state)
 	assert_string_equal(a.data, "/d");
 }
 
-static void options_of_a_command_are_spelled_out(void **state)
+static void options_of_a_command_are_spelled_out(void **)
 {
-	(void)state;
-
 	assert_wrong("status --js", "no such option: --js");
 	assert_wrong("limits --max 1G", "no such option: --max");
 	assert_wrong("recover -- --yes", "too many arguments: --yes");
@@ -141,10 +133,8 @@ static void options_of_a_command_are_spelled_out(void **state)
 	assert_wrong("log --count", "option --count needs a value");
 }
 
-static void help_and_version_are_options_and_commands(void **state)
+static void help_and_version_are_options_and_commands(void **)
 {
-	(void)state;
-
 	assert_read_as("--help", "help |");
 	assert_read_as("help", "help |");
 	assert_read_as("help get", "help | get");
@@ -155,10 +145,8 @@ static void help_and_version_are_options_and_commands(void **state)
 	assert_read_as("version", "version |");
 }
 
-static void a_mount_point_stands_before_the_command(void **state)
+static void a_mount_point_stands_before_the_command(void **)
 {
-	(void)state;
-
 	GIVEN("/no/such/mount status");
 	assert_string_equal(a.mountpoint, "/no/such/mount");
 	assert_string_equal(a.command->name, "status");
@@ -172,10 +160,8 @@ static void a_mount_point_stands_before_the_command(void **state)
 }
 
 /* The number of arguments after the command does not matter. */
-static void an_unknown_command_gets_suggestions(void **state)
+static void an_unknown_command_gets_suggestions(void **)
 {
-	(void)state;
-
 	assert_wrong("stauts",
 		     "no such command: stauts (did you mean status?)");
 	assert_wrong("stauts --json",
@@ -195,19 +181,15 @@ static void an_unknown_command_gets_suggestions(void **state)
 		     "no such command: a-word-that-is-longer-than-any-command");
 }
 
-static void a_missing_command_and_extra_arguments_are_refused(void **state)
+static void a_missing_command_and_extra_arguments_are_refused(void **)
 {
-	(void)state;
-
 	assert_wrong("", "no command given");
 	assert_wrong("get /x y", "too many arguments: y");
 	assert_wrong("status now", "too many arguments: now");
 }
 
-static void an_option_has_its_place(void **state)
+static void an_option_has_its_place(void **)
 {
-	(void)state;
-
 	assert_wrong("--json status", "option --json must follow its command");
 	assert_wrong("status --data /d",
 		     "option --data must come before the command");
@@ -220,10 +202,8 @@ static void an_option_has_its_place(void **state)
 	assert_wrong("--data= status", "an empty path was given to --data");
 }
 
-static void options_of_a_program_are_not_read_without_the_dashes(void **state)
+static void options_of_a_program_are_not_read_without_the_dashes(void **)
 {
-	(void)state;
-
 	assert_read_as("run /l ls -l", "run | /l ls -l");
 	assert_read_as("run /l --wait 1 df -h", "run --wait=1 | /l df -h");
 	assert_read_as("update /f jq --print", "update | /f jq --print");
@@ -231,10 +211,8 @@ static void options_of_a_program_are_not_read_without_the_dashes(void **state)
 	assert_wrong("run /l --wiat 1 -- ls", "no such option: --wiat");
 }
 
-static void commands_that_work_through_a_mount_take_no_daemon(void **state)
+static void commands_that_work_through_a_mount_take_no_daemon(void **)
 {
-	(void)state;
-
 	assert_wrong("--data /d run /l -- ls",
 		     "run takes the whole path of a file on a mount, and no "
 		     "--data, --config or --socket");
@@ -250,9 +228,8 @@ static void commands_that_work_through_a_mount_take_no_daemon(void **state)
 	assert_read_as("--data /d run --help", "help | run");
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	arguments_deinit(&a);
 	buffer_deinit(&problem);
 	mem_free(copy);

@@ -11,40 +11,35 @@
 #include "base/status.h"
 #include "fs/control/errmap.h"
 
-static void certainly_not_done_is_a_read_only_filesystem(void **state)
+static void certainly_not_done_is_a_read_only_filesystem(void **)
 {
-	(void)state;
 	assert_int_equal(errmap_status(STATUS_TIMED_OUT), EROFS);
 	assert_int_equal(errmap_status(STATUS_ENDED), EROFS);
 }
 
-static void an_unknown_outcome_is_a_timeout(void **state)
+static void an_unknown_outcome_is_a_timeout(void **)
 {
-	(void)state;
 	assert_int_equal(errmap_status(STATUS_UNKNOWN), ETIMEDOUT);
 	assert_int_equal(errmap_status(STATUS_NO_QUORUM), ETIMEDOUT);
 }
 
-static void bounds_have_their_own_errnos(void **state)
+static void bounds_have_their_own_errnos(void **)
 {
-	(void)state;
 	assert_int_equal(errmap_status(STATUS_TOO_BIG), EFBIG);
 	assert_int_equal(errmap_status(STATUS_NO_SPACE), ENOSPC);
 	assert_int_equal(errmap_status(STATUS_FULL), EAGAIN);
 	assert_int_equal(errmap_status(STATUS_INTERRUPTED), EINTR);
 }
 
-static void done_is_0_and_damage_an_io_error(void **state)
+static void done_is_0_and_damage_an_io_error(void **)
 {
-	(void)state;
 	assert_int_equal(errmap_status(STATUS_OK), 0);
 	assert_int_equal(errmap_status(STATUS_CORRUPT), EIO);
 	assert_int_equal(errmap_status(STATUS_IO), EIO);
 }
 
-static void a_change_of_members_has_three_errnos_of_its_own(void **state)
+static void a_change_of_members_has_three_errnos_of_its_own(void **)
 {
-	(void)state;
 	assert_int_equal(errmap_admin_status(STATUS_TIMED_OUT), ETIMEDOUT);
 	assert_int_equal(errmap_admin_status(STATUS_FULL), ENOSPC);
 	assert_int_equal(errmap_admin_status(STATUS_PENDING), EBUSY);

@@ -22,9 +22,8 @@ static void assert_line(struct member_invited invited, const char *remark,
 	buffer_deinit(&line);
 }
 
-static void a_plain_cluster_names_the_options(void **state)
+static void a_plain_cluster_names_the_options(void **)
 {
-	(void)state;
 	assert_line((struct member_invited){MEMBER_ADD, .contact = "h:7"}, "",
 		    "n4 is invited; start it: raftfs --id n4 --join h:7 ...");
 	assert_line((struct member_invited){MEMBER_ADD, .leaves_machine = true},
@@ -38,11 +37,10 @@ static void a_plain_cluster_names_the_options(void **state)
 		    "--join h:7 ...");
 }
 
-static void an_encrypted_cluster_gives_the_invitation(void **state)
+static void an_encrypted_cluster_gives_the_invitation(void **)
 {
 	const uint8_t secret[16] = {0xab};
 
-	(void)state;
 	assert_line((struct member_invited){MEMBER_INVITE, .contact = "h:7",
 					    .secret = secret},
 		    "", "raftfs --join " WORD " /mnt/raftfs");

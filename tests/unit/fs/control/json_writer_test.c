@@ -18,12 +18,11 @@ static void assert_written(struct json_writer *w, const char *expected)
 	buffer_deinit(w->out);
 }
 
-static void values_keep_their_order_and_range(void **state)
+static void values_keep_their_order_and_range(void **)
 {
 	struct buffer out = {};
 	struct json_writer w = {.out = &out};
 
-	(void)state;
 	json_begin_object(&w, nullptr, JSON_ONE_LINE);
 	json_put_uint(&w, "z", UINT64_MAX);
 	json_put_int(&w, "y", INT64_MIN);
@@ -35,12 +34,11 @@ static void values_keep_their_order_and_range(void **state)
 			   "\"w\": null}\n");
 }
 
-static void indented_containers_nest(void **state)
+static void indented_containers_nest(void **)
 {
 	struct buffer out = {};
 	struct json_writer w = {.out = &out};
 
-	(void)state;
 	json_begin_object(&w, nullptr, JSON_INDENTED);
 	json_begin_array(&w, "a", JSON_INDENTED);
 	json_end(&w);
@@ -53,12 +51,11 @@ static void indented_containers_nest(void **state)
 		       "{\n  \"a\": [],\n  \"b\": [\n    1,\n    2\n  ]\n}\n");
 }
 
-static void a_list_is_written_in_chunks(void **state)
+static void a_list_is_written_in_chunks(void **)
 {
 	struct buffer out = {};
 	struct json_writer w = {.out = &out};
 
-	(void)state;
 	json_begin_object(&w, nullptr, JSON_ONE_LINE);
 	json_begin_array(&w, "rows", JSON_INDENTED);
 	json_put_uint(&w, nullptr, 1);
@@ -87,9 +84,8 @@ static void assert_name(struct bytes name, const char *expected)
 	assert_written(&w, expected);
 }
 
-static void only_a_name_that_is_not_utf8_is_escaped(void **state)
+static void only_a_name_that_is_not_utf8_is_escaped(void **)
 {
-	(void)state;
 	assert_name((struct bytes){}, "[null, null, null]\n");
 	assert_name(bytes_of_text(""), "[\"\", \"\", null]\n");
 	assert_name(bytes_of_text("\" \n\303\274"),

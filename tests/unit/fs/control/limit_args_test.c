@@ -37,9 +37,8 @@ static void assert_refused(const char *first, const char *second,
 	buffer_deinit(&problem);
 }
 
-static void sizes_have_units_and_fractions(void **state)
+static void sizes_have_units_and_fractions(void **)
 {
-	(void)state;
 	assert_int_equal(size_of("1048577"), 1048577);
 	assert_int_equal(size_of("1024k"), 1048576);
 	assert_int_equal(size_of("2Mi"), 2097152);
@@ -48,7 +47,7 @@ static void sizes_have_units_and_fractions(void **state)
 	assert_int_equal(size_of("1T"), 1099511627776);
 }
 
-static void other_sizes_are_refused(void **state)
+static void other_sizes_are_refused(void **)
 {
 	const char *bad[] = {"",	  "0",
 			     "G",	  "-1G",
@@ -58,15 +57,13 @@ static void other_sizes_are_refused(void **state)
 			     "1.2.3G",	  "1GG",
 			     "2000000.5", "18446744073711648768"};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(bad); i++) {
 		assert_refused("--bytes", bad[i], "a size from 1 MiB to 1 TiB");
 	}
 }
 
-static void wrong_options_are_named(void **state)
+static void wrong_options_are_named(void **)
 {
-	(void)state;
 	assert_refused("--inodes", "1MB", "a number from 16 to 16777216");
 	assert_refused("--bytes=1G", "--inodes", "--inodes needs a value");
 	assert_refused("--bytes=1G", "--bytes=2G", "--bytes was given twice");

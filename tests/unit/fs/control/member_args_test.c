@@ -50,10 +50,8 @@ static void assert_refused(const char *command, const char *line,
 	assert_string_equal(found, usage);
 }
 
-static void each_action_takes_its_args(void **state)
+static void each_action_takes_its_args(void **)
 {
-	(void)state;
-
 	GIVEN_MEMBER("demote n2", MEMBER_DEMOTE);
 	GIVEN_MEMBER("mark n2", MEMBER_MARK);
 	GIVEN_MEMBER("unmark n2", MEMBER_UNMARK);
@@ -79,20 +77,16 @@ static void each_action_takes_its_args(void **state)
 	assert_string_equal(change.address, "h:5");
 }
 
-static void listing_is_the_default(void **state)
+static void listing_is_the_default(void **)
 {
-	(void)state;
-
 	assert_null(parse("member", ""));
 	assert_true(list);
 	assert_null(parse("member", "list"));
 	assert_true(list);
 }
 
-static void a_transfer_names_the_new_leader_or_nobody(void **state)
+static void a_transfer_names_the_new_leader_or_nobody(void **)
 {
-	(void)state;
-
 	assert_null(parse("transfer", ""));
 	assert_int_equal(change.kind, MEMBER_TRANSFER);
 	assert_null(change.name);
@@ -101,10 +95,8 @@ static void a_transfer_names_the_new_leader_or_nobody(void **state)
 	assert_refused("transfer", "n2 n3", "transfer [ID]");
 }
 
-static void the_level_is_shown_raised_held_or_released(void **state)
+static void the_level_is_shown_raised_held_or_released(void **)
 {
-	(void)state;
-
 	assert_null(parse("level", ""));
 	assert_true(list);
 	assert_null(parse("level", "now"));
@@ -118,10 +110,8 @@ static void the_level_is_shown_raised_held_or_released(void **state)
 	assert_refused("level", "now now", "level [now | hold | auto]");
 }
 
-static void wrong_args_get_the_usage(void **state)
+static void wrong_args_get_the_usage(void **)
 {
-	(void)state;
-
 	assert_refused("member", "add n4",
 		       "member add ID HOST:PORT [--learner]");
 	assert_refused("member", "add --learner",

@@ -23,7 +23,7 @@ static struct bytes body_of(struct buffer *out, enum message_kind kind)
 	return frame.body;
 }
 
-static void a_request_comes_back_as_it_was(void **state)
+static void a_request_comes_back_as_it_was(void **)
 {
 	struct message_request in = {.command = "set",
 				     .path = "/a b/\xff",
@@ -33,7 +33,6 @@ static void a_request_comes_back_as_it_was(void **state)
 				     .data = bytes_of("x\0y", 3)};
 	struct message_request out;
 	struct buffer b = {};
-	(void)state;
 
 	message_encode_request(&in, 0, &b);
 
@@ -49,13 +48,12 @@ static void a_request_comes_back_as_it_was(void **state)
 	buffer_deinit(&b);
 }
 
-static void the_largest_request_comes_back(void **state)
+static void the_largest_request_comes_back(void **)
 {
 	struct message_request in = {.command = "set"};
 	struct message_request out;
 	struct buffer content = {};
 	struct buffer b = {};
-	(void)state;
 
 	memset(in.path, '/', sizeof in.path - 1);
 	in.arg_count = MESSAGE_ARGS;
@@ -79,7 +77,7 @@ static void the_largest_request_comes_back(void **state)
 	buffer_deinit(&b);
 }
 
-static void a_response_comes_back_as_it_was(void **state)
+static void a_response_comes_back_as_it_was(void **)
 {
 	struct message_response in = {.error = EROFS,
 				      .reason = "no quorum",
@@ -87,7 +85,6 @@ static void a_response_comes_back_as_it_was(void **state)
 				      .data = bytes_of("\0", 1)};
 	struct message_response out;
 	struct buffer b = {};
-	(void)state;
 
 	message_encode_response(&in, 0, &b);
 
@@ -102,21 +99,19 @@ static void a_response_comes_back_as_it_was(void **state)
 }
 
 /* Field 1 is the command, field 2 the path (proto/control.proto). */
-static void a_nul_in_a_path_is_refused(void **state)
+static void a_nul_in_a_path_is_refused(void **)
 {
 	struct message_request out;
-	(void)state;
 
 	assert_int_equal(message_decode_request(bytes_of("\x12\x03/a\0", 5),
 						&out),
 			 STATUS_MALFORMED);
 }
 
-static void a_path_over_the_bound_is_refused(void **state)
+static void a_path_over_the_bound_is_refused(void **)
 {
 	uint8_t body[3 + LIMIT_PATH_BYTES] = {0x12, 0x80, 0x20};
 	struct message_request out;
-	(void)state;
 
 	memset(body + 3, 'p', LIMIT_PATH_BYTES);
 
@@ -125,10 +120,9 @@ static void a_path_over_the_bound_is_refused(void **state)
 			 STATUS_MALFORMED);
 }
 
-static void a_command_over_the_bound_is_refused(void **state)
+static void a_command_over_the_bound_is_refused(void **)
 {
 	struct message_request out;
-	(void)state;
 
 	assert_int_equal(
 		message_decode_request(bytes_of_text("\x0a\x10"
@@ -137,10 +131,9 @@ static void a_command_over_the_bound_is_refused(void **state)
 		STATUS_MALFORMED);
 }
 
-static void half_a_message_is_refused(void **state)
+static void half_a_message_is_refused(void **)
 {
 	struct message_request out;
-	(void)state;
 
 	assert_int_equal(message_decode_request(bytes_of_text("\x22\x7f"
 							      "abc"),
@@ -148,10 +141,9 @@ static void half_a_message_is_refused(void **state)
 			 STATUS_MALFORMED);
 }
 
-static void an_error_beyond_errno_is_refused(void **state)
+static void an_error_beyond_errno_is_refused(void **)
 {
 	struct message_response out;
-	(void)state;
 
 	assert_int_equal(message_decode_response(bytes_of_text("\x08\x80\x20"),
 						 &out),
@@ -159,12 +151,11 @@ static void an_error_beyond_errno_is_refused(void **state)
 }
 
 /* nanopb hands such a field over as a copy on its own stack. */
-static void data_of_another_wire_type_is_refused(void **state)
+static void data_of_another_wire_type_is_refused(void **)
 {
 	static const uint8_t body[] = {0x0a, 3, 's', 'e', 't', 0x21, 1,
 				       2,    3, 4,   5,	  6,   7,    8};
 	struct message_request request;
-	(void)state;
 
 	assert_int_equal(message_decode_request(bytes_of(body, sizeof body),
 						&request),

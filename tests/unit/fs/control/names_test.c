@@ -27,28 +27,22 @@ static void assert_printed(const char *names, size_t size,
 	assert_printed(names, sizeof(names), style, expected,                  \
 		       sizeof(expected) - 1)
 
-static void names_are_sorted_a_line_each(void **state)
+static void names_are_sorted_a_line_each(void **)
 {
-	(void)state;
-
 	PRINTED("b\0ab\0a", NAMES_LINES, "a\nab\nb\n");
 	PRINTED("b\0ab\0a", NAMES_TERMINAL, "a\nab\nb\n");
 	PRINTED("b\0ab\0a", NAMES_NUL, "a\0ab\0b\0");
 	assert_printed("", 0, NAMES_LINES, "", 0);
 }
 
-static void a_program_gets_them_as_they_are(void **state)
+static void a_program_gets_them_as_they_are(void **)
 {
-	(void)state;
-
 	PRINTED("two\nlines\0c:\\d", NAMES_LINES, "c:\\d\ntwo\nlines\n");
 	PRINTED("two\nlines\0c:\\d", NAMES_NUL, "c:\\d\0two\nlines\0");
 }
 
-static void a_terminal_is_not_steered(void **state)
+static void a_terminal_is_not_steered(void **)
 {
-	(void)state;
-
 	PRINTED("two\nlines", NAMES_TERMINAL, "two\\nlines\n");
 	PRINTED("\a\b\t\v\f\r", NAMES_TERMINAL, "\\a\\b\\t\\v\\f\\r\n");
 	PRINTED("\33[2Jx\177", NAMES_TERMINAL, "\\033[2Jx\\177\n");
@@ -56,10 +50,8 @@ static void a_terminal_is_not_steered(void **state)
 	PRINTED("x\302\2332J", NAMES_TERMINAL, "x\\302\\2332J\n");
 }
 
-static void only_valid_utf8_reaches_a_terminal(void **state)
+static void only_valid_utf8_reaches_a_terminal(void **)
 {
-	(void)state;
-
 	PRINTED("\302\240\303\274\342\202\254\360\237\224\221", NAMES_TERMINAL,
 		"\302\240\303\274\342\202\254\360\237\224\221\n");
 	PRINTED("\303\274\2332J", NAMES_TERMINAL, "\303\274\\2332J\n");

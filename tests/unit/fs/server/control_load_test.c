@@ -93,9 +93,8 @@ static struct client *watch(const struct server_fixture *w,
 static sem_t has_begun, may_end;
 
 /* It stands for any step that takes long. */
-static void upgrade_slowly(void *context, const struct control_upgrade *request)
+static void upgrade_slowly(void *, const struct control_upgrade *request)
 {
-	(void)context;
 	sem_post(&has_begun);
 	sem_wait(&may_end);
 	request->done(request->context, 0, "done");

@@ -141,12 +141,11 @@ static void a_change_goes_on_when_its_peer_has_left(void **state)
 static atomic_int dying_peer = -1;
 
 /* The peer is killed and its run ends, just before the daemon looks for it. */
-static void find_no_fence(void *callers, pid_t process, uint32_t uid,
+static void find_no_fence(void *, pid_t, uint32_t,
 			  struct fs_caller_fence *fence)
 {
 	int fd = atomic_exchange(&dying_peer, -1);
 
-	(void)callers, (void)process, (void)uid;
 	if (fd >= 0) {
 		(void)shutdown(fd, SHUT_RDWR);
 	}

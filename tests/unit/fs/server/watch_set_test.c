@@ -16,18 +16,16 @@ static struct tree_fixture *const k = &fixture;
 static struct watch_set set;
 static struct buffer woken;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	set = (struct watch_set){};
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	watch_set_deinit(&set);
 	buffer_deinit(&woken);
 	fixture_close(k);
@@ -74,11 +72,10 @@ static void watch_some_paths(void)
 	}
 }
 
-static void a_change_wakes_the_watches_at_and_above_it(void **state)
+static void a_change_wakes_the_watches_at_and_above_it(void **)
 {
 	uint64_t dir = GIVEN_DIR(k, FS_ROOT, "a");
 
-	(void)state;
 	watch_some_paths();
 	assert_string_equal(scan(fixture_reader(k)), "");
 	GIVEN_FILE(k, dir, "f");
@@ -87,9 +84,8 @@ static void a_change_wakes_the_watches_at_and_above_it(void **state)
 	assert_int_equal(set.count, 5);
 }
 
-static void a_rename_also_wakes_those_below_both_paths(void **state)
+static void a_rename_also_wakes_those_below_both_paths(void **)
 {
-	(void)state;
 	GIVEN_DIR(k, FS_ROOT, "a");
 	watch_some_paths();
 	assert_int_equal(fixture_rename(k, FS_ROOT, "a", FS_ROOT, "b", 0), 0);
@@ -98,11 +94,10 @@ static void a_rename_also_wakes_those_below_both_paths(void **state)
 			    "[][/a][/a][/a/f][/a/f/x][/a/ff][/b/x]");
 }
 
-static void a_watch_that_comes_late_gets_its_first_event(void **state)
+static void a_watch_that_comes_late_gets_its_first_event(void **)
 {
 	struct waiting_watch early, late = {.path = "/f"};
 
-	(void)state;
 	GIVEN_FILE(k, FS_ROOT, "other");
 	assert_int_equal(fixture_set(k, FS_ROOT, "f", "1"), 0);
 	assert_int_equal(fixture_set(k, FS_ROOT, "f", "2"), 0);
@@ -115,13 +110,12 @@ static void a_watch_that_comes_late_gets_its_first_event(void **state)
 	assert_ptr_equal(set.watches[0], &early);
 }
 
-static void an_event_is_read_once_for_1000_watches(void **state)
+static void an_event_is_read_once_for_1000_watches(void **)
 {
 	static struct waiting_watch watches[1000];
 	static char paths[1000][16];
 	struct counting_reader c;
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(watches); i++) {
 		snprintf(paths[i], sizeof paths[i], "/f%zu", i);
 		add(&watches[i], paths[i]);
@@ -133,11 +127,10 @@ static void an_event_is_read_once_for_1000_watches(void **state)
 	assert_int_equal(c.read_count, 2); /* the span and the event */
 }
 
-static void a_watch_is_woken_long_before_its_position_is_lost(void **state)
+static void a_watch_is_woken_long_before_its_position_is_lost(void **)
 {
 	struct waiting_watch watch;
 
-	(void)state;
 	k->batch_size = 512;
 	add(&watch, "/quiet");
 	for (int i = 0; i < LIMIT_JOURNAL_EVENTS / 8; i++) {

@@ -251,10 +251,8 @@ static void run(uint64_t seed)
 	fixture_close(&k);
 }
 
-static void cache_keys_cover_every_change(void **state)
+static void cache_keys_cover_every_change(void **)
 {
-	(void)state;
-
 	for (uint64_t seed = 1; seed <= 70; seed++) {
 		run(seed);
 	}
@@ -266,29 +264,25 @@ static void cache_keys_cover_every_change(void **state)
 	assert_true(changes[FS_OP_EMPTY] > 0);
 }
 
-static void a_write_has_only_the_key_of_its_file(void **state)
+static void a_write_has_only_the_key_of_its_file(void **)
 {
 	struct fs_op op = {.kind = FS_OP_WRITE, .ino = 7};
-	(void)state;
 
 	assert_int_equal(fs_cache_keys_of_op(&op).count, 1);
 }
 
-static void a_link_counts_as_a_change_of_rights(void **state)
+static void a_link_counts_as_a_change_of_rights(void **)
 {
 	struct fs_op op = {.kind = FS_OP_LINK,
 			   .dir = FS_ROOT,
 			   .name = bytes_of_text("f"),
 			   .ino = 7};
-	(void)state;
 
 	assert_true(has(&op, fs_cache_key_of_rights(7)));
 }
 
-static void only_a_key_of_rights_gives_an_inode(void **state)
+static void only_a_key_of_rights_gives_an_inode(void **)
 {
-	(void)state;
-
 	assert_int_equal(fs_inode_of_rights(fs_cache_key_of_rights(7)), 7);
 	for (uint64_t ino = 1; ino < 20; ino++) {
 		uint64_t name = fs_cache_key_of_name(ino, bytes_of_text("f"));
@@ -300,11 +294,10 @@ static void only_a_key_of_rights_gives_an_inode(void **state)
 
 /* The kernel may cache the attributes of only one of the names that share a
  * key. */
-static void short_names_in_nearby_directories_have_their_own_keys(void **state)
+static void short_names_in_nearby_directories_have_their_own_keys(void **)
 {
 	enum { DIRECTORIES = 32, NAMES = 10, COUNT = DIRECTORIES * NAMES };
 	uint64_t keys[COUNT];
-	(void)state;
 
 	for (size_t i = 0; i < COUNT; i++) {
 		char name[] = {'v', '1', (char)('0' + i % NAMES), '\0'};

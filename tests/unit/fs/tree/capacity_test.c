@@ -48,11 +48,10 @@ static void assert_limits(struct tree_fixture *k, uint64_t file, uint64_t bytes,
 	assert_int_equal(capacity.inodes, inodes);
 }
 
-static void only_the_named_limits_change(void **state)
+static void only_the_named_limits_change(void **)
 {
 	struct tree_fixture k;
 
-	(void)state;
 	given_tree(&k);
 	assert_int_equal(set(&k, 4096, 0, 0), 0);
 	assert_limits(&k, 4096, 8ULL << 30, 1048576);
@@ -62,12 +61,11 @@ static void only_the_named_limits_change(void **state)
 	fixture_close(&k);
 }
 
-static void a_bad_request_changes_nothing(void **state)
+static void a_bad_request_changes_nothing(void **)
 {
 	struct fs_op empty = {.kind = FS_OP_LIMITS};
 	struct tree_fixture k;
 
-	(void)state;
 	given_tree(&k);
 	assert_int_equal(set(&k, 4095, MIB, 16), EINVAL);
 	assert_int_equal(set(&k, 4096, MIB - 1, 16), EINVAL);
@@ -82,12 +80,11 @@ static void a_bad_request_changes_nothing(void **state)
 	fixture_close(&k);
 }
 
-static void a_file_above_the_limits_can_change_but_not_grow(void **state)
+static void a_file_above_the_limits_can_change_but_not_grow(void **)
 {
 	struct tree_fixture k;
 	uint64_t big;
 
-	(void)state;
 	given_tree(&k);
 	big = GIVEN_FILE(&k, FS_ROOT, "big");
 	assert_int_equal(fixture_fill(&k, big, 0, MIB, 'a', 0), 0);

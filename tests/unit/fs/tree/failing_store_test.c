@@ -63,22 +63,18 @@ static bool has_reported(const char *call, int rc, int wanted)
 
 /* --- Reads ---------------------------------------------------------------- */
 
-static bool skip_entry(void *context, const struct fs_dirent *entry)
+static bool skip_entry(void *, const struct fs_dirent *)
 {
-	(void)context, (void)entry;
 	return true;
 }
 
-static bool skip_name(void *context, uint64_t dir, struct bytes name)
+static bool skip_name(void *, uint64_t, struct bytes)
 {
-	(void)context, (void)dir, (void)name;
 	return true;
 }
 
-static void skip_lock(void *context, uint64_t ino, const struct fs_lock *lock,
-		      bool is_waiting)
+static void skip_lock(void *, uint64_t, const struct fs_lock *, bool)
 {
-	(void)context, (void)ino, (void)lock, (void)is_waiting;
 }
 
 /* tree is r, or reads a revision through r. */
@@ -273,13 +269,12 @@ static void examine_tree(uint64_t seed, uint32_t level)
 	fixture_close(&k);
 }
 
-static void every_failed_read_is_reported(void **state)
+static void every_failed_read_is_reported(void **)
 {
 	const char *wanted = getenv("TREES");
 	uint64_t count =
 		wanted != nullptr ? strtoull(wanted, nullptr, 10) : TREES;
 
-	(void)state;
 	for (uint32_t tree = 0; tree < count; tree++) {
 		examine_tree(1 + tree,
 			     FS_LEVEL_EMPTYING - tree % FS_LEVEL_EMPTYING);

@@ -17,30 +17,24 @@ static const size_t sizes[] = {4000, 60000, 3 << 20};
 typedef void (*drop)(struct tree_fixture *k, const char *name, uint64_t ino,
 		     size_t size);
 
-static void unlink_it(struct tree_fixture *k, const char *name, uint64_t ino,
-		      size_t size)
+static void unlink_it(struct tree_fixture *k, const char *name, uint64_t,
+		      size_t)
 {
-	(void)ino;
-	(void)size;
 	assert_int_equal(fixture_unlink(k, FS_ROOT, name), 0);
 }
 
-static void empty_it(struct tree_fixture *k, const char *name, uint64_t ino,
-		     size_t size)
+static void empty_it(struct tree_fixture *k, const char *, uint64_t ino, size_t)
 {
-	(void)name;
-	(void)size;
 	assert_int_equal(fixture_truncate(k, ino, 0), 0);
 }
 
-static void halve_it(struct tree_fixture *k, const char *name, uint64_t ino,
+static void halve_it(struct tree_fixture *k, const char *, uint64_t ino,
 		     size_t size)
 {
-	(void)name;
 	assert_int_equal(fixture_truncate(k, ino, size / 2), 0);
 }
 
-static void punch_it(struct tree_fixture *k, const char *name, uint64_t ino,
+static void punch_it(struct tree_fixture *k, const char *, uint64_t ino,
 		     size_t size)
 {
 	struct fs_op op = {.kind = FS_OP_PUNCH,
@@ -48,7 +42,6 @@ static void punch_it(struct tree_fixture *k, const char *name, uint64_t ino,
 			   .offset = 1,
 			   .length = size < PIECE ? size : PIECE};
 
-	(void)name;
 	assert_int_equal(fixture_apply(k, &op), 0);
 }
 
@@ -122,22 +115,19 @@ static void assert_always_reported(drop how)
 	}
 }
 
-static void removed_files_count(void **state)
+static void removed_files_count(void **)
 {
-	(void)state;
 	assert_always_reported(unlink_it);
 }
 
-static void truncated_content_counts(void **state)
+static void truncated_content_counts(void **)
 {
-	(void)state;
 	assert_always_reported(empty_it);
 	assert_always_reported(halve_it);
 }
 
-static void holes_count(void **state)
+static void holes_count(void **)
 {
-	(void)state;
 	assert_always_reported(punch_it);
 }
 

@@ -50,31 +50,26 @@ static void run(uint32_t level, uint64_t seed, uint64_t size_max,
 	fixture_close(&k);
 }
 
-static void small_files_and_many_names_agree_with_the_model(void **state)
+static void small_files_and_many_names_agree_with_the_model(void **)
 {
-	(void)state;
-
 	run(1, 1, 6000, 12000);
 	run(FS_LEVEL_CONDITIONS, 2, 6000, 12000);
 	run(FS_LEVEL_QUOTAS, 4, 6000, 12000);
 	run(FS_LEVEL_EMPTYING, 6, 6000, 18000);
 }
 
-static void large_files_agree_with_the_model(void **state)
+static void large_files_agree_with_the_model(void **)
 {
-	(void)state;
-
 	run(1, 3, FILE_BYTES + 3000000, 8000);
 }
 
 /* This shows that the random histories were varied enough. */
-static void every_outcome_has_come_up(void **state)
+static void every_outcome_has_come_up(void **)
 {
 	static const int errors[] = {EPERM,  ENOENT,   EEXIST,	  ENOTDIR,
 				     EISDIR, EINVAL,   EFBIG,	  ENOSPC,
 				     EBUSY,  ESTALE,   ENOTEMPTY, ELOOP,
 				     EXDEV,  ECANCELED};
-	(void)state;
 
 	assert_true(seen[0] > 8000);
 	for (size_t i = 0; i < COUNT_OF(errors); i++) {

@@ -34,7 +34,7 @@ static struct fs_op mkdir_named(const char *name)
 		.kind = FS_OP_MKDIR, .dir = 1, .name = bytes_of_text(name)};
 }
 
-static void every_field_survives(void **state)
+static void every_field_survives(void **)
 {
 	struct fs_op op = {.kind = FS_OP_RENAME,
 			   .flags = FS_EXCHANGE,
@@ -54,7 +54,6 @@ static void every_field_survives(void **state)
 			   .mtime_ns = -1};
 	struct buffer encoded = {};
 	struct fs_op again;
-	(void)state;
 
 	fs_op_encode(&op, &encoded);
 	assert_int_equal(fs_op_decode(buffer_bytes(&encoded), &again), 0);
@@ -78,7 +77,7 @@ static void every_field_survives(void **state)
 	buffer_deinit(&encoded);
 }
 
-static void data_of_a_full_write_is_not_copied(void **state)
+static void data_of_a_full_write_is_not_copied(void **)
 {
 	uint8_t *data = mem_zalloc(LIMIT_WRITE_BYTES);
 	struct fs_op op = {.kind = FS_OP_WRITE,
@@ -86,7 +85,6 @@ static void data_of_a_full_write_is_not_copied(void **state)
 			   .data = bytes_of(data, LIMIT_WRITE_BYTES)};
 	struct buffer encoded = {};
 	struct fs_op again;
-	(void)state;
 
 	data[LIMIT_WRITE_BYTES - 1] = 7;
 	fs_op_encode(&op, &encoded);
@@ -101,12 +99,11 @@ static void data_of_a_full_write_is_not_copied(void **state)
 	mem_free(data);
 }
 
-static void purge_carries_its_numbers(void **state)
+static void purge_carries_its_numbers(void **)
 {
 	struct fs_op op = {.kind = FS_OP_PURGE, .ino_count = FS_PURGE_MAX};
 	struct buffer encoded = {};
 	struct fs_op again;
-	(void)state;
 
 	op.inos[0] = 5;
 	op.inos[FS_PURGE_MAX - 1] = UINT64_MAX;
@@ -119,11 +116,10 @@ static void purge_carries_its_numbers(void **state)
 	buffer_deinit(&encoded);
 }
 
-static void names_are_bounded(void **state)
+static void names_are_bounded(void **)
 {
 	char name[LIMIT_NAME_BYTES + 2] = {};
 	struct fs_op op = mkdir_named("x");
-	(void)state;
 
 	memset(name, 'n', LIMIT_NAME_BYTES);
 	op.name = bytes_of_text(name);
@@ -139,10 +135,9 @@ static void names_are_bounded(void **state)
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void what_a_kind_does_not_have_is_refused(void **state)
+static void what_a_kind_does_not_have_is_refused(void **)
 {
 	struct fs_op op = mkdir_named("x");
-	(void)state;
 
 	op.data = bytes_of_text("data");
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
@@ -157,18 +152,16 @@ static void what_a_kind_does_not_have_is_refused(void **state)
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void a_kind_of_zero_is_refused(void **state)
+static void a_kind_of_zero_is_refused(void **)
 {
 	struct fs_op op = {.kind = (enum fs_op_kind)0};
-	(void)state;
 
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void what_is_not_known_is_of_a_newer_build(void **state)
+static void what_is_not_known_is_of_a_newer_build(void **)
 {
 	struct fs_op op = {.kind = (enum fs_op_kind)1000};
-	(void)state;
 
 	assert_int_equal(refused(&op), STATUS_VERSION);
 	op = mkdir_named("x");
@@ -178,10 +171,9 @@ static void what_is_not_known_is_of_a_newer_build(void **state)
 	assert_int_equal(refused(&op), STATUS_VERSION);
 }
 
-static void numbers_beyond_off_t_are_refused(void **state)
+static void numbers_beyond_off_t_are_refused(void **)
 {
 	struct fs_op op = {.kind = FS_OP_WRITE, .offset = 1ULL << 63};
-	(void)state;
 
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 	op = (struct fs_op){.kind = FS_OP_PURGE, .offset = INT64_MAX};
@@ -192,21 +184,19 @@ static void numbers_beyond_off_t_are_refused(void **state)
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void too_much_data_is_refused(void **state)
+static void too_much_data_is_refused(void **)
 {
 	uint8_t *data = mem_zalloc(LIMIT_WRITE_BYTES + 1);
 	struct fs_op op = {.kind = FS_OP_WRITE,
 			   .data = bytes_of(data, LIMIT_WRITE_BYTES + 1)};
-	(void)state;
 
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 	mem_free(data);
 }
 
-static void garbage_is_refused(void **state)
+static void garbage_is_refused(void **)
 {
 	struct fs_op op;
-	(void)state;
 
 	assert_int_equal(decode_text("", 0, &op), STATUS_MALFORMED);
 	assert_int_equal(decode_text("\x08", 1, &op), STATUS_MALFORMED);
@@ -222,10 +212,9 @@ static void garbage_is_refused(void **state)
 }
 
 /* nanopb reads a field of a wrong type into its own stack. */
-static void a_name_of_another_wire_type_is_refused(void **state)
+static void a_name_of_another_wire_type_is_refused(void **)
 {
 	struct fs_op op;
-	(void)state;
 
 	assert_int_equal(decode_text("\x08\x03\x22\x01x", 5, &op), 0);
 	assert_int_equal(decode_text("\x08\x03\x20\x78", 4, &op),
@@ -242,7 +231,7 @@ static void assert_same_attr(const struct fs_attr *a, const struct fs_attr *b)
 	assert_true(a->ctime_ns == b->ctime_ns && a->version == b->version);
 }
 
-static void a_result_survives(void **state)
+static void a_result_survives(void **)
 {
 	struct fs_result result = {
 		.error = 28,
@@ -264,7 +253,6 @@ static void a_result_survives(void **state)
 	};
 	struct buffer encoded = {};
 	struct fs_result again = {};
-	(void)state;
 
 	fs_result_encode(&result, &encoded);
 

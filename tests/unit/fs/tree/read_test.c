@@ -256,14 +256,13 @@ static void paths_are_walked(void **state)
 	assert_int_equal(resolve(k, path), -ENAMETOOLONG);
 }
 
-static void nothing_is_there_before_the_root(void **state)
+static void nothing_is_there_before_the_root(void **)
 {
 	struct memdisk *disk = memdisk_new();
 	struct store *s = memstore_open(disk);
 	struct buffer problem = {};
 	struct fs_usage usage;
 	struct fs_attr attr;
-	(void)state;
 
 	assert_int_equal(fs_getattr(&s->reader, FS_ROOT, &attr), -ESTALE);
 	assert_int_equal(fs_usage(&s->reader, &usage), -ESTALE);

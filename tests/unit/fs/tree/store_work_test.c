@@ -65,11 +65,10 @@ static uint64_t look_up(void)
 	return attr.ino;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
 	struct buffer text = {};
 
-	(void)state;
 	memset(&t, 0, sizeof t);
 	strcpy(t.path, "/tmp/raftfs-work-XXXXXX");
 	assert_non_null(mkdtemp(t.path));
@@ -94,9 +93,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	applier_deinit(&t.applier);
 	feed_deinit(&t.feed);
 	t.store->ops->close(t.store);
@@ -119,15 +117,13 @@ static void write_often(uint32_t flags)
 	assert_in_range(rocksdb_spy.writes, 1, COUNT / 25);
 }
 
-static void an_overwrite_costs_one_read_and_one_key(void **state)
+static void an_overwrite_costs_one_read_and_one_key(void **)
 {
-	(void)state;
 	write_often(FS_TRUNCATE);
 }
 
-static void an_append_costs_one_read_and_one_key(void **state)
+static void an_append_costs_one_read_and_one_key(void **)
 {
-	(void)state;
 	write_often(FS_APPEND);
 }
 

@@ -161,10 +161,8 @@ struct kv_reader *fixture_reader(struct tree_fixture *k)
 	return k->batch != nullptr ? &k->batch->reader : &k->store->reader;
 }
 
-static void ignore_notification(void *context, struct bytes notification)
+static void ignore_notification(void *, struct bytes)
 {
-	(void)context;
-	(void)notification;
 }
 
 static void need_batch(struct tree_fixture *k)
@@ -568,10 +566,8 @@ void assert_sound(struct tree_fixture *k)
 	buffer_deinit(&problem);
 }
 
-static bool count_key(void *context, struct bytes key, struct bytes value)
+static bool count_key(void *context, struct bytes, struct bytes)
 {
-	(void)key;
-	(void)value;
 	++*(size_t *)context;
 	return true;
 }

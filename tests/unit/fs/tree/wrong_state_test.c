@@ -57,11 +57,10 @@ static void tell_fault(int number)
 
 /* --- Operations ----------------------------------------------------------- */
 
-static void ignore(void *context, struct bytes notification)
+static void ignore(void *, struct bytes notification)
 {
 	struct fs_notification decoded;
 
-	(void)context;
 	assert_int_equal(fs_notification_decode(notification, &decoded), 0);
 }
 
@@ -159,10 +158,8 @@ static bool look_up(void *context, const struct fs_dirent *entry)
 	return fs_lookup(context, FS_ROOT, entry->name, &attr) <= 0;
 }
 
-static void skip_lock(void *context, uint64_t ino, const struct fs_lock *lock,
-		      bool is_waiting)
+static void skip_lock(void *, uint64_t, const struct fs_lock *, bool)
 {
-	(void)context, (void)ino, (void)lock, (void)is_waiting;
 }
 
 static void read_inode(struct kv_reader *r, uint64_t ino, struct buffer *out)
@@ -324,13 +321,12 @@ static void survive(const struct mutation *m)
 	buffer_deinit(&leader.operations);
 }
 
-static void any_single_fault_is_survived(void **state)
+static void any_single_fault_is_survived(void **)
 {
 	const char *wanted = getenv("FAULTS");
 	uint64_t count =
 		wanted != nullptr ? strtoull(wanted, nullptr, 10) : FAULTS;
 
-	(void)state;
 	(void)signal(SIGABRT, tell_fault);
 	(void)signal(SIGALRM, tell_fault);
 	for (uint64_t tree = 1; tree <= TREES; tree++) {

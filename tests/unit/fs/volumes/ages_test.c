@@ -22,9 +22,8 @@ static char path[32];
 static struct ages ages;
 static uint64_t now_ms;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	strcpy(path, "/tmp/raftfs-test.XXXXXX");
 	assert_non_null(mkdtemp(path));
 	ages = (struct ages){.directory = open(path, O_RDONLY | O_CLOEXEC)};
@@ -33,9 +32,8 @@ static int set_up(void **state)
 }
 
 /* The directory is empty only if names that have gone are forgotten. */
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	ages_count(&ages, &none, now_ms + AGES_STEP_MS);
 	close(ages.directory);
 	return rmdir(path);
@@ -49,10 +47,8 @@ static void run_for(int minutes, const struct listing *present)
 	}
 }
 
-static void each_name_gets_a_whole_day(void **state)
+static void each_name_gets_a_whole_day(void **)
 {
-	(void)state;
-
 	run_for(19, &only_a);
 	run_for(DAY_MINUTES, &both);
 	assert_true(ages_is_a_day_old(&ages, "a"));
@@ -61,10 +57,8 @@ static void each_name_gets_a_whole_day(void **state)
 	assert_true(ages_is_a_day_old(&ages, "b"));
 }
 
-static void a_reboot_keeps_the_count(void **state)
+static void a_reboot_keeps_the_count(void **)
 {
-	(void)state;
-
 	run_for(DAY_MINUTES - 5, &only_a);
 	ages.counted_ms = now_ms = 0;
 	run_for(10, &only_a);
@@ -73,10 +67,8 @@ static void a_reboot_keeps_the_count(void **state)
 	assert_true(ages_is_a_day_old(&ages, "a"));
 }
 
-static void a_week_of_suspension_is_one_step(void **state)
+static void a_week_of_suspension_is_one_step(void **)
 {
-	(void)state;
-
 	run_for(10, &only_a);
 	now_ms += UINT64_C(7) * AGES_DAY_MS;
 	run_for(DAY_MINUTES - 10, &only_a);

@@ -49,10 +49,9 @@ static void refused(enum volume_call call, const char *pattern,
 
 #define VALUES(...) ((const char *const[]){__VA_ARGS__, nullptr})
 
-static void paths_name_the_calls(void **state)
+static void paths_name_the_calls(void **)
 {
 	enum volume_call call;
-	(void)state;
 
 	assert_true(volume_call_find("/VolumeDriver.Unmount", &call));
 	assert_int_equal(call, VOLUME_UNMOUNT);
@@ -60,10 +59,9 @@ static void paths_name_the_calls(void **state)
 	assert_false(volume_call_find("", &call));
 }
 
-static void the_requests_of_docker_are_understood(void **state)
+static void the_requests_of_docker_are_understood(void **)
 {
 	struct volume_request r;
-	(void)state;
 
 	accepted(VOLUME_ACTIVATE, "");
 	accepted(VOLUME_LIST, "{}\n");
@@ -85,10 +83,8 @@ static void the_requests_of_docker_are_understood(void **state)
 	assert_int_equal(r.options.mode, 02770);
 }
 
-static void malformed_bodies_are_refused(void **state)
+static void malformed_bodies_are_refused(void **)
 {
-	(void)state;
-
 	refused(VOLUME_GET, "?",
 		VALUES("{", "{} {}", "{\"Name\":\"a\\u0000b\"}",
 		       "{\"Name\":\"\xff\"}",
@@ -100,10 +96,9 @@ static void malformed_bodies_are_refused(void **state)
 		VALUES("[]", "{\"uid\":1}"), "is not a");
 }
 
-static void names_and_ids_stay_single_names(void **state)
+static void names_and_ids_stay_single_names(void **)
 {
 	char name[VOLUME_NAME_BYTES + 2] = "";
-	(void)state;
 
 	refused(VOLUME_REMOVE, "{\"Name\":\"?\"}",
 		VALUES("", ".", "..", ".plugin", "a/b", "/a", "a/", "a@b", "-a",
@@ -118,10 +113,8 @@ static void names_and_ids_stay_single_names(void **state)
 		VALUES("../a", "a@b", name), "ID");
 }
 
-static void wrong_options_are_refused(void **state)
+static void wrong_options_are_refused(void **)
 {
-	(void)state;
-
 	refused(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":{\"uid\":\"?\"}}",
 		VALUES("", "-1", "+1", " 1", "1:1", "www-data", "4294967295",
 		       "99999999999999999999"),
@@ -145,10 +138,8 @@ static int64_t size_of(const char *text)
 	return accepted(VOLUME_CREATE, body).options.size;
 }
 
-static void sizes_have_the_units_of_raftfsctl(void **state)
+static void sizes_have_the_units_of_raftfsctl(void **)
 {
-	(void)state;
-
 	assert_int_equal(size_of("4096"), 4096);
 	assert_int_equal(size_of("2m"), 2097152);
 	assert_int_equal(size_of("1.5GiB"), 1610612736);
@@ -156,10 +147,8 @@ static void sizes_have_the_units_of_raftfsctl(void **state)
 	assert_int_equal(size_of("1P"), 1125899906842624);
 }
 
-static void a_mode_that_yaml_has_made_decimal_is_refused(void **state)
+static void a_mode_that_yaml_has_made_decimal_is_refused(void **)
 {
-	(void)state;
-
 	/* 0700, 0711, 0750, 0755, 0770, 0777, 01777 and 02775 */
 	refused(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":{\"mode\":\"?\"}}",
 		VALUES("448", "457", "488", "493", "504", "511", "1023",

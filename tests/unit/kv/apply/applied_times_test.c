@@ -11,16 +11,14 @@
 
 static struct applied_times times;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	times = (struct applied_times){};
 	return 0;
 }
 
-static void an_index_counts_from_the_first_sample_that_has_it(void **state)
+static void an_index_counts_from_the_first_sample_that_has_it(void **)
 {
-	(void)state;
 	assert_true(applied_times_find(&times, 1) == UINT64_MAX);
 	applied_times_add(&times, 5, 1000);
 	applied_times_add(&times, 5, 1100);
@@ -33,11 +31,10 @@ static void an_index_counts_from_the_first_sample_that_has_it(void **state)
 }
 
 /* The entry i is applied at i tenths of a second. */
-static void a_busy_node_remembers_hours(void **state)
+static void a_busy_node_remembers_hours(void **)
 {
 	const uint64_t last = 4ULL * 36000;
 
-	(void)state;
 	for (uint64_t i = 1; i <= last; i++) {
 		applied_times_add(&times, i, i * 100);
 	}

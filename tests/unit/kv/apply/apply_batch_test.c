@@ -68,14 +68,13 @@ static void GIVEN_HISTORY(struct entry **entries)
 	}
 }
 
-static void the_state_does_not_depend_on_batches_or_restarts(void **state)
+static void the_state_does_not_depend_on_batches_or_restarts(void **)
 {
 	struct entry *entries[HISTORY];
 	struct replica one;
 	struct replica other;
 	struct buffer left = {};
 	struct buffer right = {};
-	(void)state;
 
 	srand(3);
 	GIVEN_REPLICA(&one);
@@ -137,14 +136,13 @@ static size_t crash_after(struct entry **entries, size_t count, size_t kept,
 }
 
 /* Whichever commits survive a crash, the state matches its applied index. */
-static void row_41_an_index_is_kept_only_with_what_it_covers(void **state)
+static void row_41_an_index_is_kept_only_with_what_it_covers(void **)
 {
 	enum { ENTRIES = 60 };
 	struct entry *entries[HISTORY];
 	struct buffer left = {};
 	struct buffer right = {};
 	size_t commits = ENTRIES;
-	(void)state;
 
 	srand(41);
 	GIVEN_HISTORY(entries);
@@ -177,12 +175,11 @@ static void row_41_an_index_is_kept_only_with_what_it_covers(void **state)
 	buffer_deinit(&right);
 }
 
-static void a_batch_that_fails_leaves_the_state_as_it_was(void **state)
+static void a_batch_that_fails_leaves_the_state_as_it_was(void **)
 {
 	struct replica r;
 	struct entry *e;
 	struct applied stored;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	apply(&r, command_init_root(bytes_of_text("root")));
@@ -199,7 +196,7 @@ static void a_batch_that_fails_leaves_the_state_as_it_was(void **state)
 	drop(&r);
 }
 
-static void a_batch_is_bounded_in_entries_and_bytes(void **state)
+static void a_batch_is_bounded_in_entries_and_bytes(void **)
 {
 	struct entry *small = entry_new(ENTRY_NOOP, "", 0);
 	struct entry *big =
@@ -208,7 +205,6 @@ static void a_batch_is_bounded_in_entries_and_bytes(void **state)
 	struct entry *bulk[] = {big, big, big, big, big};
 	struct applier a = {.machine = &(struct kv_machine){}};
 	size_t bytes;
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(many); i++) {
 		many[i] = small;
@@ -222,20 +218,18 @@ static void a_batch_is_bounded_in_entries_and_bytes(void **state)
 	entry_unref(big);
 }
 
-static size_t one_mib(void *context, struct bytes text)
+static size_t one_mib(void *, struct bytes)
 {
-	(void)context, (void)text;
 	return 1 << 20;
 }
 
-static void a_batch_counts_what_short_operations_write(void **state)
+static void a_batch_counts_what_short_operations_write(void **)
 {
 	struct kv_machine machine = {.extra_bytes = one_mib};
 	struct applier a = {.machine = &machine};
 	struct entry *copy = operation(1, 1, 1, "copy");
 	struct entry *copies[] = {copy, copy, copy, copy, copy};
 	size_t bytes;
-	(void)state;
 
 	assert_int_equal(applier_batch(&a, copies, COUNT_OF(copies), &bytes),
 			 3);
@@ -263,20 +257,18 @@ static struct kv_batch *begin_failing(struct store *s,
 	return &failing.batch.batch;
 }
 
-static int commit_failing(struct store *s, struct kv_batch *b)
+static int commit_failing(struct store *s, struct kv_batch *)
 {
-	(void)b;
 	return failing.ops->commit(s, failing.below);
 }
 
-static void abort_failing(struct store *s, struct kv_batch *b)
+static void abort_failing(struct store *s, struct kv_batch *)
 {
-	(void)b;
 	failing.ops->abort(s, failing.below);
 }
 
 /* The sessions are 3 and 7. */
-static void whichever_read_fails_nothing_is_applied(void **state)
+static void whichever_read_fails_nothing_is_applied(void **)
 {
 	struct entry *batch[] = {
 		members_at(KV_LEVEL_KEPT_SESSIONS),
@@ -291,7 +283,6 @@ static void whichever_read_fails_nothing_is_applied(void **state)
 	struct buffer text = {};
 	struct store_ops ops;
 	struct replica r;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	failing.ops = r.store->ops;
@@ -324,11 +315,10 @@ static void whichever_read_fails_nothing_is_applied(void **state)
 	drop(&r);
 }
 
-static void a_damaged_record_of_kv_is_reported(void **state)
+static void a_damaged_record_of_kv_is_reported(void **)
 {
 	static const char *const keys[] = {"mapplied", "mmembersat", "sh1",
 					   "sh12345678"};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(keys); i++) {
 		struct kv_batch *b;

@@ -12,25 +12,19 @@
 static uint32_t levels_seen[4];
 static size_t level_count;
 
-static int record_level(void *context, struct kv_batch *b,
-			const struct kv_at *at, struct bytes operation,
-			struct buffer *result)
+static int record_level(void *, struct kv_batch *, const struct kv_at *at,
+			struct bytes, struct buffer *)
 {
-	(void)context;
-	(void)b;
-	(void)operation;
-	(void)result;
 	levels_seen[level_count++] = at->level;
 	return 0;
 }
 
-static void an_operation_is_applied_at_the_level_before_it(void **state)
+static void an_operation_is_applied_at_the_level_before_it(void **)
 {
 	struct memdisk *disk = memdisk_new();
 	struct replica r;
 	uint64_t session;
 	struct entry *batch[3];
-	(void)state;
 
 	GIVEN_REPLICA_ON(&r, disk);
 	session = GIVEN_SESSION(&r);
@@ -60,11 +54,10 @@ static void an_operation_is_applied_at_the_level_before_it(void **state)
 }
 
 /* Field 8 of kv.Command, which no build has used yet. */
-static void an_unknown_command_is_skipped_at_level_1_alone(void **state)
+static void an_unknown_command_is_skipped_at_level_1_alone(void **)
 {
 	struct entry *e = entry_new(ENTRY_COMMAND, "\x42\x01x", 3);
 	struct replica r;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	apply(&r, entry_ref(e));
@@ -78,11 +71,10 @@ static void an_unknown_command_is_skipped_at_level_1_alone(void **state)
 	drop(&r);
 }
 
-static void a_round_of_verification_is_unknown_below_level_5(void **state)
+static void a_round_of_verification_is_unknown_below_level_5(void **)
 {
 	struct entry *e = command_verify(false);
 	struct replica r;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	apply(&r, members_at(4));

@@ -32,10 +32,8 @@ static void assert_answer(struct replica *r, uint64_t session, uint64_t number,
 				bytes_of_text(result)));
 }
 
-static bool count_one(void *context, struct bytes key, struct bytes value)
+static bool count_one(void *context, struct bytes, struct bytes)
 {
-	(void)key;
-	(void)value;
 	++*(size_t *)context;
 	return true;
 }
@@ -52,11 +50,10 @@ static size_t count_keys(struct replica *r, const char *prefix)
 
 /* --- Sessions ------------------------------------------------------------- */
 
-static void a_retried_operation_is_answered_from_its_result(void **state)
+static void a_retried_operation_is_answered_from_its_result(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -70,11 +67,10 @@ static void a_retried_operation_is_answered_from_its_result(void **state)
 	drop(&r);
 }
 
-static void operations_need_not_come_in_the_order_of_their_numbers(void **state)
+static void operations_need_not_come_in_the_order_of_their_numbers(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -88,14 +84,13 @@ static void operations_need_not_come_in_the_order_of_their_numbers(void **state)
 	drop(&r);
 }
 
-static void a_stored_result_that_is_too_long_is_damage(void **state)
+static void a_stored_result_that_is_too_long_is_damage(void **)
 {
 	static const uint8_t result[LIMIT_RESULT_BYTES + 1];
 	struct record_key key;
 	struct kv_batch *b;
 	struct replica r;
 	struct entry *e;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	key = record_result(GIVEN_SESSION(&r), 1);
@@ -110,11 +105,10 @@ static void a_stored_result_that_is_too_long_is_damage(void **state)
 	drop(&r);
 }
 
-static void a_number_below_low_is_ignored(void **state)
+static void a_number_below_low_is_ignored(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -127,11 +121,10 @@ static void a_number_below_low_is_ignored(void **state)
 	drop(&r);
 }
 
-static void results_below_low_are_forgotten(void **state)
+static void results_below_low_are_forgotten(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -146,11 +139,10 @@ static void results_below_low_are_forgotten(void **state)
 	drop(&r);
 }
 
-static void an_ended_session_changes_nothing_any_more(void **state)
+static void an_ended_session_changes_nothing_any_more(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -169,11 +161,10 @@ static void an_ended_session_changes_nothing_any_more(void **state)
 	drop(&r);
 }
 
-static void opening_ends_the_older_session_of_the_node(void **state)
+static void opening_ends_the_older_session_of_the_node(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -189,11 +180,10 @@ static void opening_ends_the_older_session_of_the_node(void **state)
 	drop(&r);
 }
 
-static void a_late_copy_of_an_opening_ends_nothing(void **state)
+static void a_late_copy_of_an_opening_ends_nothing(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	apply(&r, opening(1, 1));
@@ -212,11 +202,10 @@ static void a_late_copy_of_an_opening_ends_nothing(void **state)
 	drop(&r);
 }
 
-static void a_window_of_results_is_all_a_session_keeps(void **state)
+static void a_window_of_results_is_all_a_session_keeps(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -237,11 +226,10 @@ static void a_window_of_results_is_all_a_session_keeps(void **state)
 
 /* --- Everything else ------------------------------------------------------ */
 
-static void garbage_moves_the_applied_index_only(void **state)
+static void garbage_moves_the_applied_index_only(void **)
 {
 	struct replica r;
 	struct applied stored;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 
@@ -257,10 +245,9 @@ static void garbage_moves_the_applied_index_only(void **state)
 	drop(&r);
 }
 
-static void the_initial_state_is_created_once(void **state)
+static void the_initial_state_is_created_once(void **)
 {
 	struct replica r;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 
@@ -271,12 +258,11 @@ static void the_initial_state_is_created_once(void **state)
 	drop(&r);
 }
 
-static void members_are_kept_as_they_came(void **state)
+static void members_are_kept_as_they_came(void **)
 {
 	struct replica r;
 	struct buffer value = {};
 	uint64_t index = 7;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	assert_int_equal(membership_load(&r.store->reader, &index, &value), 0);
@@ -293,10 +279,9 @@ static void members_are_kept_as_they_came(void **state)
 	drop(&r);
 }
 
-static void time_never_falls_by_less_than_the_skew(void **state)
+static void time_never_falls_by_less_than_the_skew(void **)
 {
 	const uint64_t s = SECOND_NS;
-	(void)state;
 
 	assert_int_equal(applier_time(20 * s, 0), 20 * s);
 	assert_int_equal(applier_time(20 * s, 19 * s), 20 * s);
@@ -306,11 +291,10 @@ static void time_never_falls_by_less_than_the_skew(void **state)
 	assert_int_equal(applier_time(20 * s, 90 * s), 20 * s);
 }
 
-static void the_time_rule_outlives_a_restart(void **state)
+static void the_time_rule_outlives_a_restart(void **)
 {
 	struct replica r;
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	s = GIVEN_SESSION(&r);
@@ -334,12 +318,11 @@ static void write_notification(void *context, uint64_t index,
 		      (int)notification.size, (const char *)notification.data);
 }
 
-static void watchers_are_notified_in_order_with_the_index(void **state)
+static void watchers_are_notified_in_order_with_the_index(void **)
 {
 	struct replica r;
 	struct buffer told = {};
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	feed_watch(&r.feed, write_notification, &told);
@@ -356,13 +339,12 @@ static void watchers_are_notified_in_order_with_the_index(void **state)
 	drop(&r);
 }
 
-static void a_removed_watcher_is_not_notified(void **state)
+static void a_removed_watcher_is_not_notified(void **)
 {
 	struct replica r;
 	struct buffer told = {};
 	struct buffer others = {};
 	uint64_t s;
-	(void)state;
 
 	GIVEN_REPLICA(&r);
 	feed_watch(&r.feed, write_notification, &told);

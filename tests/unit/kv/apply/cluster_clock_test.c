@@ -16,17 +16,15 @@ enum { DAY_S = 86400, OTHER_NODE = 78 };
 
 static struct replica r;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	GIVEN_REPLICA(&r);
 	apply(&r, members_at(KV_LEVEL_KEPT_SESSIONS));
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	drop(&r);
 	return 0;
 }
@@ -63,9 +61,8 @@ static bool is_kept(uint64_t session)
 	return kv_session_find_kept(&r.store->reader, session, 0) == 0;
 }
 
-static void it_starts_with_the_level(void **state)
+static void it_starts_with_the_level(void **)
 {
-	(void)state;
 	command_at(500);
 	assert_int_equal(r.applier.applied.clock.now_ns, 0);
 	start_at(1000);
@@ -74,9 +71,8 @@ static void it_starts_with_the_level(void **state)
 	assert_int_equal(clock_s(), 7);
 }
 
-static void a_noop_bridges_steps_in_both_directions(void **state)
+static void a_noop_bridges_steps_in_both_directions(void **)
 {
-	(void)state;
 	start_at(1000);
 	noop_at(1010);
 	apply_at(&r, members_at(CLUSTER_CLOCK_LEVEL), 1030ULL * SECOND_NS);
@@ -89,9 +85,8 @@ static void a_noop_bridges_steps_in_both_directions(void **state)
 	assert_int_equal(clock_s(), 36);
 }
 
-static void it_never_goes_back(void **state)
+static void it_never_goes_back(void **)
 {
-	(void)state;
 	start_at(1000);
 	command_at(1010);
 	noop_at(0);
@@ -100,11 +95,10 @@ static void it_never_goes_back(void **state)
 	assert_int_equal(clock_s(), 70);
 }
 
-static void a_session_is_kept_for_a_day_of_this_clock(void **state)
+static void a_session_is_kept_for_a_day_of_this_clock(void **)
 {
 	uint64_t id = GIVEN_SESSION(&r);
 
-	(void)state;
 	start_at(1000);
 	apply_at(&r, command_end(id), 1000ULL * SECOND_NS);
 	noop_at(1000);
@@ -115,11 +109,10 @@ static void a_session_is_kept_for_a_day_of_this_clock(void **state)
 	assert_false(is_kept(id));
 }
 
-static void a_session_from_before_ages_from_the_start(void **state)
+static void a_session_from_before_ages_from_the_start(void **)
 {
 	uint64_t id = GIVEN_SESSION(&r);
 
-	(void)state;
 	apply_at(&r, command_end(id), 3650ULL * DAY_S * SECOND_NS);
 	start_at(1000);
 	command_at(1000 + DAY_S);

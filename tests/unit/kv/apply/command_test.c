@@ -10,11 +10,10 @@
 
 #include "kv/apply/command.h"
 
-static void an_operation_comes_back_as_it_was(void **state)
+static void an_operation_comes_back_as_it_was(void **)
 {
 	struct entry *e = command_operation(bytes_of_text("hello"));
 	struct kv_command c;
-	(void)state;
 
 	command_stamp(e, 5, UINT64_MAX, UINT64_MAX - 3);
 
@@ -27,13 +26,12 @@ static void an_operation_comes_back_as_it_was(void **state)
 	entry_unref(e);
 }
 
-static void the_largest_operation_fits_in_an_entry(void **state)
+static void the_largest_operation_fits_in_an_entry(void **)
 {
 	uint8_t *bytes = calloc(1, COMMAND_OPERATION_BYTES);
 	struct entry *e =
 		command_operation(bytes_of(bytes, COMMAND_OPERATION_BYTES));
 	struct kv_command c;
-	(void)state;
 
 	command_stamp(e, 1, 1, 1);
 
@@ -44,11 +42,10 @@ static void the_largest_operation_fits_in_an_entry(void **state)
 	free(bytes);
 }
 
-static void an_empty_operation_is_one(void **state)
+static void an_empty_operation_is_one(void **)
 {
 	struct entry *e = command_operation(bytes_of("", 0));
 	struct kv_command c;
-	(void)state;
 
 	command_stamp(e, 1, 1, 1);
 
@@ -58,14 +55,13 @@ static void an_empty_operation_is_one(void **state)
 	entry_unref(e);
 }
 
-static void session_and_initial_state_commands_round_trip(void **state)
+static void session_and_initial_state_commands_round_trip(void **)
 {
 	struct session_owner owner = {7, 8, 9};
 	struct entry *open = command_open(&owner, 0);
 	struct entry *end = command_end(4);
 	struct entry *init_root = command_init_root(bytes_of_text("root"));
 	struct kv_command c;
-	(void)state;
 
 	assert_int_equal(command_decode(&c, entry_bytes(open)), 0);
 	assert_int_equal(c.kind, COMMAND_OPEN);
@@ -91,10 +87,8 @@ static void assert_refused(const char *bytes, size_t size)
 			 STATUS_MALFORMED);
 }
 
-static void commands_that_break_a_rule_are_refused(void **state)
+static void commands_that_break_a_rule_are_refused(void **)
 {
-	(void)state;
-
 	assert_refused("", 0);
 	assert_refused("\xff", 1);
 	/* An operation without session and number. */
@@ -109,21 +103,19 @@ static void commands_that_break_a_rule_are_refused(void **state)
 	assert_refused("\x3a\x01x\x3a\x01y", 6);
 }
 
-static void a_kind_that_is_not_known_is_of_a_newer_build(void **state)
+static void a_kind_that_is_not_known_is_of_a_newer_build(void **)
 {
 	struct kv_command c;
-	(void)state;
 
 	/* Field 8, which no build has used yet. */
 	assert_int_equal(command_decode(&c, bytes_of("\x42\x01x", 3)),
 			 STATUS_VERSION);
 }
 
-static void a_low_mark_outside_the_window_is_refused(void **state)
+static void a_low_mark_outside_the_window_is_refused(void **)
 {
 	struct entry *e = command_operation(bytes_of_text("x"));
 	struct kv_command c;
-	(void)state;
 
 	command_stamp(e, 1, LIMIT_WINDOW_PROPOSALS + 1, 1);
 	assert_int_equal(command_decode(&c, entry_bytes(e)), STATUS_MALFORMED);
@@ -132,10 +124,9 @@ static void a_low_mark_outside_the_window_is_refused(void **state)
 	entry_unref(e);
 }
 
-static void mutated_commands_never_reach_outside_their_bytes(void **state)
+static void mutated_commands_never_reach_outside_their_bytes(void **)
 {
 	struct entry *e = command_operation(bytes_of_text("operation"));
-	(void)state;
 
 	srand(4);
 	command_stamp(e, 3, 9, 4);
@@ -161,7 +152,7 @@ static void mutated_commands_never_reach_outside_their_bytes(void **state)
 	entry_unref(e);
 }
 
-static void messages_between_nodes_come_back(void **state)
+static void messages_between_nodes_come_back(void **)
 {
 	struct alive a = {
 		.session = 5,
@@ -189,7 +180,6 @@ static void messages_between_nodes_come_back(void **state)
 	struct heard heard;
 	enum peer_kind kind;
 	struct buffer message = {};
-	(void)state;
 
 	alive_encode(&a, &message);
 	assert_int_equal(

@@ -18,25 +18,22 @@ enum { OTHER_NODE = 78 };
 static struct replica r;
 static struct buffer forgotten; /* as the machine was told: "2 4 " */
 
-static int on_forget(void *context, struct kv_batch *b, const struct kv_at *at)
+static int on_forget(void *, struct kv_batch *, const struct kv_at *at)
 {
-	(void)context, (void)b;
 	buffer_printf(&forgotten, "%d ", (int)at->session);
 	return 0;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	GIVEN_REPLICA(&r);
 	r.machine.forget_session = on_forget;
 	apply(&r, members_at(KV_LEVEL_KEPT_SESSIONS));
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	drop(&r);
 	buffer_deinit(&forgotten);
 	return 0;
@@ -72,12 +69,11 @@ static bool has_result(uint64_t session, uint64_t number)
 	return rc == 0;
 }
 
-static void an_ended_session_keeps_its_results_but_is_not_live(void **state)
+static void an_ended_session_keeps_its_results_but_is_not_live(void **)
 {
 	uint64_t id = open_next(NODE, 0);
 	struct session found;
 	uint64_t sum;
-	(void)state;
 
 	apply(&r, operation(id, 1, 1, "a"));
 	apply(&r, operation(id, 3, 2, "c"));
@@ -95,10 +91,9 @@ static void an_ended_session_keeps_its_results_but_is_not_live(void **state)
 	assert_int_equal(sum, 0);
 }
 
-static void below_level_6_nothing_is_kept(void **state)
+static void below_level_6_nothing_is_kept(void **)
 {
 	uint64_t id;
-	(void)state;
 
 	apply(&r, members_at(5));
 	id = open_next(NODE, 0);
@@ -110,9 +105,8 @@ static void below_level_6_nothing_is_kept(void **state)
 	assert_string_equal(buffer_text(&forgotten), "");
 }
 
-static void an_opening_forgets_its_nodes_sessions_below_a_bound(void **state)
+static void an_opening_forgets_its_nodes_sessions_below_a_bound(void **)
 {
-	(void)state;
 	assert_int_equal(open_next(OTHER_NODE, 0), 2);
 	assert_int_equal(open_next(OTHER_NODE, 2), 3);
 	assert_int_equal(open_next(NODE, 0), 4);
@@ -134,9 +128,8 @@ static void an_opening_forgets_its_nodes_sessions_below_a_bound(void **state)
 	assert_true(is_kept(2));
 }
 
-static void a_copy_of_an_opening_forgets_nothing(void **state)
+static void a_copy_of_an_opening_forgets_nothing(void **)
 {
-	(void)state;
 	open_at(NODE, 1, 0, SECOND_NS);
 	open_at(NODE, 2, 2, SECOND_NS);
 
@@ -147,9 +140,8 @@ static void a_copy_of_an_opening_forgets_nothing(void **state)
 }
 
 /* The node may learn of session 2 late, and use it. */
-static void a_late_copy_of_an_opening_keeps_the_session_it_made(void **state)
+static void a_late_copy_of_an_opening_keeps_the_session_it_made(void **)
 {
-	(void)state;
 	open_at(NODE, 2, 0, SECOND_NS);
 	apply(&r, command_end(2));
 
@@ -160,10 +152,9 @@ static void a_late_copy_of_an_opening_keeps_the_session_it_made(void **state)
 	assert_string_equal(buffer_text(&forgotten), "4 ");
 }
 
-static void any_opening_forgets_what_ended_over_a_day_ago(void **state)
+static void any_opening_forgets_what_ended_over_a_day_ago(void **)
 {
 	uint64_t id = open_next(NODE, 0);
-	(void)state;
 
 	apply_at(&r, command_end(id), 5 * DAY_NS);
 	open_at(OTHER_NODE, 1, 1, DAY_NS); /* the clock has gone back */
@@ -174,13 +165,12 @@ static void any_opening_forgets_what_ended_over_a_day_ago(void **state)
 	assert_string_equal(buffer_text(&forgotten), "2 ");
 }
 
-static void a_kept_session_belongs_to_its_node(void **state)
+static void a_kept_session_belongs_to_its_node(void **)
 {
 	uint64_t kept = open_next(NODE, 0);
 	uint64_t own = open_next(NODE, kept);
 	uint64_t foreign = open_next(OTHER_NODE, 0);
 	struct kv_reader *reader = &r.store->reader;
-	(void)state;
 
 	assert_int_equal(kv_session_find_kept(reader, kept, own), 0);
 	assert_int_equal(kv_session_find_kept(reader, kept, foreign),
@@ -189,7 +179,7 @@ static void a_kept_session_belongs_to_its_node(void **state)
 			 STATUS_NOT_FOUND);
 }
 
-static void the_record_has_these_bytes(void **state)
+static void the_record_has_these_bytes(void **)
 {
 	static const char record[] = "\x09\x4d\0\0\0\0\0\0\0"
 				     "\x11\1\0\0\0\0\0\0\0"
@@ -197,7 +187,6 @@ static void the_record_has_these_bytes(void **state)
 				     "\x21\1\0\0\0\0\0\0\0"
 				     "\x29\0\xca\x9a\x3b\0\0\0\0";
 	struct buffer value = {};
-	(void)state;
 
 	open_at(NODE, 3, 0, SECOND_NS);
 	apply(&r, command_end(2));

@@ -29,16 +29,14 @@
 static char home[64];
 static atomic_bool goes_on;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	strcpy(home, "/tmp/test_archive.XXXXXX");
 	return mkdtemp(home) == nullptr ? -1 : 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	directory_remove(home);
 	return 0;
 }
@@ -103,13 +101,12 @@ static bool there(const char *name)
 	return access(at(name), F_OK) == 0;
 }
 
-static void a_backup_comes_back_as_it_was(void **state)
+static void a_backup_comes_back_as_it_was(void **)
 {
 	struct archive a;
 	struct buffer problem = {};
 	struct stat s;
 	char command[256];
-	(void)state;
 
 	GIVEN_BACKUP();
 	assert_int_equal(stat(at("backup"), &s), 0);
@@ -177,9 +174,8 @@ static void assert_any_damage_is_refused(void)
 	buffer_deinit(&problem);
 }
 
-static void any_damage_is_refused_and_leaves_nothing(void **state)
+static void any_damage_is_refused_and_leaves_nothing(void **)
 {
-	(void)state;
 	GIVEN_BACKUP();
 	assert_any_damage_is_refused();
 }
@@ -197,11 +193,10 @@ static bool begins_with(const char *name, const char *text)
 
 /* archive.h, AR5: release 0.1.0 accepts only files that begin with
  * "raftfsbk". */
-static void the_first_line_names_the_release_that_is_required(void **state)
+static void the_first_line_names_the_release_that_is_required(void **)
 {
 	struct buffer problem = {};
 	struct archive a;
-	(void)state;
 
 	GIVEN_BACKUP_FOR("raftfs 0.2.0 or later");
 	assert_true(begins_with("backup",
@@ -239,14 +234,13 @@ static void read_file(const char *name, struct buffer *out)
 
 /* An interrupted copy over an older backup leaves such a file. Each of its
  * parts is valid by itself. */
-static void a_mix_of_two_backups_is_refused(void **state)
+static void a_mix_of_two_backups_is_refused(void **)
 {
 	struct buffer first = {};
 	struct buffer second = {};
 	struct buffer problem = {};
 	unsigned seams = 0;
 	size_t seam = 8; /* after the name of the format */
-	(void)state;
 
 	GIVEN_BACKUP();
 	GIVEN_SECOND_BACKUP("second");
@@ -271,10 +265,9 @@ static void a_mix_of_two_backups_is_refused(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_foreign_file_is_reported_as_not_a_backup(void **state)
+static void a_foreign_file_is_reported_as_not_a_backup(void **)
 {
 	struct buffer problem = {};
-	(void)state;
 
 	assert_int_equal(load(nullptr, &problem), STATUS_NOT_FOUND);
 	buffer_reset(&problem);
@@ -285,12 +278,11 @@ static void a_foreign_file_is_reported_as_not_a_backup(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_failed_backup_keeps_the_earlier_one(void **state)
+static void a_failed_backup_keeps_the_earlier_one(void **)
 {
 	struct archive a = {.index = 1, .name = "n1"};
 	struct buffer problem = {};
 	atomic_bool cancelled = true;
-	(void)state;
 
 	GIVEN_BACKUP();
 	assert_int_equal(archive_save(at("backup"), at("state"), &a, &cancelled,
@@ -327,11 +319,10 @@ int __wrap_fsync(int fd)
 	return fdatasync(fd);
 }
 
-static void a_backup_can_be_cancelled_during_its_sync(void **state)
+static void a_backup_can_be_cancelled_during_its_sync(void **)
 {
 	struct archive a = {.index = 42, .name = "n1"};
 	struct buffer problem = {};
-	(void)state;
 
 	GIVEN_BACKUP();
 	has_synced = false;
@@ -379,7 +370,7 @@ static void GIVEN_ONE_OF_EACH_KIND(void)
 }
 
 /* archive.h, AR4 holds for the final name and for the temporary one. */
-static void only_a_regular_file_is_replaced(void **state)
+static void only_a_regular_file_is_replaced(void **)
 {
 	static const struct {
 		const char *name, *says;
@@ -394,7 +385,6 @@ static void only_a_regular_file_is_replaced(void **state)
 	};
 	struct buffer problem = {};
 	char partial[32];
-	(void)state;
 
 	GIVEN_BACKUP();
 	GIVEN_ONE_OF_EACH_KIND();
@@ -432,14 +422,13 @@ static void add_part(FILE *f, uint64_t number, uint8_t kind,
 }
 
 /* No release writes such a backup, but its checksums are valid. */
-static void a_file_that_is_in_it_twice_is_named(void **state)
+static void a_file_that_is_in_it_twice_is_named(void **)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_BackupFile twice = {.name = "CURRENT"};
 	kv_BackupEnd end = {.files = 2};
 	struct buffer problem = {};
 	FILE *f = fopen(at("backup"), "w");
-	(void)state;
 
 	assert_non_null(f);
 	assert_int_equal(fwrite("raftfsbk", 8, 1, f), 1);
@@ -456,13 +445,12 @@ static void a_file_that_is_in_it_twice_is_named(void **state)
 }
 
 /* No part is empty, so the end record has a field that it does not know. */
-static void a_backup_without_files_is_refused(void **state)
+static void a_backup_without_files_is_refused(void **)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_Backup end = {.name = "n1"};
 	struct buffer problem = {};
 	FILE *f = fopen(at("backup"), "w");
-	(void)state;
 
 	assert_non_null(f);
 	assert_int_equal(fwrite("raftfsbk", 8, 1, f), 1);
@@ -477,13 +465,12 @@ static void a_backup_without_files_is_refused(void **state)
 }
 
 /* One backup has a part of kind 9. The other has parts of version 2. */
-static void a_newer_backup_is_reported_as_newer(void **state)
+static void a_newer_backup_is_reported_as_newer(void **)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_BackupEnd later = {.files = 2};
 	struct buffer problem = {}, part = {};
 	FILE *f = fopen(at("backup"), "w");
-	(void)state;
 
 	assert_non_null(f);
 	assert_int_equal(fwrite("raftfsbk", 8, 1, f), 1);
@@ -508,10 +495,9 @@ static void a_newer_backup_is_reported_as_newer(void **state)
 	buffer_deinit(&problem);
 }
 
-static void unpacking_refuses_an_existing_directory(void **state)
+static void unpacking_refuses_an_existing_directory(void **)
 {
 	struct buffer problem = {};
-	(void)state;
 
 	GIVEN_BACKUP();
 	assert_int_equal(directory_make(at("back")), 0);
@@ -555,7 +541,7 @@ static void GIVEN_PARTS(const char *parts)
 	assert_int_equal(fclose(f), 0);
 }
 
-static void wrong_parts_with_valid_checksums_are_refused(void **state)
+static void wrong_parts_with_valid_checksums_are_refused(void **)
 {
 	static const struct {
 		const char *parts, *says;
@@ -572,7 +558,6 @@ static void wrong_parts_with_valid_checksums_are_refused(void **state)
 		{"BFDBE", "a second header", STATUS_CORRUPT},
 		{"BFDE", "", 0},
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
 		struct buffer problem = {};
@@ -589,12 +574,11 @@ static void wrong_parts_with_valid_checksums_are_refused(void **state)
 	}
 }
 
-static void a_write_that_fails_leaves_nothing(void **state)
+static void a_write_that_fails_leaves_nothing(void **)
 {
 	struct buffer problem = {};
 	struct rlimit was;
 	int saved, loaded;
-	(void)state;
 
 	GIVEN_BACKUP();
 	(void)signal(SIGXFSZ, SIG_IGN);
@@ -617,10 +601,9 @@ static void a_write_that_fails_leaves_nothing(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_file_that_cannot_be_read_is_not_left_out(void **state)
+static void a_file_that_cannot_be_read_is_not_left_out(void **)
 {
 	struct buffer problem = {};
-	(void)state;
 
 	GIVEN_BACKUP();
 	assert_int_equal(symlink("nowhere", at("state/gone")), 0);
@@ -630,10 +613,9 @@ static void a_file_that_cannot_be_read_is_not_left_out(void **state)
 	buffer_deinit(&problem);
 }
 
-static void the_name_is_checked_again_after_the_writing(void **state)
+static void the_name_is_checked_again_after_the_writing(void **)
 {
 	struct buffer problem = {};
-	(void)state;
 
 	GIVEN_BACKUP();
 	made_during_sync = at("b");

@@ -160,9 +160,8 @@ void get_cluster(struct core_cluster *w, char text[33])
 	free(status);
 }
 
-static bool add_one(void *context, const struct session *s)
+static bool add_one(void *context, const struct session *)
 {
-	(void)s;
 	++*(unsigned *)context;
 	return true;
 }

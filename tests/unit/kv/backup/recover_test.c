@@ -62,9 +62,8 @@ static void a_survivor_becomes_a_new_cluster(void **state)
 }
 
 static void on_moved(void *context, int status, const char *text,
-		     const struct member_invited *invited)
+		     const struct member_invited *)
 {
-	(void)invited;
 	answer(context, status, bytes_of_text(text));
 }
 

@@ -77,10 +77,8 @@ static void a_backup_becomes_a_new_cluster(void **state)
 
 static uint64_t forgotten_sum;
 
-static int add_forgotten(void *context, struct kv_batch *b,
-			 const struct kv_at *at)
+static int add_forgotten(void *, struct kv_batch *, const struct kv_at *at)
 {
-	(void)context, (void)b;
 	forgotten_sum += at->session;
 	return 0;
 }
@@ -272,12 +270,9 @@ int renameat(int from, const char *old, int to, const char *new)
 	return (int)syscall(SYS_renameat2, from, old, to, new, 0);
 }
 
-static int open_nothing(void *context, const char *path, struct store **store,
+static int open_nothing(void *, const char *, struct store **,
 			struct buffer *problem)
 {
-	(void)context;
-	(void)path;
-	(void)store;
 	buffer_printf(problem, "it does not open");
 	return STATUS_NO_SPACE;
 }

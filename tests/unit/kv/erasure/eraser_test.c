@@ -16,12 +16,10 @@
 
 /* --- A machine with the operations "forget" and "free" -------------------- */
 
-static int read_forgotten(void *context, struct kv_reader *r,
-			  struct kv_forgotten *f)
+static int read_forgotten(void *, struct kv_reader *r, struct kv_forgotten *f)
 {
 	struct buffer value = {};
 
-	(void)context;
 	*f = (struct kv_forgotten){};
 	if (kv_get(r, bytes_of_text("z"), &value) == 0) {
 		memcpy(f, value.data, sizeof *f);
@@ -31,11 +29,10 @@ static int read_forgotten(void *context, struct kv_reader *r,
 }
 
 static int apply(void *context, struct kv_batch *b, const struct kv_at *at,
-		 struct bytes operation, struct buffer *result)
+		 struct bytes operation, struct buffer *)
 {
 	struct kv_forgotten f;
 
-	(void)result;
 	read_forgotten(context, &b->reader, &f);
 	if (bytes_equal(operation, bytes_of_text("forget"))) {
 		f.requested = at->index;
@@ -55,9 +52,8 @@ static atomic_int pass_status;
 static int (*open_store)(void *context, const char *path, struct store **store,
 			 struct buffer *problem);
 
-static int count_pass(struct store *s, store_erase_pace pace, void *context)
+static int count_pass(struct store *, store_erase_pace, void *)
 {
-	(void)s, (void)pace, (void)context;
 	passes++;
 	return pass_status;
 }

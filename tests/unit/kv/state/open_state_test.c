@@ -10,11 +10,10 @@
 
 #include "tests/unit/kv/kv_fixture.h"
 
-static bool is_ending_after_one_batch(void *context)
+static bool is_ending_after_one_batch(void *)
 {
 	static unsigned asked_count;
 
-	(void)context;
 	return ++asked_count > 1;
 }
 

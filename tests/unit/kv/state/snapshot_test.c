@@ -249,12 +249,11 @@ struct stop {
 	sem_t go_on;
 };
 
-static void stop_at_a_notification(void *context, uint64_t index,
+static void stop_at_a_notification(void *context, uint64_t,
 				   struct bytes notification)
 {
 	struct stop *stop = context;
 
-	(void)index;
 	if (bytes_equal(notification, bytes_of_text("stop"))) {
 		sem_post(&stop->reached);
 		sem_wait(&stop->go_on);

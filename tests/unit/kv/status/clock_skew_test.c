@@ -15,17 +15,15 @@ static struct keepalives keepalives;
 static struct clocks clocks;
 static struct clocks_off off;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	keepalives = (struct keepalives){};
 	clocks = (struct clocks){.verdict_ms = 0};
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	keepalives_reset(&keepalives);
 	return 0;
 }
@@ -49,10 +47,8 @@ static void WHEN_JUDGED(void)
 	WHEN_JUDGED_AFTER(0);
 }
 
-static void network_delay_is_not_clock_skew(void **state)
+static void network_delay_is_not_clock_skew(void **)
 {
-	(void)state;
-
 	assert_int_equal(clocks_compare(0, 0, 5000, 5000), 0);
 	assert_int_equal(clocks_compare(0, 100, DAY_MS + 100, 50), DAY_MS - 50);
 	/* The exchange took 10 s, and the leader may have read its clock at any
@@ -62,10 +58,8 @@ static void network_delay_is_not_clock_skew(void **state)
 	assert_int_equal(clocks_compare(0, 10000, 20000, 21000), -1000);
 }
 
-static void clocks_that_agree_are_not_off(void **state)
+static void clocks_that_agree_are_not_off(void **)
 {
-	(void)state;
-
 	GIVEN_CLOCK(2, 900);
 	GIVEN_CLOCK(3, -900);
 	WHEN_JUDGED();
@@ -73,10 +67,8 @@ static void clocks_that_agree_are_not_off(void **state)
 	assert_int_equal(off.verdict, CLOCKS_DECIDED);
 }
 
-static void a_follower_against_the_majority_is_off(void **state)
+static void a_follower_against_the_majority_is_off(void **)
 {
-	(void)state;
-
 	GIVEN_CLOCK(2, -DAY_MS);
 	GIVEN_CLOCK(3, 10);
 	WHEN_JUDGED();
@@ -86,10 +78,8 @@ static void a_follower_against_the_majority_is_off(void **state)
 	assert_int_equal(off.verdict, CLOCKS_DECIDED);
 }
 
-static void a_leader_against_the_majority_is_off_itself(void **state)
+static void a_leader_against_the_majority_is_off_itself(void **)
 {
-	(void)state;
-
 	GIVEN_CLOCK(2, -DAY_MS);
 	GIVEN_CLOCK(3, -DAY_MS);
 	WHEN_JUDGED();
@@ -99,10 +89,8 @@ static void a_leader_against_the_majority_is_off_itself(void **state)
 	assert_int_equal(off.verdict, CLOCKS_DECIDED);
 }
 
-static void two_nodes_cannot_tell_whose_clock_is_wrong(void **state)
+static void two_nodes_cannot_tell_whose_clock_is_wrong(void **)
 {
-	(void)state;
-
 	GIVEN_CLOCK(2, DAY_MS);
 	WHEN_JUDGED();
 	/* A third node may still decide it. */
@@ -115,10 +103,9 @@ static void two_nodes_cannot_tell_whose_clock_is_wrong(void **state)
 
 /* The node's release does not compare clocks, or it has not heard from this
  * leader yet. */
-static void a_member_that_reports_no_skew_does_not_count(void **state)
+static void a_member_that_reports_no_skew_does_not_count(void **)
 {
 	struct alive silent = {.session = 9, .ahead_ms = DAY_MS};
-	(void)state;
 
 	assert_true(keepalives_hear(&keepalives, &silent, 2, NOW));
 	WHEN_JUDGED();
@@ -129,7 +116,7 @@ static void a_member_that_reports_no_skew_does_not_count(void **state)
 	assert_int_equal(off.count, 0);
 }
 
-static void a_verdict_is_logged_when_it_is_new_and_once_in_a_while(void **state)
+static void a_verdict_is_logged_when_it_is_new_and_once_in_a_while(void **)
 {
 	struct clocks c = {.verdict_ms = 0};
 	const struct clocks_off none = {.verdict = CLOCKS_DECIDED};
@@ -138,7 +125,6 @@ static void a_verdict_is_logged_when_it_is_new_and_once_in_a_while(void **state)
 				 .count = 1,
 				 .nodes = {2},
 				 .ahead_ms = {DAY_MS}};
-	(void)state;
 
 	assert_false(clocks_take(&c, &none, NOW));
 	assert_true(clocks_take(&c, &one, NOW));

@@ -8,7 +8,7 @@
 
 #include "kv/status/overview_message.h"
 
-static void only_own_events_of_known_kinds_arrive(void **state)
+static void only_own_events_of_known_kinds_arrive(void **)
 {
 	struct overview_message m = {
 		.event_count = 3,
@@ -18,7 +18,6 @@ static void only_own_events_of_known_kinds_arrive(void **state)
 	};
 	struct buffer encoded = {};
 
-	(void)state;
 	overview_message_encode(&m, 1000, &encoded);
 	assert_int_equal(overview_message_decode(buffer_bytes(&encoded), &m),
 			 0);

@@ -68,7 +68,7 @@ static unsigned on_member(raft_id id)
 	return other.tolerated_failures;
 }
 
-static void a_minority_of_the_voters_may_fail(void **state)
+static void a_minority_of_the_voters_may_fail(void **)
 {
 	static const struct {
 		const char *members;
@@ -78,16 +78,14 @@ static void a_minority_of_the_voters_may_fail(void **state)
 		{"vvvv", 1}, {"vvvvv", 2}, {"vvvvvvvvv", 4},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
 		GIVEN_MEMBERS(cases[i].members);
 		assert_int_equal(on_the_leader(), cases[i].failures);
 	}
 }
 
-static void the_weaker_half_of_a_joint_configuration_decides(void **state)
+static void the_weaker_half_of_a_joint_configuration_decides(void **)
 {
-	(void)state;
 	GIVEN_MEMBERS("vvi");
 	assert_int_equal(on_the_leader(), 0);
 	GIVEN_MEMBERS("vvvoo");
@@ -101,9 +99,8 @@ static void the_weaker_half_of_a_joint_configuration_decides(void **state)
 	assert_int_equal(on_the_leader(), 1);
 }
 
-static void a_voter_that_takes_no_part_does_not_count(void **state)
+static void a_voter_that_takes_no_part_does_not_count(void **)
 {
-	(void)state;
 	GIVEN_MEMBERS("vvvvvvvvvl");
 	status.node.members[9].connected = false;
 	assert_int_equal(on_the_leader(), 4);
@@ -118,9 +115,8 @@ static void a_voter_that_takes_no_part_does_not_count(void **state)
 	assert_int_equal(on_the_leader(), 0);
 }
 
-static void all_members_learn_that_a_voter_is_behind(void **state)
+static void all_members_learn_that_a_voter_is_behind(void **)
 {
-	(void)state;
 	GIVEN_MEMBERS("vvvl");
 	ready_voters_tick(&voters, COMMIT + 9, NOW_MS + 1000);
 	status.node.members[0].match = COMMIT + 9;
@@ -135,9 +131,8 @@ static void all_members_learn_that_a_voter_is_behind(void **state)
 	assert_int_equal(on_member(4), 0);
 }
 
-static void a_voter_without_free_space_does_not_count(void **state)
+static void a_voter_without_free_space_does_not_count(void **)
 {
-	(void)state;
 	GIVEN_MEMBERS("vvvvv");
 	assert_true(keepalives_hear(&keepalives,
 				    &(struct alive){.session = 7, .low = true},
@@ -149,9 +144,8 @@ static void a_voter_without_free_space_does_not_count(void **state)
 	keepalives_reset(&keepalives);
 }
 
-static void a_follower_adds_what_it_knows_itself(void **state)
+static void a_follower_adds_what_it_knows_itself(void **)
 {
-	(void)state;
 	GIVEN_MEMBERS("vvvvv");
 	assert_int_equal(on_the_leader(), 2);
 	status.node.members[2].connected = false;
@@ -171,9 +165,8 @@ static void GIVEN_UNHEARD(raft_id by, raft_id id)
 	assert_true(keepalives_hear(&keepalives, &a, by, NOW_MS));
 }
 
-static void of_two_voters_without_a_link_only_one_counts(void **state)
+static void of_two_voters_without_a_link_only_one_counts(void **)
 {
-	(void)state;
 	GIVEN_MEMBERS("vvvvvl");
 	GIVEN_UNHEARD(6, 2); /* no election needs a learner */
 	GIVEN_UNHEARD(4, 6);

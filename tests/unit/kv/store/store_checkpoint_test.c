@@ -126,10 +126,8 @@ static void *write_on(void *context)
 	return nullptr;
 }
 
-static bool count_one(void *context, struct bytes key, struct bytes value)
+static bool count_one(void *context, struct bytes, struct bytes)
 {
-	(void)key;
-	(void)value;
 	++*(unsigned *)context;
 	return true;
 }

@@ -86,9 +86,8 @@ static bool is_on_disk(uint64_t seed)
 	return directory_list(t.path, search_file, value + 1000) == 1;
 }
 
-static bool pace(void *context, const struct store_erasure *e)
+static bool pace(void *, const struct store_erasure *e)
 {
-	(void)context;
 	assert_true(e->done_bytes <= e->total_bytes);
 	if (e->phase == STORE_ERASE_VIEWS && ++t.view_waits == 3) {
 		t.s->ops->view_close(t.s, t.view);
@@ -102,11 +101,10 @@ static int erase(void)
 	return t.s->ops->erase(t.s, pace, nullptr);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
 	struct buffer problem = {};
 
-	(void)state;
 	memset(&t, 0, sizeof t);
 	t.steps_max = 100;
 	strcpy(t.path, "/tmp/raftfs-erase-XXXXXX");
@@ -114,16 +112,14 @@ static int set_up(void **state)
 	return store_open_rocksdb(t.path, &t.s, &problem);
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	t.s->ops->close(t.s);
 	return directory_remove(t.path);
 }
 
-static void removed_and_replaced_values_leave_the_files(void **state)
+static void removed_and_replaced_values_leave_the_files(void **)
 {
-	(void)state;
 	change(1, 11);
 	change(2, 22);
 	change(3, 33);
@@ -138,9 +134,8 @@ static void removed_and_replaced_values_leave_the_files(void **state)
 }
 
 /* The only table has both values, and no removal. */
-static void a_value_that_a_view_has_kept_leaves_too(void **state)
+static void a_value_that_a_view_has_kept_leaves_too(void **)
 {
-	(void)state;
 	change(1, 11);
 	assert_int_equal(rocks_write_back(rocks_of(t.s)), 0);
 	t.view = t.s->ops->view(t.s);
@@ -153,9 +148,8 @@ static void a_value_that_a_view_has_kept_leaves_too(void **state)
 }
 
 /* The removal is only in the table in front of RocksDB. */
-static void a_removal_that_is_only_in_memory_counts(void **state)
+static void a_removal_that_is_only_in_memory_counts(void **)
 {
-	(void)state;
 	change(1, 11);
 	flush();
 	t.view = t.s->ops->view(t.s);
@@ -166,9 +160,8 @@ static void a_removal_that_is_only_in_memory_counts(void **state)
 	assert_false(is_on_disk(11));
 }
 
-static bool open_view(void *context, const struct store_erasure *e)
+static bool open_view(void *, const struct store_erasure *)
 {
-	(void)context, (void)e;
 	t.view = t.s->ops->view(t.s);
 	change(1, 12);
 	return rocks_write_back(rocks_of(t.s)) == 0;
@@ -176,9 +169,8 @@ static bool open_view(void *context, const struct store_erasure *e)
 
 /* A view that is opened during erase() does not delay it. So both values end in
  * a table of the last level, which no other compaction has a reason to touch. */
-static void a_table_of_the_last_level_is_rewritten(void **state)
+static void a_table_of_the_last_level_is_rewritten(void **)
 {
-	(void)state;
 	change(1, 11);
 	assert_int_equal(t.s->ops->erase(t.s, open_view, nullptr), 0);
 	assert_true(is_on_disk(11) && is_on_disk(12));
@@ -187,11 +179,10 @@ static void a_table_of_the_last_level_is_rewritten(void **state)
 	assert_false(is_on_disk(11));
 }
 
-static void a_large_store_is_erased_in_steps_that_can_be_ended(void **state)
+static void a_large_store_is_erased_in_steps_that_can_be_ended(void **)
 {
 	enum { COUNT = 50 * MIB_VALUES };
 
-	(void)state;
 	for (unsigned i = 0; i < COUNT; i++) {
 		change(i, 1000 + i);
 	}
@@ -209,21 +200,18 @@ static void a_large_store_is_erased_in_steps_that_can_be_ended(void **state)
 	assert_true(is_on_disk(1001) && is_on_disk(1000 + COUNT - 2));
 }
 
-static void an_empty_store_is_erased_at_once(void **state)
+static void an_empty_store_is_erased_at_once(void **)
 {
-	(void)state;
 	assert_int_equal(erase(), 0);
 }
 
-static bool refuse_to_wait(void *context, const struct store_erasure *e)
+static bool refuse_to_wait(void *, const struct store_erasure *e)
 {
-	(void)context;
 	return e->phase != STORE_ERASE_VIEWS;
 }
 
-static void the_wait_for_a_view_can_be_ended(void **state)
+static void the_wait_for_a_view_can_be_ended(void **)
 {
-	(void)state;
 	change(1, 11);
 	flush();
 	t.view = t.s->ops->view(t.s);
@@ -233,19 +221,17 @@ static void the_wait_for_a_view_can_be_ended(void **state)
 	t.s->ops->view_close(t.s, t.view);
 }
 
-static bool end_at_files(void *context, const struct store_erasure *e)
+static bool end_at_files(void *, const struct store_erasure *e)
 {
-	(void)context;
 	return e->phase != STORE_ERASE_FILES;
 }
 
 /* An iterator keeps RocksDB from deleting the tables that it has replaced. */
-static void a_replaced_table_that_is_still_read_is_awaited(void **state)
+static void a_replaced_table_that_is_still_read_is_awaited(void **)
 {
 	rocksdb_readoptions_t *options = rocksdb_readoptions_create();
 	rocksdb_iterator_t *scan;
 
-	(void)state;
 	change(1, 11);
 	flush();
 	scan = rocksdb_create_iterator(rocks_of(t.s)->db, options);

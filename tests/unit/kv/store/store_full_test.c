@@ -107,10 +107,8 @@ static void fill(struct disk *d, uint64_t left)
 	close(fd);
 }
 
-static bool count_one(void *context, struct bytes key, struct bytes value)
+static bool count_one(void *context, struct bytes, struct bytes)
 {
-	(void)key;
-	(void)value;
 	++*(unsigned *)context;
 	return true;
 }

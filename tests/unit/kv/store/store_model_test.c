@@ -336,9 +336,8 @@ static void crash(struct store *s)
 	all_is_durable();
 }
 
-static void change_conditions(struct store *s)
+static void change_conditions(struct store *)
 {
-	(void)s;
 	rocksdb_spy.is_full = !rocksdb_spy.is_full && below(2) == 0;
 	t.busy_keys = 1 + below(below(2) == 0 ? 20 : 300);
 }
@@ -383,13 +382,12 @@ static void run_history(unsigned seed)
 	(void)teardown(&pair);
 }
 
-static void the_store_answers_like_its_model(void **state)
+static void the_store_answers_like_its_model(void **)
 {
 	const char *one = getenv("SEED");
 	const char *count = getenv("SEEDS");
 	uint8_t word[KEY_BYTES] = {};
 
-	(void)state;
 	assert_int_equal(add_keys(0, word, 0), KEYS);
 	for (size_t i = 0; i < sizeof noise; i++) {
 		noise[i] = (uint8_t)rand();

@@ -54,11 +54,8 @@ static int scrub(struct store *s)
 	return s->ops->scrub(s, nullptr, nullptr);
 }
 
-static bool go_on(void *context, struct bytes key, struct bytes value)
+static bool go_on(void *, struct bytes, struct bytes)
 {
-	(void)context;
-	(void)key;
-	(void)value;
 	return true;
 }
 
@@ -316,9 +313,8 @@ struct scrubber {
 	int rc;
 };
 
-static void on_damage(void *context, const char *path)
+static void on_damage(void *context, const char *)
 {
-	(void)path;
 	((struct scrubber *)context)->damaged++;
 }
 

@@ -263,13 +263,12 @@ static void the_hash_of_memory_tells_contents_apart(void **state)
 	other->ops->close(other);
 }
 
-static void memory_keeps_some_of_what_was_not_flushed(void **state)
+static void memory_keeps_some_of_what_was_not_flushed(void **)
 {
 	struct memdisk *disk = memdisk_new();
 	struct buffer value = {};
 	struct store *s;
 
-	(void)state;
 	memdisk_remember(disk);
 	s = memstore_open(disk);
 	put_one(s, "a", "1");

@@ -114,23 +114,14 @@ static void assert_value(struct kv_reader *r, const char *key,
 
 /* --- One thread ----------------------------------------------------------- */
 
-static int corrupt_get(struct kv_reader *r, struct bytes key,
-		       struct buffer *value)
+static int corrupt_get(struct kv_reader *, struct bytes, struct buffer *)
 {
-	(void)r;
-	(void)key;
-	(void)value;
 	return STATUS_CORRUPT;
 }
 
-static int corrupt_scan(struct kv_reader *r, struct bytes from,
-			struct bytes prefix, kv_visit visit, void *context)
+static int corrupt_scan(struct kv_reader *, struct bytes, struct bytes,
+			kv_visit, void *)
 {
-	(void)r;
-	(void)from;
-	(void)prefix;
-	(void)visit;
-	(void)context;
 	return STATUS_CORRUPT;
 }
 
@@ -215,11 +206,10 @@ struct scan {
 	char values[64];
 };
 
-static bool replace_within(void *context, struct bytes key, struct bytes value)
+static bool replace_within(void *context, struct bytes, struct bytes value)
 {
 	struct scan *s = context;
 
-	(void)key;
 	strncat(s->values, (const char *)value.data, value.size);
 	if (s->p->count == 1) {
 		replace(s->p, "two");

@@ -75,9 +75,8 @@ static void write_back(void)
 
 /* --- Work ----------------------------------------------------------------- */
 
-static void only_the_last_value_of_a_key_is_written(void **state)
+static void only_the_last_value_of_a_key_is_written(void **)
 {
-	(void)state;
 	for (int i = 0; i < 1000; i++) {
 		put_one(store, "counter", "value");
 	}
@@ -85,9 +84,8 @@ static void only_the_last_value_of_a_key_is_written(void **state)
 	assert_int_equal(rocksdb_spy.written_keys, 1);
 }
 
-static void a_key_that_came_and_went_is_not_written(void **state)
+static void a_key_that_came_and_went_is_not_written(void **)
 {
-	(void)state;
 	assert_value(&store->reader, "result", nullptr);
 	put_one(store, "result", "1");
 	remove_one("result");
@@ -96,11 +94,10 @@ static void a_key_that_came_and_went_is_not_written(void **state)
 }
 
 /* The flush writes the key, so the batch must write its removal. */
-static void a_flush_may_come_between_begin_and_commit(void **state)
+static void a_flush_may_come_between_begin_and_commit(void **)
 {
 	struct kv_batch *b;
 
-	(void)state;
 	assert_value(&store->reader, "result", nullptr);
 	put_one(store, "result", "1");
 	b = store->ops->begin(store, nullptr, nullptr);
@@ -116,9 +113,8 @@ static void a_flush_may_come_between_begin_and_commit(void **state)
 	assert_value(&store->reader, "result", nullptr);
 }
 
-static void a_key_is_read_from_rocksdb_once_by_all_readers(void **state)
+static void a_key_is_read_from_rocksdb_once_by_all_readers(void **)
 {
-	(void)state;
 	for (int i = 0; i < 3; i++) {
 		struct kv_batch *b;
 		struct kv_view *view;
@@ -138,11 +134,10 @@ static void a_key_is_read_from_rocksdb_once_by_all_readers(void **state)
 	assert_int_equal(rocksdb_spy.reads, 2);
 }
 
-static void a_view_for_a_scan_reads_what_rocksdb_has(void **state)
+static void a_view_for_a_scan_reads_what_rocksdb_has(void **)
 {
 	struct kv_view *view;
 
-	(void)state;
 	put_one(store, "key", "1");
 	write_back();
 	assert_value(&store->reader, "key", "1");
@@ -152,17 +147,15 @@ static void a_view_for_a_scan_reads_what_rocksdb_has(void **state)
 	assert_int_equal(rocksdb_spy.reads, 2);
 }
 
-static bool take_one(void *context, struct bytes key, struct bytes value)
+static bool take_one(void *, struct bytes, struct bytes)
 {
-	(void)context, (void)key, (void)value;
 	return false;
 }
 
-static void a_scan_that_is_ended_takes_no_further_step(void **state)
+static void a_scan_that_is_ended_takes_no_further_step(void **)
 {
 	struct bytes all = bytes_of("", 0);
 
-	(void)state;
 	assert_int_equal(put_many(0, 1000, 1), 0);
 	assert_int_equal(put_many(0, 100, 2), 0);
 	assert_int_equal(kv_scan(&store->reader, all, all, take_one, nullptr),
@@ -172,9 +165,8 @@ static void a_scan_that_is_ended_takes_no_further_step(void **state)
 
 /* --- Bounds --------------------------------------------------------------- */
 
-static void a_write_back_takes_few_keys(void **state)
+static void a_write_back_takes_few_keys(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 10 * (WRITE_BACK_KEYS + 1); i++) {
 		assert_int_equal(put_many(i, 1, 1), 0);
 	}
@@ -182,9 +174,8 @@ static void a_write_back_takes_few_keys(void **state)
 	assert_int_equal(rocksdb_spy.written_keys, 10 * (WRITE_BACK_KEYS + 1));
 }
 
-static void large_batches_share_a_write_back(void **state)
+static void large_batches_share_a_write_back(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 60; i++) {
 		assert_int_equal(put_many(100 * i, 100, 1), 0);
 	}
@@ -192,9 +183,8 @@ static void large_batches_share_a_write_back(void **state)
 }
 
 /* Without its balance the tree would be a list, deeper than the stack. */
-static void a_large_batch_of_rising_keys_is_committed(void **state)
+static void a_large_batch_of_rising_keys_is_committed(void **)
 {
-	(void)state;
 	assert_int_equal(put_many(0, 100000, 0), 0);
 	assert_int_equal(rocksdb_spy.written_keys, 100000);
 }
@@ -207,12 +197,11 @@ static size_t heap_bytes(void)
 	return m.uordblks + m.hblkhd;
 }
 
-static void a_view_keeps_no_later_batch_in_memory(void **state)
+static void a_view_keeps_no_later_batch_in_memory(void **)
 {
 	struct kv_view *view;
 	size_t before;
 
-	(void)state;
 	put_one(store, "key", "1");
 	view = store->ops->view(store);
 	before = heap_bytes();
@@ -228,12 +217,11 @@ static void a_view_keeps_no_later_batch_in_memory(void **state)
 	store->ops->view_close(store, view);
 }
 
-static void the_cache_is_bounded(void **state)
+static void the_cache_is_bounded(void **)
 {
 	static struct read_cache cache;
 	char name[NAME_BYTES];
 
-	(void)state;
 	read_cache_init(&cache);
 	for (unsigned i = 0; i < 10 * READ_CACHE_SLOTS; i++) {
 		read_cache_learn(&cache, 0,
@@ -257,11 +245,10 @@ static uint64_t fitting_bytes(void)
 	return bytes;
 }
 
-static void less_fits_into_memory_until_the_next_flush(void **state)
+static void less_fits_into_memory_until_the_next_flush(void **)
 {
 	uint64_t before = fitting_bytes();
 
-	(void)state;
 	assert_int_equal(put_many(0, 4, 100000), 0);
 	assert_int_equal(rocksdb_spy.writes, 1);
 	assert_true(fitting_bytes() <= before - 400000);
@@ -269,13 +256,12 @@ static void less_fits_into_memory_until_the_next_flush(void **state)
 	assert_int_equal(fitting_bytes(), before);
 }
 
-static void the_table_counts_as_not_flushed(void **state)
+static void the_table_counts_as_not_flushed(void **)
 {
 	uint64_t need = store->ops->need(store);
 	uint64_t slack = fitting_bytes();
 	uint64_t bytes = store->ops->bytes(store);
 
-	(void)state;
 	assert_int_equal(put_many(0, 1, 100000), 0);
 	assert_int_equal(rocksdb_spy.writes, 0);
 	assert_true(store->ops->need(store) >= need + 100000);
@@ -283,9 +269,8 @@ static void the_table_counts_as_not_flushed(void **state)
 	assert_true(store->ops->bytes(store) >= bytes + 100000);
 }
 
-static void a_full_disk_refuses_only_the_commit_that_needs_it(void **state)
+static void a_full_disk_refuses_only_the_commit_that_needs_it(void **)
 {
-	(void)state;
 	rocksdb_spy.is_full = true;
 	assert_int_equal(put_many(0, WRITE_BACK_KEYS_MAX, 0), 0);
 	assert_int_equal(put_many(900000, 1, 0), STATUS_NO_SPACE);
@@ -309,9 +294,8 @@ static void read_during_the_write(void)
 	store->ops->view_close(store, view);
 }
 
-static void readers_do_not_wait_for_a_write(void **state)
+static void readers_do_not_wait_for_a_write(void **)
 {
-	(void)state;
 	put_one(store, "key", "1");
 	rocksdb_spy.before_write = read_during_the_write;
 	assert_int_equal(put_many(0, 1000, 0), 0);
@@ -351,11 +335,10 @@ static void commit_number(uint32_t n)
 	CHECK(store->ops->commit(store, b) == 0);
 }
 
-static bool follow(void *context, struct bytes key, struct bytes value)
+static bool follow(void *context, struct bytes, struct bytes value)
 {
 	uint32_t *last = context;
 
-	(void)key;
 	CHECK(get_le32(value.data) == ++*last);
 	return true;
 }
@@ -398,11 +381,10 @@ static void *read_on(void *context)
 	return context;
 }
 
-static void readers_on_other_threads_see_whole_commits(void **state)
+static void readers_on_other_threads_see_whole_commits(void **)
 {
 	pthread_t readers[READERS];
 
-	(void)state;
 	for (size_t i = 0; i < READERS; i++) {
 		thread_start(&readers[i], nullptr, read_on, nullptr);
 	}

@@ -14,9 +14,8 @@ static struct report_sender sender;
 static struct report_receiver leader;
 static struct buffer message;
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	report_deinit(&newest);
 	report_deinit(&sender.report);
 	sender.received = 0;
@@ -94,11 +93,10 @@ static void assert_leader_has(uint64_t index, uint64_t first, uint64_t count)
 	assert_false(report_has(r, first + count));
 }
 
-static void a_short_report_is_one_that_older_leaders_understand(void **state)
+static void a_short_report_is_one_that_older_leaders_understand(void **)
 {
 	struct alive a;
 
-	(void)state;
 	GIVEN_REPORT(7, 100, 4096);
 
 	assert_int_equal(exchange_all(), 1);
@@ -110,9 +108,8 @@ static void a_short_report_is_one_that_older_leaders_understand(void **state)
 	assert_leader_has(7, 100, 4096);
 }
 
-static void a_long_report_counts_after_its_last_part(void **state)
+static void a_long_report_counts_after_its_last_part(void **)
 {
-	(void)state;
 	GIVEN_REPORT(7, 100, 1);
 	assert_false(exchange());
 	GIVEN_REPORT(8, 200, 2 * 4096 + 1);
@@ -128,9 +125,8 @@ static void a_long_report_counts_after_its_last_part(void **state)
 	assert_leader_has(8, 200, 2 * 4096 + 1);
 }
 
-static void an_unchanged_list_is_not_sent_again(void **state)
+static void an_unchanged_list_is_not_sent_again(void **)
 {
-	(void)state;
 	GIVEN_REPORT(7, 100, 10000);
 	assert_int_equal(exchange_all(), 3);
 	GIVEN_REPORT(9, 100, 10000);
@@ -142,9 +138,8 @@ static void an_unchanged_list_is_not_sent_again(void **state)
 	assert_leader_has(9, 100, 10000);
 }
 
-static void a_list_that_keeps_changing_arrives(void **state)
+static void a_list_that_keeps_changing_arrives(void **)
 {
-	(void)state;
 	for (uint64_t i = 1; i <= 3; i++) {
 		GIVEN_REPORT(i, 100 * i, 10000);
 		(void)exchange();
@@ -153,9 +148,8 @@ static void a_list_that_keeps_changing_arrives(void **state)
 	assert_leader_has(1, 100, 10000);
 }
 
-static void a_repeated_answer_causes_no_further_part(void **state)
+static void a_repeated_answer_causes_no_further_part(void **)
 {
-	(void)state;
 	GIVEN_REPORT(7, 100, 10000);
 	assert_true(exchange());
 
@@ -165,9 +159,8 @@ static void a_repeated_answer_causes_no_further_part(void **state)
 	assert_leader_has(7, 100, 10000);
 }
 
-static void a_new_leader_gets_the_list_from_its_beginning(void **state)
+static void a_new_leader_gets_the_list_from_its_beginning(void **)
 {
-	(void)state;
 	GIVEN_REPORT(7, 100, 10000);
 	assert_true(exchange());
 	assert_true(exchange());
@@ -182,9 +175,8 @@ static void a_new_leader_gets_the_list_from_its_beginning(void **state)
 }
 
 /* Such a leader never says what it has received. */
-static void an_older_leader_gets_a_list_once_it_is_short(void **state)
+static void an_older_leader_gets_a_list_once_it_is_short(void **)
 {
-	(void)state;
 	GIVEN_REPORT(7, 100, 10000);
 	send_into(&message);
 	assert_false(report_acknowledge(&sender, &(struct list_position){}));
@@ -196,9 +188,8 @@ static void an_older_leader_gets_a_list_once_it_is_short(void **state)
 	assert_int_equal(decode(&message).held.size, 8);
 }
 
-static void many_without_a_part_means_every_object(void **state)
+static void many_without_a_part_means_every_object(void **)
 {
-	(void)state;
 	GIVEN_REPORT(7, 100, 1);
 	assert_false(exchange());
 
@@ -208,9 +199,8 @@ static void many_without_a_part_means_every_object(void **state)
 	assert_true(report_has(&leader.complete, 1));
 }
 
-static void a_list_beyond_the_limit_means_every_object(void **state)
+static void a_list_beyond_the_limit_means_every_object(void **)
 {
-	(void)state;
 	GIVEN_REPORT(7, 100, COMMAND_LIST_IDS + 1);
 
 	assert_int_equal(exchange_all(), 1);
@@ -218,7 +208,7 @@ static void a_list_beyond_the_limit_means_every_object(void **state)
 	assert_true(report_has(&leader.complete, 1));
 }
 
-static void a_part_outside_its_list_does_not_decode(void **state)
+static void a_part_outside_its_list_does_not_decode(void **)
 {
 	static const struct list_position wrong[] = {
 		{.count = COMMAND_LIST_IDS + 1},
@@ -230,7 +220,6 @@ static void a_part_outside_its_list_does_not_decode(void **state)
 	struct alive got;
 	struct heard h;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		a.part = wrong[i];
 		buffer_reset(&message);
@@ -243,14 +232,13 @@ static void a_part_outside_its_list_does_not_decode(void **state)
 
 /* The report with the index i has 9000 ids from i on. Any of the last four
  * keep-alives may arrive next. */
-static void lost_late_and_repeated_parts_make_no_wrong_report(void **state)
+static void lost_late_and_repeated_parts_make_no_wrong_report(void **)
 {
 	struct buffer sent[4] = {};
 	uint64_t random = 1;
 	uint64_t seen = 0;
 	unsigned arrivals = 0;
 
-	(void)state;
 	for (uint64_t i = 0; i < 4000; i++) {
 		random = random * 6364136223846793005ULL + 1442695040888963407;
 		if (i % 16 == 0) {

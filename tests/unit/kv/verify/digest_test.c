@@ -61,20 +61,18 @@ static struct found compare(void)
 	return f;
 }
 
-static void the_order_of_keys_does_not_matter(void **state)
+static void the_order_of_keys_does_not_matter(void **)
 {
-	(void)state;
 	given_states(7, 1000, 0);
 	assert_true(digest_equal(a.digest, b.digest));
 	assert_int_equal(compare().count, 0);
 }
 
 /* Nodes of different releases compare these numbers. */
-static void the_hash_of_level_5_stays(void **state)
+static void the_hash_of_level_5_stays(void **)
 {
 	struct buffer encoded = {};
 
-	(void)state;
 	given_states(7, 100, 0);
 	sketch_encode(&a.sketch, &encoded);
 	assert_int_equal(a.digest.low, 0xba23109cce69e77f);
@@ -84,20 +82,18 @@ static void the_hash_of_level_5_stays(void **state)
 	buffer_deinit(&encoded);
 }
 
-static void a_byte_that_moves_from_key_to_value_is_a_difference(void **state)
+static void a_byte_that_moves_from_key_to_value_is_a_difference(void **)
 {
-	(void)state;
 	given_states(7, 0, 0);
 	state_hash_add(&a, bytes_of_text("ab"), bytes_of_text("c"), 1);
 	state_hash_add(&b, bytes_of_text("a"), bytes_of_text("bc"), 1);
 	assert_false(digest_equal(a.digest, b.digest));
 }
 
-static void one_changed_or_added_key_is_always_named(void **state)
+static void one_changed_or_added_key_is_always_named(void **)
 {
 	const uint64_t highest = (UINT64_C(1) << 60) - 1;
 
-	(void)state;
 	for (uint64_t seed = 1; seed <= 200; seed++) {
 		given_states(seed, 100, 1);
 		assert_false(digest_equal(a.digest, b.digest));
@@ -110,20 +106,18 @@ static void one_changed_or_added_key_is_always_named(void **state)
 	}
 }
 
-static void several_keys_of_one_subject_are_one_difference(void **state)
+static void several_keys_of_one_subject_are_one_difference(void **)
 {
-	(void)state;
 	given_states(7, 100, 1);
 	state_hash_add(&a, bytes_of_text("entry"), bytes_of_text("v"), 1);
 	assert_int_equal(compare().count, 1);
 	assert_int_equal(compare().highest, 1);
 }
 
-static void of_ten_differences_nearly_all_are_named(void **state)
+static void of_ten_differences_nearly_all_are_named(void **)
 {
 	size_t named = 0;
 
-	(void)state;
 	for (uint64_t seed = 1; seed <= 100; seed++) {
 		given_states(seed, 100, 10);
 		named += compare().count;
@@ -132,19 +126,17 @@ static void of_ten_differences_nearly_all_are_named(void **state)
 	assert_in_range(named, 950, 1000);
 }
 
-static void of_many_differences_some_are_named_and_nothing_else(void **state)
+static void of_many_differences_some_are_named_and_nothing_else(void **)
 {
-	(void)state;
 	given_states(7, KEYS, KEYS / 2);
 	assert_in_range(compare().count, 16, 200);
 	assert_in_range(compare().highest, 1, KEYS / 2);
 }
 
-static void a_sketch_is_decoded_as_it_was_and_nothing_else_is(void **state)
+static void a_sketch_is_decoded_as_it_was_and_nothing_else_is(void **)
 {
 	struct buffer e = {};
 
-	(void)state;
 	given_states(7, 1000, 5);
 	sketch_encode(&a.sketch, &e);
 	assert_int_equal(sketch_decode(buffer_bytes(&e), &b.sketch), 0);

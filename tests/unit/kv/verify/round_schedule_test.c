@@ -12,32 +12,29 @@
 
 enum { START_MS = 5000 };
 
-static void a_round_is_due_after_a_day_or_on_a_wish(void **state)
+static void a_round_is_due_after_a_day_or_on_a_wish(void **)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
-	(void)state;
 	assert_true(schedule_is_due(&s, WISH_AUTOMATIC, START_MS));
 	assert_false(
 		schedule_is_due(&s, WISH_NONE, START_MS + SCHEDULE_DAY_MS - 1));
 	assert_true(schedule_is_due(&s, WISH_NONE, START_MS + SCHEDULE_DAY_MS));
 }
 
-static void a_lost_entry_is_proposed_again(void **state)
+static void a_lost_entry_is_proposed_again(void **)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
-	(void)state;
 	schedule_on_proposed(&s, 10000);
 	assert_false(schedule_is_due(&s, WISH_REQUESTED, 14999));
 	assert_true(schedule_is_due(&s, WISH_REQUESTED, 15000));
 }
 
-static void a_different_member_gets_time_to_leave(void **state)
+static void a_different_member_gets_time_to_leave(void **)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
-	(void)state;
 	schedule_on_began(&s, true, 10000);
 	schedule_on_ended(&s, KV_VERDICT_DIFFERENT, 11000);
 	assert_false(schedule_is_due(&s, WISH_REQUESTED, 15999));
@@ -68,21 +65,19 @@ static uint64_t busiest_day_s(uint64_t round_s)
 	return most_s;
 }
 
-static void endless_wishes_take_at_most_a_hundredth_of_a_day(void **state)
+static void endless_wishes_take_at_most_a_hundredth_of_a_day(void **)
 {
 	static const uint64_t rounds_s[] = {1, 7, 60, 200, 431, 500, 860};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(rounds_s); i++) {
 		assert_in_range(busiest_day_s(rounds_s[i]), 430, 864);
 	}
 }
 
-static void requested_rounds_delay_no_others(void **state)
+static void requested_rounds_delay_no_others(void **)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
-	(void)state;
 	schedule_on_began(&s, true, 10000);
 	schedule_on_ended(&s, KV_VERDICT_EQUAL, 1000000);
 	assert_true(schedule_is_due(&s, WISH_AUTOMATIC, 1000000));

@@ -148,17 +148,14 @@ static void a_canceled_scan_ends_at_once_without_a_digest(void **state)
 	assert_int_equal(r.pauses, 10);
 }
 
-static int get_rotten(struct kv_reader *r, struct bytes key,
-		      struct buffer *value)
+static int get_rotten(struct kv_reader *, struct bytes, struct buffer *)
 {
-	(void)r, (void)key, (void)value;
 	return STATUS_CORRUPT;
 }
 
-static int scan_nothing(struct kv_reader *r, struct bytes from,
-			struct bytes prefix, kv_visit visit, void *context)
+static int scan_nothing(struct kv_reader *, struct bytes, struct bytes,
+			kv_visit, void *)
 {
-	(void)r, (void)from, (void)prefix, (void)visit, (void)context;
 	return 0;
 }
 

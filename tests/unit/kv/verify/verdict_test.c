@@ -84,9 +84,8 @@ static void set_members(void)
 	}
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	while (count > 0) {
 		round_deinit(&nodes[--count]);
 	}
@@ -160,7 +159,7 @@ static const char *repaired(void)
 	return text;
 }
 
-static void every_node_draws_the_same_verdict(void **state)
+static void every_node_draws_the_same_verdict(void **)
 {
 	static const struct {
 		const char *states, *findings, *repaired;
@@ -192,7 +191,6 @@ static void every_node_draws_the_same_verdict(void **state)
 		{"aab+b", "==xx", "3", KV_VERDICT_DIFFERENT},
 	};
 
-	(void)state;
 	for (size_t c = 0; c < COUNT_OF(cases); c++) {
 		struct verdict v;
 
@@ -210,9 +208,8 @@ static void every_node_draws_the_same_verdict(void **state)
 	}
 }
 
-static void both_sides_learn_what_differs(void **state)
+static void both_sides_learn_what_differs(void **)
 {
-	(void)state;
 	given("aab");
 	for (size_t i = 0; i < count; i++) {
 		assert_int_equal(nodes[i].subject_count, 1);
@@ -220,9 +217,8 @@ static void both_sides_learn_what_differs(void **state)
 	}
 }
 
-static void a_repair_waits_for_each_other_voter(void **state)
+static void a_repair_waits_for_each_other_voter(void **)
 {
-	(void)state;
 	given("aab");
 	now_ms += ROUND_SILENT_MS;
 	assert_string_equal(repaired(), "");
@@ -239,18 +235,16 @@ static void a_repair_waits_for_each_other_voter(void **state)
 	assert_string_equal(repaired(), "");
 }
 
-static void a_repair_waits_for_the_end_of_a_membership_change(void **state)
+static void a_repair_waits_for_the_end_of_a_membership_change(void **)
 {
-	(void)state;
 	given("aab");
 	status.raft.joint = true;
 	set_members();
 	assert_string_equal(repaired(), "");
 }
 
-static void removing_one_side_ends_a_dispute(void **state)
+static void removing_one_side_ends_a_dispute(void **)
 {
-	(void)state;
 	given("ab");
 	status.member_count = 1;
 	set_members();
@@ -277,11 +271,10 @@ static const char *repaired_under(raft_id leader)
 	return text;
 }
 
-static void damaged_voters_are_repaired_one_after_the_other(void **state)
+static void damaged_voters_are_repaired_one_after_the_other(void **)
 {
 	static const struct scan_result damaged = {.outcome = SCAN_DAMAGED};
 
-	(void)state;
 	given("??a");
 	round_set_own(&nodes[0], &damaged, nullptr);
 	round_set_own(&nodes[1], &damaged, nullptr);
@@ -295,9 +288,8 @@ static void damaged_voters_are_repaired_one_after_the_other(void **state)
 	assert_string_equal(repaired_under(3), "");
 }
 
-static void a_scan_is_awaited_while_it_makes_progress(void **state)
+static void a_scan_is_awaited_while_it_makes_progress(void **)
 {
-	(void)state;
 	given("aa?");
 	for (int i = 0; i < 10; i++) {
 		nodes[2].members[0].latest.work_done++;
@@ -308,9 +300,8 @@ static void a_scan_is_awaited_while_it_makes_progress(void **state)
 	assert_string_equal(findings_of(0), "==m");
 }
 
-static void a_late_result_still_counts(void **state)
+static void a_late_result_still_counts(void **)
 {
-	(void)state;
 	given("ab?");
 	is_down[2] = true;
 	exchange_after(ROUND_SILENT_MS);
@@ -322,9 +313,8 @@ static void a_late_result_still_counts(void **state)
 	assert_string_equal(findings_of(0), "=x=");
 }
 
-static void a_member_that_has_passed_the_entry_is_not_awaited(void **state)
+static void a_member_that_has_passed_the_entry_is_not_awaited(void **)
 {
-	(void)state;
 	given("aa?");
 	round_begin(&nodes[2], 0, now_ms);
 	nodes[2].members[0].latest.applied = INDEX - 1;
@@ -345,9 +335,8 @@ static bool first_prevails(const char *states)
 	return v.prevails;
 }
 
-static void copies_do_not_prevail_because_a_voter_is_down(void **state)
+static void copies_do_not_prevail_because_a_voter_is_down(void **)
 {
-	(void)state;
 	assert_false(first_prevails("aA-"));
 	assert_false(first_prevails("aaAb-"));
 	assert_true(first_prevails("aa-"));
@@ -355,11 +344,10 @@ static void copies_do_not_prevail_because_a_voter_is_down(void **state)
 	assert_true(first_prevails("AAA+-"));
 }
 
-static void a_voter_under_repair_keeps_nobody_suspect(void **state)
+static void a_voter_under_repair_keeps_nobody_suspect(void **)
 {
 	struct verdict v;
 
-	(void)state;
 	assert_false(first_prevails("aA-"));
 	status.members[2].connected = status.members[2].repairing = true;
 	set_members();
@@ -379,9 +367,8 @@ static bool first_sees_third_replaced(void)
 	return verifier.result.replicas[2].is_replaced;
 }
 
-static void a_member_that_replays_the_round_is_seen_as_repaired(void **state)
+static void a_member_that_replays_the_round_is_seen_as_repaired(void **)
 {
-	(void)state;
 	given("aab");
 	assert_false(first_sees_third_replaced());
 
@@ -417,9 +404,8 @@ static const char *turns_of(const char *roles)
 	return text;
 }
 
-static void a_damaged_voter_goes_only_if_a_majority_stays(void **state)
+static void a_damaged_voter_goes_only_if_a_majority_stays(void **)
 {
-	(void)state;
 	assert_string_equal(turns_of("ssw"), "ssG");
 	assert_string_equal(turns_of("sww"), "sGw");
 	assert_string_equal(turns_of("srw"), "srw");
@@ -433,12 +419,11 @@ static void a_damaged_voter_goes_only_if_a_majority_stays(void **state)
 }
 
 /* The sender of a question may not have heard yet that this node is damaged. */
-static void only_a_fresh_answer_gives_a_voter_its_turn(void **state)
+static void only_a_fresh_answer_gives_a_voter_its_turn(void **)
 {
 	const struct round_report question = {.awaits_turn = true,
 					      .wants_answer = true};
 
-	(void)state;
 	assert_string_equal(turns_of("sww"), "sGw");
 	now_ms += ROUND_SILENT_MS;
 	tell(0, 1);

@@ -16,11 +16,10 @@ static const struct raft_acked_index acked_indexes[] = {
 	{.id = 2, .term = 9, .pos = {9, 201}},
 };
 
-static void a_new_directory_has_no_acked_indexes(void **state)
+static void a_new_directory_has_no_acked_indexes(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct acked_index_file n;
-	(void)state;
 
 	assert_int_equal(acked_index_file_open(&n, faultdisk_disk(f)), 0);
 	assert_int_equal(n.count, 0);
@@ -29,11 +28,10 @@ static void a_new_directory_has_no_acked_indexes(void **state)
 	faultdisk_free(f);
 }
 
-static void acked_indexes_outlive_the_process(void **state)
+static void acked_indexes_outlive_the_process(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct acked_index_file n;
-	(void)state;
 
 	assert_int_equal(acked_index_file_open(&n, faultdisk_disk(f)), 0);
 	acked_index_file_write(&n, acked_indexes, 1, 1000);
@@ -51,13 +49,12 @@ static void acked_indexes_outlive_the_process(void **state)
 }
 
 /* The newest slot is overwritten in part, as a power cut may leave it. */
-static void a_torn_write_leaves_the_one_before_it(void **state)
+static void a_torn_write_leaves_the_one_before_it(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
 	const uint8_t torn[100] = {};
 	struct acked_index_file n;
-	(void)state;
 
 	assert_int_equal(acked_index_file_open(&n, disk), 0);
 	acked_index_file_write(&n, acked_indexes, 1,

@@ -11,11 +11,10 @@
 #include "raft/log/committed_file.h"
 #include "tests/lib/fakes/faultdisk.h"
 
-static void a_new_directory_has_no_commit_index(void **state)
+static void a_new_directory_has_no_commit_index(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
-	(void)state;
 
 	assert_int_equal(committed_file_open(&m, faultdisk_disk(f)), 0);
 
@@ -24,11 +23,10 @@ static void a_new_directory_has_no_commit_index(void **state)
 	faultdisk_free(f);
 }
 
-static void the_commit_index_survives_a_restart(void **state)
+static void the_commit_index_survives_a_restart(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
-	(void)state;
 
 	assert_int_equal(committed_file_open(&m, faultdisk_disk(f)), 0);
 	committed_file_set(&m, 7);
@@ -43,11 +41,10 @@ static void the_commit_index_survives_a_restart(void **state)
 	faultdisk_free(f);
 }
 
-static void the_commit_index_never_decreases(void **state)
+static void the_commit_index_never_decreases(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
-	(void)state;
 
 	assert_int_equal(committed_file_open(&m, faultdisk_disk(f)), 0);
 	committed_file_set(&m, 9);
@@ -61,11 +58,10 @@ static void the_commit_index_never_decreases(void **state)
 	faultdisk_free(f);
 }
 
-static void a_new_log_has_no_commit_index(void **state)
+static void a_new_log_has_no_commit_index(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
-	(void)state;
 
 	assert_int_equal(committed_file_open(&m, faultdisk_disk(f)), 0);
 	committed_file_set(&m, 9);
@@ -81,10 +77,8 @@ static void a_new_log_has_no_commit_index(void **state)
 }
 
 /* The mark is reset right after the log has been started afresh. */
-static void a_reset_of_the_commit_index_survives_a_power_cut(void **state)
+static void a_reset_of_the_commit_index_survives_a_power_cut(void **)
 {
-	(void)state;
-
 	for (uint64_t seed = 1; seed <= 20; seed++) {
 		struct faultdisk *f = faultdisk_new();
 		struct committed_file m;
@@ -105,13 +99,12 @@ static void a_reset_of_the_commit_index_survives_a_power_cut(void **state)
 	}
 }
 
-static void the_commit_index_is_saved_on_a_full_disk(void **state)
+static void the_commit_index_is_saved_on_a_full_disk(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
 	struct disk_file *other;
 	struct committed_file m;
-	(void)state;
 
 	assert_int_equal(committed_file_open(&m, disk), 0);
 	faultdisk_limit(f, 100);
@@ -128,11 +121,10 @@ static void the_commit_index_is_saved_on_a_full_disk(void **state)
 	faultdisk_free(f);
 }
 
-static void creating_the_file_on_a_full_disk_fails(void **state)
+static void creating_the_file_on_a_full_disk_fails(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
-	(void)state;
 
 	faultdisk_limit(f, 8);
 
@@ -142,10 +134,8 @@ static void creating_the_file_on_a_full_disk_fails(void **state)
 	faultdisk_free(f);
 }
 
-static void a_power_cut_leaves_a_saved_commit_index_or_none(void **state)
+static void a_power_cut_leaves_a_saved_commit_index_or_none(void **)
 {
-	(void)state;
-
 	for (uint64_t seed = 1; seed <= 200; seed++) {
 		struct faultdisk *f = faultdisk_new();
 		struct committed_file m;

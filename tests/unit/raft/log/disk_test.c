@@ -183,10 +183,9 @@ static void a_list_has_the_names_there_are(void **state)
 
 /* --- The real disk -------------------------------------------------------- */
 
-static void a_directory_that_is_not_there_is_refused(void **state)
+static void a_directory_that_is_not_there_is_refused(void **)
 {
 	struct disk *d;
-	(void)state;
 
 	assert_int_equal(disk_system("/nonexistent/raftfs", &d),
 			 STATUS_NOT_FOUND);

@@ -268,21 +268,18 @@ static void run_all(enum fault fault)
 	}
 }
 
-static void nothing_acknowledged_is_lost_wherever_the_power_goes(void **state)
+static void nothing_acknowledged_is_lost_wherever_the_power_goes(void **)
 {
-	(void)state;
 	run_all(FAULT_POWER);
 }
 
-static void nothing_acknowledged_is_lost_whichever_call_fails(void **state)
+static void nothing_acknowledged_is_lost_whichever_call_fails(void **)
 {
-	(void)state;
 	run_all(FAULT_IO);
 }
 
-static void nothing_acknowledged_is_lost_when_space_runs_out(void **state)
+static void nothing_acknowledged_is_lost_when_space_runs_out(void **)
 {
-	(void)state;
 	run_all(FAULT_NO_SPACE);
 }
 
@@ -346,12 +343,11 @@ static bool garbage_is_harmless_or_named(struct run *r, const char *name,
 	return is_harmless_or_named(r, &k, name, at);
 }
 
-static void any_flipped_bit_is_harmless_or_named(void **state)
+static void any_flipped_bit_is_harmless_or_named(void **)
 {
 	struct run *r = mem_zalloc(sizeof *r);
 	char name[32];
 	unsigned segments = 0;
-	(void)state;
 
 	GIVEN_HISTORY(r);
 
@@ -372,11 +368,10 @@ static void any_flipped_bit_is_harmless_or_named(void **state)
 	mem_free(r);
 }
 
-static void garbage_anywhere_is_harmless_or_named(void **state)
+static void garbage_anywhere_is_harmless_or_named(void **)
 {
 	struct run *r = mem_zalloc(sizeof *r);
 	char name[32];
-	(void)state;
 
 	GIVEN_HISTORY(r);
 
@@ -396,12 +391,11 @@ static void garbage_anywhere_is_harmless_or_named(void **state)
 }
 
 /* The log is corrupted while it is open. A read must detect that. */
-static void a_corrupt_entry_is_reported_when_read(void **state)
+static void a_corrupt_entry_is_reported_when_read(void **)
 {
 	struct log_fixture_model *m = mem_zalloc(sizeof *m);
 	struct log_fixture k;
 	struct entry *e;
-	(void)state;
 
 	log_fixture_init(&k);
 	assert_int_equal(log_fixture_open(&k), 0);
@@ -416,17 +410,15 @@ static void a_corrupt_entry_is_reported_when_read(void **state)
 }
 
 /* Like the read of faultdisk, but it fails after the first block of a file. */
-static int read_first_block(struct disk_file *file, uint64_t at, void *data,
+static int read_first_block(struct disk_file *, uint64_t at, void *,
 			    size_t size)
 {
-	(void)file;
-	(void)data;
 	errno = EIO;
 	return at + size > 4096 ? STATUS_IO : STATUS_SHORT;
 }
 
 /* An unreadable sector counts as damage, not as a transient error. */
-static void a_sector_that_does_not_read_is_named(void **state)
+static void a_sector_that_does_not_read_is_named(void **)
 {
 	struct log_fixture_model *m = mem_zalloc(sizeof *m);
 	struct disk broken;
@@ -435,7 +427,6 @@ static void a_sector_that_does_not_read_is_named(void **state)
 	struct buffer problem = {};
 	struct log_fixture k;
 	struct log *log;
-	(void)state;
 
 	log_fixture_init(&k);
 	assert_int_equal(log_fixture_open(&k), 0);

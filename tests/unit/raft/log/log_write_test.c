@@ -230,11 +230,8 @@ static void a_retired_segment_keeps_its_space_on_a_full_disk(void **state)
 
 static int allocate_errno;
 
-static int cannot_allocate(struct disk *d, const char *name, uint64_t bytes)
+static int cannot_allocate(struct disk *, const char *, uint64_t)
 {
-	(void)d;
-	(void)name;
-	(void)bytes;
 	errno = allocate_errno;
 	return status_of_errno(errno);
 }

@@ -35,10 +35,9 @@ static raft_index look(const struct retention_view *v)
 	return retention_look(&c, v);
 }
 
-static void a_tail_stays(void **state)
+static void a_tail_stays(void **)
 {
 	struct retention_view v = all_well();
-	(void)state;
 
 	assert_int_equal(look(&v), MANY - TAIL);
 	v.last = v.flushed = v.applied = v.settled = TAIL - 1;
@@ -46,10 +45,9 @@ static void a_tail_stays(void **state)
 }
 
 /* retention.h, RT1 */
-static void only_entries_in_the_state_are_compacted(void **state)
+static void only_entries_in_the_state_are_compacted(void **)
 {
 	struct retention_view v = all_well();
-	(void)state;
 
 	v.flushed = (raft_index)2 * TAIL;
 	v.excess.limit = MANY - 1;
@@ -59,20 +57,18 @@ static void only_entries_in_the_state_are_compacted(void **state)
 }
 
 /* retention.h, RT2 */
-static void a_tail_of_large_entries_is_shorter(void **state)
+static void a_tail_of_large_entries_is_shorter(void **)
 {
 	struct retention_view v = all_well();
-	(void)state;
 
 	v.excess.tail = MANY - 30;
 	assert_int_equal(look(&v), MANY - 30);
 }
 
 /* retention.h, RT3 */
-static void row_51_retention_for_an_absent_member_is_bounded(void **state)
+static void row_51_retention_for_an_absent_member_is_bounded(void **)
 {
 	struct retention_view v = all_well();
-	(void)state;
 
 	v.settled = 100;
 	assert_int_equal(look(&v), 100);
@@ -86,13 +82,12 @@ static void row_51_retention_for_an_absent_member_is_bounded(void **state)
 }
 
 /* retention.h, RT4 */
-static void row_51_what_follows_a_pin_stays(void **state)
+static void row_51_what_follows_a_pin_stays(void **)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
 	unsigned a;
 	unsigned b;
-	(void)state;
 
 	a = retention_pin(&c, 9000, v.now);
 	b = retention_pin(&c, 8000, v.now);
@@ -107,13 +102,12 @@ static void row_51_what_follows_a_pin_stays(void **state)
 	assert_int_equal(retention_look(&c, &v), MANY - 1);
 }
 
-static void row_51_a_pin_that_asks_for_too_much_is_lost(void **state)
+static void row_51_a_pin_that_asks_for_too_much_is_lost(void **)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
 	unsigned a;
 	unsigned b;
-	(void)state;
 
 	a = retention_pin(&c, 5000, v.now);
 	b = retention_pin(&c, 6000, v.now);
@@ -128,12 +122,11 @@ static void row_51_a_pin_that_asks_for_too_much_is_lost(void **state)
 	assert_false(retention_pinned(&c, b));
 }
 
-static void a_pin_is_lost_when_it_is_not_renewed(void **state)
+static void a_pin_is_lost_when_it_is_not_renewed(void **)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
 	unsigned a = retention_pin(&c, 9000, v.now);
-	(void)state;
 
 	v.now += RETENTION_PIN_MS - 1;
 	retention_renew(&c, a, v.now);
@@ -148,11 +141,10 @@ static void a_pin_is_lost_when_it_is_not_renewed(void **state)
 	assert_false(retention_pinned(&c, a));
 }
 
-static void pins_are_bounded_and_their_numbers_never_repeat(void **state)
+static void pins_are_bounded_and_their_numbers_never_repeat(void **)
 {
 	struct retention c = {.last_pin = UINT32_MAX - 1};
 	unsigned pins[RETENTION_PINS];
-	(void)state;
 
 	for (size_t i = 0; i < RETENTION_PINS; i++) {
 		pins[i] = retention_pin(&c, 10, 0);
@@ -167,11 +159,10 @@ static void pins_are_bounded_and_their_numbers_never_repeat(void **state)
 	assert_false(retention_pinned(&c, pins[1]));
 }
 
-static void retention_is_rechecked_by_entry_count_or_time(void **state)
+static void retention_is_rechecked_by_entry_count_or_time(void **)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
-	(void)state;
 
 	(void)retention_look(&c, &v);
 	assert_false(
@@ -184,13 +175,12 @@ static void retention_is_rechecked_by_entry_count_or_time(void **state)
 /* --- log_excess ----------------------------------------------------------- */
 
 /* Three entries to a segment. */
-static void the_excess_of_a_log_is_in_whole_segments(void **state)
+static void the_excess_of_a_log_is_in_whole_segments(void **)
 {
 	const uint64_t segment = LOG_FIXTURE_SEGMENT_BYTES;
 	struct log_fixture_model *m = mem_zalloc(sizeof *m);
 	struct log_state s;
 	struct log_fixture k;
-	(void)state;
 
 	log_fixture_init(&k);
 	assert_int_equal(log_fixture_open(&k), 0);
@@ -219,11 +209,10 @@ static void the_excess_of_a_log_is_in_whole_segments(void **state)
 }
 
 /* retention.h, RT5 */
-static void released_entries_go_unless_unflushed_or_pinned(void **state)
+static void released_entries_go_unless_unflushed_or_pinned(void **)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
-	(void)state;
 
 	v.settled = 0;
 	retention_release(&c, MANY - 1);

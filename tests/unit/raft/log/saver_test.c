@@ -233,13 +233,12 @@ static void save_on_a_failing_disk(int err)
 	}
 }
 
-static void row_44_a_failed_sync_ends_the_process_with_one_line(void **state)
+static void row_44_a_failed_sync_ends_the_process_with_one_line(void **)
 {
 	char text[512] = "";
 	int ends[2];
 	int status;
 	pid_t child;
-	(void)state;
 
 	assert_int_equal(pipe(ends), 0);
 	child = fork();

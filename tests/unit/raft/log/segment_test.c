@@ -57,14 +57,13 @@ static enum record_verdict check(const uint8_t *area,
 	return record_decode(bytes_of(area, AREA_BYTES), AT, at, &r, &reason);
 }
 
-static void a_record_comes_back_as_it_was(void **state)
+static void a_record_comes_back_as_it_was(void **)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 1000);
 	struct record_entry e;
 	struct record r;
 	const char *reason;
-	(void)state;
 
 	assert_int_equal(record_decode(bytes_of(area, AREA_BYTES), AT, &place,
 				       &r, &reason),
@@ -84,11 +83,10 @@ static void a_record_comes_back_as_it_was(void **state)
 	assert_int_equal(e.data.size, 1000);
 }
 
-static void a_record_counts_only_in_its_place_of_the_chain(void **state)
+static void a_record_counts_only_in_its_place_of_the_chain(void **)
 {
 	uint8_t area[AREA_BYTES];
 	struct record_place other = place;
-	(void)state;
 
 	GIVEN_RECORD(area, 100);
 
@@ -105,11 +103,10 @@ static void a_record_counts_only_in_its_place_of_the_chain(void **state)
 	assert_int_equal(check(area, &other), RECORD_DAMAGED);
 }
 
-static void any_prefix_of_a_record_is_torn(void **state)
+static void any_prefix_of_a_record_is_torn(void **)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 700);
-	(void)state;
 
 	for (size_t kept = size - 1; kept > 0; kept--) {
 		area[AT + kept] = 0;
@@ -119,11 +116,10 @@ static void any_prefix_of_a_record_is_torn(void **state)
 	assert_int_equal(check(area, &place), RECORD_NONE);
 }
 
-static void a_record_without_one_of_its_sectors_is_torn(void **state)
+static void a_record_without_one_of_its_sectors_is_torn(void **)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 2000);
-	(void)state;
 
 	for (size_t at = SEGMENT_SECTOR_BYTES; at < size;
 	     at += SEGMENT_SECTOR_BYTES) {
@@ -133,11 +129,10 @@ static void a_record_without_one_of_its_sectors_is_torn(void **state)
 	}
 }
 
-static void any_flipped_bit_of_a_record_is_damage(void **state)
+static void any_flipped_bit_of_a_record_is_damage(void **)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 700);
-	(void)state;
 
 	for (size_t at = 0; at < size; at++) {
 		area[AT + at] ^= (uint8_t)(1u << at % 8);
@@ -148,13 +143,12 @@ static void any_flipped_bit_of_a_record_is_damage(void **state)
 }
 
 /* Its checksums are right, so it is no damage. */
-static void a_record_with_an_unknown_entry_is_of_a_newer_release(void **state)
+static void a_record_with_an_unknown_entry_is_of_a_newer_release(void **)
 {
 	uint8_t area[AREA_BYTES] = {};
 	struct entry *e = entry_new(ENTRY_COMMAND + 1, "x", 1);
 	struct log_record record = {
 		.hard = {.term = 5}, .keep = 10, .entries = &e, .count = 1};
-	(void)state;
 
 	e->term = 5;
 	record_encode(&place, &record,
@@ -168,11 +162,10 @@ static void a_record_with_an_unknown_entry_is_of_a_newer_release(void **state)
 
 /* A user may store a log in the tree, so a payload can contain records. A valid
  * record cannot be made without the seed. */
-static void a_payload_can_not_pose_as_a_later_record(void **state)
+static void a_payload_can_not_pose_as_a_later_record(void **)
 {
 	uint8_t area[AREA_BYTES];
 	struct record_place before = place;
-	(void)state;
 
 	GIVEN_RECORD(area, 100);
 	before.number--;
@@ -184,13 +177,12 @@ static void a_payload_can_not_pose_as_a_later_record(void **state)
 			 0);
 }
 
-static void an_entry_proves_its_index(void **state)
+static void an_entry_proves_its_index(void **)
 {
 	uint8_t area[AREA_BYTES] = {};
 	struct bytes entry = bytes_of(area + AT + RECORD_HEADER_BYTES,
 				      RECORD_ENTRY_BYTES + 100);
 	struct record_entry e;
-	(void)state;
 
 	GIVEN_RECORD(area, 100);
 
@@ -202,11 +194,10 @@ static void an_entry_proves_its_index(void **state)
 			 STATUS_CORRUPT);
 }
 
-static void only_segments_have_a_segments_name(void **state)
+static void only_segments_have_a_segments_name(void **)
 {
 	char name[SEGMENT_NAME_BYTES];
 	uint64_t number;
-	(void)state;
 
 	segment_name(0xbeef, name);
 	assert_string_equal(name, "log-000000000000beef");

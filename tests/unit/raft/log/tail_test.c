@@ -23,10 +23,9 @@ static void GIVEN_APPENDED(struct tail *t, raft_index first, raft_index last,
 	}
 }
 
-static void entries_are_found_by_index(void **state)
+static void entries_are_found_by_index(void **)
 {
 	struct tail t;
-	(void)state;
 
 	tail_init(&t, 10, 1 << 20, 1 << 20);
 	GIVEN_APPENDED(&t, 11, 5000, 1);
@@ -39,10 +38,9 @@ static void entries_are_found_by_index(void **state)
 	tail_deinit(&t);
 }
 
-static void a_truncated_suffix_is_replaced(void **state)
+static void a_truncated_suffix_is_replaced(void **)
 {
 	struct tail t;
-	(void)state;
 
 	tail_init(&t, 0, 1 << 20, 1 << 20);
 	GIVEN_APPENDED(&t, 1, 5, 1);
@@ -56,10 +54,9 @@ static void a_truncated_suffix_is_replaced(void **state)
 	tail_deinit(&t);
 }
 
-static void truncation_below_what_is_held_starts_again_there(void **state)
+static void truncation_below_what_is_held_starts_again_there(void **)
 {
 	struct tail t;
-	(void)state;
 
 	tail_init(&t, 100, 1 << 20, 1 << 20);
 	GIVEN_APPENDED(&t, 101, 103, 1);
@@ -72,10 +69,9 @@ static void truncation_below_what_is_held_starts_again_there(void **state)
 	tail_deinit(&t);
 }
 
-static void the_oldest_go_first_and_only_while_over_the_bound(void **state)
+static void the_oldest_go_first_and_only_while_over_the_bound(void **)
 {
 	struct tail t;
-	(void)state;
 
 	tail_init(&t, 0, 1 << 20, 100);
 	GIVEN_APPENDED(&t, 1, 150, 1);
@@ -88,10 +84,9 @@ static void the_oldest_go_first_and_only_while_over_the_bound(void **state)
 	tail_deinit(&t);
 }
 
-static void shrinking_keeps_what_is_pinned_or_fits(void **state)
+static void shrinking_keeps_what_is_pinned_or_fits(void **)
 {
 	struct tail t;
-	(void)state;
 
 	tail_init(&t, 0, 1 << 20, 100);
 	GIVEN_APPENDED(&t, 1, 10, 1);
@@ -103,10 +98,9 @@ static void shrinking_keeps_what_is_pinned_or_fits(void **state)
 	tail_deinit(&t);
 }
 
-static void what_is_not_durable_is_never_let_go(void **state)
+static void what_is_not_durable_is_never_let_go(void **)
 {
 	struct tail t;
-	(void)state;
 
 	tail_init(&t, 0, 1, 1);
 	GIVEN_APPENDED(&t, 1, 10, 1);
@@ -118,10 +112,9 @@ static void what_is_not_durable_is_never_let_go(void **state)
 	tail_deinit(&t);
 }
 
-static void bytes_are_counted_back_to_zero(void **state)
+static void bytes_are_counted_back_to_zero(void **)
 {
 	struct tail t;
-	(void)state;
 
 	tail_init(&t, 0, 1, 1 << 20);
 	GIVEN_APPENDED(&t, 1, 10, 1);
@@ -135,11 +128,10 @@ static void bytes_are_counted_back_to_zero(void **state)
 	tail_deinit(&t);
 }
 
-static void an_entry_in_use_elsewhere_survives_its_eviction(void **state)
+static void an_entry_in_use_elsewhere_survives_its_eviction(void **)
 {
 	struct tail t;
 	struct entry *e;
-	(void)state;
 
 	tail_init(&t, 0, 1, 1);
 	GIVEN_APPENDED(&t, 1, 2, 1);

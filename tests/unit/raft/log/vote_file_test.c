@@ -13,11 +13,10 @@
 
 static const struct raft_hard HARD = {.term = 7, .vote = 0x1122334455667788};
 
-static void a_new_file_knows_nothing(void **state)
+static void a_new_file_knows_nothing(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
-	(void)state;
 
 	assert_int_equal(vote_file_open(&p, faultdisk_disk(f)), 0);
 	assert_false(p.known);
@@ -28,11 +27,10 @@ static void a_new_file_knows_nothing(void **state)
 	faultdisk_free(f);
 }
 
-static void what_was_saved_outlives_a_power_cut(void **state)
+static void what_was_saved_outlives_a_power_cut(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
-	(void)state;
 
 	assert_int_equal(vote_file_open(&p, faultdisk_disk(f)), 0);
 	assert_int_equal(vote_file_save(&p, HARD, true), 0);
@@ -48,12 +46,11 @@ static void what_was_saved_outlives_a_power_cut(void **state)
 	faultdisk_free(f);
 }
 
-static void an_unchanged_vote_is_not_rewritten(void **state)
+static void an_unchanged_vote_is_not_rewritten(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
 	unsigned calls;
-	(void)state;
 
 	assert_int_equal(vote_file_open(&p, faultdisk_disk(f)), 0);
 	assert_int_equal(vote_file_save(&p, HARD, true), 0);
@@ -66,10 +63,8 @@ static void an_unchanged_vote_is_not_rewritten(void **state)
 	faultdisk_free(f);
 }
 
-static void a_corrupt_file_yields_no_vote(void **state)
+static void a_corrupt_file_yields_no_vote(void **)
 {
-	(void)state;
-
 	for (uint64_t at = 0; at < 32; at++) {
 		struct faultdisk *f = faultdisk_new();
 		struct vote_file p;
@@ -85,11 +80,10 @@ static void a_corrupt_file_yields_no_vote(void **state)
 	}
 }
 
-static void a_failed_sync_does_not_count_as_saved(void **state)
+static void a_failed_sync_does_not_count_as_saved(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
-	(void)state;
 
 	assert_int_equal(vote_file_open(&p, faultdisk_disk(f)), 0);
 	faultdisk_fail(f, 2, STATUS_IO);
@@ -101,10 +95,8 @@ static void a_failed_sync_does_not_count_as_saved(void **state)
 
 /* The next process reads from the page cache, which may differ from the
  * disk. */
-static void what_a_start_has_read_is_saved_anew(void **state)
+static void what_a_start_has_read_is_saved_anew(void **)
 {
-	(void)state;
-
 	for (uint64_t seed = 1; seed <= 20; seed++) {
 		struct faultdisk *f = faultdisk_new();
 		struct vote_file p;
@@ -126,12 +118,11 @@ static void what_a_start_has_read_is_saved_anew(void **state)
 	}
 }
 
-static void a_start_on_a_full_disk_takes_what_it_reads(void **state)
+static void a_start_on_a_full_disk_takes_what_it_reads(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	const struct raft_hard next = {.term = 8};
 	struct vote_file p;
-	(void)state;
 
 	assert_int_equal(vote_file_open(&p, faultdisk_disk(f)), 0);
 	assert_int_equal(vote_file_save(&p, HARD, true), 0);

@@ -32,10 +32,8 @@ static raft_id in_force(void)
 	return now != nullptr ? now->members[0].id : 0;
 }
 
-static void none_is_in_force_at_first(void **state)
+static void none_is_in_force_at_first(void **)
 {
-	(void)state;
-
 	configs_reset(&c, 0, nullptr);
 
 	assert_int_equal(in_force(), 0);
@@ -43,10 +41,8 @@ static void none_is_in_force_at_first(void **state)
 	assert_int_equal(in_force(), 11);
 }
 
-static void the_one_before_comes_back_when_the_newest_is_truncated(void **state)
+static void the_one_before_comes_back_when_the_newest_is_truncated(void **)
 {
-	(void)state;
-
 	configs_reset(&c, 4, GIVEN(44));
 	configs_append(&c, 9, GIVEN(99));
 	configs_truncate(&c, 9);
@@ -61,10 +57,8 @@ static void the_one_before_comes_back_when_the_newest_is_truncated(void **state)
 	assert_int_equal(c.before.members[0].id, 44);
 }
 
-static void the_first_one_may_be_truncated_too(void **state)
+static void the_first_one_may_be_truncated_too(void **)
 {
-	(void)state;
-
 	configs_reset(&c, 0, nullptr);
 	configs_append(&c, 3, GIVEN(33));
 
@@ -73,10 +67,8 @@ static void the_first_one_may_be_truncated_too(void **state)
 	assert_int_equal(in_force(), 0);
 }
 
-static void a_snapshot_leaves_nothing_before_its_own(void **state)
+static void a_snapshot_leaves_nothing_before_its_own(void **)
 {
-	(void)state;
-
 	configs_reset(&c, 4, GIVEN(44));
 	configs_append(&c, 9, GIVEN(99));
 
@@ -116,14 +108,13 @@ static raft_index newest(struct log *log)
 	return log_find(log, ENTRY_MEMBERS, UINT64_MAX);
 }
 
-static void the_log_knows_where_its_configurations_are(void **state)
+static void the_log_knows_where_its_configurations_are(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct log_config config = {.disk = faultdisk_disk(f),
 				    .segment_bytes = 65536};
 	struct buffer problem = {};
 	struct log *log;
-	(void)state;
 
 	assert_int_equal(log_open(&config, &log, &problem), 0);
 	assert_int_equal(newest(log), 0);

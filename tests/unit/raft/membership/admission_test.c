@@ -62,22 +62,20 @@ static void assert_denies(const struct admission_self *self,
 	assert_int_equal(denial, reason);
 }
 
-static void members_are_admitted(void **state)
+static void members_are_admitted(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, true);
-	(void)state;
 
 	assert_admits(&self, &n2, ADMIT_MEMBER);
 	self.decides = false;
 	assert_admits(&self, &n2, ADMIT_MEMBER);
 }
 
-static void an_empty_founder_gets_its_founding(void **state)
+static void an_empty_founder_gets_its_founding(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, false);
-	(void)state;
 
 	assert_admits(&self, &n2, ADMIT_MEMBER);
 	/* This node joined later, so only others have the founding record. */
@@ -85,11 +83,10 @@ static void an_empty_founder_gets_its_founding(void **state)
 	assert_admits(&self, &n2, ADMIT_JOIN);
 }
 
-static void a_bound_newcomer_may_ask_again(void **state)
+static void a_bound_newcomer_may_ask_again(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n4 = GIVEN_HELLO("n4", 4, false);
-	(void)state;
 
 	strcpy(configs.now.members[3].name, "n4");
 	configs.now.members[3].id = 4;
@@ -99,12 +96,11 @@ static void a_bound_newcomer_may_ask_again(void **state)
 	assert_admits(&self, &n4, ADMIT_JOIN);
 }
 
-static void an_invited_name_joins_and_calls_as_a_nonmember(void **state)
+static void an_invited_name_joins_and_calls_as_a_nonmember(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello empty = GIVEN_HELLO("n4", 4, false);
 	struct wire_hello joined = GIVEN_HELLO("n4", 4, true);
-	(void)state;
 
 	strcpy(configs.now.members[3].name, "n4");
 	configs.now.members[3].standing = WIRE_INVITED;
@@ -114,33 +110,30 @@ static void an_invited_name_joins_and_calls_as_a_nonmember(void **state)
 }
 
 /* tests/PITFALLS.md, 31. */
-static void a_wiped_member_is_told_to_be_replaced(void **state)
+static void a_wiped_member_is_told_to_be_replaced(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello wiped = GIVEN_HELLO("n2", 99, false);
-	(void)state;
 
 	assert_denies(&self, &wiped, WIRE_DENIED_REPLACED);
 	self.decides = false;
 	assert_denies(&self, &wiped, WIRE_DENIED_LATER);
 }
 
-static void an_unknown_name_is_told_by_the_leader(void **state)
+static void an_unknown_name_is_told_by_the_leader(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, false);
-	(void)state;
 
 	assert_denies(&self, &n9, WIRE_DENIED_UNKNOWN);
 	self.decides = false;
 	assert_denies(&self, &n9, WIRE_DENIED_LATER);
 }
 
-static void a_removed_member_is_told_by_the_leader(void **state)
+static void a_removed_member_is_told_by_the_leader(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
-	(void)state;
 
 	n9.config = 4;
 	assert_denies(&self, &n9, WIRE_DENIED_REMOVED);
@@ -148,12 +141,10 @@ static void a_removed_member_is_told_by_the_leader(void **state)
 	assert_denies(&self, &n9, WIRE_DENIED_LATER);
 }
 
-static void
-a_node_with_a_possibly_newer_configuration_is_a_nonmember(void **state)
+static void a_node_with_a_possibly_newer_configuration_is_a_nonmember(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
-	(void)state;
 
 	n9.config = 6; /* this node has 5 */
 	self.decides = false;
@@ -164,11 +155,10 @@ a_node_with_a_possibly_newer_configuration_is_a_nonmember(void **state)
 }
 
 /* A later configuration on another node is not committed, and never will be. */
-static void a_deciding_leader_trusts_its_own_configuration(void **state)
+static void a_deciding_leader_trusts_its_own_configuration(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
-	(void)state;
 
 	n9.config = 6; /* this node has 5 */
 	n9.process_nonce = 1;
@@ -177,11 +167,10 @@ static void a_deciding_leader_trusts_its_own_configuration(void **state)
 
 /* This node may have been restored from an old image, and release 0.1.0 would
  * believe its denial. */
-static void a_first_release_node_that_may_be_ahead_waits(void **state)
+static void a_first_release_node_that_may_be_ahead_waits(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
-	(void)state;
 
 	n9.config = 6;
 	assert_denies(&self, &n9, WIRE_DENIED_LATER);
@@ -190,12 +179,11 @@ static void a_first_release_node_that_may_be_ahead_waits(void **state)
 }
 
 /* The removal may still be truncated, so the node's vote may be needed. */
-static void a_member_until_just_now_is_a_nonmember(void **state)
+static void a_member_until_just_now_is_a_nonmember(void **)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, true);
 	struct wire_config without = configs.now;
-	(void)state;
 
 	without.count = 2;
 	n3.config = 5;
@@ -221,10 +209,8 @@ static void assert_line(enum wire_denial reason, bool founded, const char *line)
 	buffer_deinit(&out);
 }
 
-static void each_line_has_the_command_to_run(void **state)
+static void each_line_has_the_command_to_run(void **)
 {
-	(void)state;
-
 	assert_line(WIRE_DENIED_UNKNOWN, true,
 		    "h:1 belongs to cluster ab000000000000000000000000000000, "
 		    "which does not know n4; run this on a member, then start "

@@ -89,11 +89,10 @@ static void assert_is(const struct wire_config *c, const char *text)
 	buffer_deinit(&out);
 }
 
-static void a_newcomer_becomes_a_voter_step_by_step(void **state)
+static void a_newcomer_becomes_a_voter_step_by_step(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct raft_members m;
-	(void)state;
 
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 	assert_is(&c, "n1:voter n2:invited");
@@ -119,10 +118,9 @@ static void a_newcomer_becomes_a_voter_step_by_step(void **state)
 	assert_int_equal(m.outgoing_count, 0);
 }
 
-static void several_may_become_voters_at_once(void **state)
+static void several_may_become_voters_at_once(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(add(&c, "n3", "h:3"), 0);
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
@@ -135,10 +133,9 @@ static void several_may_become_voters_at_once(void **state)
 	assert_is(&c, "n1:voter n2:voter n3:voter");
 }
 
-static void a_permanent_learner_is_promoted_only_by_command(void **state)
+static void a_permanent_learner_is_promoted_only_by_command(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(add_learner(&c, "n2", "h:2"), 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
@@ -152,11 +149,10 @@ static void a_permanent_learner_is_promoted_only_by_command(void **state)
 			 STATUS_EXISTS);
 }
 
-static void a_voter_goes_by_a_joint_configuration(void **state)
+static void a_voter_goes_by_a_joint_configuration(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct raft_members m;
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REMOVE, "n1", "", "", nullptr), 0);
 	assert_is(&c, "*n1:outgoing n2:voter n3:voter");
@@ -171,10 +167,9 @@ static void a_voter_goes_by_a_joint_configuration(void **state)
 	assert_is(&c, "n2:voter n3:voter");
 }
 
-static void learners_and_invitations_go_at_once(void **state)
+static void learners_and_invitations_go_at_once(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 	assert_int_equal(add(&c, "n3", "h:3"), 0);
@@ -184,10 +179,9 @@ static void learners_and_invitations_go_at_once(void **state)
 	assert_is(&c, "n1:voter");
 }
 
-static void the_only_voter_stays(void **state)
+static void the_only_voter_stays(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(add_learner(&c, "n2", "h:2"), 0);
 	assert_int_equal(change(&c, MEMBER_REMOVE, "n1", "", "",
@@ -198,11 +192,10 @@ static void the_only_voter_stays(void **state)
 			 STATUS_NOT_FOUND);
 }
 
-static void a_wiped_voter_is_replaced_under_its_name(void **state)
+static void a_wiped_voter_is_replaced_under_its_name(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct raft_members m;
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", nullptr),
 			 0);
@@ -221,10 +214,9 @@ static void a_wiped_voter_is_replaced_under_its_name(void **state)
 	assert_int_equal(c.members[1].id, 22);
 }
 
-static void a_voter_is_replaced_by_another_name(void **state)
+static void a_voter_is_replaced_by_another_name(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "a9", "n2", "h:9", nullptr),
 			 0);
@@ -236,10 +228,9 @@ static void a_voter_is_replaced_by_another_name(void **state)
 	assert_is(&c, "a9:voter n1:voter n3:voter");
 }
 
-static void a_second_replacement_takes_the_place_of_the_first(void **state)
+static void a_second_replacement_takes_the_place_of_the_first(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", nullptr),
 			 0);
@@ -258,10 +249,9 @@ static void a_second_replacement_takes_the_place_of_the_first(void **state)
 			 STATUS_EXISTS);
 }
 
-static void a_learner_is_replaced_when_its_successor_comes(void **state)
+static void a_learner_is_replaced_when_its_successor_comes(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(add_learner(&c, "n2", "h:2"), 0);
 	assert_int_equal(config_bind(&c, "n2", 22), 0);
@@ -274,10 +264,9 @@ static void a_learner_is_replaced_when_its_successor_comes(void **state)
 	assert_int_equal(c.members[1].replaces, 0);
 }
 
-static void removing_a_name_removes_its_same_name_replacement(void **state)
+static void removing_a_name_removes_its_same_name_replacement(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:2", nullptr),
 			 0);
@@ -286,11 +275,10 @@ static void removing_a_name_removes_its_same_name_replacement(void **state)
 	assert_is(&c, "*n1:voter n2:outgoing n3:voter");
 }
 
-static void removal_first_withdraws_a_same_name_invitation(void **state)
+static void removal_first_withdraws_a_same_name_invitation(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct wire_change ask = {.kind = MEMBER_UNINVITE, .name = "n2"};
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n2", "n2", "h:9", nullptr),
 			 0);
@@ -322,10 +310,9 @@ static void removal_first_withdraws_a_same_name_invitation(void **state)
 	assert_is(&c, "n1:voter n2:voter n3:voter n4:invited");
 }
 
-static void removing_the_replaced_member_leaves_a_plain_newcomer(void **state)
+static void removing_the_replaced_member_leaves_a_plain_newcomer(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n9", "n2", "h:9", nullptr),
 			 0);
@@ -335,10 +322,9 @@ static void removing_the_replaced_member_leaves_a_plain_newcomer(void **state)
 	assert_int_equal(c.members[2].replaces, 0);
 }
 
-static void two_members_cannot_share_an_address(void **state)
+static void two_members_cannot_share_an_address(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_ADD, "n3", "", "h:2",
 				"h:2 is the address of n2"),
@@ -352,10 +338,9 @@ static void two_members_cannot_share_an_address(void **state)
 			 STATUS_NOT_FOUND);
 }
 
-static void a_member_without_an_address_cannot_be_joined(void **state)
+static void a_member_without_an_address_cannot_be_joined(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	c.members[0].address[0] = 0;
 	assert_int_equal(add(&c, "n2", "h:2"), STATUS_INVALID);
@@ -364,10 +349,9 @@ static void a_member_without_an_address_cannot_be_joined(void **state)
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 }
 
-static void a_wildcard_is_refused_as_a_member_address(void **state)
+static void a_wildcard_is_refused_as_a_member_address(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_ADD, "n2", "", "0.0.0.0:2",
 				"0.0.0.0:2 is not an address where others can "
@@ -380,10 +364,9 @@ static void a_wildcard_is_refused_as_a_member_address(void **state)
 	assert_int_equal(add(&c, "n2", "h:2"), STATUS_INVALID);
 }
 
-static void names_are_added_once(void **state)
+static void names_are_added_once(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_ADD, "n1", "", "h:5",
 				"n1 is a voter already"),
@@ -407,7 +390,7 @@ static void names_are_added_once(void **state)
 			 STATUS_EXISTS);
 }
 
-static void a_newcomers_final_role_is_known_from_the_start(void **state)
+static void a_newcomers_final_role_is_known_from_the_start(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change stays = {.kind = MEMBER_ADD,
@@ -415,7 +398,6 @@ static void a_newcomers_final_role_is_known_from_the_start(void **state)
 				    .address = "h:3",
 				    .stay = true};
 	struct buffer problem = {};
-	(void)state;
 
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 	assert_int_equal(config_change(&c, &stays, &problem), 0);
@@ -434,11 +416,10 @@ static void a_newcomers_final_role_is_known_from_the_start(void **state)
 	assert_string_equal(config_becomes(config_named(&c, "n2")), "");
 }
 
-static void voters_and_members_are_bounded(void **state)
+static void voters_and_members_are_bounded(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(LIMIT_VOTERS);
 	char name[8], address[8];
-	(void)state;
 
 	assert_int_equal(add(&c, "n99", "h:99"), STATUS_FULL);
 	assert_int_equal(
@@ -458,13 +439,12 @@ static void voters_and_members_are_bounded(void **state)
 	assert_true(config_valid(&c));
 }
 
-static void a_completed_change_is_recognised_in_the_configuration(void **state)
+static void a_completed_change_is_recognised_in_the_configuration(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change ask = {
 		.kind = MEMBER_ADD, .name = "n2", .address = "h:2"};
 	struct buffer problem = {};
-	(void)state;
 
 	assert_false(config_shows(&c, &ask));
 	assert_int_equal(config_change(&c, &ask, &problem), 0);
@@ -486,10 +466,9 @@ static void a_completed_change_is_recognised_in_the_configuration(void **state)
 	assert_true(config_shows(&c, &ask));
 }
 
-static void an_unreachable_configuration_is_invalid(void **state)
+static void an_unreachable_configuration_is_invalid(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
-	(void)state;
 
 	c.members[1].id = 1; /* a duplicate id */
 	assert_false(config_valid(&c));
@@ -522,11 +501,10 @@ static int demote(struct wire_config *c, const char *name, const char *line)
 	return change(c, MEMBER_DEMOTE, name, "", "", line);
 }
 
-static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **state)
+static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
 	struct wire_change asked = {.kind = MEMBER_DEMOTE, .name = "n2"};
-	(void)state;
 
 	assert_int_equal(demote(&c, "n2", nullptr), 0);
 	assert_is(&c, "*n1:voter n2:outgoing");
@@ -550,10 +528,9 @@ static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **state)
 	assert_is(&c, "n1:voter");
 }
 
-static void a_demoted_newcomer_does_not_become_a_voter(void **state)
+static void a_demoted_newcomer_does_not_become_a_voter(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
-	(void)state;
 
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 	assert_int_equal(demote(&c, "n2", nullptr), 0);
@@ -562,12 +539,11 @@ static void a_demoted_newcomer_does_not_become_a_voter(void **state)
 	assert_int_equal(config_promote(&c, 22), STATUS_NOT_FOUND);
 }
 
-static void neither_side_of_a_replacement_is_demoted(void **state)
+static void neither_side_of_a_replacement_is_demoted(void **)
 {
 	const char *line = "n4 is about to replace n2: repeat the command when "
 			   "that is done";
 	struct wire_config c = GIVEN_VOTERS(3);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n2", "h:4", nullptr),
 			 0);
@@ -577,11 +553,10 @@ static void neither_side_of_a_replacement_is_demoted(void **state)
 	assert_int_equal(demote(&c, "n3", nullptr), 0);
 }
 
-static void a_mark_passes_to_the_replacement(void **state)
+static void a_mark_passes_to_the_replacement(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct raft_members m;
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_MARK, "n1", "", "", nullptr), 0);
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n1", "n1", "h:1", nullptr),
@@ -597,13 +572,12 @@ static void a_mark_passes_to_the_replacement(void **state)
 	assert_false(config_has_marks(&c));
 }
 
-static void a_renewed_invitation_keeps_or_changes_the_address(void **state)
+static void a_renewed_invitation_keeps_or_changes_the_address(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change as_learner = {
 		.kind = MEMBER_INVITE, .name = "n2", .stay = true};
 	struct buffer problem = {};
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_INVITE, "n2", "", "h:2", nullptr),
 			 0);
@@ -621,10 +595,9 @@ static void a_renewed_invitation_keeps_or_changes_the_address(void **state)
 	buffer_deinit(&problem);
 }
 
-static void only_a_member_can_be_replaced(void **state)
+static void only_a_member_can_be_replaced(void **)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
-	(void)state;
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n9", "h:4", nullptr),
 			 STATUS_NOT_FOUND);

@@ -89,13 +89,12 @@ check(const struct identity *id, const struct wire_hello *hello,
 	return rc;
 }
 
-static void the_first_name_founds_once_all_are_heard(void **state)
+static void the_first_name_founds_once_all_are_heard(void **)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
 	struct wire_config record;
 	struct founding f;
-	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 3);
 	founding_heard(&f, &n2);
@@ -110,13 +109,12 @@ static void the_first_name_founds_once_all_are_heard(void **state)
 	assert_string_equal(record.members[1].address, "b:2");
 }
 
-static void nobody_but_the_first_name_founds(void **state)
+static void nobody_but_the_first_name_founds(void **)
 {
 	struct wire_hello n1 = GIVEN_HELLO("n1", 1, "n2");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n2");
 	struct founding f;
 	struct buffer text = {};
-	(void)state;
 
 	founding_init(&f, "n2", 2, all_levels, three, 3);
 	founding_heard(&f, &n1);
@@ -130,13 +128,12 @@ static void nobody_but_the_first_name_founds(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_lost_peer_is_waited_for_again(void **state)
+static void a_lost_peer_is_waited_for_again(void **)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
 	struct founding f;
 	struct buffer text = {};
-	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 3);
 	founding_heard(&f, &n3);
@@ -153,12 +150,11 @@ static void a_lost_peer_is_waited_for_again(void **state)
 	buffer_deinit(&text);
 }
 
-static void everybody_who_is_missing_is_named(void **state)
+static void everybody_who_is_missing_is_named(void **)
 {
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
 	struct founding f;
 	struct buffer text = {};
-	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 3);
 	founding_waiting(&f, &text);
@@ -180,12 +176,11 @@ static void everybody_who_is_missing_is_named(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_peer_with_another_list_is_waited_for(void **state)
+static void a_peer_with_another_list_is_waited_for(void **)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct founding f;
 	struct buffer text = {};
-	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 2);
 	founding_heard(&f, &n2);
@@ -196,21 +191,19 @@ static void a_peer_with_another_list_is_waited_for(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_single_node_founds_at_once(void **state)
+static void a_single_node_founds_at_once(void **)
 {
 	struct founding f;
-	(void)state;
 
 	founding_init(&f, "n1", 1, all_levels, three, 1);
 
 	assert_true(founding_ready(&f));
 }
 
-static void a_record_is_taken_only_with_this_incarnation(void **state)
+static void a_record_is_taken_only_with_this_incarnation(void **)
 {
 	struct identity member = GIVEN_MEMBER("n2", 2);
 	struct founding f;
-	(void)state;
 
 	founding_init(&f, "n2", 2, all_levels, three, 3);
 	assert_int_equal(founding_accept(&f, &member.founding), 0);
@@ -219,44 +212,40 @@ static void a_record_is_taken_only_with_this_incarnation(void **state)
 	assert_int_equal(founding_accept(&f, &member.founding), STATUS_FOREIGN);
 }
 
-static void a_record_of_other_peers_is_not_taken(void **state)
+static void a_record_of_other_peers_is_not_taken(void **)
 {
 	struct identity member = GIVEN_MEMBER("n2", 2);
 	struct founding f;
-	(void)state;
 
 	founding_init(&f, "n2", 2, all_levels, three, 2);
 
 	assert_int_equal(founding_accept(&f, &member.founding), STATUS_FOREIGN);
 }
 
-static void members_of_one_cluster_speak(void **state)
+static void members_of_one_cluster_speak(void **)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
-	(void)state;
 
 	assert_int_equal(check(&id, &hello, nullptr, nullptr), 0);
 	assert_int_equal(check(&id, &hello, "n2", nullptr), 0);
 }
 
-static void an_empty_member_is_welcome_for_its_record(void **state)
+static void an_empty_member_is_welcome_for_its_record(void **)
 {
 	struct identity founded = GIVEN_MEMBER("n1", 1);
 	struct identity empty = GIVEN_EMPTY("n2", 2);
 	struct wire_hello from_empty = GIVEN_HELLO("n2", 2, "n1");
 	struct wire_hello from_founded = GIVEN_FOUNDED_HELLO("n1", 1, "n2");
-	(void)state;
 
 	assert_int_equal(check(&founded, &from_empty, nullptr, nullptr), 0);
 	assert_int_equal(check(&empty, &from_founded, nullptr, nullptr), 0);
 }
 
-static void a_member_of_another_cluster_is_foreign(void **state)
+static void a_member_of_another_cluster_is_foreign(void **)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
-	(void)state;
 
 	hello.cluster[0] = 0xff;
 
@@ -264,11 +253,10 @@ static void a_member_of_another_cluster_is_foreign(void **state)
 			 STATUS_FOREIGN);
 }
 
-static void a_hello_for_someone_else_is_not_answered(void **state)
+static void a_hello_for_someone_else_is_not_answered(void **)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n3");
-	(void)state;
 
 	assert_int_equal(check(&id, &hello, nullptr, "another node"),
 			 STATUS_INVALID);
@@ -278,14 +266,13 @@ static void a_hello_for_someone_else_is_not_answered(void **state)
 			 STATUS_NOT_FOUND);
 }
 
-static void unexpected_names_are_refused(void **state)
+static void unexpected_names_are_refused(void **)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct identity empty = GIVEN_EMPTY("n1", 7);
 	struct wire_hello own = GIVEN_FOUNDED_HELLO("n1", 1, "n1");
 	struct wire_hello other = GIVEN_HELLO("n9", 9, "n1");
 	struct wire_hello n2 = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
-	(void)state;
 
 	assert_int_equal(check(&id, &own, nullptr, nullptr), STATUS_NOT_FOUND);
 	assert_int_equal(check(&empty, &own, nullptr, nullptr), STATUS_INVALID);
@@ -296,12 +283,11 @@ static void unexpected_names_are_refused(void **state)
 
 /* A joining node may have any name, even this node's. admission_check() checks
  * the name. */
-static void a_joining_node_accepts_any_node_of_a_cluster(void **state)
+static void a_joining_node_accepts_any_node_of_a_cluster(void **)
 {
 	struct identity member = GIVEN_MEMBER("n1", 1);
 	struct identity empty = GIVEN_EMPTY("n1", 7);
 	struct wire_hello hello = GIVEN_HELLO("n1", 9, "");
-	(void)state;
 
 	hello.joining = true;
 
@@ -310,11 +296,10 @@ static void a_joining_node_accepts_any_node_of_a_cluster(void **state)
 			 STATUS_INVALID);
 }
 
-static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **state)
+static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
-	(void)state;
 
 	hello.level = 99;
 
@@ -325,11 +310,10 @@ static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **state)
 			 STATUS_VERSION);
 }
 
-static void a_node_without_the_current_level_is_told(void **state)
+static void a_node_without_the_current_level_is_told(void **)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
-	(void)state;
 
 	hello.levels = (struct levels){1, 1};
 	assert_int_equal(check(&id, &hello, nullptr, nullptr), 0);
@@ -360,10 +344,8 @@ static bool is_founded_with_mark(uint32_t newest_of_n2)
 	return record.members[2].avoids_leading;
 }
 
-static void a_founder_is_marked_if_the_level_allows_it(void **state)
+static void a_founder_is_marked_if_the_level_allows_it(void **)
 {
-	(void)state;
-
 	assert_true(is_founded_with_mark(LEVEL_MARKS));
 	assert_false(is_founded_with_mark(LEVEL_MARKS - 1));
 }

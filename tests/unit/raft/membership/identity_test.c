@@ -33,12 +33,11 @@ static void GIVEN_FOUNDED(struct identity *id)
 	buffer_deinit(&record);
 }
 
-static void identity_comes_back_as_it_was_saved(void **state)
+static void identity_comes_back_as_it_was_saved(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct buffer problem = {};
 	struct identity id, back;
-	(void)state;
 
 	identity_make(&id, "n1");
 	id.boot = 9;
@@ -60,13 +59,12 @@ static void identity_comes_back_as_it_was_saved(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_joined_node_keeps_the_configuration_it_joined_with(void **state)
+static void a_joined_node_keeps_the_configuration_it_joined_with(void **)
 {
 	static struct wire_config config;
 	struct faultdisk *f = faultdisk_new();
 	struct buffer problem = {}, record = {};
 	struct identity id, back;
-	(void)state;
 
 	config = (struct wire_config){.level = LEVEL_FIRST,
 				      .count = LIMIT_PEERS};
@@ -102,11 +100,10 @@ static void a_joined_node_keeps_the_configuration_it_joined_with(void **state)
 }
 
 /* Before the second start, the disk is restored from an image of the first. */
-static void a_start_has_a_number_that_no_other_had(void **state)
+static void a_start_has_a_number_that_no_other_had(void **)
 {
 	struct identity id, image;
 	uint64_t first, second;
-	(void)state;
 
 	identity_make(&id, "n1");
 	identity_start(&id, 5000);
@@ -119,12 +116,11 @@ static void a_start_has_a_number_that_no_other_had(void **state)
 	assert_true(image.boot > second);
 }
 
-static void an_empty_directory_has_none(void **state)
+static void an_empty_directory_has_none(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct buffer problem = {};
 	struct identity id;
-	(void)state;
 
 	assert_int_equal(identity_load(faultdisk_disk(f), LEVEL_NEWEST, &id,
 				       &problem),
@@ -133,10 +129,9 @@ static void an_empty_directory_has_none(void **state)
 	faultdisk_free(f);
 }
 
-static void incarnations_differ(void **state)
+static void incarnations_differ(void **)
 {
 	struct identity a, b;
-	(void)state;
 
 	identity_make(&a, "n1");
 	identity_make(&b, "n1");
@@ -174,10 +169,9 @@ static bool crash_in(unsigned nth, uint64_t seed)
 	return dark;
 }
 
-static void a_power_cut_at_any_step_leaves_the_old_or_the_new(void **state)
+static void a_power_cut_at_any_step_leaves_the_old_or_the_new(void **)
 {
 	unsigned nth = 1;
-	(void)state;
 
 	while (crash_in(nth, 0)) {
 		for (uint64_t seed = 1; seed < 40; seed++) {
@@ -217,11 +211,9 @@ static bool fail_in(unsigned nth)
 	return rc != 0;
 }
 
-static void
-a_failed_step_is_reported_and_leaves_the_old_or_the_new(void **state)
+static void a_failed_step_is_reported_and_leaves_the_old_or_the_new(void **)
 {
 	unsigned failed = 0;
-	(void)state;
 
 	for (unsigned nth = 1; nth <= 10; nth++) {
 		failed += fail_in(nth);
@@ -230,13 +222,12 @@ a_failed_step_is_reported_and_leaves_the_old_or_the_new(void **state)
 	assert_int_equal(failed, 5);
 }
 
-static void a_flipped_bit_anywhere_is_named_damage(void **state)
+static void a_flipped_bit_anywhere_is_named_damage(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
 	struct buffer problem = {};
 	struct identity id;
-	(void)state;
 
 	identity_make(&id, "n1");
 	id.boot = 1;
@@ -256,12 +247,11 @@ static void a_flipped_bit_anywhere_is_named_damage(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_shortened_file_is_damage(void **state)
+static void a_shortened_file_is_damage(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct buffer problem = {};
 	struct identity id;
-	(void)state;
 
 	identity_make(&id, "n1");
 	id.boot = 1;
@@ -276,13 +266,12 @@ static void a_shortened_file_is_damage(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_directory_is_locked_once(void **state)
+static void a_directory_is_locked_once(void **)
 {
 	char directory[] = "/tmp/raftfs-lock-XXXXXX";
 	struct buffer problem = {};
 	char *path;
 	int first, second;
-	(void)state;
 
 	assert_non_null(mkdtemp(directory));
 	assert_int_equal(identity_lock(directory, &first, &problem), 0);
@@ -299,14 +288,13 @@ static void a_directory_is_locked_once(void **state)
 }
 
 /* None of this may look like a missing identity, which would be made anew. */
-static void an_identity_of_any_other_size_is_damaged(void **state)
+static void an_identity_of_any_other_size_is_damaged(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
 	struct buffer problem = {};
 	struct identity id;
 	size_t size;
-	(void)state;
 
 	identity_make(&id, "n1");
 	id.boot = 1;

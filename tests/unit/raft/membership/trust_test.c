@@ -25,9 +25,8 @@ static struct trust_self checker, caller;
 static struct wire_hello hello;
 static struct tls_fixture fixture;
 
-static int begin(void **state)
+static int begin(void **)
 {
-	(void)state;
 	pinned = (struct wire_config){.cluster = {7}, .serial = 5, .count = 3};
 	pinned.members[0] = (struct wire_member){
 		.name = "n1", .id = 1, .pin = tls_fixture_key(1).pin};
@@ -47,9 +46,8 @@ static int begin(void **state)
 	return 0;
 }
 
-static int end(void **state)
+static int end(void **)
 {
-	(void)state;
 	tls_fixture_end(&fixture);
 	return 0;
 }
@@ -76,9 +74,8 @@ static void endorse(uint8_t signer, uint8_t key)
 	endorsement_add(&later, &signing, tls_fixture_key(key).pin);
 }
 
-static void member_needs_its_own_key_whatever_else_it_has(void **state)
+static void member_needs_its_own_key_whatever_else_it_has(void **)
 {
-	(void)state;
 	assert_true(trusts(2, 2));
 	caller.secret = SECRET;
 	endorse(2, 9);
@@ -87,9 +84,8 @@ static void member_needs_its_own_key_whatever_else_it_has(void **state)
 	assert_false(trusts(4, 2));
 }
 
-static void invitation_is_for_one_name_and_ends_in_time(void **state)
+static void invitation_is_for_one_name_and_ends_in_time(void **)
 {
-	(void)state;
 	caller.invitation = bytes_of_text("0123456789abcdeX");
 	assert_false(trusts(3, 3));
 	assert_denial(WIRE_DENIED_UNINVITED);
@@ -101,11 +97,10 @@ static void invitation_is_for_one_name_and_ends_in_time(void **state)
 	assert_denial(WIRE_DENIED_EXPIRED);
 }
 
-static void a_wall_clock_cannot_lengthen_an_invitation(void **state)
+static void a_wall_clock_cannot_lengthen_an_invitation(void **)
 {
 	const uint64_t hour_ns = UINT64_C(3600000000000);
 
-	(void)state;
 	caller.invitation = bytes_of_text(INVITATION);
 	checker.now.cluster_ns = AGE_CLOCK_START_NS + hour_ns - 1;
 	assert_true(trusts(3, 3));
@@ -118,18 +113,16 @@ static void a_wall_clock_cannot_lengthen_an_invitation(void **state)
 	assert_false(trusts(3, 3));
 }
 
-static void invitation_works_once(void **state)
+static void invitation_works_once(void **)
 {
-	(void)state;
 	caller.invitation = bytes_of_text(INVITATION);
 	assert_int_equal(config_bind(&pinned, "n3", 33), 0);
 	assert_false(trusts(3, 3));
 	assert_denial(WIRE_DENIED_USED);
 }
 
-static void shared_secret_counts_only_where_an_invitation_says_so(void **state)
+static void shared_secret_counts_only_where_an_invitation_says_so(void **)
 {
-	(void)state;
 	caller.secret = SECRET;
 	assert_false(trusts(3, 3));
 	pinned.members[2].invitation.takes_shared_secret = true;
@@ -137,9 +130,8 @@ static void shared_secret_counts_only_where_an_invitation_says_so(void **state)
 	assert_false(trusts(4, 4));
 }
 
-static void own_invitation_convinces_only_an_empty_node(void **state)
+static void own_invitation_convinces_only_an_empty_node(void **)
 {
-	(void)state;
 	checker.invitation = bytes_of_text(INVITATION);
 	assert_false(trusts(9, 9));
 	checker.pinned = checker.newest = nullptr;
@@ -148,9 +140,8 @@ static void own_invitation_convinces_only_an_empty_node(void **state)
 	assert_false(trusts(9, 9));
 }
 
-static void endorsements_bridge_32_admissions(void **state)
+static void endorsements_bridge_32_admissions(void **)
 {
-	(void)state;
 	for (uint8_t key = 2; key < 34; key++) {
 		endorse(key, (uint8_t)(key + 1));
 	}
@@ -160,9 +151,8 @@ static void endorsements_bridge_32_admissions(void **state)
 	assert_false(trusts(35, 35));
 }
 
-static void removed_member_gains_nothing_from_endorsements(void **state)
+static void removed_member_gains_nothing_from_endorsements(void **)
 {
-	(void)state;
 	endorse(2, 4);
 	endorse(4, 5);
 	assert_true(trusts(4, 4));
@@ -173,9 +163,8 @@ static void removed_member_gains_nothing_from_endorsements(void **state)
 	assert_false(trusts(4, 4));
 }
 
-static void endorsement_is_for_one_key_and_cluster(void **state)
+static void endorsement_is_for_one_key_and_cluster(void **)
 {
-	(void)state;
 	endorse(2, 4);
 	later.endorsements.at[0].pin = tls_fixture_key(5).pin;
 	assert_false(trusts(5, 5));

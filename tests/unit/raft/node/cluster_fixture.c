@@ -139,9 +139,8 @@ bool has_links(const struct node_status *status, uint64_t members)
 	return linked == members;
 }
 
-bool has_applied_all(const struct node_status *status, uint64_t unused)
+bool has_applied_all(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.applied == status->raft.last;
 }
 

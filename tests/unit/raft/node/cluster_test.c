@@ -360,9 +360,8 @@ static void the_log_stays_bounded_while_a_member_is_away(void **state)
 	assert_true(fixture_await_status(k, begins_after, 13));
 }
 
-static bool is_linked(const struct node_status *status, uint64_t argument)
+static bool is_linked(const struct node_status *status, uint64_t)
 {
-	(void)argument;
 	return status->members[1].connected;
 }
 

@@ -76,9 +76,8 @@ static bool has_sent(const struct node_status *status, uint64_t appends)
 	return status->raft.counters.appends_sent >= appends;
 }
 
-static bool both_have_synced(const struct node_status *status, uint64_t unused)
+static bool both_have_synced(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return synced[0] == status->raft.last && synced[1] == status->raft.last;
 }
 
@@ -141,9 +140,8 @@ static void a_stream_of_changes_is_synced_only_when_it_pauses(void **state)
 	assert_in_range(index_syncs, 2, 2 * pauses);
 }
 
-static bool has_synced_once(void *unused)
+static bool has_synced_once(void *)
 {
-	(void)unused;
 	return index_syncs == 1;
 }
 

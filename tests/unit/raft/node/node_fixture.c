@@ -137,9 +137,8 @@ static void on_message(void *context, raft_id from, struct bytes message)
 	pthread_mutex_unlock(&k->mutex);
 }
 
-static void on_role(void *context, const struct raft_status *status)
+static void on_role(void *, const struct raft_status *status)
 {
-	(void)context;
 	CHECK(status->term > 0);
 }
 
@@ -165,9 +164,8 @@ static void on_changed(void *context, uint64_t ticket, int status,
 	pthread_mutex_unlock(&k->mutex);
 }
 
-static raft_ms on_tick(void *context, raft_ms now)
+static raft_ms on_tick(void *, raft_ms now)
 {
-	(void)context;
 	return now + 250;
 }
 
@@ -181,12 +179,11 @@ static void on_failed(void *context, const char *line)
 	pthread_mutex_unlock(&k->mutex);
 }
 
-static int on_verify(void *context, const char *directory,
+static int on_verify(void *context, const char *,
 		     bool (*goes_on)(void *caller, size_t bytes), void *caller)
 {
 	struct fixture_node *k = context;
 
-	(void)directory;
 	if (!goes_on(caller, 1)) {
 		return STATUS_ENDED;
 	}

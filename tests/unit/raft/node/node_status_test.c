@@ -13,11 +13,10 @@
 #include "raft/node/node_internal.h"
 #include "tests/unit/raft/single_core.h"
 
-static void an_open_offer_suspends_reads_by_the_leader_lease(void **state)
+static void an_open_offer_suspends_reads_by_the_leader_lease(void **)
 {
 	struct node *n = mem_zalloc(sizeof *n);
 	raft_index index = 0;
-	(void)state;
 
 	n->raft.commit = 7;
 	n->raft.leader_lease_until = UINT64_MAX;
@@ -33,11 +32,10 @@ static void an_open_offer_suspends_reads_by_the_leader_lease(void **state)
 }
 
 /* The status is published only after all steps of an iteration. */
-static void a_leader_counts_as_heard_after_its_term_has_ended(void **state)
+static void a_leader_counts_as_heard_after_its_term_has_ended(void **)
 {
 	struct node *n = mem_zalloc(sizeof *n);
 	struct single_core s;
-	(void)state;
 
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.now = clock_ms() + 60000; /* so that no timer of the core expires */

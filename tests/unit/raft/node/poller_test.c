@@ -16,14 +16,12 @@ static uv_poll_t input;
 static struct poller *poller;
 static int ends[2];
 
-static void on_input(uv_poll_t *handle, int status, int events)
+static void on_input(uv_poll_t *, int, int)
 {
-	(void)handle, (void)status, (void)events;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	assert_int_equal(pipe(ends), 0);
 	assert_int_equal(uv_loop_init(&loop), 0);
 	assert_int_equal(uv_poll_init(&loop, &input, ends[0]), 0);
@@ -32,9 +30,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	poller_close(poller);
 	uv_close((uv_handle_t *)&input, nullptr);
 	assert_int_equal(uv_run(&loop, UV_RUN_NOWAIT), 0);
@@ -45,17 +42,15 @@ static int tear_down(void **state)
 
 /* The event loop relies on this. Otherwise a write that had to wait would go on
  * only with the next event. */
-static void libuv_wants_an_iteration_for_a_new_descriptor(void **state)
+static void libuv_wants_an_iteration_for_a_new_descriptor(void **)
 {
-	(void)state;
 	assert_int_equal(uv_backend_timeout(&loop), 0);
 	(void)uv_run(&loop, UV_RUN_NOWAIT);
 	assert_int_equal(uv_backend_timeout(&loop), -1);
 }
 
-static void wakes_and_alarms_are_reported_once(void **state)
+static void wakes_and_alarms_are_reported_once(void **)
 {
-	(void)state;
 	for (int i = 0; i < 3; i++) {
 		poller_wake(poller);
 		assert_int_equal(poller_wait(poller), POLLER_WOKEN);
@@ -64,9 +59,8 @@ static void wakes_and_alarms_are_reported_once(void **state)
 	}
 }
 
-static void unread_input_is_reported_again_once_it_is_watched(void **state)
+static void unread_input_is_reported_again_once_it_is_watched(void **)
 {
-	(void)state;
 	(void)uv_run(&loop, UV_RUN_NOWAIT);
 	assert_int_equal(write(ends[1], "x", 1), 1);
 	assert_int_equal(poller_wait(poller), POLLER_INPUT);

@@ -38,9 +38,8 @@ static uint64_t GIVEN_ELECTED(uint64_t last_s, struct stamper_time time)
 	return stamp_s(ENTRY_NOOP, time);
 }
 
-static void a_new_leader_credits_its_own_time_since_the_last_entry(void **state)
+static void a_new_leader_credits_its_own_time_since_the_last_entry(void **)
 {
-	(void)state;
 	assert_int_equal(GIVEN_ELECTED(7000, at(130, 5000)), 7030);
 	assert_false(wants_noop(at(131, 5001)));
 	assert_int_equal(stamp_s(ENTRY_COMMAND, at(131, 5001)), 5001);
@@ -48,16 +47,14 @@ static void a_new_leader_credits_its_own_time_since_the_last_entry(void **state)
 	assert_int_equal(stamp_s(ENTRY_COMMAND, at(900, 5770)), 5770);
 }
 
-static void nothing_is_credited_without_the_last_entry(void **state)
+static void nothing_is_credited_without_the_last_entry(void **)
 {
-	(void)state;
 	assert_int_equal(GIVEN_ELECTED(0, at(130, 5000)), 0);
 	assert_int_not_equal(stamper.stamp_ns, 0);
 }
 
-static void idle_time_after_an_election_needs_a_second_noop(void **state)
+static void idle_time_after_an_election_needs_a_second_noop(void **)
 {
-	(void)state;
 	(void)GIVEN_ELECTED(7000, at(130, 5000));
 	assert_int_equal(stamp_s(ENTRY_MEMBERS, at(170, 5040)), 7070);
 	assert_true(wants_noop(at(190, 5060)));
@@ -65,11 +62,10 @@ static void idle_time_after_an_election_needs_a_second_noop(void **state)
 	assert_int_equal(stamp_s(ENTRY_COMMAND, at(190, 5060)), 5060);
 }
 
-static void a_step_reaches_the_stamps_only_over_a_noop(void **state)
+static void a_step_reaches_the_stamps_only_over_a_noop(void **)
 {
 	static const uint64_t walls_s[] = {10, 5009, 5011, 900000};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(walls_s); i++) {
 		struct stamper_time time = at(140, walls_s[i]);
 
@@ -83,9 +79,8 @@ static void a_step_reaches_the_stamps_only_over_a_noop(void **state)
 	}
 }
 
-static void a_delay_between_reading_the_clocks_is_no_step(void **state)
+static void a_delay_between_reading_the_clocks_is_no_step(void **)
 {
-	(void)state;
 	(void)GIVEN_ELECTED(7000, at(130, 5000));
 	(void)stamp_s(ENTRY_COMMAND, at(130, 5000));
 	assert_false(wants_noop((struct stamper_time){

@@ -27,7 +27,7 @@ static void assert_action(const struct raft_action *action, const char *text)
 	buffer_deinit(&out);
 }
 
-static void events_read_as_lines(void **state)
+static void events_read_as_lines(void **)
 {
 	struct raft_event clock = {.kind = RAFT_EV_CLOCK, .now = 7};
 	struct raft_event propose = {
@@ -43,7 +43,6 @@ static void events_read_as_lines(void **state)
 				  .link = {.peer = 0x12345, .up = true}};
 	struct raft_event compacted = {
 		.kind = RAFT_EV_COMPACTED, .now = 7, .compacted = {5, 2}};
-	(void)state;
 
 	assert_event(&clock, "7 clock");
 	assert_event(&propose, "7 propose count=3");
@@ -54,7 +53,7 @@ static void events_read_as_lines(void **state)
 	assert_event(&compacted, "7 compacted index=5 term=2");
 }
 
-static void a_message_shows_all_its_fields(void **state)
+static void a_message_shows_all_its_fields(void **)
 {
 	struct raft_event ev = {
 		.kind = RAFT_EV_RECV,
@@ -70,13 +69,12 @@ static void a_message_shows_all_its_fields(void **state)
 			     .round = 8,
 			     .reject = true},
 	};
-	(void)state;
 
 	assert_event(&ev, "7 recv append 00a1->00b2 term=3 pos=5/2 last=6 "
 			  "commit=4 settled=1 round=8 reject");
 }
 
-static void actions_read_as_lines(void **state)
+static void actions_read_as_lines(void **)
 {
 	struct raft_action save = {
 		.kind = RAFT_DO_SAVE,
@@ -89,7 +87,6 @@ static void actions_read_as_lines(void **state)
 		.kind = RAFT_DO_ROLE,
 		.role = {RAFT_LEADER, 2, 0xa1, RAFT_BECAUSE_VOTE_WON},
 	};
-	(void)state;
 
 	assert_action(&save,
 		      "save seq=3 term=2 vote=00a1 keep=4 last=6 commit=0");
@@ -98,7 +95,7 @@ static void actions_read_as_lines(void **state)
 	assert_action(&role, "role leader term=2 leader=00a1 reason=vote won");
 }
 
-static void snapshots_members_and_leases_read_as_lines(void **state)
+static void snapshots_members_and_leases_read_as_lines(void **)
 {
 	static const struct raft_members members = {
 		.voter_count = 3, .outgoing_count = 2, .learner_count = 1};
@@ -117,7 +114,6 @@ static void snapshots_members_and_leases_read_as_lines(void **state)
 		{.kind = RAFT_DO_SEND_SNAP, .send_snap.to = 1},
 		{.kind = RAFT_DO_LOAD_SNAP, .load_snap.pos = pos},
 	};
-	(void)state;
 
 	assert_event(&events[0], "0 change voters=3 outgoing=2 learners=1");
 	assert_event(&events[1], "0 snapshot sent to=0001 index=5 failed");

@@ -73,10 +73,9 @@ static int make(void)
 	return snap_copy_make(on_snapshot, &test_machine, directory, &copy);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
 	char template[] = "/tmp/raftfs-copy-XXXXXX";
-	(void)state;
 
 	root = mem_strdup(mkdtemp(template));
 	directory = mem_printf("%s/snapshot", root);
@@ -90,9 +89,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	snap_copy_free(copy);
 	for (size_t i = 0; i < 3; i++) {
 		buffer_deinit(&received[i]);
@@ -148,10 +146,8 @@ static void assert_received(void)
 				bytes_of_text("manifest")));
 }
 
-static void a_copy_knows_its_files(void **state)
+static void a_copy_knows_its_files(void **)
 {
-	(void)state;
-
 	assert_int_equal(make(), 0);
 
 	assert_int_equal(copy->count, 3);
@@ -163,10 +159,9 @@ static void a_copy_knows_its_files(void **state)
 	assert_int_equal(copy->info.pos.index, 50);
 }
 
-static void everything_is_read_for_an_empty_receiver(void **state)
+static void everything_is_read_for_an_empty_receiver(void **)
 {
 	uint64_t kept;
-	(void)state;
 
 	assert_int_equal(make(), 0);
 	assert_int_equal(read_all(nullptr, 0, &kept), 4 + 1 + 1);
@@ -178,12 +173,11 @@ static void everything_is_read_for_an_empty_receiver(void **state)
 	assert_int_equal(hashes[2], XXH3_64bits("manifest", 8));
 }
 
-static void what_the_receiver_has_is_not_read_again(void **state)
+static void what_the_receiver_has_is_not_read_again(void **)
 {
 	struct snap_piece pieces[] = {{0, 1000, XXH3_64bits(big, 1000)},
 				      {2, 8, XXH3_64bits("manifest", 8)}};
 	uint64_t kept;
-	(void)state;
 
 	assert_int_equal(make(), 0);
 	buffer_append(&received[0], big, 1000);
@@ -195,13 +189,12 @@ static void what_the_receiver_has_is_not_read_again(void **state)
 	assert_int_equal(hashes[0], XXH3_64bits(big, BIG));
 }
 
-static void data_that_differs_at_the_receiver_is_read_again(void **state)
+static void data_that_differs_at_the_receiver_is_read_again(void **)
 {
 	struct snap_piece pieces[] = {{0, 1000, XXH3_64bits(big, 999)},
 				      {1, 1, 7}, /* larger than the file */
 				      {2, 8, XXH3_64bits("manifesx", 8)}};
 	uint64_t kept;
-	(void)state;
 
 	assert_int_equal(make(), 0);
 	buffer_append(&received[0], "x", 1);
@@ -213,14 +206,13 @@ static void data_that_differs_at_the_receiver_is_read_again(void **state)
 	assert_int_equal(kept, 0);
 }
 
-static void a_file_that_shrank_is_noticed(void **state)
+static void a_file_that_shrank_is_noticed(void **)
 {
 	struct snap_reader *r;
 	enum snap_read what;
 	struct snap_chunk chunk;
 	uint64_t sum;
 	char *path = mem_printf("%s/000012.sst", directory);
-	(void)state;
 
 	assert_int_equal(make(), 0);
 	assert_int_equal(truncate(path, 1000), 0);
@@ -233,20 +225,16 @@ static void a_file_that_shrank_is_noticed(void **state)
 	mem_free(path);
 }
 
-static void what_an_earlier_attempt_left_is_removed_first(void **state)
+static void what_an_earlier_attempt_left_is_removed_first(void **)
 {
-	(void)state;
-
 	assert_int_equal(mkdir(directory, 0700), 0);
 	put(directory, "000001.sst", "old", 3);
 	assert_int_equal(make(), 0);
 	assert_int_equal(copy->count, 3);
 }
 
-static void what_can_not_be_sent_is_not_left_there(void **state)
+static void what_can_not_be_sent_is_not_left_there(void **)
 {
-	(void)state;
-
 	test_machine.extra = "a b";
 	assert_int_equal(make(), STATUS_INVALID);
 	test_machine.extra = nullptr;

@@ -35,9 +35,8 @@ static struct snap_intake *intake;
 static sem_t ready;
 static struct buffer told; /* "scanned=0 written=0:262144 " */
 
-static void on_ready(void *context)
+static void on_ready(void *)
 {
-	(void)context;
 	sem_post(&ready);
 }
 
@@ -46,30 +45,26 @@ static const char *text_of(int rc)
 	return rc == 0 ? "ok" : status_text(rc);
 }
 
-static void on_scanned(void *context, int rc)
+static void on_scanned(void *, int rc)
 {
-	(void)context;
 	buffer_printf(&told, "scanned=%s ", text_of(rc));
 }
 
-static void on_written(void *context, int rc, size_t bytes)
+static void on_written(void *, int rc, size_t bytes)
 {
-	(void)context;
 	buffer_printf(&told, "written=%s:%zu ", text_of(rc), bytes);
 }
 
-static void on_finished(void *context, int rc)
+static void on_finished(void *, int rc)
 {
-	(void)context;
 	buffer_printf(&told, "finished=%s ", text_of(rc));
 }
 
 static const struct snap_intake_answers answers = {on_scanned, on_written,
 						   on_finished};
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	strcpy(root, "/tmp/test_intake.XXXXXX");
 	assert_non_null(mkdtemp(root));
 	snprintf(directory, sizeof directory, "%s/incoming", root);
@@ -84,9 +79,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	if (work != nullptr) {
 		snap_work_stop(work);
 	}
@@ -140,12 +134,11 @@ static void GIVEN_SCANNED(void)
 	assert_told("scanned=ok ");
 }
 
-static void received_chunks_are_written_to_the_directory(void **state)
+static void received_chunks_are_written_to_the_directory(void **)
 {
 	struct stat st;
 	char path[96];
 	size_t pieces;
-	(void)state;
 
 	GIVEN_SCANNED();
 	(void)snap_intake_pieces(intake, &pieces);
@@ -169,11 +162,10 @@ static void received_chunks_are_written_to_the_directory(void **state)
 	assert_int_equal(st.st_size, BIG);
 }
 
-static void a_scan_reports_the_staged_files(void **state)
+static void a_scan_reports_the_staged_files(void **)
 {
 	const struct snap_piece *pieces;
 	size_t count;
-	(void)state;
 
 	GIVEN_SCANNED();
 	assert_true(write_big(0));
@@ -192,10 +184,8 @@ static void a_scan_reports_the_staged_files(void **state)
 }
 
 /* snap_intake.h, IN1. No job is answered before collect(). */
-static void more_than_the_window_is_not_taken(void **state)
+static void more_than_the_window_is_not_taken(void **)
 {
-	(void)state;
-
 	GIVEN_SCANNED();
 	for (uint64_t i = 0; i < WINDOW; i++) {
 		assert_true(write_big(i * SNAP_CHUNK_BYTES));
@@ -207,10 +197,9 @@ static void more_than_the_window_is_not_taken(void **state)
 }
 
 /* snap_intake.h, IN1: empty chunks count too. */
-static void more_chunks_than_files_can_be_are_not_taken(void **state)
+static void more_chunks_than_files_can_be_are_not_taken(void **)
 {
 	unsigned taken = 0;
-	(void)state;
 
 	GIVEN_SCANNED();
 	while (taken < 1000 && write_empty(1)) {
@@ -221,10 +210,8 @@ static void more_chunks_than_files_can_be_are_not_taken(void **state)
 }
 
 /* snap_intake.h, IN2 */
-static void after_a_failure_nothing_is_done(void **state)
+static void after_a_failure_nothing_is_done(void **)
 {
-	(void)state;
-
 	GIVEN_SCANNED();
 	assert_true(write_big(SNAP_CHUNK_BYTES)); /* a gap */
 	assert_true(write_big(0));
@@ -235,10 +222,8 @@ static void after_a_failure_nothing_is_done(void **state)
 		    "written=session ended:262144 finished=session ended ");
 }
 
-static void a_scan_that_fails_is_the_end(void **state)
+static void a_scan_that_fails_is_the_end(void **)
 {
-	(void)state;
-
 	assert_int_equal(directory_remove(root), 0);
 	snap_intake_scan(intake);
 	assert_true(write_big(0));
@@ -248,10 +233,8 @@ static void a_scan_that_fails_is_the_end(void **state)
 	assert_int_equal(mkdir(root, 0700), 0);
 }
 
-static void jobs_dropped_by_a_stop_are_not_answered(void **state)
+static void jobs_dropped_by_a_stop_are_not_answered(void **)
 {
-	(void)state;
-
 	GIVEN_SCANNED();
 	for (uint64_t i = 0; i < WINDOW; i++) {
 		assert_true(write_big(i * SNAP_CHUNK_BYTES));

@@ -11,10 +11,9 @@
 
 enum { RATE = 1000000, PIECE = 25000 };
 
-static void a_piece_goes_at_once_and_the_next_in_its_time(void **state)
+static void a_piece_goes_at_once_and_the_next_in_its_time(void **)
 {
 	struct snap_pace p = {.rate = RATE};
-	(void)state;
 
 	assert_true(snap_pace_take(&p, 5000, PIECE));
 	while (snap_pace_take(&p, 5000, PIECE)) { /* use up the saved budget */
@@ -26,11 +25,10 @@ static void a_piece_goes_at_once_and_the_next_in_its_time(void **state)
 	assert_true(snap_pace_take(&p, 5025, PIECE));
 }
 
-static void what_was_not_used_is_not_saved_up(void **state)
+static void what_was_not_used_is_not_saved_up(void **)
 {
 	struct snap_pace p = {.rate = RATE};
 	uint64_t sent = 0;
-	(void)state;
 
 	while (snap_pace_take(&p, 3600000, PIECE)) {
 		sent += PIECE;
@@ -52,10 +50,8 @@ static uint64_t sent_in_ten_seconds(raft_ms every)
 	return sent;
 }
 
-static void the_rate_is_kept(void **state)
+static void the_rate_is_kept(void **)
 {
-	(void)state;
-
 	for (raft_ms every = 1; every <= 50; every++) {
 		uint64_t sent = sent_in_ten_seconds(every);
 
@@ -63,12 +59,11 @@ static void the_rate_is_kept(void **state)
 	}
 }
 
-static void a_low_rate_waits_long_and_ends(void **state)
+static void a_low_rate_waits_long_and_ends(void **)
 {
 	struct snap_pace p = {.rate = 1, .at = 1000};
 	raft_ms now = 1000;
 	unsigned waits = 0;
-	(void)state;
 
 	while (!snap_pace_take(&p, now, 3)) {
 		now += snap_pace_wait(&p, 3);

@@ -25,9 +25,8 @@ static struct snap_piece pieces[FILES];
 static size_t piece_count;
 static uint64_t sent; /* bytes of chunks */
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	f = faultdisk_new();
 	for (size_t i = 0; i < FILES; i++) {
 		content[i] = mem_alloc(files[i].size + 1);
@@ -38,9 +37,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < FILES; i++) {
 		mem_free(content[i]);
 	}
@@ -151,10 +149,9 @@ static void assert_staged(void)
 
 /* --- The normal case ------------------------------------------------------ */
 
-static void what_was_finished_survives_a_crash(void **state)
+static void what_was_finished_survives_a_crash(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	assert_int_equal(snap_stage_missing(s), BIG + 16 + 5000);
 	assert_int_equal(send_all(s), 0);
@@ -166,10 +163,9 @@ static void what_was_finished_survives_a_crash(void **state)
 	assert_staged();
 }
 
-static void what_is_not_of_the_offer_is_removed(void **state)
+static void what_is_not_of_the_offer_is_removed(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	put_file("000001.sst", "old", 3);
 	put_file("ZZZ", "old", 3);
@@ -181,10 +177,9 @@ static void what_is_not_of_the_offer_is_removed(void **state)
 	assert_staged();
 }
 
-static void an_interrupted_attempt_resumes_where_it_stopped(void **state)
+static void an_interrupted_attempt_resumes_where_it_stopped(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	assert_int_equal(snap_stage_scan(s, pieces, &piece_count), 0);
 	assert_int_equal(send_file(s, 0, 0, 300000), 0);
@@ -200,10 +195,9 @@ static void an_interrupted_attempt_resumes_where_it_stopped(void **state)
 	assert_staged();
 }
 
-static void a_whole_file_is_not_sent_again(void **state)
+static void a_whole_file_is_not_sent_again(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	put_file("000007.sst", content[0], BIG);
 	assert_int_equal(send_all(s), 0);
@@ -214,10 +208,9 @@ static void a_whole_file_is_not_sent_again(void **state)
 	assert_staged();
 }
 
-static void a_file_that_differs_is_sent_again(void **state)
+static void a_file_that_differs_is_sent_again(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	put_file("CURRENT", "MANIFEST-000004\n", 16);
 	put_file("EMPTY", "x", 1);
@@ -231,11 +224,10 @@ static void a_file_that_differs_is_sent_again(void **state)
 
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void a_file_with_the_wrong_checksum_is_corrupt(void **state)
+static void a_file_with_the_wrong_checksum_is_corrupt(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	struct snap_chunk chunk = chunk_at(1, 0);
-	(void)state;
 
 	assert_int_equal(snap_stage_scan(s, pieces, &piece_count), 0);
 	chunk.hash++;
@@ -247,10 +239,9 @@ static void a_file_with_the_wrong_checksum_is_corrupt(void **state)
 	assert_staged();
 }
 
-static void a_piece_that_rotted_meanwhile_is_noticed(void **state)
+static void a_piece_that_rotted_meanwhile_is_noticed(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	put_file("000007.sst", content[0], 300000);
 	assert_int_equal(snap_stage_scan(s, pieces, &piece_count), 0);
@@ -262,11 +253,10 @@ static void a_piece_that_rotted_meanwhile_is_noticed(void **state)
 	assert_staged();
 }
 
-static void chunks_out_of_place_are_refused(void **state)
+static void chunks_out_of_place_are_refused(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	struct snap_chunk chunk = chunk_at(0, CHUNK);
-	(void)state;
 
 	assert_int_equal(snap_stage_scan(s, pieces, &piece_count), 0);
 	assert_int_equal(snap_stage_write(s, &chunk), STATUS_INVALID);
@@ -287,11 +277,10 @@ static void chunks_out_of_place_are_refused(void **state)
 }
 
 /* Files are written once and in order. That bounds what a sender can write. */
-static void a_file_that_was_left_is_not_written_again(void **state)
+static void a_file_that_was_left_is_not_written_again(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	struct snap_chunk chunk = chunk_at(0, CHUNK);
-	(void)state;
 
 	assert_int_equal(snap_stage_scan(s, pieces, &piece_count), 0);
 	assert_int_equal(send_file(s, 0, 0, CHUNK), 0);
@@ -305,10 +294,9 @@ static void a_file_that_was_left_is_not_written_again(void **state)
 	snap_stage_free(s);
 }
 
-static void what_is_missing_is_not_called_finished(void **state)
+static void what_is_missing_is_not_called_finished(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	assert_int_equal(snap_stage_scan(s, pieces, &piece_count), 0);
 	assert_int_equal(send_file(s, 0, 0, UINT64_MAX), 0);
@@ -318,17 +306,15 @@ static void what_is_missing_is_not_called_finished(void **state)
 	snap_stage_free(s);
 }
 
-static bool stop_at_once(void *context)
+static bool stop_at_once(void *)
 {
-	(void)context;
 	return true;
 }
 
-static void a_scan_ends_when_it_is_asked_to(void **state)
+static void a_scan_ends_when_it_is_asked_to(void **)
 {
 	struct snap_stage *s = snap_stage_new(faultdisk_disk(f), files, FILES,
 					      stop_at_once, nullptr);
-	(void)state;
 
 	put_file("000007.sst", content[0], BIG);
 	assert_int_equal(snap_stage_scan(s, pieces, &piece_count),
@@ -337,10 +323,9 @@ static void a_scan_ends_when_it_is_asked_to(void **state)
 	snap_stage_free(s);
 }
 
-static void finishing_ends_when_it_is_asked_to(void **state)
+static void finishing_ends_when_it_is_asked_to(void **)
 {
 	struct snap_stage *s = GIVEN_STAGE();
-	(void)state;
 
 	assert_int_equal(send_all(s), 0);
 	snap_stage_free(s);
@@ -351,11 +336,10 @@ static void finishing_ends_when_it_is_asked_to(void **state)
 	snap_stage_free(s);
 }
 
-static void staging_resumes_after_a_power_cut_at_any_call(void **state)
+static void staging_resumes_after_a_power_cut_at_any_call(void **)
 {
 	unsigned cuts = 0;
 	int rc = STATUS_IO;
-	(void)state;
 
 	for (unsigned nth = 1; rc != 0; nth++) {
 		struct snap_stage *s = GIVEN_STAGE();
@@ -381,11 +365,10 @@ static void staging_resumes_after_a_power_cut_at_any_call(void **state)
 	assert_true(cuts > 20);
 }
 
-static void any_failed_call_is_reported_and_staging_resumes(void **state)
+static void any_failed_call_is_reported_and_staging_resumes(void **)
 {
 	unsigned fails = 0;
 	bool reached = true; /* the nth call was made */
-	(void)state;
 
 	for (unsigned nth = 1; reached; nth++) {
 		struct snap_stage *s = GIVEN_STAGE();
@@ -414,11 +397,10 @@ static void any_failed_call_is_reported_and_staging_resumes(void **state)
 	assert_true(fails > 15);
 }
 
-static void a_failed_read_never_leaves_a_wrong_snapshot(void **state)
+static void a_failed_read_never_leaves_a_wrong_snapshot(void **)
 {
 	unsigned nth = 0;
 	bool is_past_last_call;
-	(void)state;
 
 	do {
 		struct snap_stage *s = GIVEN_STAGE();

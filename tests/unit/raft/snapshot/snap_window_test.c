@@ -44,9 +44,8 @@ static void send_over(uint64_t bytes_per_ms, uint64_t trip_ms)
 	assert_in_range(100 * w.taken / (RUN_MS * bytes_per_ms), 90, 100);
 }
 
-static void lines_are_filled_but_their_buffers_are_not(void **state)
+static void lines_are_filled_but_their_buffers_are_not(void **)
 {
-	(void)state;
 	send_over(125, 2);
 	send_over(125, 150);
 	send_over(1250, 30);
@@ -55,11 +54,10 @@ static void lines_are_filled_but_their_buffers_are_not(void **state)
 	send_over(125000, 1);
 }
 
-static void chunks_grow_if_each_is_acknowledged_at_once(void **state)
+static void chunks_grow_if_each_is_acknowledged_at_once(void **)
 {
 	struct snap_window w;
 
-	(void)state;
 	snap_window_init(&w, SLACK_MS, 0, 0);
 	for (raft_ms now = 0; now < 40; now++) {
 		snap_window_sent(&w, snap_window_chunk_bytes(&w, now), now);

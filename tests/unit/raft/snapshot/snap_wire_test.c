@@ -17,9 +17,8 @@
 static struct snap_message message; /* large: not on the stack */
 static struct buffer body;	    /* of the last message */
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	buffer_deinit(&body);
 	return 0;
 }
@@ -59,10 +58,9 @@ static int chunk_through(const struct snap_chunk *chunk, uint64_t sum)
 	return snap_decode(buffer_bytes(&body), SNAP_CHUNK, &message);
 }
 
-static void an_offer_comes_through(void **state)
+static void an_offer_comes_through(void **)
 {
 	struct snap_offer offer = GIVEN_OFFER();
-	(void)state;
 
 	assert_int_equal(offer_through(&offer, two_files), 0);
 
@@ -79,12 +77,11 @@ static void an_offer_comes_through(void **state)
 	assert_int_equal(message.files[1].size, 16);
 }
 
-static void the_largest_offer_fits_in_a_frame(void **state)
+static void the_largest_offer_fits_in_a_frame(void **)
 {
 	struct snap_file *files = mem_zalloc(SNAP_FILES_MAX * sizeof *files);
 	uint8_t *members = mem_zalloc(SNAP_MEMBERS_BYTES_MAX);
 	struct snap_offer offer = GIVEN_OFFER();
-	(void)state;
 
 	offer.term = offer.pos.term = WIRE_NUMBER_MAX - 1;
 	offer.pos.index = offer.members_index = WIRE_NUMBER_MAX - 1;
@@ -106,11 +103,10 @@ static void the_largest_offer_fits_in_a_frame(void **state)
 	mem_free(members);
 }
 
-static void an_offer_of_more_than_can_be_is_refused(void **state)
+static void an_offer_of_more_than_can_be_is_refused(void **)
 {
 	struct snap_file files[] = {{"a", SNAP_BYTES_MAX}, {"b", 1}};
 	struct snap_offer offer = GIVEN_OFFER();
-	(void)state;
 
 	assert_int_equal(offer_through(&offer, files), STATUS_MALFORMED);
 
@@ -118,14 +114,13 @@ static void an_offer_of_more_than_can_be_is_refused(void **state)
 	assert_int_equal(offer_through(&offer, files), STATUS_MALFORMED);
 }
 
-static void a_name_that_leads_elsewhere_is_refused(void **state)
+static void a_name_that_leads_elsewhere_is_refused(void **)
 {
 	static const char *const bad[] = {"",	    "..",	".hidden",
 					  "a/b",    "/etc",	"a\nb",
 					  "a b",    "\xc3\xa9", "../x",
 					  "a\\b\"", "a\x7f"};
 	struct snap_offer offer = GIVEN_OFFER();
-	(void)state;
 
 	offer.count = 1;
 	for (size_t i = 0; i < COUNT_OF(bad); i++) {
@@ -137,21 +132,19 @@ static void a_name_that_leads_elsewhere_is_refused(void **state)
 	}
 }
 
-static void names_out_of_order_or_twice_are_refused(void **state)
+static void names_out_of_order_or_twice_are_refused(void **)
 {
 	struct snap_file falling[] = {{"b", 1}, {"a", 1}};
 	struct snap_file twice[] = {{"a", 1}, {"a", 1}};
 	struct snap_offer offer = GIVEN_OFFER();
-	(void)state;
 
 	assert_int_equal(offer_through(&offer, falling), STATUS_MALFORMED);
 	assert_int_equal(offer_through(&offer, twice), STATUS_MALFORMED);
 }
 
-static void an_offer_that_makes_no_sense_is_refused(void **state)
+static void an_offer_that_makes_no_sense_is_refused(void **)
 {
 	struct snap_offer offer = GIVEN_OFFER();
-	(void)state;
 
 	offer.pos.index = 0;
 	assert_int_equal(offer_through(&offer, two_files), STATUS_MALFORMED);
@@ -175,10 +168,9 @@ static void an_offer_that_makes_no_sense_is_refused(void **state)
 	assert_int_equal(offer_through(&offer, two_files), STATUS_MALFORMED);
 }
 
-static void pieces_come_through(void **state)
+static void pieces_come_through(void **)
 {
 	static const struct snap_piece pieces[] = {{0, 10, 7}, {9, 1, 8}};
-	(void)state;
 
 	assert_int_equal(pieces_through(pieces, 2), 0);
 	assert_int_equal(message.pieces, 2);
@@ -192,13 +184,12 @@ static void pieces_come_through(void **state)
 	assert_int_equal(message.pieces, 0);
 }
 
-static void pieces_out_of_order_or_bounds_are_refused(void **state)
+static void pieces_out_of_order_or_bounds_are_refused(void **)
 {
 	struct snap_piece twice[] = {{3, 10, 7}, {3, 1, 8}};
 	struct snap_piece beyond = {SNAP_FILES_MAX, 1, 1};
 	struct snap_piece empty = {1, 0, 1};
 	struct snap_piece huge = {1, SNAP_BYTES_MAX + 1, 1};
-	(void)state;
 
 	assert_int_equal(pieces_through(twice, 2), STATUS_MALFORMED);
 	assert_int_equal(pieces_through(&beyond, 1), STATUS_MALFORMED);
@@ -206,7 +197,7 @@ static void pieces_out_of_order_or_bounds_are_refused(void **state)
 	assert_int_equal(pieces_through(&huge, 1), STATUS_MALFORMED);
 }
 
-static void a_chunk_comes_through(void **state)
+static void a_chunk_comes_through(void **)
 {
 	uint8_t *data = mem_zalloc(SNAP_CHUNK_BYTES);
 	struct snap_chunk chunk = {
@@ -215,7 +206,6 @@ static void a_chunk_comes_through(void **state)
 		.hash = UINT64_MAX,
 		.data = bytes_of(data, SNAP_CHUNK_BYTES),
 	};
-	(void)state;
 
 	memset(data, 0xa5, SNAP_CHUNK_BYTES);
 	assert_int_equal(
@@ -228,20 +218,18 @@ static void a_chunk_comes_through(void **state)
 	mem_free(data);
 }
 
-static void a_chunk_that_changed_on_its_way_is_named_corrupt(void **state)
+static void a_chunk_that_changed_on_its_way_is_named_corrupt(void **)
 {
 	struct snap_chunk chunk = {.data = bytes_of_text("data")};
 	uint64_t sum = XXH3_64bits("dama", 4);
-	(void)state;
 
 	assert_int_equal(chunk_through(&chunk, sum), STATUS_CORRUPT);
 }
 
-static void a_chunk_out_of_bounds_is_refused(void **state)
+static void a_chunk_out_of_bounds_is_refused(void **)
 {
 	struct snap_chunk chunk = {.data = bytes_of_text("data")};
 	uint64_t sum = XXH3_64bits("data", 4);
-	(void)state;
 
 	chunk.file = SNAP_FILES_MAX;
 	assert_int_equal(chunk_through(&chunk, sum), STATUS_MALFORMED);
@@ -250,11 +238,10 @@ static void a_chunk_out_of_bounds_is_refused(void **state)
 	assert_int_equal(chunk_through(&chunk, sum), STATUS_MALFORMED);
 }
 
-static void acks_and_verdicts_come_through(void **state)
+static void acks_and_verdicts_come_through(void **)
 {
 	struct snap_verdict installed = {0, 900};
 	struct snap_verdict full = {STATUS_NO_SPACE, 0};
-	(void)state;
 
 	buffer_reset(&body);
 	snap_encode_ack(&body, 77);
@@ -278,10 +265,9 @@ static void acks_and_verdicts_come_through(void **state)
 			 0);
 }
 
-static void an_invalid_verdict_is_refused(void **state)
+static void an_invalid_verdict_is_refused(void **)
 {
 	struct snap_verdict strange = {1, 900};
-	(void)state;
 
 	buffer_reset(&body);
 	snap_encode_verdict(&body, &strange);
@@ -296,10 +282,8 @@ static void an_invalid_verdict_is_refused(void **state)
 			 STATUS_MALFORMED);
 }
 
-static void other_kinds_are_refused(void **state)
+static void other_kinds_are_refused(void **)
 {
-	(void)state;
-
 	for (unsigned kind = 0; kind < 256; kind++) {
 		if (kind < SNAP_OFFER || kind > SNAP_VERDICT) {
 			assert_int_equal(snap_decode(bytes_of_text("x"),

@@ -87,11 +87,10 @@ static void await_ran(unsigned count)
 	pthread_mutex_unlock(&mutex);
 }
 
-static void jobs_run_and_are_told_in_order(void **state)
+static void jobs_run_and_are_told_in_order(void **)
 {
 	static struct numbered jobs[JOBS];
 	struct snap_work *w;
-	(void)state;
 
 	reset(false);
 	w = snap_work_start(on_ready, &mutex);
@@ -116,12 +115,11 @@ static void *stop_work(void *w)
 	return nullptr;
 }
 
-static void a_stop_waits_only_for_the_running_job(void **state)
+static void a_stop_waits_only_for_the_running_job(void **)
 {
 	static struct numbered jobs[JOBS];
 	struct snap_work *w;
 	pthread_t thread;
-	(void)state;
 
 	reset(true);
 	w = snap_work_start(on_ready, &mutex);

@@ -33,9 +33,8 @@ static struct {
 	uint8_t first_byte; /* of the last data frame */
 } link;
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	bulk_queue_deinit(&link.bulk_queue);
 	buffer_deinit(&link.stream);
 	buffer_deinit(&link.whole);
@@ -108,9 +107,8 @@ static void pass_ms(void)
 	bulk_queue_fill(&link.bulk_queue, stream(), link.now);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	memset(&link, 0, sizeof link);
 	link.now = 1000;
 	link.rate = MBIT;
@@ -152,11 +150,10 @@ static unsigned other_ms(void)
 	return ms;
 }
 
-static void others_hardly_wait_behind_1_mib_at_1_mbit(void **state)
+static void others_hardly_wait_behind_1_mib_at_1_mbit(void **)
 {
 	unsigned longest = 0;
 
-	(void)state;
 	send_data(1 << 20, 1);
 	while (link.data_frames == 0) {
 		unsigned ms = other_ms();
@@ -169,9 +166,8 @@ static void others_hardly_wait_behind_1_mib_at_1_mbit(void **state)
 	assert_in_range(link.now, 1000 + 8388, 1000 + 10000);
 }
 
-static void data_keeps_its_order(void **state)
+static void data_keeps_its_order(void **)
 {
-	(void)state;
 	for (uint8_t i = 1; i <= 9; i++) {
 		send_data(i % 2 == 0 ? 100 : 50000, i);
 	}
@@ -183,11 +179,10 @@ static void data_keeps_its_order(void **state)
 	}
 }
 
-static void a_fast_link_soon_takes_whole_frames(void **state)
+static void a_fast_link_soon_takes_whole_frames(void **)
 {
 	size_t parts;
 
-	(void)state;
 	link.rate = (uint64_t)10000 * MBIT;
 	for (size_t i = 0; i < 4; i++) {
 		parts = link.parts;
@@ -200,20 +195,18 @@ static void a_fast_link_soon_takes_whole_frames(void **state)
 	assert_in_range(link.now, 1000, 1000 + 40);
 }
 
-static void little_data_needs_no_marks(void **state)
+static void little_data_needs_no_marks(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < 10; i++) {
 		send_data(300, 1);
 	}
 	assert_int_equal(link.out_number, 1 + 10);
 }
 
-static void echoes_of_nothing_are_refused(void **state)
+static void echoes_of_nothing_are_refused(void **)
 {
 	uint8_t body[8];
 
-	(void)state;
 	put_le64(body, 1);
 	assert_false(
 		bulk_queue_echo(&link.bulk_queue, bytes_of(body, 8), link.now));
@@ -226,10 +219,9 @@ static void echoes_of_nothing_are_refused(void **state)
 }
 
 /* The other side may wait for a frame whose length was damaged on the way. */
-static void a_link_without_echoes_is_given_up(void **state)
+static void a_link_without_echoes_is_given_up(void **)
 {
 	struct bytes mib = bytes_of(mem_zalloc(1 << 20), 1 << 20);
-	(void)state;
 
 	bulk_queue_wait(&link.bulk_queue, KIND, mib);
 	bulk_queue_fill(&link.bulk_queue, stream(), link.now);
@@ -240,20 +232,17 @@ static void a_link_without_echoes_is_given_up(void **state)
 	mem_free((void *)(uintptr_t)mib.data);
 }
 
-static void a_link_without_data_awaits_no_echo(void **state)
+static void a_link_without_data_awaits_no_echo(void **)
 {
-	(void)state;
-
 	assert_false(bulk_queue_is_silent(&link.bulk_queue,
 					  link.now + BULK_QUEUE_SILENT_MS));
 }
 
-static void parts_that_do_not_fit_are_refused(void **state)
+static void parts_that_do_not_fit_are_refused(void **)
 {
 	static const uint8_t one[4] = {KIND, 1, 2, 3};
 	static const uint8_t other[4] = {OTHER, 1, 2, 3};
 
-	(void)state;
 	assert_false(bulk_queue_join(&link.whole, bytes_of(one, 0), 5));
 	assert_false(bulk_queue_join(&link.whole, bytes_of(one, 1), 5));
 	assert_true(bulk_queue_join(&link.whole, bytes_of(one, 4), 5));

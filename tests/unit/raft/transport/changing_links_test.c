@@ -139,9 +139,8 @@ static uint64_t one_mib_ms(void)
 	return net.now - began;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < net.sender_count; i++) {
 		bulk_queue_deinit(&net.senders[i].queue);
 	}
@@ -164,9 +163,8 @@ static void given_link(size_t senders, uint64_t mbit, uint64_t trip_ms)
 
 static const uint64_t long_trips[] = {100, 140, 149, 150, 155, 200};
 
-static void a_round_trip_that_rose_in_a_pause_is_learned(void **state)
+static void a_round_trip_that_rose_in_a_pause_is_learned(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(long_trips); i++) {
 		given_link(1, 100, 1);
 		(void)one_mib_ms();
@@ -178,9 +176,8 @@ static void a_round_trip_that_rose_in_a_pause_is_learned(void **state)
 
 /* A round trip just below the slack makes no answer late. The limit then stays
  * where it was, which uses about half of the link. */
-static void a_round_trip_that_rises_under_load_is_learned(void **state)
+static void a_round_trip_that_rises_under_load_is_learned(void **)
 {
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(long_trips); i++) {
 		given_link(1, 20, 1);
 		(void)send_for(1000);
@@ -193,9 +190,8 @@ static void a_round_trip_that_rises_under_load_is_learned(void **state)
 	}
 }
 
-static void a_round_trip_that_fell_in_a_pause_is_learned(void **state)
+static void a_round_trip_that_fell_in_a_pause_is_learned(void **)
 {
-	(void)state;
 	given_link(1, 1, 200);
 	(void)one_mib_ms();
 	idle_for(25000);
@@ -205,9 +201,8 @@ static void a_round_trip_that_fell_in_a_pause_is_learned(void **state)
 	assert_in_range(net.longest_wait_ms, 1, 2 * SLACK_MS);
 }
 
-static void a_rate_that_falls_and_rises_is_followed(void **state)
+static void a_rate_that_falls_and_rises_is_followed(void **)
 {
-	(void)state;
 	given_link(1, 10, 1);
 	(void)send_for(2000);
 	net.rate = MBIT;
@@ -220,20 +215,18 @@ static void a_rate_that_falls_and_rises_is_followed(void **state)
 	assert_in_range(send_for(1000), 800 * net.rate, UINT32_MAX);
 }
 
-static void a_slow_link_with_a_long_round_trip_stays_busy(void **state)
+static void a_slow_link_with_a_long_round_trip_stays_busy(void **)
 {
-	(void)state;
 	given_link(1, 2, 200);
 	(void)send_for(3000);
 	assert_in_range(send_for(10000), 9000 * net.rate, UINT32_MAX);
 }
 
 /* To each sender, the data of the others looks like a longer round trip. */
-static void senders_that_share_a_slow_link_keep_its_queue_short(void **state)
+static void senders_that_share_a_slow_link_keep_its_queue_short(void **)
 {
 	static const uint64_t mbits[] = {1, 2, 10};
 
-	(void)state;
 	for (size_t senders = 1; senders <= SENDERS_MAX; senders *= 2) {
 		for (size_t i = 0; i < COUNT_OF(mbits); i++) {
 			given_link(senders, mbits[i], 1);

@@ -25,18 +25,14 @@ static struct {
 	unsigned frames;
 } way;
 
-static void on_frame(struct conn *c, const struct frame *frame)
+static void on_frame(struct conn *, const struct frame *frame)
 {
-	(void)c;
 	assert_int_equal(frame->body.size, BODY_BYTES);
 	way.frames++;
 }
 
-static void on_closed(struct conn *c, int status, const char *why)
+static void on_closed(struct conn *, int, const char *)
 {
-	(void)c;
-	(void)status;
-	(void)why;
 }
 
 /* Return one end of a connection over loopback; *other is the other. */
@@ -60,13 +56,12 @@ static int connect_pair(int *other)
 	return end;
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
 	static const struct conn_ops ops = {on_frame, on_closed};
 	size_t start;
 	int end;
 
-	(void)state;
 	memset(&way, 0, sizeof way);
 	assert_int_equal(uv_loop_init(&way.loop), 0);
 	end = connect_pair(&way.sender);
@@ -81,9 +76,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	conn_close(way.conn, STATUS_ENDED, "the test ends");
 	uv_run(&way.loop, UV_RUN_DEFAULT);
 	assert_int_equal(uv_loop_close(&way.loop), 0);
@@ -106,9 +100,8 @@ static void arrive(size_t bytes)
 	}
 }
 
-static void a_part_of_a_long_frame_is_a_sign_of_life(void **state)
+static void a_part_of_a_long_frame_is_a_sign_of_life(void **)
 {
-	(void)state;
 	while (way.sent + CONN_ALIVE_BYTES < way.frame.size) {
 		arrive(CONN_ALIVE_BYTES);
 		assert_int_equal(way.frames, 0);
@@ -120,9 +113,8 @@ static void a_part_of_a_long_frame_is_a_sign_of_life(void **state)
 }
 
 /* An occasional byte must not keep a connection alive. */
-static void a_few_bytes_are_not_a_sign_of_life(void **state)
+static void a_few_bytes_are_not_a_sign_of_life(void **)
 {
-	(void)state;
 	arrive(1);
 	assert_int_equal(way.conn->silent, SWEEPS);
 	arrive(CONN_ALIVE_BYTES - 2);
@@ -146,9 +138,8 @@ static void part_arrives(uint64_t number)
 	}
 }
 
-static void only_a_frame_that_takes_long_has_slow_parts(void **state)
+static void only_a_frame_that_takes_long_has_slow_parts(void **)
 {
-	(void)state;
 	scaled_clock_set_speed(0);
 	conn_enable_bulk_queue(way.conn, 0);
 	part_arrives(0);
@@ -190,9 +181,8 @@ static void send_data(size_t size)
 }
 
 /* The first mark goes ahead of all data, and passes a path that drops large packets. */
-static void only_the_echo_of_data_confirms_a_part(void **state)
+static void only_the_echo_of_data_confirms_a_part(void **)
 {
-	(void)state;
 	scaled_clock_set_speed(0);
 	conn_enable_bulk_queue(way.conn, 100);
 	send_data(BODY_BYTES);
@@ -204,12 +194,11 @@ static void only_the_echo_of_data_confirms_a_part(void **state)
 }
 
 /* The limit shrinks on an idle link, until a mark for the last part is due. */
-static void a_late_mark_confirms_no_part(void **state)
+static void a_late_mark_confirms_no_part(void **)
 {
 	const struct bulk_queue *q = &way.conn->bulk_queue;
 	const size_t flight_bytes = FLIGHT_FIRST_BYTES;
 
-	(void)state;
 	scaled_clock_set_speed(0);
 	conn_enable_bulk_queue(way.conn, 100);
 	/* After three flights, the rest is smaller than a part. */

@@ -24,9 +24,8 @@ static uint64_t read_clock(void)
 	return now_ns;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	r = (struct references){.clock_ns = read_clock,
 				.bytes_min = REFERENCE_BYTES_MIN};
 	append.count = 0;
@@ -34,9 +33,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	references_deinit(&r);
 	while (held_count > 0) {
 		entry_unref(held[--held_count]);
@@ -70,9 +68,8 @@ static void refer_to(const uint8_t *digest)
 	append.core.last++;
 }
 
-static void the_digest_is_sha_256(void **state)
+static void the_digest_is_sha_256(void **)
 {
-	(void)state;
 	assert_memory_equal(forward('a', LARGE),
 			    "\xcd\xc7\x6e\x5c\x99\x14\xfb\x92\x81\xa1\xc7\xe2"
 			    "\x84\xd7\x3e\x67"
@@ -81,9 +78,8 @@ static void the_digest_is_sha_256(void **state)
 			    32);
 }
 
-static void a_reference_finds_its_own_payload(void **state)
+static void a_reference_finds_its_own_payload(void **)
 {
-	(void)state;
 	assert_non_null(forward('a', LARGE));
 	refer_to(forward('b', LARGE));
 	references_resolve(&r, &append);
@@ -91,9 +87,8 @@ static void a_reference_finds_its_own_payload(void **state)
 	assert_true(bytes_equal(append.entries[0].data, entry_bytes(held[1])));
 }
 
-static void an_append_ends_before_a_missing_payload(void **state)
+static void an_append_ends_before_a_missing_payload(void **)
 {
-	(void)state;
 	/* From a time as the leader. This node has not computed that digest. */
 	references_note(&r, GIVEN_ENTRY('x', 1), PROPOSER, unknown);
 	refer_to(forward('a', LARGE));
@@ -104,9 +99,8 @@ static void an_append_ends_before_a_missing_payload(void **state)
 	assert_int_equal(append.core.last, 11);
 }
 
-static void references_do_not_exceed_a_message(void **state)
+static void references_do_not_exceed_a_message(void **)
 {
-	(void)state;
 	for (int i = 0; i < 5; i++) {
 		refer_to(forward('a', LARGE));
 	}
@@ -115,11 +109,10 @@ static void references_do_not_exceed_a_message(void **state)
 	assert_int_equal(append.payload_bytes, 4000000);
 }
 
-static void only_the_proposer_gets_a_reference_and_only_once(void **state)
+static void only_the_proposer_gets_a_reference_and_only_once(void **)
 {
 	struct entry *e = GIVEN_ENTRY('a', LARGE);
 
-	(void)state;
 	references_note(&r, e, PROPOSER, unknown);
 	assert_null(references_take(&r, e, 3));
 	assert_null(references_take(&r, GIVEN_ENTRY('b', LARGE), PROPOSER));
@@ -127,9 +120,8 @@ static void only_the_proposer_gets_a_reference_and_only_once(void **state)
 	assert_null(references_take(&r, e, PROPOSER));
 }
 
-static void a_payload_goes_when_it_is_used_or_given_up(void **state)
+static void a_payload_goes_when_it_is_used_or_given_up(void **)
 {
-	(void)state;
 	refer_to(forward('a', LARGE));
 	assert_non_null(forward('b', LARGE));
 	assert_non_null(forward('c', LARGE));
@@ -141,9 +133,8 @@ static void a_payload_goes_when_it_is_used_or_given_up(void **state)
 	assert_ptr_equal(r.at[0].entry, held[1]);
 }
 
-static void the_newest_given_up_payloads_stay_until_they_return(void **state)
+static void the_newest_given_up_payloads_stay_until_they_return(void **)
 {
-	(void)state;
 	for (int i = 0; i < 10; i++) {
 		assert_non_null(forward((char)('a' + i), LARGE));
 		entry_unref(held[--held_count]);
@@ -159,20 +150,18 @@ static void the_newest_given_up_payloads_stay_until_they_return(void **state)
 	assert_int_equal(r.count, 6);
 }
 
-static void small_entries_and_copies_get_no_digest(void **state)
+static void small_entries_and_copies_get_no_digest(void **)
 {
 	struct entry *copy = GIVEN_ENTRY('a', LARGE);
 	const uint8_t *digest;
 
-	(void)state;
 	assert_null(forward('a', 65535));
 	references_offer(&r, &copy, 1, &digest);
 	assert_null(digest);
 }
 
-static void the_number_of_references_is_bounded(void **state)
+static void the_number_of_references_is_bounded(void **)
 {
-	(void)state;
 	for (int i = 0; i < 257; i++) {
 		references_note(&r, GIVEN_ENTRY('a', 1), PROPOSER, unknown);
 	}
@@ -189,9 +178,8 @@ static void round_trip(uint64_t ms)
 	references_resolve(&r, &append);
 }
 
-static void digests_pause_on_a_link_beyond_a_gigabit(void **state)
+static void digests_pause_on_a_link_beyond_a_gigabit(void **)
 {
-	(void)state;
 	round_trip(8);
 	round_trip(7);
 	assert_null(forward('a', LARGE));

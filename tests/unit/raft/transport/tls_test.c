@@ -18,9 +18,8 @@ static struct tls_fixture fixture;
 static struct buffer network, arrived;
 static const char *why;
 
-static int forget(void **state)
+static int forget(void **)
 {
-	(void)state;
 	tls_fixture_end(&fixture);
 	buffer_deinit(&network);
 	buffer_deinit(&arrived);
@@ -39,9 +38,8 @@ static void pass_handshake_bytewise(struct tls *from, struct tls *to)
 	}
 }
 
-static void handshake_ends_only_with_its_last_byte(void **state)
+static void handshake_ends_only_with_its_last_byte(void **)
 {
-	(void)state;
 	tls_fixture_begin(&fixture, 1, 2);
 	pass_handshake_bytewise(fixture.caller, fixture.called);
 	assert_true(tls_recognize(network.data));
@@ -54,15 +52,13 @@ static void handshake_ends_only_with_its_last_byte(void **state)
 		pin_equal(tls_peer(fixture.caller), tls_fixture_key(2).pin));
 }
 
-static void plain_hello_of_790_bytes_is_no_handshake(void **state)
+static void plain_hello_of_790_bytes_is_no_handshake(void **)
 {
-	(void)state;
 	assert_false(tls_recognize((const uint8_t[]){0x16, 0x03, 0x00}));
 }
 
-static void record_is_hidden_and_cannot_be_repeated(void **state)
+static void record_is_hidden_and_cannot_be_repeated(void **)
 {
-	(void)state;
 	tls_fixture_connect(&fixture, 1, 2);
 	assert_int_equal(tls_send(fixture.caller, TEXT, &network), 0);
 
@@ -77,9 +73,8 @@ static void record_is_hidden_and_cannot_be_repeated(void **state)
 }
 
 /* A record adds 22 bytes, and a KeyUpdate has 5 of its own. */
-static void long_session_changes_its_key(void **state)
+static void long_session_changes_its_key(void **)
 {
-	(void)state;
 	tls_fixture_connect(&fixture, 1, 2);
 	for (int i = 0; i < 70000; i++) {
 		assert_int_equal(tls_send(fixture.caller, bytes_of("x", 1),
@@ -94,11 +89,10 @@ static void long_session_changes_its_key(void **state)
 	assert_int_equal(arrived.size, 70000);
 }
 
-static void proof_holds_for_one_secret_purpose_side_and_session(void **state)
+static void proof_holds_for_one_secret_purpose_side_and_session(void **)
 {
 	struct tls_proof proof;
 
-	(void)state;
 	tls_fixture_connect(&fixture, 1, 2);
 	proof = tls_prove(fixture.caller, "a", TEXT);
 

@@ -48,10 +48,9 @@ static int hello_through(const struct wire_hello *hello)
 	return rc;
 }
 
-static void hello_comes_through(void **state)
+static void hello_comes_through(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	assert_int_equal(hello_through(&hello), 0);
 
@@ -59,10 +58,9 @@ static void hello_comes_through(void **state)
 }
 
 /* The HELLO of release 0.1.0 lacks the fields 17 to 19. */
-static void a_node_of_the_first_release_knows_its_own_level(void **state)
+static void a_node_of_the_first_release_knows_its_own_level(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	hello.levels = (struct levels){};
 	memset(hello.release, 0, sizeof hello.release);
@@ -72,20 +70,18 @@ static void a_node_of_the_first_release_knows_its_own_level(void **state)
 	assert_int_equal(message.hello.levels.newest, LEVEL_FIRST);
 }
 
-static void a_range_of_levels_that_falls_is_refused(void **state)
+static void a_range_of_levels_that_falls_is_refused(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	hello.levels = (struct levels){3, 2};
 
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_says_what_the_connection_is_for(void **state)
+static void hello_says_what_the_connection_is_for(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	hello.purpose = WIRE_FOR_SNAPSHOT;
 	assert_int_equal(hello_through(&hello), 0);
@@ -95,10 +91,9 @@ static void hello_says_what_the_connection_is_for(void **state)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_of_a_founded_node_names_its_cluster(void **state)
+static void hello_of_a_founded_node_names_its_cluster(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	hello.founded = true;
 	memset(hello.cluster, 7, sizeof hello.cluster);
@@ -111,40 +106,36 @@ static void hello_of_a_founded_node_names_its_cluster(void **state)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_with_control_characters_in_a_name_is_refused(void **state)
+static void hello_with_control_characters_in_a_name_is_refused(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	strcpy(hello.name, "n1\033[2J");
 
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_with_members_out_of_order_is_refused(void **state)
+static void hello_with_members_out_of_order_is_refused(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	strcpy(hello.members[1].name, "n1");
 
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_without_an_incarnation_is_refused(void **state)
+static void hello_without_an_incarnation_is_refused(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	hello.id = 0;
 
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void a_joining_hello_has_no_recipient_and_no_cluster(void **state)
+static void a_joining_hello_has_no_recipient_and_no_cluster(void **)
 {
 	struct wire_hello hello = valid_hello();
-	(void)state;
 
 	hello.joining = true;
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);

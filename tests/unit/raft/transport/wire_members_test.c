@@ -13,11 +13,10 @@
 
 static struct wire_message message;
 
-static void config_comes_through_whole_and_fits(void **state)
+static void config_comes_through_whole_and_fits(void **)
 {
 	static struct wire_config c, back;
 	struct buffer body = {};
-	(void)state;
 
 	c = (struct wire_config){.level = LEVEL_FIRST, .count = LIMIT_PEERS};
 	memset(c.cluster, 9, sizeof c.cluster);
@@ -50,7 +49,7 @@ static void config_comes_through_whole_and_fits(void **state)
 }
 
 /* Logs and states have these bytes, so they must never change. */
-static void a_stored_mark_and_a_stored_demotion_are_read(void **state)
+static void a_stored_mark_and_a_stored_demotion_are_read(void **)
 {
 	static const char stored[] =
 		"\x0a\x10"
@@ -65,7 +64,6 @@ static void a_stored_mark_and_a_stored_demotion_are_read(void **state)
 		"\x20\x01";
 	static struct wire_config c;
 	struct buffer again = {};
-	(void)state;
 
 	assert_int_equal(
 		wire_decode_config(bytes_of(stored, sizeof stored - 1), &c), 0);
@@ -81,7 +79,7 @@ static void a_stored_mark_and_a_stored_demotion_are_read(void **state)
 	buffer_deinit(&again);
 }
 
-static void founding_comes_through_and_its_ids_are_distinct(void **state)
+static void founding_comes_through_and_its_ids_are_distinct(void **)
 {
 	struct wire_config f = {
 		.level = LEVEL_FIRST,
@@ -91,7 +89,6 @@ static void founding_comes_through_and_its_ids_are_distinct(void **state)
 	};
 	struct wire_config back;
 	struct buffer body = {};
-	(void)state;
 
 	memset(f.cluster, 9, sizeof f.cluster);
 	wire_encode_config(&body, &f);
@@ -117,7 +114,7 @@ static int denied_through(const struct wire_denied *denied)
 	return rc;
 }
 
-static void denial_comes_through(void **state)
+static void denial_comes_through(void **)
 {
 	struct wire_denied denied = {
 		.reason = WIRE_DENIED_UNKNOWN,
@@ -125,7 +122,6 @@ static void denial_comes_through(void **state)
 		.name = "n4",
 		.address = "h:4",
 	};
-	(void)state;
 
 	assert_int_equal(denied_through(&denied), 0);
 	assert_memory_equal(&message.denied, &denied, sizeof denied);
@@ -147,7 +143,7 @@ static int change_through(const struct wire_change *change)
 	return rc;
 }
 
-static void change_comes_through_with_what_its_kind_needs(void **state)
+static void change_comes_through_with_what_its_kind_needs(void **)
 {
 	struct wire_change change = {
 		.ticket = 5,
@@ -157,7 +153,6 @@ static void change_comes_through_with_what_its_kind_needs(void **state)
 		.address = "h:4",
 		.asked = 3,
 	};
-	(void)state;
 
 	assert_int_equal(change_through(&change), 0);
 	assert_memory_equal(&message.change, &change, sizeof change);
@@ -183,7 +178,7 @@ static void change_comes_through_with_what_its_kind_needs(void **state)
 	assert_int_equal(change_through(&change), STATUS_MALFORMED);
 }
 
-static void an_answer_to_a_change_is_within_bounds_and_printable(void **state)
+static void an_answer_to_a_change_is_within_bounds_and_printable(void **)
 {
 	struct wire_changed changed = {
 		.ticket = 5,
@@ -193,7 +188,6 @@ static void an_answer_to_a_change_is_within_bounds_and_printable(void **state)
 		.text = "n4 is a member",
 	};
 	struct buffer body = {};
-	(void)state;
 
 	wire_encode_changed(&body, &changed);
 	assert_int_equal(

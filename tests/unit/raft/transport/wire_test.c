@@ -82,12 +82,11 @@ static void assert_same(const struct raft_msg *a, const struct raft_msg *b)
 			    sizeof a->acked_index);
 }
 
-static void append_comes_through_whole(void **state)
+static void append_comes_through_whole(void **)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *entries[] = {GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one"),
 				   GIVEN_ENTRY(ENTRY_NOOP, 12, 7, "")};
-	(void)state;
 
 	assert_int_equal(through(&msg, entries, 2), 0);
 
@@ -103,7 +102,7 @@ static void append_comes_through_whole(void **state)
 	assert_int_equal(message.entries[1].data.size, 0);
 }
 
-static void every_field_of_a_reply_comes_through(void **state)
+static void every_field_of_a_reply_comes_through(void **)
 {
 	struct raft_msg msg = {
 		.kind = RAFT_READ_REPLY,
@@ -122,18 +121,16 @@ static void every_field_of_a_reply_comes_through(void **state)
 		.lease = true,
 		.transfer = true,
 	};
-	(void)state;
 
 	assert_int_equal(through(&msg, nullptr, 0), 0);
 
 	assert_same(&message.core, &msg);
 }
 
-static void largest_message_comes_through(void **state)
+static void largest_message_comes_through(void **)
 {
 	struct raft_msg msg = append_message(1, 1 + LIMIT_MESSAGE_ENTRIES);
 	static struct entry *entries[LIMIT_MESSAGE_ENTRIES];
-	(void)state;
 
 	msg.pos.term = 1;
 	for (size_t i = 0; i < LIMIT_MESSAGE_ENTRIES; i++) {
@@ -148,11 +145,10 @@ static void largest_message_comes_through(void **state)
 	assert_int_equal(message.payload_bytes, LIMIT_MESSAGE_BYTES);
 }
 
-static void largest_entry_comes_through_alone(void **state)
+static void largest_entry_comes_through_alone(void **)
 {
 	struct raft_msg msg = append_message(1, 2);
 	struct entry *e = entry_new(ENTRY_COMMAND, nullptr, LIMIT_ENTRY_BYTES);
-	(void)state;
 
 	memset(e->data, 'x', LIMIT_ENTRY_BYTES);
 	e->term = 6;
@@ -162,97 +158,87 @@ static void largest_entry_comes_through_alone(void **state)
 	assert_int_equal(message.entries[0].data.size, LIMIT_ENTRY_BYTES);
 }
 
-static void append_with_a_gap_is_refused(void **state)
+static void append_with_a_gap_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one");
-	(void)state;
 
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void append_that_ends_before_it_begins_is_refused(void **state)
+static void append_that_ends_before_it_begins_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 9);
-	(void)state;
 
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void falling_terms_are_refused(void **state)
+static void falling_terms_are_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *entries[] = {GIVEN_ENTRY(ENTRY_COMMAND, 11, 6, "a"),
 				   GIVEN_ENTRY(ENTRY_COMMAND, 12, 5, "b")};
-	(void)state;
 
 	assert_int_equal(through(&msg, entries, 2), STATUS_MALFORMED);
 }
 
-static void entry_older_than_the_one_before_it_is_refused(void **state)
+static void entry_older_than_the_one_before_it_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 4, "a");
-	(void)state;
 
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void entry_newer_than_its_message_is_refused(void **state)
+static void entry_newer_than_its_message_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 8, "a");
-	(void)state;
 
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void entry_of_term_zero_is_refused(void **state)
+static void entry_of_term_zero_is_refused(void **)
 {
 	struct raft_msg msg = append_message(0, 1);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 1, 0, "a");
-	(void)state;
 
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
 /* tests/PITFALLS.md, 24: the term 0 never means "unknown". */
-static void append_after_an_unknown_term_is_refused(void **state)
+static void append_after_an_unknown_term_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 10);
-	(void)state;
 
 	msg.pos.term = 0;
 
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void noop_with_a_payload_is_refused(void **state)
+static void noop_with_a_payload_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_NOOP, 11, 6, "a");
-	(void)state;
 
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void entry_of_an_unknown_kind_is_refused(void **state)
+static void entry_of_an_unknown_kind_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY((enum entry_kind)4, 11, 6, "a");
-	(void)state;
 
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
 /* nanopb hands such a field over as a copy on its own stack. */
-static void payload_of_another_wire_type_is_refused(void **state)
+static void payload_of_another_wire_type_is_refused(void **)
 {
 	static const uint8_t body[] = {0x08, 5, 0x12, 11, 0x08, ENTRY_COMMAND,
 				       0x21, 1, 2,    3,  4,	5,
 				       6,    7, 8};
 	struct wire_message *out = mem_zalloc(sizeof *out);
-	(void)state;
 
 	assert_int_equal(wire_decode(bytes_of(body, sizeof body), WIRE_PROPOSE,
 				     out),
@@ -260,21 +246,19 @@ static void payload_of_another_wire_type_is_refused(void **state)
 	mem_free(out);
 }
 
-static void entries_in_a_vote_are_refused(void **state)
+static void entries_in_a_vote_are_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 6, "a");
-	(void)state;
 
 	msg.kind = RAFT_VOTE;
 
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void message_of_an_unknown_kind_is_refused(void **state)
+static void message_of_an_unknown_kind_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 10);
-	(void)state;
 
 	msg.kind = (enum raft_msg_kind)(RAFT_READ_LEASE_GRANT + 1);
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
@@ -282,10 +266,9 @@ static void message_of_an_unknown_kind_is_refused(void **state)
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void an_unknown_refusal_is_still_a_refusal(void **state)
+static void an_unknown_refusal_is_still_a_refusal(void **)
 {
 	struct raft_msg msg = append_message(10, 10);
-	(void)state;
 
 	msg.kind = RAFT_READ_LEASE_GRANT;
 	msg.refusal = RAFT_REFUSAL_BEHIND;
@@ -296,10 +279,9 @@ static void an_unknown_refusal_is_still_a_refusal(void **state)
 	assert_int_equal(message.core.refusal, RAFT_REFUSAL_LEADER);
 }
 
-static void time_of_a_lease_comes_through_unless_absurd(void **state)
+static void time_of_a_lease_comes_through_unless_absurd(void **)
 {
 	struct raft_msg msg = append_message(10, 10);
-	(void)state;
 
 	msg.kind = RAFT_READ_LEASE_GRANT;
 	msg.round = INT64_MAX; /* the number of a start is random */
@@ -310,32 +292,29 @@ static void time_of_a_lease_comes_through_unless_absurd(void **state)
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void message_without_a_sender_is_refused(void **state)
+static void message_without_a_sender_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 10);
-	(void)state;
 
 	msg.from = 0;
 
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void number_that_could_overflow_is_refused(void **state)
+static void number_that_could_overflow_is_refused(void **)
 {
 	struct raft_msg msg = append_message(10, 10);
-	(void)state;
 
 	msg.commit = WIRE_NUMBER_MAX;
 
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void too_many_entries_are_refused(void **state)
+static void too_many_entries_are_refused(void **)
 {
 	static const uint8_t entry[] = {0x72, 4, 0x08, 3, 0x10, 1};
 	struct raft_msg msg = append_message(1, 2 + LIMIT_MESSAGE_ENTRIES);
 	struct buffer body = {};
-	(void)state;
 
 	msg.pos.term = 1;
 	wire_encode_core(&body, &msg, nullptr, 0, nullptr);
@@ -348,11 +327,10 @@ static void too_many_entries_are_refused(void **state)
 	buffer_deinit(&body);
 }
 
-static void proposals_come_through_without_term_and_time(void **state)
+static void proposals_come_through_without_term_and_time(void **)
 {
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 6, "do it");
 	struct buffer body = {};
-	(void)state;
 
 	wire_encode_propose(&body, 8, &e, 1, nullptr);
 
@@ -369,14 +347,13 @@ static void proposals_come_through_without_term_and_time(void **state)
 
 #define DIGEST "the thirty-two bytes of a digest"
 
-static void a_digest_replaces_the_data_only_in_an_append(void **state)
+static void a_digest_replaces_the_data_only_in_an_append(void **)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one");
 	struct entry *entries[] = {e, e};
 	const uint8_t *digests[] = {(const uint8_t *)DIGEST, nullptr};
 	struct buffer body = {};
-	(void)state;
 
 	wire_encode_propose(&body, 8, entries, 2, digests);
 	assert_int_equal(
@@ -418,9 +395,8 @@ static bool accepts(enum wire_kind kind, const char *fields)
 }
 
 /* The tags are 0x08 for the kind, 0x22 for the data and 0x2a for the digest. */
-static void malformed_digests_are_refused(void **state)
+static void malformed_digests_are_refused(void **)
 {
-	(void)state;
 	assert_true(accepts(WIRE_CORE, "\x2a\x20" DIGEST));
 	assert_false(accepts(WIRE_CORE, ""));
 	assert_false(accepts(WIRE_CORE, "\x2a\x05short"));
@@ -436,11 +412,10 @@ static void malformed_digests_are_refused(void **state)
 	assert_false(accepts(WIRE_PROPOSE, "\x2a\x20" DIGEST));
 }
 
-static void only_commands_may_be_proposed(void **state)
+static void only_commands_may_be_proposed(void **)
 {
 	struct entry *e = GIVEN_ENTRY(ENTRY_MEMBERS, 1, 1, "all mine");
 	struct buffer body = {};
-	(void)state;
 
 	wire_encode_propose(&body, 8, &e, 1, nullptr);
 
@@ -451,11 +426,10 @@ static void only_commands_may_be_proposed(void **state)
 	entry_unref(e);
 }
 
-static void refusal_comes_through(void **state)
+static void refusal_comes_through(void **)
 {
 	struct wire_refused refused = {STATUS_FULL, 4, 0xb2};
 	struct buffer body = {};
-	(void)state;
 
 	wire_encode_refused(&body, &refused);
 
@@ -467,11 +441,10 @@ static void refusal_comes_through(void **state)
 	buffer_deinit(&body);
 }
 
-static void refusal_for_no_reason_is_refused(void **state)
+static void refusal_for_no_reason_is_refused(void **)
 {
 	struct wire_refused refused = {STATUS_CORRUPT, 4, 0xb2};
 	struct buffer body = {};
-	(void)state;
 
 	wire_encode_refused(&body, &refused);
 
@@ -481,11 +454,10 @@ static void refusal_for_no_reason_is_refused(void **state)
 	buffer_deinit(&body);
 }
 
-static void empty_and_foreign_bodies_are_refused(void **state)
+static void empty_and_foreign_bodies_are_refused(void **)
 {
 	static const uint8_t noise[] = {0xff, 0xff, 0xff, 0xff, 0x7f};
 	struct bytes noisy = bytes_of(noise, sizeof noise);
-	(void)state;
 
 	for (uint8_t kind = WIRE_HELLO; kind <= (uint8_t)WIRE_CHANGED; kind++) {
 		if (kind == WIRE_OPAQUE) {
@@ -504,10 +476,9 @@ static void empty_and_foreign_bodies_are_refused(void **state)
 			 STATUS_MALFORMED);
 }
 
-static void opaque_bytes_are_bounded(void **state)
+static void opaque_bytes_are_bounded(void **)
 {
 	static const uint8_t zeros[WIRE_OPAQUE_BYTES_MAX + 1];
-	(void)state;
 
 	assert_int_equal(wire_decode(bytes_of(zeros, WIRE_OPAQUE_BYTES_MAX),
 				     WIRE_OPAQUE, &message),

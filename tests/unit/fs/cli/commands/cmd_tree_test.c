@@ -128,11 +128,10 @@ static int setup_rootless(void **state)
 
 /* --- Conditions ----------------------------------------------------------- */
 
-static void failed_condition_exits_with_4(void **state)
+static void failed_condition_exits_with_4(void **)
 {
 	uint64_t version = version_of("/f");
 
-	(void)state;
 	assert_int_equal(ctl("set --if-version %" PRIu64 " /f -5", version), 0);
 	assert_int_equal(ctl("set --if-version %" PRIu64 " /f x", version), 4);
 	assert_one_line("set /f: the file is missing, or its version is not ");
@@ -147,14 +146,13 @@ static void failed_condition_exits_with_4(void **state)
 	server_fixture_assert_content(w, "/f", "new\n");
 }
 
-static void status_directory_is_explained(void **state)
+static void status_directory_is_explained(void **)
 {
 	static const char *const lines[] = {"get /.raftfs/name",
 					    "stat /.raftfs/local/f",
 					    "ls /.raftfs",
 					    "get --default x /.raftfs/name"};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(lines); i++) {
 		assert_int_equal(ctl("%s", lines[i]), 1);
 		assert_one_line(".raftfs exists only in a mount");
@@ -163,9 +161,8 @@ static void status_directory_is_explained(void **state)
 	assert_one_line("No such file or directory\n");
 }
 
-static void missing_file_matches_no_version(void **state)
+static void missing_file_matches_no_version(void **)
 {
-	(void)state;
 	assert_int_equal(ctl("set --if-version 0 /g x"), 4);
 	assert_int_equal(ctl("rm --if-version 1 /g"), 4);
 	assert_int_equal(ctl("set --if-version 1 /d/g x"), 4);
@@ -175,9 +172,8 @@ static void missing_file_matches_no_version(void **state)
 	assert_int_equal(ctl("rm /g"), 1);
 }
 
-static void directory_has_no_version(void **state)
+static void directory_has_no_version(void **)
 {
-	(void)state;
 	assert_int_equal(ctl("mkdir /d"), 0);
 	assert_int_equal(ctl("rm --if-version 1 /d"), 1);
 	assert_one_line("Is a directory");
@@ -191,12 +187,11 @@ static void directory_has_no_version(void **state)
 }
 
 /* An empty variable or jq's null must not mean "without a condition". */
-static void bad_version_is_a_wrong_command_line(void **state)
+static void bad_version_is_a_wrong_command_line(void **)
 {
 	static const char *const bad[] = {
 		"", "null", "-1", "+1", "1x", "0x1", "18446744073709551616"};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(bad); i++) {
 		assert_int_equal(ctl("set --if-version %s /f x", bad[i]), 2);
 		assert_one_line("--if-version takes");
@@ -208,9 +203,8 @@ static void bad_version_is_a_wrong_command_line(void **state)
 	server_fixture_assert_content(w, "/f", "old\n");
 }
 
-static void what_follows_the_path_is_still_the_value(void **state)
+static void what_follows_the_path_is_still_the_value(void **)
 {
-	(void)state;
 	assert_int_equal(ctl("set /f --if-absent"), 0);
 	assert_one_line("warning");
 	server_fixture_assert_content(w, "/f", "--if-absent\n");
@@ -244,12 +238,11 @@ static int ctl_behind(const char *command, const char *path, const char *line)
 	return exit_code;
 }
 
-static void condition_is_judged_at_apply(void **state)
+static void condition_is_judged_at_apply(void **)
 {
 	char *line = mem_printf("set --if-version %" PRIu64 " /f x",
 				version_of("/f"));
 
-	(void)state;
 	assert_int_equal(ctl_behind("set", "/f", line), 4);
 	assert_int_equal(ctl_behind("set", "/g", "set --if-absent /g x"), 4);
 	server_fixture_assert_content(w, "/f", "rival");
@@ -257,9 +250,8 @@ static void condition_is_judged_at_apply(void **state)
 	mem_free(line);
 }
 
-static void unknown_outcome_exits_with_74(void **state)
+static void unknown_outcome_exits_with_74(void **)
 {
-	(void)state;
 	fake_kv_refuse_proposals(w->kv, STATUS_UNKNOWN);
 	assert_int_equal(ctl("set --if-absent /g x"), 74);
 	assert_one_line("may still take effect");
@@ -281,12 +273,11 @@ static void *stop_daemon(void *unused)
 	return unused;
 }
 
-static void daemon_that_stops_leaves_the_outcome_unknown(void **state)
+static void daemon_that_stops_leaves_the_outcome_unknown(void **)
 {
 	pthread_t thread;
 	int exit_code;
 
-	(void)state;
 	fake_kv_hold_proposals(w->kv, true);
 	assert_int_equal(pthread_create(&thread, nullptr, stop_daemon, nullptr),
 			 0);
@@ -296,13 +287,12 @@ static void daemon_that_stops_leaves_the_outcome_unknown(void **state)
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 }
 
-static void failed_restore_says_whether_it_changed_anything(void **state)
+static void failed_restore_says_whether_it_changed_anything(void **)
 {
 	struct fs_revisions revisions;
 	pthread_t thread;
 	int exit_code;
 
-	(void)state;
 	assert_int_equal(fs_revisions(kv_newest(w->kv), &revisions), 0);
 	assert_int_equal(ctl("restore /g@%" PRIu64, revisions.present), 1);
 	assert_one_line("; nothing was changed");
@@ -317,9 +307,8 @@ static void failed_restore_says_whether_it_changed_anything(void **state)
 }
 
 /* The directory may exist, or be gone, without this node knowing it. */
-static void old_state_decides_no_condition(void **state)
+static void old_state_decides_no_condition(void **)
 {
-	(void)state;
 	assert_int_equal(ctl("mkdir /d"), 0);
 	given_reads(KV_READS_LOCAL);
 	fake_kv_lose_quorum(w->kv, "no quorum: test");
@@ -329,13 +318,12 @@ static void old_state_decides_no_condition(void **state)
 	assert_int_equal(ctl("mkdir -p /d"), 1);
 }
 
-static void lower_level_is_named_with_its_release(void **state)
+static void lower_level_is_named_with_its_release(void **)
 {
 	static const char *const lines[] = {"set --if-absent /g x",
 					    "set --if-version 1 /f x",
 					    "rm --if-version 1 /f", "stat /f"};
 
-	(void)state;
 	setenv("FAKE_KV_LEVEL", "4", 1);
 	for (size_t i = 0; i < COUNT_OF(lines); i++) {
 		assert_int_equal(ctl("%s", lines[i]), 1);
@@ -350,9 +338,8 @@ static void lower_level_is_named_with_its_release(void **state)
 
 /* --- Reads ---------------------------------------------------------------- */
 
-static void default_is_printed_for_an_absent_file(void **state)
+static void default_is_printed_for_an_absent_file(void **)
 {
-	(void)state;
 	assert_int_equal(ctl("get --default -1 /g"), 0);
 	assert_string_equal(out, "-1\n");
 	assert_string_equal(err, "");
@@ -371,12 +358,11 @@ static void default_is_printed_for_an_absent_file(void **state)
 	assert_string_equal(out, "x\n");
 }
 
-static void default_is_not_printed_without_a_quorum(void **state)
+static void default_is_not_printed_without_a_quorum(void **)
 {
 	static const enum kv_reads modes[] = {KV_READS_FRESH, KV_READS_STRICT,
 					      KV_READS_LOCAL};
 
-	(void)state;
 	fake_kv_lose_quorum(w->kv, "no quorum: test");
 	for (size_t i = 0; i < COUNT_OF(modes); i++) {
 		given_reads(modes[i]);
@@ -386,9 +372,8 @@ static void default_is_not_printed_without_a_quorum(void **state)
 	}
 }
 
-static void default_is_not_printed_without_the_tree(void **state)
+static void default_is_not_printed_without_the_tree(void **)
 {
-	(void)state;
 	assert_int_equal(ctl("get --default x /g"), 1);
 	assert_string_equal(out, "");
 	assert_int_equal(ctl("stat /"), 1);
@@ -417,9 +402,8 @@ static void assert_reads_warn(bool warns)
 	assert_int_equal(strstr(err, "no quorum") != nullptr, warns);
 }
 
-static void reads_warn_only_without_a_quorum(void **state)
+static void reads_warn_only_without_a_quorum(void **)
 {
-	(void)state;
 	assert_reads_warn(false);
 	given_reads(KV_READS_LOCAL);
 	assert_reads_warn(false);
@@ -431,7 +415,7 @@ static void reads_warn_only_without_a_quorum(void **state)
 
 /* --- mkdir ---------------------------------------------------------------- */
 
-static void mkdir_answers_as_the_program_does(void **state)
+static void mkdir_answers_as_the_program_does(void **)
 {
 	static const char *const refused[][2] = {
 		{"/a", "File exists"},
@@ -442,7 +426,6 @@ static void mkdir_answers_as_the_program_does(void **state)
 		{"-p /.raftfs/x", "not permitted"},
 	};
 
-	(void)state;
 	assert_int_equal(ctl("mkdir /a/"), 0);
 	for (size_t i = 0; i < COUNT_OF(refused); i++) {
 		assert_int_equal(ctl("mkdir %s", refused[i][0]), 1);
@@ -458,9 +441,8 @@ static void mkdir_answers_as_the_program_does(void **state)
 	assert_string_equal(out, "a\nf\n");
 }
 
-static void mkdir_p_shares_a_parent_with_a_rival(void **state)
+static void mkdir_p_shares_a_parent_with_a_rival(void **)
 {
-	(void)state;
 	assert_int_equal(ctl_behind("mkdir", "/a", "mkdir -p /a/b"), 0);
 	assert_int_equal(ctl("ls /a/b"), 0);
 	assert_int_equal(ctl_behind("mkdir", "/c", "mkdir /c"), 1);

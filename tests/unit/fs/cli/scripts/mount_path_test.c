@@ -18,9 +18,8 @@
 static char home[] = "/tmp/test_mount_path.XXXXXX";
 static struct mount_path p;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	if (mkdtemp(home) == nullptr || chdir(home) != 0) {
 		return -1;
 	}
@@ -31,9 +30,8 @@ static int setup(void **state)
 	       symlink("a/", "slash");
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	return directory_remove(home);
 }
 
@@ -45,18 +43,16 @@ static const char *found(const char *typed)
 	return p.file + 1;
 }
 
-static void missing_directories_are_kept_and_not_made(void **state)
+static void missing_directories_are_kept_and_not_made(void **)
 {
-	(void)state;
 	assert_string_equal(found("./a//b/../c/job"), "/a/c/job");
 	assert_string_equal(p.directory, "./a/c");
 	assert_string_equal(p.name, "job");
 	assert_int_equal(access("a", F_OK), -1);
 }
 
-static void links_are_followed_although_their_target_is_missing(void **state)
+static void links_are_followed_although_their_target_is_missing(void **)
 {
-	(void)state;
 	assert_string_equal(found("port"), "/nodes/n1/port");
 	assert_string_equal(found("status/local/../n2"), "/nodes/n2");
 	assert_int_equal(mount_path_find(&p, "status/proc/x"),
@@ -64,9 +60,8 @@ static void links_are_followed_although_their_target_is_missing(void **state)
 	assert_string_equal(p.file, "/proc/x");
 }
 
-static void a_relative_path_follows_the_working_directory(void **state)
+static void a_relative_path_follows_the_working_directory(void **)
 {
-	(void)state;
 	assert_int_equal(mkdir("old", 0755) || mkdir("old/inner", 0755) ||
 				 chdir("old/inner"),
 			 0);
@@ -80,17 +75,15 @@ static void a_relative_path_follows_the_working_directory(void **state)
 	assert_int_equal(access("old", F_OK), -1);
 }
 
-static void a_fifo_does_not_block(void **state)
+static void a_fifo_does_not_block(void **)
 {
-	(void)state;
 	assert_string_equal(found("fifo"), "/fifo");
 }
 
-static void a_path_that_cannot_name_a_file_gets_its_errno(void **state)
+static void a_path_that_cannot_name_a_file_gets_its_errno(void **)
 {
 	char name[300] = "a/";
 
-	(void)state;
 	memset(name + 2, 'x', 256);
 	assert_int_equal(mount_path_find(&p, name), ENAMETOOLONG);
 	assert_int_equal(mount_path_find(&p, ""), ENOENT);
@@ -103,18 +96,16 @@ static void a_path_that_cannot_name_a_file_gets_its_errno(void **state)
 	assert_int_equal(mount_path_find(&p, "slash"), EISDIR);
 }
 
-static void the_directories_behind_a_link_are_made(void **state)
+static void the_directories_behind_a_link_are_made(void **)
 {
-	(void)state;
 	assert_string_equal(found("port"), "/nodes/n1/port");
 	assert_int_equal(mount_path_make_directories(&p), 0);
 	assert_int_equal(access("status/local/.", F_OK), 0);
 	assert_int_equal(access("port", F_OK), -1);
 }
 
-static void nothing_is_made_once_the_mount_is_gone(void **state)
+static void nothing_is_made_once_the_mount_is_gone(void **)
 {
-	(void)state;
 	assert_string_equal(found("services/web/n1"), "/services/web/n1");
 	p.device++; /* the path led to another filesystem then */
 	assert_int_equal(mount_path_make_directories(&p), MOUNT_PATH_FOREIGN);

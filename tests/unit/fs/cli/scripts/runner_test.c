@@ -23,19 +23,17 @@ static struct world {
 
 /* --- What the runner calls ------------------------------------------------ */
 
-int clock_gettime(clockid_t clock, struct timespec *now)
+int clock_gettime(clockid_t, struct timespec *now)
 {
-	(void)clock;
 	*now = (struct timespec){(time_t)(world.now_ms / 1000),
 				 (long)(world.now_ms % 1000) * 1000000};
 	return 0;
 }
 
-int ioctl(int fd, unsigned long request, ...)
+int ioctl(int, unsigned long request, ...)
 {
 	va_list arguments;
 
-	(void)fd;
 	va_start(arguments, request);
 	if (request == RAFTFS_RUN_BEGIN) {
 		va_arg(arguments, struct raftfs_run *)->fence = 1;
@@ -57,9 +55,8 @@ int lock_file_open(struct lock_file *f, const char *typed)
 	return 0;
 }
 
-void lock_file_close(struct lock_file *f)
+void lock_file_close(struct lock_file *)
 {
-	(void)f;
 }
 
 int lock_file_try(const struct lock_file *f)
@@ -67,16 +64,14 @@ int lock_file_try(const struct lock_file *f)
 	return lock_file_wait(f, 0);
 }
 
-int lock_file_wait(const struct lock_file *f, uint64_t wait_ms)
+int lock_file_wait(const struct lock_file *, uint64_t)
 {
-	(void)f, (void)wait_ms;
 	world.is_locked = true;
 	return 0;
 }
 
-bool lock_file_is_replaced(const struct lock_file *f)
+bool lock_file_is_replaced(const struct lock_file *)
 {
-	(void)f;
 	return world.is_always_replaced;
 }
 
@@ -85,48 +80,39 @@ int supervisor_run(const struct supervisor_task *task)
 	return task->serve(nullptr, task->context);
 }
 
-void agent_limit(struct agent *a, uint64_t limit_ms)
+void agent_limit(struct agent *, uint64_t)
 {
-	(void)a, (void)limit_ms;
 }
 
-bool agent_commit(struct agent *a)
+bool agent_commit(struct agent *)
 {
-	(void)a;
 	return true;
 }
 
-void agent_retreat(struct agent *a)
+void agent_retreat(struct agent *)
 {
-	(void)a;
 }
 
-void agent_start(struct agent *a, int fd, const char *variable,
-		 uint64_t deadline_ms)
+void agent_start(struct agent *, int, const char *, uint64_t)
 {
-	(void)a, (void)fd, (void)variable, (void)deadline_ms;
 	world.has_started = true;
 }
 
-void agent_close_others(const struct agent *a, int fd)
+void agent_close_others(const struct agent *, int)
 {
-	(void)a, (void)fd;
 }
 
-void agent_extend(struct agent *a, uint64_t deadline_ms)
+void agent_extend(struct agent *, uint64_t)
 {
-	(void)a, (void)deadline_ms;
 }
 
-void agent_revoke(struct agent *a, const char *reason)
+void agent_revoke(struct agent *, const char *reason)
 {
-	(void)a;
 	fail_msg("%s", reason);
 }
 
-enum agent_news agent_wait(struct agent *a, uint64_t until_ms)
+enum agent_news agent_wait(struct agent *, uint64_t until_ms)
 {
-	(void)a;
 	if (world.has_started) {
 		return AGENT_ENDED;
 	}
@@ -148,25 +134,22 @@ static int run_with_wait(uint64_t wait_ms)
 	return exit_code;
 }
 
-static void slow_confirmations_end_with_the_wait(void **state)
+static void slow_confirmations_end_with_the_wait(void **)
 {
-	(void)state;
 	world = (struct world){.begin_ms = 4000, .confirm_ms = 4000};
 	assert_int_equal(run_with_wait(10000), 69);
 	assert_in_range(world.now_ms, 15000, 19100);
 }
 
-static void new_attempts_end_with_the_wait(void **state)
+static void new_attempts_end_with_the_wait(void **)
 {
-	(void)state;
 	world = (struct world){.is_always_replaced = true};
 	assert_int_equal(run_with_wait(10000), 69);
 	assert_in_range(world.now_ms, 15000, 15100);
 }
 
-static void a_late_begin_is_still_confirmed(void **state)
+static void a_late_begin_is_still_confirmed(void **)
 {
-	(void)state;
 	world = (struct world){.begin_ms = 5500};
 	assert_int_equal(run_with_wait(0), 0);
 }

@@ -20,9 +20,8 @@ static struct buffer *given(const char *content)
 	return &text;
 }
 
-static void other_lines_are_kept(void **state)
+static void other_lines_are_kept(void **)
 {
-	(void)state;
 	given("\xef\xbb\xbf# id = a\r\nID = b\r\rhard = on\n id=b # "
 	      "again\nreads=local");
 	assert_true(config_edit_set(&text, "id", "c"));
@@ -33,9 +32,8 @@ static void other_lines_are_kept(void **state)
 		"\xef\xbb\xbf# id = a\r\n\rhard = on\nreads=local\nid = c\n");
 }
 
-static void value_is_read_back_or_refused(void **state)
+static void value_is_read_back_or_refused(void **)
 {
-	(void)state;
 	assert_true(config_edit_set(given(""), "data", "/a #b"));
 	assert_string_equal(buffer_text(&text), "data = \"/a #b\"\n");
 	assert_false(config_edit_set(given(""), "data", "/a ;b"));
@@ -55,9 +53,8 @@ static int first_edit(const char *content)
 	return line;
 }
 
-static void only_a_changed_setting_is_an_edit(void **state)
+static void only_a_changed_setting_is_an_edit(void **)
 {
-	(void)state;
 	assert_int_equal(first_edit(""), 0);
 	assert_int_equal(first_edit("# mine\r\nmountpoint=/mnt/raftfs \r\n"),
 			 0);
@@ -65,11 +62,10 @@ static void only_a_changed_setting_is_an_edit(void **state)
 	assert_int_equal(first_edit("mountpoint = /mnt/raftfs\nhard = no"), 2);
 }
 
-static void origin_is_replaced(void **state)
+static void origin_is_replaced(void **)
 {
 	char *origin;
 
-	(void)state;
 	assert_null(config_edit_get_origin(given("hard = yes")));
 	config_edit_set_origin(&text, "init a:1");
 	config_edit_set_origin(&text, "init b:2 \r");

@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "fs/cli/setup/network.h"
 
-static void missing_port_is_added(void **state)
+static void missing_port_is_added(void **)
 {
 	static const char *const cases[][2] = {
 		{"10.0.0.1", "10.0.0.1:7"},	{"host:1", "host:1"},
@@ -18,7 +18,6 @@ static void missing_port_is_added(void **state)
 		{"[fd00::1]:1", "[fd00::1]:1"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
 		struct buffer out = {};
 

@@ -22,9 +22,8 @@ static struct sample before, now;
 static struct buffer frame;
 static uint64_t lag_max;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	status = (struct kv_status){
 		.name = "n1",
 		.node.founded = true,
@@ -52,9 +51,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	sample_deinit(&before);
 	sample_deinit(&now);
 	(void)setlocale(LC_CTYPE, "C");
@@ -89,9 +87,8 @@ static void assert_has(const char *text, const char *part)
 	}
 }
 
-static void a_bucket_includes_its_bound_and_all_below(void **state)
+static void a_bucket_includes_its_bound_and_all_below(void **)
 {
-	(void)state;
 	metric_add(&counted.log_sync, 500000000);
 	metric_add(&counted.log_sync, 500000001);
 	metric_add(&counted.log_sync, 60000000000);
@@ -106,9 +103,8 @@ static void a_bucket_includes_its_bound_and_all_below(void **state)
 		   "raftfs_log_sync_seconds_count 3\n");
 }
 
-static void rates_and_times_are_those_of_the_last_interval(void **state)
+static void rates_and_times_are_those_of_the_last_interval(void **)
 {
-	(void)state;
 	metric_add(&counted.commit, 3000000000);
 	two_seconds_pass();
 	for (int i = 0; i < 10; i++) {
@@ -119,9 +115,8 @@ static void rates_and_times_are_those_of_the_last_interval(void **state)
 		   " 11          5       7.50       9.95\n");
 }
 
-static void a_new_daemon_gives_no_negative_rate(void **state)
+static void a_new_daemon_gives_no_negative_rate(void **)
 {
-	(void)state;
 	counted.failures[0] = 50;
 	two_seconds_pass();
 	counted.failures[0] = 2;
@@ -130,9 +125,8 @@ static void a_new_daemon_gives_no_negative_rate(void **state)
 	assert_has(buffer_text(&frame), "failed            2          - ");
 }
 
-static void without_reports_only_the_leader_knows_the_lag(void **state)
+static void without_reports_only_the_leader_knows_the_lag(void **)
 {
-	(void)state;
 	two_seconds_pass();
 	assert_has(buffer_text(&frame), "#.......    ]      -      7\n");
 	assert_null(strstr(now.metrics, "n3"));
@@ -144,9 +138,8 @@ static void without_reports_only_the_leader_knows_the_lag(void **state)
 		   "n2       follower  up             -  [ unknown ");
 }
 
-static void a_bar_follows_a_node_that_catches_up(void **state)
+static void a_bar_follows_a_node_that_catches_up(void **)
 {
-	(void)state;
 	counted.leader_commit = 8100;
 	two_seconds_pass();
 	status.applied = 2100;
@@ -181,9 +174,8 @@ static json_t *report(const char *name, int commit, int last)
 			 "commit", commit, "applied", commit, "last", last);
 }
 
-static void bars_show_committed_uncommitted_and_missing_entries(void **state)
+static void bars_show_committed_uncommitted_and_missing_entries(void **)
 {
-	(void)state;
 	two_seconds_pass();
 	now.overview = json_pack("{s[oo]}", "members", report("n1", 100, 102),
 				 report("n2", 95, 96));
@@ -194,9 +186,8 @@ static void bars_show_committed_uncommitted_and_missing_entries(void **state)
 		   "[#################+....    ]     95      5\n");
 }
 
-static void a_coarse_bar_hides_no_lag(void **state)
+static void a_coarse_bar_hides_no_lag(void **)
 {
-	(void)state;
 	status.node.raft.commit = status.applied = 1000000000;
 	two_seconds_pass();
 	now.overview = json_pack("{s[oo]}", "members",
@@ -221,12 +212,11 @@ static json_t *renaming(const char *from, const char *to)
 			 "path", to, "index", 7);
 }
 
-static void no_flood_of_events_hides_the_last_election(void **state)
+static void no_flood_of_events_hides_the_last_election(void **)
 {
 	json_t *events = json_pack("[oo]", event(2, "election", "n2 elected"),
 				   event(1, "election", "n1 elected"));
 
-	(void)state;
 	now.overview = json_pack("{so}", "events", events);
 	now.changes = json_array();
 	for (int i = 10; i < 50; i++) {
@@ -239,11 +229,10 @@ static void no_flood_of_events_hides_the_last_election(void **state)
 	assert_null(strstr(buffer_text(&frame), "n1 elected"));
 }
 
-static void names_are_escaped_and_keep_to_one_line(void **state)
+static void names_are_escaped_and_keep_to_one_line(void **)
 {
 	char path[300] = "";
 
-	(void)state;
 	memset(path, 'x', sizeof path - 1);
 	now.overview = json_pack("{s[o]}", "events", event(1, "link", "\033c"));
 	now.changes = json_pack("[oo]", renaming("/\033[2J\n", "/\005\303\244"),
@@ -253,11 +242,10 @@ static void names_are_escaped_and_keep_to_one_line(void **state)
 	assert_has(buffer_text(&frame), "xxx -> ...xxx");
 }
 
-static void letters_are_wrapped_by_their_width(void **state)
+static void letters_are_wrapped_by_their_width(void **)
 {
 	struct page page = {.columns = 9};
 
-	(void)state;
 	assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
 	page_wrap(&page, 0, "\\303\\244e\u0301\u00fc \u65e5\u672c a");
 	frame = page.text;
@@ -265,34 +253,31 @@ static void letters_are_wrapped_by_their_width(void **state)
 			    "\u00e4e\u0301\u00fc \u65e5\u672c\na\n");
 }
 
-static void only_visible_letters_are_restored(void **state)
+static void only_visible_letters_are_restored(void **)
 {
 	static const char text[] = "\\033\\302\\233\\342\\200\\256\\342\\200"
 				   "\\213\\377\\134303\\244\\303\\30\\";
 	struct page page = {.columns = 80};
 
-	(void)state;
 	assert_non_null(setlocale(LC_CTYPE, "C.UTF-8"));
 	page_wrap(&page, 0, text);
 	frame = page.text;
 	assert_has(buffer_text(&frame), text);
 }
 
-static void advice_wraps_under_its_column(void **state)
+static void advice_wraps_under_its_column(void **)
 {
 	struct page page = {.columns = 15};
 
-	(void)state;
 	page_wrap(&page, 2, "start raftfs there");
 	frame = page.text;
 	assert_string_equal(buffer_text(&frame), "start raftfs\n  there\n");
 }
 
-static void the_table_of_health_has_the_notes(void **state)
+static void the_table_of_health_has_the_notes(void **)
 {
 	struct page page = {.columns = 80};
 
-	(void)state;
 	two_seconds_pass();
 	now.health = json_loads(
 		"{\"notes\": [{\"what\": \"a\"}, {\"what\": \"b\"}]}", 0,
@@ -304,7 +289,7 @@ static void the_table_of_health_has_the_notes(void **state)
 	buffer_deinit(&page.text);
 }
 
-static void health_ends_with_the_worst_problem(void **state)
+static void health_ends_with_the_worst_problem(void **)
 {
 	static const char end[] = "\n\nCHECK    STATE     DETAILS\n"
 				  "member   warning   c\n"
@@ -313,7 +298,6 @@ static void health_ends_with_the_worst_problem(void **state)
 				  "                   -> b\n";
 	struct page page = {.columns = 80};
 
-	(void)state;
 	two_seconds_pass();
 	now.severity = HEALTH_CRITICAL;
 	now.health =

@@ -76,9 +76,8 @@ static void check(const char *facts)
 	}
 }
 
-static void every_start_has_its_row_of_the_table(void **state)
+static void every_start_has_its_row_of_the_table(void **)
 {
-	(void)state;
 	for (unsigned bits = 0; bits < 1U << FACT_COUNT; bits++) {
 		char facts[FACT_COUNT + 1] = "";
 

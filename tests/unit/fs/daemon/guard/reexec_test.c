@@ -43,12 +43,11 @@ static void *do_nothing(void *context)
 	return context;
 }
 
-static void threads_start_during_an_execution(void **state)
+static void threads_start_during_an_execution(void **)
 {
 	pthread_t executor, thread;
 	int error = 0;
 
-	(void)state;
 	if (unshare(CLONE_FS) != 0) {
 		skip(); /* a container's seccomp filter forbids it */
 	}

@@ -52,20 +52,17 @@ static void hold(struct held_mount *m, struct takeover_state *state)
 	*m = (struct held_mount){state, device, {.fd = -1}};
 }
 
-int held_mount_make(struct held_mount *m, const struct options *o,
-		    struct buffer *why)
+int held_mount_make(struct held_mount *m, const struct options *,
+		    struct buffer *)
 {
-	(void)o;
-	(void)why;
 	made_count++;
 	hold(m, takeover_state_create());
 	return 0;
 }
 
 int held_mount_adopt(struct held_mount *m, struct descriptors *mount,
-		     struct buffer *why)
+		     struct buffer *)
 {
-	(void)why;
 	hold(m, takeover_state_open(dup(mount->at[1])));
 	descriptors_close(mount);
 	return 0;
@@ -79,9 +76,8 @@ void held_mount_close(struct held_mount *m)
 	m->state = nullptr;
 }
 
-void held_mount_remove(struct held_mount *m, const struct options *o)
+void held_mount_remove(struct held_mount *m, const struct options *)
 {
-	(void)o;
 	removed_count += m->state != nullptr;
 	held_mount_close(m);
 }
@@ -101,22 +97,18 @@ struct descriptors held_mount_descriptors(const struct held_mount *m)
 				 2, {device, takeover_state_fd(m->state)}};
 }
 
-bool held_mount_is(const struct held_mount *m, const struct descriptors *mount)
+bool held_mount_is(const struct held_mount *, const struct descriptors *)
 {
-	(void)m;
-	(void)mount;
 	return false;
 }
 
-bool held_mount_has_ended(const struct held_mount *m)
+bool held_mount_has_ended(const struct held_mount *)
 {
-	(void)m;
 	return false;
 }
 
-int held_mount_probe(const char *mountpoint)
+int held_mount_probe(const char *)
 {
-	(void)mountpoint;
 	return -1;
 }
 
@@ -155,11 +147,10 @@ static void stop_holder(struct running *r)
 	close(r->stop_fd);
 }
 
-static int begin(void **state)
+static int begin(void **)
 {
 	int ends[2];
 
-	(void)state;
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
 	device = ends[0];
 	kernel = ends[1];
@@ -171,11 +162,10 @@ static int begin(void **state)
 }
 
 /* The directory must be empty again. */
-static int end(void **state)
+static int end(void **)
 {
 	int rc = rmdir(directory);
 
-	(void)state;
 	close(device);
 	close(kernel);
 	mem_free(directory);
@@ -261,12 +251,11 @@ static void assert_request_is_unread(void)
 
 /* --- Tests ---------------------------------------------------------------- */
 
-static void it_answers_until_the_daemon_serves(void **state)
+static void it_answers_until_the_daemon_serves(void **)
 {
 	struct running r;
 	int daemon;
 
-	(void)state;
 	start_holder(&r, false);
 	daemon = client();
 	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
@@ -284,12 +273,11 @@ static void it_answers_until_the_daemon_serves(void **state)
 	assert_int_equal(removed_count, 1);
 }
 
-static void a_second_daemon_waits_for_the_first(void **state)
+static void a_second_daemon_waits_for_the_first(void **)
 {
 	struct running r;
 	int first;
 
-	(void)state;
 	start_holder(&r, false);
 	first = client();
 	assert_int_equal(ask(first, "S1", 0), HOLDER_DONE);
@@ -307,7 +295,7 @@ static void a_second_daemon_waits_for_the_first(void **state)
 	assert_int_equal(made_count, 1);
 }
 
-static void bad_messages_end_no_claim(void **state)
+static void bad_messages_end_no_claim(void **)
 {
 	static const char *const bad[] = {
 		"", "?", "C", "Cx", "C0", "C-1", "S99999999999999999999", "P"};
@@ -315,7 +303,6 @@ static void bad_messages_end_no_claim(void **state)
 	struct running r;
 	int daemon;
 
-	(void)state;
 	start_holder(&r, false);
 	assert_int_equal(ask_once("C1", 1), HOLDER_REFUSED);
 	assert_int_equal(ask_once("C1", 2), HOLDER_REFUSED); /* another mount */
@@ -336,12 +323,11 @@ static void bad_messages_end_no_claim(void **state)
 	mem_free(huge);
 }
 
-static void silent_clients_keep_no_daemon_out(void **state)
+static void silent_clients_keep_no_daemon_out(void **)
 {
 	struct running r;
 	int silent[12];
 
-	(void)state;
 	start_holder(&r, false);
 	for (size_t i = 0; i < COUNT_OF(silent); i++) {
 		silent[i] = client();
@@ -353,13 +339,12 @@ static void silent_clients_keep_no_daemon_out(void **state)
 	}
 }
 
-static void other_users_are_refused_both_ways(void **state)
+static void other_users_are_refused_both_ways(void **)
 {
 	struct running r;
 	int fd;
 	int rc;
 
-	(void)state;
 	start_holder(&r, false);
 	uid_offset = 1;
 	rc = holder_socket_connect(options.holder, &fd, &problem);
@@ -371,12 +356,11 @@ static void other_users_are_refused_both_ways(void **state)
 	stop_holder(&r);
 }
 
-static void a_second_holder_is_refused(void **state)
+static void a_second_holder_is_refused(void **)
 {
 	struct holder *second;
 	struct running r;
 
-	(void)state;
 	start_holder(&r, false);
 	assert_int_equal(holder_open(&options, false, &second, &problem),
 			 STATUS_BUSY);
@@ -387,11 +371,10 @@ static void a_second_holder_is_refused(void **state)
 	assert_int_equal(made_count, 1);
 }
 
-static void a_stand_in_passes_its_mount_on(void **state)
+static void a_stand_in_passes_its_mount_on(void **)
 {
 	struct running stand_in, r;
 
-	(void)state;
 	start_holder(&stand_in, true);
 	start_holder(&r, false);
 	stop_holder(&stand_in);
@@ -403,12 +386,11 @@ static void a_stand_in_passes_its_mount_on(void **state)
 	stop_holder(&r);
 }
 
-static void a_stand_in_leaves_that_to_its_daemon(void **state)
+static void a_stand_in_leaves_that_to_its_daemon(void **)
 {
 	struct running stand_in;
 	int daemon;
 
-	(void)state;
 	start_holder(&stand_in, true);
 	daemon = client();
 	assert_int_equal(ask(daemon, "S1", 0), HOLDER_DONE);
@@ -421,12 +403,11 @@ static void a_stand_in_leaves_that_to_its_daemon(void **state)
 	close(daemon);
 }
 
-static void it_never_unmounts_under_a_daemon(void **state)
+static void it_never_unmounts_under_a_daemon(void **)
 {
 	struct running r;
 	int daemon;
 
-	(void)state;
 	start_holder(&r, false);
 	daemon = client();
 	assert_int_equal(ask(daemon, "C1", 0), HOLDER_DONE);
@@ -439,11 +420,10 @@ static void it_never_unmounts_under_a_daemon(void **state)
 	close(daemon);
 }
 
-static void another_file_is_not_taken_for_its_socket(void **state)
+static void another_file_is_not_taken_for_its_socket(void **)
 {
 	struct holder *h;
 
-	(void)state;
 	assert_int_equal(mkdir(options.holder, 0700), 0);
 	assert_int_equal(holder_open(&options, false, &h, &problem),
 			 STATUS_INVALID);

@@ -28,11 +28,10 @@ struct request {
 	uint64_t arguments[5];
 };
 
-static int begin(void **unused)
+static int begin(void **)
 {
 	int ends[2];
 
-	(void)unused;
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0,
 				    ends),
 			 0);
@@ -43,9 +42,8 @@ static int begin(void **unused)
 	return 0;
 }
 
-static int end(void **unused)
+static int end(void **)
 {
-	(void)unused;
 	waiting_calls_free(calls);
 	takeover_state_close(state);
 	close(device);
@@ -102,9 +100,8 @@ static size_t recorded_count(void)
 	return count;
 }
 
-static void requests_wait_until_the_deadline(void **unused)
+static void requests_wait_until_the_deadline(void **)
 {
-	(void)unused;
 	add(FUSE_LOOKUP, 2, 1000);
 	add(FUSE_MKDIR, 4, 4000);
 
@@ -116,13 +113,12 @@ static void requests_wait_until_the_deadline(void **unused)
 	assert_int_equal(recorded_count(), 0);
 }
 
-static void later_requests_fail_at_once(void **unused)
+static void later_requests_fail_at_once(void **)
 {
 	static const uint32_t opcodes[] = {FUSE_GETATTR, FUSE_STATFS,
 					   FUSE_WRITE,	 FUSE_FLUSH,
 					   FUSE_SETLKW,	 4711};
 
-	(void)unused;
 	add(FUSE_LOOKUP, 2, 5000);
 	assert_int_equal(reply_to(2), ENOMEM);
 	for (size_t i = 0; i < COUNT_OF(opcodes); i++) {
@@ -132,9 +128,8 @@ static void later_requests_fail_at_once(void **unused)
 	assert_int_equal(recorded_count(), 0);
 }
 
-static void what_waits_is_left_to_the_next_daemon(void **unused)
+static void what_waits_is_left_to_the_next_daemon(void **)
 {
-	(void)unused;
 	add(FUSE_MKDIR, 2, 1000);
 
 	waiting_calls_free(calls);
@@ -144,11 +139,10 @@ static void what_waits_is_left_to_the_next_daemon(void **unused)
 	assert_int_equal(recorded_count(), 1);
 }
 
-static void a_release_succeeds_at_once_and_is_kept(void **unused)
+static void a_release_succeeds_at_once_and_is_kept(void **)
 {
 	struct buffer kept = {};
 
-	(void)unused;
 	add(FUSE_RELEASE, 2, 1000);
 	add(FUSE_RELEASEDIR, 4, 9000);
 
@@ -158,9 +152,8 @@ static void a_release_succeeds_at_once_and_is_kept(void **unused)
 	buffer_deinit(&kept);
 }
 
-static void some_requests_get_no_reply(void **unused)
+static void some_requests_get_no_reply(void **)
 {
-	(void)unused;
 	add(FUSE_FORGET, 2, 9000);
 	add(FUSE_BATCH_FORGET, 4, 9000);
 	add(FUSE_NOTIFY_REPLY, 6, 9000);
@@ -171,9 +164,8 @@ static void some_requests_get_no_reply(void **unused)
 	assert_int_equal(recorded_count(), 0);
 }
 
-static void a_signal_ends_a_wait_after_a_second(void **unused)
+static void a_signal_ends_a_wait_after_a_second(void **)
 {
-	(void)unused;
 	add(FUSE_FLUSH, 2, 1000);
 	add(FUSE_MKDIR, 4, 1000);
 	interrupt(2, 1500);
@@ -185,13 +177,12 @@ static void a_signal_ends_a_wait_after_a_second(void **unused)
 	assert_int_equal(reply_to(2), NO_REPLY);
 }
 
-static void the_last_daemons_requests_fail_too(void **unused)
+static void the_last_daemons_requests_fail_too(void **)
 {
 	struct request left[] = {request_of(FUSE_MKDIR, 2),
 				 request_of(FUSE_RELEASE, 4),
 				 request_of(FUSE_LOOKUP, 6)};
 
-	(void)unused;
 	waiting_calls_free(calls);
 	for (size_t i = 0; i < COUNT_OF(left); i++) {
 		(void)pending_begin(state, bytes_of(&left[i], sizeof left[i]));
@@ -207,11 +198,10 @@ static void the_last_daemons_requests_fail_too(void **unused)
 	assert_int_equal(reply_to(6), ENOMEM);
 }
 
-static void too_many_requests_cost_no_takeover(void **unused)
+static void too_many_requests_cost_no_takeover(void **)
 {
 	uint64_t unique = 2;
 
-	(void)unused;
 	for (; unique <= 2ULL * TAKEOVER_STATE_REQUESTS_MAX; unique += 2) {
 		add(FUSE_GETATTR, unique, 1000);
 	}
@@ -232,9 +222,8 @@ static void add_hard(uint32_t opcode, uint64_t unique, pid_t caller)
 	waiting_calls_add(calls, bytes_of(&r, sizeof r), 1000);
 }
 
-static void hard_calls_wait_for_two_minutes(void **unused)
+static void hard_calls_wait_for_two_minutes(void **)
 {
-	(void)unused;
 	add_hard(FUSE_MKDIR, 2, getpid());
 	interrupt(2, 1000); /* the signal is not fatal */
 
@@ -244,9 +233,8 @@ static void hard_calls_wait_for_two_minutes(void **unused)
 	assert_int_equal(reply_to(2), ETIMEDOUT);
 }
 
-static void a_starting_daemon_prolongs_or_ends_the_wait(void **unused)
+static void a_starting_daemon_prolongs_or_ends_the_wait(void **)
 {
-	(void)unused;
 	add_hard(FUSE_MKDIR, 2, getpid());
 
 	takeover_state_head(state)->unserved_ms = 100000;
@@ -258,9 +246,8 @@ static void a_starting_daemon_prolongs_or_ends_the_wait(void **unused)
 	assert_int_equal(reply_to(2), ETIMEDOUT);
 }
 
-static void process_1_and_soft_callers_keep_the_deadline(void **unused)
+static void process_1_and_soft_callers_keep_the_deadline(void **)
 {
-	(void)unused;
 	add_hard(FUSE_MKDIR, 2, 1);
 	prctl(PR_SET_NAME, "raftfsctl");
 	add_hard(FUSE_MKDIR, 4, getpid());
@@ -272,12 +259,11 @@ static void process_1_and_soft_callers_keep_the_deadline(void **unused)
 }
 
 /* The daemon's own drop of pages causes write-backs, in the name of raftfs-pages. */
-static void a_write_back_waits_whoever_has_caused_it(void **unused)
+static void a_write_back_waits_whoever_has_caused_it(void **)
 {
 	struct fuse_write_in in = {.write_flags = FUSE_WRITE_CACHE};
 	struct request r = request_of(FUSE_WRITE, 2);
 
-	(void)unused;
 	memcpy(r.arguments, &in, sizeof in);
 	r.header.pid = (uint32_t)getpid();
 	takeover_state_head(state)->is_hard = true;
@@ -289,9 +275,8 @@ static void a_write_back_waits_whoever_has_caused_it(void **unused)
 	assert_int_equal(reply_to(2), NO_REPLY);
 }
 
-static void any_signal_ends_the_wait_of_a_hidden_caller(void **unused)
+static void any_signal_ends_the_wait_of_a_hidden_caller(void **)
 {
-	(void)unused;
 	add_hard(FUSE_FLUSH, 2, 0);
 	interrupt(2, 9000);
 

@@ -65,9 +65,8 @@ int renameat2(int from_dir, const char *from, int to_dir, const char *to,
 	return (int)syscall(SYS_renameat2, from_dir, from, to_dir, to, flags);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	is_like_nfs = is_like_fat = false;
 	fixture_open(&tree);
 	return scratch_open(&home, "/tmp", "extract_test.", &problem) == 0
@@ -75,9 +74,8 @@ static int setup(void **state)
 		       : -1;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	scratch_close(&home);
 	fixture_close(&tree);
 	buffer_deinit(&problem);
@@ -86,14 +84,12 @@ static int teardown(void **state)
 	return 0;
 }
 
-static void on_progress(void *context, uint64_t done_bytes)
+static void on_progress(void *, uint64_t)
 {
-	(void)context, (void)done_bytes;
 }
 
-static void on_omitted(void *context, const char *line)
+static void on_omitted(void *, const char *line)
 {
-	(void)context;
 	buffer_printf(&omitted, "%s\n", line);
 }
 
@@ -115,9 +111,8 @@ static int extract_all(void)
 	return rc;
 }
 
-static int refuse_name(void *context, const char *name)
+static int refuse_name(void *, const char *name)
 {
-	(void)context;
 	fail_msg("%s is left", name);
 	return 0;
 }
@@ -151,12 +146,11 @@ static uint64_t GIVEN_DEEP(void)
 	return dir;
 }
 
-static void a_deep_tree_is_copied_with_its_hard_links(void **state)
+static void a_deep_tree_is_copied_with_its_hard_links(void **)
 {
 	uint64_t file = GIVEN_TEXT(&tree, GIVEN_DEEP(), "file", "text");
 	struct stat bottom;
 	struct stat top;
-	(void)state;
 
 	assert_int_equal(fixture_link(&tree, file, FS_ROOT, "link"), 0);
 
@@ -173,12 +167,11 @@ static void a_deep_tree_is_copied_with_its_hard_links(void **state)
 }
 
 /* ext4 has the same limit as the tree, and the copy needs one link itself. */
-static void a_file_with_the_most_links_is_copied(void **state)
+static void a_file_with_the_most_links_is_copied(void **)
 {
 	uint64_t file = GIVEN_FILE(&tree, FS_ROOT, "file");
 	struct stat copy;
 	char name[16];
-	(void)state;
 
 	for (int i = 1; i < LIMIT_LINKS; i++) {
 		(void)snprintf(name, sizeof name, "%d", i);
@@ -190,12 +183,11 @@ static void a_file_with_the_most_links_is_copied(void **state)
 	assert_int_equal(copy.st_nlink, LIMIT_LINKS);
 }
 
-static void nothing_is_replaced_without_the_flag_of_rename(void **state)
+static void nothing_is_replaced_without_the_flag_of_rename(void **)
 {
 	static const char *const paths[] = {"/", "/file"};
 	struct extract x = {.progress = on_progress, .omitted = on_omitted};
 	struct kv_reader *r;
-	(void)state;
 
 	GIVEN_TEXT(&tree, FS_ROOT, "file", "text");
 	r = fixture_reader(&tree);
@@ -217,12 +209,11 @@ static void nothing_is_replaced_without_the_flag_of_rename(void **state)
 	assert_int_equal(access("one", F_OK), 0);
 }
 
-static void a_name_that_is_not_plain_is_refused(void **state)
+static void a_name_that_is_not_plain_is_refused(void **)
 {
 	static const char *const names[] = {"..", ".", "../../outside",
 					    "/proc/self/cwd/outside"};
 	uint64_t file = GIVEN_TEXT(&tree, FS_ROOT, "file", "text");
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(names); i++) {
 		GIVEN_FORGED(FS_ROOT, bytes_of_text(names[i]), file);
@@ -232,10 +223,9 @@ static void a_name_that_is_not_plain_is_refused(void **state)
 	assert_refused(STATUS_CORRUPT, "the backup is damaged");
 }
 
-static void a_name_that_comes_twice_follows_no_link(void **state)
+static void a_name_that_comes_twice_follows_no_link(void **)
 {
 	uint64_t file = GIVEN_TEXT(&tree, FS_ROOT, "file", "text");
-	(void)state;
 
 	assert_int_equal(
 		fixture_symlink(&tree, FS_ROOT, "twice", "../../outside"), 0);
@@ -246,12 +236,11 @@ static void a_name_that_comes_twice_follows_no_link(void **state)
 	assert_int_equal(access("outside", F_OK), -1);
 }
 
-static void a_file_that_is_too_long_is_left_out(void **state)
+static void a_file_that_is_too_long_is_left_out(void **)
 {
 	uint64_t hole, data;
 	struct rlimit before;
 	int rc;
-	(void)state;
 
 	tree.level = FS_LEVEL_POSIX;
 	hole = GIVEN_TEXT(&tree, FS_ROOT, "hole", "text");
@@ -275,12 +264,11 @@ static void a_file_that_is_too_long_is_left_out(void **state)
 	assert_int_equal(directory_list("new", refuse_name, nullptr), 0);
 }
 
-static void refused_names_and_links_are_left_out(void **state)
+static void refused_names_and_links_are_left_out(void **)
 {
 	uint64_t sub =
 		GIVEN_DIR(&tree, GIVEN_DIR(&tree, FS_ROOT, "a:b"), "sub");
 	uint64_t file = GIVEN_TEXT(&tree, sub, "first", "text");
-	(void)state;
 
 	assert_int_equal(fixture_symlink(&tree, FS_ROOT, "pointer", "x"), 0);
 	assert_int_equal(fixture_link(&tree, file, FS_ROOT, "second"), 0);
@@ -297,9 +285,8 @@ static void refused_names_and_links_are_left_out(void **state)
 	assert_int_equal(directory_list("new", refuse_name, nullptr), 0);
 }
 
-static void a_cycle_at_any_depth_is_refused(void **state)
+static void a_cycle_at_any_depth_is_refused(void **)
 {
-	(void)state;
 	GIVEN_FORGED(GIVEN_DEEP(), bytes_of_text("up"), FS_ROOT);
 
 	assert_refused(STATUS_CORRUPT, "/deep/up cannot be read");

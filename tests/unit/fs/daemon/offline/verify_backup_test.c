@@ -25,11 +25,10 @@ static struct archive header;
 static struct tree_counts counts;
 static struct buffer problem;
 
-static int setup(void **state)
+static int setup(void **)
 {
 	const struct applied applied = {.index = 9, .term = 2};
 	struct record_key has_root = record_has_root();
-	(void)state;
 
 	if (scratch_open(&home, "/tmp", "verify_test.", &problem) != 0 ||
 	    fchdir(home.fd) != 0) {
@@ -45,9 +44,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	fixture_close(&tree);
 	scratch_close(&home);
 	buffer_deinit(&problem);
@@ -96,9 +94,8 @@ static void assert_refused(int status, const char *text)
 	}
 }
 
-static void a_sound_state_is_counted(void **state)
+static void a_sound_state_is_counted(void **)
 {
-	(void)state;
 	GIVEN_CHECKPOINT();
 
 	assert_int_equal(save_and_verify(), 0);
@@ -108,14 +105,13 @@ static void a_sound_state_is_counted(void **state)
 }
 
 /* Nothing but the scrub reads the results of a session. */
-static void a_rotten_block_is_found_wherever_it_is(void **state)
+static void a_rotten_block_is_found_wherever_it_is(void **)
 {
 	struct record_key result;
 	uint64_t noise[1024];
 	uint64_t x = 1;
 	glob_t tables;
 	int fd;
-	(void)state;
 
 	for (uint64_t number = 0; number < 16; number++) {
 		for (size_t i = 0; i < COUNT_OF(noise); i++) {
@@ -136,10 +132,9 @@ static void a_rotten_block_is_found_wherever_it_is(void **state)
 		       "backup is damaged: a checksum of its database");
 }
 
-static void an_inconsistent_tree_is_found(void **state)
+static void an_inconsistent_tree_is_found(void **)
 {
 	struct dentry entry;
-	(void)state;
 
 	assert_int_equal(dentry_get(&batch->reader, FS_ROOT,
 				    bytes_of_text("dir"), &entry),
@@ -151,9 +146,8 @@ static void an_inconsistent_tree_is_found(void **state)
 		       "backup is damaged: its tree is inconsistent: ");
 }
 
-static void a_state_must_match_its_header(void **state)
+static void a_state_must_match_its_header(void **)
 {
-	(void)state;
 	header.index = 10;
 	GIVEN_CHECKPOINT();
 
@@ -161,10 +155,9 @@ static void a_state_must_match_its_header(void **state)
 		       "ends at index 10, but its state is at 9");
 }
 
-static void a_state_without_a_root_is_not_called_damaged(void **state)
+static void a_state_without_a_root_is_not_called_damaged(void **)
 {
 	struct record_key has_root = record_has_root();
-	(void)state;
 
 	kv_remove(batch, record_bytes(&has_root));
 	GIVEN_CHECKPOINT();
@@ -172,7 +165,7 @@ static void a_state_without_a_root_is_not_called_damaged(void **state)
 	assert_refused(STATUS_NOT_FOUND, "backup holds no tree");
 }
 
-static void a_newer_level_names_its_release(void **state)
+static void a_newer_level_names_its_release(void **)
 {
 	static const struct wire_config config = {
 		.cluster = {1},
@@ -182,7 +175,6 @@ static void a_newer_level_names_its_release(void **state)
 	};
 	struct buffer members = {};
 	struct wire_config decoded;
-	(void)state;
 
 	wire_encode_config(&members, &config);
 	assert_int_equal(wire_decode_config(buffer_bytes(&members), &decoded),

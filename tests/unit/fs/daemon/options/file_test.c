@@ -24,9 +24,8 @@ enum { FD = 99, WORDS_MAX = 16 };
 static struct options o;
 static struct buffer problem;
 
-static int forget(void **state)
+static int forget(void **)
 {
-	(void)state;
 	options_deinit(&o);
 	buffer_deinit(&problem);
 	return 0;
@@ -59,9 +58,8 @@ static const char *parse_bytes(struct bytes text, const char *args)
 #define assert_refused(text, cause)                                            \
 	assert_string_equal(parse_bytes(bytes_of_text(text), ""), PATH cause)
 
-static void keys_are_the_long_options(void **state)
+static void keys_are_the_long_options(void **)
 {
-	(void)state;
 	GIVEN(BASE "peers = a=h:1, b=h:2\npeers = \"c=h:3\", \"d=h:4\"\n"
 		   "insecure = Yes\nno-mount = no\nsession_timeout = 3 s\n",
 	      "");
@@ -74,7 +72,7 @@ static void keys_are_the_long_options(void **state)
 	assert_true(o.insecure && o.makes_mountpoint);
 }
 
-static void the_way_of_saving_does_not_matter(void **state)
+static void the_way_of_saving_does_not_matter(void **)
 {
 	static const char *const texts[] = {
 		"\xef\xbb\xbfid = a\r\nmountpoint = /no where#1\r\n",
@@ -83,7 +81,6 @@ static void the_way_of_saving_does_not_matter(void **state)
 		"ID = 'a' # it's\n--mountpoint: \"/no where#1\" ; x\n",
 		"# \xe4\nid\xc2\xa0= a\nmountpoint = /no where#1\xc2\xa0# x\n",
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(texts); i++) {
 		GIVEN(texts[i], "--data /nowhere");
@@ -92,11 +89,10 @@ static void the_way_of_saving_does_not_matter(void **state)
 	}
 }
 
-static void the_command_line_wins(void **state)
+static void the_command_line_wins(void **)
 {
 	const char *text = BASE "peers = a=h:1,b=h:2\ninsecure = yes\n"
 				"timeout = 9\noptions = ro,noexec\n";
-	(void)state;
 
 	GIVEN(text, "--timeout 5 -o peer=a=h:7,rw /nowhere/other");
 	assert_int_equal(o.timeout_ms, 5000);
@@ -113,9 +109,8 @@ static void the_command_line_wins(void **state)
 		"this node's id 'z' is not in --peers; correct one of the two");
 }
 
-static void a_bad_line_is_named(void **state)
+static void a_bad_line_is_named(void **)
 {
-	(void)state;
 	assert_refused("\r\n# x\r\ninsecure\r\n[a]",
 		       ":3: expected KEY = VALUE");
 	assert_refused("listen h:1", ":1: expected KEY = VALUE");
@@ -149,9 +144,8 @@ static void a_bad_line_is_named(void **state)
 			    PATH ":1: not plain text; save the file as UTF-8");
 }
 
-static void a_line_that_does_not_fit_the_others_is_named(void **state)
+static void a_line_that_does_not_fit_the_others_is_named(void **)
 {
-	(void)state;
 	assert_refused("", ": no mount point; add 'mountpoint = PATH' or "
 			   "'no-mount = yes'");
 	assert_refused(BASE "no-mount = 1",
@@ -163,10 +157,9 @@ static void a_line_that_does_not_fit_the_others_is_named(void **state)
 					  "expected HOST:PORT or [IPv6]:PORT");
 }
 
-static void a_long_line_is_never_split(void **state)
+static void a_long_line_is_never_split(void **)
 {
 	char text[10000];
-	(void)state;
 
 	snprintf(text, sizeof text, BASE "timeout = %4000d", 7);
 	GIVEN(text, "");
@@ -187,9 +180,8 @@ static const char *warning_of(const char *lines)
 #define assert_swallows(lines, text)                                           \
 	assert_non_null(strstr(warning_of(lines), text))
 
-static void a_comment_that_swallows_something_is_reported(void **state)
+static void a_comment_that_swallows_something_is_reported(void **)
 {
-	(void)state;
 	assert_string_equal(warning_of("peers = a=h:1 ; b=h:2 ; c=h:3"),
 			    PATH ":5: ';' begins a comment, so 'b' and the "
 				 "rest of the line are ignored; "
@@ -205,7 +197,7 @@ static void a_comment_that_swallows_something_is_reported(void **state)
 	assert_swallows("peers = a=h:1 ; listen=h:1", "one setting a line");
 }
 
-static void a_real_comment_is_not_reported(void **state)
+static void a_real_comment_is_not_reported(void **)
 {
 	static const char *const lines[] = {
 		"peers = a=h:1, b=h:2 # the founders; see http://wiki:80/?a=b",
@@ -216,7 +208,6 @@ static void a_real_comment_is_not_reported(void **state)
 		"timeout = 3 # timeout = 5 is the default",
 		"reads = strict ; b=h:2, ro",
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(lines); i++) {
 		assert_string_equal(warning_of(lines[i]), "");
@@ -225,10 +216,9 @@ static void a_real_comment_is_not_reported(void **state)
 	assert_int_equal(o.warnings.size, 0);
 }
 
-static void an_invitation_that_others_can_read_is_reported(void **state)
+static void an_invitation_that_others_can_read_is_reported(void **)
 {
 	char *argv[] = {"raftfs", "--check-config", PATH, nullptr};
-	(void)state;
 
 	assert_string_equal(warning_of("join = h:1"), "");
 	assert_string_equal(
@@ -241,9 +231,8 @@ static void an_invitation_that_others_can_read_is_reported(void **state)
 	assert_int_equal(o.warnings.size, 0);
 }
 
-static void a_holder_reads_only_the_keys_of_the_mount(void **state)
+static void a_holder_reads_only_the_keys_of_the_mount(void **)
 {
-	(void)state;
 	GIVEN(BASE "id = b\nsecret = /missing\npeers = bad\ntypo = 1\n"
 		   "timeout = 2\noptions = ro\nholder = /nowhere/s\n",
 	      "--hold");
@@ -254,9 +243,8 @@ static void a_holder_reads_only_the_keys_of_the_mount(void **state)
 	assert_int_equal(o.timeout_ms, 2000);
 }
 
-static void a_line_may_be_repeated_with_the_same_value(void **state)
+static void a_line_may_be_repeated_with_the_same_value(void **)
 {
-	(void)state;
 	GIVEN(BASE "keep-mount = yes\noptions = ro\npeers = a=127.0.0.1:1\n"
 		   "keep_mount=yes\noptions = ro\npeers = a=127.0.0.1:1\n",
 	      "");
@@ -266,7 +254,7 @@ static void a_line_may_be_repeated_with_the_same_value(void **state)
 	assert_int_equal(o.peer_count, 1);
 }
 
-static void no_mistake_keeps_a_holder_from_mounting(void **state)
+static void no_mistake_keeps_a_holder_from_mounting(void **)
 {
 	static const char *const mistakes[] = {
 		"timeout = soon",
@@ -282,7 +270,6 @@ static void no_mistake_keeps_a_holder_from_mounting(void **state)
 		"options = uid=5",
 		"options = auto_unmount",
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(mistakes); i++) {
 		char *text = mem_printf("%s\n" BASE "keep-mount = yes\n",
@@ -299,9 +286,8 @@ static void no_mistake_keeps_a_holder_from_mounting(void **state)
 	}
 }
 
-static void a_holder_keeps_what_is_good_in_a_bad_file(void **state)
+static void a_holder_keeps_what_is_good_in_a_bad_file(void **)
 {
-	(void)state;
 	GIVEN(BASE "keep-mount yes\noptions = ro,uid=5,noexec\nmountpoint = "
 		   "/other\n",
 	      "--hold");
@@ -323,18 +309,16 @@ static void a_holder_keeps_what_is_good_in_a_bad_file(void **state)
 }
 
 /* Holders of this release must be found by later ones. */
-static void the_socket_follows_from_the_mount_point(void **state)
+static void the_socket_follows_from_the_mount_point(void **)
 {
-	(void)state;
 	GIVEN(BASE, "-o keep-mount");
 
 	assert_true(o.keeps_mount);
 	assert_string_equal(strrchr(o.holder, '/'), "/holder-ad42a061061ab730");
 }
 
-static void a_mount_that_cannot_be_kept_is_refused(void **state)
+static void a_mount_that_cannot_be_kept_is_refused(void **)
 {
-	(void)state;
 	assert_refused(BASE "keep-mount = yes\noptions = auto_unmount\n",
 		       ":4: a mount with auto_unmount cannot be kept; remove "
 		       "that option");

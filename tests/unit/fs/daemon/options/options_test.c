@@ -65,10 +65,9 @@ static void GIVEN_PARSED(struct options *o, const char *line)
 		options_deinit(&refused);                                      \
 	} while (0)
 
-static void a_mount_point_is_enough(void **state)
+static void a_mount_point_is_enough(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "/nowhere/mnt");
 
@@ -91,10 +90,9 @@ static void a_mount_point_is_enough(void **state)
 	options_deinit(&o);
 }
 
-static void a_backup_is_restored_into_a_cluster_of_one(void **state)
+static void a_backup_is_restored_into_a_cluster_of_one(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--id n4 --data /d --restore /b/backup /m");
 	assert_string_equal(o.restore, "/b/backup");
@@ -111,10 +109,9 @@ static void a_backup_is_restored_into_a_cluster_of_one(void **state)
 		"add)");
 }
 
-static void a_recovery_needs_no_mount_point(void **state)
+static void a_recovery_needs_no_mount_point(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--recover look --id n4 --data /d");
 	assert_int_equal(o.action, OPTIONS_RECOVER_PREVIEW);
@@ -147,10 +144,9 @@ static void a_recovery_needs_no_mount_point(void **state)
 		       "neither --peers nor --join");
 }
 
-static void join_takes_the_address_of_a_member(void **state)
+static void join_takes_the_address_of_a_member(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--id n4 --data /d --join 127.0.0.1:7001 /m");
 	assert_string_equal(o.join, "127.0.0.1:7001");
@@ -175,10 +171,9 @@ static void join_takes_the_address_of_a_member(void **state)
 		"join with that invitation here" ONLY_IF_TRUSTED);
 }
 
-static void peers_give_only_a_default_listen_address(void **state)
+static void peers_give_only_a_default_listen_address(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--id n2 --data /d --peers "
 			 "n1=127.0.0.1:7001,n2=[::1]:7002 --reads strict "
@@ -196,10 +191,9 @@ static void peers_give_only_a_default_listen_address(void **state)
 }
 
 /* An fstab entry amounts to `mount -t fuse.raftfs none /m`. */
-static void fstab_says_all_of_it_with_mount_options(void **state)
+static void fstab_says_all_of_it_with_mount_options(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "none /m -o rw,noauto,_netdev,x-systemd.automount,"
 			 "nofail,dev,suid,id=n1,data=/d,peer=n1=10.0.0.1:7,"
@@ -219,10 +213,9 @@ static void fstab_says_all_of_it_with_mount_options(void **state)
 	options_deinit(&o);
 }
 
-static void debugging_stays_in_the_foreground(void **state)
+static void debugging_stays_in_the_foreground(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "-d -s --snapshot-rate 99999 /m");
 
@@ -232,10 +225,9 @@ static void debugging_stays_in_the_foreground(void **state)
 	options_deinit(&o);
 }
 
-static void help_and_version_need_nothing_else(void **state)
+static void help_and_version_need_nothing_else(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--help");
 	assert_int_equal(o.action, OPTIONS_HELP);
@@ -245,10 +237,9 @@ static void help_and_version_need_nothing_else(void **state)
 	options_deinit(&o);
 }
 
-static void the_help_fits_80_columns(void **state)
+static void the_help_fits_80_columns(void **)
 {
 	struct buffer help = {};
-	(void)state;
 
 	options_help(&help);
 
@@ -267,10 +258,9 @@ static void the_help_fits_80_columns(void **state)
 	buffer_deinit(&help);
 }
 
-static void the_later_of_two_opposite_options_counts(void **state)
+static void the_later_of_two_opposite_options_counts(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--supervise -o nosupervise /m");
 	assert_int_equal(o.guard, OPTIONS_GUARD_NEVER);
@@ -280,9 +270,8 @@ static void the_later_of_two_opposite_options_counts(void **state)
 	options_deinit(&o);
 }
 
-static void unknown_options_are_named(void **state)
+static void unknown_options_are_named(void **)
 {
-	(void)state;
 	assert_refused("--foo /m", "unknown option '--foo'; see raftfs --help");
 	assert_refused("-x /m", "unknown option '-x'; see raftfs --help");
 	assert_refused("-o foo /m",
@@ -303,9 +292,8 @@ static void unknown_options_are_named(void **state)
 	assert_refused("--no-mount=1", "option '--no-mount=1' takes no value");
 }
 
-static void a_bad_peer_is_named(void **state)
+static void a_bad_peer_is_named(void **)
 {
-	(void)state;
 	assert_refused("--peers n1 /m", "bad peer 'n1': expected ID=HOST:PORT");
 	assert_refused("--peers n1=127.0.0.1:1,,n2=127.0.0.1:2 /m",
 		       "bad peer list 'n1=127.0.0.1:1,,n2=127.0.0.1:2': an "
@@ -364,7 +352,7 @@ static void assert_three_peers(char *const *args)
 }
 
 /* Each of these lists is unambiguous. */
-static void a_list_is_taken_as_people_type_and_paste_it(void **state)
+static void a_list_is_taken_as_people_type_and_paste_it(void **)
 {
 	static char *const lists[] = {
 		"a=h:1,b=[::1]:2,c=h:3",
@@ -379,7 +367,6 @@ static void a_list_is_taken_as_people_type_and_paste_it(void **state)
 		"'a=h:1','b=[::1]:2', 'c=h:3'",
 		"a=h:1,\302\240b=[::1]:2,\302\240c=h:3",
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(lists); i++) {
 		assert_three_peers(ARGS("--peers", lists[i], "--id", "a",
@@ -409,9 +396,8 @@ static void a_list_is_taken_as_people_type_and_paste_it(void **state)
 
 /* A wrong guess would silently create a different cluster than the user
  * meant. */
-static void a_list_that_may_be_meant_otherwise_is_refused(void **state)
+static void a_list_that_may_be_meant_otherwise_is_refused(void **)
 {
-	(void)state;
 	assert_refused("--id a --insecure --peers a=h:1 b=h:2 /m", STRAY);
 	assert_refused("--id a --insecure --peers a=h:1 b=h:2 c=h:3 /m", STRAY);
 	assert_refused("--no-mount --insecure --id a --peers a=h:1 b=h:2",
@@ -430,11 +416,10 @@ static void a_list_that_may_be_meant_otherwise_is_refused(void **state)
 		       "unknown mount option 'b=h:2'; see raftfs --help");
 }
 
-static void a_value_may_come_from_a_file_of_lines(void **state)
+static void a_value_may_come_from_a_file_of_lines(void **)
 {
 	struct options o;
 	struct buffer problem = {};
-	(void)state;
 
 	assert_int_equal(parse_args(&o,
 				    ARGS("--id", "n1\r\n", "--join", " h:7 ",
@@ -457,10 +442,9 @@ static void a_value_may_come_from_a_file_of_lines(void **state)
 	assert_refused("--id a\nb /m", "bad id 'a\\x0ab': " ID_RULE);
 }
 
-static void names_are_found_in_any_case(void **state)
+static void names_are_found_in_any_case(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--id N1 --peers n1=Localhost:1,n2=localhost:2 /m");
 	assert_string_equal(o.id, "n1");
@@ -473,9 +457,8 @@ static void names_are_found_in_any_case(void **state)
 		       "the two");
 }
 
-static void a_bad_value_is_named(void **state)
+static void a_bad_value_is_named(void **)
 {
-	(void)state;
 	assert_refused("--reads soon /m",
 		       "bad reads 'soon': expected fresh, strict or local");
 	assert_refused("--snapshot-rate 0 /m",
@@ -501,10 +484,9 @@ static void a_bad_value_is_named(void **state)
 		       "[IPv6]:PORT");
 }
 
-static void listening_on_a_network_needs_insecure(void **state)
+static void listening_on_a_network_needs_insecure(void **)
 {
 	struct options o;
-	(void)state;
 
 	assert_refused(
 		"--id a --listen 10.0.0.1:7 /m",
@@ -521,9 +503,8 @@ static void listening_on_a_network_needs_insecure(void **state)
 	options_deinit(&o);
 }
 
-static void mount_point_and_data_directory_must_not_nest(void **state)
+static void mount_point_and_data_directory_must_not_nest(void **)
 {
-	(void)state;
 	assert_refused("--data /nowhere/d /nowhere/d/m",
 		       "mount point /nowhere/d/m is inside the data directory "
 		       "/nowhere/d; give a mount point outside it");
@@ -539,10 +520,9 @@ static void mount_point_and_data_directory_must_not_nest(void **state)
 		       "--no-mount takes no mount point, but '/m' was given");
 }
 
-static void paths_with_a_common_prefix_are_not_nested(void **state)
+static void paths_with_a_common_prefix_are_not_nested(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "--data /nowhere/mnt2 /nowhere/mnt");
 	options_deinit(&o);
@@ -551,16 +531,15 @@ static void paths_with_a_common_prefix_are_not_nested(void **state)
 	assert_true(path_is_within("/a", "/"));
 }
 
-static void a_name_that_no_node_may_have_is_refused(void **state)
+static void a_name_that_no_node_may_have_is_refused(void **)
 {
-	(void)state;
 	assert_refused("--id=-a /m", "bad id '-a': " ID_RULE);
 	assert_refused("--id=.a /m", "bad id '.a': " ID_RULE);
 }
 
 /* The options are spelled as mount(8) passes them. The test calls libfuse as
  * the mount does. */
-static void libfuse_knows_whatever_is_passed_on(void **state)
+static void libfuse_knows_whatever_is_passed_on(void **)
 {
 	static const char *const words[] = {
 		"rw",	       "ro",	       "suid",
@@ -572,7 +551,6 @@ static void libfuse_knows_whatever_is_passed_on(void **state)
 		"strictatime", "lazytime",     "allow_other",
 		"allow_root",  "auto_unmount", "default_permissions",
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(words); i++) {
 		const struct fuse_lowlevel_ops none = {.lookup = nullptr};
@@ -596,10 +574,9 @@ static void libfuse_knows_whatever_is_passed_on(void **state)
 	}
 }
 
-static void the_source_is_named_in_either_way(void **state)
+static void the_source_is_named_in_either_way(void **)
 {
 	struct options o;
-	(void)state;
 
 	GIVEN_PARSED(&o, "none /m");
 	assert_string_equal(o.source, "none");

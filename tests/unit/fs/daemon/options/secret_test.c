@@ -20,9 +20,8 @@
 static struct options o;
 static struct buffer problem;
 
-static int forget(void **state)
+static int forget(void **)
 {
-	(void)state;
 	options_deinit(&o);
 	buffer_deinit(&problem);
 	return 0;
@@ -68,21 +67,19 @@ static const char *parse_file(const char *text, mode_t mode)
 
 #define assert_says(text, part) assert_non_null(strstr(text, part))
 
-static void editors_do_not_change_a_secret(void **state)
+static void editors_do_not_change_a_secret(void **)
 {
-	(void)state;
 	assert_string_equal(parse_file("\xef\xbb\xbf " DIGITS "\r\n\n", 0600),
 			    "");
 	assert_string_equal(buffer_text(&o.secret), DIGITS);
 	assert_true(o.is_encrypted);
 }
 
-static void unfit_secret_file_is_refused(void **state)
+static void unfit_secret_file_is_refused(void **)
 {
 	static const uint16_t wide[] = u"\ufeff" DIGITS "\r\n";
 	char *padded = mem_printf("%1025s", DIGITS);
 
-	(void)state;
 	assert_says(parse_file(DIGITS, 0640), "chmod 600");
 	assert_says(parse_file(DIGITS, 0604), "chmod 600");
 	assert_says(parse_file("password\n", 0600),
@@ -95,9 +92,8 @@ static void unfit_secret_file_is_refused(void **state)
 	mem_free(padded);
 }
 
-static void invitation_gives_name_secret_and_address(void **state)
+static void invitation_gives_name_secret_and_address(void **)
 {
-	(void)state;
 	assert_string_equal(parse("--join", "web-1-" DIGITS "@[fd00::1]:7"),
 			    "");
 	assert_string_equal(o.id, "web-1");
@@ -107,7 +103,7 @@ static void invitation_gives_name_secret_and_address(void **state)
 	assert_true(o.is_encrypted);
 }
 
-static void mistakes_are_refused_without_the_secret(void **state)
+static void mistakes_are_refused_without_the_secret(void **)
 {
 	static const char *const cases[][3] = {
 		{"--join", "a-" DIGITS "0@h:1", "bad invitation"},
@@ -118,7 +114,6 @@ static void mistakes_are_refused_without_the_secret(void **state)
 		{"--secret", DIGITS, "No such file"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(cases); i++) {
 		const char *line = parse(cases[i][0], cases[i][1]);
 

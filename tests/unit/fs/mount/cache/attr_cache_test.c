@@ -31,10 +31,9 @@ uint64_t clock_ms(void)
 	return now_ms;
 }
 
-uint64_t kv_read_lease(struct kv *kv, const struct kv_cache_keys *cache_keys,
+uint64_t kv_read_lease(struct kv *, const struct kv_cache_keys *cache_keys,
 		       uint64_t since)
 {
-	(void)kv;
 	assert_int_equal(since, SINCE);
 	for (size_t i = 0; i < cache_keys->count; i++) {
 		if (cache_keys->at[i] == pending) {
@@ -44,21 +43,18 @@ uint64_t kv_read_lease(struct kv *kv, const struct kv_cache_keys *cache_keys,
 	return 1400;
 }
 
-void kv_set_cache(struct kv *kv, const struct kv_cache *set)
+void kv_set_cache(struct kv *, const struct kv_cache *set)
 {
-	(void)kv;
 	callbacks = set;
 }
 
-struct kv_reader *kv_newest(struct kv *kv)
+struct kv_reader *kv_newest(struct kv *)
 {
-	(void)kv;
 	return fixture_reader(&tree);
 }
 
-static bool on_revoke(void *context, uint64_t ino)
+static bool on_revoke(void *, uint64_t ino)
 {
-	(void)context;
 	revoked = ino;
 	if (misses > 0) {
 		misses--;
@@ -72,9 +68,8 @@ static void learn(void)
 	attr_cache_learn(cache, &file, FS_ROOT, bytes_of_text("f"));
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&tree);
 	file = fixture_attr(&tree, GIVEN_FILE(&tree, FS_ROOT, "f"));
 	name = fs_cache_key_of_name(FS_ROOT, bytes_of_text("f"));
@@ -87,9 +82,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	kernel_knows = true;
 	if (callbacks != nullptr) {
 		attr_cache_free(cache);
@@ -127,10 +121,8 @@ static bool has_revoked(void)
 }
 
 /* AC1 */
-static void a_timeout_ends_before_the_lease(void **state)
+static void a_timeout_ends_before_the_lease(void **)
 {
-	(void)state;
-
 	assert_int_equal(lookup(), 400 - ATTR_MARGIN_MS);
 	now_ms = 1399 - ATTR_MARGIN_MS;
 	assert_int_equal(getattr(&file), 1);
@@ -138,10 +130,8 @@ static void a_timeout_ends_before_the_lease(void **state)
 	assert_int_equal(lookup(), 0);
 }
 
-static void a_reply_that_was_written_late_is_revoked(void **state)
+static void a_reply_that_was_written_late_is_revoked(void **)
 {
-	(void)state;
-
 	assert_true(lookup());
 	now_ms += ATTR_MARGIN_MS;
 	attr_cache_sent(cache, file.ino, 1000);
@@ -152,9 +142,8 @@ static void a_reply_that_was_written_late_is_revoked(void **state)
 }
 
 /* AC6 */
-static void after_a_takeover_the_kernel_may_know_any_inode(void **state)
+static void after_a_takeover_the_kernel_may_know_any_inode(void **)
 {
-	(void)state;
 	attr_cache_forget(cache, file.ino, 1);
 	attr_cache_inherit(cache);
 	learn();
@@ -167,10 +156,8 @@ static void after_a_takeover_the_kernel_may_know_any_inode(void **state)
 }
 
 /* AC2 */
-static void the_inode_and_its_name_each_revoke_once(void **state)
+static void the_inode_and_its_name_each_revoke_once(void **)
 {
-	(void)state;
-
 	assert_true(lookup());
 	assert_int_equal(append(FS_CACHE_KEY_ANY_NAMED), 0);
 	assert_int_equal(append(file.ino), file.ino);
@@ -181,39 +168,31 @@ static void the_inode_and_its_name_each_revoke_once(void **state)
 	assert_true(has_revoked());
 }
 
-static void attributes_are_revoked_shortly_after_expiry_too(void **state)
+static void attributes_are_revoked_shortly_after_expiry_too(void **)
 {
-	(void)state;
-
 	assert_true(lookup());
 	now_ms = 2000;
 	assert_int_equal(append(name), file.ino);
 }
 
-static void a_pending_entry_prevents_a_timeout(void **state)
+static void a_pending_entry_prevents_a_timeout(void **)
 {
-	(void)state;
-
 	pending = file.ino;
 	assert_false(lookup() || getattr(&file));
 	pending = name;
 	assert_false(lookup() || getattr(&file));
 }
 
-static void a_file_needs_exactly_one_name(void **state)
+static void a_file_needs_exactly_one_name(void **)
 {
-	(void)state;
-
 	file.nlink = 2;
 	assert_false(lookup() || getattr(&file));
 	file.nlink = 0;
 	assert_false(getattr(&file));
 }
 
-static void no_timeout_depends_on_a_former_name(void **state)
+static void no_timeout_depends_on_a_former_name(void **)
 {
-	(void)state;
-
 	assert_int_equal(fixture_rename(&tree, FS_ROOT, "f", FS_ROOT, "g", 0),
 			 0);
 	assert_false(getattr(&file));
@@ -224,10 +203,8 @@ static void no_timeout_depends_on_a_former_name(void **state)
 	assert_true(getattr(&file));
 }
 
-static void two_timeouts_never_depend_on_one_name(void **state)
+static void two_timeouts_never_depend_on_one_name(void **)
 {
-	(void)state;
-
 	assert_true(lookup());
 	file.ino++;
 	learn();
@@ -245,20 +222,16 @@ static void GIVEN_A_MISSED_REVOCATION(void)
 	assert_false(has_revoked());
 }
 
-static void a_revocation_is_repeated_until_the_inode_is_there(void **state)
+static void a_revocation_is_repeated_until_the_inode_is_there(void **)
 {
-	(void)state;
-
 	GIVEN_A_MISSED_REVOCATION();
 	assert_false(lookup());
 	kernel_knows = true;
 	assert_true(has_revoked());
 }
 
-static void a_revocation_is_repeated_until_the_last_forget(void **state)
+static void a_revocation_is_repeated_until_the_last_forget(void **)
 {
-	(void)state;
-
 	learn();
 	GIVEN_A_MISSED_REVOCATION();
 	attr_cache_forget(cache, file.ino, 1);
@@ -268,10 +241,8 @@ static void a_revocation_is_repeated_until_the_last_forget(void **state)
 	assert_int_equal(append(name), 0);
 }
 
-static void a_revocation_is_repeated_until_the_lease_ends(void **state)
+static void a_revocation_is_repeated_until_the_lease_ends(void **)
 {
-	(void)state;
-
 	GIVEN_A_MISSED_REVOCATION();
 	now_ms = 1399;
 	assert_false(has_revoked());
@@ -289,10 +260,8 @@ static void assert_settles(void)
 	assert_true(lookup());
 }
 
-static void changed_attributes_settle_first(void **state)
+static void changed_attributes_settle_first(void **)
 {
-	(void)state;
-
 	file.mode ^= 1;
 	assert_settles();
 	file.uid++;
@@ -304,10 +273,8 @@ static void changed_attributes_settle_first(void **state)
 }
 
 /* AC8 */
-static void the_first_reply_under_another_name_has_no_timeout(void **state)
+static void the_first_reply_under_another_name_has_no_timeout(void **)
 {
-	(void)state;
-
 	learn();
 	assert_true(lookup());
 	attr_cache_learn(cache, &file, FS_ROOT, bytes_of_text("g"));
@@ -327,23 +294,20 @@ static void assert_needs_getattr(const struct fs_notification *notification)
 	assert_true(lookup());
 }
 
-static void a_possibly_stale_acl_needs_a_getattr(void **state)
+static void a_possibly_stale_acl_needs_a_getattr(void **)
 {
-	(void)state;
-
 	assert_needs_getattr(&(struct fs_notification){
 		.kind = FS_NOTIFICATION_ATTR, .ino = file.ino});
 	assert_needs_getattr(nullptr);
 }
 
-static uint64_t sleeps(pid_t caller)
+static uint64_t sleeps(pid_t)
 {
-	(void)caller;
 	return UINT64_MAX;
 }
 
 /* dentry_cache.h, NC4 */
-static void new_rights_revoke_the_directory_of_a_cached_name(void **state)
+static void new_rights_revoke_the_directory_of_a_cached_name(void **)
 {
 	struct dentry_cache *names = dentry_cache_new(nullptr, sleeps);
 	struct dentry_reply reply = {.dir = FS_ROOT,
@@ -351,7 +315,6 @@ static void new_rights_revoke_the_directory_of_a_cached_name(void **state)
 				     .since = SINCE,
 				     .caller = 100};
 	struct fs_attr root = fixture_attr(&tree, FS_ROOT);
-	(void)state;
 
 	attr_cache_set_dentry_cache(cache, names);
 	getattr(&root);
@@ -368,10 +331,8 @@ static void new_rights_revoke_the_directory_of_a_cached_name(void **state)
 	dentry_cache_free(names);
 }
 
-static void no_timeout_outlives_the_cache(void **state)
+static void no_timeout_outlives_the_cache(void **)
 {
-	(void)state;
-
 	assert_true(lookup());
 	attr_cache_free(cache);
 	assert_int_equal(revoked, file.ino);
@@ -379,10 +340,9 @@ static void no_timeout_outlives_the_cache(void **state)
 }
 
 /* AC7 */
-static void the_end_of_a_session_revokes_what_it_can_change(void **state)
+static void the_end_of_a_session_revokes_what_it_can_change(void **)
 {
 	struct fs_attr root = fixture_attr(&tree, FS_ROOT);
-	(void)state;
 
 	assert_true(lookup());
 	assert_int_equal(append(KV_CACHE_KEY_SESSION_END), 0);
@@ -400,10 +360,8 @@ static void the_end_of_a_session_revokes_what_it_can_change(void **state)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 /* The last reply may still be about to create its inode in the kernel. */
-static void a_stopping_daemon_repeats_a_missed_revocation(void **state)
+static void a_stopping_daemon_repeats_a_missed_revocation(void **)
 {
-	(void)state;
-
 	assert_true(lookup());
 	misses = 3;
 	attr_cache_free(cache);

@@ -32,10 +32,9 @@ uint64_t clock_ms(void)
 	return now_ms;
 }
 
-uint64_t kv_read_lease(struct kv *kv, const struct kv_cache_keys *cache_keys,
+uint64_t kv_read_lease(struct kv *, const struct kv_cache_keys *cache_keys,
 		       uint64_t since)
 {
-	(void)kv;
 	assert_int_equal(since, SINCE);
 	for (size_t i = 0; i < cache_keys->count; i++) {
 		if (cache_keys->at[i] == pending) {
@@ -50,9 +49,8 @@ static uint64_t progress_of(pid_t pid)
 	return pid == sleeper ? SLEEPS : progress;
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	now_ms = 1000;
 	progress = SLEEPS;
 	name = fs_cache_key_of_name(DIR_INO, bytes_of_text("f"));
@@ -64,9 +62,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	dentry_cache_free(cache);
 	return 0;
 }
@@ -127,10 +124,8 @@ static uint64_t closed_ms(void)
 }
 
 /* NC3 */
-static void only_a_name_in_constant_use_is_cached(void **state)
+static void only_a_name_in_constant_use_is_cached(void **)
 {
-	(void)state;
-
 	assert_int_equal(use(name, NAME_USES - 1), 0);
 	now_ms += NAME_GAP_MS;
 	assert_int_equal(use(name, 1), NAME_TIMEOUT_MS);
@@ -138,10 +133,8 @@ static void only_a_name_in_constant_use_is_cached(void **state)
 	assert_int_equal(use(name, 1), 0);
 }
 
-static void a_timeout_needs_the_lease_and_a_visible_caller(void **state)
+static void a_timeout_needs_the_lease_and_a_visible_caller(void **)
 {
-	(void)state;
-
 	pending = name;
 	assert_false(use(name, NAME_USES));
 	pending = 0;
@@ -151,10 +144,9 @@ static void a_timeout_needs_the_lease_and_a_visible_caller(void **state)
 }
 
 /* NC1 */
-static void a_stale_name_closes_what_has_changed_since(void **state)
+static void a_stale_name_closes_what_has_changed_since(void **)
 {
 	struct fs_attr file = {.ino = 9, .mode = S_IFREG, .version = CHANGE};
-	(void)state;
 
 	assert_true(use(name, NAME_USES));
 	change("g");
@@ -166,20 +158,16 @@ static void a_stale_name_closes_what_has_changed_since(void **state)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void an_expired_name_closes_nothing(void **state)
+static void an_expired_name_closes_nothing(void **)
 {
-	(void)state;
-
 	assert_true(use(name, NAME_USES));
 	now_ms += NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS;
 	change("f");
 	assert_int_equal(closed_ms(), 0);
 }
 
-static void a_snapshot_closes_every_directory(void **state)
+static void a_snapshot_closes_every_directory(void **)
 {
-	(void)state;
-
 	assert_true(use(name, NAME_USES));
 	dentry_cache_on_notification(cache, CHANGE, nullptr);
 	assert_true(is_closed(OTHER_INO, 1));
@@ -192,17 +180,13 @@ static void look_up_many_names(void)
 	}
 }
 
-static void a_plain_listing_caches_nothing(void **state)
+static void a_plain_listing_caches_nothing(void **)
 {
-	(void)state;
-
 	assert_false(use(DIR_INO, 10 * NAME_USES));
 }
 
-static void a_listing_caches_every_name(void **state)
+static void a_listing_caches_every_name(void **)
 {
-	(void)state;
-
 	look_up_many_names();
 	assert_int_equal(use(DIR_INO, 1), NAME_LISTING_MS);
 	change("g");
@@ -210,10 +194,8 @@ static void a_listing_caches_every_name(void **state)
 }
 
 /* NC2 */
-static void the_timeout_does_not_count_before_the_reply(void **state)
+static void the_timeout_does_not_count_before_the_reply(void **)
 {
-	(void)state;
-
 	use(name, NAME_USES - 1);
 	assert_true(grant_timeout(name));
 	change("f");
@@ -222,10 +204,9 @@ static void the_timeout_does_not_count_before_the_reply(void **state)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void an_earlier_reply_is_not_taken_for_the_next(void **state)
+static void an_earlier_reply_is_not_taken_for_the_next(void **)
 {
 	struct dentry_reply earlier;
-	(void)state;
 
 	use(name, NAME_USES - 1);
 	assert_true(grant_timeout(name));
@@ -236,10 +217,8 @@ static void an_earlier_reply_is_not_taken_for_the_next(void **state)
 	assert_int_equal(closed_ms(), 5000);
 }
 
-static void a_caller_that_asks_for_another_name_has_run(void **state)
+static void a_caller_that_asks_for_another_name_has_run(void **)
 {
-	(void)state;
-
 	progress = 70;
 	assert_true(use(name, NAME_USES));
 	assert_false(use(name + 1, 1));
@@ -248,10 +227,8 @@ static void a_caller_that_asks_for_another_name_has_run(void **state)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS - 5);
 }
 
-static void the_timeout_counts_once_the_caller_has_run(void **state)
+static void the_timeout_counts_once_the_caller_has_run(void **)
 {
-	(void)state;
-
 	progress = 70;
 	assert_true(use(name, NAME_USES));
 	change("f");
@@ -262,10 +239,8 @@ static void the_timeout_counts_once_the_caller_has_run(void **state)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void a_caller_that_never_runs_is_given_up(void **state)
+static void a_caller_that_never_runs_is_given_up(void **)
 {
-	(void)state;
-
 	progress = 70;
 	assert_true(use(name, NAME_USES));
 	change("f");
@@ -273,10 +248,8 @@ static void a_caller_that_never_runs_is_given_up(void **state)
 			 NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void every_caller_of_a_name_is_watched(void **state)
+static void every_caller_of_a_name_is_watched(void **)
 {
-	(void)state;
-
 	progress = 70;
 	assert_true(use(name, NAME_USES));
 	sleeper = ++caller;
@@ -286,10 +259,8 @@ static void every_caller_of_a_name_is_watched(void **state)
 			 NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void a_caller_does_not_displace_another(void **state)
+static void a_caller_does_not_displace_another(void **)
 {
-	(void)state;
-
 	progress = 70;
 	assert_true(use(name, NAME_USES));
 	caller += 1 << 16; /* shares its slot */
@@ -298,11 +269,10 @@ static void a_caller_does_not_displace_another(void **state)
 	assert_true(use(name, 1));
 }
 
-static void a_name_keeps_its_place_while_it_may_be_cached(void **state)
+static void a_name_keeps_its_place_while_it_may_be_cached(void **)
 {
 	const uint64_t step = 1ULL << 40; /* keys with the same slots */
 	uint64_t rival = name;
-	(void)state;
 
 	while (use(rival, NAME_USES) != 0) {
 		rival += step;
@@ -314,10 +284,8 @@ static void a_name_keeps_its_place_while_it_may_be_cached(void **state)
 	assert_true(use(rival, NAME_USES));
 }
 
-static void no_name_is_cached_for_a_while_after_a_wait(void **state)
+static void no_name_is_cached_for_a_while_after_a_wait(void **)
 {
-	(void)state;
-
 	assert_true(use(name, NAME_USES));
 	change("f");
 	now_ms += NAME_PAUSE_MS - 1;
@@ -328,10 +296,8 @@ static void no_name_is_cached_for_a_while_after_a_wait(void **state)
 }
 
 /* NC4 */
-static void new_rights_close_only_the_directory_of_the_name(void **state)
+static void new_rights_close_only_the_directory_of_the_name(void **)
 {
-	(void)state;
-
 	assert_true(use(name, NAME_USES));
 	assert_false(
 		dentry_cache_rights_change(cache, DIR_INO, bytes_of_text("g")));
@@ -343,10 +309,8 @@ static void new_rights_close_only_the_directory_of_the_name(void **state)
 	assert_true(is_closed(OTHER_INO, CHANGE));
 }
 
-static void new_rights_make_a_listing_stale(void **state)
+static void new_rights_make_a_listing_stale(void **)
 {
-	(void)state;
-
 	look_up_many_names();
 	assert_true(use(DIR_INO, 1));
 	assert_true(
@@ -367,10 +331,8 @@ static uint32_t use_slowly(uint64_t duration_ms)
 }
 
 /* NC5 */
-static void the_timeout_of_a_directory_grows_with_its_use(void **state)
+static void the_timeout_of_a_directory_grows_with_its_use(void **)
 {
-	(void)state;
-
 	is_directory = true;
 	assert_int_equal(use(name, NAME_USES - 1), 0);
 	assert_int_equal(use(name, 1), 10);
@@ -382,10 +344,8 @@ static void the_timeout_of_a_directory_grows_with_its_use(void **state)
 	assert_int_equal(closed_ms(), 50 + NAME_TICKS_MS);
 }
 
-static void a_directory_that_was_idle_begins_anew(void **state)
+static void a_directory_that_was_idle_begins_anew(void **)
 {
-	(void)state;
-
 	is_directory = true;
 	use(name, NAME_USES);
 	assert_int_equal(use_slowly(2000), 50);
@@ -395,10 +355,9 @@ static void a_directory_that_was_idle_begins_anew(void **state)
 }
 
 /* Otherwise `rm -r` of a tree in constant use would wait long for each one. */
-static void a_wait_shortens_the_timeouts_of_all_directories(void **state)
+static void a_wait_shortens_the_timeouts_of_all_directories(void **)
 {
 	uint64_t other = fs_cache_key_of_name(DIR_INO, bytes_of_text("g"));
-	(void)state;
 
 	is_directory = true;
 	use(name, NAME_USES);
@@ -413,10 +372,8 @@ static void a_wait_shortens_the_timeouts_of_all_directories(void **state)
 }
 
 /* NC6 */
-static void a_takeover_closes_every_directory(void **state)
+static void a_takeover_closes_every_directory(void **)
 {
-	(void)state;
-
 	dentry_cache_inherit(cache);
 	assert_true(is_closed(OTHER_INO, 1));
 	assert_int_equal(closed_ms(), NAME_DIRECTORY_MS + NAME_TICKS_MS);

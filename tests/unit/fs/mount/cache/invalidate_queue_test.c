@@ -31,11 +31,8 @@ static struct {
 	PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER, {}, 0, false, 0};
 static atomic_uint now_ms;
 
-void invalidate_inode(const struct invalidator *i, uint64_t ino,
-		      uint64_t version)
+void invalidate_inode(const struct invalidator *, uint64_t ino, uint64_t)
 {
-	(void)i;
-	(void)version;
 	pthread_mutex_lock(&kernel.lock);
 	kernel.inos[kernel.count++] = ino;
 	pthread_cond_broadcast(&kernel.changed);
@@ -45,10 +42,8 @@ void invalidate_inode(const struct invalidator *i, uint64_t ino,
 	pthread_mutex_unlock(&kernel.lock);
 }
 
-void invalidate_refresh_size(const struct invalidator *i, uint64_t ino,
-			     pid_t thread)
+void invalidate_refresh_size(const struct invalidator *i, uint64_t ino, pid_t)
 {
-	(void)thread;
 	invalidate_inode(i, ino, 0);
 }
 
@@ -58,9 +53,8 @@ uint64_t clock_ms(void)
 }
 
 /* The mount is soft, so no caller is examined. */
-bool caller_is_killed(pid_t pid)
+bool caller_is_killed(pid_t)
 {
-	(void)pid;
 	CHECK(false);
 }
 
@@ -69,43 +63,34 @@ pid_t caller_process(pid_t pid)
 	return pid;
 }
 
-bool caller_has_exited(pid_t process)
+bool caller_has_exited(pid_t)
 {
-	(void)process;
 	CHECK(false);
 }
 
-void mount_busy(struct mount_common *c)
+void mount_busy(struct mount_common *)
 {
-	(void)c;
 	CHECK(false);
 }
 
-void mount_done(struct mount_common *c)
+void mount_done(struct mount_common *)
 {
-	(void)c;
 	CHECK(false);
 }
 
-static void on_dropped(struct drop_waiter *r, int error)
+static void on_dropped(struct drop_waiter *, int)
 {
-	(void)error;
-	(void)r;
 	pthread_mutex_lock(&kernel.lock);
 	kernel.went_on++;
 	pthread_mutex_unlock(&kernel.lock);
 }
 
-void kv_ref(struct kv *kv, uint64_t id)
+void kv_ref(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)id;
 }
 
-void kv_unref(struct kv *kv, uint64_t id)
+void kv_unref(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)id;
 }
 
 static int setup(void **state)
@@ -292,10 +277,8 @@ static void a_change_invalidates_only_open_files(void **state)
 	assert_true(was_invalidated(7));
 }
 
-static bool any_file(void *context, uint64_t ino)
+static bool any_file(void *, uint64_t)
 {
-	(void)context;
-	(void)ino;
 	return true;
 }
 

@@ -17,9 +17,8 @@ static struct page_copies *c;
 static struct buffer data;
 static uint8_t pages[2 * PAGE_BYTES];
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	c = page_copies_new();
 	page_copies_open(c, INO, OPENED, 0);
 	memset(pages, 0, sizeof pages);
@@ -27,9 +26,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	page_copies_free(c);
 	buffer_deinit(&data);
 	return 0;
@@ -48,9 +46,8 @@ static struct page_patch compare(size_t count)
 				   bytes_of(pages, count * PAGE_BYTES), &data);
 }
 
-static void only_stored_bytes_are_written(void **state)
+static void only_stored_bytes_are_written(void **)
 {
-	(void)state;
 	fill(0, 11, true);
 	assert_true(compare(1).is_empty);
 
@@ -64,9 +61,8 @@ static void only_stored_bytes_are_written(void **state)
 	assert_int_equal(data.data[MASK_BYTES], 'L');
 }
 
-static void a_byte_can_get_its_old_value_back(void **state)
+static void a_byte_can_get_its_old_value_back(void **)
 {
-	(void)state;
 	fill(0, 11, true);
 	pages[1] = 'L';
 	page_copies_written(c, INO, 0, bytes_of(pages, PAGE_BYTES), true);
@@ -76,9 +72,8 @@ static void a_byte_can_get_its_old_value_back(void **state)
 	assert_false(compare(1).is_empty);
 }
 
-static void after_an_unknown_outcome_the_whole_page_is_written(void **state)
+static void after_an_unknown_outcome_the_whole_page_is_written(void **)
 {
-	(void)state;
 	fill(0, 11, true);
 	page_copies_written(c, INO, 0, bytes_of(pages, PAGE_BYTES), false);
 
@@ -86,9 +81,8 @@ static void after_an_unknown_outcome_the_whole_page_is_written(void **state)
 	assert_int_equal(data.size, MASK_BYTES + PAGE_BYTES);
 }
 
-static void only_changes_through_this_mount_relax_a_condition(void **state)
+static void only_changes_through_this_mount_relax_a_condition(void **)
 {
-	(void)state;
 	fill(0, 11, false);
 	page_copies_changed(c, INO, 12, true);
 	assert_int_equal(compare(1).version, 12);
@@ -105,9 +99,8 @@ static void only_changes_through_this_mount_relax_a_condition(void **state)
 	assert_int_equal(compare(1).version, 13);
 }
 
-static void pages_with_and_without_a_copy_are_separate_patches(void **state)
+static void pages_with_and_without_a_copy_are_separate_patches(void **)
 {
-	(void)state;
 	fill(0, 11, true);
 	assert_int_equal(compare(2).size, PAGE_BYTES);
 
@@ -116,9 +109,8 @@ static void pages_with_and_without_a_copy_are_separate_patches(void **state)
 	assert_int_equal(compare(2).version, OPENED);
 }
 
-static void the_oldest_copy_is_evicted(void **state)
+static void the_oldest_copy_is_evicted(void **)
 {
-	(void)state;
 	for (uint64_t page = 0; page < PAGE_COPIES_BYTES / PAGE_BYTES; page++) {
 		fill(page, 11, true);
 	}
@@ -128,9 +120,8 @@ static void the_oldest_copy_is_evicted(void **state)
 	assert_int_equal(compare(1).version, 11);
 }
 
-static void the_next_daemon_learns_of_pages_that_are_outdated(void **state)
+static void the_next_daemon_learns_of_pages_that_are_outdated(void **)
 {
-	(void)state;
 	page_copies_changed(c, INO, 11, true);
 	assert_int_equal(page_copies_valid_index(c, INO), 11);
 
@@ -142,9 +133,8 @@ static void the_next_daemon_learns_of_pages_that_are_outdated(void **state)
 	assert_int_equal(page_copies_valid_index(c, INO), 13);
 }
 
-static void a_large_file_leaves_space_for_the_pages_of_others(void **state)
+static void a_large_file_leaves_space_for_the_pages_of_others(void **)
 {
-	(void)state;
 	page_copies_open(c, INO + 1, OPENED, 0);
 	page_copies_fill(c,
 			 &(struct page_fill){.ino = INO + 1,
@@ -157,9 +147,8 @@ static void a_large_file_leaves_space_for_the_pages_of_others(void **state)
 	assert_int_equal(compare(1).version, 0);
 }
 
-static void one_user_does_not_evict_the_copies_of_another(void **state)
+static void one_user_does_not_evict_the_copies_of_another(void **)
 {
-	(void)state;
 	fill(0, 11, true);
 	page_copies_open(c, INO + 1, OPENED, 1000);
 
@@ -174,9 +163,8 @@ static void one_user_does_not_evict_the_copies_of_another(void **state)
 	assert_int_equal(compare(1).version, 0);
 }
 
-static void an_inherited_page_omits_an_unanswered_write(void **state)
+static void an_inherited_page_omits_an_unanswered_write(void **)
 {
-	(void)state;
 	page_copies_inherit(c, INO);
 	page_copies_bypass(c, INO, 1, 100, 7);
 	page_copies_bypass(c, INO, 2, PAGE_BYTES - 2, 5);
@@ -194,9 +182,8 @@ static void an_inherited_page_omits_an_unanswered_write(void **state)
 	assert_int_equal(data.size, MASK_BYTES + PAGE_BYTES);
 }
 
-static void a_page_in_doubt_undoes_no_write_of_this_mount(void **state)
+static void a_page_in_doubt_undoes_no_write_of_this_mount(void **)
 {
-	(void)state;
 	fill(0, 11, true);
 	pages[1] = 'L';
 	page_copies_doubt(c, INO);

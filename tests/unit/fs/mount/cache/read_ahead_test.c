@@ -44,13 +44,12 @@ static uint8_t byte_at(const struct fs_attr *attr, uint64_t offset)
 	return (uint8_t)(offset % 251 + attr->ino + 7 * attr->version);
 }
 
-static int load(void *context, uint64_t ino, uint64_t offset,
-		struct buffer *out, struct fs_attr *attr)
+static int load(void *, uint64_t ino, uint64_t offset, struct buffer *out,
+		struct fs_attr *attr)
 {
 	size_t size = MIN(MIB, stored_size - offset);
 	uint8_t *content = buffer_reserve(out, size);
 
-	(void)context;
 	*attr = (struct fs_attr){.ino = ino, .version = stored_version};
 	for (size_t i = 0; i < size; i++) {
 		content[i] = byte_at(attr, offset + i);
@@ -130,11 +129,10 @@ static unsigned loads_in_the_end(void)
 	return loads;
 }
 
-static void each_piece_after_the_first_two_is_loaded_once(void **state)
+static void each_piece_after_the_first_two_is_loaded_once(void **)
 {
 	const size_t sizes[] = {128 << 10, MIB};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(sizes); i++) {
 		struct reader r;
 
@@ -147,11 +145,10 @@ static void each_piece_after_the_first_two_is_loaded_once(void **state)
 	}
 }
 
-static void a_read_may_lie_in_two_pieces(void **state)
+static void a_read_may_lie_in_two_pieces(void **)
 {
 	struct reader r;
 
-	(void)state;
 	GIVEN_FILES_OF(12000000);
 	r = reader_of(2);
 	read_up_to(&r, 5000000, 1000000);
@@ -159,11 +156,10 @@ static void a_read_may_lie_in_two_pieces(void **state)
 	read_ahead_free(ahead);
 }
 
-static void pieces_of_an_older_version_are_not_served(void **state)
+static void pieces_of_an_older_version_are_not_served(void **)
 {
 	struct reader r;
 
-	(void)state;
 	GIVEN_FILES_OF(20 * MIB);
 	r = reader_of(2);
 	assert_int_equal(read_up_to(&r, 3 * MIB, MIB), MIB);
@@ -172,11 +168,10 @@ static void pieces_of_an_older_version_are_not_served(void **state)
 	read_ahead_free(ahead);
 }
 
-static void pieces_of_a_newer_version_are_not_served(void **state)
+static void pieces_of_a_newer_version_are_not_served(void **)
 {
 	struct reader r;
 
-	(void)state;
 	GIVEN_FILES_OF(3 * MIB);
 	r = reader_of(2);
 	stored_version = 2;
@@ -184,11 +179,10 @@ static void pieces_of_a_newer_version_are_not_served(void **state)
 	assert_int_equal(loads_in_the_end(), 1);
 }
 
-static void a_failed_load_is_left_to_the_reader(void **state)
+static void a_failed_load_is_left_to_the_reader(void **)
 {
 	struct reader r;
 
-	(void)state;
 	GIVEN_FILES_OF(5 * MIB);
 	r = reader_of(2);
 	load_error = -EIO;
@@ -196,11 +190,10 @@ static void a_failed_load_is_left_to_the_reader(void **state)
 	read_ahead_free(ahead);
 }
 
-static void random_reads_and_changing_files_load_nothing(void **state)
+static void random_reads_and_changing_files_load_nothing(void **)
 {
 	struct reader jumping, changing;
 
-	(void)state;
 	GIVEN_FILES_OF(100 * MIB);
 	jumping = reader_of(2);
 	changing = reader_of(3);
@@ -223,11 +216,10 @@ static void fill_all_pieces(struct reader *readers)
 	}
 }
 
-static void pieces_are_taken_only_from_readers_that_have_stopped(void **state)
+static void pieces_are_taken_only_from_readers_that_have_stopped(void **)
 {
 	struct reader readers[READ_AHEAD_PIECES], late;
 
-	(void)state;
 	GIVEN_FILES_OF(3 * MIB);
 	fill_all_pieces(readers);
 	late = reader_of(2);
@@ -264,9 +256,8 @@ static unsigned loads_after_many_reads(uint64_t ino)
 	return loads_to_read(ino);
 }
 
-static void a_file_that_is_read_seldom_is_not_kept(void **state)
+static void a_file_that_is_read_seldom_is_not_kept(void **)
 {
-	(void)state;
 	GIVEN_KEPT_FILES_OF(6 * MIB, 6 * MIB);
 	for (int i = 0; i < 3; i++) {
 		assert_int_equal(loads_to_read(2), 4);
@@ -276,11 +267,10 @@ static void a_file_that_is_read_seldom_is_not_kept(void **state)
 	read_ahead_free(ahead);
 }
 
-static void each_further_read_of_a_version_keeps_a_quarter(void **state)
+static void each_further_read_of_a_version_keeps_a_quarter(void **)
 {
 	const unsigned load_counts[] = {8, 8, 6, 4, 2, 0, 0};
 
-	(void)state;
 	GIVEN_KEPT_FILES_OF(10 * MIB - 5, 10 * MIB);
 	for (; stored_version <= 3; stored_version++) {
 		for (size_t i = 0; i < COUNT_OF(load_counts); i++) {
@@ -290,17 +280,15 @@ static void each_further_read_of_a_version_keeps_a_quarter(void **state)
 	read_ahead_free(ahead);
 }
 
-static void a_file_that_does_not_fit_is_not_kept(void **state)
+static void a_file_that_does_not_fit_is_not_kept(void **)
 {
-	(void)state;
 	GIVEN_KEPT_FILES_OF(6 * MIB + 1, 6 * MIB);
 	assert_int_equal(loads_after_many_reads(2), 5);
 	read_ahead_free(ahead);
 }
 
-static void only_idle_pieces_are_displaced(void **state)
+static void only_idle_pieces_are_displaced(void **)
 {
-	(void)state;
 	GIVEN_KEPT_FILES_OF(4 * MIB, 4 * MIB);
 	for (uint64_t ino = 2; ino <= 5; ino++) {
 		assert_int_equal(loads_after_many_reads(ino), ino <= 3 ? 0 : 2);
@@ -321,12 +309,11 @@ static bool is_mapped(void *memory)
 	return msync(memory, MIB, MS_ASYNC) == 0;
 }
 
-static void memory_stays_only_while_it_is_lent_or_wanted(void **state)
+static void memory_stays_only_while_it_is_lent_or_wanted(void **)
 {
 	struct read_loan loan;
 	struct reader r;
 
-	(void)state;
 	GIVEN_KEPT_FILES_OF(3 * MIB, 3 * MIB);
 	r = reader_of(2);
 	assert_int_equal(loads_after_many_reads(2), 0);
@@ -342,11 +329,10 @@ static void memory_stays_only_while_it_is_lent_or_wanted(void **state)
 	read_ahead_free(ahead);
 }
 
-static void memory_is_returned_without_a_further_call(void **state)
+static void memory_is_returned_without_a_further_call(void **)
 {
 	struct reader r;
 
-	(void)state;
 	GIVEN_KEPT_FILES_OF(3 * MIB, 3 * MIB);
 	assert_int_equal(loads_after_many_reads(2), 0);
 	r = reader_of(2);

@@ -103,18 +103,16 @@ static void end_chain(void)
 	}
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	takeover_state = takeover_state_create();
 	table = enrollments_new(takeover_state);
 	reads = fatal_read = slow_read = failing_read = 0;
 	return prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	end_chain();
 	enrollments_free(table);
 	takeover_state_close(takeover_state);
@@ -145,9 +143,8 @@ static uint64_t locks_of(pid_t process)
 	return locks_as(process, USER);
 }
 
-static void a_lock_covers_descendants_that_are_not_enrolled(void **state)
+static void a_lock_covers_descendants_that_are_not_enrolled(void **)
 {
-	(void)state;
 	start_chain(6);
 	OK(enroll(chain[1], 1));
 	OK(enroll(chain[2], 1));
@@ -164,9 +161,8 @@ static void a_lock_covers_descendants_that_are_not_enrolled(void **state)
 	assert_int_equal(locks_of(chain[5]), 2);
 }
 
-static void an_ancestor_may_exit_at_any_read(void **state)
+static void an_ancestor_may_exit_at_any_read(void **)
 {
-	(void)state;
 	/* The caller has another user, so EN3 cannot hide a search that fails. */
 	OK(enrollments_add(table, (struct fs_run_lock){9, 1}, getpid(), 0));
 	for (victim = 0; victim < 3; victim++) {
@@ -180,11 +176,10 @@ static void an_ancestor_may_exit_at_any_read(void **state)
 	}
 }
 
-static void a_caller_that_cannot_be_traced_has_its_users_locks(void **state)
+static void a_caller_that_cannot_be_traced_has_its_users_locks(void **)
 {
 	pid_t gone;
 
-	(void)state;
 	start_chain(LENGTH_MAX);
 	OK(enroll(chain[1], 1));
 	gone = chain[0];
@@ -196,12 +191,11 @@ static void a_caller_that_cannot_be_traced_has_its_users_locks(void **state)
 	assert_int_equal(enroll(0, 2), ESRCH);
 }
 
-static void a_search_without_descriptors_fails_safe(void **state)
+static void a_search_without_descriptors_fails_safe(void **)
 {
 	struct rlimit limit;
 	uint64_t locks;
 
-	(void)state;
 	start_chain(2);
 	OK(enroll(chain[0], 1));
 	OK(getrlimit(RLIMIT_NOFILE, &limit));
@@ -218,9 +212,8 @@ static unsigned reads_for(pid_t process)
 	return reads;
 }
 
-static void the_reads_of_proc_are_few(void **state)
+static void the_reads_of_proc_are_few(void **)
 {
-	(void)state;
 	start_chain(23);
 	assert_int_equal(reads_for(chain[20]), 0);
 
@@ -237,9 +230,8 @@ static void the_reads_of_proc_are_few(void **state)
 	assert_int_equal(reads_for(chain[20]), 0);
 }
 
-static void runs_nest_eight_deep(void **state)
+static void runs_nest_eight_deep(void **)
 {
-	(void)state;
 	start_chain(10);
 	for (size_t i = 0; i < 8; i++) {
 		OK(enroll(chain[i], i + 1));
@@ -249,9 +241,8 @@ static void runs_nest_eight_deep(void **state)
 	assert_int_equal(locks_of(chain[9]), 87654321);
 }
 
-static void a_user_cannot_take_all_enrollments(void **state)
+static void a_user_cannot_take_all_enrollments(void **)
 {
-	(void)state;
 	holding_set_limits(HOLDING_ENROLLMENTS,
 			   (struct holding_limits){2, 2, 1});
 	start_chain(1);
@@ -265,11 +256,10 @@ static void a_user_cannot_take_all_enrollments(void **state)
 	OK(enroll(chain[0], 3));
 }
 
-static void a_daemon_with_few_descriptors_takes_fewer(void **state)
+static void a_daemon_with_few_descriptors_takes_fewer(void **)
 {
 	struct rlimit limit;
 
-	(void)state;
 	OK(getrlimit(RLIMIT_NOFILE, &limit));
 	OK(setrlimit(RLIMIT_NOFILE, &(struct rlimit){1024, limit.rlim_max}));
 	enrollments_free(enrollments_new(nullptr));
@@ -277,10 +267,8 @@ static void a_daemon_with_few_descriptors_takes_fewer(void **state)
 	assert_int_equal(holding_use(HOLDING_ENROLLMENTS).limits.user_max, 64);
 }
 
-static void
-the_next_daemon_has_the_enrollments_that_have_not_ended(void **state)
+static void the_next_daemon_has_the_enrollments_that_have_not_ended(void **)
 {
-	(void)state;
 	start_chain(4);
 	for (size_t i = 0; i < 3; i++) {
 		OK(enroll(chain[i], i + 1));
@@ -293,12 +281,11 @@ the_next_daemon_has_the_enrollments_that_have_not_ended(void **state)
 }
 
 /* The enrollment takes the last descriptor, so none is left to identify its process. */
-static void a_process_that_cannot_be_identified_stays_enrolled(void **state)
+static void a_process_that_cannot_be_identified_stays_enrolled(void **)
 {
 	struct rlimit limit;
 	int last;
 
-	(void)state;
 	start_chain(2);
 	OK(enroll(chain[0], 1));
 	enrollments_free(table);
@@ -312,11 +299,10 @@ static void a_process_that_cannot_be_identified_stays_enrolled(void **state)
 	assert_int_equal(locks_of(chain[1]), 1);
 }
 
-static void a_process_that_cannot_be_opened_stays_enrolled(void **state)
+static void a_process_that_cannot_be_opened_stays_enrolled(void **)
 {
 	struct rlimit limit;
 
-	(void)state;
 	start_chain(2);
 	OK(enroll(chain[0], 1));
 	enrollments_free(table);
@@ -330,9 +316,8 @@ static void a_process_that_cannot_be_opened_stays_enrolled(void **state)
 	assert_int_equal(locks_of(chain[1]), 0);
 }
 
-static void a_process_that_cannot_be_read_stays_enrolled(void **state)
+static void a_process_that_cannot_be_read_stays_enrolled(void **)
 {
-	(void)state;
 	start_chain(2);
 	OK(enroll(chain[0], 1));
 	assert_int_equal(locks_of(chain[1]), 1);
@@ -340,7 +325,7 @@ static void a_process_that_cannot_be_read_stays_enrolled(void **state)
 	assert_int_equal(locks_of(chain[1]), 1);
 }
 
-static void another_process_with_the_same_number_is_not_enrolled(void **state)
+static void another_process_with_the_same_number_is_not_enrolled(void **)
 {
 	uint32_t slot = 0;
 	struct {
@@ -348,7 +333,6 @@ static void another_process_with_the_same_number_is_not_enrolled(void **state)
 		uint64_t identity;
 	} *record;
 
-	(void)state;
 	start_chain(2);
 	OK(enroll(chain[0], 1));
 	enrollments_free(table);
@@ -359,12 +343,10 @@ static void another_process_with_the_same_number_is_not_enrolled(void **state)
 	assert_int_equal(locks_of(chain[1]), 0);
 }
 
-static void
-a_caller_that_exits_during_its_enrollment_holds_nothing(void **state)
+static void a_caller_that_exits_during_its_enrollment_holds_nothing(void **)
 {
 	int error = ESRCH;
 
-	(void)state;
 	victim = 0;
 	for (unsigned at = 1; error != 0; at++) {
 		start_chain(1);
@@ -382,9 +364,8 @@ static void enroll_too(void)
 	OK(enroll(chain[0], 1));
 }
 
-static void two_threads_enroll_their_process_once(void **state)
+static void two_threads_enroll_their_process_once(void **)
 {
-	(void)state;
 	start_chain(1);
 	meanwhile = enroll_too;
 	for (unsigned at = 1; reads >= slow_read; at++) {
@@ -401,9 +382,8 @@ static void search_and_end_the_inner_run(void)
 	assert_true(enrollments_end(table, 2));
 }
 
-static void a_slow_read_holds_nobody_up(void **state)
+static void a_slow_read_holds_nobody_up(void **)
 {
-	(void)state;
 	start_chain(4);
 	OK(enroll(chain[0], 1));
 	meanwhile = search_and_end_the_inner_run;

@@ -10,7 +10,7 @@
 
 #include "fs/mount/handle/database_files.h"
 
-static void names_tell_the_kind(void **state)
+static void names_tell_the_kind(void **)
 {
 	static const struct {
 		const char *name;
@@ -28,7 +28,6 @@ static void names_tell_the_kind(void **state)
 		{"a.lock", DATABASE_NONE},
 		{"a-shm.bak", DATABASE_NONE},
 	};
-	(void)state;
 
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		assert_int_equal(database_file_of(bytes_of_text(all[i].name)),
@@ -36,9 +35,8 @@ static void names_tell_the_kind(void **state)
 	}
 }
 
-static void a_journal_names_its_database(void **state)
+static void a_journal_names_its_database(void **)
 {
-	(void)state;
 	assert_true(
 		bytes_equal(database_file_sqlite_name(bytes_of_text("a-b-wal")),
 			    bytes_of_text("a-b")));
@@ -46,10 +44,9 @@ static void a_journal_names_its_database(void **state)
 				bytes_of_text("a-b")));
 }
 
-static void lock_mdb_fences_only_data_mdb(void **state)
+static void lock_mdb_fences_only_data_mdb(void **)
 {
 	struct buffer source = {};
-	(void)state;
 
 	assert_true(database_file_fence_source(bytes_of_text("data.mdb"), 2,
 					       &source));

@@ -31,11 +31,10 @@ static struct generated_file *GIVEN_FILE(struct generated_files *t,
 	return text;
 }
 
-static void a_node_keeps_its_content(void **state)
+static void a_node_keeps_its_content(void **)
 {
 	struct generated_files t;
 	struct generated_file *old;
-	(void)state;
 
 	generated_files_init(&t, nullptr);
 	old = GIVEN_FILE(&t, 7, "old");
@@ -47,11 +46,10 @@ static void a_node_keeps_its_content(void **state)
 	generated_files_deinit(&t);
 }
 
-static void one_that_is_too_old_is_not_used(void **state)
+static void one_that_is_too_old_is_not_used(void **)
 {
 	struct generated_files t;
 	struct generated_file *text;
-	(void)state;
 
 	generated_files_init(&t, nullptr);
 	text = GIVEN_FILE(&t, 7, "old");
@@ -61,11 +59,10 @@ static void one_that_is_too_old_is_not_used(void **state)
 	generated_files_deinit(&t);
 }
 
-static void the_unused_are_bounded_and_the_used_stay(void **state)
+static void the_unused_are_bounded_and_the_used_stay(void **)
 {
 	struct generated_files t;
 	struct generated_file *used;
-	(void)state;
 
 	generated_files_init(&t, nullptr);
 	used = GIVEN_FILE(&t, 1, "used");
@@ -80,10 +77,9 @@ static void the_unused_are_bounded_and_the_used_stay(void **state)
 	generated_files_deinit(&t);
 }
 
-static void an_open_file_counts_as_a_page_of_any_size(void **state)
+static void an_open_file_counts_as_a_page_of_any_size(void **)
 {
 	struct generated_files t;
-	(void)state;
 
 	holding_set_limits(HOLDING_STATUS_BYTES,
 			   (struct holding_limits){.max = 1 << 20});

@@ -58,9 +58,8 @@ static void an_unlock(void)
 	(void)handles_has_writer(&m->handles, INO);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	assert_true(++m < mounts + COUNT_OF(mounts));
 	expected = nullptr;
 	GIVEN_MOUNT(m);
@@ -72,95 +71,82 @@ static int set_up(void **state)
 	return 0;
 }
 
-static void a_miscounted_handle_is_found(void **state)
+static void a_miscounted_handle_is_found(void **)
 {
-	(void)state;
 	inode->opens++;
 	THEN_IS_BROKEN(the_table, "opens == inode->opens");
 }
 
-static void a_version_of_pages_that_falls_is_found(void **state)
+static void a_version_of_pages_that_falls_is_found(void **)
 {
-	(void)state;
 	inode->pages_version--;
 	THEN_IS_BROKEN(the_table, "checked_version");
 }
 
-static void a_drop_of_fills_that_are_yet_to_come_is_found(void **state)
+static void a_drop_of_fills_that_are_yet_to_come_is_found(void **)
 {
-	(void)state;
 	inode->dropped = 1;
 	THEN_IS_BROKEN(the_table, "h->fills");
 }
 
-static void a_truncation_outside_its_list_is_found(void **state)
+static void a_truncation_outside_its_list_is_found(void **)
 {
-	(void)state;
 	truncate_state_open(&plain->trunc);
 	THEN_IS_BROKEN(the_table, "count == 0");
 }
 
-static void an_illegal_transition_is_found(void **state)
+static void an_illegal_transition_is_found(void **)
 {
-	(void)state;
 	truncating->trunc.state = TRUNC_AGAIN;
 	THEN_IS_BROKEN(the_table, "next_states");
 }
 
-static void a_truncation_that_would_wait_for_ever_is_found(void **state)
+static void a_truncation_that_would_wait_for_ever_is_found(void **)
 {
-	(void)state;
 	handles_timer_remove(&m->handles, truncating);
 	THEN_IS_BROKEN(the_table, "timer.is_set");
 }
 
-static void a_truncation_that_no_write_serves_is_found(void **state)
+static void a_truncation_that_no_write_serves_is_found(void **)
 {
-	(void)state;
 	truncate_state_serve(&truncating->trunc);
 	truncating->deferred.served_by = plain;
 	THEN_IS_BROKEN(the_table, "served_by");
 }
 
-static void two_writes_that_carry_at_once_are_found(void **state)
+static void two_writes_that_carry_at_once_are_found(void **)
 {
-	(void)state;
 	truncate_order_open(m, plain);
 	assert_true(truncate_state_carry(&plain->trunc));
 	assert_true(truncate_state_carry(&truncating->trunc));
 	THEN_IS_BROKEN(the_table, "carried <= 1");
 }
 
-static void a_request_that_nobody_will_wake_is_found(void **state)
+static void a_request_that_nobody_will_wake_is_found(void **)
 {
-	(void)state;
 	STAILQ_INSERT_TAIL(&inode->waiters, &waiter, queue);
 	THEN_IS_BROKEN(the_table, "waiters");
 }
 
-static void a_change_beside_a_truncation_in_flight_is_found(void **state)
+static void a_change_beside_a_truncation_in_flight_is_found(void **)
 {
-	(void)state;
 	truncate_state_send(&truncating->trunc);
 	THEN_IS_BROKEN(a_change, "is_busy");
 }
 
-static void a_change_before_an_owed_truncation_is_found(void **state)
+static void a_change_before_an_owed_truncation_is_found(void **)
 {
-	(void)state;
 	THEN_IS_BROKEN(a_change, "TRUNC_PENDING");
 }
 
-static void a_change_that_could_be_erased_later_is_found(void **state)
+static void a_change_that_could_be_erased_later_is_found(void **)
 {
-	(void)state;
 	truncating->trunc.state = TRUNC_REFUSED;
 	THEN_IS_BROKEN(a_change, "t == own");
 }
 
-static void only_sanitized_builds_check_at_each_unlock(void **state)
+static void only_sanitized_builds_check_at_each_unlock(void **)
 {
-	(void)state;
 	inode->opens++;
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 	THEN_IS_BROKEN(an_unlock, "opens == inode->opens");

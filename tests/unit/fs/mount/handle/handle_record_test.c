@@ -141,11 +141,10 @@ static const struct handle *take_over(struct handle *handle)
 	return LIST_FIRST(&h->all);
 }
 
-static void each_field_has_a_fate(void **state)
+static void each_field_has_a_fate(void **)
 {
 	struct handle handle;
 
-	(void)state;
 	FIELDS_FILL(&handle);
 	fields_assert_complete(fields, COUNT_OF(fields), &handle,
 			       sizeof handle);
@@ -162,11 +161,10 @@ static void the_fields_of_a_directory_meet_their_fates(void **state)
 			       take_over(d));
 }
 
-static void a_file_stays_open_only_for_writing(void **state)
+static void a_file_stays_open_only_for_writing(void **)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 
-	(void)state;
 	f->may_map = false;
 	f->is_write_only = true;
 	fields_assert_restored(fields + DIRECTORY_FIELDS, 1, f, &cautious,
@@ -203,12 +201,11 @@ static void the_fields_of_a_file_meet_their_fates(void **state)
 			       take_over(f));
 }
 
-static void all_sharers_are_saved_unless_they_are_gone(void **state)
+static void all_sharers_are_saved_unless_they_are_gone(void **)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 	const struct handle *after;
 
-	(void)state;
 	handle_add_sharer(h, f, 1, true);
 	for (pid_t i = 0; i < 1000; i++) {
 		handle_add_sharer(h, f, GONE + i, true);
@@ -221,12 +218,11 @@ static void all_sharers_are_saved_unless_they_are_gone(void **state)
 }
 
 /* As release 0.5.0 leaves it. */
-static void a_shared_handle_without_a_list_may_be_anybodys(void **state)
+static void a_shared_handle_without_a_list_may_be_anybodys(void **)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 	const struct handle *after;
 
-	(void)state;
 	f->process = 1;
 	f->is_shared = true;
 	after = take_over(f);
@@ -236,12 +232,11 @@ static void a_shared_handle_without_a_list_may_be_anybodys(void **state)
 }
 
 /* As release 0.4.0 leaves a file that was created. */
-static void a_handle_without_an_opener_belongs_to_its_process(void **state)
+static void a_handle_without_an_opener_belongs_to_its_process(void **)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 	const struct handle *after;
 
-	(void)state;
 	f->opening.caller = 0;
 	f->is_shared = true;
 	after = take_over(f);

@@ -66,9 +66,8 @@ static void open_truncating(uint64_t id)
 	truncate_order_open(m, handles_get(&m->handles, id));
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	start(takeover_state_create());
 	open_truncating(ID);
 	return 0;
@@ -94,9 +93,8 @@ static void write_until(enum kv_outcome outcome)
 	pending_new_saved_result(&request.pending, 0)->outcome = outcome;
 }
 
-static void a_deferred_truncation_goes_on_waiting_for_its_write(void **state)
+static void a_deferred_truncation_goes_on_waiting_for_its_write(void **)
 {
-	(void)state;
 	WHEN_TAKEN_OVER();
 	write_until(KV_APPLIED);
 	THEN_TRUNCATIONS_FOLLOW(0);
@@ -104,9 +102,8 @@ static void a_deferred_truncation_goes_on_waiting_for_its_write(void **state)
 			 DATABASE_SQLITE_JOURNAL);
 }
 
-static void an_applied_write_has_done_all_truncations(void **state)
+static void an_applied_write_has_done_all_truncations(void **)
 {
-	(void)state;
 	open_truncating(OTHER_ID);
 	write_until(KV_APPLIED);
 	WHEN_TAKEN_OVER();
@@ -116,35 +113,31 @@ static void an_applied_write_has_done_all_truncations(void **state)
 			 TRUNC_NONE);
 }
 
-static void a_write_that_was_not_applied_leaves_them_owed(void **state)
+static void a_write_that_was_not_applied_leaves_them_owed(void **)
 {
-	(void)state;
 	open_truncating(OTHER_ID);
 	write_until(KV_NOT_APPLIED);
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(2);
 }
 
-static void a_write_with_an_unknown_outcome_is_not_erased(void **state)
+static void a_write_with_an_unknown_outcome_is_not_erased(void **)
 {
-	(void)state;
 	write_until(KV_UNKNOWN);
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(0);
 }
 
-static void the_lost_truncation_of_a_closed_file_is_sent_again(void **state)
+static void the_lost_truncation_of_a_closed_file_is_sent_again(void **)
 {
-	(void)state;
 	truncate_order_close(m, handles_get(&m->handles, ID));
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(1);
 	assert_null(handles_get(&m->handles, ID));
 }
 
-static void an_applied_truncation_is_not_sent_again(void **state)
+static void an_applied_truncation_is_not_sent_again(void **)
 {
-	(void)state;
 	truncate_order_close(m, handles_get(&m->handles, ID));
 	proposed[proposed_count - 1].saved_result->outcome = KV_APPLIED;
 	WHEN_TAKEN_OVER();
@@ -152,54 +145,48 @@ static void an_applied_truncation_is_not_sent_again(void **state)
 	assert_null(handles_find(&m->handles, INO));
 }
 
-static void an_unanswered_open_leaves_no_handle(void **state)
+static void an_unanswered_open_leaves_no_handle(void **)
 {
-	(void)state;
 	(void)arrive(FUSE_CREATE, ID);
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(0);
 	assert_null(handles_find(&m->handles, INO));
 }
 
-static void an_unanswered_setattr_is_recognised_again(void **state)
+static void an_unanswered_setattr_is_recognised_again(void **)
 {
-	(void)state;
 	arrive(FUSE_SETATTR, 30)->pending.record->opens = ID;
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(0);
 	assert_true(handles_is_opening(&m->handles, INO, OPENER));
 }
 
-static void a_replayed_flush_counts_once(void **state)
+static void a_replayed_flush_counts_once(void **)
 {
-	(void)state;
 	assert_false(truncate_order_count_flush(arrive(FUSE_FLUSH, 30)));
 	WHEN_TAKEN_OVER();
 	assert_false(truncate_order_count_flush(arrive(FUSE_FLUSH, 30)));
 	assert_true(truncate_order_count_flush(arrive(FUSE_FLUSH, 32)));
 }
 
-static void the_next_daemon_knows_what_the_open_saw(void **state)
+static void the_next_daemon_knows_what_the_open_saw(void **)
 {
-	(void)state;
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(1);
 	assert_int_equal(proposed[proposed_count - 1].op.version, SEEN_VERSION);
 	assert_int_equal(proposed[proposed_count - 1].op.size, SEEN_SIZE);
 }
 
-static void a_truncation_with_an_unknown_outcome_is_sent_again(void **state)
+static void a_truncation_with_an_unknown_outcome_is_sent_again(void **)
 {
-	(void)state;
 	truncate_order_close(m, handles_get(&m->handles, ID));
 	proposed[proposed_count - 1].saved_result->outcome = KV_UNKNOWN;
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(1);
 }
 
-static void a_write_that_the_holder_failed_leaves_the_content(void **state)
+static void a_write_that_the_holder_failed_leaves_the_content(void **)
 {
-	(void)state;
 	restore();
 	handles_refuse_write(&m->handles, ID, 3);
 	WHEN_TAKEN_OVER();
@@ -209,9 +196,8 @@ static void a_write_that_the_holder_failed_leaves_the_content(void **state)
 	THEN_TRUNCATIONS_FOLLOW(0);
 }
 
-static void a_daemon_that_has_left_sends_no_truncation(void **state)
+static void a_daemon_that_has_left_sends_no_truncation(void **)
 {
-	(void)state;
 	proposed_before = proposed_count;
 	takeover_state_freeze(m->config.takeover_state);
 	THEN_TRUNCATIONS_FOLLOW(0);
@@ -232,11 +218,10 @@ static void THEN_THE_FLAGS_ARE(struct handle *handle, uint8_t expected)
 }
 
 /* Daemons and holders of other releases read them. */
-static void the_stored_flags_keep_their_bits(void **state)
+static void the_stored_flags_keep_their_bits(void **)
 {
 	struct handle *handle = handles_get(&m->handles, ID);
 
-	(void)state;
 	THEN_THE_FLAGS_ARE(handle, 0x14); /* has written, cannot map */
 	handle->may_map = true;
 	THEN_THE_FLAGS_ARE(handle, 0x10);
@@ -251,12 +236,11 @@ static void the_stored_flags_keep_their_bits(void **state)
 	THEN_THE_FLAGS_ARE(handles_get(&m->handles, ID), 0x7a);
 }
 
-static void a_refused_write_leaves_the_truncation_owed(void **state)
+static void a_refused_write_leaves_the_truncation_owed(void **)
 {
 	struct kv_saved_result *saved;
 	struct buffer result = {};
 
-	(void)state;
 	write_until(KV_APPLIED);
 	saved = &request.pending.record->saved_result;
 	fs_result_encode(&(struct fs_result){.error = ENOSPC}, &result);
@@ -292,12 +276,11 @@ static void THEN_DEPENDENT_RECORDS_EXIST(bool expected)
 	}
 }
 
-static void a_crash_while_a_handle_is_freed_leaves_no_record(void **state)
+static void a_crash_while_a_handle_is_freed_leaves_no_record(void **)
 {
 	struct handle *handle = handles_get(&m->handles, ID);
 	struct fs_caller_fence fence = {.count = 1, .locks = {{9, 1}}};
 
-	(void)state;
 	(void)GIVEN_MEMORY();
 	assert_true(handle_fence_add(&m->handles, handle, ID, HANDLE_FENCE_MAPS,
 				     &fence, 0));
@@ -344,22 +327,20 @@ static void THEN_THE_PAGES_ARE(const char expected[6])
 	buffer_deinit(&content);
 }
 
-static void a_write_changes_only_the_kept_pages_of_a_memory(void **state)
+static void a_write_changes_only_the_kept_pages_of_a_memory(void **)
 {
 	struct database_memory *d = GIVEN_MEMORY();
 
-	(void)state;
 	write_back(d, 1, 'a', PAGE_BYTES);
 	database_memory_update(d, PAGE_BYTES - 1, bytes_of_text("12"));
 	database_memory_update(d, 2 * PAGE_BYTES - 1, bytes_of_text("34"));
 	THEN_THE_PAGES_ARE("..23..");
 }
 
-static void truncated_memory_does_not_come_back(void **state)
+static void truncated_memory_does_not_come_back(void **)
 {
 	struct database_memory *d = GIVEN_MEMORY();
 
-	(void)state;
 	write_back(d, 0, 'a', PAGE_BYTES);
 	write_back(d, 1, 'a', PAGE_BYTES);
 	database_memory_cut(d, 3);

@@ -13,17 +13,13 @@
 
 static int holds;
 
-void kv_ref(struct kv *kv, uint64_t id)
+void kv_ref(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)id;
 	holds++;
 }
 
-void kv_unref(struct kv *kv, uint64_t id)
+void kv_unref(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)id;
 	holds--;
 }
 
@@ -33,12 +29,11 @@ static void GIVEN_HANDLES(struct handles *h)
 	handles_init(h, nullptr, nullptr);
 }
 
-static void an_inode_is_held_from_first_open_to_last_close(void **state)
+static void an_inode_is_held_from_first_open_to_last_close(void **)
 {
 	struct handles h;
 	struct handle *a;
 	struct handle *b;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	a = handle_new(&h, 7, false, 1);
@@ -52,10 +47,9 @@ static void an_inode_is_held_from_first_open_to_last_close(void **state)
 	handles_deinit(&h);
 }
 
-static void what_is_open_at_the_end_is_released(void **state)
+static void what_is_open_at_the_end_is_released(void **)
 {
 	struct handles h;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	assert_non_null(handle_new(&h, 7, false, 1));
@@ -80,11 +74,10 @@ static void drop(struct handles *h, uint64_t version)
 	handles_dropped(h, 7, version, fills, 0);
 }
 
-static void without_pages_nothing_is_dropped(void **state)
+static void without_pages_nothing_is_dropped(void **)
 {
 	struct handles h;
 	uint64_t fills;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	assert_non_null(handle_new(&h, 7, false, 1));
@@ -95,10 +88,9 @@ static void without_pages_nothing_is_dropped(void **state)
 	handles_deinit(&h);
 }
 
-static void a_newer_version_needs_a_drop_until_it_was_made(void **state)
+static void a_newer_version_needs_a_drop_until_it_was_made(void **)
 {
 	struct handles h;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	assert_non_null(handle_new(&h, 7, false, 1));
@@ -115,11 +107,10 @@ static void a_newer_version_needs_a_drop_until_it_was_made(void **state)
 }
 
 /* The read may have filled its pages after the drop had passed them. */
-static void a_read_beside_a_drop_needs_another(void **state)
+static void a_read_beside_a_drop_needs_another(void **)
 {
 	struct handles h;
 	uint64_t fills;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	assert_non_null(handle_new(&h, 7, false, 1));
@@ -132,12 +123,11 @@ static void a_read_beside_a_drop_needs_another(void **state)
 	handles_deinit(&h);
 }
 
-static void a_drop_of_an_earlier_open_counts_for_no_later_page(void **state)
+static void a_drop_of_an_earlier_open_counts_for_no_later_page(void **)
 {
 	struct handles h;
 	struct handle *handle;
 	uint64_t fills;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	handle = handle_new(&h, 7, false, 1);
@@ -152,10 +142,9 @@ static void a_drop_of_an_earlier_open_counts_for_no_later_page(void **state)
 	handles_deinit(&h);
 }
 
-static void distrusted_pages_are_dropped_at_the_same_version(void **state)
+static void distrusted_pages_are_dropped_at_the_same_version(void **)
 {
 	struct handles h;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	assert_non_null(handle_new(&h, 7, false, 1));
@@ -168,10 +157,9 @@ static void distrusted_pages_are_dropped_at_the_same_version(void **state)
 	handles_deinit(&h);
 }
 
-static void an_inode_that_is_not_open_needs_no_drop(void **state)
+static void an_inode_that_is_not_open_needs_no_drop(void **)
 {
 	struct handles h;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 
@@ -180,11 +168,10 @@ static void an_inode_that_is_not_open_needs_no_drop(void **state)
 	handles_deinit(&h);
 }
 
-static void a_local_write_needs_no_invalidation(void **state)
+static void a_local_write_needs_no_invalidation(void **)
 {
 	struct handles h;
 	struct handle *writer;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	writer = handle_new(&h, 7, false, 1);
@@ -198,11 +185,10 @@ static void a_local_write_needs_no_invalidation(void **state)
 
 /* The kernel appends at the size that it has cached. If other nodes have
  * extended the file, that is not the size which the writer has seen. */
-static void an_offset_below_the_last_write_is_no_append(void **state)
+static void an_offset_below_the_last_write_is_no_append(void **)
 {
 	struct handles h;
 	struct handle *writer;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	writer = handle_new(&h, 7, false, 1);
@@ -217,13 +203,12 @@ static void an_offset_below_the_last_write_is_no_append(void **state)
 	handles_deinit(&h);
 }
 
-static void pieces_begin_one_by_one_in_the_order_of_the_file(void **state)
+static void pieces_begin_one_by_one_in_the_order_of_the_file(void **)
 {
 	struct handles h;
 	struct handle *writer;
 	struct request second = {.offset = 10};
 	struct request third = {.offset = 20};
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	writer = handle_new(&h, 7, false, 1);
@@ -244,12 +229,11 @@ static void pieces_begin_one_by_one_in_the_order_of_the_file(void **state)
 }
 
 /* Several threads take requests, so the third piece may be postponed first. */
-static void a_piece_waits_for_one_that_has_not_arrived(void **state)
+static void a_piece_waits_for_one_that_has_not_arrived(void **)
 {
 	struct handles h;
 	struct handle *writer;
 	struct request third = {.offset = 20};
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	writer = handle_new(&h, 7, false, 1);
@@ -268,11 +252,10 @@ static void a_piece_waits_for_one_that_has_not_arrived(void **state)
 
 /* Another node has shortened the file, and the kernel still has the old
  * size. */
-static void a_piece_does_not_wait_for_ever(void **state)
+static void a_piece_does_not_wait_for_ever(void **)
 {
 	struct handles h;
 	struct request first = {.offset = 20};
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	first.handle = handle_new(&h, 7, false, 1);
@@ -287,11 +270,10 @@ static void a_piece_does_not_wait_for_ever(void **state)
 	handles_deinit(&h);
 }
 
-static void a_concurrent_remote_write_is_invalidated(void **state)
+static void a_concurrent_remote_write_is_invalidated(void **)
 {
 	struct handles h;
 	struct handle *writer;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	writer = handle_new(&h, 7, false, 1);
@@ -308,11 +290,10 @@ static void a_concurrent_remote_write_is_invalidated(void **state)
 	handles_deinit(&h);
 }
 
-static void a_writer_waits_for_pages_but_those_it_writes(void **state)
+static void a_writer_waits_for_pages_but_those_it_writes(void **)
 {
 	struct handles h;
 	struct handle *writer;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	writer = handle_new(&h, 7, false, 1);
@@ -327,11 +308,10 @@ static void a_writer_waits_for_pages_but_those_it_writes(void **state)
 	handles_deinit(&h);
 }
 
-static void an_open_under_way_is_known_by_its_thread(void **state)
+static void an_open_under_way_is_known_by_its_thread(void **)
 {
 	struct handles h;
 	struct handle *a;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	a = handle_new(&h, 7, false, 11);
@@ -344,10 +324,9 @@ static void an_open_under_way_is_known_by_its_thread(void **state)
 }
 
 /* open(), then truncate(2) by name: that is no O_TRUNC. */
-static void a_walk_by_the_same_thread_ends_the_open(void **state)
+static void a_walk_by_the_same_thread_ends_the_open(void **)
 {
 	struct handles h;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	assert_non_null(handle_new(&h, 7, false, 11));
@@ -358,10 +337,9 @@ static void a_walk_by_the_same_thread_ends_the_open(void **state)
 	handles_deinit(&h);
 }
 
-static void a_walk_by_another_thread_does_not(void **state)
+static void a_walk_by_another_thread_does_not(void **)
 {
 	struct handles h;
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	assert_non_null(handle_new(&h, 7, false, 11));
@@ -372,11 +350,10 @@ static void a_walk_by_another_thread_does_not(void **state)
 	handles_deinit(&h);
 }
 
-static void a_refused_write_back_does_not_refuse_a_piece(void **state)
+static void a_refused_write_back_does_not_refuse_a_piece(void **)
 {
 	struct handles h;
 	struct request piece = {.offset = 10};
-	(void)state;
 
 	GIVEN_HANDLES(&h);
 	piece.handle = handle_new(&h, 7, false, 1);
@@ -389,11 +366,10 @@ static void a_refused_write_back_does_not_refuse_a_piece(void **state)
 	handles_deinit(&h);
 }
 
-static void a_look_up_does_not_visit_the_handles_that_were_used(void **state)
+static void a_look_up_does_not_visit_the_handles_that_were_used(void **)
 {
 	struct handles h;
 	struct handle *used;
-	(void)state;
 
 	handles_init(&h, nullptr, nullptr);
 	used = handle_new(&h, 7, false, 1);

@@ -14,16 +14,14 @@
 
 static struct kernel_inodes k;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	kernel_inodes_init(&k, false);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	kernel_inodes_deinit(&k);
 	return 0;
 }
@@ -40,9 +38,8 @@ static uint64_t at(const char *name)
 	return kernel_inodes_at(&k, FS_ROOT, bytes_of_text(name)).ino;
 }
 
-static void an_inode_stays_until_all_references_are_forgotten(void **state)
+static void an_inode_stays_until_all_references_are_forgotten(void **)
 {
-	(void)state;
 	learn(7, S_IFREG, "a", 0);
 	learn(7, S_IFREG, "b", 0);
 
@@ -56,9 +53,8 @@ static void an_inode_stays_until_all_references_are_forgotten(void **state)
 	assert_int_equal(at("a"), 0);
 }
 
-static void a_directory_has_only_its_last_name(void **state)
+static void a_directory_has_only_its_last_name(void **)
 {
-	(void)state;
 	learn(7, S_IFDIR, "a", 0);
 	learn(7, S_IFDIR, "b", 0);
 
@@ -66,10 +62,9 @@ static void a_directory_has_only_its_last_name(void **state)
 	assert_int_equal(at("b"), 7);
 }
 
-static void a_name_has_only_its_last_inode(void **state)
+static void a_name_has_only_its_last_inode(void **)
 {
 	struct kernel_name name;
-	(void)state;
 
 	learn(7, S_IFREG, "a", 0);
 	learn(8, S_IFREG, "a", 0);
@@ -79,14 +74,13 @@ static void a_name_has_only_its_last_inode(void **state)
 	assert_true(kernel_inodes_has(&k, 7));
 }
 
-static void renames_move_and_exchange_names(void **state)
+static void renames_move_and_exchange_names(void **)
 {
 	struct fs_op op = {.dir = FS_ROOT,
 			   .name = bytes_of_text("a"),
 			   .new_dir = FS_ROOT,
 			   .new_name = bytes_of_text("b"),
 			   .flags = FS_EXCHANGE};
-	(void)state;
 
 	learn(7, S_IFREG, "a", 0);
 	learn(8, S_IFDIR, "b", 0);
@@ -100,10 +94,9 @@ static void renames_move_and_exchange_names(void **state)
 	assert_int_equal(at("b"), 8);
 }
 
-static void the_names_of_an_inode_are_bounded(void **state)
+static void the_names_of_an_inode_are_bounded(void **)
 {
 	char text[16];
-	(void)state;
 
 	for (int i = 0; i <= KERNEL_NAMES_MAX; i++) {
 		snprintf(text, sizeof text, "%d", i);
@@ -114,9 +107,8 @@ static void the_names_of_an_inode_are_bounded(void **state)
 	assert_int_equal(at("1"), 7);
 }
 
-static void a_later_reply_does_not_raise_the_size(void **state)
+static void a_later_reply_does_not_raise_the_size(void **)
 {
-	(void)state;
 	learn(7, S_IFREG, "a", 10);
 	assert_false(kernel_inodes_lags(&k, 7, 10));
 
@@ -124,9 +116,8 @@ static void a_later_reply_does_not_raise_the_size(void **state)
 	assert_true(kernel_inodes_lags(&k, 7, 20));
 }
 
-static void the_size_lags_until_the_kernel_has_been_told(void **state)
+static void the_size_lags_until_the_kernel_has_been_told(void **)
 {
-	(void)state;
 	learn(7, S_IFREG, "a", 10);
 
 	assert_true(kernel_inodes_begin_growth(&k, 7, 20));
@@ -139,9 +130,8 @@ static void the_size_lags_until_the_kernel_has_been_told(void **state)
 	assert_true(kernel_inodes_lags(&k, 7, 5));
 }
 
-static void after_a_takeover_no_size_is_known(void **state)
+static void after_a_takeover_no_size_is_known(void **)
 {
-	(void)state;
 	k.is_incomplete = true;
 	learn(7, S_IFREG, "a", 10);
 
@@ -163,12 +153,11 @@ static void prune(void *context)
 	}
 }
 
-static void inodes_in_use_do_not_keep_others_from_being_pruned(void **state)
+static void inodes_in_use_do_not_keep_others_from_being_pruned(void **)
 {
 	struct kernel_inodes many;
 	unsigned count = 0;
 
-	(void)state;
 	kernel_inodes_init(&many, false);
 	many.wants_pruning = prune;
 	many.context = &many;

@@ -18,10 +18,9 @@ static struct truncation GIVEN_OPENED(void) {
 }
 
 static void
-only_the_first_write_carries_it(void **state)
+only_the_first_write_carries_it(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	assert_true(truncate_state_carry(&t));
 	assert_true(truncate_state_is_busy(&t));
@@ -31,10 +30,9 @@ only_the_first_write_carries_it(void **state)
 	assert_int_equal(t.state, TRUNC_NONE);
 }
 
-static void the_handle_sees_an_empty_file_until_then(void **state)
+static void the_handle_sees_an_empty_file_until_then(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	assert_true(truncate_state_is_undecided(&t));
 	truncate_state_send(&t);
@@ -45,19 +43,17 @@ static void the_handle_sees_an_empty_file_until_then(void **state)
 }
 
 /* bash: OPEN, FLUSH, WRITE, FLUSH, RELEASE (and no WRITE for `: > f`). */
-static void the_second_flush_waits_and_the_first_does_not(void **state)
+static void the_second_flush_waits_and_the_first_does_not(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	assert_false(truncate_state_flush(&t));
 	assert_true(truncate_state_flush(&t));
 }
 
-static void a_flush_after_the_write_has_nothing_to_wait_for(void **state)
+static void a_flush_after_the_write_has_nothing_to_wait_for(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	assert_false(truncate_state_flush(&t));
 	assert_true(truncate_state_carry(&t));
@@ -67,10 +63,9 @@ static void a_flush_after_the_write_has_nothing_to_wait_for(void **state)
 }
 
 /* `echo v > f` without a quorum: the old content stays. */
-static void a_refused_write_is_not_followed_by_an_empty_file(void **state)
+static void a_refused_write_is_not_followed_by_an_empty_file(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	assert_true(truncate_state_carry(&t));
 	truncate_state_settle(&t, false);
@@ -80,10 +75,9 @@ static void a_refused_write_is_not_followed_by_an_empty_file(void **state)
 	assert_false(truncate_state_is_undecided(&t));
 }
 
-static void a_write_after_a_refused_one_carries_it_again(void **state)
+static void a_write_after_a_refused_one_carries_it_again(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	assert_true(truncate_state_carry(&t));
 	truncate_state_settle(&t, false);
@@ -91,10 +85,9 @@ static void a_write_after_a_refused_one_carries_it_again(void **state)
 	assert_true(truncate_state_carry(&t));
 }
 
-static void sent_alone_and_refused_it_is_only_reported(void **state)
+static void sent_alone_and_refused_it_is_only_reported(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	truncate_state_send(&t);
 	truncate_state_settle(&t, false);
@@ -103,10 +96,9 @@ static void sent_alone_and_refused_it_is_only_reported(void **state)
 	assert_true(truncate_state_flush(&t));
 }
 
-static void an_abandoned_open_owes_nothing(void **state)
+static void an_abandoned_open_owes_nothing(void **)
 {
 	struct truncation t = GIVEN_OPENED();
-	(void)state;
 
 	truncate_state_abandon(&t);
 

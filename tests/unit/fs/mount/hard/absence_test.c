@@ -33,9 +33,8 @@ static struct takeover_state_head *head;
 static struct absence *absence;
 static int device;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	daemons = takeover_state_create();
 	holders = takeover_state_open(dup(takeover_state_fd(daemons)));
 	head = takeover_state_head(holders);
@@ -44,9 +43,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	absence_end(absence);
 	takeover_state_close(daemons);
 	takeover_state_close(holders);
@@ -115,13 +113,12 @@ static size_t record_count(void)
 	return count;
 }
 
-static void more_releases_than_records_are_kept(void **state)
+static void more_releases_than_records_are_kept(void **)
 {
 	enum { COUNT = TAKEOVER_STATE_REQUESTS_MAX + 1 };
 	struct buffer kept = {};
 	struct fuse_release_in in;
 
-	(void)state;
 	WHEN_THE_DAEMON_IS_GONE();
 	for (uint64_t handle = 1; handle <= COUNT; handle++) {
 		WHEN_ANSWERED(request_of(FUSE_RELEASE, handle), 0);
@@ -137,9 +134,8 @@ static void more_releases_than_records_are_kept(void **state)
 	buffer_deinit(&kept);
 }
 
-static void one_failed_write_of_each_handle_is_kept(void **state)
+static void one_failed_write_of_each_handle_is_kept(void **)
 {
-	(void)state;
 	WHEN_THE_DAEMON_IS_GONE();
 	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
 	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
@@ -154,11 +150,10 @@ static void one_failed_write_of_each_handle_is_kept(void **state)
 	assert_false(head->must_end_session);
 }
 
-static void a_request_of_the_daemon_fails_once_and_stays(void **state)
+static void a_request_of_the_daemon_fails_once_and_stays(void **)
 {
 	struct pending open = GIVEN_UNANSWERED(request_of(FUSE_OPEN, 0));
 
-	(void)state;
 	(void)GIVEN_UNANSWERED(request_of(FUSE_INIT, 0));
 	(void)pending_begin_truncation(daemons, 1);
 	WHEN_THE_DAEMON_IS_GONE();
@@ -171,21 +166,19 @@ static void a_request_of_the_daemon_fails_once_and_stays(void **state)
 	assert_int_equal(open.record->replays, PENDING_FAILED);
 }
 
-static void a_request_in_an_inbox_is_answered(void **state)
+static void a_request_in_an_inbox_is_answered(void **)
 {
 	struct request r = request_of(FUSE_GETATTR, 0);
 
-	(void)state;
 	memcpy(takeover_state_inbox(daemons, 5), &r, sizeof r);
 	WHEN_THE_DAEMON_IS_GONE();
 	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
 }
 
-static void only_some_failures_cost_the_session(void **state)
+static void only_some_failures_cost_the_session(void **)
 {
 	struct request write_back = request_of(FUSE_WRITE, 3);
 
-	(void)state;
 	write_back.write.write_flags = FUSE_WRITE_CACHE;
 	(void)GIVEN_UNANSWERED(lock_of(F_WRLCK));
 	WHEN_THE_DAEMON_IS_GONE();
@@ -204,11 +197,10 @@ static void only_some_failures_cost_the_session(void **state)
 	assert_int_equal(head->kept_count, 1);
 }
 
-static void a_lost_write_back_costs_a_hard_mount_no_locks(void **state)
+static void a_lost_write_back_costs_a_hard_mount_no_locks(void **)
 {
 	struct request write_back = request_of(FUSE_WRITE, 3);
 
-	(void)state;
 	write_back.write.write_flags = FUSE_WRITE_CACHE;
 	head->is_hard = head->tells_lost_stores = true;
 	WHEN_THE_DAEMON_IS_GONE();
@@ -217,11 +209,10 @@ static void a_lost_write_back_costs_a_hard_mount_no_locks(void **state)
 	assert_int_equal(head->kept_count, 1);
 }
 
-static void a_daemon_that_has_left_changes_no_record(void **state)
+static void a_daemon_that_has_left_changes_no_record(void **)
 {
 	struct pending read = GIVEN_UNANSWERED(request_of(FUSE_READ, 1));
 
-	(void)state;
 	takeover_state_freeze(daemons);
 	pending_end(daemons, &read);
 	assert_null(pending_begin_truncation(daemons, 1).record);
@@ -266,7 +257,7 @@ static int WHEN_WRITTEN_BACK(uint64_t ino, uint64_t offset)
 	return -replies->header.error;
 }
 
-static void the_next_daemon_finds_the_memory_that_was_written_back(void **state)
+static void the_next_daemon_finds_the_memory_that_was_written_back(void **)
 {
 	struct database_memory *old = database_memory_new(daemons, INO, 0),
 			       *next;
@@ -274,7 +265,6 @@ static void the_next_daemon_finds_the_memory_that_was_written_back(void **state)
 	uint32_t slot = 0;
 	uint64_t ino;
 
-	(void)state;
 	takeover_state_freeze(daemons);
 	database_memory_free(old);
 	WHEN_THE_DAEMON_IS_GONE();
@@ -294,13 +284,12 @@ static void the_next_daemon_finds_the_memory_that_was_written_back(void **state)
 }
 
 /* The limit lies below all that is written into the takeover state with pwrite(2). */
-static void a_loss_that_cannot_be_recorded_costs_the_session(void **state)
+static void a_loss_that_cannot_be_recorded_costs_the_session(void **)
 {
 	struct database_memory *memory = database_memory_new(daemons, INO, 0);
 	struct rlimit limit;
 	int error;
 
-	(void)state;
 	head->is_hard = head->tells_lost_stores = true;
 	WHEN_THE_DAEMON_IS_GONE();
 	(void)signal(SIGXFSZ, SIG_IGN);

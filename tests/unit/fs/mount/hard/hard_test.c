@@ -27,33 +27,27 @@ bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms)
 	return is_init_stuck;
 }
 
-void locker_set_hard(struct locker *l, bool is_hard)
+void locker_set_hard(struct locker *, bool)
 {
-	(void)l;
-	(void)is_hard;
 }
 
-uint32_t kv_level(struct kv *kv)
+uint32_t kv_level(struct kv *)
 {
-	(void)kv;
 	return FS_LEVEL_HARD_MOUNTS;
 }
 
-bool kv_has_diverged(struct kv *kv)
+bool kv_has_diverged(struct kv *)
 {
-	(void)kv;
 	return false;
 }
 
-uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms)
+uint64_t kv_deadline(struct kv *, uint64_t deadline_ms)
 {
-	(void)kv;
 	return deadline_ms;
 }
 
-void workers_submit(struct workers *w, struct work *work)
+void workers_submit(struct workers *, struct work *work)
 {
-	(void)w;
 	assert_null(submitted);
 	submitted = work;
 }
@@ -72,7 +66,7 @@ static void run_worker(void)
 	work->run(work);
 }
 
-static void a_stuck_process_1_fails_only_the_calls_that_wait(void **state)
+static void a_stuck_process_1_fails_only_the_calls_that_wait(void **)
 {
 	struct mount_config config = {.timeout_ms = 5000};
 	struct mount_common common = {.config = &config,
@@ -81,7 +75,6 @@ static void a_stuck_process_1_fails_only_the_calls_that_wait(void **state)
 	struct hard_wait early = {.since_ms = 1000}, late = {.since_ms = 12000};
 	struct hard h = {.is_on = true};
 
-	(void)state;
 	hard_init(&h, &common);
 	now_ms = 10000;
 	is_init_stuck = true;

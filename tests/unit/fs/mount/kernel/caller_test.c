@@ -21,9 +21,8 @@
 
 #include "fs/mount/kernel/caller.h"
 
-static void on_signal(int number)
+static void on_signal(int)
 {
-	(void)number;
 }
 
 /* A process that is stopped, so that signals stay pending. */
@@ -48,10 +47,9 @@ static void end(pid_t pid)
 	waitpid(pid, nullptr, 0);
 }
 
-static void a_signal_that_ends_it_is_seen(void **state)
+static void a_signal_that_ends_it_is_seen(void **)
 {
 	pid_t pid = GIVEN_STOPPED(SIG_DFL);
-	(void)state;
 
 	assert_false(caller_is_killed(pid));
 	kill(pid, SIGWINCH);
@@ -61,10 +59,9 @@ static void a_signal_that_ends_it_is_seen(void **state)
 	end(pid);
 }
 
-static void a_signal_that_it_handles_does_not_end_it(void **state)
+static void a_signal_that_it_handles_does_not_end_it(void **)
 {
 	pid_t pid = GIVEN_STOPPED(on_signal);
-	(void)state;
 
 	kill(pid, SIGTERM);
 
@@ -73,12 +70,11 @@ static void a_signal_that_it_handles_does_not_end_it(void **state)
 }
 
 /* The groups precede the memory and the signals in /proc/PID/status. */
-static void any_number_of_groups_hides_nothing(void **state)
+static void any_number_of_groups_hides_nothing(void **)
 {
 	static gid_t own[NGROUPS_MAX], many[NGROUPS_MAX];
 	int own_count = getgroups(NGROUPS_MAX, own);
 	pid_t pid;
-	(void)state;
 
 	for (gid_t i = 0; i < NGROUPS_MAX; i++) {
 		many[i] = 2000000000 + i;
@@ -98,11 +94,10 @@ static void any_number_of_groups_hides_nothing(void **state)
 }
 
 /* The parent polls until it sees the child blocked in splice(2). */
-static void a_splice_is_seen(void **state)
+static void a_splice_is_seen(void **)
 {
 	int from[2], to[2];
 	pid_t pid;
-	(void)state;
 
 	assert_int_equal(pipe(from), 0);
 	assert_int_equal(pipe(to), 0);
@@ -120,12 +115,11 @@ static void a_splice_is_seen(void **state)
 }
 
 /* The child blocks in pwritev2(2) on a full pipe. */
-static void an_append_is_seen(void **state)
+static void an_append_is_seen(void **)
 {
 	struct iovec v = {.iov_base = (char[]){"x"}, .iov_len = 1};
 	int full[2];
 	pid_t pid;
-	(void)state;
 
 	assert_int_equal(pipe2(full, O_NONBLOCK), 0);
 	while (write(full[1], "x", 1) == 1) {
@@ -144,10 +138,9 @@ static void an_append_is_seen(void **state)
 	end(pid);
 }
 
-static void a_new_name_is_seen(void **state)
+static void a_new_name_is_seen(void **)
 {
 	char name[16];
-	(void)state;
 
 	assert_int_equal(prctl(PR_SET_NAME, "first"), 0);
 	caller_name(getpid(), name, sizeof name);
@@ -158,10 +151,8 @@ static void a_new_name_is_seen(void **state)
 }
 
 /* The caller is in another PID namespace, or may not be inspected. */
-static void a_hidden_caller_is_taken_for_what_does_least_harm(void **state)
+static void a_hidden_caller_is_taken_for_what_does_least_harm(void **)
 {
-	(void)state;
-
 	assert_true(caller_splices(0));
 	assert_false(caller_writes_synchronously(0));
 	assert_false(caller_truncates(0));
@@ -177,12 +168,11 @@ static void *find_own_process(void *process)
 }
 
 /* Without a free descriptor, /proc is as closed as with hidepid. */
-static void the_process_of_a_thread_is_found_without_proc(void **state)
+static void the_process_of_a_thread_is_found_without_proc(void **)
 {
 	pid_t processes[2] = {};
 	struct rlimit before;
 	pthread_t thread;
-	(void)state;
 
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE,

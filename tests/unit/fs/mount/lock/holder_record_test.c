@@ -50,16 +50,15 @@ static struct holder take_over(const struct holder *h)
 	return holder_record_restore(&record);
 }
 
-static void each_field_has_a_fate(void **state)
+static void each_field_has_a_fate(void **)
 {
 	struct holder h;
 
-	(void)state;
 	FIELDS_FILL(&h);
 	fields_assert_complete(fields, COUNT_OF(fields), &h, sizeof h);
 }
 
-static void each_field_meets_its_fate(void **state)
+static void each_field_meets_its_fate(void **)
 {
 	const struct holder before = {.ino = 1,
 				      .handle = 2,
@@ -79,12 +78,11 @@ static void each_field_meets_its_fate(void **state)
 	const struct holder cautious = {.freed_ms = 10};
 	const struct holder after = take_over(&before);
 
-	(void)state;
 	fields_assert_restored(fields, COUNT_OF(fields), &before, &cautious,
 			       &after);
 }
 
-static void an_open_handle_keeps_when_it_freed_a_lock(void **state)
+static void an_open_handle_keeps_when_it_freed_a_lock(void **)
 {
 	const struct holder after =
 		take_over(&(struct holder){.state = HOLDER_HELD,
@@ -93,15 +91,13 @@ static void an_open_handle_keeps_when_it_freed_a_lock(void **state)
 					   .freed_ms = 9,
 					   .closed_ms = 10});
 
-	(void)state;
 	assert_true(after.is_read_only);
 	assert_int_equal(after.freed_ms, 9);
 	assert_int_equal(after.closed_ms, 0);
 }
 
-static void each_state_is_saved_unless_a_command_may_have_locked(void **state)
+static void each_state_is_saved_unless_a_command_may_have_locked(void **)
 {
-	(void)state;
 	for (enum holder_state s = HOLDER_IDLE; s < HOLDER_STATES; s++) {
 		struct holder h = {.state = s,
 				   .fence = s > HOLDER_LISTED ? 5 : 0};

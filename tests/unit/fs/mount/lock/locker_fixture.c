@@ -24,11 +24,9 @@ uint64_t clock_wall_ns(void)
 	return node.now_ms * 1000000;
 }
 
-uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context)
+uint64_t kv_propose(struct kv *, struct bytes operation, uint64_t, kv_done done,
+		    void *context)
 {
-	(void)kv;
-	(void)deadline_ms;
 	assert_true(node.done == nullptr); /* locker.h, LC1 */
 	buffer_reset(&node.operation);
 	buffer_append_bytes(&node.operation, operation);
@@ -39,9 +37,8 @@ uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 
 uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
 		       uint64_t deadline_ms, kv_done done, void *context,
-		       struct kv_saved_result *saved_result)
+		       struct kv_saved_result *)
 {
-	(void)saved_result;
 	assert_int_equal(session, node.session);
 	assert_true(deadline_ms == KV_NO_DEADLINE);
 	if (node.done == nullptr) {
@@ -73,28 +70,22 @@ void answer_proposal(int status)
 	done(context, status, buffer_bytes(&node.fixture.encoded_result));
 }
 
-void kv_interrupt(struct kv *kv, uint64_t number)
+void kv_interrupt(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)number;
 	answer_proposal(STATUS_INTERRUPTED);
 }
 
-void kv_expire(struct kv *kv, uint64_t number)
+void kv_expire(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)number;
 	answer_proposal(STATUS_UNKNOWN);
 }
 
-void kv_wake(struct kv *kv)
+void kv_wake(struct kv *)
 {
-	(void)kv;
 }
 
-uint64_t kv_deadline(struct kv *kv, uint64_t deadline_ms)
+uint64_t kv_deadline(struct kv *, uint64_t deadline_ms)
 {
-	(void)kv;
 	return deadline_ms;
 }
 
@@ -103,28 +94,24 @@ uint64_t kv_session_in_use(struct kv *kv)
 	return node.is_cut_off ? 0 : kv_session(kv);
 }
 
-void kv_keep_sessions(struct kv *kv, uint64_t first)
+void kv_keep_sessions(struct kv *, uint64_t first)
 {
-	(void)kv;
 	node.first_kept = first;
 }
 
-uint64_t kv_rollback_count(struct kv *kv)
+uint64_t kv_rollback_count(struct kv *)
 {
-	(void)kv;
 	return node.rollback_count;
 }
 
-void kv_give_up_session(struct kv *kv)
+void kv_give_up_session(struct kv *)
 {
-	(void)kv;
 	node.has_given_up = true;
 }
 
 /* The test has put the outcome to be found into `number`. */
-bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result)
+bool kv_settle(struct kv *, struct kv_saved_result *saved_result)
 {
-	(void)kv;
 	if (node.cannot_settle) {
 		return false;
 	}
@@ -132,40 +119,34 @@ bool kv_settle(struct kv *kv, struct kv_saved_result *saved_result)
 	return true;
 }
 
-struct kv_reader *kv_newest(struct kv *kv)
+struct kv_reader *kv_newest(struct kv *)
 {
-	(void)kv;
 	return fixture_reader(&node.fixture);
 }
 
-struct kv_view *kv_view_open(struct kv *kv)
+struct kv_view *kv_view_open(struct kv *)
 {
-	(void)kv;
 	CHECK(node.views.below == nullptr);
 	node.views.below =
 		&node.fixture.store->ops->view(node.fixture.store)->reader;
 	return CONTAINER_OF(&node.views.batch.reader, struct kv_view, reader);
 }
 
-void kv_view_close(struct kv *kv, struct kv_view *view)
+void kv_view_close(struct kv *, struct kv_view *)
 {
-	(void)kv;
-	(void)view;
 	node.fixture.store->ops->view_close(
 		node.fixture.store,
 		CONTAINER_OF(node.views.below, struct kv_view, reader));
 	node.views.below = nullptr;
 }
 
-uint32_t kv_level(struct kv *kv)
+uint32_t kv_level(struct kv *)
 {
-	(void)kv;
 	return node.fixture.level;
 }
 
-uint64_t kv_session(struct kv *kv)
+uint64_t kv_session(struct kv *)
 {
-	(void)kv;
 	return node.session;
 }
 
@@ -179,43 +160,34 @@ bool kv_session_is_confirmed(struct kv *kv, uint64_t session)
 	return session == kv_session(kv) && !node.is_unconfirmed;
 }
 
-void kv_watch(struct kv *kv, kv_notified on_notification, void *context)
+void kv_watch(struct kv *, kv_notified on_notification, void *)
 {
-	(void)kv;
-	(void)context;
 	node.on_notification = on_notification;
 }
 
-void kv_unwatch(struct kv *kv, kv_notified on_notification, void *context)
+void kv_unwatch(struct kv *kv, kv_notified, void *context)
 {
-	(void)on_notification;
 	kv_watch(kv, nullptr, context);
 }
 
-static void on_wake(void *context)
+static void on_wake(void *)
 {
-	(void)context;
 	assert_false(node.is_tick_due);
 	node.is_tick_due = true;
 }
 
-static bool on_holds_back(void *context, uint64_t since_ms)
+static bool on_holds_back(void *, uint64_t)
 {
-	(void)context;
-	(void)since_ms;
 	return node.holds_back;
 }
 
-static void on_lost(void *context, uint32_t pid, uint64_t handle)
+static void on_lost(void *, uint32_t pid, uint64_t)
 {
-	(void)context;
-	(void)handle;
 	node.lost_pid = pid;
 }
 
-static void on_overtaken(void *context, uint32_t pid)
+static void on_overtaken(void *, uint32_t pid)
 {
-	(void)context;
 	node.overtaken_pid = pid;
 }
 
@@ -349,9 +321,8 @@ static void start_locker(void)
 	node.locker = locker_new(&config);
 }
 
-int set_up(void **state)
+int set_up(void **)
 {
-	(void)state;
 	fixture_open(&node.fixture);
 	node.fixture.level = FS_LEVEL_POSIX;
 	failing_batch_init_reader(&node.views, nullptr);
@@ -368,9 +339,8 @@ int set_up(void **state)
 	return 0;
 }
 
-int tear_down(void **state)
+int tear_down(void **)
 {
-	(void)state;
 	locker_stop(node.locker);
 	locker_free(node.locker);
 	while (node.done != nullptr) {
@@ -382,9 +352,8 @@ int tear_down(void **state)
 	return 0;
 }
 
-static bool is_open(void *context, uint64_t handle)
+static bool is_open(void *, uint64_t handle)
 {
-	(void)context;
 	return handle != node.closed;
 }
 

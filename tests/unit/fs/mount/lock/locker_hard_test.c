@@ -23,11 +23,10 @@ static struct {
 		void); /* what another thread does during the next judgement */
 } change;
 
-static bool change_has_lost(void *context)
+static bool change_has_lost(void *)
 {
 	void (*meanwhile)(void) = change.meanwhile;
 
-	(void)context;
 	change.meanwhile = nullptr;
 	if (meanwhile != nullptr) {
 		meanwhile();
@@ -35,17 +34,13 @@ static bool change_has_lost(void *context)
 	return locker_process_has_lost(node.locker, 1, change.began_ms);
 }
 
-static int change_patience(void *context, bool is_proposed)
+static int change_patience(void *, bool)
 {
-	(void)context;
-	(void)is_proposed;
 	return change.patience;
 }
 
-static void change_done(void *context, int status, struct bytes result)
+static void change_done(void *, int status, struct bytes)
 {
-	(void)context;
-	(void)result;
 	assert_int_equal(change.answer, INT_MAX);
 	change.answer = status;
 }
@@ -120,9 +115,8 @@ static void commit_reclaim(void)
 	pass(20);
 }
 
-static int always_patient(struct locker_call *call)
+static int always_patient(struct locker_call *)
 {
-	(void)call;
 	return 0;
 }
 
@@ -156,9 +150,8 @@ static void GIVEN_NODE_LOCK(uint32_t pid)
 	assert_int_equal(a.answer, 0);
 }
 
-static void a_dormant_local_lock_is_not_granted_again(void **state)
+static void a_dormant_local_lock_is_not_granted_again(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	GIVEN_NODE_LOCK(1);
 	GIVEN_NODE_LOCK(2);
@@ -173,9 +166,8 @@ static void a_dormant_local_lock_is_not_granted_again(void **state)
 	assert_int_equal(a.answer, EAGAIN);
 }
 
-static void a_lock_comes_back_before_the_change_that_waits(void **state)
+static void a_lock_comes_back_before_the_change_that_waits(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
 	begin_outage();
@@ -190,9 +182,8 @@ static void a_lock_comes_back_before_the_change_that_waits(void **state)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void a_reclaim_is_repeated_after_another_outage(void **state)
+static void a_reclaim_is_repeated_after_another_outage(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	end_outage();
@@ -203,9 +194,8 @@ static void a_reclaim_is_repeated_after_another_outage(void **state)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void closing_a_lost_lock_frees_only_later_changes(void **state)
+static void closing_a_lost_lock_frees_only_later_changes(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
 	begin_outage();
@@ -220,10 +210,8 @@ static void closing_a_lost_lock_frees_only_later_changes(void **state)
 	assert_false(locker_has_losses(node.locker));
 }
 
-static void
-a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **state)
+static void a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
@@ -238,9 +226,8 @@ a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **state)
 	assert_int_equal(proposed_kind(), FS_OP_MKDIR);
 }
 
-static void a_daemon_that_has_left_reclaims_nothing(void **state)
+static void a_daemon_that_has_left_reclaims_nothing(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	takeover_state_freeze(node.takeover_state);
@@ -248,18 +235,16 @@ static void a_daemon_that_has_left_reclaims_nothing(void **state)
 	assert_true(node.done == nullptr);
 }
 
-static void a_daemon_that_has_left_unlocks_nothing(void **state)
+static void a_daemon_that_has_left_unlocks_nothing(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	takeover_state_freeze(node.takeover_state);
 	set(&a, FS_UNLOCKED, false);
 	assert_true(node.done == nullptr);
 }
 
-static void an_unlock_in_an_outage_follows_the_reclaim(void **state)
+static void an_unlock_in_an_outage_follows_the_reclaim(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	set(&a, FS_UNLOCKED, false);
 	begin_outage();
@@ -270,9 +255,8 @@ static void an_unlock_in_an_outage_follows_the_reclaim(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_lock_that_was_soft_for_a_moment_stays_lost(void **state)
+static void a_lock_that_was_soft_for_a_moment_stays_lost(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	locker_set_hard(node.locker, false);
@@ -283,9 +267,8 @@ static void a_lock_that_was_soft_for_a_moment_stays_lost(void **state)
 	assert_true(locker_has_lost(node.locker, INO, 1));
 }
 
-static void a_lock_that_is_given_up_is_freed_and_stays_lost(void **state)
+static void a_lock_that_is_given_up_is_freed_and_stays_lost(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
 	commit();
@@ -294,9 +277,8 @@ static void a_lock_that_is_given_up_is_freed_and_stays_lost(void **state)
 	assert_int_equal(change.answer, STATUS_IO);
 }
 
-static void a_change_fails_when_its_patience_ends(void **state)
+static void a_change_fails_when_its_patience_ends(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
 	change.patience = STATUS_TIMED_OUT;
@@ -311,9 +293,8 @@ static void a_change_fails_when_its_patience_ends(void **state)
 	assert_int_equal(change.answer, STATUS_INTERRUPTED);
 }
 
-static void the_next_daemon_reclaims_a_dormant_lock(void **state)
+static void the_next_daemon_reclaims_a_dormant_lock(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	take_over();
@@ -322,10 +303,8 @@ static void the_next_daemon_reclaims_a_dormant_lock(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
 }
 
-static void
-an_inherited_change_is_repeated_only_if_it_had_no_effect(void **state)
+static void an_inherited_change_is_repeated_only_if_it_had_no_effect(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	change.saved_result.number = KV_APPLIED;
 	propose_change(true);
@@ -373,9 +352,8 @@ static int change_after_outage(void)
 	return change.answer;
 }
 
-static void a_lock_that_was_unlocked_fences_nothing_later(void **state)
+static void a_lock_that_was_unlocked_fences_nothing_later(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	GIVEN_BYTES(FS_SHARED, 0, 9);
 	begin_outage();
@@ -390,9 +368,8 @@ static void a_lock_that_was_unlocked_fences_nothing_later(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void an_unlock_does_not_excuse_an_earlier_change(void **state)
+static void an_unlock_does_not_excuse_an_earlier_change(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	propose_change(false);
@@ -408,9 +385,8 @@ static void an_unlock_does_not_excuse_an_earlier_change(void **state)
 	assert_int_equal(change.answer, STATUS_IO);
 }
 
-static void the_rest_of_a_partly_unlocked_range_comes_back(void **state)
+static void the_rest_of_a_partly_unlocked_range_comes_back(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
@@ -422,9 +398,8 @@ static void the_rest_of_a_partly_unlocked_range_comes_back(void **state)
 	assert_int_equal(other_node_uses(FS_SHARED, 7, 7), EAGAIN);
 }
 
-static void one_lost_byte_that_was_not_unlocked_fences(void **state)
+static void one_lost_byte_that_was_not_unlocked_fences(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
@@ -435,9 +410,8 @@ static void one_lost_byte_that_was_not_unlocked_fences(void **state)
 }
 
 /* The node has planned the reclaim when the other node comes. */
-static void a_grant_that_overtakes_the_reclaim_is_judged(void **state)
+static void a_grant_that_overtakes_the_reclaim_is_judged(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
@@ -451,9 +425,8 @@ static void a_grant_that_overtakes_the_reclaim_is_judged(void **state)
 	assert_int_equal(change_after_outage(), STATUS_IO);
 }
 
-static void a_downgrade_lets_readers_in_but_no_writer(void **state)
+static void a_downgrade_lets_readers_in_but_no_writer(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	for (enum fs_lock_type type = FS_SHARED; type <= FS_EXCLUSIVE; type++) {
 		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
@@ -487,16 +460,14 @@ static void THEN_A_TIMEOUT_LOSES_THE_LOCK(void)
 	assert_true(locker_process_has_lost(node.locker, 1, node.now_ms));
 }
 
-static void a_downgrade_that_fails_after_all_loses_the_lock(void **state)
+static void a_downgrade_that_fails_after_all_loses_the_lock(void **)
 {
-	(void)state;
 	GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK();
 	THEN_A_TIMEOUT_LOSES_THE_LOCK();
 }
 
-static void a_downgrade_that_fails_after_a_takeover_loses_it_too(void **state)
+static void a_downgrade_that_fails_after_a_takeover_loses_it_too(void **)
 {
-	(void)state;
 	GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK();
 	take_over();
 	a.call.is_repeated = true;
@@ -505,9 +476,8 @@ static void a_downgrade_that_fails_after_a_takeover_loses_it_too(void **state)
 	THEN_A_TIMEOUT_LOSES_THE_LOCK();
 }
 
-static void a_grant_that_was_never_reported_fences_nothing(void **state)
+static void a_grant_that_was_never_reported_fences_nothing(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 20, 20);
 	set_bytes(&a, 1, FS_EXCLUSIVE, 0, 9);
@@ -522,9 +492,8 @@ static void a_grant_that_was_never_reported_fences_nothing(void **state)
 	assert_int_equal(other_node_uses(FS_SHARED, 20, 20), EAGAIN);
 }
 
-static void a_lost_lock_takes_no_later_one_with_it(void **state)
+static void a_lost_lock_takes_no_later_one_with_it(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
 	commit();
@@ -537,9 +506,8 @@ static void a_lost_lock_takes_no_later_one_with_it(void **state)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void a_fence_that_is_set_during_the_reclaim_comes_back(void **state)
+static void a_fence_that_is_set_during_the_reclaim_comes_back(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	end_outage();
@@ -565,9 +533,8 @@ static void unlink_on(const char *mount)
 	node.on_notification(node.locker, 0, bytes_of(entry, sizeof entry));
 }
 
-static void the_lock_of_a_file_removed_earlier_comes_back(void **state)
+static void the_lock_of_a_file_removed_earlier_comes_back(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_A_HOLDS();
 	unlink_on("n2");
@@ -578,9 +545,8 @@ static void the_lock_of_a_file_removed_earlier_comes_back(void **state)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void a_lock_that_is_taken_after_the_removal_comes_back(void **state)
+static void a_lock_that_is_taken_after_the_removal_comes_back(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	unlink_on("n1");
 	GIVEN_A_HOLDS();
@@ -588,9 +554,8 @@ static void a_lock_that_is_taken_after_the_removal_comes_back(void **state)
 	assert_int_equal(change_after_outage(), 0);
 }
 
-static void a_removal_in_flight_at_the_outage_is_the_nodes_own(void **state)
+static void a_removal_in_flight_at_the_outage_is_the_nodes_own(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_A_HOLDS();
 	node.is_cut_off = node.is_unconfirmed = true;
@@ -601,9 +566,8 @@ static void a_removal_in_flight_at_the_outage_is_the_nodes_own(void **state)
 }
 
 /* The session has not even ended yet. */
-static void a_removal_by_another_node_in_the_outage_is_a_loss(void **state)
+static void a_removal_by_another_node_in_the_outage_is_a_loss(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_A_HOLDS();
 	node.is_unconfirmed = true;
@@ -627,30 +591,26 @@ static int change_after_removal(enum fs_lock_type type, bool is_read_only)
 	return change_after_outage();
 }
 
-static void the_shared_lock_of_a_reader_needs_no_name(void **state)
+static void the_shared_lock_of_a_reader_needs_no_name(void **)
 {
-	(void)state;
 	assert_int_equal(change_after_removal(FS_SHARED, true), 0);
 	assert_false(locker_has_losses(node.locker));
 }
 
-static void the_exclusive_lock_of_a_reader_needs_a_name(void **state)
+static void the_exclusive_lock_of_a_reader_needs_a_name(void **)
 {
-	(void)state;
 	assert_int_equal(change_after_removal(FS_EXCLUSIVE, true), STATUS_IO);
 }
 
-static void the_shared_lock_of_a_writer_needs_a_name(void **state)
+static void the_shared_lock_of_a_writer_needs_a_name(void **)
 {
-	(void)state;
 	assert_int_equal(change_after_removal(FS_SHARED, false), STATUS_IO);
 }
 
 /* --- Takeovers ------------------------------------------------------------ */
 
-static void a_crash_during_a_reclaim_loses_no_lock(void **state)
+static void a_crash_during_a_reclaim_loses_no_lock(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	for (int i = 0; i < 4; i++) {
 		begin_outage();
@@ -672,9 +632,8 @@ static void a_crash_during_a_reclaim_loses_no_lock(void **state)
 }
 
 /* A second reclaim from the first session would find nothing, and succeed. */
-static void a_crash_during_a_reclaim_hides_no_later_loss(void **state)
+static void a_crash_during_a_reclaim_hides_no_later_loss(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	end_outage();
@@ -688,11 +647,10 @@ static void a_crash_during_a_reclaim_hides_no_later_loss(void **state)
 	assert_int_equal(node.lost_pid, 1);
 }
 
-static void the_next_daemon_knows_when_a_lock_was_freed(void **state)
+static void the_next_daemon_knows_when_a_lock_was_freed(void **)
 {
 	uint64_t before_ms;
 
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	for (int is_close = 0; is_close <= 1; is_close++) {
 		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
@@ -733,11 +691,10 @@ static uint64_t GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED(void)
 	return before_ms;
 }
 
-static void a_takeover_keeps_a_loss_for_a_change_that_waits(void **state)
+static void a_takeover_keeps_a_loss_for_a_change_that_waits(void **)
 {
 	uint64_t before_ms = GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED();
 
-	(void)state;
 	node.is_cut_off = true;
 	propose_change(false);
 	change.began_ms = before_ms;
@@ -748,11 +705,10 @@ static void a_takeover_keeps_a_loss_for_a_change_that_waits(void **state)
 	assert_false(locker_has_losses(node.locker));
 }
 
-static void a_takeover_keeps_a_loss_for_a_deferred_change(void **state)
+static void a_takeover_keeps_a_loss_for_a_deferred_change(void **)
 {
 	uint64_t before_ms = GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED();
 
-	(void)state;
 	node.holds_back = true;
 	pass(100);
 	assert_true(locker_process_has_lost(node.locker, 1, before_ms));
@@ -762,9 +718,8 @@ static void a_takeover_keeps_a_loss_for_a_deferred_change(void **state)
 }
 
 /* The daemon may be killed before it has looked the outcome up. */
-static void the_session_of_an_inherited_change_stays_kept(void **state)
+static void the_session_of_an_inherited_change_stays_kept(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	assert_int_equal(locker_sound_session(node.locker), 10);
 	begin_outage();
@@ -778,9 +733,8 @@ static void the_session_of_an_inherited_change_stays_kept(void **state)
 	assert_int_equal(node.first_kept, 10);
 }
 
-static void a_change_that_is_left_behind_ends_its_session(void **state)
+static void a_change_that_is_left_behind_ends_its_session(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	propose_change(false);
 	takeover_state_freeze(node.takeover_state);
@@ -790,14 +744,13 @@ static void a_change_that_is_left_behind_ends_its_session(void **state)
 
 /* --- Local locks ---------------------------------------------------------- */
 
-static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **state)
+static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **)
 {
 	struct fs_lock lock = {FS_EXCLUSIVE, FS_LOCK_LOCAL_RANGE, 120, 120,
 			       .ticket = 1};
 	struct fs_op op = {.kind = FS_OP_LOCK, .ino = INO};
 	struct buffer data = {};
 
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	fixture_open_session(&node.fixture, 5, 3);
 	node.fixture.session = 5;
@@ -823,9 +776,8 @@ static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **state)
 	assert_true(a.call.is_local);
 }
 
-static void a_test_finds_a_lock_that_is_coming_back(void **state)
+static void a_test_finds_a_lock_that_is_coming_back(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	end_outage();
@@ -839,10 +791,8 @@ static void a_test_finds_a_lock_that_is_coming_back(void **state)
 }
 
 /* A link that flaps can deliver the opening and the end of a session together. */
-static void
-locks_survive_a_session_that_ends_before_the_node_knows(void **state)
+static void locks_survive_a_session_that_ends_before_the_node_knows(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	fixture_open_session(&node.fixture, node.session, 2);
@@ -869,9 +819,8 @@ static void forget_session(uint64_t session)
 	fixture_commit(&node.fixture);
 }
 
-static void a_forgotten_session_fences_unless_all_was_unlocked(void **state)
+static void a_forgotten_session_fences_unless_all_was_unlocked(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	for (int is_part = 0; is_part <= 1; is_part++) {
 		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
@@ -915,9 +864,8 @@ static void a_failed_read_lets_no_change_land_without_its_lock(void **state)
 	}
 }
 
-static void a_failed_read_allows_no_local_grant(void **state)
+static void a_failed_read_allows_no_local_grant(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	GIVEN_NODE_LOCK(1);
 	node.views.nth = node.views.calls + 1;
@@ -927,9 +875,8 @@ static void a_failed_read_allows_no_local_grant(void **state)
 	assert_int_equal(a.answer, 0);
 }
 
-static void a_refused_reclaim_is_not_repeated_unchanged(void **state)
+static void a_refused_reclaim_is_not_repeated_unchanged(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	end_outage();
@@ -941,9 +888,8 @@ static void a_refused_reclaim_is_not_repeated_unchanged(void **state)
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
 }
 
-static void a_lock_that_is_lost_during_its_reclaim_is_freed(void **state)
+static void a_lock_that_is_lost_during_its_reclaim_is_freed(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
 	end_outage();
@@ -954,9 +900,8 @@ static void a_lock_that_is_lost_during_its_reclaim_is_freed(void **state)
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
 }
 
-static void a_mount_that_has_become_soft_reclaims_nothing(void **state)
+static void a_mount_that_has_become_soft_reclaims_nothing(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
 	locker_set_hard(node.locker, false);
@@ -966,9 +911,8 @@ static void a_mount_that_has_become_soft_reclaims_nothing(void **state)
 	assert_int_equal(change.answer, STATUS_IO);
 }
 
-static void a_fence_is_lost_with_any_lock_of_its_process(void **state)
+static void a_fence_is_lost_with_any_lock_of_its_process(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
 	commit();
@@ -990,9 +934,8 @@ static void close_the_file(void)
 	commit_all();
 }
 
-static void a_close_during_the_judgement_hides_no_loss(void **state)
+static void a_close_during_the_judgement_hides_no_loss(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
 	commit();
@@ -1009,9 +952,8 @@ static void stop_the_locker(void)
 	locker_stop(node.locker);
 }
 
-static void a_stop_leaves_no_change_unanswered(void **state)
+static void a_stop_leaves_no_change_unanswered(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	change.meanwhile = stop_the_locker;
 	propose_change(false);
@@ -1020,9 +962,8 @@ static void a_stop_leaves_no_change_unanswered(void **state)
 	assert_int_equal(change.answer, STATUS_ENDED);
 }
 
-static void an_inherited_change_waits_until_its_outcome_is_known(void **state)
+static void an_inherited_change_waits_until_its_outcome_is_known(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	change.saved_result = (struct kv_saved_result){.number = KV_APPLIED,
 						       .outcome = KV_UNKNOWN};
@@ -1036,9 +977,8 @@ static void an_inherited_change_waits_until_its_outcome_is_known(void **state)
 	assert_true(node.done == nullptr);
 }
 
-static void a_change_that_waited_at_a_rollback_is_never_proposed(void **state)
+static void a_change_that_waited_at_a_rollback_is_never_proposed(void **)
 {
-	(void)state;
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	begin_outage();
 	propose_change(false);

@@ -11,9 +11,8 @@
 
 #include "tests/unit/fs/mount/lock/locker_fixture.h"
 
-static void a_lock_and_its_unlock_cost_one_proposal_each(void **state)
+static void a_lock_and_its_unlock_cost_one_proposal_each(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	set(&a, FS_UNLOCKED, false);
 	commit();
@@ -22,10 +21,8 @@ static void a_lock_and_its_unlock_cost_one_proposal_each(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void
-an_unlock_is_repeated_and_later_calls_keep_their_deadline(void **state)
+static void an_unlock_is_repeated_and_later_calls_keep_their_deadline(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	set(&a, FS_UNLOCKED, false);
 	answer_proposal(STATUS_TIMED_OUT);
@@ -37,9 +34,8 @@ an_unlock_is_repeated_and_later_calls_keep_their_deadline(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_lock_with_an_unknown_outcome_is_withdrawn(void **state)
+static void a_lock_with_an_unknown_outcome_is_withdrawn(void **)
 {
-	(void)state;
 	set(&a, FS_EXCLUSIVE, false);
 	apply_proposal();
 	answer_proposal(STATUS_UNKNOWN);
@@ -49,9 +45,8 @@ static void a_lock_with_an_unknown_outcome_is_withdrawn(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_grant_that_races_a_signal_is_given_back(void **state)
+static void a_grant_that_races_a_signal_is_given_back(void **)
 {
-	(void)state;
 	GIVEN_A_WAITS();
 	locker_interrupt(node.locker, &a.call);
 	pass(20);
@@ -61,18 +56,16 @@ static void a_grant_that_races_a_signal_is_given_back(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_signal_ends_a_wait_without_a_quorum(void **state)
+static void a_signal_ends_a_wait_without_a_quorum(void **)
 {
-	(void)state;
 	GIVEN_A_WAITS();
 	locker_interrupt(node.locker, &a.call);
 	pass(1000);
 	assert_int_equal(a.answer, EINTR);
 }
 
-static void a_downgrade_that_may_still_land_does_not_get_eintr(void **state)
+static void a_downgrade_that_may_still_land_does_not_get_eintr(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	set(&a, FS_SHARED, true);
 	locker_interrupt(node.locker, &a.call);
@@ -86,9 +79,8 @@ static bool delays_for_ever(struct locker_call *call)
 	return true;
 }
 
-static void a_signal_takes_a_delayed_grant_back_after_a_second(void **state)
+static void a_signal_takes_a_delayed_grant_back_after_a_second(void **)
 {
-	(void)state;
 	set(&a, FS_EXCLUSIVE, false);
 	a.call.delays_grant = delays_for_ever;
 	commit();
@@ -101,9 +93,8 @@ static void a_signal_takes_a_delayed_grant_back_after_a_second(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_downgrade_of_a_database_is_not_delayed(void **state)
+static void the_downgrade_of_a_database_is_not_delayed(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	set(&a, FS_SHARED, false);
 	a.call.delays_grant = delays_for_ever;
@@ -111,9 +102,8 @@ static void the_downgrade_of_a_database_is_not_delayed(void **state)
 	assert_int_equal(a.answer, 0);
 }
 
-static void a_delayed_grant_is_not_reported_once_it_is_lost(void **state)
+static void a_delayed_grant_is_not_reported_once_it_is_lost(void **)
 {
-	(void)state;
 	set(&a, FS_EXCLUSIVE, true);
 	a.call.delays_grant = delays_for_ever;
 	commit();
@@ -138,9 +128,8 @@ static void GIVEN_A_REFUSED_FLOCK_UPGRADE(void)
 	set(&a, FS_EXCLUSIVE, false);
 }
 
-static void a_refused_flock_upgrade_unlocks_even_in_an_outage(void **state)
+static void a_refused_flock_upgrade_unlocks_even_in_an_outage(void **)
 {
-	(void)state;
 	GIVEN_A_REFUSED_FLOCK_UPGRADE();
 	commit();
 	assert_int_equal(a.answer, UNANSWERED);
@@ -153,11 +142,10 @@ static void a_refused_flock_upgrade_unlocks_even_in_an_outage(void **state)
 	assert_int_equal(b.answer, 0);
 }
 
-static void a_refused_flock_upgrade_spares_a_later_grant(void **state)
+static void a_refused_flock_upgrade_spares_a_later_grant(void **)
 {
 	struct call thread;
 
-	(void)state;
 	GIVEN_A_REFUSED_FLOCK_UPGRADE();
 	set(&b, FS_UNLOCKED, false);
 	thread = a;
@@ -172,9 +160,8 @@ static void a_refused_flock_upgrade_spares_a_later_grant(void **state)
 	assert_int_equal(b.answer, EAGAIN);
 }
 
-static void a_wait_outlives_its_session_and_a_lost_quorum(void **state)
+static void a_wait_outlives_its_session_and_a_lost_quorum(void **)
 {
-	(void)state;
 	GIVEN_A_WAITS();
 	lose_session();
 	answer_proposal(STATUS_TIMED_OUT);
@@ -186,9 +173,8 @@ static void a_wait_outlives_its_session_and_a_lost_quorum(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
 }
 
-static void a_lost_lock_fences_its_handle_until_the_release(void **state)
+static void a_lost_lock_fences_its_handle_until_the_release(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	lose_session();
 	set(&a, FS_EXCLUSIVE, false);
@@ -202,9 +188,8 @@ static void a_lost_lock_fences_its_handle_until_the_release(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_request_that_overtakes_a_release_is_granted(void **state)
+static void a_request_that_overtakes_a_release_is_granted(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	assert_false(locker_closing(node.locker, INO, 1, 99));
 	set(&b, FS_EXCLUSIVE, false);
@@ -215,9 +200,8 @@ static void a_request_that_overtakes_a_release_is_granted(void **state)
 	assert_int_equal(b.answer, 0);
 }
 
-static void a_request_is_refused_if_no_release_follows_the_close(void **state)
+static void a_request_is_refused_if_no_release_follows_the_close(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	assert_false(locker_closing(node.locker, INO, 1, 99));
 	set(&b, FS_EXCLUSIVE, false);
@@ -226,9 +210,8 @@ static void a_request_is_refused_if_no_release_follows_the_close(void **state)
 	assert_int_equal(b.answer, EAGAIN);
 }
 
-static void an_unlock_waits_for_a_change_that_is_held_back(void **state)
+static void an_unlock_waits_for_a_change_that_is_held_back(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	node.holds_back = true;
 	set(&a, FS_UNLOCKED, false);
@@ -239,9 +222,8 @@ static void an_unlock_waits_for_a_change_that_is_held_back(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_grant_that_is_learnt_too_late_is_not_reported(void **state)
+static void a_grant_that_is_learnt_too_late_is_not_reported(void **)
 {
-	(void)state;
 	GIVEN_A_WAITS();
 	node.is_unconfirmed = true;
 	assert_int_equal(other_node(FS_UNLOCKED), 0);
@@ -255,9 +237,8 @@ static void a_grant_that_is_learnt_too_late_is_not_reported(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
 }
 
-static void without_a_quorum_calls_fail_soon_and_do_not_pile_up(void **state)
+static void without_a_quorum_calls_fail_soon_and_do_not_pile_up(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	for (int i = 0; i < 3; i++) {
 		set(&a, FS_UNLOCKED, false);
@@ -273,9 +254,8 @@ static void without_a_quorum_calls_fail_soon_and_do_not_pile_up(void **state)
 
 /* --- Takeovers ------------------------------------------------------------ */
 
-static void the_next_daemon_keeps_a_lock_and_its_fence(void **state)
+static void the_next_daemon_keeps_a_lock_and_its_fence(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	take_over();
 	assert_int_equal(locker_fence_of_process(node.locker, 1, 0), 10);
@@ -285,9 +265,8 @@ static void the_next_daemon_keeps_a_lock_and_its_fence(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_repeats_an_answered_unlock(void **state)
+static void the_next_daemon_repeats_an_answered_unlock(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	set(&a, FS_UNLOCKED, false);
 	answer_proposal(STATUS_TIMED_OUT);
@@ -296,9 +275,8 @@ static void the_next_daemon_repeats_an_answered_unlock(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_withdraws_a_failed_request(void **state)
+static void the_next_daemon_withdraws_a_failed_request(void **)
 {
-	(void)state;
 	set(&a, FS_EXCLUSIVE, false);
 	apply_proposal();
 	answer_proposal(STATUS_UNKNOWN);
@@ -307,9 +285,8 @@ static void the_next_daemon_withdraws_a_failed_request(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_frees_the_locks_of_a_closed_file(void **state)
+static void the_next_daemon_frees_the_locks_of_a_closed_file(void **)
 {
-	(void)state;
 	GIVEN_A_HOLDS();
 	locker_release(node.locker, INO, 1);
 	node.closed = 1;
@@ -341,9 +318,8 @@ static void end_run(void)
 	locker_set(node.locker, &b.call);
 }
 
-static void the_end_of_a_run_frees_what_an_unlock_has_left(void **state)
+static void the_end_of_a_run_frees_what_an_unlock_has_left(void **)
 {
-	(void)state;
 	GIVEN_A_RUNS();
 	set(&a, FS_UNLOCKED, false);
 	end_run();
@@ -354,9 +330,8 @@ static void the_end_of_a_run_frees_what_an_unlock_has_left(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_ends_a_run_of_a_lost_session(void **state)
+static void the_next_daemon_ends_a_run_of_a_lost_session(void **)
 {
-	(void)state;
 	GIVEN_A_RUNS();
 	end_run();
 	answer_proposal(STATUS_TIMED_OUT);
@@ -393,9 +368,8 @@ static void GIVEN_A_HAS_LOST_A_DATABASE_LOCK(void)
 	lose_session();
 }
 
-static void a_lost_database_lock_ends_with_an_unlock_of_all(void **state)
+static void a_lost_database_lock_ends_with_an_unlock_of_all(void **)
 {
-	(void)state;
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	set_range(FS_UNLOCKED, 1, 1);
 	commit();
@@ -412,9 +386,8 @@ static void a_lost_database_lock_ends_with_an_unlock_of_all(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void an_unlock_in_an_outage_ends_the_loss_afterwards(void **state)
+static void an_unlock_in_an_outage_ends_the_loss_afterwards(void **)
 {
-	(void)state;
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	set_range(FS_UNLOCKED, 1, FS_LOCK_END);
 	answer_proposal(STATUS_TIMED_OUT);
@@ -424,9 +397,8 @@ static void an_unlock_in_an_outage_ends_the_loss_afterwards(void **state)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_close_of_another_descriptor_ends_no_loss(void **state)
+static void a_close_of_another_descriptor_ends_no_loss(void **)
 {
-	(void)state;
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	assert_true(locker_closing(node.locker, INO, 2, 1));
 	set_range(FS_UNLOCKED, 0, FS_LOCK_END);
@@ -434,9 +406,8 @@ static void a_close_of_another_descriptor_ends_no_loss(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
 }
 
-static void a_second_connection_gets_no_lock_after_a_loss(void **state)
+static void a_second_connection_gets_no_lock_after_a_loss(void **)
 {
-	(void)state;
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	set_range(FS_EXCLUSIVE, 2, 9);
 	commit();
@@ -446,9 +417,8 @@ static void a_second_connection_gets_no_lock_after_a_loss(void **state)
 	assert_int_equal(b.answer, 0);
 }
 
-static void an_unlock_ends_no_loss_of_other_programs(void **state)
+static void an_unlock_ends_no_loss_of_other_programs(void **)
 {
-	(void)state;
 	node.is_no_database = true;
 	GIVEN_A_HOLDS();
 	lose_session();
@@ -458,9 +428,8 @@ static void an_unlock_ends_no_loss_of_other_programs(void **state)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
 }
 
-static void a_request_with_an_unreadable_result_is_withdrawn(void **state)
+static void a_request_with_an_unreadable_result_is_withdrawn(void **)
 {
-	(void)state;
 	set(&a, FS_EXCLUSIVE, false);
 	apply_proposal();
 	buffer_reset(&node.fixture.encoded_result);

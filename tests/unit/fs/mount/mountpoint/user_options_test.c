@@ -36,9 +36,8 @@ static void assert_judged(bool is_root, const char *options, int expected,
 	buffer_deinit(&said);
 }
 
-static void root_may_all_that_the_machine_has(void **state)
+static void root_may_all_that_the_machine_has(void **)
 {
-	(void)state;
 	GIVEN_CONF("");
 
 	assert_judged(true, nullptr, 0, "");
@@ -48,9 +47,8 @@ static void root_may_all_that_the_machine_has(void **state)
 		      "machine does not run");
 }
 
-static void devices_and_ids_are_for_root(void **state)
+static void devices_and_ids_are_for_root(void **)
 {
-	(void)state;
 	GIVEN_CONF("user_allow_other\n");
 
 	assert_judged(false, "rw,nodev,nosuid,noexec", 0, "");
@@ -60,13 +58,12 @@ static void devices_and_ids_are_for_root(void **state)
 		      "mount option 'suid' needs root");
 }
 
-static void others_are_let_in_by_a_line_of_its_own(void **state)
+static void others_are_let_in_by_a_line_of_its_own(void **)
 {
 	static const char *const without[] = {
 		"", "#user_allow_other\n", "user_allow_others\n",
 		"mount_max = 3\n# user_allow_other\n"};
 	struct mount_user user = {.fuse_conf = conf};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(without); i++) {
 		struct buffer said = {};
@@ -84,11 +81,10 @@ static void others_are_let_in_by_a_line_of_its_own(void **state)
 	assert_judged(false, "allow_root", 0, "");
 }
 
-static void without_a_file_nobody_is(void **state)
+static void without_a_file_nobody_is(void **)
 {
 	struct mount_user user = {.fuse_conf = "/nowhere/fuse.conf"};
 	struct buffer said = {};
-	(void)state;
 
 	assert_int_equal(user_options_check(&user, "allow_root", &said),
 			 STATUS_DENIED);

@@ -39,54 +39,47 @@ static struct tree_fixture *const k = &node.tree;
 
 /* --- The kv --------------------------------------------------------------- */
 
-uint64_t kv_propose(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context)
+uint64_t kv_propose(struct kv *, struct bytes operation, uint64_t, kv_done done,
+		    void *context)
 {
 	struct proposal p = {.done = done, .context = context};
 
-	(void)kv, (void)deadline_ms;
 	CHECK(node.proposal_count < IN_FLIGHT_MAX);
 	buffer_append_bytes(&p.operation, operation);
 	node.proposals[node.proposal_count++] = p;
 	return 1;
 }
 
-struct kv_reader *kv_newest(struct kv *kv)
+struct kv_reader *kv_newest(struct kv *)
 {
-	(void)kv;
 	return &node.reads.batch.reader;
 }
 
-uint64_t kv_session(struct kv *kv)
+uint64_t kv_session(struct kv *)
 {
-	(void)kv;
 	return SESSION;
 }
 
-void kv_watch(struct kv *kv, kv_notified on_notification, void *context)
+void kv_watch(struct kv *, kv_notified on_notification, void *)
 {
-	(void)kv, (void)context;
 	node.on_notification = on_notification;
 }
 
-void kv_unwatch(struct kv *kv, kv_notified on_notification, void *context)
+void kv_unwatch(struct kv *kv, kv_notified, void *context)
 {
-	(void)on_notification;
 	kv_watch(kv, nullptr, context);
 }
 
 /* --- Steps ---------------------------------------------------------------- */
 
-static void on_wake(void *context)
+static void on_wake(void *)
 {
-	(void)context;
 	assert_false(node.is_tick_due);
 	node.is_tick_due = true;
 }
 
-static bool is_open(void *context, uint64_t handle)
+static bool is_open(void *, uint64_t handle)
 {
-	(void)context;
 	return !node.is_closed[handle];
 }
 
@@ -199,9 +192,8 @@ static void assert_idle(void)
 	assert_false(node.is_tick_due);
 }
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	memset(&node, 0, sizeof node);
 	fixture_open(k);
 	failing_batch_init_reader(&node.reads, &k->store->reader);
@@ -212,9 +204,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	stop_registrar();
 	answer_all(STATUS_ENDED);
 	fixture_close(k);
@@ -223,10 +214,9 @@ static int tear_down(void **state)
 
 /* --- Removals ------------------------------------------------------------- */
 
-static void a_removal_is_repeated_until_it_is_committed(void **state)
+static void a_removal_is_repeated_until_it_is_committed(void **)
 {
 	uint64_t file = GIVEN_REGISTERED(1);
-	(void)state;
 
 	GIVEN_REGISTERED(2);
 	release(3);
@@ -250,9 +240,8 @@ static void a_removal_is_repeated_until_it_is_committed(void **state)
 	assert_idle();
 }
 
-static void a_registration_after_the_close_is_ended(void **state)
+static void a_registration_after_the_close_is_ended(void **)
 {
-	(void)state;
 	release(1);
 	release(2);
 
@@ -266,9 +255,8 @@ static void a_registration_after_the_close_is_ended(void **state)
 	assert_idle();
 }
 
-static void handles_of_other_nodes_are_left_alone(void **state)
+static void handles_of_other_nodes_are_left_alone(void **)
 {
-	(void)state;
 	k->session = SESSION + 1;
 
 	GIVEN_REGISTERED(1);
@@ -278,9 +266,8 @@ static void handles_of_other_nodes_are_left_alone(void **state)
 	assert_idle();
 }
 
-static void the_next_daemon_ends_what_the_last_has_left(void **state)
+static void the_next_daemon_ends_what_the_last_has_left(void **)
 {
-	(void)state;
 	for (uint64_t handle = 1; handle < HANDLES; handle++) {
 		GIVEN_REGISTERED(handle);
 	}
@@ -299,9 +286,8 @@ static void the_next_daemon_ends_what_the_last_has_left(void **state)
 	assert_int_equal(file_count(), 0);
 }
 
-static void the_end_of_the_session_ends_the_attempts(void **state)
+static void the_end_of_the_session_ends_the_attempts(void **)
 {
-	(void)state;
 	GIVEN_REGISTERED(1);
 	release(1);
 	answer(STATUS_TIMED_OUT);
@@ -314,10 +300,9 @@ static void the_end_of_the_session_ends_the_attempts(void **state)
 
 /* --- Waits ---------------------------------------------------------------- */
 
-static void other_changes_cost_a_wait_nothing(void **state)
+static void other_changes_cost_a_wait_nothing(void **)
 {
 	uint64_t file = GIVEN_REGISTERED(1);
-	(void)state;
 
 	assert_int_equal(wait_for(1), UNANSWERED);
 	GIVEN_DIR(k, node.dir, "other");
@@ -329,9 +314,8 @@ static void other_changes_cost_a_wait_nothing(void **state)
 	assert_int_equal(node.answer, UNANSWERED);
 }
 
-static void a_wait_ends_when_the_file_loses_its_path(void **state)
+static void a_wait_ends_when_the_file_loses_its_path(void **)
 {
-	(void)state;
 	assert_int_equal(wait_for(1), 0);
 	for (uint64_t handle = 1; handle <= 3; handle++) {
 		GIVEN_REGISTERED(handle);
@@ -356,9 +340,8 @@ static void a_wait_ends_when_the_file_loses_its_path(void **state)
 	assert_idle();
 }
 
-static void a_signal_or_a_stop_ends_a_wait(void **state)
+static void a_signal_or_a_stop_ends_a_wait(void **)
 {
-	(void)state;
 	GIVEN_REGISTERED(1);
 
 	assert_int_equal(wait_for(1), UNANSWERED);
@@ -406,9 +389,8 @@ static void close_two_registrants(void)
 	assert_int_equal(file_count(), 0);
 }
 
-static void a_failed_read_leaves_no_file_behind(void **state)
+static void a_failed_read_leaves_no_file_behind(void **)
 {
-	(void)state;
 	fail_each_read_of(close_two_registrants);
 }
 
@@ -425,9 +407,8 @@ static void move_an_ancestor_during_a_wait(void)
 	assert_true(node.answer == 0 || node.answer == EIO);
 }
 
-static void a_failed_read_hides_no_move_from_a_wait(void **state)
+static void a_failed_read_hides_no_move_from_a_wait(void **)
 {
-	(void)state;
 	fail_each_read_of(move_an_ancestor_during_a_wait);
 }
 

@@ -21,16 +21,14 @@
 
 static struct takeover_state *takeover_state;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	takeover_state = takeover_state_create();
 	return takeover_state == nullptr;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	takeover_state_close(takeover_state);
 	return 0;
 }
@@ -53,13 +51,12 @@ static uint32_t add(const char *letter, struct bytes attachment)
 	return slot;
 }
 
-static void the_next_process_finds_records_and_free_slots(void **state)
+static void the_next_process_finds_records_and_free_slots(void **)
 {
 	uint32_t a = add("a", bytes_of_text(""));
 	uint32_t b = add("b", bytes_of_text(""));
 	uint32_t slot = 0;
 
-	(void)state;
 	takeover_state_put(takeover_state, TAKEOVER_STATE_TEXTS, &b,
 			   bytes_of("c", 2));
 	takeover_state_remove(takeover_state, TAKEOVER_STATE_TEXTS, a);
@@ -73,14 +70,13 @@ static void the_next_process_finds_records_and_free_slots(void **state)
 	assert_int_equal(add("d", bytes_of_text("")), a);
 }
 
-static void attachments_come_back_and_their_memory_is_freed(void **state)
+static void attachments_come_back_and_their_memory_is_freed(void **)
 {
 	static const size_t sizes[] = {1, 8, 9, TAKEOVER_STATE_INBOX_BYTES, 8};
 	static uint8_t content[TAKEOVER_STATE_INBOX_BYTES];
 	struct buffer read = {};
 	struct stat before, after;
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(sizes); i++) {
 		(void)add("a", bytes_of(memset(content, (int)i + 1, sizes[i]),
 					sizes[i]));
@@ -102,11 +98,10 @@ static void attachments_come_back_and_their_memory_is_freed(void **state)
 	buffer_deinit(&read);
 }
 
-static void a_record_without_a_slot_is_counted_until_removal(void **state)
+static void a_record_without_a_slot_is_counted_until_removal(void **)
 {
 	uint32_t slot;
 
-	(void)state;
 	for (int i = 0; i < 65536; i++) {
 		(void)add("a", bytes_of_text(""));
 	}
@@ -119,16 +114,15 @@ static void a_record_without_a_slot_is_counted_until_removal(void **state)
 	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 0);
 }
 
-static void another_format_is_refused(void **state)
+static void another_format_is_refused(void **)
 {
-	(void)state;
 	takeover_state_head(takeover_state)->format++;
 	assert_null(takeover_state_open(takeover_state_fd(takeover_state)));
 	assert_null(takeover_state_open(-1));
 }
 
 /* These are the numbers of release 0.2.0. */
-static void a_released_state_gets_the_later_tables(void **state)
+static void a_released_state_gets_the_later_tables(void **)
 {
 	const off_t released_bytes = 487165952;
 	const off_t text_pos = released_bytes + (1 * 7 + 2) * (off_t)(2 << 20);
@@ -136,7 +130,6 @@ static void a_released_state_gets_the_later_tables(void **state)
 	char text[10] = "";
 	uint32_t slot = 0;
 
-	(void)state;
 	takeover_state_head(takeover_state)->format = 2;
 	assert_int_equal(ftruncate(fd, released_bytes), 0);
 	reopen();
@@ -173,9 +166,8 @@ enum { RECORD_BYTES = 640 };
 	}
 }
 
-static void a_killed_writer_leaves_a_whole_record(void **state)
+static void a_killed_writer_leaves_a_whole_record(void **)
 {
-	(void)state;
 	for (int round = 0; round < 100; round++) {
 		const uint8_t *record;
 		uint32_t slot = 0;
@@ -198,11 +190,10 @@ static void a_killed_writer_leaves_a_whole_record(void **state)
 	}
 }
 
-static void an_optional_record_waits_for_a_slot_uncounted(void **state)
+static void an_optional_record_waits_for_a_slot_uncounted(void **)
 {
 	uint32_t slot = 0;
 
-	(void)state;
 	for (int i = 0; i < 65536; i++) {
 		(void)add("a", bytes_of_text(""));
 	}
@@ -215,12 +206,11 @@ static void an_optional_record_waits_for_a_slot_uncounted(void **state)
 	assert_int_equal(slot, 5);
 }
 
-static void a_record_is_not_stored_without_its_attachment(void **state)
+static void a_record_is_not_stored_without_its_attachment(void **)
 {
 	static uint8_t too_large[2 * LIMIT_WRITE_BYTES + 1];
 	uint32_t slot = 0;
 
-	(void)state;
 	(void)add("a", bytes_of(too_large, sizeof too_large));
 	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 1);
 	assert_null(takeover_state_next(takeover_state, TAKEOVER_STATE_TEXTS,
@@ -242,9 +232,8 @@ static int error_under_limit(unsigned resource)
 	return error;
 }
 
-static void resource_limits_refuse_a_new_state(void **state)
+static void resource_limits_refuse_a_new_state(void **)
 {
-	(void)state;
 	assert_int_equal(error_under_limit(RLIMIT_FSIZE), EFBIG);
 	assert_int_equal(error_under_limit(RLIMIT_AS), ENOMEM);
 }

@@ -31,9 +31,8 @@ static bool take(int count, uint32_t opcode, uint32_t caller)
 	return lone_reader_has_chosen(lone, THREAD);
 }
 
-static int begin_streak(void **state)
+static int begin_streak(void **)
 {
-	(void)state;
 	open_flags = O_RDONLY;
 	lone = lone_reader_new();
 	assert_false(take(32, FUSE_READ, READER));
@@ -41,58 +40,50 @@ static int begin_streak(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	lone_reader_free(lone);
 	return 0;
 }
 
-static void a_streak_lasts_over_many_files(void **state)
+static void a_streak_lasts_over_many_files(void **)
 {
-	(void)state;
 	assert_true(take(1, FUSE_RELEASE, 0));
 	assert_true(take(1, FUSE_OPEN, READER));
 }
 
-static void another_caller_gets_all_threads(void **state)
+static void another_caller_gets_all_threads(void **)
 {
-	(void)state;
 	assert_false(take(1, FUSE_READ, READER + 1));
 	assert_false(take(100, FUSE_READ, 0));
 }
 
-static void a_writer_gets_all_threads(void **state)
+static void a_writer_gets_all_threads(void **)
 {
-	(void)state;
 	assert_false(take(100, FUSE_WRITE, READER));
 }
 
-static void direct_reads_get_all_threads(void **state)
+static void direct_reads_get_all_threads(void **)
 {
-	(void)state;
 	open_flags = O_DIRECT;
 	assert_false(take(100, FUSE_READ, READER));
 }
 
-static void slow_requests_get_all_threads(void **state)
+static void slow_requests_get_all_threads(void **)
 {
-	(void)state;
 	now_ns += 1000000;
 	assert_false(take(1, FUSE_READ, READER));
 }
 
-static void a_stuck_thread_is_relieved(void **state)
+static void a_stuck_thread_is_relieved(void **)
 {
-	(void)state;
 	lone_reader_await_turn(lone, OTHER_THREAD, -1);
 	assert_false(lone_reader_has_chosen(lone, THREAD));
 	assert_true(take(32, FUSE_READ, READER));
 }
 
-static void no_thread_is_chosen_after_the_stop(void **state)
+static void no_thread_is_chosen_after_the_stop(void **)
 {
-	(void)state;
 	lone_reader_stop(lone);
 	assert_false(take(100, FUSE_READ, READER));
 }

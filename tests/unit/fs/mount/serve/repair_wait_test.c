@@ -36,16 +36,14 @@ static enum kv_outcome outcome_after_repair(enum kv_outcome before, int error)
 	return after;
 }
 
-static void a_success_and_a_refusal_become_unknown(void **state)
+static void a_success_and_a_refusal_become_unknown(void **)
 {
-	(void)state;
 	assert_int_equal(outcome_after_repair(KV_APPLIED, 0), KV_UNKNOWN);
 	assert_int_equal(outcome_after_repair(KV_APPLIED, ESTALE), KV_UNKNOWN);
 }
 
-static void what_was_not_proposed_may_still_be(void **state)
+static void what_was_not_proposed_may_still_be(void **)
 {
-	(void)state;
 	assert_int_equal(outcome_after_repair(KV_NOT_APPLIED, 0),
 			 KV_NOT_APPLIED);
 }

@@ -28,43 +28,33 @@ uint64_t clock_ms(void)
 	return 1000;
 }
 
-void kv_ref(struct kv *kv, uint64_t id)
+void kv_ref(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)id;
 }
 
-void kv_unref(struct kv *kv, uint64_t id)
+void kv_unref(struct kv *, uint64_t)
 {
-	(void)kv;
-	(void)id;
 }
 
-uint32_t kv_level(struct kv *kv)
+uint32_t kv_level(struct kv *)
 {
-	(void)kv;
 	return level;
 }
 
 static struct buffer *wanted_record;
 
-static void put_record(struct kv_batch *b, struct bytes key, struct bytes value)
+static void put_record(struct kv_batch *, struct bytes, struct bytes value)
 {
-	(void)b;
-	(void)key;
 	buffer_reset(wanted_record);
 	buffer_append_bytes(wanted_record, value);
 }
 
 /* Each inode is a file with a hole of file_size bytes. */
-static int get_record(struct kv_reader *r, struct bytes key,
-		      struct buffer *value)
+static int get_record(struct kv_reader *, struct bytes, struct buffer *value)
 {
 	static const struct kv_batch_ops ops = {.put = put_record};
 	struct inode inode = {};
 
-	(void)r;
-	(void)key;
 	inode_init(&inode, 7, S_IFREG);
 	inode.in_blocks = true;
 	inode.attr.size = file_size;
@@ -75,32 +65,27 @@ static int get_record(struct kv_reader *r, struct bytes key,
 	return 0;
 }
 
-struct kv_reader *kv_newest(struct kv *kv)
+struct kv_reader *kv_newest(struct kv *)
 {
 	static const struct kv_reader_ops ops = {.get = get_record};
 	static struct kv_reader reader = {&ops};
 
-	(void)kv;
 	return &reader;
 }
 
-void loss_report_add(enum loss_kind kind, uint64_t ino, int32_t pid)
+void loss_report_add(enum loss_kind kind, uint64_t, int32_t)
 {
-	(void)ino;
-	(void)pid;
 	assert_int_equal(kind, LOSS_TRUNCATION);
 	loss_count++;
 }
 
-void workers_submit(struct workers *w, struct work *work)
+void workers_submit(struct workers *, struct work *work)
 {
-	(void)w;
 	work->run(work);
 }
 
-void workers_submit_later(struct workers *w, struct work *work)
+void workers_submit_later(struct workers *, struct work *work)
 {
-	(void)w;
 	assert_null(later);
 	later = work;
 }
@@ -114,17 +99,13 @@ void WHEN_REPEATED(void)
 	work->run(work);
 }
 
-void kv_wake(struct kv *kv)
+void kv_wake(struct kv *)
 {
-	(void)kv;
 }
 
-uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
-		    kv_done done, void *context,
-		    struct kv_saved_result *saved_result)
+uint64_t kv_enqueue(struct kv *, struct bytes operation, uint64_t, kv_done done,
+		    void *context, struct kv_saved_result *saved_result)
 {
-	(void)kv;
-	(void)deadline_ms;
 	assert_true(proposed_count < PROPOSALS_MAX);
 	assert_int_equal(fs_op_decode(operation, &proposed[proposed_count].op),
 			 0);
@@ -134,41 +115,32 @@ uint64_t kv_enqueue(struct kv *kv, struct bytes operation, uint64_t deadline_ms,
 	return ++proposed_count;
 }
 
-uint64_t kv_enqueue_in(struct kv *kv, uint64_t session, struct bytes operation,
+uint64_t kv_enqueue_in(struct kv *kv, uint64_t, struct bytes operation,
 		       uint64_t deadline_ms, kv_done done, void *context,
 		       struct kv_saved_result *saved_result)
 {
-	(void)session;
 	return kv_enqueue(kv, operation, deadline_ms, done, context,
 			  saved_result);
 }
 
 /* The mount is soft or stops, so the next three are never called. */
-bool fences_stop_truncation(struct mount *m, const struct handle *handle)
+bool fences_stop_truncation(struct mount *, const struct handle *)
 {
-	(void)m;
-	(void)handle;
 	CHECK(false);
 }
 
-void locker_propose(struct locker *l, const struct locker_change *change)
+void locker_propose(struct locker *, const struct locker_change *)
 {
-	(void)l;
-	(void)change;
 	CHECK(false);
 }
 
-void request_pause(struct request *r, request_next resumed)
+void request_pause(struct request *, request_next)
 {
-	(void)r;
-	(void)resumed;
 	CHECK(false);
 }
 
-void wal_frames_await(struct request *r, enum wal_access access,
-		      request_next passed)
+void wal_frames_await(struct request *r, enum wal_access, request_next passed)
 {
-	(void)access;
 	passed(r, 0);
 }
 
@@ -177,33 +149,29 @@ void path_check_change(struct request *r, request_next passed)
 	passed(r, 0);
 }
 
-void path_check_handle(struct request *r, bool catches_up, request_next passed)
+void path_check_handle(struct request *r, bool, request_next passed)
 {
-	(void)catches_up;
 	passed(r, 0);
 }
 
 /* Each open and each request is that of another thread. */
 static pid_t last_thread;
 
-const struct fuse_ctx *fuse_req_ctx(fuse_req_t req)
+const struct fuse_ctx *fuse_req_ctx(fuse_req_t)
 {
 	static struct fuse_ctx caller;
 
-	(void)req;
 	caller.pid = ++last_thread;
 	return &caller;
 }
 
-void mount_busy(struct mount_common *c)
+void mount_busy(struct mount_common *)
 {
-	(void)c;
 	outstanding++;
 }
 
-void mount_done(struct mount_common *c)
+void mount_done(struct mount_common *)
 {
-	(void)c;
 	outstanding--;
 }
 

@@ -26,12 +26,11 @@ static struct handle *GIVEN_MISTAKEN(struct mount *m, struct handle **other)
 	return writer;
 }
 
-static void a_hidden_writer_adopts_the_truncation_of_its_user(void **state)
+static void a_hidden_writer_adopts_the_truncation_of_its_user(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *other;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	enter(&r, &m, GIVEN_MISTAKEN(&m, &other), 7, TRUNCATE_ORDER_WRITE);
@@ -44,12 +43,11 @@ static void a_hidden_writer_adopts_the_truncation_of_its_user(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void an_adopted_truncation_outlives_a_refused_write(void **state)
+static void an_adopted_truncation_outlives_a_refused_write(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *other;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	enter(&r, &m, GIVEN_MISTAKEN(&m, &other), 7, TRUNCATE_ORDER_WRITE);
@@ -61,10 +59,9 @@ static void an_adopted_truncation_outlives_a_refused_write(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_hidden_open_expects_its_truncation_only_briefly(void **state)
+static void a_hidden_open_expects_its_truncation_only_briefly(void **)
 {
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	truncate_order_expect(&m, handle_new(&m.handles, 7, false, -1));
@@ -77,12 +74,10 @@ static void a_hidden_open_expects_its_truncation_only_briefly(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void
-an_open_that_fails_does_not_lose_the_truncation_of_another(void **state)
+static void an_open_that_fails_does_not_lose_the_truncation_of_another(void **)
 {
 	struct mount m;
 	struct handle *other;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_MISTAKEN(&m, &other);

@@ -14,12 +14,11 @@
 #include "base/status.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
-static void without_o_trunc_everything_passes(void **state)
+static void without_o_trunc_everything_passes(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *handle;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	handle = handle_new(&m.handles, 7, false, 1);
@@ -35,12 +34,11 @@ static void without_o_trunc_everything_passes(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void the_first_write_passes_with_the_truncation(void **state)
+static void the_first_write_passes_with_the_truncation(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *handle;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	handle = GIVEN_TRUNCATING(&m, 7);
@@ -57,14 +55,13 @@ static void the_first_write_passes_with_the_truncation(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_second_write_waits_for_the_first_and_keeps_its_data(void **state)
+static void a_second_write_waits_for_the_first_and_keeps_its_data(void **)
 {
 	struct mount m;
 	struct request first;
 	struct request second = {};
 	struct handle *handle;
 	char data[] = "second";
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	handle = GIVEN_TRUNCATING(&m, 7);
@@ -88,12 +85,11 @@ static void a_second_write_waits_for_the_first_and_keeps_its_data(void **state)
 }
 
 /* exec 3>f; echo x >>f: x must not be cut off by the descriptor's O_TRUNC. */
-static void a_change_through_another_handle_comes_after_it(void **state)
+static void a_change_through_another_handle_comes_after_it(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *other;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_TRUNCATING(&m, 7);
@@ -114,12 +110,10 @@ static void a_change_through_another_handle_comes_after_it(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void
-a_refused_truncation_of_another_handle_is_not_its_error(void **state)
+static void a_refused_truncation_of_another_handle_is_not_its_error(void **)
 {
 	struct mount m;
 	struct request r;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_TRUNCATING(&m, 7);
@@ -131,12 +125,11 @@ a_refused_truncation_of_another_handle_is_not_its_error(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_sync_sends_it_and_has_its_error(void **state)
+static void a_sync_sends_it_and_has_its_error(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *handle;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	handle = GIVEN_TRUNCATING(&m, 7);
@@ -153,13 +146,12 @@ static void a_sync_sends_it_and_has_its_error(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_sync_waits_although_a_rollback_has_marked_it(void **state)
+static void a_sync_waits_although_a_rollback_has_marked_it(void **)
 {
 	struct pending_record record = {.saved_result.outcome = KV_UNKNOWN};
 	struct mount m;
 	struct request r = {
 		.mount = &m, .pending.record = &record, .error = NOT_PASSED};
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	r.handle = GIVEN_TRUNCATING(&m, 7);
@@ -171,12 +163,11 @@ static void a_sync_waits_although_a_rollback_has_marked_it(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_sync_does_not_wait_for_another_handle(void **state)
+static void a_sync_does_not_wait_for_another_handle(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *other;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_TRUNCATING(&m, 7);
@@ -189,11 +180,9 @@ static void a_sync_does_not_wait_for_another_handle(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void
-a_close_sends_what_is_owed_and_keeps_the_inode_till_then(void **state)
+static void a_close_sends_what_is_owed_and_keeps_the_inode_till_then(void **)
 {
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
@@ -206,12 +195,11 @@ a_close_sends_what_is_owed_and_keeps_the_inode_till_then(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_close_after_a_refused_write_leaves_the_old_content(void **state)
+static void a_close_after_a_refused_write_leaves_the_old_content(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *handle;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	handle = GIVEN_TRUNCATING(&m, 7);
@@ -225,12 +213,11 @@ static void a_close_after_a_refused_write_leaves_the_old_content(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_refused_truncation_does_not_undo_an_allocation(void **state)
+static void a_refused_truncation_does_not_undo_an_allocation(void **)
 {
 	struct mount m;
 	struct request r;
 	struct handle *handle;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	handle = GIVEN_TRUNCATING(&m, 7);
@@ -248,12 +235,11 @@ static void a_refused_truncation_does_not_undo_an_allocation(void **state)
 }
 
 /* Two `echo v > f` run concurrently. Each replaces the whole content. */
-static void a_write_with_a_truncation_serves_the_other_handles(void **state)
+static void a_write_with_a_truncation_serves_the_other_handles(void **)
 {
 	struct handle *first, *second;
 	struct request r, later;
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	first = GIVEN_TRUNCATING(&m, 7);
@@ -278,12 +264,11 @@ static void a_write_with_a_truncation_serves_the_other_handles(void **state)
 }
 
 /* `exec 3> f; echo v > f; exec 3>&-` leaves v. */
-static void a_served_handle_does_not_empty_the_file_at_its_close(void **state)
+static void a_served_handle_does_not_empty_the_file_at_its_close(void **)
 {
 	struct handle *held, *writer;
 	struct request r;
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	held = GIVEN_TRUNCATING(&m, 7);
@@ -299,12 +284,11 @@ static void a_served_handle_does_not_empty_the_file_at_its_close(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_truncation_is_repeated_until_it_is_decided(void **state)
+static void a_truncation_is_repeated_until_it_is_decided(void **)
 {
 	static const int statuses[] = {STATUS_UNKNOWN, STATUS_TIMED_OUT,
 				       STATUS_ENDED, STATUS_FULL};
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
@@ -336,10 +320,9 @@ static void THEN_A_TRUNCATION_IS_LOST(struct mount *m, int status, int error)
 	handles_deinit(&m->handles);
 }
 
-static void a_truncation_that_cannot_be_repeated_is_reported(void **state)
+static void a_truncation_that_cannot_be_repeated_is_reported(void **)
 {
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	THEN_A_TRUNCATION_IS_LOST(&m, STATUS_IO, EIO); /* a lost lock */
@@ -358,11 +341,10 @@ static void a_truncation_that_cannot_be_repeated_is_reported(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void no_change_overtakes_a_truncation_that_is_repeated(void **state)
+static void no_change_overtakes_a_truncation_that_is_repeated(void **)
 {
 	struct request r;
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_TRUNCATING(&m, 7);
@@ -379,12 +361,11 @@ static void no_change_overtakes_a_truncation_that_is_repeated(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void a_refused_truncation_is_reported_and_not_sent_again(void **state)
+static void a_refused_truncation_is_reported_and_not_sent_again(void **)
 {
 	struct handle *failed;
 	struct request r;
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	failed = GIVEN_TRUNCATING(&m, 7);
@@ -403,10 +384,9 @@ static void a_refused_truncation_is_reported_and_not_sent_again(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void below_level_7_the_version_is_the_condition(void **state)
+static void below_level_7_the_version_is_the_condition(void **)
 {
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	level = 6;
@@ -426,12 +406,11 @@ static void below_level_7_the_version_is_the_condition(void **state)
 }
 
 /* `exec 3>f; echo v >f; echo x >>f; echo y >&3` keeps x. */
-static void a_served_truncation_is_not_repeated_over_an_append(void **state)
+static void a_served_truncation_is_not_repeated_over_an_append(void **)
 {
 	struct handle *served, *writer, *appender;
 	struct request r;
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	served = GIVEN_TRUNCATING(&m, 7);
@@ -456,11 +435,10 @@ static void a_served_truncation_is_not_repeated_over_an_append(void **state)
 
 /* The SETATTR of another thread was attributed to an open whose handle has been
  * closed since. */
-static void an_open_that_was_closed_meanwhile_defers_nothing(void **state)
+static void an_open_that_was_closed_meanwhile_defers_nothing(void **)
 {
 	struct handle *handle;
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	handle = handle_new(&m.handles, 7, false, 5);
@@ -474,12 +452,11 @@ static void an_open_that_was_closed_meanwhile_defers_nothing(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void what_a_refused_write_served_is_sent_alone(void **state)
+static void what_a_refused_write_served_is_sent_alone(void **)
 {
 	struct handle *closed, *writer;
 	struct request r;
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	closed = GIVEN_TRUNCATING(&m, 7);
@@ -498,10 +475,9 @@ static void what_a_refused_write_served_is_sent_alone(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void the_end_of_the_mount_sends_everything(void **state)
+static void the_end_of_the_mount_sends_everything(void **)
 {
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	(void)GIVEN_TRUNCATING(&m, 7);
@@ -516,10 +492,9 @@ static void the_end_of_the_mount_sends_everything(void **state)
 	handles_deinit(&m.handles);
 }
 
-static void an_abandoned_open_sends_nothing(void **state)
+static void an_abandoned_open_sends_nothing(void **)
 {
 	struct mount m;
-	(void)state;
 
 	GIVEN_MOUNT(&m);
 	truncate_order_abandon(&m, GIVEN_TRUNCATING(&m, 7));

@@ -15,28 +15,20 @@
 
 static int descriptor_count, examined_count;
 
-int descriptors_count_writable(pid_t thread, uint32_t connection, uint64_t ino,
-			       int count_max)
+int descriptors_count_writable(pid_t, uint32_t, uint64_t, int count_max)
 {
-	(void)thread;
-	(void)connection;
-	(void)ino;
 	examined_count += MIN(descriptor_count, count_max);
 	return MIN(descriptor_count, count_max);
 }
 
 /* Only reads call these two. */
-pid_t request_caller(fuse_req_t req)
+pid_t request_caller(fuse_req_t)
 {
-	(void)req;
 	CHECK(false);
 }
 
-void request_barrier(struct request *r, enum kv_reads reads, request_next ready)
+void request_barrier(struct request *, enum kv_reads, request_next)
 {
-	(void)r;
-	(void)reads;
-	(void)ready;
 	CHECK(false);
 }
 
@@ -65,24 +57,21 @@ static bool close_waits(int before_count, int after_count)
 	return waits;
 }
 
-static void the_last_close_waits(void **state)
+static void the_last_close_waits(void **)
 {
-	(void)state;
 	for (int count = 0; count < 100; count++) {
 		assert_true(close_waits(count, count));
 	}
 }
 
-static void the_close_after_a_redirection_does_not_wait(void **state)
+static void the_close_after_a_redirection_does_not_wait(void **)
 {
-	(void)state;
 	assert_false(close_waits(0, 1));
 	assert_false(close_waits(31, 32));
 }
 
-static void few_of_many_descriptors_are_examined(void **state)
+static void few_of_many_descriptors_are_examined(void **)
 {
-	(void)state;
 	assert_true(close_waits(1000, 1000));
 	assert_int_equal(examined_count, 64);
 }

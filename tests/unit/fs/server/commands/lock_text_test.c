@@ -22,11 +22,10 @@ static const struct lock_row row = {
 	.is_waiting = true,
 };
 
-static void a_line_escapes_odd_names(void **state)
+static void a_line_escapes_odd_names(void **)
 {
 	struct buffer out = {};
 
-	(void)state;
 	lock_text_line(&row, "/x y\n\033", &out);
 	assert_string_equal(
 		buffer_text(&out),
@@ -35,11 +34,10 @@ static void a_line_escapes_odd_names(void **state)
 	buffer_deinit(&out);
 }
 
-static void json_escapes_only_what_is_not_utf8(void **state)
+static void json_escapes_only_what_is_not_utf8(void **)
 {
 	struct buffer out = {};
 
-	(void)state;
 	lock_text_json(&row, "/x y\n", &(struct json_writer){.out = &out});
 	assert_string_equal(
 		buffer_text(&out),
@@ -53,12 +51,11 @@ static void json_escapes_only_what_is_not_utf8(void **state)
 	buffer_deinit(&out);
 }
 
-static void a_file_without_a_known_path_need_not_be_deleted(void **state)
+static void a_file_without_a_known_path_need_not_be_deleted(void **)
 {
 	struct lock_row deleted = row;
 	struct buffer out = {};
 
-	(void)state;
 	lock_text_line(&row, nullptr, &out);
 	assert_non_null(strstr(buffer_text(&out), "Z (inode 7)\n"));
 	deleted.is_deleted = true;
@@ -67,14 +64,13 @@ static void a_file_without_a_known_path_need_not_be_deleted(void **state)
 	buffer_deinit(&out);
 }
 
-static void a_run_shows_its_command_and_its_delay(void **state)
+static void a_run_shows_its_command_and_its_delay(void **)
 {
 	struct fs_run run = {.fence = 9, .delay_ms = 8000, .command = "a b\n"};
 	struct lock_row armed = {.lock = {.flags = FS_LOCK_RUN, .session = 1},
 				 .run = &run};
 	struct buffer out = {};
 
-	(void)state;
 	lock_text_line(&armed, "/f", &out);
 	assert_memory_equal(out.data, "holds ", 6);
 	assert_non_null(strstr(buffer_text(&out), "Z /f -- a b\\n\n"));

@@ -9,7 +9,7 @@
 #include "fs/server/commands/trace_text.h"
 #include "kv/status/trace.h"
 
-static void only_points_that_were_passed_have_a_row(void **state)
+static void only_points_that_were_passed_have_a_row(void **)
 {
 	static struct kv_trace trace = {
 		.node_count = 2,
@@ -17,7 +17,6 @@ static void only_points_that_were_passed_have_a_row(void **state)
 			  {.name = "n2", .is_leader = true}},
 	};
 	struct buffer text = {};
-	(void)state;
 
 	trace.nodes[0].summary = (struct trace_summary){
 		.changes = 9,

@@ -51,12 +51,11 @@ static bool is_linked(const char *path, uint64_t revision)
 	return step.linked != 0;
 }
 
-static void a_new_ctime_alone_causes_no_copy(void **state)
+static void a_new_ctime_alone_causes_no_copy(void **)
 {
 	struct fs_revisions revisions;
 	uint64_t ino;
 
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	ino = GIVEN_FILE(k, FS_ROOT, "sparse");
@@ -96,12 +95,11 @@ static void assert_content_steps(const char *path, uint64_t revision,
 	buffer_deinit(&text);
 }
 
-static void holes_stay_holes(void **state)
+static void holes_stay_holes(void **)
 {
 	struct fs_revisions revisions;
 	uint64_t large, small;
 
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	large = GIVEN_FILE(k, FS_ROOT, "large");
@@ -149,12 +147,11 @@ static uint64_t given_large(uint64_t dir, const char *name)
 	return ino;
 }
 
-static void lost_files_are_named(void **state)
+static void lost_files_are_named(void **)
 {
 	struct fs_revisions revisions;
 	uint64_t app, sub, changed;
 
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	app = GIVEN_DIR(k, FS_ROOT, "app");
@@ -178,12 +175,11 @@ static void lost_files_are_named(void **state)
 	fixture_close(k);
 }
 
-static void the_list_of_lost_files_is_bounded(void **state)
+static void the_list_of_lost_files_is_bounded(void **)
 {
 	struct fs_revisions revisions;
 	char names[9][32];
 
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	for (int i = 0; i < 9; i++) {
@@ -255,9 +251,8 @@ static void assert_kept_rights(const char *expected)
 	buffer_deinit(&text);
 }
 
-static void directories_stay_closed_only_for_a_newer_file(void **state)
+static void directories_stay_closed_only_for_a_newer_file(void **)
 {
-	(void)state;
 	given_an_open_revision();
 	set_mode(given.app, 0700);
 	assert_kept_rights("");
@@ -312,9 +307,8 @@ static int check_after_write(void)
 					   .data = bytes_of_text("new")});
 }
 
-static void a_change_during_the_restore_opens_nothing(void **state)
+static void a_change_during_the_restore_opens_nothing(void **)
 {
-	(void)state;
 	given_an_open_revision();
 	assert_int_equal(check_after_chmod(given.sub, 0775), 0);
 	assert_int_equal(check_after_chmod(given.sub, 0700), -EAGAIN);
@@ -325,7 +319,7 @@ static void a_change_during_the_restore_opens_nothing(void **state)
 	fixture_close(k);
 }
 
-static void a_lost_file_is_kept_only_within_its_boundary(void **state)
+static void a_lost_file_is_kept_only_within_its_boundary(void **)
 {
 	struct fs_op limit = {FS_OP_QUOTA, .limits.inodes = 5};
 	struct fs_revisions revisions;
@@ -334,7 +328,6 @@ static void a_lost_file_is_kept_only_within_its_boundary(void **state)
 	uint64_t file;
 	int rc;
 
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_QUOTAS;
 	limit.ino = GIVEN_DIR(k, FS_ROOT, "limited");
@@ -428,7 +421,7 @@ static const char *outcome_of(const char *path)
 	return warns ? "warning" : "restored";
 }
 
-static void a_database_never_gets_two_states(void **state)
+static void a_database_never_gets_two_states(void **)
 {
 	static const struct {
 		const char *then, *now, *path, *outcome;
@@ -478,7 +471,6 @@ static void a_database_never_gets_two_states(void **state)
 	};
 	int wrong_count = 0;
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(rows); i++) {
 		const char *outcome;
 
@@ -496,9 +488,8 @@ static void a_database_never_gets_two_states(void **state)
 	assert_int_equal(wrong_count, 0);
 }
 
-static void a_wal_with_too_many_versions_is_lost(void **state)
+static void a_wal_with_too_many_versions_is_lost(void **)
 {
-	(void)state;
 	given_an_old_database("aa-");
 	given.file = (uint64_t)fixture_lookup(k, given.sub, "db-wal");
 	for (int minute = 0; minute < 101; minute++) {
@@ -511,9 +502,8 @@ static void a_wal_with_too_many_versions_is_lost(void **state)
 	fixture_close(k);
 }
 
-static void a_database_that_was_opened_often_is_restored(void **state)
+static void a_database_that_was_opened_often_is_restored(void **)
 {
-	(void)state;
 	given_an_old_database("a--");
 	for (int minute = 0; minute < 102; minute++) {
 		given_database(given.sub, minute % 2 == 0 ? "=0-" : "=--");

@@ -97,18 +97,16 @@ static void begin(void)
 	step_queue_begin(&queue, k->result.attr.ino);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	begin();
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	step_queue_deinit(&queue);
 	assert_sound(k);
 	fixture_close(k);
@@ -134,9 +132,8 @@ static unsigned round_trips_of_1000_files(uint32_t depth, int group)
 	return round_trips;
 }
 
-static void directories_do_not_wait_for_each_other(void **state)
+static void directories_do_not_wait_for_each_other(void **)
 {
-	(void)state;
 	assert_int_equal(round_trips_of_1000_files(0, 1), 4);
 	assert_in_range(round_trips_of_1000_files(3, 10), 6, 8);
 	assert_in_range(round_trips_of_1000_files(3, 1), 16, 19);
@@ -284,9 +281,8 @@ static void assert_equal_trees(struct pair top)
 	buffer_deinit(&b);
 }
 
-static void any_order_gives_the_same_files(void **state)
+static void any_order_gives_the_same_files(void **)
 {
-	(void)state;
 	for (unsigned tree = 1; tree <= 10; tree++) {
 		uint64_t serial;
 
@@ -308,11 +304,10 @@ static void assert_blamed(uint64_t number, const char *expected)
 	buffer_deinit(&path);
 }
 
-static void a_failed_step_has_the_path_of_its_own_file(void **state)
+static void a_failed_step_has_the_path_of_its_own_file(void **)
 {
 	const char *const paths[] = {"/a/b/c", "/a/b", "/a/d", "/"};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(paths); i++) {
 		begin();
 		add_name(1, "a", S_IFDIR);
@@ -327,11 +322,10 @@ static void a_failed_step_has_the_path_of_its_own_file(void **state)
 	}
 }
 
-static void a_name_that_comes_twice_fails(void **state)
+static void a_name_that_comes_twice_fails(void **)
 {
 	const uint32_t types[] = {S_IFREG, S_IFDIR};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(types); i++) {
 		begin();
 		add_name(1, "a", types[i]);
@@ -342,12 +336,11 @@ static void a_name_that_comes_twice_fails(void **state)
 	}
 }
 
-static void a_discarded_directory_cancels_the_copy(void **state)
+static void a_discarded_directory_cancels_the_copy(void **)
 {
 	const struct fs_op discard = {.kind = FS_OP_DISCARD,
 				      .staging_dir = queue.staging};
 
-	(void)state;
 	add_name(1, "a", S_IFREG);
 	propose();
 	assert_int_equal(fixture_apply(k, &discard), 0);

@@ -22,9 +22,8 @@ static struct node_member *const n2 = &status.node.members[1];
 static struct node_member *const n3 = &status.node.members[2];
 
 /* Three nodes; this one, n1, follows n2. */
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	status = (struct kv_status){
 		.name = "n1",
 		.cluster = "00112233445566778899aabbccddeeff",
@@ -62,9 +61,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	health_deinit(&health);
 	buffer_deinit(&text);
 	return 0;
@@ -129,10 +127,8 @@ static void GIVEN_NO_QUORUM(void)
 	}
 }
 
-static void all_is_well_in_one_line(void **state)
+static void all_is_well_in_one_line(void **)
 {
-	(void)state;
-
 	THEN_IT_SAYS(HEALTH_OK, "OK: n1 follows n2; members: 3, all there; "
 				"tolerates 1 failure\n");
 	assert_string_equal(buffer_text(&text),
@@ -150,10 +146,8 @@ static void all_is_well_in_one_line(void **state)
 		"tolerates 1 failure\n");
 }
 
-static void voters_that_are_not_ready_are_named(void **state)
+static void voters_that_are_not_ready_are_named(void **)
 {
-	(void)state;
-
 	status.tolerated_failures = 0;
 	THEN_IT_SAYS(HEALTH_OK, "; tolerates 0 failures\n");
 	status.is_unready[0] = status.is_unready[2] = true;
@@ -163,10 +157,8 @@ static void voters_that_are_not_ready_are_named(void **state)
 	assert_int_equal(health.note_count, 0);
 }
 
-static void a_stalled_member_is_named_until_it_is_down(void **state)
+static void a_stalled_member_is_named_until_it_is_down(void **)
 {
-	(void)state;
-
 	n3->progress = NODE_STALLED_DISK;
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "n3 answers, but makes no progress: its disk");
@@ -177,19 +169,16 @@ static void a_stalled_member_is_named_until_it_is_down(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING, "n2 leads, but large packets do not");
 }
 
-static void a_member_that_awaits_its_repair_has_no_stalled_disk(void **state)
+static void a_member_that_awaits_its_repair_has_no_stalled_disk(void **)
 {
-	(void)state;
 	n3->progress = NODE_STALLED_DISK;
 	status.awaits_repair_turn[2] = true;
 	THEN_IT_SAYS(HEALTH_WARNING, "n3 is damaged");
 	THEN_IT_LACKS("stalled");
 }
 
-static void a_wrong_mtu_is_not_taken_for_a_firewall(void **state)
+static void a_wrong_mtu_is_not_taken_for_a_firewall(void **)
 {
-	(void)state;
-
 	GIVEN_NO_QUORUM();
 	GIVEN_ONLY_CALLS_TO_IT_WORK(n2);
 	status.node.members[0].progress = NODE_STALLED_MTU;
@@ -202,10 +191,8 @@ static void a_wrong_mtu_is_not_taken_for_a_firewall(void **state)
 	THEN_IT_SAYS(HEALTH_CRITICAL, "(last heard 60 s ago): start raftfs");
 }
 
-static void slow_members_are_only_noted(void **state)
+static void slow_members_are_only_noted(void **)
 {
-	(void)state;
-
 	status.node.members[0].progress = NODE_SLOW_DISK;
 	n3->progress = NODE_SLOW_LINE;
 	THEN_IT_SAYS(
@@ -213,10 +200,8 @@ static void slow_members_are_only_noted(void **state)
 		"; behind, but advancing: n1 (busy disk), n3 (slow line)\n");
 }
 
-static void an_unfinished_upgrade_is_named(void **state)
+static void an_unfinished_upgrade_is_named(void **)
 {
-	(void)state;
-
 	status.node.level = 1;
 	status.node.level_newest = 2;
 	strcpy(status.node.level_missing, "n3 (raftfs 0.1.0)");
@@ -232,10 +217,8 @@ static void an_unfinished_upgrade_is_named(void **state)
 	THEN_IT_SAYS(HEALTH_OK, "OK");
 }
 
-static void a_lost_quorum_is_critical_and_comes_first(void **state)
+static void a_lost_quorum_is_critical_and_comes_first(void **)
 {
-	(void)state;
-
 	status.quorum = false;
 	status.leader[0] = '\0';
 	strcpy(status.why, "no quorum: 1 of 3 voters heard");
@@ -251,10 +234,8 @@ static void a_lost_quorum_is_critical_and_comes_first(void **state)
 			 buffer_text(&text));
 }
 
-static void a_member_that_is_down_is_a_warning(void **state)
+static void a_member_that_is_down_is_a_warning(void **)
 {
-	(void)state;
-
 	status.node.members[2].heard =
 		NOW_MS - 2500; /* frozen, but connected */
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: n3 (voter, 10.0.0.3:7000) does "
@@ -275,9 +256,8 @@ static void a_member_that_is_down_is_a_warning(void **state)
 				"come yet: n3; tolerates");
 }
 
-static void a_member_that_joins_is_a_problem_once_it_cannot(void **state)
+static void a_member_that_joins_is_a_problem_once_it_cannot(void **)
 {
-	(void)state;
 	n3->standing = WIRE_LEARNER;
 	n3->becomes = "learner";
 	THEN_IT_SAYS(HEALTH_OK, "all there; tolerates");
@@ -289,9 +269,8 @@ static void a_member_that_joins_is_a_problem_once_it_cannot(void **state)
 		     "n3 has not joined, and its invitation has expired");
 }
 
-static void an_erasure_is_a_problem_once_it_needs_a_person(void **state)
+static void an_erasure_is_a_problem_once_it_needs_a_person(void **)
 {
-	(void)state;
 	status.erasure.has_damaged = true;
 	THEN_IT_SAYS(HEALTH_OK, "may be left until \"damaged\" is removed");
 	status.erasure.is_due = true;
@@ -302,9 +281,8 @@ static void an_erasure_is_a_problem_once_it_needs_a_person(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING, "cannot rewrite its database");
 }
 
-static void a_refused_lease_is_noted_with_its_reason(void **state)
+static void a_refused_lease_is_noted_with_its_reason(void **)
 {
-	(void)state;
 	status.node.raft.read_lease_refusal = RAFT_REFUSAL_DELAY;
 	THEN_IT_SAYS(HEALTH_OK, "no read lease: it has delayed");
 	status.node.raft.read_lease_refusal = RAFT_REFUSAL_BEHIND;
@@ -312,10 +290,8 @@ static void a_refused_lease_is_noted_with_its_reason(void **state)
 }
 
 /* No cluster exists yet that could replace a node. */
-static void before_the_founding_nodes_are_to_be_started(void **state)
+static void before_the_founding_nodes_are_to_be_started(void **)
 {
-	(void)state;
-
 	status.quorum = false;
 	status.node.founded = false;
 	status.node.members[2].connected = false;
@@ -335,10 +311,8 @@ static void before_the_founding_nodes_are_to_be_started(void **state)
 
 /* To recover this node too, or to start another node of the old cluster, would
  * create a second cluster. */
-static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **state)
+static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **)
 {
-	(void)state;
-
 	status.quorum = false;
 	status.leader[0] = '\0';
 	strcpy(status.why, "no quorum: 1 of 3 voters heard");
@@ -363,10 +337,8 @@ static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **state)
 }
 
 /* The leader is alive, so a recovery would create a second cluster. */
-static void a_node_cut_off_from_its_leader_is_not_told_to_recover(void **state)
+static void a_node_cut_off_from_its_leader_is_not_told_to_recover(void **)
 {
-	(void)state;
-
 	status.quorum = false;
 	strcpy(status.why, "no quorum: n2 leads and is heard");
 	GIVEN_ONLY_ITS_CALLS_WORK(n2);
@@ -380,10 +352,8 @@ static void a_node_cut_off_from_its_leader_is_not_told_to_recover(void **state)
 	THEN_IT_LACKS("recover");
 }
 
-static void a_member_that_is_heard_is_not_started_or_replaced(void **state)
+static void a_member_that_is_heard_is_not_started_or_replaced(void **)
 {
-	(void)state;
-
 	GIVEN_ONLY_ITS_CALLS_WORK(n3);
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "WARNING: n3 (voter, 10.0.0.3:7000) runs and is heard, "
@@ -393,10 +363,8 @@ static void a_member_that_is_heard_is_not_started_or_replaced(void **state)
 	THEN_IT_LACKS("replace");
 }
 
-static void a_node_that_nobody_can_call_names_its_own_firewall(void **state)
+static void a_node_that_nobody_can_call_names_its_own_firewall(void **)
 {
-	(void)state;
-
 	GIVEN_NO_QUORUM();
 	GIVEN_ONLY_CALLS_TO_IT_WORK(n2);
 	GIVEN_ONLY_CALLS_TO_IT_WORK(n3);
@@ -411,10 +379,8 @@ static void a_node_that_nobody_can_call_names_its_own_firewall(void **state)
 }
 
 /* The firewall was closed while the link was up, or the member is frozen. */
-static void a_member_that_keeps_its_connection_is_not_replaced(void **state)
+static void a_member_that_keeps_its_connection_is_not_replaced(void **)
 {
-	(void)state;
-
 	GIVEN_SILENT(n3);
 	n3->answered = n3->heard - 60000;
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -423,10 +389,8 @@ static void a_member_that_keeps_its_connection_is_not_replaced(void **state)
 	THEN_IT_LACKS("replace");
 }
 
-static void silence_may_be_a_stop_or_a_firewall(void **state)
+static void silence_may_be_a_stop_or_a_firewall(void **)
 {
-	(void)state;
-
 	GIVEN_SILENT(n3);
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "start raftfs there; if it runs, check that address, and "
@@ -442,10 +406,8 @@ static void silence_may_be_a_stop_or_a_firewall(void **state)
 	THEN_IT_SAYS(HEALTH_CRITICAL, "while it runs; only if a majority");
 }
 
-static void an_election_is_waited_for(void **state)
+static void an_election_is_waited_for(void **)
 {
-	(void)state;
-
 	GIVEN_NO_QUORUM();
 	THEN_IT_SAYS(HEALTH_CRITICAL, ": wait, because all voters answer");
 	n3->standing = WIRE_LEARNER;
@@ -455,10 +417,8 @@ static void an_election_is_waited_for(void **state)
 	THEN_IT_LACKS("recover");
 }
 
-static void a_host_name_on_loopback_is_named(void **state)
+static void a_host_name_on_loopback_is_named(void **)
 {
-	(void)state;
-
 	strcpy(status.node.listens, "n1:7000");
 	status.node.listens_on_loopback = true;
 	GIVEN_SILENT(n2);
@@ -479,10 +439,8 @@ static void a_host_name_on_loopback_is_named(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING, "/etc/hosts");
 }
 
-static void a_failed_call_is_explained(void **state)
+static void a_failed_call_is_explained(void **)
 {
-	(void)state;
-
 	GIVEN_SILENT(n3);
 	n3->dial = NODE_DIAL_UNRESOLVED;
 	THEN_IT_SAYS(HEALTH_WARNING, "has a host name that does not resolve");
@@ -500,10 +458,8 @@ static void a_failed_call_is_explained(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING, "only if its data is lost");
 }
 
-static void founders_that_disagree_are_not_told_to_start(void **state)
+static void founders_that_disagree_are_not_told_to_start(void **)
 {
-	(void)state;
-
 	GIVEN_NO_QUORUM();
 	status.node.founded = false;
 	n3->dial = NODE_DIAL_OTHER_PEERS;
@@ -513,10 +469,8 @@ static void founders_that_disagree_are_not_told_to_start(void **state)
 		"n3 (founding, 10.0.0.3:7000) runs, but was given other peers");
 }
 
-static void a_node_that_is_called_and_listens_nowhere_is_named(void **state)
+static void a_node_that_is_called_and_listens_nowhere_is_named(void **)
 {
-	(void)state;
-
 	status.node.listens[0] = '\0';
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "WARNING: this node listens nowhere, but the cluster "
@@ -527,10 +481,8 @@ static void a_node_that_is_called_and_listens_nowhere_is_named(void **state)
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 }
 
-static void a_full_disk_is_critical(void **state)
+static void a_full_disk_is_critical(void **)
 {
-	(void)state;
-
 	status.disk_low = true;
 	THEN_IT_SAYS(HEALTH_CRITICAL, "CRITICAL: writes are refused here: the "
 				      "data disk of this node is nearly full: "
@@ -542,10 +494,8 @@ static void a_full_disk_is_critical(void **state)
 		     "members are nearly full: free up space");
 }
 
-static void little_free_space_is_a_warning(void **state)
+static void little_free_space_is_a_warning(void **)
 {
-	(void)state;
-
 	status.disk_bytes = 2000ULL << 20;
 	status.disk_free = 199 << 20;
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -558,9 +508,8 @@ static void little_free_space_is_a_warning(void **state)
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 }
 
-static void a_diverged_member_is_named(void **state)
+static void a_diverged_member_is_named(void **)
 {
-	(void)state;
 	status.node.members[2].has_diverged = true;
 	status.node.members[2].connected = false;
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: n3 has diverged");
@@ -568,10 +517,8 @@ static void a_diverged_member_is_named(void **state)
 	THEN_IT_SAYS(HEALTH_CRITICAL, "CRITICAL: this node has diverged");
 }
 
-static void repairs_are_warnings(void **state)
+static void repairs_are_warnings(void **)
 {
-	(void)state;
-
 	status.node.members[2].repairing = true;
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: n3 is being repaired");
 	status.node.members[2].repairing = false;
@@ -579,10 +526,8 @@ static void repairs_are_warnings(void **state)
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: this node is being repaired");
 }
 
-static void lag_and_waiting_are_warnings(void **state)
+static void lag_and_waiting_are_warnings(void **)
 {
-	(void)state;
-
 	status.behind_ms = 900; /* normal under load */
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 	status.behind_ms = 7000;
@@ -602,23 +547,20 @@ static void lag_and_waiting_are_warnings(void **state)
 				     "10.0.0.9:7000, ");
 }
 
-static void a_wrong_clock_is_a_warning(void **state)
+static void a_wrong_clock_is_a_warning(void **)
 {
-	(void)state;
-
 	status.clock_ahead_ms[1] = 86400000;
 	THEN_IT_SAYS(HEALTH_WARNING,
 		     "WARNING: wall clocks differ, and the leader's stamps all "
 		     "files: n2 is 86400 s ahead: set the wrong one right");
 }
 
-static void programs_read_it_as_json(void **state)
+static void programs_read_it_as_json(void **)
 {
 	json_error_t error;
 	json_t *object;
 	const char *severity, *about, *what, *action;
 	int exit_code;
-	(void)state;
 
 	status.disk_low = true;
 	strcpy(status.node.damage, "\"a\\b\"\n\xff");
@@ -650,10 +592,8 @@ static void programs_read_it_as_json(void **state)
 	json_decref(object);
 }
 
-static void a_note_is_no_problem(void **state)
+static void a_note_is_no_problem(void **)
 {
-	(void)state;
-
 	health.summary = mem_strdup("n1 leads");
 	health_note(&health, "a", "one");
 	health_note(&health, "b", "two");
@@ -677,10 +617,8 @@ static void a_note_is_no_problem(void **state)
 	assert_string_equal(buffer_text(&text), "WARNING: slow: wait\n");
 }
 
-static void changes_that_time_out_are_critical_despite_a_quorum(void **state)
+static void changes_that_time_out_are_critical_despite_a_quorum(void **)
 {
-	(void)state;
-
 	status.is_stalled = true;
 	n3->progress = NODE_STALLED_DISK;
 	THEN_IT_SAYS(HEALTH_CRITICAL, "CRITICAL: writes time out: ");
@@ -690,10 +628,8 @@ static void changes_that_time_out_are_critical_despite_a_quorum(void **state)
 	THEN_IT_LACKS("a leader answers");
 }
 
-static void the_wait_for_missing_voters_needs_no_action(void **state)
+static void the_wait_for_missing_voters_needs_no_action(void **)
 {
-	(void)state;
-
 	GIVEN_NO_QUORUM();
 	GIVEN_SILENT(n3);
 	strcpy(status.why, "no quorum: " NODE_AWAITS_VOTERS_TEXT);

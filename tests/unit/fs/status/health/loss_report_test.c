@@ -18,17 +18,14 @@ enum { FILES_PER_OWNER = 10000 };
 static struct losses saved;
 static uint64_t first_deleted;
 
-static struct loss_file examine(void *context, uint64_t ino, bool wants_keeper)
+static struct loss_file examine(void *, uint64_t ino, bool)
 {
-	(void)context;
-	(void)wants_keeper;
 	return (struct loss_file){.is_deleted = ino >= first_deleted,
 				  .owner = (uint32_t)(ino / FILES_PER_OWNER)};
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	saved = (struct losses){};
 	first_deleted = UINT64_MAX;
 	loss_report_keep_in(&saved);
@@ -70,16 +67,14 @@ static size_t warning_count(void)
 	return count;
 }
 
-static void each_file_is_logged_once(void **state)
+static void each_file_is_logged_once(void **)
 {
-	(void)state;
 	assert_int_equal(damage(1, 40), 40);
 	assert_int_equal(damage(1, 41), 1);
 }
 
-static void each_owner_has_a_share_of_the_log(void **state)
+static void each_owner_has_a_share_of_the_log(void **)
 {
-	(void)state;
 	for (uint64_t owner = 1; owner <= 4; owner++) {
 		assert_int_equal(damage(owner, 1001), 1000);
 	}
@@ -87,9 +82,8 @@ static void each_owner_has_a_share_of_the_log(void **state)
 	assert_int_equal(damage(0, 1001), 1000);
 }
 
-static void deleted_files_are_forgotten(void **state)
+static void deleted_files_are_forgotten(void **)
 {
-	(void)state;
 	damage(0, 40);
 	assert_int_equal(warning_count(), 17);
 	first_deleted = 3;
@@ -100,9 +94,8 @@ static void deleted_files_are_forgotten(void **state)
 	assert_int_equal(warning_count(), 0);
 }
 
-static void the_next_daemon_warns_of_files_that_it_cannot_name(void **state)
+static void the_next_daemon_warns_of_files_that_it_cannot_name(void **)
 {
-	(void)state;
 	damage(0, 40);
 	first_deleted = 2;
 	assert_int_equal(warning_count(), 1);

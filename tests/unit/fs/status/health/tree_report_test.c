@@ -29,9 +29,8 @@ static void assert_note(const struct fs_resources *all, const char *what)
 	health_deinit(&h);
 }
 
-static void locks_are_reported_above_90_percent(void **state)
+static void locks_are_reported_above_90_percent(void **)
 {
-	(void)state;
 	assert_report(&(struct fs_resources){.locks = {90, 100, 7, 80}}, "");
 	assert_report(&(struct fs_resources){.locks = {91, 100, 7, 80}},
 		      "the tree has 91 of 100 locks, and further requests may "
@@ -42,9 +41,8 @@ static void locks_are_reported_above_90_percent(void **state)
 		"and further requests may fail");
 }
 
-static void registered_files_are_reported_above_90_percent(void **state)
+static void registered_files_are_reported_above_90_percent(void **)
 {
-	(void)state;
 	assert_report(&(struct fs_resources){.registrations = {90, 100, 7, 80}},
 		      "");
 	assert_report(
@@ -53,9 +51,8 @@ static void registered_files_are_reported_above_90_percent(void **state)
 		"may fail; 80 of them belong to uid 7");
 }
 
-static void deleted_files_are_named_in_a_full_tree(void **state)
+static void deleted_files_are_named_in_a_full_tree(void **)
 {
-	(void)state;
 	assert_report(&(struct fs_resources){.usage.inodes_used = 16,
 					     .deleted_inodes = {9, 16, 7, 8}},
 		      "the tree uses 16 of 16 inodes, and cannot grow beyond "
@@ -63,12 +60,11 @@ static void deleted_files_are_named_in_a_full_tree(void **state)
 		      "these belong to uid 7");
 }
 
-static void a_full_history_is_noted_only_for_a_user(void **state)
+static void a_full_history_is_noted_only_for_a_user(void **)
 {
 	struct fs_resources all = {.history_bytes = {99, 100, 7, 60},
 				   .history_owner_count = 2};
 
-	(void)state;
 	assert_note(&all, "the history uses 99 of 100 bytes, most of them for "
 			  "uid 7, whose old versions are dropped first");
 	all.tree_uid = 7;
@@ -80,9 +76,8 @@ static void a_full_history_is_noted_only_for_a_user(void **state)
 	assert_note(&all, "");
 }
 
-static void the_only_owner_of_versions_may_fill_the_history(void **state)
+static void the_only_owner_of_versions_may_fill_the_history(void **)
 {
-	(void)state;
 	assert_note(&(struct fs_resources){.history_bytes = {99, 100, 7, 98},
 					   .history_owner_count = 1},
 		    "");

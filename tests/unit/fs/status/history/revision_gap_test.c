@@ -38,9 +38,8 @@ static const char *warning(const char *path, int64_t second)
 	return buffer_text(&text);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	at(0);
@@ -50,21 +49,19 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	fixture_close(k);
 	buffer_deinit(&text);
 	return 0;
 }
 
-static void a_change_before_the_time_is_named(void **state)
+static void a_change_before_the_time_is_named(void **)
 {
 	const char *expected = "the last version before that time is 2 of "
 			       "2033-05-18T03:34:01Z, which lacks a change "
 			       "made at 2033-05-18T03:35:10.000Z";
 
-	(void)state;
 	at(70000);
 	assert_int_equal(fixture_set(k, FS_ROOT, "c", "good"), 0);
 	at(75000);
@@ -78,12 +75,11 @@ static void a_change_before_the_time_is_named(void **state)
 	assert_string_equal(warning("/c", 76), "");
 }
 
-static void an_interval_may_begin_within_a_second(void **state)
+static void an_interval_may_begin_within_a_second(void **)
 {
 	struct fs_op replace = {
 		.kind = FS_OP_REPLACE, .dir = FS_ROOT, .flags = FS_MERGE};
 
-	(void)state;
 	at(200);
 	assert_int_equal(fixture_apply(k, &(struct fs_op){.kind = FS_OP_STAGE}),
 			 0);

@@ -23,9 +23,8 @@ static const char *in_utc(const char *text)
 	return result;
 }
 
-static void a_date_is_local_unless_it_names_a_zone(void **state)
+static void a_date_is_local_unless_it_names_a_zone(void **)
 {
-	(void)state;
 	assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
 	assert_string_equal(in_utc("2026-03-01"), "2026-02-28T23:00:00Z");
 	assert_string_equal(in_utc("2026-07-01 14:05"), "2026-07-01T12:05:00Z");
@@ -37,15 +36,14 @@ static void a_date_is_local_unless_it_names_a_zone(void **state)
 			    "2026-07-02T01:35:00Z");
 }
 
-static void an_age_counts_back_from_now(void **state)
+static void an_age_counts_back_from_now(void **)
 {
-	(void)state;
 	assert_string_equal(in_utc("40s"), "2001-09-09T01:46:00Z");
 	assert_string_equal(in_utc("2h"), "2001-09-08T23:46:40Z");
 	assert_string_equal(in_utc("yesterday"), "2001-09-08T01:46:40Z");
 }
 
-static void anything_else_is_refused(void **state)
+static void anything_else_is_refused(void **)
 {
 	static const char *const texts[] = {"",
 					    "h",
@@ -58,7 +56,6 @@ static void anything_else_is_refused(void **state)
 					    "2026-03-01x",
 					    nullptr};
 
-	(void)state;
 	for (size_t i = 0; texts[i] != nullptr; i++) {
 		assert_string_equal(in_utc(texts[i]), "refused");
 	}

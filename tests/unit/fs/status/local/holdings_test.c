@@ -12,18 +12,16 @@
 
 #define KIND HOLDING_LOCK_WAITS
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	holding_set_limits(KIND, (struct holding_limits){.max = 100,
 							 .user_max = 50,
 							 .user_reserve = 5});
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	for (struct holding_use use = holding_use(KIND); use.total > 0;
 	     use = holding_use(KIND)) {
 		holding_release(KIND, use.top_uid, use.top_amount);
@@ -45,9 +43,8 @@ static void assert_health(const char *beginning)
 	health_deinit(&h);
 }
 
-static void one_user_leaves_the_rest_to_others(void **state)
+static void one_user_leaves_the_rest_to_others(void **)
 {
-	(void)state;
 	assert_true(holding_take(KIND, 70001, 44));
 	assert_health(nullptr);
 	assert_true(holding_take(KIND, 70001, 6));
@@ -59,11 +56,10 @@ static void one_user_leaves_the_rest_to_others(void **state)
 	assert_health(nullptr);
 }
 
-static void many_users_are_bounded_and_leave_root_its_share(void **state)
+static void many_users_are_bounded_and_leave_root_its_share(void **)
 {
 	uint32_t uid = 70003;
 
-	(void)state;
 	assert_true(holding_take(KIND, 70001, 50));
 	assert_true(holding_take(KIND, 70002, 49));
 

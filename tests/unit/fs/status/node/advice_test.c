@@ -38,9 +38,8 @@ static void assert_advice(const struct kv_status *status, const char *expected)
 }
 
 /* The commands are those that tests/cluster/startup/single_node.sh runs. */
-static void a_cluster_of_one_says_how_to_add_the_others(void **state)
+static void a_cluster_of_one_says_how_to_add_the_others(void **)
 {
-	(void)state;
 	advice_set_peers(three, COUNT_OF(three));
 	assert_advice(&alone,
 		      "n2, n3 of --peers are not in this cluster, which is "
@@ -54,7 +53,7 @@ static void a_cluster_of_one_says_how_to_add_the_others(void **state)
 		      "directory away and start it again");
 }
 
-static void missing_nodes_are_named_until_another_has_joined(void **state)
+static void missing_nodes_are_named_until_another_has_joined(void **)
 {
 	struct kv_status status = {
 		.quorum = true,
@@ -65,7 +64,6 @@ static void missing_nodes_are_named_until_another_has_joined(void **state)
 		.node.members = {{.id = 1, .name = "n1", .address = "h:1"},
 				 {.name = "n3", .standing = WIRE_INVITED}},
 	};
-	(void)state;
 
 	advice_set_peers(three, COUNT_OF(three));
 	assert_advice(&status,
@@ -75,11 +73,10 @@ static void missing_nodes_are_named_until_another_has_joined(void **state)
 }
 
 /* A cluster that has shrunk to one node is as its owner wants it. */
-static void a_node_that_began_alone_is_warned(void **state)
+static void a_node_that_began_alone_is_warned(void **)
 {
 	struct kv_status status = alone;
 	struct health health = {};
-	(void)state;
 
 	advice_set_peers(three, COUNT_OF(three));
 	strcpy(status.node.members[0].address, "10.0.0.1:7000");
@@ -92,7 +89,7 @@ static void a_node_that_began_alone_is_warned(void **state)
 }
 
 /* --peers is unchanged after `member remove n3` or `member replace n3 n4`. */
-static void a_removed_node_is_not_named(void **state)
+static void a_removed_node_is_not_named(void **)
 {
 	struct kv_status status = {
 		.quorum = true,
@@ -103,7 +100,6 @@ static void a_removed_node_is_not_named(void **state)
 			{{.id = 1, .name = "n1", .standing = WIRE_VOTER},
 			 {.id = 2, .name = "n2", .standing = WIRE_VOTER}},
 	};
-	(void)state;
 
 	advice_set_peers(three, COUNT_OF(three));
 	assert_advice(&status, "");
@@ -112,10 +108,9 @@ static void a_removed_node_is_not_named(void **state)
 	assert_advice(&status, "");
 }
 
-static void nothing_is_said_of_a_cluster_as_it_was_asked_for(void **state)
+static void nothing_is_said_of_a_cluster_as_it_was_asked_for(void **)
 {
 	struct kv_status status = alone;
-	(void)state;
 
 	advice_set_peers(three, 1);
 	assert_advice(&status, "");
@@ -126,10 +121,9 @@ static void nothing_is_said_of_a_cluster_as_it_was_asked_for(void **state)
 	assert_advice(&status, "");
 }
 
-static void a_listener_without_an_address_gets_advice(void **state)
+static void a_listener_without_an_address_gets_advice(void **)
 {
 	struct kv_status status = alone;
-	(void)state;
 
 	advice_set_peers(nullptr, 0);
 	strcpy(status.node.listens, "0.0.0.0:7000");

@@ -67,10 +67,9 @@ static const struct kv_status healthy = {
 			  .standing = WIRE_LEARNER}},
 };
 
-static void a_healthy_leader_reads_line_by_line(void **state)
+static void a_healthy_leader_reads_line_by_line(void **)
 {
 	struct buffer text = {};
-	(void)state;
 
 	status_text_lines(&healthy, KV_READS_FRESH, &text);
 
@@ -124,14 +123,13 @@ static void a_healthy_leader_reads_line_by_line(void **state)
 	buffer_deinit(&text);
 }
 
-static void without_a_quorum_it_says_why(void **state)
+static void without_a_quorum_it_says_why(void **)
 {
 	struct kv_status status = {.node.founded = true,
 				   .node.raft.role = RAFT_CANDIDATE,
 				   .why = "no quorum: n2, n3 do not answer",
 				   .cut_off = true};
 	struct buffer text = {};
-	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
 
@@ -146,11 +144,10 @@ static void without_a_quorum_it_says_why(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_member_whose_clock_is_off_is_named(void **state)
+static void a_member_whose_clock_is_off_is_named(void **)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
-	(void)state;
 
 	status.clock_ahead_ms[1] = -86400000;
 	status.clock_ahead_ms[2] = 5200;
@@ -170,11 +167,10 @@ static void a_member_whose_clock_is_off_is_named(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_refused_lease_is_explained(void **state)
+static void a_refused_lease_is_explained(void **)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
-	(void)state;
 
 	status.node.raft.read_lease_refusal = RAFT_REFUSAL_DELAY;
 	status_text_lines(&status, KV_READS_FRESH, &text);
@@ -185,11 +181,10 @@ static void a_refused_lease_is_explained(void **state)
 	buffer_deinit(&text);
 }
 
-static void another_advertised_address_is_shown(void **state)
+static void another_advertised_address_is_shown(void **)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
-	(void)state;
 
 	strcpy(status.node.advertised_address, "127.0.0.1:8001");
 	status_text_lines(&status, KV_READS_FRESH, &text);
@@ -200,7 +195,7 @@ static void another_advertised_address_is_shown(void **state)
 	buffer_deinit(&text);
 }
 
-static void an_invited_member_shows_what_it_becomes(void **state)
+static void an_invited_member_shows_what_it_becomes(void **)
 {
 	struct kv_status status = {
 		.quorum = true,
@@ -224,7 +219,6 @@ static void an_invited_member_shows_what_it_becomes(void **state)
 	struct buffer text = {};
 	json_t *members;
 	json_t *root;
-	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
 	assert_non_null(
@@ -250,7 +244,7 @@ static void an_invited_member_shows_what_it_becomes(void **state)
 }
 
 /* A cluster that is not founded yet has no members. */
-static void before_founding_members_are_founding(void **state)
+static void before_founding_members_are_founding(void **)
 {
 	struct kv_status status = {
 		.node.founded = false,
@@ -260,7 +254,6 @@ static void before_founding_members_are_founding(void **state)
 		.node.members = {{.name = "n1", .address = "a:1"}},
 	};
 	struct buffer text = {};
-	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
 
@@ -272,12 +265,11 @@ static void before_founding_members_are_founding(void **state)
 	buffer_deinit(&text);
 }
 
-static void an_unknown_reason_still_names_the_quorum(void **state)
+static void an_unknown_reason_still_names_the_quorum(void **)
 {
 	struct kv_status status = {.node.founded = true,
 				   .node.raft.role = RAFT_FOLLOWER};
 	struct buffer text = {};
-	(void)state;
 
 	status_text_lines(&status, KV_READS_LOCAL, &text);
 
@@ -285,7 +277,7 @@ static void an_unknown_reason_still_names_the_quorum(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_repair_shows_its_cause_and_its_goal(void **state)
+static void a_repair_shows_its_cause_and_its_goal(void **)
 {
 	struct kv_status status = {
 		.node.founded = true,
@@ -302,7 +294,6 @@ static void a_repair_shows_its_cause_and_its_goal(void **state)
 				  .connected = true}},
 	};
 	struct buffer text = {};
-	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
 	assert_non_null(strstr(buffer_text(&text),
@@ -332,20 +323,18 @@ static void a_repair_shows_its_cause_and_its_goal(void **state)
 }
 
 /* After a restart the known commit index may be below the applied index. */
-static void lag_is_never_below_zero(void **state)
+static void lag_is_never_below_zero(void **)
 {
 	struct kv_status status = {.node.raft.commit = 5, .applied = 7};
-	(void)state;
 
 	assert_int_equal(status_lag(&status), 0);
 }
 
-static void json_holds_numbers_as_numbers(void **state)
+static void json_holds_numbers_as_numbers(void **)
 {
 	struct buffer text = {};
 	json_t *root;
 	json_t *member;
-	(void)state;
 
 	status_json(&healthy, KV_READS_STRICT, &text);
 	root = json_loads(buffer_text(&text), 0, nullptr);
@@ -366,13 +355,12 @@ static void json_holds_numbers_as_numbers(void **state)
 	buffer_deinit(&text);
 }
 
-static void changes_in_progress_are_shown(void **state)
+static void changes_in_progress_are_shown(void **)
 {
 	struct kv_status status = {.node.raft.joint = true,
 				   .node.transfer = "n2"};
 	struct buffer text = {};
 	json_t *root;
-	(void)state;
 
 	status_text_lines(&status, KV_READS_FRESH, &text);
 	assert_non_null(
@@ -388,11 +376,10 @@ static void changes_in_progress_are_shown(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_hold_is_shown_at_every_level(void **state)
+static void a_hold_is_shown_at_every_level(void **)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
-	(void)state;
 
 	status.node.level_held = true;
 	status_text_lines(&status, KV_READS_FRESH, &text);
@@ -400,11 +387,10 @@ static void a_hold_is_shown_at_every_level(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_node_without_a_listener_shows_its_advertised_address(void **state)
+static void a_node_without_a_listener_shows_its_advertised_address(void **)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
-	(void)state;
 
 	status.node.listens[0] = 0;
 	status_text_lines(&status, KV_READS_FRESH, &text);
@@ -421,13 +407,12 @@ static void a_node_without_a_listener_shows_its_advertised_address(void **state)
 /* The cluster is at level 1 and the node knows level 2. Like the text, the JSON
  * says which members lack that level, when the level rises, and whether it is
  * held. */
-static void json_tells_what_the_level_waits_for(void **state)
+static void json_tells_what_the_level_waits_for(void **)
 {
 	struct kv_status status = {.node.level = 1,
 				   .node.level_newest = 2,
 				   .node.level_missing = "n3 (raftfs 0.1.0)"};
 	struct buffer text = {};
-	(void)state;
 
 	status_json(&status, KV_READS_FRESH, &text);
 	assert_non_null(strstr(buffer_text(&text), "\"level\": 1,"));
@@ -449,12 +434,11 @@ static void json_tells_what_the_level_waits_for(void **state)
 	buffer_deinit(&text);
 }
 
-static void json_survives_a_name_that_is_not_utf8(void **state)
+static void json_survives_a_name_that_is_not_utf8(void **)
 {
 	struct kv_status status = {.name = "\xff\xfe", .why = "no quorum"};
 	struct buffer text = {};
 	json_t *root;
-	(void)state;
 
 	status_json(&status, KV_READS_FRESH, &text);
 	root = json_loads(buffer_text(&text), 0, nullptr);

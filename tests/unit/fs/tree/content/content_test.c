@@ -95,11 +95,10 @@ static uint32_t mode_after_write(struct tree_fixture *k, uint64_t ino,
 	return k->result.attr.mode & 07777;
 }
 
-static void a_write_by_others_ends_setuid_and_setgid(void **state)
+static void a_write_by_others_ends_setuid_and_setgid(void **)
 {
 	struct tree_fixture k = {};
 	uint64_t ino;
-	(void)state;
 
 	fixture_open(&k);
 	ino = GIVEN_FILE(&k, FS_ROOT, "f");

@@ -9,10 +9,9 @@
 
 #include "fs/tree/fsck/balance.h"
 
-static void sides_may_differ_in_order_and_in_portions(void **state)
+static void sides_may_differ_in_order_and_in_portions(void **)
 {
 	struct balance b = {};
-	(void)state;
 
 	for (uint64_t n = 0; n < 1000; n++) {
 		balance_add(&b, n, 7, 3);
@@ -23,10 +22,8 @@ static void sides_may_differ_in_order_and_in_portions(void **state)
 	assert_true(balance_is_even(&b));
 }
 
-static void a_wrong_detail_or_amount_tells_its_number(void **state)
+static void a_wrong_detail_or_amount_tells_its_number(void **)
 {
-	(void)state;
-
 	for (uint64_t n = 1; n < 4000000000; n += n / 16 + 1) {
 		struct balance detail = {}, amount = {};
 		uint64_t found;
@@ -43,11 +40,10 @@ static void a_wrong_detail_or_amount_tells_its_number(void **state)
 	}
 }
 
-static void one_of_many_wrong_numbers_is_found(void **state)
+static void one_of_many_wrong_numbers_is_found(void **)
 {
 	struct balance b = {};
 	uint64_t found;
-	(void)state;
 
 	for (uint64_t count = 1; count <= 200000; count++) {
 		balance_add(&b, 10 * count, 0, 1);

@@ -161,13 +161,12 @@ static void GIVEN_CYCLE(struct kv_batch *b, uint64_t dir)
 	inode_deinit(&moved);
 }
 
-static void nested_directories_and_their_cycle_take_linear_time(void **state)
+static void nested_directories_and_their_cycle_take_linear_time(void **)
 {
 	char path[] = "/tmp/check_cost_test.XXXXXX";
 	struct tree_fixture k;
 	uint64_t dir = FS_ROOT;
 	struct kv_batch *b;
-	(void)state;
 
 	assert_non_null(mkdtemp(path));
 	fixture_open_rocksdb(&k, path);

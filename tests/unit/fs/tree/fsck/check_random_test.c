@@ -118,12 +118,11 @@ static bool check_faults(struct tree_fixture *k, uint64_t seed)
 }
 
 /* Some faults, such as other content or another time, violate nothing. */
-static void random_faults_get_an_answer(void **state)
+static void random_faults_get_an_answer(void **)
 {
 	const char *wanted = getenv("FAULTS");
 	uint64_t count =
 		wanted != nullptr ? strtoull(wanted, nullptr, 10) : FAULTS;
-	(void)state;
 
 	for (uint32_t tree = 1; tree <= TREES; tree++) {
 		struct tree_fixture k;
@@ -140,14 +139,13 @@ static void random_faults_get_an_answer(void **state)
 
 /* --- A reader that fails -------------------------------------------------- */
 
-static void a_failure_of_the_reader_is_no_violation(void **state)
+static void a_failure_of_the_reader_is_no_violation(void **)
 {
 	static const int statuses[] = {STATUS_ENDED, STATUS_CORRUPT, STATUS_IO};
 	struct buffer problem = {};
 	struct tree_fixture k;
 	struct failing_batch f;
 	unsigned calls;
-	(void)state;
 
 	GIVEN_TREE(&k, FS_LEVEL_HARD_MOUNTS, 1);
 	assert_true(fixture_keys(&k, KEY_DORMANT) > 0);

@@ -31,10 +31,8 @@ struct planted {
 	struct inode inode;
 };
 
-static void ignore(void *context, struct bytes notification)
+static void ignore(void *, struct bytes)
 {
-	(void)context;
-	(void)notification;
 }
 
 static void GIVEN_TREE(struct planted *p)
@@ -73,10 +71,9 @@ static void assert_breach(struct planted *p, const char *violation)
 	fixture_close(&p->k);
 }
 
-static void wrong_link_counts_are_found(void **state)
+static void wrong_link_counts_are_found(void **)
 {
 	struct planted p;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	GIVEN_INODE(&p, p.file)->attr.nlink = 2;
@@ -90,11 +87,10 @@ static void wrong_link_counts_are_found(void **state)
 	assert_breach(&p, "T1: ");
 }
 
-static void wrong_sums_are_found(void **state)
+static void wrong_sums_are_found(void **)
 {
 	struct counters counters;
 	struct planted p;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	GIVEN_INODE(&p, p.small)->stored = 3;
@@ -119,11 +115,10 @@ static void wrong_sums_are_found(void **state)
 	assert_breach(&p, "T12: ");
 }
 
-static void blocks_out_of_place_are_found(void **state)
+static void blocks_out_of_place_are_found(void **)
 {
 	struct planted p;
 	struct key key;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	GIVEN_INODE(&p, p.file);
@@ -177,12 +172,11 @@ static void GIVEN_CHUNK(struct planted *p, uint64_t ino, struct chunk chunk)
 	inode_put(p->b, inode);
 }
 
-static void chunks_with_two_owners_are_found(void **state)
+static void chunks_with_two_owners_are_found(void **)
 {
 	struct counters counters;
 	struct planted p;
 	uint64_t id;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	id = GIVEN_INODE(&p, p.file)->chunk;
@@ -206,12 +200,11 @@ static void chunks_with_two_owners_are_found(void **state)
 	assert_breach(&p, "T10: a bad id of a chunk: /g");
 }
 
-static void names_of_nothing_are_found(void **state)
+static void names_of_nothing_are_found(void **)
 {
 	struct dentry entry = {.ino = 999, .type = S_IFREG, .cookie = 3};
 	struct planted p;
 	struct key key;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	dentry_put(p.b, p.dir, bytes_of_text("f"), &entry);
@@ -230,11 +223,10 @@ static void names_of_nothing_are_found(void **state)
 	assert_breach(&p, "T7: ");
 }
 
-static void a_cycle_is_found(void **state)
+static void a_cycle_is_found(void **)
 {
 	struct planted p;
 	struct dentry entry;
-	(void)state;
 	GIVEN_TREE(&p);
 
 	/* Move /d into itself, and adjust the counts to match. */
@@ -256,10 +248,9 @@ static void a_cycle_is_found(void **state)
 	assert_breach(&p, "T8: no way");
 }
 
-static void a_wrong_parent_is_found(void **state)
+static void a_wrong_parent_is_found(void **)
 {
 	struct planted p;
-	(void)state;
 	GIVEN_TREE(&p);
 
 	GIVEN_INODE(&p, p.dir)->parent = p.dir;
@@ -268,12 +259,11 @@ static void a_wrong_parent_is_found(void **state)
 	assert_breach(&p, "T8: ");
 }
 
-static void orphans_without_a_record_are_found(void **state)
+static void orphans_without_a_record_are_found(void **)
 {
 	struct kv_at at = {.index = 1};
 	struct planted p;
 	struct key key;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	kv_remove(p.b, key_number(&key, KEY_ORPHAN, p.orphan));
@@ -284,10 +274,9 @@ static void orphans_without_a_record_are_found(void **state)
 	assert_breach(&p, "T9: ");
 }
 
-static void stray_records_of_staging_are_found(void **state)
+static void stray_records_of_staging_are_found(void **)
 {
 	struct planted p;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	staging_put(p.b,
@@ -299,11 +288,10 @@ static void stray_records_of_staging_are_found(void **state)
 	assert_breach(&p, "SD3: a boundary fits no directory: inode 2");
 }
 
-static void numbers_out_of_range_are_found(void **state)
+static void numbers_out_of_range_are_found(void **)
 {
 	struct counters counters;
 	struct planted p;
-	(void)state;
 	GIVEN_TREE(&p);
 
 	assert_int_equal(counters_get(&p.b->reader, &counters), 0);
@@ -313,12 +301,11 @@ static void numbers_out_of_range_are_found(void **state)
 	assert_breach(&p, "T10: ");
 }
 
-static void unknown_keys_are_found(void **state)
+static void unknown_keys_are_found(void **)
 {
 	static const char *const keys[] = {"",	"A", "f1",  "|",
 					   "`", "{", "\377"};
 	struct planted p;
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(keys); i++) {
 		GIVEN_TREE(&p);
@@ -327,7 +314,7 @@ static void unknown_keys_are_found(void **state)
 	}
 }
 
-static void a_damaged_record_is_not_a_result(void **state)
+static void a_damaged_record_is_not_a_result(void **)
 {
 	struct kv_at at = {.index = 99, .time_ns = 1};
 	struct fs_op op = {.kind = FS_OP_WRITE, .data = bytes_of_text("x")};
@@ -336,7 +323,6 @@ static void a_damaged_record_is_not_a_result(void **state)
 	struct fs_attr attr;
 	struct planted p;
 	struct key key;
-	(void)state;
 	GIVEN_TREE(&p);
 
 	kv_put(p.b, key_number(&key, KEY_INODE, p.small),
@@ -353,13 +339,12 @@ static void a_damaged_record_is_not_a_result(void **state)
 	assert_breach(&p, "a bad record of an inode: /g");
 }
 
-static void records_that_are_too_short_are_found(void **state)
+static void records_that_are_too_short_are_found(void **)
 {
 	const struct bytes cut = bytes_of_text("\1");
 	struct counters counters;
 	struct planted p;
 	struct key key;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	kv_put(p.b, key_pair(&key, KEY_CHUNK, p.file, 1), cut);
@@ -376,13 +361,12 @@ static void records_that_are_too_short_are_found(void **state)
 	assert_breach(&p, "QU3: a bad record of a quota");
 }
 
-static void a_block_that_is_too_long_is_not_read(void **state)
+static void a_block_that_is_too_long_is_not_read(void **)
 {
 	static const char block[LIMIT_BLOCK_BYTES + 1];
 	struct buffer out = {};
 	struct planted p;
 	struct key key;
-	(void)state;
 	GIVEN_TREE(&p);
 
 	kv_put(p.b,
@@ -395,10 +379,9 @@ static void a_block_that_is_too_long_is_not_read(void **state)
 	assert_breach(&p, "T5: ");
 }
 
-static void impossible_attributes_are_found(void **state)
+static void impossible_attributes_are_found(void **)
 {
 	struct planted p;
-	(void)state;
 
 	GIVEN_TREE(&p);
 	GIVEN_INODE(&p, p.file)->attr.size = UINT64_MAX;
@@ -411,12 +394,11 @@ static void impossible_attributes_are_found(void **state)
 	assert_breach(&p, "QU1: an inode cannot have its quota");
 }
 
-static void conflicting_locks_are_found(void **state)
+static void conflicting_locks_are_found(void **)
 {
 	struct lock_summary summary = {};
 	struct lock_table table = {};
 	struct planted p;
-	(void)state;
 	GIVEN_TREE(&p);
 
 	assert_int_equal(lock_table_get(&p.b->reader, p.file, &table), 0);

@@ -19,9 +19,8 @@ enum { SESSION = 40, OTHER_SESSION = 41 };
 static struct tree_fixture k;
 static uint64_t file;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_CONDITIONS;
 	k.session = SESSION;
@@ -29,9 +28,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -68,10 +66,9 @@ static uint64_t journal_end(void)
 	return span.next;
 }
 
-static void a_close_names_each_name_and_is_no_event(void **state)
+static void a_close_names_each_name_and_is_no_event(void **)
 {
 	uint64_t end;
-	(void)state;
 
 	assert_int_equal(fixture_link(&k, file, FS_ROOT, "g"), 0);
 	end = journal_end();
@@ -84,9 +81,8 @@ static void a_close_names_each_name_and_is_no_event(void **state)
 	assert_int_equal(journal_end(), end);
 }
 
-static void a_close_precedes_the_change_that_carries_it(void **state)
+static void a_close_precedes_the_change_that_carries_it(void **)
 {
-	(void)state;
 	assert_int_equal(closing((struct fs_op){.kind = FS_OP_UNLINK,
 						.dir = FS_ROOT,
 						.name = bytes_of_text("f")}),
@@ -95,9 +91,8 @@ static void a_close_precedes_the_change_that_carries_it(void **state)
 	assert_closes("f ");
 }
 
-static void a_refused_change_still_closes(void **state)
+static void a_refused_change_still_closes(void **)
 {
-	(void)state;
 	assert_int_equal(closing((struct fs_op){.kind = FS_OP_RMDIR,
 						.dir = FS_ROOT,
 						.name = bytes_of_text("f")}),
@@ -110,9 +105,8 @@ static void a_refused_change_still_closes(void **state)
 	assert_closes("f f ");
 }
 
-static void the_end_of_a_session_closes_what_it_has_left_open(void **state)
+static void the_end_of_a_session_closes_what_it_has_left_open(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_write(&k, file, 0, "x", FS_UNCLOSED), 0);
 	assert_int_equal(fixture_create(&k, FS_ROOT, "new", FS_UNCLOSED), 0);
 	assert_int_equal(closing((struct fs_op){.kind = FS_OP_CLOSE}), 0);
@@ -126,9 +120,8 @@ static void the_end_of_a_session_closes_what_it_has_left_open(void **state)
 	assert_int_equal(fixture_keys(&k, KEY_UNCLOSED), 0);
 }
 
-static void closes_need_their_level(void **state)
+static void closes_need_their_level(void **)
 {
-	(void)state;
 	assert_int_equal(fs_op_level(&(struct fs_op){.kind = FS_OP_MKDIR,
 						     .closed_count = 1}),
 			 FS_LEVEL_CONDITIONS);
@@ -140,12 +133,11 @@ static void closes_need_their_level(void **state)
 			 0);
 }
 
-static void each_of_many_open_files_is_closed_once(void **state)
+static void each_of_many_open_files_is_closed_once(void **)
 {
 	struct buffer expected = {};
 	uint64_t files[60];
 	char name[8];
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(files); i++) {
 		snprintf(name, sizeof name, "%zu", i);
@@ -167,9 +159,8 @@ static void each_of_many_open_files_is_closed_once(void **state)
 	buffer_deinit(&expected);
 }
 
-static void below_their_level_the_results_are_those_of_0_2_0(void **state)
+static void below_their_level_the_results_are_those_of_0_2_0(void **)
 {
-	(void)state;
 	k.level = FS_LEVEL_HISTORY;
 
 	assert_int_equal(

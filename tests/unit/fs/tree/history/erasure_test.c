@@ -19,15 +19,13 @@ static struct {
 	struct buffer proposals[PROPOSALS_MAX];
 } leader;
 
-static bool held(const struct kv_gc *t, uint64_t id)
+static bool held(const struct kv_gc *, uint64_t id)
 {
-	(void)t;
 	return id == leader.held_ino;
 }
 
-static void propose(const struct kv_gc *t, struct bytes operation)
+static void propose(const struct kv_gc *, struct bytes operation)
 {
-	(void)t;
 	assert_true(leader.count < PROPOSALS_MAX);
 	buffer_append_bytes(&leader.proposals[leader.count++], operation);
 }

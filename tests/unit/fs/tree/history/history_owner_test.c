@@ -364,11 +364,10 @@ static void run_at_random(struct tree_fixture *k, uint64_t seed,
 	treegen_deinit(&g);
 }
 
-static void no_revision_of_a_random_run_is_wrong_in_silence(void **state)
+static void no_revision_of_a_random_run_is_wrong_in_silence(void **)
 {
 	unsigned gap_count = 0;
 
-	(void)state;
 	for (uint64_t seed = 1; seed <= 6; seed++) {
 		struct tree_fixture k;
 

@@ -139,12 +139,11 @@ static void history_deinit(struct history *h)
 	buffer_deinit(&h->results);
 }
 
-static void batches_and_restarts_make_no_difference(void **state)
+static void batches_and_restarts_make_no_difference(void **)
 {
 	struct history h;
 	struct tree_fixture a;
 	struct tree_fixture b;
-	(void)state;
 	GIVEN_HISTORY(&a, 11, &h);
 
 	fixture_open(&b);
@@ -164,7 +163,7 @@ static void batches_and_restarts_make_no_difference(void **state)
 	fixture_close(&b);
 }
 
-static void memory_and_rocksdb_make_no_difference(void **state)
+static void memory_and_rocksdb_make_no_difference(void **)
 {
 	char path[] = "/tmp/raftfs-test-XXXXXX";
 	char *store;
@@ -172,7 +171,6 @@ static void memory_and_rocksdb_make_no_difference(void **state)
 	struct history h;
 	struct tree_fixture a;
 	struct tree_fixture b;
-	(void)state;
 	GIVEN_HISTORY(&a, 12, &h);
 	assert_non_null(mkdtemp(path));
 	store = mem_printf("%s/state", path);

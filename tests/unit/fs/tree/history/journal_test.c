@@ -20,18 +20,16 @@
 static struct tree_fixture k;
 static uint64_t seen; /* events */
 
-static int open_tree(void **state)
+static int open_tree(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_HISTORY;
 	seen = 0;
 	return 0;
 }
 
-static int close_tree(void **state)
+static int close_tree(void **)
 {
-	(void)state;
 	fixture_close(&k);
 	return 0;
 }
@@ -72,11 +70,10 @@ static int64_t find(uint64_t index, uint32_t part)
 	return rc != 0 ? rc : (int64_t)number;
 }
 
-static void events_have_the_paths_of_their_time(void **state)
+static void events_have_the_paths_of_their_time(void **)
 {
 	uint64_t dir = GIVEN_DIR(&k, FS_ROOT, "d");
 	uint64_t file = GIVEN_FILE(&k, dir, "f");
-	(void)state;
 
 	fixture_write(&k, file, 0, "v", 0);
 	fixture_rename(&k, FS_ROOT, "d", FS_ROOT, "e", 0);
@@ -92,10 +89,9 @@ static void events_have_the_paths_of_their_time(void **state)
 	assert_new_events("C/d C/d/f W/d/f R/d/e W/e/f C/g X/e/f/g W/g D/g A/");
 }
 
-static void what_changes_nothing_visible_is_no_event(void **state)
+static void what_changes_nothing_visible_is_no_event(void **)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "f");
-	(void)state;
 
 	assert_int_equal(fixture_create(&k, FS_ROOT, "f", 0), 0);
 	assert_int_equal(fixture_mkdir(&k, FS_ROOT, "f"), EEXIST);
@@ -107,10 +103,9 @@ static void what_changes_nothing_visible_is_no_event(void **state)
 	assert_new_events("C/f D/f");
 }
 
-static void each_name_has_an_event_and_a_position(void **state)
+static void each_name_has_an_event_and_a_position(void **)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "a");
-	(void)state;
 
 	fixture_link(&k, file, FS_ROOT, "b");
 	fixture_link(&k, file, FS_ROOT, "c");
@@ -124,9 +119,8 @@ static void each_name_has_an_event_and_a_position(void **state)
 	assert_int_equal(find(k.index, 0), 6);
 }
 
-static void apply_now(const struct kv_gc *t, struct bytes operation)
+static void apply_now(const struct kv_gc *, struct bytes operation)
 {
-	(void)t;
 	assert_int_equal(fixture_apply_bytes(&k, operation), 0);
 }
 
@@ -138,11 +132,10 @@ static void gc(void)
 				    .propose = apply_now});
 }
 
-static void files_of_a_lower_level_get_their_paths(void **state)
+static void files_of_a_lower_level_get_their_paths(void **)
 {
 	uint64_t file = 0;
 	char name[16];
-	(void)state;
 
 	k.level = FS_LEVEL_POSIX;
 	k.batch_size = 1000;
@@ -164,10 +157,9 @@ static void files_of_a_lower_level_get_their_paths(void **state)
 	assert_new_events("W/3999");
 }
 
-static void backlinks_follow_random_operations(void **state)
+static void backlinks_follow_random_operations(void **)
 {
 	struct treegen g;
-	(void)state;
 
 	treegen_init(&g, 12, 100);
 	for (int i = 0; i < 4000; i++) {
@@ -183,11 +175,10 @@ static void backlinks_follow_random_operations(void **state)
 	treegen_deinit(&g);
 }
 
-static void the_oldest_events_are_dropped(void **state)
+static void the_oldest_events_are_dropped(void **)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "f");
 	uint64_t first = k.index;
-	(void)state;
 
 	k.batch_size = 10000;
 	for (int i = 0; i < 65540; i++) {
@@ -200,11 +191,10 @@ static void the_oldest_events_are_dropped(void **state)
 	assert_sound(&k);
 }
 
-static void long_paths_stay_within_the_bytes(void **state)
+static void long_paths_stay_within_the_bytes(void **)
 {
 	char name[LIMIT_NAME_BYTES + 1] = "";
 	uint64_t dir = FS_ROOT;
-	(void)state;
 
 	memset(name, 'n', LIMIT_NAME_BYTES);
 	k.batch_size = 1000;
@@ -235,10 +225,9 @@ static void assert_missed(enum key_prefix prefix, uint64_t number,
 	buffer_deinit(&problem);
 }
 
-static void the_check_finds_missing_records(void **state)
+static void the_check_finds_missing_records(void **)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "f");
-	(void)state;
 
 	gc();
 	assert_missed(KEY_JOURNAL, 0, "JO1");

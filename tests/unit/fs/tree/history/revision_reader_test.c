@@ -27,9 +27,8 @@ enum { MIB = 1 << 20 };
 static struct tree_fixture fixture;
 static struct tree_fixture *const k = &fixture;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture = (struct tree_fixture){};
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
@@ -37,9 +36,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(k);
 	fixture_close(k);
 	return 0;
@@ -85,17 +83,14 @@ static uint64_t used_bytes(void)
 
 static struct buffer proposed;
 
-static void on_propose(const struct kv_gc *t, struct bytes operation)
+static void on_propose(const struct kv_gc *, struct bytes operation)
 {
-	(void)t;
 	buffer_reset(&proposed);
 	buffer_append_bytes(&proposed, operation);
 }
 
-static bool on_held(const struct kv_gc *t, uint64_t id)
+static bool on_held(const struct kv_gc *, uint64_t)
 {
-	(void)t;
-	(void)id;
 	return false;
 }
 
@@ -301,25 +296,22 @@ static void run_at_random(uint64_t seed, uint64_t bytes_max, bool is_whole)
 	treegen_deinit(&g);
 }
 
-static void every_revision_of_a_random_run_comes_back(void **state)
+static void every_revision_of_a_random_run_comes_back(void **)
 {
-	(void)state;
 	run_at_random(1, 1 << 30, true);
 	assert_int_equal(revisions().oldest, 1);
 }
 
-static void late_truncations_change_no_revision(void **state)
+static void late_truncations_change_no_revision(void **)
 {
-	(void)state;
 	k->level = FS_LEVEL_EMPTYING;
 	run_at_random(4, 1 << 30, true);
 }
 
-static void the_oldest_revisions_make_space(void **state)
+static void the_oldest_revisions_make_space(void **)
 {
 	uint64_t with_history;
 
-	(void)state;
 	run_at_random(2, MIB, true);
 	assert_true(revisions().oldest > 1);
 	with_history = state_bytes();
@@ -328,9 +320,8 @@ static void the_oldest_revisions_make_space(void **state)
 	assert_in_range(with_history - state_bytes(), MIB / 2, MIB);
 }
 
-static void a_dropped_version_is_never_mistaken_for_another(void **state)
+static void a_dropped_version_is_never_mistaken_for_another(void **)
 {
-	(void)state;
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
 	run_at_random(3, 1 << 30, false);
 	assert_int_equal(limit(FS_HISTORY_DAYS, 0), 0);
@@ -340,12 +331,11 @@ static void a_dropped_version_is_never_mistaken_for_another(void **state)
 
 /* --- Single promises ------------------------------------------------------ */
 
-static void changes_within_a_minute_make_one_version(void **state)
+static void changes_within_a_minute_make_one_version(void **)
 {
 	uint64_t before;
 	uint64_t bytes;
 
-	(void)state;
 	replace("f", 'a');
 	before = next_minute();
 	replace("f", 'b');
@@ -360,13 +350,12 @@ static void changes_within_a_minute_make_one_version(void **state)
 	assert_string_equal(shown("/f", before + 1), "ddd");
 }
 
-static void a_time_shows_no_later_change(void **state)
+static void a_time_shows_no_later_change(void **)
 {
 	const int64_t start_s = (int64_t)(k->time_ns / SECOND_NS);
 	static const int64_t expected[][2] = {{0, 1}, {1, 2}, {61, 2}, {62, 3}};
 	struct fs_dated_revision found;
 
-	(void)state;
 	assert_int_equal(fixture_set(k, FS_ROOT, "f", "0"), 0);
 	next_minute();
 	assert_int_equal(fixture_set(k, FS_ROOT, "f", "60"), 0);
@@ -384,13 +373,12 @@ static void a_time_shows_no_later_change(void **state)
 	}
 }
 
-static void a_large_file_is_shown_until_its_content_changes(void **state)
+static void a_large_file_is_shown_until_its_content_changes(void **)
 {
 	uint64_t large = given_filled("large", MIB, 'l');
 	uint64_t small = given_filled("small", MIB, 's');
 	uint64_t before;
 
-	(void)state;
 	assert_int_equal(fixture_write(k, large, MIB, "!", 0), 0);
 	before = next_minute();
 	assert_int_equal(fixture_rename(k, FS_ROOT, "large", FS_ROOT, "g", 0),
@@ -402,9 +390,8 @@ static void a_large_file_is_shown_until_its_content_changes(void **state)
 	assert_string_equal(shown("/small", before), "sss");
 }
 
-static void replacing_by_rename_counts_as_versions(void **state)
+static void replacing_by_rename_counts_as_versions(void **)
 {
-	(void)state;
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
 	for (const char *fill = "abcdef"; *fill != '\0'; fill++) {
 		replace("f", *fill);
@@ -416,9 +403,8 @@ static void replacing_by_rename_counts_as_versions(void **state)
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 3);
 }
 
-static void versions_expire_only_by_a_right_clock(void **state)
+static void versions_expire_only_by_a_right_clock(void **)
 {
-	(void)state;
 	replace("f", 'a');
 	k->time_ns += 400 * DAY_NS; /* a leader with a wrong clock */
 	replace("f", 'b');
@@ -436,9 +422,8 @@ static void versions_expire_only_by_a_right_clock(void **state)
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 1);
 }
 
-static void versions_expire_by_the_cluster_clock_alone(void **state)
+static void versions_expire_by_the_cluster_clock_alone(void **)
 {
-	(void)state;
 	replace("f", 'a');
 	k->time_ns += 400 * DAY_NS;
 	replace("f", 'b'); /* the last change before the clock starts */
@@ -481,9 +466,8 @@ static const char *shown_on_day(int64_t day, int64_t today)
 	return text;
 }
 
-static void a_date_is_searched_in_the_newest_stretch_first(void **state)
+static void a_date_is_searched_in_the_newest_stretch_first(void **)
 {
-	(void)state;
 	k->level = FS_LEVEL_EMPTYING;
 	k->clock_ns = AGE_CLOCK_START_NS;
 	set_on_day(1, "one");
@@ -504,9 +488,8 @@ static void a_date_is_searched_in_the_newest_stretch_first(void **state)
 	assert_string_equal(shown_on_day(20, 20), "end?");
 }
 
-static void a_clock_that_was_behind_hides_no_version(void **state)
+static void a_clock_that_was_behind_hides_no_version(void **)
 {
-	(void)state;
 	k->level = FS_LEVEL_EMPTYING;
 	k->clock_ns = AGE_CLOCK_START_NS;
 	set_on_day(6, "six");
@@ -519,9 +502,8 @@ static void a_clock_that_was_behind_hides_no_version(void **state)
 	assert_string_equal(shown_on_day(10, 20), "ten");
 }
 
-static void a_date_that_was_ahead_is_not_selected_when_it_comes(void **state)
+static void a_date_that_was_ahead_is_not_selected_when_it_comes(void **)
 {
-	(void)state;
 	k->level = FS_LEVEL_EMPTYING;
 	k->clock_ns = AGE_CLOCK_START_NS;
 	set_on_day(3, "far");
@@ -547,11 +529,10 @@ static uint64_t make_and_remove(void)
 	return before;
 }
 
-static void removing_frees_a_full_tree_and_a_full_disk(void **state)
+static void removing_frees_a_full_tree_and_a_full_disk(void **)
 {
 	uint64_t before = make_and_remove();
 
-	(void)state;
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 256); /* none was copied */
 	gc(true, false);
@@ -560,22 +541,20 @@ static void removing_frees_a_full_tree_and_a_full_disk(void **state)
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 0);
 }
 
-static void a_removal_beyond_the_limit_keeps_what_fits(void **state)
+static void a_removal_beyond_the_limit_keeps_what_fits(void **)
 {
 	uint64_t before;
 
-	(void)state;
 	assert_int_equal(limit(FS_HISTORY_BYTES, 5ULL * MIB), 0);
 	before = make_and_remove();
 	assert_string_equal(shown("/c", before), "ccc");
 	assert_string_equal(shown("/d", before), "(lost)");
 }
 
-static void copies_for_one_batch_are_bounded(void **state)
+static void copies_for_one_batch_are_bounded(void **)
 {
 	uint64_t ino = given_filled("f", MIB, 'a');
 
-	(void)state;
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
 	for (int i = 0; i < LIMIT_HISTORY_COPY_BYTES / MIB; i++) {
 		next_minute();
@@ -589,22 +568,19 @@ static void copies_for_one_batch_are_bounded(void **state)
 	assert_string_equal(shown("/f", revisions().present - 1), "baa");
 }
 
-static bool lacks_secret(void *context, struct bytes key, struct bytes value)
+static bool lacks_secret(void *, struct bytes, struct bytes value)
 {
-	(void)context;
-	(void)key;
 	assert_true(value.size == 0 ||
 		    !memmem(value.data, value.size, "SSSS", 4));
 	return true;
 }
 
-static void what_is_forgotten_leaves_the_state(void **state)
+static void what_is_forgotten_leaves_the_state(void **)
 {
 	struct fs_op op = {.kind = FS_OP_FORGET};
 	struct bytes all = bytes_of("", 0);
 	struct buffer inos = {};
 
-	(void)state;
 	given_filled("key", 100, 'S');
 	replace("key2", 'o');
 	next_minute();
@@ -631,12 +607,11 @@ static void what_is_forgotten_leaves_the_state(void **state)
 	buffer_deinit(&inos);
 }
 
-static void a_file_is_found_after_its_name_was_dropped(void **state)
+static void a_file_is_found_after_its_name_was_dropped(void **)
 {
 	uint64_t ino = given_filled("key", 100, 'S');
 	struct buffer inos = {};
 
-	(void)state;
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
 	given_filled("key", 200, 'S');
 	for (const char *fill = "abc"; *fill != '\0'; fill++) {
@@ -652,9 +627,8 @@ static void a_file_is_found_after_its_name_was_dropped(void **state)
 	buffer_deinit(&inos);
 }
 
-static void no_revision_spans_a_time_without_history(void **state)
+static void no_revision_spans_a_time_without_history(void **)
 {
-	(void)state;
 	given_filled("f", 5000, 'a');
 	next_minute();
 	given_filled("f", 5000, 'b');
@@ -667,9 +641,8 @@ static void no_revision_spans_a_time_without_history(void **state)
 	assert_int_equal(limit(FS_HISTORY_INTERVAL, 0), EINVAL);
 }
 
-static void level_3_has_no_history(void **state)
+static void level_3_has_no_history(void **)
 {
-	(void)state;
 	k->level = 3;
 	replace("f", 'a');
 	next_minute();

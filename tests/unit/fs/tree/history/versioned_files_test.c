@@ -30,12 +30,11 @@ static int find(const char *path, struct buffer *inos)
 				  &(bool){false});
 }
 
-static void a_file_is_found_by_a_name_that_no_revision_has(void **state)
+static void a_file_is_found_by_a_name_that_no_revision_has(void **)
 {
 	struct buffer inos = {};
 	uint64_t ino;
 
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_HISTORY;
 	k->time_ns = 600 * 1000000000ULL;
@@ -58,18 +57,16 @@ static void a_file_is_found_by_a_name_that_no_revision_has(void **state)
 
 static struct buffer found;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(k);
 	k->level = FS_LEVEL_CONDITIONS;
 	k->time_ns = 600 * 1000000000ULL;
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	assert_sound(k);
 	fixture_close(k);
 	buffer_deinit(&found);
@@ -189,13 +186,12 @@ static uint64_t cost_of_history(const char *path)
 	return c.read_count;
 }
 
-static void the_cost_does_not_depend_on_the_tree(void **state)
+static void the_cost_does_not_depend_on_the_tree(void **)
 {
 	static const char *const paths[] = {"/kept", "/deleted", "/old", "/new",
 					    "/brief"};
 	uint64_t inos[COUNT_OF(paths)], costs[COUNT_OF(paths)], history_cost;
 
-	(void)state;
 	inos[0] = GIVEN_TEXT(k, FS_ROOT, "kept", "1");
 	inos[1] = GIVEN_TEXT(k, FS_ROOT, "deleted", "1");
 	inos[2] = inos[3] = inos[4] = GIVEN_TEXT(k, FS_ROOT, "old", "1");
@@ -221,12 +217,11 @@ static void the_cost_does_not_depend_on_the_tree(void **state)
 	assert_int_equal(cost_of_history("/deleted"), history_cost);
 }
 
-static void a_path_through_a_brief_directory_is_found(void **state)
+static void a_path_through_a_brief_directory_is_found(void **)
 {
 	uint64_t ino = GIVEN_TEXT(k, FS_ROOT, "old", "secret");
 	uint64_t outer, inner;
 
-	(void)state;
 	next_minute();
 	outer = GIVEN_DIR(k, FS_ROOT, "a");
 	inner = GIVEN_DIR(k, outer, "b");
@@ -245,11 +240,10 @@ static void a_path_through_a_brief_directory_is_found(void **state)
 	assert_false(finds("/other0", ino));
 }
 
-static void an_orphan_without_versions_is_found(void **state)
+static void an_orphan_without_versions_is_found(void **)
 {
 	uint64_t ino = GIVEN_TEXT(k, FS_ROOT, "key", "secret");
 
-	(void)state;
 	given_renamed(FS_ROOT, "key", FS_ROOT, "key.old");
 	assert_int_equal(fixture_unlink(k, FS_ROOT, "key.old"), 0);
 	GIVEN_TEXT(k, FS_ROOT, "key", "harmless");
@@ -274,22 +268,20 @@ static uint64_t given_dropped_name(void)
 	return ino;
 }
 
-static void a_name_that_was_dropped_by_number_is_found(void **state)
+static void a_name_that_was_dropped_by_number_is_found(void **)
 {
 	uint64_t ino = given_dropped_name();
 
-	(void)state;
 	GIVEN_FILE(k, FS_ROOT, "other");
 
 	assert_true(finds("/key", ino));
 	assert_false(finds("/other", ino));
 }
 
-static void versions_of_level_4_are_found_without_former_names(void **state)
+static void versions_of_level_4_are_found_without_former_names(void **)
 {
 	uint64_t ino;
 
-	(void)state;
 	k->level = FS_LEVEL_HISTORY;
 	ino = given_dropped_name();
 	k->level = FS_LEVEL_CONDITIONS;
@@ -298,7 +290,7 @@ static void versions_of_level_4_are_found_without_former_names(void **state)
 	assert_true(finds("/other0", ino)); /* it may have had that path */
 }
 
-static void a_history_with_gaps_is_searched_whole(void **state)
+static void a_history_with_gaps_is_searched_whole(void **)
 {
 	uint64_t ino = given((struct fs_op){.kind = FS_OP_SET,
 					    .dir = FS_ROOT,
@@ -310,7 +302,6 @@ static void a_history_with_gaps_is_searched_whole(void **state)
 			      .uid = 1000};
 	struct fs_revision_reader second;
 
-	(void)state;
 	given_limit(FS_HISTORY_BYTES, 20000);
 	next_minute();
 	given_renamed(FS_ROOT, "key", FS_ROOT, "moved");
@@ -330,19 +321,18 @@ static void a_history_with_gaps_is_searched_whole(void **state)
 
 /* --- Staging directories -------------------------------------------------- */
 
-static void a_failed_apply_leaves_no_versions(void **state)
+static void a_failed_apply_leaves_no_versions(void **)
 {
 	uint64_t staging = given((struct fs_op){.kind = FS_OP_STAGE});
 	uint64_t ino = GIVEN_TEXT(k, staging, "key", "secret");
 
-	(void)state;
 	next_minute();
 	given_discarded(staging, 0, bytes_of_text("key"));
 
 	assert_int_equal(version_count(ino), 0);
 }
 
-static void only_the_copy_of_a_kept_file_leaves_no_versions(void **state)
+static void only_the_copy_of_a_kept_file_leaves_no_versions(void **)
 {
 	uint64_t app = GIVEN_DIR(k, FS_ROOT, "app");
 	uint64_t file = GIVEN_TEXT(k, app, "key", "same");
@@ -352,7 +342,6 @@ static void only_the_copy_of_a_kept_file_leaves_no_versions(void **state)
 	char memory[FS_KEEP_NAME_BYTES];
 	struct bytes name = fs_keep_name(memory, copy);
 
-	(void)state;
 	given((struct fs_op){.kind = FS_OP_LINK,
 			     .ino = file,
 			     .dir = links_dir,
@@ -378,13 +367,12 @@ static void only_the_copy_of_a_kept_file_leaves_no_versions(void **state)
 	assert_int_equal(version_count(copy), 0);
 }
 
-static void old_content_is_found_after_its_name_has_expired(void **state)
+static void old_content_is_found_after_its_name_has_expired(void **)
 {
 	uint64_t app = GIVEN_DIR(k, FS_ROOT, "app");
 	uint64_t ino = GIVEN_TEXT(k, app, "key", "secret");
 	uint64_t staging = given((struct fs_op){.kind = FS_OP_STAGE});
 
-	(void)state;
 	GIVEN_TEXT(k, staging, "key", "new");
 	given((struct fs_op){
 		.kind = FS_OP_REPLACE, .dir = app, .staging_dir = staging});
@@ -398,14 +386,13 @@ static void old_content_is_found_after_its_name_has_expired(void **state)
 
 /* --- Random changes ------------------------------------------------------- */
 
-static bool assert_found(void *context, struct bytes key, struct bytes value)
+static bool assert_found(void *, struct bytes key, struct bytes value)
 {
 	uint64_t ino = get_be64(key.data + HISTORY_TABLE_BYTES + 1);
 	struct buffer body = {};
 	struct inode old = {};
 	struct version version;
 
-	(void)context;
 	assert_int_equal(history_record_decode(value, &version, sizeof version,
 					       &body),
 			 0);
@@ -417,12 +404,11 @@ static bool assert_found(void *context, struct bytes key, struct bytes value)
 	return true;
 }
 
-static void every_version_is_found_below_the_root(void **state)
+static void every_version_is_found_below_the_root(void **)
 {
 	struct bytes versions = bytes_of_text("hvi");
 	struct treegen g;
 
-	(void)state;
 	given_limit(FS_HISTORY_VERSIONS, 2);
 	treegen_init(&g, 1, 100);
 	for (int i = 1; i <= 6000; i++) {
@@ -454,12 +440,11 @@ static bool is_retired(void)
 	return has_retired;
 }
 
-static void old_content_is_recognized_at_any_depth(void **state)
+static void old_content_is_recognized_at_any_depth(void **)
 {
 	struct fs_op replace = {FS_OP_REPLACE, .dir = FS_ROOT};
 	uint64_t dir = FS_ROOT;
 
-	(void)state;
 	fixture_open(k);
 	k->batch_size = 1024;
 	for (int i = 0; i <= STAGING_DEPTH_MAX; i++) {

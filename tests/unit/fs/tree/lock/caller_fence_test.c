@@ -51,9 +51,8 @@ static void apply_to_run(enum fs_op_kind kind)
 }
 
 /* A run has begun, and has appended one byte. */
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&fixture);
 	fixture.level = FS_LEVEL_CONDITIONS;
 	fixture.session = SESSION;
@@ -69,9 +68,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&fixture);
 	fixture_close(&fixture);
 	return 0;
@@ -83,45 +81,40 @@ static void THEN_IT_IS_FENCED(void)
 	assert_content(&fixture, file, "a");
 }
 
-static void a_change_fails_in_the_next_session(void **state)
+static void a_change_fails_in_the_next_session(void **)
 {
-	(void)state;
 	fixture_end_session(&fixture, SESSION);
 	fixture.session = SESSION + 1;
 	THEN_IT_IS_FENCED();
 }
 
-static void a_change_that_arrives_after_the_end_of_its_run_fails(void **state)
+static void a_change_that_arrives_after_the_end_of_its_run_fails(void **)
 {
-	(void)state;
 	apply_to_run(FS_OP_RUN_END);
 	THEN_IT_IS_FENCED();
 }
 
-static void a_change_fails_after_an_unlock(void **state)
+static void a_change_fails_after_an_unlock(void **)
 {
-	(void)state;
 	set_lock(lock_file, FS_LOCK_FLOCK, FS_UNLOCKED);
 	THEN_IT_IS_FENCED();
 }
 
-static void only_an_exclusive_flock_lock_counts(void **state)
+static void only_an_exclusive_flock_lock_counts(void **)
 {
-	(void)state;
 	apply_to_run(FS_OP_RUN_END);
 	set_lock(lock_file, FS_LOCK_FLOCK, FS_SHARED);
 	set_lock(lock_file, 0, FS_EXCLUSIVE);
 	THEN_IT_IS_FENCED();
 }
 
-static void the_lock_of_another_handle_does_not_count(void **state)
+static void the_lock_of_another_handle_does_not_count(void **)
 {
-	(void)state;
 	append.caller_fence.locks[0].handle = HANDLE + 2;
 	THEN_IT_IS_FENCED();
 }
 
-static void a_lock_file_may_be_renamed_but_not_deleted(void **state)
+static void a_lock_file_may_be_renamed_but_not_deleted(void **)
 {
 	struct fs_op rename = {.kind = FS_OP_RENAME,
 			       .dir = FS_ROOT,
@@ -133,17 +126,15 @@ static void a_lock_file_may_be_renamed_but_not_deleted(void **state)
 			       .name = bytes_of_text("other"),
 			       .caller_fence = append.caller_fence};
 
-	(void)state;
 	OK(fixture_apply(&fixture, &rename));
 	OK(fixture_apply(&fixture, &unlink));
 	THEN_IT_IS_FENCED();
 }
 
-static void each_lock_of_a_full_fence_is_needed(void **state)
+static void each_lock_of_a_full_fence_is_needed(void **)
 {
 	uint64_t last = 0;
 
-	(void)state;
 	for (char name[] = "1"; name[0] <= '7'; name[0]++) {
 		last = GIVEN_FILE(&fixture, FS_ROOT, name);
 		lock_and_require(last);
@@ -154,18 +145,16 @@ static void each_lock_of_a_full_fence_is_needed(void **state)
 	assert_content(&fixture, file, "aa");
 }
 
-static void a_fence_with_too_many_locks_is_never_passed(void **state)
+static void a_fence_with_too_many_locks_is_never_passed(void **)
 {
-	(void)state;
 	for (char name[] = "1"; name[0] <= '8'; name[0]++) {
 		lock_and_require(GIVEN_FILE(&fixture, FS_ROOT, name));
 	}
 	THEN_IT_IS_FENCED();
 }
 
-static void the_fence_needs_level_5(void **state)
+static void the_fence_needs_level_5(void **)
 {
-	(void)state;
 	assert_int_equal(fs_op_level(&append), 5);
 }
 

@@ -24,9 +24,8 @@ static uint64_t f, g;
 static struct buffer owners; /* of the next reclaim() */
 static struct buffer text;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&fixture);
 	fixture.level = FS_LEVEL_HARD_MOUNTS;
 	f = GIVEN_FILE(&fixture, FS_ROOT, "f");
@@ -37,9 +36,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&fixture);
 	fixture_close(&fixture);
 	buffer_deinit(&owners);
@@ -112,10 +110,9 @@ static int reclaim_one(void)
 	return reclaim('b', 'a');
 }
 
-static void describe(void *context, uint64_t ino, const struct fs_lock *lock,
+static void describe(void *, uint64_t ino, const struct fs_lock *lock,
 		     bool is_waiting)
 {
-	(void)context;
 	buffer_printf(&text, "%c:%c%d@%d%s ", ino == f ? 'f' : 'g',
 		      (char)lock->session, (int)lock->owner, (int)lock->first,
 		      is_waiting ? "?" : "");
@@ -131,9 +128,8 @@ static void assert_locks(const char *expected)
 
 /* --- Coming back ---------------------------------------------------------- */
 
-static void the_locks_of_the_named_owners_come_back(void **state)
+static void the_locks_of_the_named_owners_come_back(void **)
 {
-	(void)state;
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('a', f, byte(TWO, FS_EXCLUSIVE, 3));
 	take('a', f, whole(ONE));
@@ -157,11 +153,10 @@ static void the_locks_of_the_named_owners_come_back(void **state)
 	assert_locks("f:b1@1 g:b1@0 ");
 }
 
-static void only_the_session_of_a_lock_changes(void **state)
+static void only_the_session_of_a_lock_changes(void **)
 {
 	struct lock_table before = {}, after = {};
 	struct buffer expected = {};
-	(void)state;
 
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	OK(lock_table_get(fixture_reader(&fixture), f, &before));
@@ -178,9 +173,8 @@ static void only_the_session_of_a_lock_changes(void **state)
 	lock_table_deinit(&after);
 }
 
-static void owners_of_other_sessions_are_not_meant(void **state)
+static void owners_of_other_sessions_are_not_meant(void **)
 {
-	(void)state;
 	take('x', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('x', f, byte(ONE, FS_EXCLUSIVE, 3));
 	end('x');
@@ -191,10 +185,9 @@ static void owners_of_other_sessions_are_not_meant(void **state)
 	assert_locks("f:b1@1 ");
 }
 
-static void a_lock_shares_an_account_if_the_ledger_is_full(void **state)
+static void a_lock_shares_an_account_if_the_ledger_is_full(void **)
 {
 	struct lock_summary summary = {};
-	(void)state;
 
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	end('a');
@@ -212,9 +205,8 @@ static void a_lock_shares_an_account_if_the_ledger_is_full(void **state)
 	lock_summary_deinit(&summary);
 }
 
-static void a_waiting_request_is_not_kept(void **state)
+static void a_waiting_request_is_not_kept(void **)
 {
-	(void)state;
 	take('x', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	end('a');
@@ -222,10 +214,9 @@ static void a_waiting_request_is_not_kept(void **state)
 	assert_int_equal(fixture_keys(&fixture, KEY_DORMANT), 0);
 }
 
-static void below_level_6_no_lock_is_dormant(void **state)
+static void below_level_6_no_lock_is_dormant(void **)
 {
 	struct fs_op op = {FS_OP_RECLAIM, .closed = {2}, .closed_count = 1};
-	(void)state;
 
 	fixture.level = FS_LEVEL_CONDITIONS;
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
@@ -236,11 +227,10 @@ static void below_level_6_no_lock_is_dormant(void **state)
 }
 
 /* The clock stands still, so all grants have the same time. */
-static void processes_of_one_node_come_back_one_after_the_other(void **state)
+static void processes_of_one_node_come_back_one_after_the_other(void **)
 {
 	struct fs_lock lock = byte(ONE, FS_SHARED, 128);
 	uint64_t now_ns = fixture.time_ns;
-	(void)state;
 
 	lock.flags = FS_LOCK_ONE_NODE;
 	take('a', f, lock);
@@ -262,9 +252,8 @@ static void processes_of_one_node_come_back_one_after_the_other(void **state)
 
 /* --- Defeats -------------------------------------------------------------- */
 
-static void one_defeated_lock_keeps_all_away(void **state)
+static void one_defeated_lock_keeps_all_away(void **)
 {
-	(void)state;
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	take('a', f, byte(TWO, FS_SHARED, 1));
 	take('a', g, byte(ONE, FS_SHARED, 1));
@@ -282,9 +271,8 @@ static void one_defeated_lock_keeps_all_away(void **state)
 	assert_locks("f:b2@1 ");
 }
 
-static void what_does_not_conflict_defeats_nothing(void **state)
+static void what_does_not_conflict_defeats_nothing(void **)
 {
-	(void)state;
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	take('x', f, byte(TWO, FS_SHARED, 1));
 	end('a');
@@ -301,9 +289,8 @@ static void what_does_not_conflict_defeats_nothing(void **state)
 	OK(reclaim_one());
 }
 
-static void a_grant_at_the_end_of_the_session_defeats(void **state)
+static void a_grant_at_the_end_of_the_session_defeats(void **)
 {
-	(void)state;
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('x', f, byte(ONE, FS_SHARED, 1));
 	end('a');
@@ -312,11 +299,10 @@ static void a_grant_at_the_end_of_the_session_defeats(void **state)
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void a_grant_after_yielding_defeats(void **state)
+static void a_grant_after_yielding_defeats(void **)
 {
 	struct fs_lock both = {FS_EXCLUSIVE, .first = 1, .last = 2,
 			       .owner = ONE};
-	(void)state;
 
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	end('a');
@@ -332,10 +318,9 @@ static void a_grant_after_yielding_defeats(void **state)
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void a_grant_at_the_end_of_a_run_defeats(void **state)
+static void a_grant_at_the_end_of_a_run_defeats(void **)
 {
 	struct fs_lock shared = whole(ONE);
-	(void)state;
 
 	shared.type = FS_SHARED;
 	take('a', f, shared);
@@ -350,9 +335,8 @@ static void a_grant_at_the_end_of_a_run_defeats(void **state)
 	assert_int_equal(reclaim('b', 'a'), ECANCELED);
 }
 
-static void an_armed_lock_never_comes_back(void **state)
+static void an_armed_lock_never_comes_back(void **)
 {
-	(void)state;
 	take('a', f, whole(ONE));
 	OK(apply('a',
 		 (struct fs_op){FS_OP_RUN_BEGIN, .ino = f, .handle = ONE}));
@@ -376,9 +360,8 @@ static void GIVEN_A_PARTLY_DEFEATED_LOCK(void)
 	take('x', f, byte(ONE, FS_SHARED, 9));
 }
 
-static void a_waiver_brings_back_what_no_grant_has_touched(void **state)
+static void a_waiver_brings_back_what_no_grant_has_touched(void **)
 {
-	(void)state;
 	fixture.level = FS_LEVEL_WAIVERS;
 	GIVEN_A_PARTLY_DEFEATED_LOCK();
 
@@ -392,18 +375,16 @@ static void a_waiver_brings_back_what_no_grant_has_touched(void **state)
 	assert_locks("f:x1@9 f:b1@0 f:b1@9 f:b1@3 ");
 }
 
-static void below_level_7_a_waiver_changes_nothing(void **state)
+static void below_level_7_a_waiver_changes_nothing(void **)
 {
-	(void)state;
 	GIVEN_A_PARTLY_DEFEATED_LOCK();
 
 	fs_reclaim_waive(&owners, f, true, 1);
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void a_waiver_brings_back_the_lock_of_a_purged_file(void **state)
+static void a_waiver_brings_back_the_lock_of_a_purged_file(void **)
 {
-	(void)state;
 	fixture.level = FS_LEVEL_WAIVERS;
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	OK(fixture_unlink(&fixture, FS_ROOT, "f"));
@@ -417,11 +398,10 @@ static void a_waiver_brings_back_the_lock_of_a_purged_file(void **state)
 	assert_locks("f:b1@1 ");
 }
 
-static void grants_cannot_split_a_lock_without_end(void **state)
+static void grants_cannot_split_a_lock_without_end(void **)
 {
 	struct kv_batch *b;
 	struct dormant d = {};
-	(void)state;
 
 	fixture.level = FS_LEVEL_WAIVERS;
 	take('a', f, (struct fs_lock){FS_EXCLUSIVE, .last = 9, .owner = ONE});
@@ -445,9 +425,8 @@ static void grants_cannot_split_a_lock_without_end(void **state)
 
 /* --- Other refusals ------------------------------------------------------- */
 
-static void only_a_kept_session_of_the_node_can_be_claimed(void **state)
+static void only_a_kept_session_of_the_node_can_be_claimed(void **)
 {
-	(void)state;
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	assert_int_equal(reclaim_one(), ECANCELED); /* it is live */
 	end('a');
@@ -460,12 +439,11 @@ static void only_a_kept_session_of_the_node_can_be_claimed(void **state)
 	OK(reclaim_one());
 }
 
-static void the_file_of_a_lock_must_have_a_name(void **state)
+static void the_file_of_a_lock_must_have_a_name(void **)
 {
 	uint64_t dir = GIVEN_DIR(&fixture, FS_ROOT, "d");
 	uint64_t retired = GIVEN_FILE(&fixture, dir, "r");
 	const uint64_t inos[] = {f, retired, g, FS_ROOT, dir};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(inos); i++) {
 		take('a', inos[i], whole(ONE));
@@ -486,9 +464,8 @@ static void the_file_of_a_lock_must_have_a_name(void **state)
 	assert_int_equal(reclaim('b', 'a'), ECANCELED);
 }
 
-static void an_owner_that_has_locked_again_gets_nothing_back(void **state)
+static void an_owner_that_has_locked_again_gets_nothing_back(void **)
 {
-	(void)state;
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	end('a');
 	take('b', f, byte(ONE, FS_SHARED, 1));
@@ -520,9 +497,8 @@ static void GIVEN_HELD(uint64_t ino, uint64_t count)
 	lock_summary_deinit(&summary);
 }
 
-static void a_held_lock_is_never_contradicted(void **state)
+static void a_held_lock_is_never_contradicted(void **)
 {
-	(void)state;
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	end('a');
 	GIVEN_HELD(f, 1);
@@ -530,13 +506,12 @@ static void a_held_lock_is_never_contradicted(void **state)
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void locks_come_back_only_within_the_reserves(void **state)
+static void locks_come_back_only_within_the_reserves(void **)
 {
 	enum {
 		OF_FILE = LIMIT_FILE_LOCKS + 2 * LIMIT_FILE_LOCKS_RESERVE,
 		OF_TREE = LIMIT_LOCKS + 2 * LIMIT_LOCKS_RESERVE,
 	};
-	(void)state;
 
 	take('a', f, byte(ONE, FS_SHARED, 0));
 	take('a', f, byte(TWO, FS_SHARED, 0));
@@ -558,11 +533,10 @@ static void locks_come_back_only_within_the_reserves(void **state)
 	GIVEN_HELD(FS_ROOT, 0);
 }
 
-static void a_failed_read_is_no_refusal(void **state)
+static void a_failed_read_is_no_refusal(void **)
 {
 	struct fs_op op;
 	unsigned nth = 1;
-	(void)state;
 
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	end('a');
@@ -579,11 +553,10 @@ static void a_failed_read_is_no_refusal(void **state)
 
 /* --- The records ---------------------------------------------------------- */
 
-static void a_forgotten_session_leaves_the_locks_of_others(void **state)
+static void a_forgotten_session_leaves_the_locks_of_others(void **)
 {
 	struct kv_at at = {.level = FS_LEVEL_HARD_MOUNTS, .session = 'x'};
 	struct kv_batch *b;
-	(void)state;
 
 	take('x', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('x', g, whole(ONE));
@@ -613,7 +586,7 @@ static void assert_violation(struct bytes record, const char *expected)
 	fixture.store->ops->abort(fixture.store, b);
 }
 
-static void the_record_has_these_bytes_and_is_checked(void **state)
+static void the_record_has_these_bytes_and_is_checked(void **)
 {
 	enum { FLAGS = 8 + 1, SESSION = 8 + 24 };
 	char record[] = "\1\0\0\0\1\0\0\0"   /* one intact lock */
@@ -628,7 +601,6 @@ static void the_record_has_these_bytes_and_is_checked(void **state)
 			"\xe8\3\0\0";
 	struct bytes all = bytes_of(record, sizeof record - 1);
 	struct fs_lock lock = byte(ONE, FS_EXCLUSIVE, 5);
-	(void)state;
 
 	lock.ticket = 7;
 	fixture.time_ns = 6;
@@ -652,12 +624,11 @@ static void the_record_has_these_bytes_and_is_checked(void **state)
 }
 
 /* The node may have granted that byte by itself. */
-static void a_local_byte_waits_for_the_node_lock_and_defeats_it(void **state)
+static void a_local_byte_waits_for_the_node_lock_and_defeats_it(void **)
 {
 	struct fs_lock node_lock = byte(ONE, FS_SHARED, 128);
 	struct fs_lock wanted = byte(TWO, FS_SHARED, 123);
 
-	(void)state;
 	node_lock.flags = FS_LOCK_ONE_NODE;
 	wanted.flags = FS_LOCK_LOCAL_RANGE;
 	take('a', f, node_lock);

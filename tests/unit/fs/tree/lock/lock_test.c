@@ -25,9 +25,8 @@ static uint64_t file, now_ns;
 static uint32_t flags;
 static struct fs_lock last_request;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&fixture);
 	fixture.level = FS_LEVEL_POSIX;
 	file = GIVEN_FILE(&fixture, FS_ROOT, "f");
@@ -36,9 +35,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&fixture);
 	fixture_close(&fixture);
 	return 0;
@@ -99,9 +97,8 @@ static void THEN(const char *expected)
 	buffer_deinit(&text);
 }
 
-static void on_propose(const struct kv_gc *t, struct bytes operation)
+static void on_propose(const struct kv_gc *, struct bytes operation)
 {
-	(void)t;
 	fixture.time_ns = now_ns;
 	OK(fixture_apply_bytes(&fixture, operation));
 }
@@ -117,9 +114,8 @@ static void WHEN_SECONDS_PASS(uint64_t seconds)
 	fixture.machine.gc(fixture.machine.context, &gc);
 }
 
-static void ranges_of_one_owner_are_joined_and_split(void **state)
+static void ranges_of_one_owner_are_joined_and_split(void **)
 {
-	(void)state;
 	OK(TRY('a', WRITE, 0, 4));
 	OK(TRY('a', WRITE, 5, 9));
 	THEN("a:w0-9 ");
@@ -131,18 +127,16 @@ static void ranges_of_one_owner_are_joined_and_split(void **state)
 		fixture_keys(&fixture, 'l') + fixture_keys(&fixture, 'k'), 0);
 }
 
-static void flock_and_record_locks_ignore_each_other(void **state)
+static void flock_and_record_locks_ignore_each_other(void **)
 {
-	(void)state;
 	OK(TRY('a', WRITE, 0, 9));
 	flags = FS_LOCK_FLOCK;
 	OK(TRY('b', WRITE, 0, 9));
 	assert_int_equal(TRY('a', READ, 0, 9), EAGAIN);
 }
 
-static void waiting_requests_are_granted_in_order(void **state)
+static void waiting_requests_are_granted_in_order(void **)
 {
-	(void)state;
 	OK(TRY('a', WRITE, 0, 9));
 	OK(WAIT('b', READ, 0, 9));
 	assert_true(fixture.result.waits);
@@ -154,9 +148,8 @@ static void waiting_requests_are_granted_in_order(void **state)
 	THEN("c:w0-9 d?r0-9 ");
 }
 
-static void a_reader_yields_for_as_long_as_the_writer_had_waited(void **state)
+static void a_reader_yields_for_as_long_as_the_writer_had_waited(void **)
 {
-	(void)state;
 	OK(TRY('a', READ, 0, 9));
 	OK(WAIT('b', WRITE, 0, 9));
 	WHEN_SECONDS_PASS(5);
@@ -167,9 +160,8 @@ static void a_reader_yields_for_as_long_as_the_writer_had_waited(void **state)
 	THEN("a:r0-9 c:r0-9 b?w0-9 ");
 }
 
-static void a_step_of_the_wall_clock_does_not_count_as_waiting(void **state)
+static void a_step_of_the_wall_clock_does_not_count_as_waiting(void **)
 {
-	(void)state;
 	fixture.level = FS_LEVEL_WAIVERS;
 	OK(TRY('a', READ, 0, 9));
 	OK(WAIT('b', WRITE, 0, 9));
@@ -183,18 +175,16 @@ static void a_step_of_the_wall_clock_does_not_count_as_waiting(void **state)
 	THEN("a:r0-9 c:r0-9 b?w0-9 ");
 }
 
-static void a_holder_does_not_yield_to_a_request_that_waits_for_it(void **state)
+static void a_holder_does_not_yield_to_a_request_that_waits_for_it(void **)
 {
-	(void)state;
 	OK(TRY('a', READ, 0, 9));
 	OK(WAIT('b', WRITE, 0, 9));
 	OK(WAIT('a', WRITE, 0, 9));
 	THEN("a:w0-9 b?w0-9 ");
 }
 
-static void a_granted_downgrade_lets_an_older_reader_in(void **state)
+static void a_granted_downgrade_lets_an_older_reader_in(void **)
 {
-	(void)state;
 	OK(TRY('a', WRITE, 0, 4));
 	OK(TRY('b', WRITE, 5, 9));
 	OK(WAIT('c', READ, 0, 0));
@@ -203,9 +193,8 @@ static void a_granted_downgrade_lets_an_older_reader_in(void **state)
 	THEN("a:r0-9 c:r0-0 ");
 }
 
-static void two_flock_upgrades_do_not_wait_for_each_other(void **state)
+static void two_flock_upgrades_do_not_wait_for_each_other(void **)
 {
-	(void)state;
 	flags = FS_LOCK_FLOCK;
 	OK(TRY('a', READ, 0, 9));
 	OK(TRY('b', READ, 0, 9));
@@ -214,9 +203,8 @@ static void two_flock_upgrades_do_not_wait_for_each_other(void **state)
 	THEN("b:w0-9 a?w0-9 ");
 }
 
-static void a_withdrawn_grant_leaves_the_owner_what_it_had(void **state)
+static void a_withdrawn_grant_leaves_the_owner_what_it_had(void **)
 {
-	(void)state;
 	OK(TRY('a', READ, 2, 3));
 	OK(TRY('a', WRITE, 0, 9));
 	OK(apply(FS_OP_LOCK, 0, last_request)); /* it was proposed twice */
@@ -224,9 +212,8 @@ static void a_withdrawn_grant_leaves_the_owner_what_it_had(void **state)
 	THEN("a:r2-3 ");
 }
 
-static void only_a_cycle_of_processes_is_a_deadlock(void **state)
+static void only_a_cycle_of_processes_is_a_deadlock(void **)
 {
-	(void)state;
 	for (unsigned i = 0; i < 20; i++) {
 		file = 100 + i;
 		OK(TRY('z', READ, 0, 0)); /* z waits for nothing */
@@ -242,8 +229,7 @@ static void only_a_cycle_of_processes_is_a_deadlock(void **state)
 	OK(WAIT('a' + 19, WRITE, 0, 0));
 }
 
-static void
-the_end_of_a_session_frees_its_locks_and_fences_its_writes(void **state)
+static void the_end_of_a_session_frees_its_locks_and_fences_its_writes(void **)
 {
 	struct fs_op late = {.kind = FS_OP_WRITE,
 			     .ino = file,
@@ -251,7 +237,6 @@ the_end_of_a_session_frees_its_locks_and_fences_its_writes(void **state)
 			     .flags = FS_APPEND,
 			     .fence = 'a'};
 
-	(void)state;
 	OK(TRY('a', WRITE, 0, 9));
 	OK(fixture_apply(&fixture, &late));
 	OK(WAIT('b', WRITE, 0, 9));
@@ -264,11 +249,10 @@ the_end_of_a_session_frees_its_locks_and_fences_its_writes(void **state)
 	assert_content(&fixture, file, "a");
 }
 
-static void a_lock_for_one_node_is_exclusive_to_the_others(void **state)
+static void a_lock_for_one_node_is_exclusive_to_the_others(void **)
 {
 	struct fs_lock found;
 
-	(void)state;
 	flags = FS_LOCK_ONE_NODE;
 	OK(TRY('a', READ, 0, 0));
 	(void)request('a', READ, 0, 0);
@@ -279,9 +263,8 @@ static void a_lock_for_one_node_is_exclusive_to_the_others(void **state)
 	assert_int_equal(found.type, WRITE);
 }
 
-static void the_locks_of_a_file_are_limited_but_can_be_freed(void **state)
+static void the_locks_of_a_file_are_limited_but_can_be_freed(void **)
 {
-	(void)state;
 	OK(TRY('a', WRITE, 0, FS_LOCK_END));
 	for (uint64_t i = 1; i < LIMIT_FILE_LOCKS; i++) {
 		OK(TRY('a', FS_UNLOCKED, 2 * i, 2 * i));
@@ -291,9 +274,8 @@ static void the_locks_of_a_file_are_limited_but_can_be_freed(void **state)
 	OK(TRY('a', FS_UNLOCKED, 0, FS_LOCK_END));
 }
 
-static void a_bad_request_and_one_at_level_1_change_nothing(void **state)
+static void a_bad_request_and_one_at_level_1_change_nothing(void **)
 {
-	(void)state;
 	assert_int_equal(TRY('a', WRITE, 9, 0), EINVAL);
 	assert_int_equal(TRY('a', WRITE, 0, UINT64_MAX), EINVAL);
 	fixture.level = 1;
@@ -308,12 +290,11 @@ struct model {
 	enum fs_lock_type at[OWNERS][BYTES];
 };
 
-static void paint(void *context, uint64_t ino, const struct fs_lock *lock,
+static void paint(void *context, uint64_t, const struct fs_lock *lock,
 		  bool is_waiting)
 {
 	struct model *m = context;
 
-	(void)ino;
 	assert_false(is_waiting);
 	for (uint64_t i = lock->first; i <= lock->last; i++) {
 		m->at[lock->session - 'a'][i] = lock->type;
@@ -338,12 +319,11 @@ static unsigned below(unsigned *seed, unsigned end)
 	return (unsigned)rand_r(seed) % end;
 }
 
-static void random_requests_agree_with_the_model(void **state)
+static void random_requests_agree_with_the_model(void **)
 {
 	struct model model = {};
 	unsigned seed = 1;
 
-	(void)state;
 	for (int i = 0; i < 5000; i++) {
 		unsigned first = below(&seed, BYTES);
 		unsigned last = first + below(&seed, BYTES - first);
@@ -363,9 +343,8 @@ static void random_requests_agree_with_the_model(void **state)
 }
 
 /* Three threads of a wait. */
-static void a_cycle_through_any_request_of_an_owner_is_a_deadlock(void **state)
+static void a_cycle_through_any_request_of_an_owner_is_a_deadlock(void **)
 {
-	(void)state;
 	OK(TRY('a', WRITE, 0, 0));
 	for (unsigned i = 1; i <= 3; i++) {
 		OK(TRY('a' + i, WRITE, i, i));

@@ -26,9 +26,8 @@ static uint64_t file, now_ns;
 static uint64_t waited_ms;   /* by the leader */
 static struct buffer expiry; /* that the leader has proposed last */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&fixture);
 	fixture.level = FS_LEVEL_CONDITIONS;
 	file = GIVEN_FILE(&fixture, FS_ROOT, "f");
@@ -36,9 +35,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&fixture);
 	fixture_close(&fixture);
 	buffer_deinit(&expiry);
@@ -112,16 +110,14 @@ static uint64_t GIVEN_RUN(unsigned session)
 	return fixture.result.run_fence;
 }
 
-static bool has_passed(struct kv_timers *t, uint64_t index, uint64_t wait_ms)
+static bool has_passed(struct kv_timers *, uint64_t index, uint64_t wait_ms)
 {
-	(void)t;
 	assert_in_range(index, 1, fixture.index);
 	return waited_ms >= wait_ms;
 }
 
-static void on_propose(struct kv_timers *t, struct bytes operation)
+static void on_propose(struct kv_timers *, struct bytes operation)
 {
-	(void)t;
 	buffer_append_bytes(&expiry, operation);
 }
 
@@ -139,10 +135,9 @@ static void WHEN_THE_LEADER_HAS_WAITED(uint64_t ms)
 	}
 }
 
-static void print_lock(void *context, uint64_t ino, const struct fs_lock *lock,
+static void print_lock(void *context, uint64_t, const struct fs_lock *lock,
 		       bool is_waiting)
 {
-	(void)ino;
 	if (fs_lock_is_lost(lock)) {
 		buffer_printf(context, "lost ");
 	} else {
@@ -166,9 +161,8 @@ static void THEN(const char *expected)
 
 /* --- Delays --------------------------------------------------------------- */
 
-static void the_end_of_a_run_frees_the_lock_at_once(void **state)
+static void the_end_of_a_run_frees_the_lock_at_once(void **)
 {
-	(void)state;
 	(void)GIVEN_RUN('a');
 	OK(set('b', FS_EXCLUSIVE, FS_WAIT));
 	WHEN_THE_LEADER_HAS_WAITED(UINT64_MAX);
@@ -197,9 +191,8 @@ static void THEN_THE_DELAY_KEEPS_B_OUT(void)
 	end('b', 0);
 }
 
-static void every_other_end_keeps_the_lock_for_the_delay(void **state)
+static void every_other_end_keeps_the_lock_for_the_delay(void **)
 {
-	(void)state;
 	(void)GIVEN_RUN('a');
 	fixture_end_session(&fixture, 'a');
 	THEN_THE_DELAY_KEEPS_B_OUT();
@@ -214,9 +207,8 @@ static void every_other_end_keeps_the_lock_for_the_delay(void **state)
 	THEN_THE_DELAY_KEEPS_B_OUT();
 }
 
-static void a_conversion_waits_for_its_own_delay(void **state)
+static void a_conversion_waits_for_its_own_delay(void **)
 {
-	(void)state;
 	(void)GIVEN_RUN('a');
 	assert_int_equal(set('a', FS_SHARED, 0), EAGAIN);
 	THEN("a! ");
@@ -227,13 +219,12 @@ static void a_conversion_waits_for_its_own_delay(void **state)
 	assert_int_equal(begin('a', DELAY_MS, 0), ENOLCK);
 }
 
-static void other_requests_of_the_holder_leave_the_lock_armed(void **state)
+static void other_requests_of_the_holder_leave_the_lock_armed(void **)
 {
 	struct fs_lock first = {
 		.type = FS_EXCLUSIVE, .flags = FS_LOCK_FLOCK, .ticket = 999};
 	struct fs_op lock = {.kind = FS_OP_LOCK};
 
-	(void)state;
 	OK(request('a', lock, first));
 	OK(begin('a', DELAY_MS, 0));
 	OK(request('a', (struct fs_op){.kind = FS_OP_WITHDRAW}, first));
@@ -246,9 +237,8 @@ static void other_requests_of_the_holder_leave_the_lock_armed(void **state)
 	THEN("a! ");
 }
 
-static void only_its_own_handle_ends_a_run(void **state)
+static void only_its_own_handle_ends_a_run(void **)
 {
-	(void)state;
 	(void)GIVEN_RUN('a');
 	end('b', 0);
 	OK(apply('a',
@@ -261,9 +251,8 @@ static void only_its_own_handle_ends_a_run(void **state)
 	THEN("");
 }
 
-static void a_late_expiry_does_not_end_the_next_delay(void **state)
+static void a_late_expiry_does_not_end_the_next_delay(void **)
 {
-	(void)state;
 	(void)GIVEN_RUN('a');
 	fixture_end_session(&fixture, 'a');
 	WHEN_THE_LEADER_HAS_WAITED(9601);
@@ -277,12 +266,11 @@ static void a_late_expiry_does_not_end_the_next_delay(void **state)
 	THEN("lost ");
 }
 
-static void a_second_begin_continues_the_run(void **state)
+static void a_second_begin_continues_the_run(void **)
 {
 	uint64_t fence = GIVEN_RUN('a');
 	struct fs_run run;
 
-	(void)state;
 	OK(begin('a', 2 * DELAY_MS, 60000));
 	OK(begin('a', 1, 60000));
 	assert_int_equal(fixture.result.run_fence, fence);
@@ -292,14 +280,13 @@ static void a_second_begin_continues_the_run(void **state)
 	THEN("a! ");
 }
 
-static void a_begin_needs_the_lock_a_name_and_level_5(void **state)
+static void a_begin_needs_the_lock_a_name_and_level_5(void **)
 {
 	static const char command[LIMIT_RUN_COMMAND_BYTES + 1];
 	struct fs_op op = {.kind = FS_OP_RUN_BEGIN,
 			   .handle = HANDLE,
 			   .data = bytes_of(command, sizeof command)};
 
-	(void)state;
 	assert_int_equal(fs_op_level(&op), 5);
 	assert_int_equal(begin('a', DELAY_MS, 0), ENOLCK);
 	assert_int_equal(
@@ -317,9 +304,8 @@ static void a_begin_needs_the_lock_a_name_and_level_5(void **state)
 	assert_int_equal(begin('a', DELAY_MS, 0), ESTALE);
 }
 
-static void nothing_of_a_run_outlives_its_file_and_its_delay(void **state)
+static void nothing_of_a_run_outlives_its_file_and_its_delay(void **)
 {
-	(void)state;
 	(void)GIVEN_RUN('a');
 	fixture_end_session(&fixture, 'a');
 	OK(fixture_unlink(&fixture, FS_ROOT, "f"));
@@ -333,9 +319,8 @@ static void nothing_of_a_run_outlives_its_file_and_its_delay(void **state)
 
 /* --- Cooldowns and fences ------------------------------------------------- */
 
-static void a_cooldown_counts_from_the_last_begin(void **state)
+static void a_cooldown_counts_from_the_last_begin(void **)
 {
-	(void)state;
 	OK(check('b', 60000, 0));
 	(void)GIVEN_RUN('a');
 	now_ns += 59 * SECOND;
@@ -358,9 +343,8 @@ static void GIVEN_RUN_OF_A_READER(void)
 	end('r', 0);
 }
 
-static void a_reader_holds_back_only_readers(void **state)
+static void a_reader_holds_back_only_readers(void **)
 {
-	(void)state;
 	fixture.level = FS_LEVEL_HARD_MOUNTS;
 	GIVEN_RUN_OF_A_READER();
 	OK(check('b', INT64_MAX, 0));
@@ -379,9 +363,8 @@ static void a_reader_holds_back_only_readers(void **state)
 	OK(check('b', 60000, 0));
 }
 
-static void a_wrong_clock_does_not_prevent_runs_for_years(void **state)
+static void a_wrong_clock_does_not_prevent_runs_for_years(void **)
 {
-	(void)state;
 	(void)GIVEN_RUN('a');
 	now_ns -= 59 * SECOND;
 	assert_int_equal(check('b', 60000, 0), EALREADY);
@@ -389,9 +372,8 @@ static void a_wrong_clock_does_not_prevent_runs_for_years(void **state)
 	OK(check('b', 60000, 0));
 }
 
-static void the_wall_clock_can_only_shorten_a_cooldown(void **state)
+static void the_wall_clock_can_only_shorten_a_cooldown(void **)
 {
-	(void)state;
 	fixture.level = FS_LEVEL_WAIVERS;
 	fixture.clock_ns = AGE_CLOCK_START_NS + YEAR;
 	(void)GIVEN_RUN('a');
@@ -404,9 +386,8 @@ static void the_wall_clock_can_only_shorten_a_cooldown(void **state)
 	OK(check('b', 60000, 0));
 }
 
-static void only_a_fresh_grant_to_another_counts_as_a_run(void **state)
+static void only_a_fresh_grant_to_another_counts_as_a_run(void **)
 {
-	(void)state;
 	OK(set('a', FS_EXCLUSIVE, 0));
 	OK(check('b', 60000, 0));
 	OK(check('a', 60000, FS_OR_GRANT));
@@ -415,13 +396,12 @@ static void only_a_fresh_grant_to_another_counts_as_a_run(void **state)
 	OK(check('b', 60000, FS_OR_GRANT));
 }
 
-static void fences_rise_whatever_the_clock_does(void **state)
+static void fences_rise_whatever_the_clock_does(void **)
 {
 	const uint64_t times_ns[] = {50 * YEAR, 50 * YEAR, YEAR,
 				     INT64_MAX, INT64_MAX, 51 * YEAR};
 	uint64_t last = 0;
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(times_ns); i++) {
 		uint64_t fence;
 
@@ -465,12 +445,11 @@ static struct kv_batch *damage(void)
 	return fixture.store->ops->begin(fixture.store, nullptr, nullptr);
 }
 
-static void the_check_names_the_file_of_a_wrong_record(void **state)
+static void the_check_names_the_file_of_a_wrong_record(void **)
 {
 	struct fs_run run = {.session = 'a', .fence = GIVEN_RUN('a')};
 	struct kv_batch *b = damage();
 
-	(void)state;
 	run_remove(b, file);
 	THEN_THE_CHECK_FINDS(b, "RU1: a lock lacks its run: /f");
 	run_put_begin(b = damage(), file, (struct run_begin){}, 1);

@@ -27,16 +27,14 @@ static void given_tree(uint32_t level)
 	file = GIVEN_TEXT(&k, app, "file", "old");
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	given_tree(FS_LEVEL_CONDITIONS);
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -123,7 +121,7 @@ static void retire_everything(void)
 
 /* --- Versions ------------------------------------------------------------- */
 
-static void every_change_gives_a_new_version(void **state)
+static void every_change_gives_a_new_version(void **)
 {
 	const struct bytes a = bytes_of_text("a"), b = bytes_of_text("b");
 	const struct bytes name = bytes_of_text("file");
@@ -158,7 +156,6 @@ static void every_change_gives_a_new_version(void **state)
 		 .name = name},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(ops); i++) {
 		uint64_t before = version_of(file);
 
@@ -169,11 +166,10 @@ static void every_change_gives_a_new_version(void **state)
 	}
 }
 
-static void only_changes_of_the_file_count(void **state)
+static void only_changes_of_the_file_count(void **)
 {
 	uint64_t version;
 
-	(void)state;
 	chmod_at_once();
 	version = version_of(file);
 	GIVEN_TEXT(&k, app, "other", "x");
@@ -185,12 +181,11 @@ static void only_changes_of_the_file_count(void **state)
 }
 
 /* Page caches and the history rely on the version of the content. */
-static void attributes_show_nothing_of_the_new_index(void **state)
+static void attributes_show_nothing_of_the_new_index(void **)
 {
 	uint64_t content_version = fixture_attr(&k, file).version;
 	uint64_t version;
 
-	(void)state;
 	chmod_at_once();
 	version = version_of(file);
 	k.index += (1ULL << 32) - 1;
@@ -201,20 +196,18 @@ static void attributes_show_nothing_of_the_new_index(void **state)
 	assert_int_equal(fixture_attr(&k, file).rdev, 0);
 }
 
-static void version_stays_below_2_to_the_53(void **state)
+static void version_stays_below_2_to_the_53(void **)
 {
-	(void)state;
 	k.index = 1ULL << 45;
 	chmod_at_once();
 	assert_int_equal(set_if("file", version_of(file)), 0);
 }
 
-static void file_that_is_made_again_has_a_new_version(void **state)
+static void file_that_is_made_again_has_a_new_version(void **)
 {
 	uint64_t version = version_of(file);
 	uint64_t time_ns = (uint64_t)fixture_attr(&k, file).ctime_ns;
 
-	(void)state;
 	assert_int_equal(fixture_unlink(&k, app, "file"), 0);
 	k.time_ns = time_ns;
 	assert_int_equal(fixture_set(&k, app, "file", "old"), 0);
@@ -223,11 +216,10 @@ static void file_that_is_made_again_has_a_new_version(void **state)
 }
 
 /* The second tree is the first one as it is restored a day later. */
-static void restored_cluster_does_not_repeat_a_version(void **state)
+static void restored_cluster_does_not_repeat_a_version(void **)
 {
 	uint64_t lost_version, lost_index;
 
-	(void)state;
 	assert_int_equal(fixture_set(&k, app, "file", "lost"), 0);
 	lost_version = version_of(file);
 	lost_index = k.index;
@@ -239,14 +231,13 @@ static void restored_cluster_does_not_repeat_a_version(void **state)
 	assert_int_equal(set_if("file", lost_version), ECANCELED);
 }
 
-static void lower_levels_store_the_old_bytes(void **state)
+static void lower_levels_store_the_old_bytes(void **)
 {
 	static const uint8_t mode[] = {0x80, 0x81, 0, 0}, rdev[4] = {};
 	struct buffer record = {};
 	struct key key;
 	uint64_t version;
 
-	(void)state;
 	k.level = FS_LEVEL_HISTORY;
 	k.index += 1ULL << 33;
 	chmod_at_once();
@@ -264,7 +255,7 @@ static void lower_levels_store_the_old_bytes(void **state)
 
 /* --- Conditions ----------------------------------------------------------- */
 
-static void conditions_need_level_5(void **state)
+static void conditions_need_level_5(void **)
 {
 	const struct fs_op ops[] = {
 		{.kind = FS_OP_SET, .flags = FS_EXCL},
@@ -273,19 +264,17 @@ static void conditions_need_level_5(void **state)
 		{.kind = FS_OP_UNLINK, .flags = FS_IF_VERSION},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(ops); i++) {
 		assert_int_equal(fs_op_level(&ops[i]), 5);
 	}
 }
 
-static void change_needs_exactly_the_version(void **state)
+static void change_needs_exactly_the_version(void **)
 {
 	const uint64_t version = version_of(file);
 	const uint64_t wrong[] = {0, version - 1, version + 1,
 				  version + (1ULL << 53), UINT64_MAX};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT_OF(wrong); i++) {
 		assert_int_equal(set_if("file", wrong[i]), ECANCELED);
 		assert_int_equal(write_if(wrong[i]), ECANCELED);
@@ -300,11 +289,10 @@ static void change_needs_exactly_the_version(void **state)
 	assert_int_equal(fixture_lookup(&k, app, "file"), -ENOENT);
 }
 
-static void missing_file_has_no_version(void **state)
+static void missing_file_has_no_version(void **)
 {
 	uint64_t version = version_of(file);
 
-	(void)state;
 	assert_int_equal(fixture_unlink(&k, app, "file"), 0);
 	assert_int_equal(set_if("file", 0), ECANCELED);
 	assert_int_equal(set_if("file", version), ECANCELED);
@@ -317,9 +305,8 @@ static void missing_file_has_no_version(void **state)
 	assert_int_equal(set_if_absent("file"), ENOENT);
 }
 
-static void only_regular_files_have_versions(void **state)
+static void only_regular_files_have_versions(void **)
 {
-	(void)state;
 	GIVEN_DIR(&k, app, "dir");
 	assert_int_equal(fixture_symlink(&k, app, "link", "file"), 0);
 	assert_int_equal(fixture_mknod(&k, app, "null", S_IFCHR, 259), 0);
@@ -330,9 +317,8 @@ static void only_regular_files_have_versions(void **state)
 	assert_int_equal(unlink_if("null", 1), EINVAL);
 }
 
-static void absent_means_no_inode_of_any_type(void **state)
+static void absent_means_no_inode_of_any_type(void **)
 {
-	(void)state;
 	GIVEN_DIR(&k, app, "dir");
 	assert_int_equal(fixture_symlink(&k, app, "link", "nowhere"), 0);
 	assert_int_equal(set_if_absent("file"), EEXIST);
@@ -346,11 +332,10 @@ static void absent_means_no_inode_of_any_type(void **state)
 	assert_content(&k, k.result.attr.ino, "new");
 }
 
-static void retired_content_takes_no_conditional_change(void **state)
+static void retired_content_takes_no_conditional_change(void **)
 {
 	uint64_t version = version_of(file);
 
-	(void)state;
 	retire_everything();
 	assert_int_equal(version_of(file), version);
 	assert_int_equal(write_if(version), ECANCELED);
@@ -359,18 +344,16 @@ static void retired_content_takes_no_conditional_change(void **state)
 	assert_int_equal(set_if_absent("new"), ENOENT);
 }
 
-static void one_name_in_the_tree_is_enough(void **state)
+static void one_name_in_the_tree_is_enough(void **)
 {
-	(void)state;
 	retire_everything();
 	assert_int_equal(fixture_link(&k, file, FS_ROOT, "kept"), 0);
 	assert_int_equal(write_if(version_of(file)), 0);
 }
 
 /* The directories are made without a journal, which would look for the path of each. */
-static void a_condition_works_at_any_depth(void **state)
+static void a_condition_works_at_any_depth(void **)
 {
-	(void)state;
 	fixture_close(&k);
 	fixture_open(&k);
 	k.batch_size = 1024;

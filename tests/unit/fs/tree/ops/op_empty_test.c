@@ -16,18 +16,16 @@
 static struct tree_fixture k;
 static uint64_t file;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_EMPTYING;
 	file = GIVEN_TEXT(&k, FS_ROOT, "f", "old");
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -94,10 +92,8 @@ static size_t record_size(void)
 	return size;
 }
 
-static void an_unchanged_file_is_emptied_even_if_it_is_empty(void **state)
+static void an_unchanged_file_is_emptied_even_if_it_is_empty(void **)
 {
-	(void)state;
-
 	for (int i = 0; i < 2; i++) {
 		struct fs_op op = open_file();
 		uint64_t now_ns = k.time_ns;
@@ -109,10 +105,9 @@ static void an_unchanged_file_is_emptied_even_if_it_is_empty(void **state)
 	}
 }
 
-static void later_appends_stay_however_often_it_is_repeated(void **state)
+static void later_appends_stay_however_often_it_is_repeated(void **)
 {
 	struct fs_op op = open_file();
-	(void)state;
 
 	append("a");
 	append("b");
@@ -127,10 +122,9 @@ static void later_appends_stay_however_often_it_is_repeated(void **state)
 	assert_content(&k, file, "Abc");
 }
 
-static void later_positional_writes_stay_in_place_after_a_hole(void **state)
+static void later_positional_writes_stay_in_place_after_a_hole(void **)
 {
 	struct fs_op op = open_file();
-	(void)state;
 
 	extend(2, "a");
 	append("b");
@@ -144,10 +138,9 @@ static void later_positional_writes_stay_in_place_after_a_hole(void **state)
 	assert_content(&k, file, "againabc");
 }
 
-static void a_hole_frees_room_and_may_precede_any_amount(void **state)
+static void a_hole_frees_room_and_may_precede_any_amount(void **)
 {
 	struct fs_op op;
-	(void)state;
 
 	assert_int_equal(fixture_fill(&k, file, CHUNK_BYTES - 5, 5, 'o', 0), 0);
 	op = open_file();
@@ -164,10 +157,9 @@ static void a_hole_frees_room_and_may_precede_any_amount(void **state)
 	assert_int_equal(fixture_usage(&k).bytes_used, (1 << 20) + 1);
 }
 
-static void a_write_before_the_end_prevents_the_hole(void **state)
+static void a_write_before_the_end_prevents_the_hole(void **)
 {
 	struct fs_op op = open_file();
-	(void)state;
 
 	extend(0, "a");
 	assert_int_equal(fixture_write(&k, file, 2, "later", 0), 0);
@@ -176,10 +168,9 @@ static void a_write_before_the_end_prevents_the_hole(void **state)
 	assert_int_equal(fixture_apply(&k, &op), ECANCELED);
 }
 
-static void each_overlapping_truncation_goes_by_its_next_write(void **state)
+static void each_overlapping_truncation_goes_by_its_next_write(void **)
 {
 	struct fs_op first = open_file(), second, third, fourth, fifth;
-	(void)state;
 
 	append("aa");
 	second = open_file();
@@ -199,10 +190,9 @@ static void each_overlapping_truncation_goes_by_its_next_write(void **state)
 	assert_leaves(&fifth, "");
 }
 
-static void too_many_changes_between_kinds_of_writes_cancel_it(void **state)
+static void too_many_changes_between_kinds_of_writes_cancel_it(void **)
 {
 	struct fs_op first = open_file(), second;
-	(void)state;
 
 	extend(0, "x");
 	append("y");
@@ -216,10 +206,9 @@ static void too_many_changes_between_kinds_of_writes_cancel_it(void **state)
 	assert_leaves_hole(&second, 5, "abababababababab");
 }
 
-static void appended_zeros_need_no_room_to_move_after_a_hole(void **state)
+static void appended_zeros_need_no_room_to_move_after_a_hole(void **)
 {
 	static const size_t sizes[] = {100, 20000};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(sizes); i++) {
 		struct fs_op first = open_file(), second;
@@ -236,7 +225,7 @@ static void appended_zeros_need_no_room_to_move_after_a_hole(void **state)
 	}
 }
 
-static void nothing_happens_after_any_replacement(void **state)
+static void nothing_happens_after_any_replacement(void **)
 {
 	struct fs_op ops[] = {
 		{FS_OP_WRITE, FS_TRUNCATE, .ino = file,
@@ -251,7 +240,6 @@ static void nothing_happens_after_any_replacement(void **state)
 		{FS_OP_COPY, FS_TRUNCATE, .ino = file, .source = file,
 		 .length = 2},
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(ops); i++) {
 		struct fs_op op = open_file();
@@ -265,10 +253,9 @@ static void nothing_happens_after_any_replacement(void **state)
 	}
 }
 
-static void an_open_that_saw_an_empty_file_has_nothing_to_remove(void **state)
+static void an_open_that_saw_an_empty_file_has_nothing_to_remove(void **)
 {
 	struct fs_op op;
-	(void)state;
 
 	file = GIVEN_FILE(&k, FS_ROOT, "new");
 	op = open_file();
@@ -277,7 +264,7 @@ static void an_open_that_saw_an_empty_file_has_nothing_to_remove(void **state)
 	assert_does_nothing(&op);
 }
 
-static void any_other_change_cancels_it(void **state)
+static void any_other_change_cancels_it(void **)
 {
 	struct fs_op ops[] = {
 		{FS_OP_WRITE, .ino = file, .offset = 4,
@@ -292,7 +279,6 @@ static void any_other_change_cancels_it(void **state)
 		{FS_OP_COPY, .ino = file, .offset = 200, .source = file,
 		 .length = 2},
 	};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(ops); i++) {
 		struct fs_op op = open_file();
@@ -304,12 +290,11 @@ static void any_other_change_cancels_it(void **state)
 	}
 }
 
-static void a_change_of_attributes_does_not_matter(void **state)
+static void a_change_of_attributes_does_not_matter(void **)
 {
 	struct fs_op op = open_file();
 	struct fs_op chmod = {FS_OP_SETATTR, .ino = file, .valid = FS_SET_MODE,
 			      .mode = 04755};
-	(void)state;
 
 	append("a");
 	assert_int_equal(fixture_apply(&k, &chmod), 0);
@@ -320,10 +305,9 @@ static void a_change_of_attributes_does_not_matter(void **state)
 	assert_int_equal(k.result.attr.mode, S_IFREG | 0755);
 }
 
-static void at_most_one_entry_of_appends_is_moved(void **state)
+static void at_most_one_entry_of_appends_is_moved(void **)
 {
 	struct fs_op op;
-	(void)state;
 
 	assert_int_equal(fixture_fill(&k, file, CHUNK_BYTES - 9, 5, 'o', 0), 0);
 	op = open_file();
@@ -363,21 +347,19 @@ static void overlap(const unsigned order[3])
 	buffer_deinit(&expected);
 }
 
-static void overlapping_truncations_succeed_in_every_order(void **state)
+static void overlapping_truncations_succeed_in_every_order(void **)
 {
 	static const unsigned orders[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2},
 					     {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(orders); i++) {
 		overlap(orders[i]);
 	}
 }
 
-static void an_open_between_two_truncations_counts_only_the_second(void **state)
+static void an_open_between_two_truncations_counts_only_the_second(void **)
 {
 	struct fs_op first = open_file(), second, third;
-	(void)state;
 
 	append("aa");
 	second = open_file();
@@ -390,11 +372,9 @@ static void an_open_between_two_truncations_counts_only_the_second(void **state)
 	assert_leaves(&third, "c");
 }
 
-static void
-a_truncation_that_leaves_nothing_ends_all_earlier_opens(void **state)
+static void a_truncation_that_leaves_nothing_ends_all_earlier_opens(void **)
 {
 	struct fs_op first = open_file(), second, third;
-	(void)state;
 
 	append("a");
 	second = open_file();
@@ -406,10 +386,9 @@ a_truncation_that_leaves_nothing_ends_all_earlier_opens(void **state)
 	assert_does_nothing(&third);
 }
 
-static void too_many_overlapping_truncations_cancel_the_last(void **state)
+static void too_many_overlapping_truncations_cancel_the_last(void **)
 {
 	struct fs_op ops[LINEAGE_TRIMS_MAX + 2];
-	(void)state;
 
 	for (size_t i = 0; i < COUNT_OF(ops); i++) {
 		ops[i] = open_file();
@@ -424,10 +403,9 @@ static void too_many_overlapping_truncations_cancel_the_last(void **state)
 	assert_content(&k, file, "xx");
 }
 
-static void changes_at_a_lower_level_cancel_it(void **state)
+static void changes_at_a_lower_level_cancel_it(void **)
 {
 	struct fs_op before_append = open_file(), before_set, after;
-	(void)state;
 
 	k.level = FS_LEVEL_QUOTAS;
 	append("a");
@@ -444,10 +422,8 @@ static void changes_at_a_lower_level_cancel_it(void **state)
 	assert_leaves(&after, "c");
 }
 
-static void only_a_file_that_needs_a_lineage_stores_one(void **state)
+static void only_a_file_that_needs_a_lineage_stores_one(void **)
 {
-	(void)state;
-
 	assert_int_equal(fixture_write(&k, file, 2, "der", 0), 0);
 	assert_int_equal(record_size(), 96 + 5);
 	extend(0, "a");
@@ -461,12 +437,11 @@ static void only_a_file_that_needs_a_lineage_stores_one(void **state)
 	assert_int_equal(record_size(), 96 + 1);
 }
 
-static void it_needs_no_room_above_lowered_limits(void **state)
+static void it_needs_no_room_above_lowered_limits(void **)
 {
 	uint64_t dir = GIVEN_DIR(&k, FS_ROOT, "d");
 	struct fs_op limit = {FS_OP_QUOTA, .ino = dir, .limits.bytes = 1 << 20};
 	struct fs_op op;
-	(void)state;
 
 	assert_int_equal(fixture_apply(&k, &limit), 0);
 	file = GIVEN_TEXT(&k, dir, "f", "o");
@@ -482,10 +457,9 @@ static void it_needs_no_room_above_lowered_limits(void **state)
 	assert_filled(&k, file, 0, 4097, 'a');
 }
 
-static void a_deleted_file_is_emptied_too(void **state)
+static void a_deleted_file_is_emptied_too(void **)
 {
 	struct fs_op op = open_file();
-	(void)state;
 
 	append("a");
 	assert_int_equal(fixture_unlink(&k, FS_ROOT, "f"), 0);
@@ -495,21 +469,19 @@ static void a_deleted_file_is_emptied_too(void **state)
 	assert_leaves(&op, "ab");
 }
 
-static void a_full_disk_does_not_refuse_it(void **state)
+static void a_full_disk_does_not_refuse_it(void **)
 {
 	struct fs_op op = open_file();
 	struct buffer encoded = {};
-	(void)state;
 
 	fs_op_encode(&op, &encoded);
 	assert_false(k.machine.adds(k.machine.context, buffer_bytes(&encoded)));
 	buffer_deinit(&encoded);
 }
 
-static void wrong_arguments_and_lost_locks_are_refused(void **state)
+static void wrong_arguments_and_lost_locks_are_refused(void **)
 {
 	struct fs_op op = open_file();
-	(void)state;
 
 	op.fence = 77;
 	assert_int_equal(fixture_apply(&k, &op), EIO);
@@ -528,7 +500,7 @@ static void wrong_arguments_and_lost_locks_are_refused(void **state)
 }
 
 /* The file was made by entry 2. */
-static void the_stored_lineage_has_these_bytes(void **state)
+static void the_stored_lineage_has_these_bytes(void **)
 {
 	static const char expected[] = "\x11"
 				       "\3\0\0\0\0\0\0\0"
@@ -541,7 +513,6 @@ static void the_stored_lineage_has_these_bytes(void **state)
 	struct fs_op op = open_file();
 	struct buffer record = {};
 	struct key key;
-	(void)state;
 
 	append("new");
 	assert_leaves(&op, "new");
@@ -556,13 +527,12 @@ static void the_stored_lineage_has_these_bytes(void **state)
 	buffer_deinit(&record);
 }
 
-static void a_damaged_lineage_is_found(void **state)
+static void a_damaged_lineage_is_found(void **)
 {
 	static const size_t places[] = {96, 96 + 8, 96 + 16, 96 + 24, 96 + 32};
 	struct buffer record = {}, problem = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_INODE, file);
-	(void)state;
 
 	extend(0, "a");
 	assert_int_equal(kv_get(fixture_reader(&k), key, &record), 0);

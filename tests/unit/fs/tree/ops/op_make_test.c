@@ -27,12 +27,11 @@ static void the_root_is_made_once(void **state)
 	buffer_deinit(&init_root);
 }
 
-static void the_root_gets_its_owner(void **state)
+static void the_root_gets_its_owner(void **)
 {
 	struct kv_machine machine;
 	struct buffer init_root = {};
 	struct fs_op op;
-	(void)state;
 
 	fs_machine(UINT32_MAX, 1000, &machine);
 	machine.init_root(machine.context, &init_root);

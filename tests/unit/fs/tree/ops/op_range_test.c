@@ -24,18 +24,16 @@
 static struct tree_fixture k;
 static uint64_t file; /* empty at the start of each test */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_POSIX;
 	file = GIVEN_FILE(&k, FS_ROOT, "f");
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -98,9 +96,8 @@ static int64_t seek(enum fs_seek what, uint64_t offset)
 	return rc != 0 ? rc : (int64_t)offset;
 }
 
-static void allocation_refuses_what_would_not_fit(void **state)
+static void allocation_refuses_what_would_not_fit(void **)
 {
-	(void)state;
 	fixture_limits(&k, 20000, 10000, 10);
 	assert_int_equal(fixture_fill(&k, file, 0, 8000, 'a', 0), 0);
 
@@ -115,10 +112,9 @@ static void allocation_refuses_what_would_not_fit(void **state)
 	assert_int_equal(fixture_usage(&k).bytes_used, 8000);
 }
 
-static void a_reserved_range_can_be_written_in_a_full_tree(void **state)
+static void a_reserved_range_can_be_written_in_a_full_tree(void **)
 {
 	uint64_t other = GIVEN_FILE(&k, FS_ROOT, "other");
-	(void)state;
 	fixture_limits(&k, 8 * MIB, 3 * MIB + 100, 10);
 	assert_int_equal(fixture_write(&k, file, 0, "kept", 0), 0);
 
@@ -135,10 +131,9 @@ static void a_reserved_range_can_be_written_in_a_full_tree(void **state)
 	assert_int_equal(fixture_fill(&k, file, 2 * MIB, MIB, 'a', 0), 0);
 }
 
-static void filling_holes_is_no_change_of_the_content(void **state)
+static void filling_holes_is_no_change_of_the_content(void **)
 {
 	struct fs_attr before;
-	(void)state;
 	assert_int_equal(fixture_truncate(&k, file, 2 * MIB), 0);
 	before = k.result.attr;
 
@@ -152,10 +147,8 @@ static void filling_holes_is_no_change_of_the_content(void **state)
 	assert_int_equal(fixture_attr(&k, file).mtime_ns, before.mtime_ns);
 }
 
-static void only_holes_count_for_the_bound_and_for_the_work(void **state)
+static void only_holes_count_for_the_bound_and_for_the_work(void **)
 {
-	(void)state;
-
 	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 64 * MIB, 0), 0);
 	assert_int_equal(entry_count, 64);
 	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 65 * MIB, 0), 0);
@@ -168,9 +161,8 @@ static void only_holes_count_for_the_bound_and_for_the_work(void **state)
 	assert_int_equal(fixture_usage(&k).bytes_used, 65 * MIB);
 }
 
-static void zeroing_keeps_the_room_and_fills_holes(void **state)
+static void zeroing_keeps_the_room_and_fills_holes(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_fill(&k, file, 0, MIB, 'a', 0), 0);
 
 	assert_int_equal(reserve(FS_OP_ZERO, 1, 2 * MIB, 0), 0);
@@ -183,9 +175,8 @@ static void zeroing_keeps_the_room_and_fills_holes(void **state)
 	assert_filled(&k, file, 1, MIB, 0);
 }
 
-static void zeroing_skips_large_holes(void **state)
+static void zeroing_skips_large_holes(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_fill(&k, file, 300 * MIB, MIB, 'a', 0), 0);
 
 	assert_int_equal(reserve(FS_OP_ZERO, 0, 1024 * MIB, 0), 0);
@@ -196,9 +187,8 @@ static void zeroing_skips_large_holes(void **state)
 	assert_filled(&k, file, 300 * MIB, MIB, 0);
 }
 
-static void a_long_punch_leaves_whole_chunks_to_the_purge(void **state)
+static void a_long_punch_leaves_whole_chunks_to_the_purge(void **)
 {
-	(void)state;
 	for (uint64_t i = 0; i < 3 * (uint64_t)CHUNK_BLOCKS; i++) {
 		assert_int_equal(fixture_write(&k, file, i * BLOCK, "x", 0), 0);
 	}
@@ -213,9 +203,8 @@ static void a_long_punch_leaves_whole_chunks_to_the_purge(void **state)
 	assert_int_equal(seek(FS_SEEK_DATA, CHUNK), 2 * CHUNK + BLOCK);
 }
 
-static void small_punches_free_a_block_and_its_chunk(void **state)
+static void small_punches_free_a_block_and_its_chunk(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_fill(&k, file, CHUNK, BLOCK, 'a', 0), 0);
 
 	for (uint64_t at = 0; at < BLOCK; at += 4096) {
@@ -227,10 +216,9 @@ static void small_punches_free_a_block_and_its_chunk(void **state)
 	assert_int_equal(seek(FS_SEEK_DATA, 0), -ENXIO);
 }
 
-static void a_seek_crosses_full_chunks_and_long_holes(void **state)
+static void a_seek_crosses_full_chunks_and_long_holes(void **)
 {
 	const uint64_t far = 1ULL << 60;
-	(void)state;
 	for (uint64_t at = 0; at < CHUNK; at += MIB) {
 		assert_int_equal(fixture_fill(&k, file, at, MIB, 'a', 0), 0);
 	}
@@ -243,10 +231,9 @@ static void a_seek_crosses_full_chunks_and_long_holes(void **state)
 	assert_int_equal(seek(FS_SEEK_HOLE, far + 3), -ENXIO);
 }
 
-static void a_copy_replaces_the_content_or_changes_nothing(void **state)
+static void a_copy_replaces_the_content_or_changes_nothing(void **)
 {
 	uint64_t source = GIVEN_TEXT(&k, FS_ROOT, "s", "new");
-	(void)state;
 	fixture_limits(&k, MIB, 100, 10);
 	assert_int_equal(fixture_write(&k, file, 0, "old and long", 0), 0);
 
@@ -260,11 +247,10 @@ static void a_copy_replaces_the_content_or_changes_nothing(void **state)
 	assert_content(&k, file, "new");
 }
 
-static void one_entry_copies_no_more_than_a_write(void **state)
+static void one_entry_copies_no_more_than_a_write(void **)
 {
 	uint64_t source = GIVEN_FILE(&k, FS_ROOT, "s");
 	struct buffer op = {};
-	(void)state;
 	assert_int_equal(fixture_truncate(&k, source, 3 * MIB), 0);
 	fs_op_encode(&(struct fs_op){.kind = FS_OP_COPY,
 				     .ino = file,
@@ -280,13 +266,12 @@ static void one_entry_copies_no_more_than_a_write(void **state)
 	buffer_deinit(&op);
 }
 
-static void each_operation_clears_setuid(void **state)
+static void each_operation_clears_setuid(void **)
 {
 	struct fs_op chmod = {.kind = FS_OP_SETATTR,
 			      .ino = file,
 			      .valid = FS_SET_MODE,
 			      .mode = 06755};
-	(void)state;
 
 	for (unsigned kind = FS_OP_ALLOCATE; kind <= FS_OP_COPY; kind++) {
 		struct fs_op op = {.kind = kind,
@@ -301,7 +286,7 @@ static void each_operation_clears_setuid(void **state)
 	}
 }
 
-static void a_stranger_clears_setgid_even_if_no_byte_changes(void **state)
+static void a_stranger_clears_setgid_even_if_no_byte_changes(void **)
 {
 	struct fs_op chmod = {.kind = FS_OP_SETATTR,
 			      .ino = file,
@@ -311,7 +296,6 @@ static void a_stranger_clears_setgid_even_if_no_byte_changes(void **state)
 			   .flags = FS_KEEP_SIZE | FS_KILLPRIV | FS_KILL_SETGID,
 			   .ino = file,
 			   .length = 1};
-	(void)state;
 
 	assert_int_equal(fs_op_level(&op), 7);
 	k.level = FS_LEVEL_KILL_SETGID;
@@ -434,14 +418,13 @@ static bool file_equals(const struct model *m)
 	return is_equal;
 }
 
-static void random_changes_agree_with_the_model(void **state)
+static void random_changes_agree_with_the_model(void **)
 {
 	static const struct model places[] = {
 		{.span = LIMIT_INLINE_BYTES + 1000},
 		{.span = 5 * BLOCK},
 		{.base = CHUNK - 3 * BLOCK, .span = 6 * BLOCK},
 	};
-	(void)state;
 
 	for (unsigned seed = 1; seed <= 36; seed++) {
 		struct model m = places[seed % COUNT_OF(places)];
@@ -464,7 +447,7 @@ static void random_changes_agree_with_the_model(void **state)
 	}
 }
 
-static void the_end_of_the_longest_file_can_be_changed(void **state)
+static void the_end_of_the_longest_file_can_be_changed(void **)
 {
 	const uint64_t end = INT64_MAX;
 	struct fs_op copy = {.kind = FS_OP_COPY,
@@ -473,7 +456,6 @@ static void the_end_of_the_longest_file_can_be_changed(void **state)
 			     .length = 3,
 			     .source =
 				     GIVEN_TEXT(&k, FS_ROOT, "source", "ccc")};
-	(void)state;
 
 	assert_int_equal(reserve(FS_OP_ALLOCATE, end - MIB + 1, MIB - 1, 0), 0);
 	assert_int_equal(fixture_fill(&k, file, end - 9, 9, 'w', 0), 0);
@@ -487,9 +469,8 @@ static void the_end_of_the_longest_file_can_be_changed(void **state)
 	assert_filled(&k, file, end - 3, 3, 'c');
 }
 
-static void no_file_grows_beyond_the_largest_offset(void **state)
+static void no_file_grows_beyond_the_largest_offset(void **)
 {
-	(void)state;
 	k.level = FS_LEVEL_LARGEST_OFFSET;
 	assert_int_equal(fixture_truncate(&k, file, INT64_MAX - 1), 0);
 
@@ -501,9 +482,8 @@ static void no_file_grows_beyond_the_largest_offset(void **state)
 	assert_true(fixture_attr(&k, file).size == INT64_MAX);
 }
 
-static void level_6_keeps_its_results_near_the_largest_offset(void **state)
+static void level_6_keeps_its_results_near_the_largest_offset(void **)
 {
-	(void)state;
 	k.level = 6;
 	assert_int_equal(fixture_write(&k, file, INT64_MAX - MIB, "x", 0), 0);
 	assert_int_equal(fixture_write(&k, file, INT64_MAX - MIB + 1, "x", 0),

@@ -96,10 +96,8 @@ static void refusals_are_those_of_rename_2(void **state)
 	}
 }
 
-static void what_is_allowed_leaves_a_sound_tree(void **state)
+static void what_is_allowed_leaves_a_sound_tree(void **)
 {
-	(void)state;
-
 	for (size_t i = 0; i < 2 * COUNT_OF(allowed_rows); i++) {
 		const struct row *r = &allowed_rows[i / 2];
 		struct tree_fixture k;

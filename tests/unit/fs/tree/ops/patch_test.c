@@ -15,18 +15,16 @@ static struct tree_fixture k;
 static uint64_t file;
 static bool was_overwrite; /* the last patch, before it was applied */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_CONDITIONS;
 	file = GIVEN_TEXT(&k, FS_ROOT, "f", "abcdefghij");
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -56,9 +54,8 @@ static int patch(uint64_t offset, const char *before, const char *now,
 	return error;
 }
 
-static void bytes_that_were_not_stored_keep_later_writes(void **state)
+static void bytes_that_were_not_stored_keep_later_writes(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_write(&k, file, 0, "0123456789", 0), 0);
 
 	assert_int_equal(patch(0, "abcdefghij", "aBcdefghiJ", 0), 0);
@@ -67,9 +64,8 @@ static void bytes_that_were_not_stored_keep_later_writes(void **state)
 	assert_int_equal(k.result.written, 10);
 }
 
-static void bytes_beyond_the_end_are_dropped(void **state)
+static void bytes_beyond_the_end_are_dropped(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_truncate(&k, file, 3), 0);
 
 	assert_int_equal(patch(0, "abcdefghij", "aBcdefghiJ", 0), 0);
@@ -78,10 +74,9 @@ static void bytes_beyond_the_end_are_dropped(void **state)
 	assert_content(&k, file, "aBc");
 }
 
-static void a_hole_in_a_large_file_can_be_patched(void **state)
+static void a_hole_in_a_large_file_can_be_patched(void **)
 {
 	const uint64_t at = 3 * (uint64_t)LIMIT_BLOCK_BYTES - 1;
-	(void)state;
 
 	assert_int_equal(fixture_truncate(&k, file, 2 * at), 0);
 
@@ -92,14 +87,13 @@ static void a_hole_in_a_large_file_can_be_patched(void **state)
 	assert_filled(&k, file, at + 2, 1, 0);
 }
 
-static void a_later_change_fails_the_condition(void **state)
+static void a_later_change_fails_the_condition(void **)
 {
 	uint64_t version = fixture_attr(&k, file).version;
 	struct fs_op cut = {.kind = FS_OP_SETATTR,
 			    .ino = file,
 			    .valid = FS_SET_SIZE,
 			    .version = version};
-	(void)state;
 
 	assert_int_equal(patch(0, nullptr, "A", version), 0);
 
@@ -108,10 +102,9 @@ static void a_later_change_fails_the_condition(void **state)
 	assert_content(&k, file, "Abcdefghij");
 }
 
-static void a_mask_that_does_not_fit_the_values_is_refused(void **state)
+static void a_mask_that_does_not_fit_the_values_is_refused(void **)
 {
 	struct fs_op op = {.kind = FS_OP_PATCH, .ino = file, .length = 8};
-	(void)state;
 
 	assert_int_equal(fixture_apply(&k, &op), EINVAL);
 	op.data = bytes_of_text("\003x");
@@ -161,10 +154,8 @@ static void assert_only_holes_need_room(bool is_large)
 	}
 }
 
-static void a_patch_that_fills_no_hole_needs_no_room(void **state)
+static void a_patch_that_fills_no_hole_needs_no_room(void **)
 {
-	(void)state;
-
 	k.level = FS_LEVEL_QUOTAS;
 	for (int is_large = 0; is_large <= 1; is_large++) {
 		const char *name = is_large ? "large" : "small";

@@ -23,9 +23,8 @@ static struct tree_fixture k;
 static uint64_t dir;
 static uint32_t uid;
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_CONDITIONS;
 	k.session = SESSION;
@@ -34,9 +33,8 @@ static int set_up(void **state)
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -110,11 +108,10 @@ static void assert_deleted(const char *expected)
 
 /* --- Registering and ending ----------------------------------------------- */
 
-static void the_file_lasts_as_long_as_its_registration(void **state)
+static void the_file_lasts_as_long_as_its_registration(void **)
 {
 	struct fs_usage before = fixture_usage(&k);
 	uint64_t file = GIVEN_REGISTERED(1, "a");
-	(void)state;
 
 	assert_content(&k, file, "v\n");
 	assert_true(registration_of(1).is_in_place);
@@ -130,10 +127,9 @@ static void the_file_lasts_as_long_as_its_registration(void **state)
 	assert_deleted("");
 }
 
-static void no_name_is_taken_over(void **state)
+static void no_name_is_taken_over(void **)
 {
 	uint64_t file = GIVEN_REGISTERED(1, "a");
-	(void)state;
 
 	GIVEN_FILE(&k, dir, "plain");
 	assert_int_equal(try_register(2, "a"), EBUSY);
@@ -145,9 +141,8 @@ static void no_name_is_taken_over(void **state)
 	assert_int_equal(try_register(1, "a"), EBUSY);
 }
 
-static void a_session_ends_with_its_own_files_only(void **state)
+static void a_session_ends_with_its_own_files_only(void **)
 {
-	(void)state;
 	GIVEN_REGISTERED(1, "a");
 	GIVEN_REGISTERED(2, "b");
 	GIVEN_REGISTERED(3, "removed");
@@ -168,12 +163,11 @@ static void a_session_ends_with_its_own_files_only(void **state)
 	assert_int_equal(fixture_keys(&k, KEY_REGISTRATION), 1);
 }
 
-static void an_outdated_end_removes_nothing(void **state)
+static void an_outdated_end_removes_nothing(void **)
 {
 	struct fs_registration unknown = registration_of(1);
 	uint64_t file = GIVEN_REGISTERED(1, "a");
 	struct fs_registration before_rename = registration_of(1);
-	(void)state;
 
 	assert_int_equal(end(unknown), EAGAIN);
 	assert_int_equal(fixture_rename(&k, dir, "a", dir, "b", 0), 0);
@@ -189,10 +183,9 @@ static void an_outdated_end_removes_nothing(void **state)
 	assert_int_equal(end(before_rename), EAGAIN);
 }
 
-static void a_file_is_in_place_while_it_has_its_path(void **state)
+static void a_file_is_in_place_while_it_has_its_path(void **)
 {
 	uint64_t file = GIVEN_REGISTERED(1, "a");
-	(void)state;
 
 	assert_int_equal(fixture_write(&k, file, 0, "w", 0), 0);
 	assert_true(registration_of(1).is_in_place);
@@ -207,10 +200,9 @@ static void a_file_is_in_place_while_it_has_its_path(void **state)
 	assert_int_equal(try_register(2, "b"), ENOENT);
 }
 
-static void a_retired_file_still_goes_with_its_session(void **state)
+static void a_retired_file_still_goes_with_its_session(void **)
 {
 	uint64_t staging;
-	(void)state;
 
 	dir = FS_ROOT;
 	GIVEN_REGISTERED(1, "a");
@@ -224,10 +216,9 @@ static void a_retired_file_still_goes_with_its_session(void **state)
 }
 
 /* A search for the path of each of many deep files would stall all nodes. */
-static void no_deep_path_is_followed(void **state)
+static void no_deep_path_is_followed(void **)
 {
 	uint64_t web = dir;
-	(void)state;
 
 	for (int names = 2; names < 32; names++) {
 		dir = GIVEN_DIR(&k, dir, "d");
@@ -248,12 +239,11 @@ static void no_deep_path_is_followed(void **state)
 	assert_deleted(" /web/b ");
 }
 
-static void a_full_tree_does_not_prevent_the_end(void **state)
+static void a_full_tree_does_not_prevent_the_end(void **)
 {
 	struct fs_registration first;
 	struct buffer encoded = {};
 	struct fs_op op;
-	(void)state;
 
 	GIVEN_REGISTERED(1, "a");
 	GIVEN_REGISTERED(2, "b");
@@ -284,9 +274,8 @@ static void set_account(uint32_t of, uint64_t amount)
 	ledger_deinit(&l);
 }
 
-static void one_user_cannot_take_all_registrations(void **state)
+static void one_user_cannot_take_all_registrations(void **)
 {
-	(void)state;
 	set_account(1000, 16383);
 
 	assert_int_equal(try_register(1, "last"), 0);
@@ -336,11 +325,10 @@ static void assert_old_names(uint64_t revision, const char *expected)
 	buffer_deinit(&names);
 }
 
-static void registering_adds_nothing_to_the_history(void **state)
+static void registering_adds_nothing_to_the_history(void **)
 {
 	uint64_t revision = next_minute();
 	size_t keys = fixture_keys(&k, KEY_HISTORY);
-	(void)state;
 
 	GIVEN_REGISTERED(1, "a");
 	GIVEN_REGISTERED(2, "b");
@@ -352,11 +340,10 @@ static void registering_adds_nothing_to_the_history(void **state)
 	assert_int_equal(fixture_keys(&k, KEY_HISTORY), keys);
 }
 
-static void old_trees_have_exactly_the_ordinary_files(void **state)
+static void old_trees_have_exactly_the_ordinary_files(void **)
 {
 	uint64_t file, first, second, third;
 	struct fs_version version;
-	(void)state;
 
 	GIVEN_FILE(&k, dir, "p");
 	GIVEN_FILE(&k, dir, "q");
@@ -407,11 +394,10 @@ static void assert_found(struct bytes key, uint64_t ino, const char *violation)
 	buffer_deinit(&problem);
 }
 
-static void a_missing_record_or_mark_is_found(void **state)
+static void a_missing_record_or_mark_is_found(void **)
 {
 	uint64_t file = GIVEN_REGISTERED(1, "a");
 	struct key key;
-	(void)state;
 
 	fixture_commit(&k);
 	assert_found(key_pair(&key, KEY_REGISTRATION, SESSION, 1), file, "RG1");
@@ -420,13 +406,11 @@ static void a_missing_record_or_mark_is_found(void **state)
 }
 
 /* The directory is older than the backlinks, and the backfill has not reached it. */
-static void
-a_directory_whose_path_is_not_known_takes_registrations(void **state)
+static void a_directory_whose_path_is_not_known_takes_registrations(void **)
 {
 	uint64_t many;
 	char name[16];
 
-	(void)state;
 	fixture_close(&k);
 	fixture_open(&k);
 	k.batch_size = 1024;

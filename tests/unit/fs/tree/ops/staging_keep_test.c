@@ -40,9 +40,8 @@ static void given_claim(uint64_t file, uint64_t copy)
 			 0);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_CONDITIONS;
 	given((struct fs_op){.kind = FS_OP_BACKFILL});
@@ -60,9 +59,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	buffer_deinit(&claims);
@@ -94,9 +92,8 @@ static void assert_only_top_is_kept(void)
 	assert_content(&k, new_deep, "same");
 }
 
-static void unchanged_files_stay_at_any_depth(void **state)
+static void unchanged_files_stay_at_any_depth(void **)
 {
-	(void)state;
 	assert_int_equal(replace(), 0);
 	assert_int_equal(fixture_lookup(&k, app, "top"), top);
 	assert_int_equal(fixture_lookup(&k, app, "sub"), new_sub);
@@ -106,9 +103,8 @@ static void unchanged_files_stay_at_any_depth(void **state)
 	assert_int_equal(fixture_attr(&k, deep).nlink, 2);
 }
 
-static void a_merge_keeps_the_file_too(void **state)
+static void a_merge_keeps_the_file_too(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_unlink(&k, new_sub, "deep"), 0);
 	assert_int_equal(fixture_rmdir(&k, staging, "sub"), 0);
 	given(replacement(FS_MERGE));
@@ -116,14 +112,13 @@ static void a_merge_keeps_the_file_too(void **state)
 	assert_int_equal(fixture_lookup(&k, app, "sub"), sub);
 }
 
-static void a_kept_file_has_no_event_and_stays_in_the_history(void **state)
+static void a_kept_file_has_no_event_and_stays_in_the_history(void **)
 {
 	struct kv_reader *r = fixture_reader(&k);
 	struct fs_journal_span before, after;
 	struct fs_revisions revisions;
 	struct fs_version version;
 
-	(void)state;
 	assert_int_equal(fs_journal_span(r, &before), 0);
 	assert_int_equal(fs_revisions(r, &revisions), 0);
 	assert_int_equal(replace(), 0);
@@ -137,11 +132,10 @@ static void a_kept_file_has_no_event_and_stays_in_the_history(void **state)
 	assert_int_equal(version.attr.ino, deep);
 }
 
-static void a_write_has_its_event_after_many_replacements(void **state)
+static void a_write_has_its_event_after_many_replacements(void **)
 {
 	struct fs_journal_span before, after;
 
-	(void)state;
 	for (int i = 0; i < LIMIT_JOURNAL_NAMES; i++) {
 		assert_int_equal(replace(), 0);
 		buffer_reset(&claims);
@@ -156,16 +150,14 @@ static void a_write_has_its_event_after_many_replacements(void **state)
 	assert_int_equal(after.next - before.next, 1);
 }
 
-static void a_file_that_was_written_is_replaced(void **state)
+static void a_file_that_was_written_is_replaced(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_write(&k, deep, 0, "else", 0), 0);
 	assert_only_top_is_kept();
 }
 
-static void a_file_with_another_mode_is_replaced(void **state)
+static void a_file_with_another_mode_is_replaced(void **)
 {
-	(void)state;
 	given((struct fs_op){.kind = FS_OP_SETATTR,
 			     .ino = deep,
 			     .valid = FS_SET_MODE,
@@ -173,9 +165,8 @@ static void a_file_with_another_mode_is_replaced(void **state)
 	assert_only_top_is_kept();
 }
 
-static void a_file_with_another_owner_is_replaced(void **state)
+static void a_file_with_another_owner_is_replaced(void **)
 {
-	(void)state;
 	given((struct fs_op){.kind = FS_OP_SETATTR,
 			     .ino = deep,
 			     .valid = FS_SET_UID,
@@ -183,35 +174,31 @@ static void a_file_with_another_owner_is_replaced(void **state)
 	assert_only_top_is_kept();
 }
 
-static void a_file_with_another_attribute_is_replaced(void **state)
+static void a_file_with_another_attribute_is_replaced(void **)
 {
-	(void)state;
 	given((struct fs_op){.kind = FS_OP_SETXATTR,
 			     .ino = deep,
 			     .name = bytes_of_text("user.a")});
 	assert_only_top_is_kept();
 }
 
-static void a_file_that_was_removed_is_replaced(void **state)
+static void a_file_that_was_removed_is_replaced(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_unlink(&k, sub, "deep"), 0);
 	GIVEN_TEXT(&k, sub, "deep", "same");
 	assert_only_top_is_kept();
 }
 
-static void a_file_whose_directory_has_left_is_replaced(void **state)
+static void a_file_whose_directory_has_left_is_replaced(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_rename(&k, app, "sub", FS_ROOT, "sub", 0), 0);
 	assert_only_top_is_kept();
 }
 
-static void claims_that_mean_nothing_are_ignored(void **state)
+static void claims_that_mean_nothing_are_ignored(void **)
 {
 	const uint64_t copies[] = {0, FS_ROOT, top, sub, new_top, UINT64_MAX};
 
-	(void)state;
 	claims.size = FS_CLAIM_BYTES;
 	for (size_t i = 0; i < COUNT_OF(copies); i++) {
 		assert_int_equal(fs_keep_claim(fixture_reader(&k), top,
@@ -221,12 +208,11 @@ static void claims_that_mean_nothing_are_ignored(void **state)
 	assert_only_top_is_kept();
 }
 
-static void malformed_claims_are_refused(void **state)
+static void malformed_claims_are_refused(void **)
 {
 	const size_t too_many = 1025 * (size_t)FS_CLAIM_BYTES;
 	struct fs_op op = replacement(0);
 
-	(void)state;
 	op.claims.size--;
 	assert_int_equal(fixture_apply(&k, &op), EINVAL);
 	op = replacement(0);
@@ -242,12 +228,11 @@ static void malformed_claims_are_refused(void **state)
 	assert_int_equal(replace(), EINVAL);
 }
 
-static void a_failed_read_is_never_taken_for_a_change(void **state)
+static void a_failed_read_is_never_taken_for_a_change(void **)
 {
 	struct fs_op op = replacement(0);
 	unsigned nth = 1;
 
-	(void)state;
 	while (fixture_apply_failing(&k, &op, nth) != 0) {
 		nth++;
 	}

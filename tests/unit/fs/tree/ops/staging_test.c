@@ -45,9 +45,8 @@ static void given_files(uint64_t dir, int count)
 	}
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_HISTORY;
 	assert_int_equal(
@@ -65,9 +64,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -91,15 +89,13 @@ static int discard(uint64_t target)
 	return fixture_apply(&k, &op);
 }
 
-static bool is_held(const struct kv_gc *t, uint64_t id)
+static bool is_held(const struct kv_gc *, uint64_t id)
 {
-	(void)t;
 	return id == held_ino;
 }
 
-static void collect(const struct kv_gc *t, struct bytes operation)
+static void collect(const struct kv_gc *, struct bytes operation)
 {
-	(void)t;
 	put_le64(buffer_reserve(&proposals, 8), operation.size);
 	buffer_grow(&proposals, 8);
 	buffer_append_bytes(&proposals, operation);
@@ -172,11 +168,10 @@ static void assert_listing(uint64_t end, const char *expected)
 	buffer_deinit(&names);
 }
 
-static void the_target_keeps_its_inode_and_gets_all_names(void **state)
+static void the_target_keeps_its_inode_and_gets_all_names(void **)
 {
 	uint32_t mode = fixture_attr(&k, app).mode;
 
-	(void)state;
 	assert_sound(&k);
 	assert_int_equal(replace(app, staging, 0), 0);
 	assert_int_equal(fixture_lookup(&k, FS_ROOT, "app"), app);
@@ -187,13 +182,12 @@ static void the_target_keeps_its_inode_and_gets_all_names(void **state)
 	assert_int_equal(replace(app, staging, 0), ECANCELED);
 }
 
-static void rights_are_exchanged_on_request(void **state)
+static void rights_are_exchanged_on_request(void **)
 {
 	struct fs_op op = {.kind = FS_OP_SETXATTR,
 			   .ino = staging,
 			   .name = bytes_of_text("user.a")};
 
-	(void)state;
 	assert_int_equal(fixture_apply(&k, &op), 0);
 	assert_int_equal(replace(app, staging, FS_RIGHTS), 0);
 	assert_int_equal(fixture_attr(&k, app).mode, S_IFDIR | 0700);
@@ -202,12 +196,11 @@ static void rights_are_exchanged_on_request(void **state)
 			 0);
 }
 
-static void a_listing_ends_with_the_content_that_it_began_with(void **state)
+static void a_listing_ends_with_the_content_that_it_began_with(void **)
 {
 	uint64_t first = end_of_app();
 	uint64_t second;
 
-	(void)state;
 	assert_int_equal(replace(app, staging, 0), 0);
 	second = end_of_app();
 	assert_int_equal(replace(app, given_staging(), 0), 0);
@@ -223,11 +216,10 @@ static void a_listing_ends_with_the_content_that_it_began_with(void **state)
 	assert_int_equal(fixture_keys(&k, KEY_BOUNDARY), 0);
 }
 
-static void a_merge_leaves_other_names_and_directories_alone(void **state)
+static void a_merge_leaves_other_names_and_directories_alone(void **)
 {
 	uint64_t other = given_staging();
 
-	(void)state;
 	assert_int_equal(replace(app, staging, FS_MERGE), 0);
 	assert_listing(end_of_app(), "both gone sub added ");
 	assert_int_equal(fixture_lookup(&k, app, "both"), new_both);
@@ -257,11 +249,10 @@ static void replace_and_sweep(void)
 	assert_int_equal(fixture_purge(&k, old_both), 0);
 }
 
-static void the_journal_has_only_the_exchange(void **state)
+static void the_journal_has_only_the_exchange(void **)
 {
 	struct fs_journal_span span;
 
-	(void)state;
 	replace_and_sweep();
 	assert_event(4, FS_EVENT_CREATE, "/app/sub/deep", 0);
 	assert_event(5, FS_EVENT_DELETE, "/app/gone", 0);
@@ -273,13 +264,12 @@ static void the_journal_has_only_the_exchange(void **state)
 	assert_int_equal(span.next, 10);
 }
 
-static void the_history_has_the_tree_just_before_it(void **state)
+static void the_history_has_the_tree_just_before_it(void **)
 {
 	struct fs_revisions before;
 	struct fs_revision_reader old_tree;
 	struct fs_attr attr;
 
-	(void)state;
 	assert_int_equal(fs_revisions(fixture_reader(&k), &before), 0);
 	replace_and_sweep();
 	assert_int_equal(fs_revision_reader_init(&old_tree, fixture_reader(&k),
@@ -293,9 +283,8 @@ static void the_history_has_the_tree_just_before_it(void **state)
 			 -ENOENT);
 }
 
-static void an_unfit_pair_is_refused(void **state)
+static void an_unfit_pair_is_refused(void **)
 {
-	(void)state;
 	assert_int_equal(replace(app, sub, 0), ECANCELED);
 	assert_int_equal(replace(staging, staging, 0), ENOENT);
 	assert_int_equal(replace(old_both, staging, 0), ENOTDIR);
@@ -305,9 +294,8 @@ static void an_unfit_pair_is_refused(void **state)
 	assert_int_equal(replace(sub, given_staging(), 0), ENOENT);
 }
 
-static void entries_and_gc_are_bounded(void **state)
+static void entries_and_gc_are_bounded(void **)
 {
-	(void)state;
 	given_files(app, 1022);
 	assert_int_equal(replace(app, staging, 0), E2BIG);
 	assert_int_equal(fixture_unlink(&k, app, "gone"), 0);
@@ -316,9 +304,8 @@ static void entries_and_gc_are_bounded(void **state)
 	assert_int_equal(gc_after(0), 1024);
 }
 
-static void an_abandoned_directory_replaces_nothing_and_is_removed(void **state)
+static void an_abandoned_directory_replaces_nothing_and_is_removed(void **)
 {
-	(void)state;
 	assert_int_equal(gc_after(0), 0);
 	held_ino = staging;
 	assert_int_equal(gc_after(3600), 0);
@@ -331,9 +318,8 @@ static void an_abandoned_directory_replaces_nothing_and_is_removed(void **state)
 	assert_int_equal(fixture_usage(&k).bytes_used, 9);
 }
 
-static void an_open_subdirectory_stays_whole(void **state)
+static void an_open_subdirectory_stays_whole(void **)
 {
-	(void)state;
 	assert_int_equal(replace(app, staging, 0), 0);
 	assert_int_equal(discard(0), ECANCELED);
 	assert_int_equal(discard(app), 0);
@@ -346,9 +332,8 @@ static void an_open_subdirectory_stays_whole(void **state)
 	assert_int_equal(fixture_usage(&k).inodes_used, 4);
 }
 
-static void a_subdirectory_waits_for_the_reports_of_all_nodes(void **state)
+static void a_subdirectory_waits_for_the_reports_of_all_nodes(void **)
 {
-	(void)state;
 	assert_int_equal(replace(app, staging, 0), 0);
 	reported = k.index - 1;
 	assert_int_equal(discard(app), 0);
@@ -358,12 +343,11 @@ static void a_subdirectory_waits_for_the_reports_of_all_nodes(void **state)
 	assert_int_equal(gc_after(0), 3);
 }
 
-static void what_was_moved_back_into_the_tree_is_spared(void **state)
+static void what_was_moved_back_into_the_tree_is_spared(void **)
 {
 	uint64_t inner = GIVEN_DIR(&k, sub, "inner");
 	uint64_t file = GIVEN_FILE(&k, inner, "file");
 
-	(void)state;
 	assert_int_equal(replace(app, staging, 0), 0);
 	assert_int_equal(fixture_rename(&k, app, "added", sub, "added", 0), 0);
 	assert_int_equal(discard(app), 0);
@@ -373,26 +357,24 @@ static void what_was_moved_back_into_the_tree_is_spared(void **state)
 	assert_int_equal(fixture_lookup(&k, inner, "file"), file);
 }
 
-static void a_replacement_revokes_all_names_of_the_target(void **state)
+static void a_replacement_revokes_all_names_of_the_target(void **)
 {
 	struct fs_op op = {
 		.kind = FS_OP_REPLACE, .dir = app, .flags = FS_RIGHTS};
 	struct kv_cache_keys s = fs_cache_keys_of_op(&op);
 
-	(void)state;
 	assert_int_equal(s.count, 4);
 	assert_int_equal(s.at[0], app);
 	assert_int_equal(s.at[1], fs_cache_key_of_names(app));
 	assert_int_equal(s.at[3], fs_cache_key_of_rights(app));
 }
 
-static void the_check_finds_a_directory_without_its_record(void **state)
+static void the_check_finds_a_directory_without_its_record(void **)
 {
 	struct buffer problem = {};
 	struct staging h;
 	struct key key;
 
-	(void)state;
 	given_files(app, 1); /* leaves a batch open */
 	assert_int_equal(staging_get(fixture_reader(&k), staging, &h), 0);
 	kv_remove(k.batch, key_number(&key, KEY_STAGING, staging));

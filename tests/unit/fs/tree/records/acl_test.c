@@ -71,18 +71,16 @@ static bool admits_more(struct directory a, struct directory b)
 #define NAMED(mode, tag, permissions, id, count)                               \
 	((struct directory){mode, 0, 0, tag, permissions, id, count})
 
-static void modes_are_compared_by_the_wanted_permission(void **state)
+static void modes_are_compared_by_the_wanted_permission(void **)
 {
-	(void)state;
 	assert_true(admits_more(PLAIN(0711, 0, 0), PLAIN(0750, 0, 0)));
 	assert_true(admits_more(PLAIN(0710, 0, 0), PLAIN(0705, 0, 0)));
 	assert_false(admits_more(PLAIN(0777, 0, 0), PLAIN(0711, 0, 0)));
 	assert_false(admits_more(PLAIN(0766, 0, 0), PLAIN(0700, 0, 0)));
 }
 
-static void owners_and_groups_count(void **state)
+static void owners_and_groups_count(void **)
 {
-	(void)state;
 	assert_true(admits_more(PLAIN(0, 7, 0), PLAIN(0700, 0, 0)));
 	assert_true(admits_more(PLAIN(0750, 0, 7), PLAIN(0750, 0, 8)));
 	assert_true(admits_more(PLAIN(0705, 0, 7), PLAIN(0705, 0, 8)));
@@ -91,9 +89,8 @@ static void owners_and_groups_count(void **state)
 	assert_false(admits_more(PLAIN(0750, 7, 7), PLAIN(0755, 8, 8)));
 }
 
-static void named_entries_admit_and_keep_out(void **state)
+static void named_entries_admit_and_keep_out(void **)
 {
-	(void)state;
 	assert_true(admits_more(NAMED(0750, USER, 1, 7, 1), PLAIN(0750, 0, 0)));
 	assert_true(admits_more(NAMED(0750, GROUP, 1, 7, 2),
 				NAMED(0750, GROUP, 1, 7, 1)));
@@ -107,18 +104,16 @@ static void named_entries_admit_and_keep_out(void **state)
 		admits_more(NAMED(0750, GROUP, 1, 7, 1), PLAIN(0750, 0, 7)));
 }
 
-static void the_mask_limits_entries_unless_it_is_empty(void **state)
+static void the_mask_limits_entries_unless_it_is_empty(void **)
 {
-	(void)state;
 	assert_false(
 		admits_more(NAMED(0740, USER, 7, 7, 1), PLAIN(0700, 0, 0)));
 	assert_true(admits_more(NAMED(0705, USER, 0, 7, 1),
 				NAMED(0755, USER, 0, 7, 1)));
 }
 
-static void long_lists_admit_more_unless_they_are_equal(void **state)
+static void long_lists_admit_more_unless_they_are_equal(void **)
 {
-	(void)state;
 	assert_false(admits_more(NAMED(0750, USER, 1, 7, 100),
 				 NAMED(0750, USER, 1, 7, 100)));
 	assert_true(admits_more(NAMED(0750, USER, 1, 7, 101),

@@ -14,17 +14,15 @@
 
 static struct tree_fixture k;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_HISTORY;
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -45,7 +43,7 @@ static void assert_path(uint64_t ino, int rc, const char *expected)
 	buffer_deinit(&path);
 }
 
-static void moved_linked_and_deleted_files_are_told_apart(void **state)
+static void moved_linked_and_deleted_files_are_told_apart(void **)
 {
 	uint64_t old = GIVEN_DIR(&k, FS_ROOT, "old");
 	uint64_t new = GIVEN_DIR(&k, FS_ROOT, "new");
@@ -53,7 +51,6 @@ static void moved_linked_and_deleted_files_are_told_apart(void **state)
 	uint64_t linked = GIVEN_FILE(&k, FS_ROOT, "first");
 	uint64_t deleted = GIVEN_FILE(&k, old, "deleted");
 
-	(void)state;
 	backfill();
 	assert_int_equal(fixture_rename(&k, FS_ROOT, "old", new, "old", 0), 0);
 	assert_int_equal(fixture_link(&k, linked, old, "second"), 0);
@@ -65,11 +62,10 @@ static void moved_linked_and_deleted_files_are_told_apart(void **state)
 	assert_path(FS_ROOT, 0, "/");
 }
 
-static void a_name_in_a_staging_directory_is_skipped(void **state)
+static void a_name_in_a_staging_directory_is_skipped(void **)
 {
 	uint64_t file;
 
-	(void)state;
 	backfill();
 	assert_int_equal(
 		fixture_apply(&k, &(struct fs_op){.kind = FS_OP_STAGE}), 0);
@@ -80,11 +76,10 @@ static void a_name_in_a_staging_directory_is_skipped(void **state)
 	assert_path(file, 0, "/visible");
 }
 
-static void a_name_from_a_lower_level_waits_for_the_backfill(void **state)
+static void a_name_from_a_lower_level_waits_for_the_backfill(void **)
 {
 	uint64_t file;
 
-	(void)state;
 	k.level = 1;
 	file = GIVEN_FILE(&k, FS_ROOT, "early");
 	k.level = FS_LEVEL_HISTORY;
@@ -94,13 +89,12 @@ static void a_name_from_a_lower_level_waits_for_the_backfill(void **state)
 	assert_path(file, 0, "/early");
 }
 
-static void a_path_that_is_too_long_loses_its_first_names(void **state)
+static void a_path_that_is_too_long_loses_its_first_names(void **)
 {
 	struct buffer expected = {};
 	char name[256] = "";
 	uint64_t ino = FS_ROOT;
 
-	(void)state;
 	buffer_printf(&expected, "...");
 	for (int i = 0; i < 16; i++) {
 		memset(name, 'a' + i, 255);

@@ -18,9 +18,8 @@ enum { APP = 2, SUB, DEEP, FILE_IN_APP, STAGED };
 static struct tree_fixture k;
 static struct buffer named;
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_HISTORY;
 	assert_int_equal(
@@ -32,25 +31,22 @@ static int setup(void **state)
 	return 0;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	fixture_close(&k);
 	buffer_deinit(&named);
 	return 0;
 }
 
-static bool on_deleted(struct kv_usage_scan *c, uint64_t id, uint64_t index)
+static bool on_deleted(struct kv_usage_scan *, uint64_t id, uint64_t index)
 {
-	(void)c;
 	assert_int_equal(index, k.index);
 	buffer_printf(&named, "deleted%u ", (unsigned)id);
 	return true;
 }
 
-static void on_staged(struct kv_usage_scan *c, uint64_t id)
+static void on_staged(struct kv_usage_scan *, uint64_t id)
 {
-	(void)c;
 	buffer_printf(&named, "staged%u ", (unsigned)id);
 }
 
@@ -90,17 +86,15 @@ static void apply(enum fs_op_kind kind, uint64_t dir, uint64_t source)
 	assert_int_equal(fixture_apply(&k, &op), 0);
 }
 
-static void an_orphan_is_named_with_the_index_of_its_deletion(void **state)
+static void an_orphan_is_named_with_the_index_of_its_deletion(void **)
 {
-	(void)state;
 	assert_string_equal(usage_scan(), "");
 	assert_int_equal(fixture_unlink(&k, APP, "file"), 0);
 	assert_string_equal(usage_scan(), "deleted5 ");
 }
 
-static void a_staging_directory_is_named_with_what_depends_on_it(void **state)
+static void a_staging_directory_is_named_with_what_depends_on_it(void **)
 {
-	(void)state;
 	apply(FS_OP_STAGE, 0, 0);
 	assert_string_equal(usage_scan(), "staged6 ");
 	apply(FS_OP_REPLACE, APP, STAGED);
@@ -112,13 +106,12 @@ static void a_staging_directory_is_named_with_what_depends_on_it(void **state)
 }
 
 /* The leader would free whatever an incomplete report leaves out. */
-static void a_scan_that_cannot_read_gives_no_report(void **state)
+static void a_scan_that_cannot_read_gives_no_report(void **)
 {
 	struct failing_batch f;
 	struct kv_usage_scan c = {&f.batch.reader, on_deleted, on_staged,
 				  on_staged_if};
 
-	(void)state;
 	assert_int_equal(fixture_unlink(&k, APP, "file"), 0);
 	failing_batch_init_reader(&f, fixture_reader(&k));
 	assert_true(k.machine.usage_scan(k.machine.context, &c));

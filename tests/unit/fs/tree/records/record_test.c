@@ -10,11 +10,8 @@
 
 static uint8_t stored[2];
 
-static int get_stored(struct kv_reader *r, struct bytes key,
-		      struct buffer *value)
+static int get_stored(struct kv_reader *, struct bytes, struct buffer *value)
 {
-	(void)r;
-	(void)key;
 	buffer_reset(value);
 	buffer_append(value, stored, sizeof stored);
 	return 0;
@@ -32,17 +29,15 @@ static int read_record(size_t size_min)
 	return rc;
 }
 
-static void a_record_of_this_version_is_read(void **state)
+static void a_record_of_this_version_is_read(void **)
 {
-	(void)state;
 	stored[0] = RECORD_VERSION;
 
 	assert_int_equal(read_record(2), 0);
 }
 
-static void one_of_no_version_or_too_short_is_damaged(void **state)
+static void one_of_no_version_or_too_short_is_damaged(void **)
 {
-	(void)state;
 	stored[0] = 0;
 	assert_int_equal(read_record(2), -EUCLEAN);
 
@@ -50,9 +45,8 @@ static void one_of_no_version_or_too_short_is_damaged(void **state)
 	assert_int_equal(read_record(3), -EUCLEAN);
 }
 
-static void so_is_one_of_a_higher_version(void **state)
+static void so_is_one_of_a_higher_version(void **)
 {
-	(void)state;
 	stored[0] = RECORD_VERSION + 1;
 
 	assert_int_equal(read_record(2), -EUCLEAN);

@@ -20,18 +20,16 @@ static const uint8_t shared[] = ACL_WITH_NOBODY(7, 7, 5, 7, 0);
 static struct tree_fixture k;
 static uint64_t file; /* "f", mode 0644, group 8 */
 
-static int set_up(void **state)
+static int set_up(void **)
 {
-	(void)state;
 	fixture_open(&k);
 	k.level = FS_LEVEL_POSIX;
 	file = GIVEN_FILE(&k, FS_ROOT, "f");
 	return 0;
 }
 
-static int tear_down(void **state)
+static int tear_down(void **)
 {
-	(void)state;
 	assert_sound(&k);
 	fixture_close(&k);
 	return 0;
@@ -97,9 +95,8 @@ static uint64_t make_with_umask_077(enum fs_op_kind kind, const char *name,
 	return k.result.attr.ino;
 }
 
-static void attributes_are_created_replaced_and_removed(void **state)
+static void attributes_are_created_replaced_and_removed(void **)
 {
-	(void)state;
 	assert_int_equal(set(file, "user.a/b", ARRAY("1"), FS_MUST_EXIST),
 			 ENODATA);
 	assert_int_equal(set(file, "user.a/b", ARRAY("1"), FS_EXCL), 0);
@@ -114,14 +111,13 @@ static void attributes_are_created_replaced_and_removed(void **state)
 	assert_int_equal(fixture_keys(&k, KEY_XATTRS), 0);
 }
 
-static void bad_names_and_acls_are_refused(void **state)
+static void bad_names_and_acls_are_refused(void **)
 {
 	/* Version, unknown tag, rights, second owner, order, no mask. */
 	static const uint8_t damage[][2] = {{0, 1},  {12, 3}, {6, 8},
 					    {12, 1}, {12, 8}, {28, 8}};
 	uint8_t acl[sizeof shared];
 
-	(void)state;
 	assert_int_equal(set(file, "other.a", ARRAY("1"), 0), EOPNOTSUPP);
 	assert_int_equal(set(file, "user.", ARRAY("1"), 0), EINVAL);
 	assert_int_equal(set(file, FS_ACL_DEFAULT, ARRAY(shared), 0), EACCES);
@@ -138,11 +134,10 @@ static void bad_names_and_acls_are_refused(void **state)
 	}
 }
 
-static void attributes_are_limited_charged_and_purged(void **state)
+static void attributes_are_limited_charged_and_purged(void **)
 {
 	static const uint8_t zeros[4087];
 
-	(void)state;
 	assert_int_equal(set(file, "user.a", ARRAY(zeros), 0), ENOSPC);
 	assert_int_equal(set(file, "user.a", bytes_of(zeros, 4086), 0), 0);
 	assert_int_equal(fixture_usage(&k).bytes_used, 4096);
@@ -155,12 +150,11 @@ static void attributes_are_limited_charged_and_purged(void **state)
 	assert_int_equal(fixture_keys(&k, KEY_XATTRS), 0);
 }
 
-static void the_acl_and_the_mode_follow_each_other(void **state)
+static void the_acl_and_the_mode_follow_each_other(void **)
 {
 	static const uint8_t masked[] = ACL_WITH_NOBODY(6, 7, 5, 4, 1);
 	static const uint8_t plain[] = ACL_PLAIN(6, 4, 0);
 
-	(void)state;
 	GIVEN_MODE(06644);
 	assert_int_equal(set(file, FS_ACL_ACCESS, ARRAY(shared), 0), 0);
 	assert_int_equal(mode_of(file), 06770);
@@ -172,12 +166,11 @@ static void the_acl_and_the_mode_follow_each_other(void **state)
 	assert_int_equal(fixture_keys(&k, KEY_XATTRS), 0);
 }
 
-static void a_default_acl_replaces_the_umask(void **state)
+static void a_default_acl_replaces_the_umask(void **)
 {
 	static const uint8_t inherited[] = ACL_WITH_NOBODY(6, 7, 5, 6, 0);
 	uint64_t ino;
 
-	(void)state;
 	assert_int_equal(mode_of(make_with_umask_077(FS_OP_CREATE, "a", 0666)),
 			 0600);
 	assert_int_equal(set(FS_ROOT, FS_ACL_DEFAULT, ARRAY(shared), 0), 0);
@@ -194,7 +187,7 @@ static void a_default_acl_replaces_the_umask(void **state)
 	assert_int_equal(fixture_create(&k, FS_ROOT, "e", 0), ENOSPC);
 }
 
-static void changes_remove_privileges(void **state)
+static void changes_remove_privileges(void **)
 {
 	const struct bytes f = bytes_of_text("f");
 	const uint64_t source = GIVEN_TEXT(&k, FS_ROOT, "source", "x");
@@ -209,7 +202,6 @@ static void changes_remove_privileges(void **state)
 		{FS_OP_CREATE, FS_TRUNCATE, .dir = FS_ROOT, .name = f},
 	};
 
-	(void)state;
 	assert_int_equal(set(file, "user.a", f, 0), 0);
 	for (size_t i = 0; i < COUNT_OF(changes); i++) {
 		assert_int_equal(set(file, FS_CAPABILITY, f, 0), 0);
@@ -223,19 +215,17 @@ static void changes_remove_privileges(void **state)
 	assert_true(has(file, "user.a", f));
 }
 
-static void a_write_without_attributes_reads_only_the_inode(void **state)
+static void a_write_without_attributes_reads_only_the_inode(void **)
 {
-	(void)state;
 	assert_int_equal(fixture_write(&k, file, 0, "1", 0), 0);
 	assert_int_equal(fixture_write(&k, file, 0, "2", FS_KILLPRIV), 0);
 	assert_int_equal(k.gets, 1);
 }
 
-static void level_1_knows_none_of_this(void **state)
+static void level_1_knows_none_of_this(void **)
 {
 	struct fs_op op = {FS_OP_SETATTR, FS_KILLPRIV, .ino = file};
 
-	(void)state;
 	k.level = 1;
 	assert_int_equal(set(file, "user.a", ARRAY("1"), 0), EINVAL);
 	assert_int_equal(fixture_apply(&k, &op), EINVAL);
@@ -256,9 +246,8 @@ static void assert_record_is_damage(uint64_t ino, struct bytes record)
 	buffer_deinit(&problem);
 }
 
-static void the_check_finds_bad_records(void **state)
+static void the_check_finds_bad_records(void **)
 {
-	(void)state;
 	assert_int_equal(set(file, "user.a", ARRAY(""), 0), 0);
 	assert_int_equal(set(file, "user.b", ARRAY(""), 0), 0);
 	assert_record_is_damage(FS_ROOT, ARRAY("\1\6\1\0user.a"));

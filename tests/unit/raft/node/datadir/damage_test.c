@@ -42,15 +42,13 @@ static void damage_log(struct fixture_node *k)
 			     "conv=notrunc 2>/dev/null"));
 }
 
-static bool is_whole(const struct node_status *status, uint64_t unused)
+static bool is_whole(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.leader != 0 && !status->raft.repairing;
 }
 
-static bool is_repairing(const struct node_status *status, uint64_t unused)
+static bool is_repairing(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.repairing;
 }
 
@@ -60,15 +58,13 @@ static bool has_refused(const struct node_status *status, uint64_t count)
 }
 
 /* The node has also begun an election that it does not win. */
-static bool has_no_leader(const struct node_status *status, uint64_t unused)
+static bool has_no_leader(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.role == RAFT_PRECANDIDATE;
 }
 
-static bool has_leader(const struct node_status *status, uint64_t unused)
+static bool has_leader(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.leader != 0;
 }
 
@@ -446,12 +442,11 @@ static void a_repair_that_a_newer_release_began_is_left_to_it(void **state)
 
 /* --- The file ------------------------------------------------------------- */
 
-static void the_file_says_what_was_saved(void **state)
+static void the_file_says_what_was_saved(void **)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
 	struct damage m = {.phase = REPAIR_WANTED, .what = "log-1: rot"}, got;
-	(void)state;
 
 	assert_int_equal(damage_load(disk, &got), 0);
 	assert_int_equal(got.phase, REPAIR_NONE);
@@ -475,14 +470,13 @@ static void the_file_says_what_was_saved(void **state)
 }
 
 /* The frame has the current version, but an unknown kind or content. */
-static void a_file_that_checks_and_is_not_understood_is_newer(void **state)
+static void a_file_that_checks_and_is_not_understood_is_newer(void **)
 {
 	static const uint8_t content[1000] = {1 << 3 |
 					      5}; /* `begun` as 4 bytes */
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
 	struct damage got;
-	(void)state;
 
 	for (uint8_t kind = 1; kind <= 2; kind++) {
 		struct buffer data = {};
@@ -500,7 +494,7 @@ static void a_file_that_checks_and_is_not_understood_is_newer(void **state)
 	faultdisk_free(f);
 }
 
-static void a_file_that_names_nothing_is_damaged(void **state)
+static void a_file_that_names_nothing_is_damaged(void **)
 {
 	static const uint8_t not_begun[] = {1 << 3, 0};
 	struct faultdisk *f = faultdisk_new();
@@ -508,7 +502,6 @@ static void a_file_that_names_nothing_is_damaged(void **state)
 	struct buffer data = {};
 	struct damage got;
 	size_t start = frame_begin(&data);
-	(void)state;
 
 	buffer_append(&data, not_begun, sizeof not_begun);
 	frame_seal(&data, start, 1, 0);

@@ -94,9 +94,8 @@ static void GIVEN_A_RESTORED_LEADER(struct fixture *fixture,
 	assert_true(fixture_await(&k[2], 4));
 }
 
-static bool knows_of_n1(const struct node_status *status, uint64_t unused)
+static bool knows_of_n1(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->members[0].has_diverged;
 }
 
@@ -148,9 +147,8 @@ static void a_restored_leader_keeps_the_history_of_the_majority(void **state)
 	THEN_ONLY_N1_DIVERGES(*state, 20, 4);
 }
 
-static bool has_diverged(const struct node_status *status, uint64_t unused)
+static bool has_diverged(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.has_diverged;
 }
 

@@ -82,9 +82,8 @@ ssize_t pwrite(int fd, const void *buf, size_t n, off_t offset)
 }
 
 /* Nothing is really synced or allocated, because there are hundreds of starts. */
-int fsync(int fd)
+int fsync(int)
 {
-	(void)fd;
 	return write_fails() ? -1 : 0;
 }
 
@@ -197,9 +196,8 @@ struct story {
 	bool (*then)(void); /* holds whenever the node is open afterwards */
 };
 
-static int count_one(void *count, const char *name)
+static int count_one(void *count, const char *)
 {
-	(void)name;
 	++*(unsigned *)count;
 	return 0;
 }
@@ -272,9 +270,8 @@ static bool is_whole_or_has_begun_repair(void)
 	return (has_its_vote() && has_its_entry()) || has_begun_repair();
 }
 
-static void a_failed_first_start_can_be_repeated(void **state)
+static void a_failed_first_start_can_be_repeated(void **)
 {
-	(void)state;
 	play_with_each_fault(
 		(struct story){GIVEN_NOTHING, reopen, has_its_entry});
 }
@@ -288,18 +285,16 @@ static void the_key_of_an_encrypted_node_survives_as_well(void **state)
 	secret.size = 0;
 }
 
-static void a_failed_restart_loses_nothing_silently(void **state)
+static void a_failed_restart_loses_nothing_silently(void **)
 {
-	(void)state;
 	play_with_each_fault((struct story){GIVEN_VOTER, reopen_and_clear,
 					    is_whole_or_has_begun_repair});
 }
 
 /* The old commit index must go, because the old log may have contradicted the
  * cluster's (restored_machine.h, RS5). */
-static void a_repair_keeps_the_vote_but_not_the_commit_index(void **state)
+static void a_repair_keeps_the_vote_but_not_the_commit_index(void **)
 {
-	(void)state;
 	play_with_each_fault((struct story){GIVEN_DAMAGED_LOG, reopen_and_clear,
 					    has_begun_repair});
 	play_with_each_fault((struct story){
@@ -323,18 +318,16 @@ static bool is_old_or_fully_recovered(void)
 		node->files.committed_file.index == 0);
 }
 
-static void a_new_cluster_inherits_no_commit_index(void **state)
+static void a_new_cluster_inherits_no_commit_index(void **)
 {
-	(void)state;
 	play_with_each_fault((struct story){GIVEN_VOTER, recover,
 					    is_old_or_fully_recovered});
 }
 
 /* --- Lasting damage ------------------------------------------------------- */
 
-static void a_requested_repair_does_not_begin_without_the_vote(void **state)
+static void a_requested_repair_does_not_begin_without_the_vote(void **)
 {
-	(void)state;
 	GIVEN_REQUESTED_REPAIR();
 	corrupt(DATA "/promise", 3);
 
@@ -344,11 +337,10 @@ static void a_requested_repair_does_not_begin_without_the_vote(void **state)
 	assert_false(directory_has(DATA, "damaged"));
 }
 
-static void a_bad_sector_below_the_commit_index_prevents_no_repair(void **state)
+static void a_bad_sector_below_the_commit_index_prevents_no_repair(void **)
 {
 	struct stat st;
 	int rc;
-	(void)state;
 
 	GIVEN_REQUESTED_REPAIR();
 	/* The link keeps a new file from getting the same number. */
@@ -364,9 +356,8 @@ static void a_bad_sector_below_the_commit_index_prevents_no_repair(void **state)
 	assert_true(has_begun_repair());
 }
 
-static void a_diverged_node_keeps_its_log_despite_a_request(void **state)
+static void a_diverged_node_keeps_its_log_despite_a_request(void **)
 {
-	(void)state;
 	GIVEN_REQUESTED_REPAIR();
 	assert_int_equal(close(creat(DATA "/diverged", 0600)), 0);
 
@@ -375,9 +366,8 @@ static void a_diverged_node_keeps_its_log_despite_a_request(void **state)
 	assert_true(has_its_entry());
 }
 
-static void an_empty_log_is_not_taken_for_a_new_one(void **state)
+static void an_empty_log_is_not_taken_for_a_new_one(void **)
 {
-	(void)state;
 	GIVEN_NOTHING();
 	assert_int_equal(reopen(), 0);
 	assert_int_equal(unlink(FIRST_SEGMENT), 0);
@@ -387,11 +377,10 @@ static void an_empty_log_is_not_taken_for_a_new_one(void **state)
 	assert_non_null(strstr(buffer_text(&problem), "is gone"));
 }
 
-static void an_entry_that_rots_later_ends_the_node_for_a_repair(void **state)
+static void an_entry_that_rots_later_ends_the_node_for_a_repair(void **)
 {
 	pid_t child;
 	int status;
-	(void)state;
 
 	GIVEN_DAMAGED_LOG();
 	child = fork();
@@ -408,28 +397,25 @@ static void an_entry_that_rots_later_ends_the_node_for_a_repair(void **state)
 			    "the log is damaged: entry 1 does not read");
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	log_setup("test", LOG_LEVEL_ERROR);
 	return mkdtemp(root) != nullptr ? chdir(root) : -1;
 }
 
-static int teardown(void **state)
+static int teardown(void **)
 {
-	(void)state;
 	close_node();
 	buffer_deinit(&problem);
 	return directory_remove(root);
 }
 
 /* The configurations are read again after the log has been verified. */
-static void damage_in_any_read_of_the_log_begins_a_repair(void **state)
+static void damage_in_any_read_of_the_log_begins_a_repair(void **)
 {
 	unsigned nth = 0, repairs = 0;
 	struct stat segment;
 	int rc;
-	(void)state;
 
 	fault = READ_IS_WRONG;
 	do {

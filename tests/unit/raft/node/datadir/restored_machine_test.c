@@ -93,20 +93,17 @@ static void one_of_two_copies_goes_on(void **state)
 	fixture_stop(p.copy);
 }
 
-static void ignore_failure(void *context, const char *line)
+static void ignore_failure(void *, const char *)
 {
-	(void)context;
-	(void)line;
 }
 
 /* The other process may have ended since the last refusal. */
-static void only_a_late_refusal_ends_a_copy(void **state)
+static void only_a_late_refusal_ends_a_copy(void **)
 {
 	static const struct node_client client = {.failed = ignore_failure};
 	static char path[] = "data";
 	static struct node n = {.client = &client, .files.path = path};
 
-	(void)state;
 	restored_refused(&n, 0, "refused");
 	n.restored.copy -= COPY_MS;
 	n.restored.refused -= 1;
@@ -121,13 +118,12 @@ static void only_a_late_refusal_ends_a_copy(void **state)
 }
 
 /* Node 2 has followed this leader, and has then gone on with its clone. */
-static void a_suspect_sends_no_leader_into_a_repair(void **state)
+static void a_suspect_sends_no_leader_into_a_repair(void **)
 {
 	static struct single_core s;
 	static struct node n;
 	static struct peer p = {.member.id = 2};
 	const struct raft_event ev = {.kind = RAFT_EV_LINK, .link.peer = 2};
-	(void)state;
 
 	single_core_init_leader(&s);
 	n.core = s.core;
@@ -144,13 +140,12 @@ static void a_suspect_sends_no_leader_into_a_repair(void **state)
 }
 
 /* RS8. RESTORED_LEADS makes the node exit for a repair if that member names a loss. */
-static void a_resigned_leader_gives_up_its_own_entries(void **state)
+static void a_resigned_leader_gives_up_its_own_entries(void **)
 {
 	static struct single_core s;
 	static struct node n;
 	static struct peer p = {.member.id = 2};
 	const struct raft_event ev = {.kind = RAFT_EV_LINK, .link.peer = 2};
-	(void)state;
 
 	single_core_init_leader(&s);
 	single_core_propose(&s);
@@ -237,9 +232,8 @@ static void a_disk_stays_old_while_its_node_waits(void **state)
 	assert_true(clock_ms() - started_ms >= 60000);
 }
 
-static bool may_stand(const struct node_status *status, uint64_t unused)
+static bool may_stand(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.leader != 0 && !status->raft.repairing &&
 	       !status->raft.awaits_voters;
 }
@@ -266,9 +260,8 @@ static void a_repaired_node_has_met_the_connected_voters(void **state)
 	assert_true(clock_ms() - started_ms < 60000);
 }
 
-static bool names_the_wait(const struct node_status *status, uint64_t unused)
+static bool names_the_wait(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return strstr(status->waiting,
 		      "as a precaution after its start, this node waits up to "
 		      "60 s for the missing voters; n4: ") != nullptr;

@@ -30,9 +30,8 @@ static void a_removed_node_that_is_added_again_comes_back(void **state)
 	assert_all_have(fixture, 10);
 }
 
-static bool is_founded(const struct node_status *status, uint64_t argument)
+static bool is_founded(const struct node_status *status, uint64_t)
 {
-	(void)argument;
 	return status->founded;
 }
 

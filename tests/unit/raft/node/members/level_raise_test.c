@@ -26,15 +26,13 @@ static bool is_held(const struct node_status *s, uint64_t held)
 }
 
 /* Return whether the status names a member that lacks the next level. */
-static bool names_missing(const struct node_status *s, uint64_t unused)
+static bool names_missing(const struct node_status *s, uint64_t)
 {
-	(void)unused;
 	return s->level_missing[0] != 0;
 }
 
-static bool all_know(const struct node_status *s, uint64_t unused)
+static bool all_know(const struct node_status *s, uint64_t)
 {
-	(void)unused;
 	return s->level_missing[0] == 0 && s->level_rest_ms > 0;
 }
 

@@ -31,9 +31,8 @@ static void use_connections(unsigned count)
 	}
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	path = (struct black_hole){};
 	now = (struct black_hole_sample){.acked_bytes = 900,
 					 .flight_bytes = 5000};
@@ -41,10 +40,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static void stuck_connections_are_found_and_forgotten(void **state)
+static void stuck_connections_are_found_and_forgotten(void **)
 {
-	(void)state;
-
 	use_connections(5);
 	assert_false(black_hole_is_found(&path));
 	use_connections(1);
@@ -56,10 +53,8 @@ static void stuck_connections_are_found_and_forgotten(void **state)
 	assert_false(black_hole_is_found(&path));
 }
 
-static void small_packets_must_pass(void **state)
+static void small_packets_must_pass(void **)
 {
-	(void)state;
-
 	is_heard = false;
 	use_connections(20);
 	assert_false(black_hole_is_found(&path));
@@ -68,19 +63,15 @@ static void small_packets_must_pass(void **state)
 	assert_true(black_hole_is_found(&path));
 }
 
-static void lost_pings_prove_nothing(void **state)
+static void lost_pings_prove_nothing(void **)
 {
-	(void)state;
-
 	now.flight_bytes = 200;
 	use_connections(20);
 	assert_false(black_hole_is_found(&path));
 }
 
-static void a_line_that_often_pauses_is_no_black_hole(void **state)
+static void a_line_that_often_pauses_is_no_black_hole(void **)
 {
-	(void)state;
-
 	for (unsigned i = 0; i < 40; i++) {
 		now.acked_bytes += 8000;
 		sweep(5);

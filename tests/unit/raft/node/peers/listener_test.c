@@ -28,9 +28,8 @@ static struct fixture_node *GIVEN_MOVED_N2(struct fixture *fixture,
 	return k;
 }
 
-static bool is_elsewhere(const struct node_status *status, uint64_t unused)
+static bool is_elsewhere(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->advertised_address[0] != 0;
 }
 

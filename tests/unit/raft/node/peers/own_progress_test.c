@@ -26,9 +26,8 @@ static void reach(raft_index index)
 	now.last = now.saved = now.commit = now.applied = index;
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	progress = (struct own_progress){};
 	now = (struct own_progress_sample){.leader_commit = 10};
 	reach(10);
@@ -36,10 +35,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static void an_idle_node_and_a_busy_one_keep_up(void **state)
+static void an_idle_node_and_a_busy_one_keep_up(void **)
 {
-	(void)state;
-
 	sweep(100);
 	assert_int_equal(verdict, NODE_KEEPS_UP);
 	for (unsigned i = 0; i < 100; i++) {
@@ -50,10 +47,8 @@ static void an_idle_node_and_a_busy_one_keep_up(void **state)
 	assert_int_equal(verdict, NODE_KEEPS_UP);
 }
 
-static void a_stall_begins_after_20_s_and_ends_at_once(void **state)
+static void a_stall_begins_after_20_s_and_ends_at_once(void **)
 {
-	(void)state;
-
 	now.leader_commit = 1000;
 	sweep(39);
 	assert_int_equal(verdict, NODE_KEEPS_UP);
@@ -64,10 +59,8 @@ static void a_stall_begins_after_20_s_and_ends_at_once(void **state)
 	assert_int_equal(verdict, NODE_KEEPS_UP);
 }
 
-static void arriving_entries_do_not_hide_a_stalled_log(void **state)
+static void arriving_entries_do_not_hide_a_stalled_log(void **)
 {
-	(void)state;
-
 	for (unsigned i = 0; i < 100; i++) {
 		now.applied = now.commit = ++now.last;
 		sweep(1);
@@ -75,10 +68,8 @@ static void arriving_entries_do_not_hide_a_stalled_log(void **state)
 	assert_int_equal(verdict, NODE_STALLED_DISK);
 }
 
-static void saved_entries_do_not_hide_a_stalled_database(void **state)
+static void saved_entries_do_not_hide_a_stalled_database(void **)
 {
-	(void)state;
-
 	for (unsigned i = 0; i < 100; i++) {
 		now.saved = now.commit = ++now.last;
 		sweep(1);
@@ -86,10 +77,8 @@ static void saved_entries_do_not_hide_a_stalled_database(void **state)
 	assert_int_equal(verdict, NODE_STALLED_DISK);
 }
 
-static void one_entry_may_take_any_time(void **state)
+static void one_entry_may_take_any_time(void **)
 {
-	(void)state;
-
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
 		now.part_bytes += 1024;
@@ -98,10 +87,8 @@ static void one_entry_may_take_any_time(void **state)
 	assert_int_equal(verdict, NODE_SLOW_LINE);
 }
 
-static void an_entry_that_keeps_restarting_is_no_progress(void **state)
+static void an_entry_that_keeps_restarting_is_no_progress(void **)
 {
-	(void)state;
-
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
 		now.part_bytes = i % 2 == 0 ? 1024 : 0;
@@ -110,10 +97,8 @@ static void an_entry_that_keeps_restarting_is_no_progress(void **state)
 	assert_int_equal(verdict, NODE_STALLED_UNKNOWN);
 }
 
-static void a_slow_disk_is_not_a_slow_line(void **state)
+static void a_slow_disk_is_not_a_slow_line(void **)
 {
-	(void)state;
-
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
 		reach(10 + i / 20);
@@ -123,10 +108,8 @@ static void a_slow_disk_is_not_a_slow_line(void **state)
 	assert_int_equal(verdict, NODE_SLOW_DISK);
 }
 
-static void a_snapshot_may_take_any_time(void **state)
+static void a_snapshot_may_take_any_time(void **)
 {
-	(void)state;
-
 	now.leader_commit = 1000;
 	now.transfer = 1;
 	for (unsigned i = 0; i < 100; i++) {
@@ -139,10 +122,8 @@ static void a_snapshot_may_take_any_time(void **state)
 	assert_int_equal(verdict, NODE_SLOW_SNAPSHOT);
 }
 
-static void a_snapshot_that_keeps_restarting_is_no_progress(void **state)
+static void a_snapshot_that_keeps_restarting_is_no_progress(void **)
 {
-	(void)state;
-
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
 		now.transfer = 1 + i / 7;

@@ -525,9 +525,8 @@ static void many_silent_callers_do_not_keep_members_out(void **state)
 
 /* --- Frames of a member that are not taken, or only in part ---------------- */
 
-static bool is_alone(const struct node_status *status, uint64_t unused)
+static bool is_alone(const struct node_status *status, uint64_t)
 {
-	(void)unused;
 	return status->raft.role == RAFT_PRECANDIDATE &&
 	       !status->members[1].connected;
 }

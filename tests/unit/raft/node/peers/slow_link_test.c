@@ -17,18 +17,16 @@ static unsigned graces;
 
 int __wrap_driver_step(struct node *n, struct raft_event *ev);
 
-int __wrap_driver_step(struct node *n, struct raft_event *ev)
+int __wrap_driver_step(struct node *, struct raft_event *ev)
 {
-	(void)n;
 	assert_int_equal(ev->kind, RAFT_EV_DATA_ARRIVED);
 	assert_int_equal(ev->data_arrived.peer, peer.member.id);
 	graces++;
 	return 0;
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	in = out = (struct conn){};
 	peer = (struct peer){
 		.state = PEER_UP, .links = 1, .in = &in, .out = &out};
@@ -38,9 +36,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static void a_slow_frame_is_remembered_for_a_minute(void **state)
+static void a_slow_frame_is_remembered_for_a_minute(void **)
 {
-	(void)state;
 	assert_false(slow_link_may_exist(&node));
 	in.slow_part_moved = node.now;
 	node.now += 59999;
@@ -50,9 +47,8 @@ static void a_slow_frame_is_remembered_for_a_minute(void **state)
 	assert_false(slow_link_may_exist(&node));
 }
 
-static void a_link_may_be_slow_until_a_frame_is_complete(void **state)
+static void a_link_may_be_slow_until_a_frame_is_complete(void **)
 {
-	(void)state;
 	in.whole.size = FLIGHT_FIRST_BYTES;
 	assert_true(slow_link_may_exist(&node));
 	assert_false(slow_link_leads_to(&node, &peer));
@@ -61,9 +57,8 @@ static void a_link_may_be_slow_until_a_frame_is_complete(void **state)
 }
 
 /* So the failover after a kill takes no longer. */
-static void a_closed_connection_ends_the_doubt(void **state)
+static void a_closed_connection_ends_the_doubt(void **)
 {
-	(void)state;
 	in.whole.size = FLIGHT_FIRST_BYTES;
 	in.slow_part_moved = node.now;
 	peer.in = nullptr;
@@ -79,9 +74,8 @@ static bool gets_grace_after(raft_ms silence_ms)
 	return graces > 0;
 }
 
-static void a_slow_leader_may_be_silent_for_two_election_timeouts(void **state)
+static void a_slow_leader_may_be_silent_for_two_election_timeouts(void **)
 {
-	(void)state;
 	node.options.core.election_ms = 500;
 	node.raft.leader = peer.member.id = 2;
 	assert_false(gets_grace_after(400));

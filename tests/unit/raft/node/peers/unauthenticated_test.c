@@ -10,7 +10,7 @@
 
 #include "raft/node/peers/unauthenticated.h"
 
-static void oldest_caller_of_the_busiest_host_is_evicted(void **state)
+static void oldest_caller_of_the_busiest_host_is_evicted(void **)
 {
 	static struct conn member = {.host_group = 2, .peer = &member};
 	static struct conn lone = {.host_group = 1, .arrival = 1};
@@ -18,7 +18,6 @@ static void oldest_caller_of_the_busiest_host_is_evicted(void **state)
 	static struct conn newer = {.host_group = 2, .arrival = 3};
 	struct conn *const accepted[] = {&member, &lone, &newer, &older};
 
-	(void)state;
 	assert_ptr_equal(unauthenticated_victim(accepted, 4), &older);
 	assert_null(unauthenticated_victim(accepted, 1));
 }
@@ -34,11 +33,10 @@ static unsigned granted_of_100(struct unauthenticated *s, unsigned host_group)
 	return count;
 }
 
-static void handshakes_are_limited_for_each_host_and_in_all(void **state)
+static void handshakes_are_limited_for_each_host_and_in_all(void **)
 {
 	struct unauthenticated s = {};
 
-	(void)state;
 	for (unsigned group = 0; group < 4; group++) {
 		assert_int_equal(granted_of_100(&s, group), 16);
 	}

@@ -34,9 +34,8 @@ static struct snap_file files[2] = {{"000001.sst", 0}, {"state", 0}};
 
 /* Return whether the node has timed out waiting for a leader. The stopped nodes
  * have then finished their leadership transfers, so its term is stable. */
-static bool is_alone(const struct node_status *status, uint64_t argument)
+static bool is_alone(const struct node_status *status, uint64_t)
 {
-	(void)argument;
 	return status->raft.role == RAFT_PRECANDIDATE &&
 	       !status->members[0].connected && !status->members[1].connected;
 }

@@ -260,10 +260,9 @@ static void say_verdict(struct stand_in *s, int status, raft_index index)
 
 /* --- The normal case ------------------------------------------------------ */
 
-static void an_offer_describes_the_snapshot(void **state)
+static void an_offer_describes_the_snapshot(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
-	(void)state;
 
 	GIVEN_OFFER(s);
 
@@ -276,10 +275,8 @@ static void an_offer_describes_the_snapshot(void **state)
 				buffer_bytes(&s->leader->members)));
 }
 
-static bool has_a_change_in_progress(const struct node_status *status,
-				     uint64_t argument)
+static bool has_a_change_in_progress(const struct node_status *status, uint64_t)
 {
-	(void)argument;
 	return !status->raft.members_committed;
 }
 
@@ -315,12 +312,11 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 		fixture_await_status(s->leader, has_a_change_in_progress, 0));
 }
 
-static void chunks_wait_for_the_receiver(void **state)
+static void chunks_wait_for_the_receiver(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	uint64_t came = 0, number;
 	struct bytes body;
-	(void)state;
 
 	GIVEN_OFFER(s);
 	say_have(s, nullptr, 0);
@@ -339,13 +335,12 @@ static void chunks_wait_for_the_receiver(void **state)
 	assert_int_equal(came, FLIGHT_FIRST_BYTES);
 }
 
-static void data_that_the_receiver_has_is_skipped(void **state)
+static void data_that_the_receiver_has_is_skipped(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct snap_piece first = {};
 	uint64_t came = 0, total;
 	XXH3_state_t *hash = XXH3_createState();
-	(void)state;
 
 	/* The first file is taken, then the connection breaks. */
 	GIVEN_OFFER(s);
@@ -390,12 +385,11 @@ static void say_ping(struct stand_in *s, enum snap_ping ping)
 }
 
 /* The receiver hashes its files, which may exceed the timeout for an answer. */
-static void the_sender_waits_for_a_busy_receiver(void **state)
+static void the_sender_waits_for_a_busy_receiver(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct bytes body;
 	double began;
-	(void)state;
 
 	GIVEN_OFFER(s);
 	atomic_store(&s->leader->node->snap->stall_ms, STALL_MS);
@@ -414,12 +408,11 @@ static void the_sender_waits_for_a_busy_receiver(void **state)
 }
 
 /* Making the copy reads the whole state. */
-static void a_copy_may_take_its_time(void **state)
+static void a_copy_may_take_its_time(void **)
 {
 	struct stand_in *s = &stand_in;
 	struct fixture_node *leader;
 	double began;
-	(void)state;
 
 	leader = s->leader;
 	atomic_store(&leader->node->snap->stall_ms, 1);
@@ -436,11 +429,10 @@ static void a_copy_may_take_its_time(void **state)
 
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void a_refused_offer_is_repeated_later(void **state)
+static void a_refused_offer_is_repeated_later(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	double began;
-	(void)state;
 
 	GIVEN_OFFER(s);
 	began = seconds();
@@ -452,11 +444,10 @@ static void a_refused_offer_is_repeated_later(void **state)
 	assert_true(seconds() - began > (double)SNAP_AGAIN_MS / 1000.0 - 0.1);
 }
 
-static void nonsense_ends_the_transfer(void **state)
+static void nonsense_ends_the_transfer(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct buffer noise = {};
-	(void)state;
 
 	GIVEN_OFFER(s);
 	say_have(s, nullptr, 0);
@@ -478,13 +469,12 @@ static void nonsense_ends_the_transfer(void **state)
 }
 
 /* Otherwise each further attempt would fail in the same place. */
-static void a_copy_that_cannot_be_read_is_made_again(void **state)
+static void a_copy_that_cannot_be_read_is_made_again(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	char *pattern =
 		mem_printf("%s/snapshot-*/000000.sst", s->leader->directory);
 	glob_t found;
-	(void)state;
 
 	GIVEN_OFFER(s);
 	assert_int_equal(glob(pattern, 0, nullptr, &found), 0);
@@ -509,10 +499,9 @@ static void refuse_offer(struct stand_in *s, int status, uint64_t failures)
 }
 
 /* A copy can rot without a read error. Only the receiver notices that. */
-static void only_a_copy_that_is_refused_as_damaged_is_made_again(void **state)
+static void only_a_copy_that_is_refused_as_damaged_is_made_again(void **)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
-	(void)state;
 
 	GIVEN_OFFER(s);
 	refuse_offer(s, STATUS_NO_SPACE, 1);
@@ -527,9 +516,8 @@ static void only_a_copy_that_is_refused_as_damaged_is_made_again(void **state)
 	assert_int_equal(status_of(s->leader).snapshots.made, 2);
 }
 
-static void a_copy_that_cannot_be_made_is_tried_again(void **state)
+static void a_copy_that_cannot_be_made_is_tried_again(void **)
 {
-	(void)state;
 	atomic_store(&stand_in.leader->next_copy_fails, true);
 
 	assert_true(

@@ -43,16 +43,14 @@ FILE *__wrap_fopen(const char *path, const char *mode)
 	return __real_fopen(path, mode);
 }
 
-static int setup(void **state)
+static int setup(void **)
 {
-	(void)state;
 	d = (struct descendants){.root = descendants_self()};
 	return prctl(PR_SET_CHILD_SUBREAPER, 1) | pipe(ready);
 }
 
-static int setup_scan(void **state)
+static int setup_scan(void **)
 {
-	(void)state;
 	lacks_lists = true;
 	return 0;
 }
@@ -66,11 +64,10 @@ static int setup_scan(void **state)
 	}
 }
 
-static void *fork_in_thread(void *context)
+static void *fork_in_thread(void *)
 {
 	sigset_t none;
 
-	(void)context;
 	if (fork() == 0) {
 		sigemptyset(&none);
 		sigprocmask(SIG_SETMASK, &none, nullptr);
@@ -124,12 +121,11 @@ static int kill_all(void)
 	return count;
 }
 
-static void signal_reaches_other_sessions_and_children_of_threads(void **state)
+static void signal_reaches_other_sessions_and_children_of_threads(void **)
 {
 	struct pid_set all;
 	int status;
 
-	(void)state;
 	start_family();
 	descendants_list(&d, &all);
 	assert_int_equal(all.count, 3);
@@ -142,9 +138,8 @@ static void signal_reaches_other_sessions_and_children_of_threads(void **state)
 	pid_set_deinit(&all);
 }
 
-static void spared_process_protects_its_descendants(void **state)
+static void spared_process_protects_its_descendants(void **)
 {
-	(void)state;
 	pid_set_add(&d.spared, start_family());
 	start_family();
 	assert_int_equal(kill_all(), 3);
@@ -154,9 +149,8 @@ static void spared_process_protects_its_descendants(void **state)
 }
 
 /* The orphans move to the subreaper, whose children may have been listed already. */
-static void orphans_of_a_dying_process_are_listed(void **state)
+static void orphans_of_a_dying_process_are_listed(void **)
 {
-	(void)state;
 	for (int i = 0; i < DEATHS; i++) {
 		kill(start_family(), SIGKILL);
 		assert_int_equal(count_listed(), 3);
@@ -164,11 +158,10 @@ static void orphans_of_a_dying_process_are_listed(void **state)
 	}
 }
 
-static void process_that_keeps_changing_its_id_is_caught(void **state)
+static void process_that_keeps_changing_its_id_is_caught(void **)
 {
 	char byte;
 
-	(void)state;
 	if (fork() == 0) {
 		for (int i = 0; i < HOPS_MAX && fork() == 0; i++) {
 			setsid();
