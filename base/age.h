@@ -9,8 +9,8 @@
 
 #include <stdint.h>
 
-#define AGE_CLOCK_START_S UINT64_C(10000000000)
-#define AGE_CLOCK_START_NS (AGE_CLOCK_START_S * 1000000000)
+constexpr uint64_t AGE_CLOCK_START_S = 10000000000;
+constexpr uint64_t AGE_CLOCK_START_NS = AGE_CLOCK_START_S * 1000000000;
 
 static inline bool age_is_cluster_time(uint64_t time_ns)
 {

@@ -13,6 +13,8 @@
 #ifndef BASE_LIMITS_H
 #define BASE_LIMITS_H
 
+#include <stdint.h>
+
 /* The tree (POSIX limits.h names in brackets). */
 enum {
 	LIMIT_NAME_BYTES = 255,	      /* NAME_MAX */
@@ -72,19 +74,19 @@ enum {
 	LIMIT_REGISTRATIONS_FEW = 64,
 	LIMIT_REGISTRATION_DEPTH = 32, /* names in the path (RG5) */
 };
-#define LIMIT_FILE_BYTES (1ULL << 30) /* stored bytes; holes do not count */
-#define LIMIT_TOTAL_BYTES (8ULL << 30)
-#define LIMIT_INODES (1ULL << 20)
+constexpr uint64_t LIMIT_FILE_BYTES = 1ULL << 30; /* holes do not count */
+constexpr uint64_t LIMIT_TOTAL_BYTES = 8ULL << 30;
+constexpr uint64_t LIMIT_INODES = 1ULL << 20;
 /* The bounds within which these three can be changed. */
-#define LIMIT_FILE_BYTES_MIN LIMIT_INLINE_BYTES
-#define LIMIT_FILE_BYTES_MAX (8ULL << 30)
-#define LIMIT_TOTAL_BYTES_MIN (1ULL << 20)
-#define LIMIT_TOTAL_BYTES_MAX (1ULL << 40)
-#define LIMIT_INODES_MIN 16
-#define LIMIT_INODES_MAX (16ULL << 20)
+constexpr uint64_t LIMIT_FILE_BYTES_MIN = LIMIT_INLINE_BYTES;
+constexpr uint64_t LIMIT_FILE_BYTES_MAX = 8ULL << 30;
+constexpr uint64_t LIMIT_TOTAL_BYTES_MIN = 1ULL << 20;
+constexpr uint64_t LIMIT_TOTAL_BYTES_MAX = 1ULL << 40;
+constexpr uint64_t LIMIT_INODES_MIN = 16;
+constexpr uint64_t LIMIT_INODES_MAX = 16ULL << 20;
 /* The bounds of the limits of a directory (fs/tree/records/quota.h). */
-#define LIMIT_QUOTA_BYTES_MIN 4096
-#define LIMIT_QUOTA_MAX (1ULL << 50)
+constexpr uint64_t LIMIT_QUOTA_BYTES_MIN = 4096;
+constexpr uint64_t LIMIT_QUOTA_MAX = 1ULL << 50;
 /* So long after its deletion, a file in use counts against such limits again. */
 enum { LIMIT_QUOTA_ORPHAN_MS = 5000 };
 

@@ -103,7 +103,7 @@ void barriers_init(struct barriers *b, uint32_t timeout_ms);
 void barriers_set_shown(struct barriers *b, uint64_t index);
 /* An index for barriers_set_shown(): everything before this node's next
  * session. */
-#define BARRIERS_UNTIL_SESSION UINT64_MAX
+constexpr uint64_t BARRIERS_UNTIL_SESSION = UINT64_MAX;
 void barriers_session_opened(struct barriers *b);
 
 /* Add a barrier that has to wait. index is that of a valid lease, or 0 if a

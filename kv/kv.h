@@ -212,7 +212,7 @@ void kv_wake(struct kv *kv);
  * Numbers that are unknown or answered are ignored. */
 void kv_interrupt(struct kv *kv, uint64_t number);
 
-#define KV_NO_DEADLINE UINT64_MAX
+constexpr uint64_t KV_NO_DEADLINE = UINT64_MAX;
 /* As kv_enqueue(), but the operation is applied in this session or never.
  * STATUS_SESSION_ENDED: the session is not in use now, or it has ended without
  * the operation. Such answers come in the order of the proposals, and before any

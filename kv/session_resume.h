@@ -36,7 +36,7 @@ struct kv_resume_point {
 
 /* As `next`: the node has gone back in time (rollback.h, RB5). No window is that large, so
  * an older release does not continue the session either. */
-#define KV_RESUME_WENT_BACK UINT64_MAX
+constexpr uint64_t KV_RESUME_WENT_BACK = UINT64_MAX;
 
 enum kv_outcome {
 	KV_NOT_APPLIED, /* and it never will be */

@@ -6,8 +6,8 @@
 #include "fs/tree/op_table.h"
 #include "fs/tree/records/xattr.h"
 
-#define NAME_BIT (1ULL << 63)
-#define RIGHTS_BIT (1ULL << 62)
+constexpr uint64_t NAME_BIT = 1ULL << 63;
+constexpr uint64_t RIGHTS_BIT = 1ULL << 62;
 
 /* XXH3 combines its seed with a short name before it mixes them. With the plain
  * number as the seed, "v10" in one directory would often have the key of "v11"

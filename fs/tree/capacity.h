@@ -20,7 +20,7 @@ enum fs_history_limit {
 };
 /* This value of FS_HISTORY_BYTES means a tenth of the limit of the tree, and
  * follows that limit when it changes. */
-#define FS_HISTORY_TENTH UINT64_MAX
+constexpr uint64_t FS_HISTORY_TENTH = UINT64_MAX;
 
 struct fs_capacity {
 	uint64_t file_bytes; /* stored in one file */

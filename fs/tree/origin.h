@@ -11,7 +11,7 @@ enum {
 	FS_ORIGIN_BYTES_MAX = 7 + LIMIT_NODE_NAME_BYTES + FS_PROCESS_BYTES,
 };
 
-#define FS_UID_UNKNOWN UINT32_MAX
+constexpr uint32_t FS_UID_UNKNOWN = UINT32_MAX;
 
 /* If `node` is empty, the whole origin is unknown. */
 struct fs_origin {

@@ -9,8 +9,8 @@
 #include "base/text/quantity.h"
 
 /* The range of RAFTFS_LIMITS_SET. */
-#define SIZE_BYTES_MIN 0x1p12
-#define SIZE_BYTES_MAX 0x1p50
+constexpr double SIZE_BYTES_MIN = 0x1p12;
+constexpr double SIZE_BYTES_MAX = 0x1p50;
 
 #define ALPHANUMERIC                                                           \
 	"abcdefghijklmnopqrstuvwxyz"                                           \

@@ -125,7 +125,7 @@ struct kv_cache_keys {
 /* The cache key of an entry that may end a session. What end_session() changes
  * follows only from the state, so no read is covered by a lease until such an entry
  * is applied, and a cache drops whatever the end of a session can change. */
-#define KV_CACHE_KEY_SESSION_END UINT64_MAX
+constexpr uint64_t KV_CACHE_KEY_SESSION_END = UINT64_MAX;
 
 /* What the machine has forgotten, and kv must therefore erase from the disk
  * (kv/erasure/eraser.h). Neither index ever falls. */

@@ -31,10 +31,10 @@ enum {
 	LZ4_RATIO_MAX = 255,
 };
 
-#define MAGIC UINT64_C(0x88e241b785f4cff7)
+constexpr uint64_t MAGIC = 0x88e241b785f4cff7;
 /* Later formats have this in the place of the handles. Release 0.1.0 wrote
  * them with RocksDB 9. */
-#define LATER_MAGIC UINT32_C(0x007a003e)
+constexpr uint32_t LATER_MAGIC = 0x007a003e;
 
 struct handle {
 	uint64_t offset;

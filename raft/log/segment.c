@@ -6,8 +6,9 @@
 #include <string.h>
 #include <xxhash.h>
 
-#define RECORD_MAGIC 0x64636572u /* "recd" */
-#define RECORD_END 0x2e646e65u	 /* "end.": no single flip makes a byte zero */
+constexpr uint32_t RECORD_MAGIC = 0x64636572; /* "recd" */
+/* "end.": no single flip makes a byte zero */
+constexpr uint32_t RECORD_END = 0x2e646e65;
 
 static const uint8_t segment_magic[8] = "raftlog";
 

@@ -53,7 +53,7 @@ enum {
 	SNAP_WINDOW_BYTES = 4 << 20, /* of chunks not yet acknowledged */
 	SNAP_FRAME_BYTES_MAX = 1 << 20,
 };
-#define SNAP_BYTES_MAX (1ULL << 40) /* of all files together */
+constexpr uint64_t SNAP_BYTES_MAX = 1ULL << 40; /* of all files together */
 
 struct snap_file {
 	char name[SNAP_NAME_BYTES + 1];

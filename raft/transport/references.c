@@ -11,7 +11,7 @@ static_assert(WIRE_DIGEST_BYTES == SHA256_DIGEST_LENGTH, "RF1");
 
 /* RF4 */
 enum { GIGABIT_NS_PER_BYTE = 8 };
-#define PAUSE_NS UINT64_C(10000000000)
+constexpr uint64_t PAUSE_NS = 10000000000;
 
 static bool is_shared(const struct entry *e)
 {

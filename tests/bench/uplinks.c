@@ -24,7 +24,7 @@
 #include "tests/bench/measure.h"
 
 enum { NODES_MAX = 9, PACKET_BYTES_MAX = 1500, IP_HEADER_BYTES = 20 };
-#define MS 1000000LL
+constexpr long long MS = 1000000;
 
 struct packet {
 	struct packet *prev, *next;

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 
 /* A pool reserves this much address space. Memory is allocated on first use. */
-#define POOL_BYTES (1ull << 37)
+constexpr uint64_t POOL_BYTES = 1ull << 37;
 
 enum { FIRST_SLOTS = 1024 };
 

@@ -206,7 +206,7 @@ struct outcome {
 	uint32_t node;
 	uint32_t sent[NODES_MAX]; /* bundles by receiver's slot; 0: none */
 };
-#define BROKEN UINT32_MAX
+constexpr uint32_t BROKEN = UINT32_MAX;
 
 struct edge {
 	uint32_t choice;
@@ -223,7 +223,7 @@ struct site {
 	uint32_t sent[NODES_MAX]; /* bundles: what it sends without changing */
 	struct edge *edges;
 };
-#define UNOPENED UINT32_MAX
+constexpr uint32_t UNOPENED = UINT32_MAX;
 
 /* A permutation of the nodes, which renames node id to to[id]. */
 struct order {

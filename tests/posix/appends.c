@@ -88,7 +88,7 @@ static int append_first(const char *path, const char *same_path)
 }
 
 /* The tree refuses a write at this offset below level 7. */
-#define BEYOND (INT64_MAX - 4096)
+constexpr off_t BEYOND = INT64_MAX - 4096;
 
 /* Write beyond the largest offset. The file itself is short. */
 static int write_beyond(int fd)

@@ -8,7 +8,7 @@
 #include "tests/lib/kernel.h"
 #include "tests/posix/posix.h"
 
-#define MIB ((off_t)1 << 20)
+constexpr off_t MIB = (off_t)1 << 20;
 
 enum {
 	KEEP = FALLOC_FL_KEEP_SIZE,

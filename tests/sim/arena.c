@@ -49,7 +49,7 @@ struct header {
 	size_t size;
 	uint64_t mark;
 };
-#define HEADER_MARK 0x73696d6172656e61u
+constexpr uint64_t HEADER_MARK = 0x73696d6172656e61;
 static LIST_HEAD(, header) blocks[OWNERS];
 
 void *arena_alloc(int owner, size_t size)
@@ -114,7 +114,7 @@ void arena_save(int, struct machine_image *)
 
 #else
 
-#define RANGE_BYTES (2ULL << 30)
+constexpr uint64_t RANGE_BYTES = 2ULL << 30;
 
 struct header {
 	uint32_t class;

@@ -4,6 +4,7 @@
  * A node's boot clock has its own rate and never goes back. A reboot of the
  * machine resets it, but a restart of the process does not. The wall clock has
  * the same rate and its own offset, and it can be set. */
+#include <inttypes.h>
 #include <sys/param.h>
 #include <sys/random.h>
 #include <time.h>
@@ -15,7 +16,7 @@ int __real_clock_gettime(clockid_t clock, struct timespec *time);
 ssize_t __wrap_getrandom(void *data, size_t size, unsigned flags);
 
 /* The start of the world's wall clock. */
-#define EPOCH_NS 1700000000000000000ULL
+constexpr uint64_t EPOCH_NS = 1700000000000000000;
 
 void clock_begin(int node)
 {
@@ -48,8 +49,9 @@ void clock_check_cluster_time(int node, const struct kv_at *at)
 	}
 	if (at->level >= CLUSTER_CLOCK_LEVEL &&
 	    at->clock_ns - AGE_CLOCK_START_NS > fastest_ns) {
-		sim_fail("CC2 the cluster clock of %s is at %llu ms, but only "
-			 "%llu ms have passed",
+		sim_fail("CC2 the cluster clock of %s is at %" PRIu64
+			 " ms, but only "
+			 "%" PRIu64 " ms have passed",
 			 sim_name(node),
 			 (at->clock_ns - AGE_CLOCK_START_NS) / SIM_MS,
 			 fastest_ns / SIM_MS);

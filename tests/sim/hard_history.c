@@ -12,7 +12,7 @@
 #include "tests/sim/oracle.h"
 
 enum { REQUESTS_MAX = 8192, CHANGES_MAX = 8192 };
-#define NEVER UINT64_MAX
+constexpr uint64_t NEVER = UINT64_MAX;
 #define CHANGE_PREFIX "hard "
 
 struct request {

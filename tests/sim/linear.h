@@ -28,7 +28,7 @@
 #include "base/bytes.h"
 
 enum { LINEAR_CELLS = 4 };
-#define LINEAR_NEVER UINT64_MAX
+constexpr uint64_t LINEAR_NEVER = UINT64_MAX;
 
 enum linear_kind {
 	LINEAR_READ,   /* text: what it saw */

@@ -7,8 +7,8 @@
 
 __extension__ typedef unsigned __int128 wide;
 
-#define PRIME ((UINT64_C(1) << 61) - 1)
-#define BASE UINT64_C(0x12d3a5c7e9f1b357)
+constexpr uint64_t PRIME = (UINT64_C(1) << 61) - 1;
+constexpr uint64_t BASE = 0x12d3a5c7e9f1b357;
 
 static uint64_t multiply(uint64_t a, uint64_t b)
 {

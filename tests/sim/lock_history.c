@@ -12,7 +12,7 @@
 #include "tests/sim/oracle.h"
 
 enum { REQUESTS_MAX = 4096 };
-#define NEVER UINT64_MAX
+constexpr uint64_t NEVER = UINT64_MAX;
 
 struct request {
 	int node;

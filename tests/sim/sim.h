@@ -51,8 +51,8 @@ enum { SIM_NODES_MAX = 9, SIM_WORLD = -1 };
 /* The world, where it plays the disk or the store of the node whose task runs. What it
  * allocates there belongs to an image of that machine (machine_image.h). */
 enum { SIM_DEVICE = -2 };
-#define SIM_MS 1000000ULL /* in the unit of sim_now() */
-#define SIM_S 1000000000ULL
+constexpr uint64_t SIM_MS = 1000000; /* in the unit of sim_now() */
+constexpr uint64_t SIM_S = 1000000000;
 
 /* --- A run ---------------------------------------------------------------- */
 

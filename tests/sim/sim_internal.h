@@ -270,7 +270,7 @@ uint64_t clock_world_ns(int node, uint64_t ns);
 
 /* --- Disk (disk.c) -------------------------------------------------------- */
 
-#define SIM_DISK_BYTES (1ULL << 30) /* files have no overhead */
+constexpr uint64_t SIM_DISK_BYTES = 1ULL << 30; /* files have no overhead */
 
 void disk_begin(int node);
 void disk_power_cut(int node); /* loses some of the unsynced data */

@@ -16,7 +16,7 @@ enum {
 	ALL = TAKEOVER_PROCESSES * SIM_NODES_MAX
 };
 /* An answer may be this late if the node was paused just before it. */
-#define LATE_NS (200 * SIM_MS)
+constexpr uint64_t LATE_NS = 200 * SIM_MS;
 
 struct place {
 	enum fs_lock_type held;

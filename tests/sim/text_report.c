@@ -2,7 +2,7 @@
 #include "tests/sim/text_report.h"
 
 /* Events of one node that are this close are printed as a group. */
-#define TOGETHER_NS (3 * SIM_MS)
+constexpr uint64_t TOGETHER_NS = 3 * SIM_MS;
 
 static struct {
 	FILE *out;

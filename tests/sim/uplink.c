@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/sim/uplink.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/queue.h>
@@ -79,7 +80,8 @@ static void lose(struct segment *s)
 	mark_hit(MARK_LOST);
 	s->losses++;
 	report(SIM_EV_CUT, f->config.from,
-	       "a segment to %s is lost (%u times), with a queue of %llu ms",
+	       "a segment to %s is lost (%u times), with a queue of %" PRIu64
+	       " ms",
 	       sim_name(f->config.to), s->losses,
 	       uplink_wait_ns(f->config.from) / SIM_MS);
 	s->is_lost = true;

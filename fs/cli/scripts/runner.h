@@ -16,7 +16,7 @@
 
 #include "base/check.h"
 
-#define RUNNER_FOR_EVER UINT64_MAX
+constexpr uint64_t RUNNER_FOR_EVER = UINT64_MAX;
 
 /* With the longest session, the delay stays below RAFTFS_DELAY_MS_MAX. */
 enum { RUNNER_GRACE_MS_MAX = 3600 * 1000 };

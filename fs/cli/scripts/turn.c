@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/os/descriptors.h"
 
-#define TURN_BYTE ((off_t)1 << 62)
+constexpr off_t TURN_BYTE = (off_t)1 << 62;
 
 enum {
 	SLACK_MS = 1000,

@@ -12,6 +12,7 @@
 #ifndef FS_MOUNT_INOTIFY_INJECTOR_H
 #define FS_MOUNT_INOTIFY_INJECTOR_H
 
+#include <errno.h>
 #include <limits.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -24,7 +25,7 @@
 #define INJECTOR_REMOVED_PREFIX ".raftfs-removed-"
 /* Answers an INJECT_LOOK_UP once ENOENT has made the kernel drop the name. Another
  * ENOENT would leave a negative entry, which holds its directory. */
-#define INJECTOR_ABSENT EIDRM
+constexpr int INJECTOR_ABSENT = EIDRM;
 
 enum injector_call {
 	INJECT_MKNOD,

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define EVERY_INODE UINT64_MAX
+constexpr uint64_t EVERY_INODE = UINT64_MAX;
 
 static int by_number(const void *a, const void *b)
 {

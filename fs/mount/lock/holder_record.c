@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/lock/holder_record.h"
 
-#define UNTIL_MS_MAX ((1ULL << 44) - 1)
+constexpr uint64_t UNTIL_MS_MAX = (1ULL << 44) - 1;
 
 struct holder_record holder_record_of(const struct holder *h)
 {

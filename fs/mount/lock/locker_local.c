@@ -11,7 +11,7 @@
 #include "fs/mount/lock/locker_internal.h"
 
 /* No request of the kernel has such a number. */
-#define PUBLISHED_TICKET (1ULL << 63)
+constexpr uint64_t PUBLISHED_TICKET = 1ULL << 63;
 
 /* --- Bits ----------------------------------------------------------------- */
 

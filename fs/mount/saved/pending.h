@@ -14,7 +14,7 @@
 #include "fs/mount/saved/takeover_state.h"
 
 /* As `replays`: the holder has answered with an error (absence.h, AB3). */
-#define PENDING_FAILED UINT32_MAX
+constexpr uint32_t PENDING_FAILED = UINT32_MAX;
 
 /* The request itself is the attachment. */
 struct pending_record {

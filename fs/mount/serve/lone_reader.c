@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/wait.h"
 
-#define NO_THREAD SIZE_MAX
+constexpr size_t NO_THREAD = SIZE_MAX;
 enum { MISSES_MAX = 7 };
 
 struct lone_reader {

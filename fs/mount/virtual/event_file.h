@@ -16,7 +16,7 @@
 #include "fs/mount/virtual/status_files.h"
 
 #define EVENT_FILE_NAME "events"
-#define EVENT_FILE_NODE (VIRTUAL_DIRECTORY + 255)
+constexpr uint64_t EVENT_FILE_NODE = VIRTUAL_DIRECTORY + 255;
 
 /* Set m->events, after the workers have started. */
 void event_file_start(struct mount *m);

@@ -20,7 +20,7 @@
 
 #include "fs/mount/virtual/status_files.h"
 
-#define HISTORY_DIRECTORY (VIRTUAL_DIRECTORY | 1ULL << 62)
+constexpr uint64_t HISTORY_DIRECTORY = VIRTUAL_DIRECTORY | 1ULL << 62;
 #define HISTORY_DIRECTORY_NAME "history"
 
 bool history_directory_owns(uint64_t node);

@@ -36,7 +36,7 @@ enum holding {
 };
 
 /* The user of an open file that was taken over. */
-#define HOLDING_UID_UNKNOWN UINT32_MAX
+constexpr uint32_t HOLDING_UID_UNKNOWN = UINT32_MAX;
 
 struct holding_limits {
 	uint64_t max;

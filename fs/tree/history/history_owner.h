@@ -35,7 +35,7 @@
 
 #include "fs/tree/history/history.h"
 
-#define HISTORY_NO_OWNER LEDGER_OTHERS
+constexpr uint32_t HISTORY_NO_OWNER = LEDGER_OTHERS;
 
 /* Return the owner of the versions of an inode. attr needs ino, mode and uid. */
 uint32_t history_owner_of(const struct fs_attr *attr);

@@ -49,7 +49,7 @@ enum history_table {
 };
 
 enum { HISTORY_TABLE_BYTES = 2, HISTORY_REVISION_COST = 64 };
-#define HISTORY_UNKNOWN_S INT64_MAX
+constexpr int64_t HISTORY_UNKNOWN_S = INT64_MAX;
 
 struct history_summary {
 	uint64_t days;

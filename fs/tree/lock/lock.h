@@ -40,7 +40,7 @@
 #include "base/limits.h"
 #include "kv/store/batch.h"
 
-#define FS_LOCK_END ((uint64_t)INT64_MAX) /* the last byte of any file */
+constexpr uint64_t FS_LOCK_END = INT64_MAX; /* the last byte of any file */
 
 /* A grant defeats only the part of a dormant lock that conflicts with it, and the
  * rest can come back. */

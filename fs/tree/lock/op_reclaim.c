@@ -17,7 +17,7 @@
 static_assert((int)FS_RECLAIM_OWNERS_MAX >= (int)LIMIT_LOCKS,
 	      "one operation can name all locks of a user");
 
-#define WAIVER (1ULL << 63)
+constexpr uint64_t WAIVER = 1ULL << 63;
 
 struct reclaim {
 	struct change *c;

@@ -89,7 +89,7 @@ void acl_set_mode(struct buffer *acl, uint32_t mode)
 
 /* Both lists together; the work grows with the fourth power of this. */
 enum { COMPARED_ENTRIES_MAX = 32 };
-#define NO_ID UINT32_MAX
+constexpr uint32_t NO_ID = UINT32_MAX;
 
 struct ids {
 	size_t count;

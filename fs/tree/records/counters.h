@@ -10,7 +10,7 @@
 
 #include "fs/tree/tree.h"
 
-#define COUNTERS_ALL UINT64_MAX
+constexpr uint64_t COUNTERS_ALL = UINT64_MAX;
 
 struct counters {
 	uint64_t next;		 /* the next inode number or chunk id */

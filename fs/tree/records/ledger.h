@@ -13,7 +13,7 @@
 
 #include "fs/tree/tree.h"
 
-#define LEDGER_OTHERS FS_UID_UNKNOWN
+constexpr uint32_t LEDGER_OTHERS = FS_UID_UNKNOWN;
 
 enum ledger_kind {
 	LEDGER_LOCKS = 'l',	    /* lock_limits.h */

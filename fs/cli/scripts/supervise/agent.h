@@ -16,7 +16,7 @@
 
 #include "base/check.h"
 
-#define AGENT_NEVER UINT64_MAX
+constexpr uint64_t AGENT_NEVER = UINT64_MAX;
 
 struct agent;
 struct supervision;

@@ -12,7 +12,7 @@
 #include "tests/lib/models/treemodel.h"
 
 /* Chunks end at 8 MiB. */
-#define FILE_BYTES (12ULL << 20)
+constexpr uint64_t FILE_BYTES = 12ULL << 20;
 
 /* Counts how often each errno has occurred. */
 static unsigned seen[256];

@@ -38,7 +38,7 @@ enum {
 	INOS = 150, /* those below it are examined */
 	LEVEL = FS_LEVEL_HARD_MOUNTS,
 };
-#define SECOND_NS 1000000000ULL
+constexpr uint64_t SECOND_NS = 1000000000;
 
 static struct kv_machine machine;
 static struct store *store;

@@ -10,7 +10,7 @@
 
 #include "tests/unit/kv/apply/apply_fixture.h"
 
-#define DAY_NS (86400ULL * SECOND_NS)
+constexpr uint64_t DAY_NS = 86400ULL * SECOND_NS;
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 enum { OTHER_NODE = 78 };

@@ -10,7 +10,7 @@
 
 #include "raft/node/stamper.h"
 
-#define SECOND 1000000000ULL
+constexpr uint64_t SECOND = 1000000000;
 
 static struct stamper stamper;
 

@@ -14,7 +14,7 @@
 #include "fs/mount/cache/dentry_cache.h"
 #include "fs/tree/cache_key.h"
 
-#define SLEEPS UINT64_MAX
+constexpr uint64_t SLEEPS = UINT64_MAX;
 
 enum { DIR_INO = 5, OTHER_INO = 6, SINCE = 10, CHANGE = 11 };
 

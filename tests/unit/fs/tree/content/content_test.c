@@ -12,7 +12,7 @@
 #include "fs/tree/content/block.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-#define MIB (1ULL << 20)
+constexpr uint64_t MIB = 1ULL << 20;
 
 static void a_line_overwritten_costs_one_get_and_one_put(void **state)
 {

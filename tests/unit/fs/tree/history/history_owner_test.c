@@ -19,7 +19,7 @@
 #include "tests/lib/models/treegen.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
-#define MINUTE_NS 60000000000ULL
+constexpr uint64_t MINUTE_NS = 60000000000;
 enum { ROOT = 0, GREEDY = 1000, LIMIT = 100000 };
 
 static void set_capacity(struct tree_fixture *k,

@@ -20,8 +20,8 @@
 #include "tests/lib/models/treegen.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-#define SECOND_NS 1000000000ULL
-#define DAY_NS (86400 * SECOND_NS)
+constexpr uint64_t SECOND_NS = 1000000000;
+constexpr uint64_t DAY_NS = 86400 * SECOND_NS;
 enum { MIB = 1 << 20 };
 
 static struct tree_fixture fixture;

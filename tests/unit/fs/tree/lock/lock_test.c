@@ -15,7 +15,7 @@
 #include "fs/tree/lock/lock.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-#define SECOND 1000000000ULL
+constexpr uint64_t SECOND = 1000000000;
 #define READ FS_SHARED
 #define WRITE FS_EXCLUSIVE
 

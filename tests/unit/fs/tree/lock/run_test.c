@@ -15,8 +15,8 @@
 #include "fs/tree/records/key.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-#define SECOND 1000000000ULL
-#define YEAR (365ULL * 86400 * SECOND)
+constexpr uint64_t SECOND = 1000000000;
+constexpr uint64_t YEAR = 365ULL * 86400 * SECOND;
 #define OK(call) assert_int_equal(call, 0)
 
 enum { HANDLE = 7, DELAY_MS = 8000 };

@@ -17,9 +17,9 @@
 #include "tests/lib/models/treegen.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-#define MIB (1ULL << 20)
-#define BLOCK ((uint64_t)LIMIT_BLOCK_BYTES)
-#define CHUNK ((uint64_t)CHUNK_BYTES)
+constexpr uint64_t MIB = 1ULL << 20;
+constexpr uint64_t BLOCK = LIMIT_BLOCK_BYTES;
+constexpr uint64_t CHUNK = CHUNK_BYTES;
 
 static struct tree_fixture k;
 static uint64_t file; /* empty at the start of each test */

@@ -16,7 +16,7 @@
 #include "fs/tree/records/ledger.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-#define MINUTE_NS 60000000000ULL
+constexpr uint64_t MINUTE_NS = 60000000000;
 enum { SESSION = 40, OTHER_SESSION = 41 };
 
 static struct tree_fixture k;

@@ -19,8 +19,8 @@
 #include "kv/apply/record.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-#define MIB (1ULL << 20)
-#define SECOND 1000000000ULL
+constexpr uint64_t MIB = 1ULL << 20;
+constexpr uint64_t SECOND = 1000000000;
 
 /* A fake leader that answers the queries of gc() and records its proposals. */
 struct leader {

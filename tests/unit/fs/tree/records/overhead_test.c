@@ -12,7 +12,7 @@
 #include "fs/tree/records/counters.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
-#define MIB (1ULL << 20)
+constexpr uint64_t MIB = 1ULL << 20;
 
 static void given_level_5(struct tree_fixture *k)
 {

@@ -20,7 +20,7 @@
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 enum { AHEAD = 1000 }; /* entries that the snapshot is ahead */
-#define LARGE_BYTES (64ULL << 30)
+constexpr uint64_t LARGE_BYTES = 64ULL << 30;
 
 /* A connection on which the test sends a snapshot. */
 struct talk {
