@@ -3,8 +3,8 @@
 # links.sh BUILD - prints a word PROGRAM:OBJECT, which is a rule for make, for each
 # object of the tests that a program of the tests needs.
 #
-# A program is a source with main(), or a target of the fuzzer. A source that includes
-# a header NAME.h of the tests, directly or not, needs the NAME.c beside it, each
+# A program is a unit test, a source with main(), or a target of the fuzzer. A source that
+# includes a header NAME.h of the tests, directly or not, needs the NAME.c beside it, each
 # NAME_*.c there that is no program and has no header of its own, and what those need.
 # So a fake replaces a part of the product in the programs that include its header.
 set -u
@@ -22,7 +22,9 @@ function visit(program, file,	i, count, next_file) {
 		visit(program, next_file[i])
 }
 FNR == 1 { files[FILENAME] }
-/^int (main|LLVMFuzzerTestOneInput)\(/ { programs[substr(FILENAME, 1, length(FILENAME) - 2)] }
+/^int (main|LLVMFuzzerTestOneInput)\(/ || (FNR == 1 && FILENAME ~ /_test\.c$/) {
+	programs[substr(FILENAME, 1, length(FILENAME) - 2)]
+}
 /^#include "tests\// { split($0, word, "\""); needs[FILENAME] = needs[FILENAME] " " word[2] }
 END {
 	for (file in files) {

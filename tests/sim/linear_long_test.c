@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Long histories are decided within the checker's bounds, and one wrong line in
  * them is found. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "raft/random.h"
+#include "tests/lib/unit.h"
 #include "tests/sim/linear.h"
 
 /* Several clients use one correct file. Each operation takes effect at a
@@ -118,7 +115,7 @@ static size_t some_read(const struct history *h, uint64_t *seed)
 	return at;
 }
 
-static void long_histories_are_decided(void **)
+TEST(long_histories_are_decided)
 {
 	static struct history h;
 	uint64_t seed = 7;
@@ -138,7 +135,7 @@ static void long_histories_are_decided(void **)
 
 /* One read gets the value of a much earlier read, or one that was never
  * written. */
-static void one_wrong_line_in_a_long_history_is_found(void **)
+TEST(one_wrong_line_in_a_long_history_is_found)
 {
 	static struct history h;
 	uint64_t seed = 8;
@@ -158,15 +155,4 @@ static void one_wrong_line_in_a_long_history_is_found(void **)
 		undecided += v == LINEAR_UNDECIDED;
 	}
 	assert_in_range(undecided, 0, 4);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(long_histories_are_decided),
-		cmocka_unit_test(one_wrong_line_in_a_long_history_is_found),
-	};
-
-	return cmocka_run_group_tests_name("sim/linear_long", tests, nullptr,
-					   nullptr);
 }

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an order is accepted only if each step agrees with real time and
  * with the model. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
+#include "tests/lib/unit.h"
 #include "tests/sim/linear.h"
 
 #define OP(what, content, from, until, at, ...)                                \
@@ -25,7 +22,7 @@
 	linear_holds((const struct linear_op[]){__VA_ARGS__},                  \
 		     COUNT_OF(((const struct linear_op[]){__VA_ARGS__})))
 
-static void the_log_order_explains_the_observed_results(void **)
+TEST(the_log_order_explains_the_observed_results)
 {
 	assert_true(HOLDS(OP(READ, "a\n", 4, 6, 1, ), OP(SET, "a\n", 1, 9, 1, ),
 			  OP(SET, "b\n", 5, 8, 4, ), OP(READ, "b\n", 7, 9, 7, ),
@@ -35,7 +32,7 @@ static void the_log_order_explains_the_observed_results(void **)
 			   OP(READ, "a\n", 7, 9, 7, )));
 }
 
-static void an_operation_that_never_applied_has_no_position(void **)
+TEST(an_operation_that_never_applied_has_no_position)
 {
 	assert_true(HOLDS(OP(SET, "a\n", 1, 2, 1, ),
 			  OP(SET, "b\n", 3, LINEAR_NEVER, 0, UNKNOWN),
@@ -47,7 +44,7 @@ static void an_operation_that_never_applied_has_no_position(void **)
 			   OP(READ, "a\n", 5, 6, 1, )));
 }
 
-static void an_order_against_time_does_not_hold(void **)
+TEST(an_order_against_time_does_not_hold)
 {
 	assert_false(HOLDS(OP(SET, "a\n", 3, 4, 1, ), OP(SET, "b\n", 1, 2, 2, ),
 			   OP(READ, "b\n", 5, 6, 2, )));
@@ -59,7 +56,7 @@ static void an_order_against_time_does_not_hold(void **)
 			  OP(READ, "b\n", 3, 4, 2, )));
 }
 
-static void an_order_against_the_model_does_not_hold(void **)
+TEST(an_order_against_the_model_does_not_hold)
 {
 	assert_false(
 		HOLDS(OP(SET, "a\n", 1, 2, 1, ), OP(READ, "b\n", 3, 4, 1, )));
@@ -69,18 +66,4 @@ static void an_order_against_the_model_does_not_hold(void **)
 	assert_true(HOLDS(
 		OP(READ, "", 1, 2, 1, MISSING), OP(CREATE, "", 3, 4, 2, ),
 		OP(APPEND, "a\n", 5, 6, 3, ), OP(READ, "a\n", 7, 8, 3, )));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_log_order_explains_the_observed_results),
-		cmocka_unit_test(
-			an_operation_that_never_applied_has_no_position),
-		cmocka_unit_test(an_order_against_time_does_not_hold),
-		cmocka_unit_test(an_order_against_the_model_does_not_hold),
-	};
-
-	return cmocka_run_group_tests_name("sim/linear_order", tests, nullptr,
-					   nullptr);
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the checker rejects exactly the histories that are not
  * linearizable. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "raft/random.h"
+#include "tests/lib/unit.h"
 #include "tests/sim/linear.h"
 
 /* One operation of a history: its kind, name and content, and the times of its
@@ -90,7 +87,7 @@ verdict(const struct line *lines, size_t count, struct linear_report *report)
 
 /* --- Legal ---------------------------------------------------------------- */
 
-static void one_after_the_other_is_legal(void **)
+TEST(one_after_the_other_is_legal)
 {
 	LEGAL(READ(0, nullptr, 1, 2, MISSING), SET(0, "a", 3, 4),
 	      READ(0, "a", 5, 6), APPEND(0, "b", 7, 8), READ(0, "ab", 9, 10),
@@ -98,7 +95,7 @@ static void one_after_the_other_is_legal(void **)
 	      CREATE(0, "", 15, 16), READ(0, "", 17, 18));
 }
 
-static void a_read_beside_a_write_sees_either(void **)
+TEST(a_read_beside_a_write_sees_either)
 {
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 9), READ(0, "a", 4, 5),
 	      READ(0, "b", 6, 7), READ(0, "b", 10, 11));
@@ -106,13 +103,13 @@ static void a_read_beside_a_write_sees_either(void **)
 }
 
 /* The first to return need not be the first to take effect. */
-static void writes_side_by_side_take_any_order(void **)
+TEST(writes_side_by_side_take_any_order)
 {
 	LEGAL(SET(0, "a", 1, 9), SET(0, "b", 1, 3), SET(0, "c", 1, 5),
 	      READ(0, "b", 6, 8), READ(0, "a", 7, 9));
 }
 
-static void an_unknown_write_shows_late_or_never(void **)
+TEST(an_unknown_write_shows_late_or_never)
 {
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 0), READ(0, "a", 4, 5),
 	      READ(0, "a", 6, 7), READ(0, "b", 8, 9));
@@ -122,7 +119,7 @@ static void an_unknown_write_shows_late_or_never(void **)
 	      READ(0, "c", 6, 7), READ(0, "b", 8, 9));
 }
 
-static void an_unknown_change_explains_a_refusal(void **)
+TEST(an_unknown_change_explains_a_refusal)
 {
 	LEGAL(SET(0, "a", 1, 0), CREATE(0, "", 2, 3, EXISTS),
 	      READ(0, "a", 4, 5));
@@ -133,20 +130,20 @@ static void an_unknown_change_explains_a_refusal(void **)
 }
 
 /* Two appends have an unknown outcome, and the second becomes visible first. */
-static void unknown_appends_show_in_any_order(void **)
+TEST(unknown_appends_show_in_any_order)
 {
 	LEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 0), APPEND(0, "y", 4, 0),
 	      APPEND(0, "z", 5, 6), READ(0, "z", 7, 8), READ(0, "zy", 9, 10),
 	      READ(0, "zyx", 11, 12));
 }
 
-static void an_append_to_what_is_gone_has_no_effect(void **)
+TEST(an_append_to_what_is_gone_has_no_effect)
 {
 	LEGAL(SET(0, "a", 1, 2), APPEND(0, "b", 3, 0), REMOVE(0, nullptr, 4, 5),
 	      READ(0, nullptr, 6, 7, MISSING), APPEND(0, "c", 8, 9, MISSING));
 }
 
-static void a_file_moves_between_names(void **)
+TEST(a_file_moves_between_names)
 {
 	LEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 4, .to = 1),
 	      READ(0, nullptr, 5, 6, MISSING), READ(1, "a", 5, 6),
@@ -159,13 +156,13 @@ static void a_file_moves_between_names(void **)
 
 /* Both names seem missing: one is read before the rename, the other after
  * it. */
-static void a_move_hides_from_two_reads(void **)
+TEST(a_move_hides_from_two_reads)
 {
 	LEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 9, .to = 1),
 	      READ(1, nullptr, 4, 5, MISSING), READ(0, nullptr, 6, 7, MISSING));
 }
 
-static void equal_times_are_concurrent(void **)
+TEST(equal_times_are_concurrent)
 {
 	LEGAL(SET(0, "a", 1, 2), SET(0, "b", 2, 3), READ(0, "a", 3, 4));
 	LEGAL(READ(0, "a", 2, 2), SET(0, "a", 2, 2));
@@ -173,7 +170,7 @@ static void equal_times_are_concurrent(void **)
 
 /* --- Planted violations --------------------------------------------------- */
 
-static void a_stale_read_is_found(void **)
+TEST(a_stale_read_is_found)
 {
 	ILLEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 4), READ(0, "a", 5, 6));
 	ILLEGAL(SET(0, "a", 1, 2), READ(0, nullptr, 3, 4, MISSING));
@@ -181,7 +178,7 @@ static void a_stale_read_is_found(void **)
 		READ(0, "a", 5, 6));
 }
 
-static void readers_do_not_go_back(void **)
+TEST(readers_do_not_go_back)
 {
 	ILLEGAL(SET(0, "a", 1, 2), SET(0, "b", 3, 9), READ(0, "b", 4, 5),
 		READ(0, "a", 6, 7));
@@ -189,7 +186,7 @@ static void readers_do_not_go_back(void **)
 		READ(0, "a", 6, 7));
 }
 
-static void readers_agree_on_one_order(void **)
+TEST(readers_agree_on_one_order)
 {
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 9), APPEND(0, "y", 3, 9),
 		READ(0, "x", 4, 8), READ(0, "y", 4, 8), READ(0, "xy", 10, 11));
@@ -197,7 +194,7 @@ static void readers_agree_on_one_order(void **)
 		READ(0, "b", 4, 5), READ(0, "a", 6, 7));
 }
 
-static void a_lost_write_is_found(void **)
+TEST(a_lost_write_is_found)
 {
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 4), APPEND(0, "y", 5, 6),
 		READ(0, "y", 7, 8));
@@ -205,7 +202,7 @@ static void a_lost_write_is_found(void **)
 		READ(0, "ac", 7, 8));
 }
 
-static void a_double_apply_is_found(void **)
+TEST(a_double_apply_is_found)
 {
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 0), READ(0, "xx", 4, 5));
 	ILLEGAL(SET(0, "a", 1, 0), READ(0, "a", 2, 3), SET(0, "b", 4, 5),
@@ -215,7 +212,7 @@ static void a_double_apply_is_found(void **)
 		READ(0, nullptr, 8, 9, MISSING));
 }
 
-static void a_value_from_nowhere_is_found(void **)
+TEST(a_value_from_nowhere_is_found)
 {
 	ILLEGAL(SET(0, "a", 1, 2), READ(0, "b", 3, 4));
 	ILLEGAL(READ(0, "a", 1, 2), SET(0, "a", 3, 4));
@@ -223,13 +220,13 @@ static void a_value_from_nowhere_is_found(void **)
 	ILLEGAL(SET(0, "a", 1, 2), READ(1, "a", 3, 4));
 }
 
-static void lines_stand_in_the_order_of_time(void **)
+TEST(lines_stand_in_the_order_of_time)
 {
 	ILLEGAL(CREATE(0, "", 1, 2), APPEND(0, "x", 3, 4), APPEND(0, "y", 5, 6),
 		READ(0, "yx", 7, 8));
 }
 
-static void a_race_has_one_winner(void **)
+TEST(a_race_has_one_winner)
 {
 	ILLEGAL(CREATE(0, "", 1, 5), CREATE(0, "", 1, 5));
 	ILLEGAL(CREATE(0, "", 1, 2, EXISTS), CREATE(0, "", 3, 4));
@@ -237,7 +234,7 @@ static void a_race_has_one_winner(void **)
 		REMOVE(0, nullptr, 5, 6));
 }
 
-static void a_file_is_in_one_place(void **)
+TEST(a_file_is_in_one_place)
 {
 	ILLEGAL(SET(0, "a", 1, 2), RENAME(0, nullptr, 3, 4, .to = 1),
 		READ(0, "a", 5, 6));
@@ -249,7 +246,7 @@ static void a_file_is_in_one_place(void **)
 	ILLEGAL(SET(0, "a", 1, 2), EXCHANGE(0, nullptr, 3, 4, .to = 1));
 }
 
-static void the_operation_that_fits_nowhere_is_named(void **)
+TEST(the_operation_that_fits_nowhere_is_named)
 {
 	const struct line lines[] = {SET(0, "a", 1, 2), SET(0, "b", 3, 4),
 				     READ(0, "a", 5, 6), READ(0, "b", 7, 8)};
@@ -277,7 +274,7 @@ static size_t GIVEN_A_HARD_ONE(struct linear_op *ops)
 	return count;
 }
 
-static void an_exhausted_step_budget_leaves_a_history_undecided(void **)
+TEST(an_exhausted_step_budget_leaves_a_history_undecided)
 {
 	const struct linear_limits few = {.steps = 1000,
 					  .memory_bytes = 1 << 20};
@@ -288,7 +285,7 @@ static void an_exhausted_step_budget_leaves_a_history_undecided(void **)
 			 LINEAR_UNDECIDED);
 }
 
-static void the_verdict_is_the_same_without_memoization(void **)
+TEST(the_verdict_is_the_same_without_memoization)
 {
 	const struct linear_limits none = {.steps = 1000000};
 	const struct line bad = READ(0, "a", 7, 8);
@@ -498,7 +495,7 @@ static void GIVEN_SMALL(struct small *s, uint64_t *seed)
 	}
 }
 
-static void it_agrees_with_trying_every_order(void **)
+TEST(it_agrees_with_trying_every_order)
 {
 	uint64_t seed = 42;
 	size_t legal = 0;
@@ -514,37 +511,4 @@ static void it_agrees_with_trying_every_order(void **)
 				 expected ? LINEAR_YES : LINEAR_NO);
 	}
 	assert_in_range(legal, 2000, 18000);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(one_after_the_other_is_legal),
-		cmocka_unit_test(a_read_beside_a_write_sees_either),
-		cmocka_unit_test(writes_side_by_side_take_any_order),
-		cmocka_unit_test(an_unknown_write_shows_late_or_never),
-		cmocka_unit_test(an_unknown_change_explains_a_refusal),
-		cmocka_unit_test(unknown_appends_show_in_any_order),
-		cmocka_unit_test(an_append_to_what_is_gone_has_no_effect),
-		cmocka_unit_test(a_file_moves_between_names),
-		cmocka_unit_test(a_move_hides_from_two_reads),
-		cmocka_unit_test(equal_times_are_concurrent),
-		cmocka_unit_test(a_stale_read_is_found),
-		cmocka_unit_test(readers_do_not_go_back),
-		cmocka_unit_test(readers_agree_on_one_order),
-		cmocka_unit_test(a_lost_write_is_found),
-		cmocka_unit_test(a_double_apply_is_found),
-		cmocka_unit_test(a_value_from_nowhere_is_found),
-		cmocka_unit_test(lines_stand_in_the_order_of_time),
-		cmocka_unit_test(a_race_has_one_winner),
-		cmocka_unit_test(a_file_is_in_one_place),
-		cmocka_unit_test(the_operation_that_fits_nowhere_is_named),
-		cmocka_unit_test(
-			an_exhausted_step_budget_leaves_a_history_undecided),
-		cmocka_unit_test(the_verdict_is_the_same_without_memoization),
-		cmocka_unit_test(it_agrees_with_trying_every_order),
-	};
-
-	return cmocka_run_group_tests_name("sim/linear", tests, nullptr,
-					   nullptr);
 }

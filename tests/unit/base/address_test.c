@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: valid names and addresses are accepted, and all others are
  * refused. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/address.h"
 #include "base/status.h"
+#include "tests/lib/unit.h"
 
-static void host_and_port_are_told_apart(void **)
+TEST(host_and_port_are_told_apart)
 {
 	struct address a;
 
@@ -24,7 +21,7 @@ static void host_and_port_are_told_apart(void **)
 	assert_string_equal(a.port, "1");
 }
 
-static void bad_addresses_are_refused(void **)
+TEST(bad_addresses_are_refused)
 {
 	static const char *const bad[] = {
 		"",	   "n1",       ":7001",
@@ -40,7 +37,7 @@ static void bad_addresses_are_refused(void **)
 	}
 }
 
-static void names_are_words(void **)
+TEST(names_are_words)
 {
 	assert_true(name_valid("n1"));
 	assert_true(name_valid("rack-2_b.left"));
@@ -53,7 +50,7 @@ static void names_are_words(void **)
 				"012345678901234567890123"));
 }
 
-static void only_a_literal_loopback_host_counts_as_loopback(void **)
+TEST(only_a_literal_loopback_host_counts_as_loopback)
 {
 	static const char *const own[] = {"127.0.0.1:1", "127.200.3.4:7",
 					  "[::1]:7", "localhost:7"};
@@ -70,7 +67,7 @@ static void only_a_literal_loopback_host_counts_as_loopback(void **)
 	}
 }
 
-static void a_wildcard_is_no_address_to_call(void **)
+TEST(a_wildcard_is_no_address_to_call)
 {
 	static const char *const one[] = {"127.0.0.1:1", "10.0.0.1:7",
 					  "n1:7",	 "[fe80::1]:7",
@@ -87,7 +84,7 @@ static void a_wildcard_is_no_address_to_call(void **)
 	}
 }
 
-static void addresses_are_checked(void **)
+TEST(addresses_are_checked)
 {
 	assert_true(address_valid("host:1"));
 	assert_true(address_valid("[fe80::1]:65535"));
@@ -101,20 +98,4 @@ static void addresses_are_checked(void **)
 	assert_true(address_is_loopback("[::1]:7"));
 	assert_false(address_is_loopback("0.0.0.0:7"));
 	assert_false(address_is_loopback("127.host:7"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(addresses_are_checked),
-		cmocka_unit_test(host_and_port_are_told_apart),
-		cmocka_unit_test(bad_addresses_are_refused),
-		cmocka_unit_test(names_are_words),
-		cmocka_unit_test(
-			only_a_literal_loopback_host_counts_as_loopback),
-		cmocka_unit_test(a_wildcard_is_no_address_to_call),
-	};
-
-	return cmocka_run_group_tests_name("base/address", tests, nullptr,
-					   nullptr);
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: slices compare as bytes do, integers keep their order in keys, and
  * buffers grow without losing what they hold. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/status.h"
+#include "tests/lib/unit.h"
 
-static void a_prefix_sorts_before_the_longer_slice(void **)
+TEST(a_prefix_sorts_before_the_longer_slice)
 {
 	assert_true(bytes_compare(bytes_of_text("ab"), bytes_of_text("abc")) <
 		    0);
@@ -23,13 +20,13 @@ static void a_prefix_sorts_before_the_longer_slice(void **)
 		bytes_compare(bytes_of(nullptr, 0), bytes_of(nullptr, 0)), 0);
 }
 
-static void high_bytes_sort_above_low_ones(void **)
+TEST(high_bytes_sort_above_low_ones)
 {
 	assert_true(bytes_compare(bytes_of("\xff", 1), bytes_of("\x01", 1)) >
 		    0);
 }
 
-static void big_endian_integers_sort_as_their_bytes(void **)
+TEST(big_endian_integers_sort_as_their_bytes)
 {
 	uint8_t low[8];
 	uint8_t high[8];
@@ -41,7 +38,7 @@ static void big_endian_integers_sort_as_their_bytes(void **)
 	assert_true(get_be64(high) == 0x0000000100000000ULL);
 }
 
-static void little_endian_integers_round_trip(void **)
+TEST(little_endian_integers_round_trip)
 {
 	uint8_t at[8];
 
@@ -56,7 +53,7 @@ static void little_endian_integers_round_trip(void **)
 	assert_true(get_le64(at) == 0xfedcba9876543210ULL);
 }
 
-static void a_buffer_keeps_its_bytes_while_it_grows(void **)
+TEST(a_buffer_keeps_its_bytes_while_it_grows)
 {
 	struct buffer b = {};
 
@@ -71,7 +68,7 @@ static void a_buffer_keeps_its_bytes_while_it_grows(void **)
 	assert_null(b.data);
 }
 
-static void a_reset_buffer_is_empty_and_reusable(void **)
+TEST(a_reset_buffer_is_empty_and_reusable)
 {
 	struct buffer b = {};
 
@@ -81,18 +78,4 @@ static void a_reset_buffer_is_empty_and_reusable(void **)
 
 	assert_true(bytes_equal(buffer_bytes(&b), bytes_of_text("new")));
 	buffer_deinit(&b);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_prefix_sorts_before_the_longer_slice),
-		cmocka_unit_test(high_bytes_sort_above_low_ones),
-		cmocka_unit_test(big_endian_integers_sort_as_their_bytes),
-		cmocka_unit_test(little_endian_integers_round_trip),
-		cmocka_unit_test(a_buffer_keeps_its_bytes_while_it_grows),
-		cmocka_unit_test(a_reset_buffer_is_empty_and_reusable),
-	};
-	return cmocka_run_group_tests_name("base/bytes", tests, nullptr,
-					   nullptr);
 }

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a directory is moved or removed as a whole. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "tests/lib/unit.h"
 
 static char home[64];
 
@@ -63,7 +60,9 @@ static void GIVEN_FULL_DIRECTORY(void)
 	assert_int_equal(symlink(home, at("a/link")), 0);
 }
 
-static void a_new_directory_is_private(void **)
+#define DIRECTORY_TEST(name) TEST_WITH(name, setup, teardown)
+
+DIRECTORY_TEST(a_new_directory_is_private)
 {
 	struct stat s;
 
@@ -74,7 +73,7 @@ static void a_new_directory_is_private(void **)
 	assert_int_equal(directory_make(at("no/a")), STATUS_NOT_FOUND);
 }
 
-static void a_directory_moves_whole(void **)
+DIRECTORY_TEST(a_directory_moves_whole)
 {
 	GIVEN_FULL_DIRECTORY();
 	assert_int_equal(directory_move(at("a"), at("b")), 0);
@@ -87,7 +86,7 @@ static void a_directory_moves_whole(void **)
 	assert_int_equal(directory_move(at("a"), at("d")), STATUS_NOT_FOUND);
 }
 
-static void a_removed_directory_is_gone_and_nothing_else(void **)
+DIRECTORY_TEST(a_removed_directory_is_gone_and_nothing_else)
 {
 	GIVEN_FULL_DIRECTORY();
 	assert_int_equal(directory_remove(at("a")), 0);
@@ -97,7 +96,7 @@ static void a_removed_directory_is_gone_and_nothing_else(void **)
 	assert_int_equal(directory_remove(at("a")), 0);
 }
 
-static void a_removal_cut_short_is_finished_by_the_next(void **)
+DIRECTORY_TEST(a_removal_cut_short_is_finished_by_the_next)
 {
 	GIVEN_FULL_DIRECTORY();
 	assert_int_equal(rename(at("a"), at("a.gone")), 0);
@@ -113,7 +112,7 @@ static int visit(void *context, const char *name)
 	return 0;
 }
 
-static void a_list_has_every_name_once(void **)
+DIRECTORY_TEST(a_list_has_every_name_once)
 {
 	char names[64] = "";
 
@@ -135,7 +134,7 @@ static int remove_one(void *context, const char *name)
 	return *calls == 1 ? directory_remove(at(name)) : STATUS_BUSY;
 }
 
-static void what_is_listed_may_be_removed_meanwhile(void **)
+DIRECTORY_TEST(what_is_listed_may_be_removed_meanwhile)
 {
 	unsigned calls = 0;
 	char names[64] = "";
@@ -151,7 +150,7 @@ static void what_is_listed_may_be_removed_meanwhile(void **)
 	assert_int_equal(strlen(names), 2);
 }
 
-static void space_is_what_the_disk_has(void **)
+DIRECTORY_TEST(space_is_what_the_disk_has)
 {
 	uint64_t unused = 0;
 	uint64_t total = 0;
@@ -160,23 +159,4 @@ static void space_is_what_the_disk_has(void **)
 	assert_true(unused > 0 && unused <= total);
 	assert_int_equal(directory_space(at("no"), &unused, &total),
 			 STATUS_NOT_FOUND);
-}
-
-#define DIRECTORY_TEST(name)                                                   \
-	cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		DIRECTORY_TEST(a_new_directory_is_private),
-		DIRECTORY_TEST(a_directory_moves_whole),
-		DIRECTORY_TEST(a_removed_directory_is_gone_and_nothing_else),
-		DIRECTORY_TEST(a_removal_cut_short_is_finished_by_the_next),
-		DIRECTORY_TEST(a_list_has_every_name_once),
-		DIRECTORY_TEST(what_is_listed_may_be_removed_meanwhile),
-		DIRECTORY_TEST(space_is_what_the_disk_has),
-	};
-
-	return cmocka_run_group_tests_name("base/directory", tests, nullptr,
-					   nullptr);
 }

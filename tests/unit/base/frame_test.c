@@ -2,16 +2,13 @@
 /* Promise: a frame is accepted only if it is complete, intact, in sequence and
  * within the size limit. The receiver knows the size before it waits for the
  * data. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/frame.h"
 #include "base/limits.h"
 #include "base/status.h"
+#include "tests/lib/unit.h"
 
 static void GIVEN_FRAME(struct buffer *out, uint8_t kind, const char *body,
 			uint64_t number)
@@ -22,7 +19,7 @@ static void GIVEN_FRAME(struct buffer *out, uint8_t kind, const char *body,
 	frame_seal(out, start, kind, number);
 }
 
-static void a_frame_comes_back_as_it_was(void **)
+TEST(a_frame_comes_back_as_it_was)
 {
 	struct buffer b = {};
 	struct frame frame;
@@ -42,7 +39,7 @@ static void a_frame_comes_back_as_it_was(void **)
 	buffer_deinit(&b);
 }
 
-static void half_a_frame_says_how_much_it_needs(void **)
+TEST(half_a_frame_says_how_much_it_needs)
 {
 	struct buffer b = {};
 	struct frame frame;
@@ -61,7 +58,7 @@ static void half_a_frame_says_how_much_it_needs(void **)
 	buffer_deinit(&b);
 }
 
-static void every_flipped_bit_is_noticed(void **)
+TEST(every_flipped_bit_is_noticed)
 {
 	struct buffer b = {};
 	struct frame frame;
@@ -79,7 +76,7 @@ static void every_flipped_bit_is_noticed(void **)
 	buffer_deinit(&b);
 }
 
-static void a_replayed_frame_does_not_check(void **)
+TEST(a_replayed_frame_does_not_check)
 {
 	struct buffer b = {};
 	struct frame frame;
@@ -92,7 +89,7 @@ static void a_replayed_frame_does_not_check(void **)
 	buffer_deinit(&b);
 }
 
-static void an_oversized_length_is_refused_from_the_header_alone(void **)
+TEST(an_oversized_length_is_refused_from_the_header_alone)
 {
 	uint8_t header[FRAME_HEADER_BYTES] = {};
 	struct frame frame;
@@ -106,7 +103,7 @@ static void an_oversized_length_is_refused_from_the_header_alone(void **)
 			 STATUS_MALFORMED);
 }
 
-static void an_empty_body_is_refused(void **)
+TEST(an_empty_body_is_refused)
 {
 	uint8_t header[FRAME_HEADER_BYTES] = {};
 	struct frame frame;
@@ -119,7 +116,7 @@ static void an_empty_body_is_refused(void **)
 			 STATUS_MALFORMED);
 }
 
-static void another_protocol_version_is_told_apart(void **)
+TEST(another_protocol_version_is_told_apart)
 {
 	struct buffer b = {};
 	struct frame frame;
@@ -131,20 +128,4 @@ static void another_protocol_version_is_told_apart(void **)
 	assert_int_equal(frame_parse(buffer_bytes(&b), 0, &frame, &used),
 			 STATUS_VERSION);
 	buffer_deinit(&b);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_frame_comes_back_as_it_was),
-		cmocka_unit_test(half_a_frame_says_how_much_it_needs),
-		cmocka_unit_test(every_flipped_bit_is_noticed),
-		cmocka_unit_test(a_replayed_frame_does_not_check),
-		cmocka_unit_test(
-			an_oversized_length_is_refused_from_the_header_alone),
-		cmocka_unit_test(an_empty_body_is_refused),
-		cmocka_unit_test(another_protocol_version_is_told_apart),
-	};
-	return cmocka_run_group_tests_name("base/frame", tests, nullptr,
-					   nullptr);
 }

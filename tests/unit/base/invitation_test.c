@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an invitation is found in whatever was pasted with it, and a damaged one is
  * not. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/invitation.h"
+#include "tests/lib/unit.h"
 
 #define WORD "n2-000102030405060708090a0b0c0d0eff@[fd00::1]:7000"
 
-static void pasted_invitation_is_found(void **)
+TEST(pasted_invitation_is_found)
 {
 	static const char *const texts[] = {
 		WORD,
@@ -34,7 +31,7 @@ static void pasted_invitation_is_found(void **)
 	}
 }
 
-static void damaged_invitation_is_not_found(void **)
+TEST(damaged_invitation_is_not_found)
 {
 	static const char *const texts[] = {
 		"",
@@ -49,14 +46,4 @@ static void damaged_invitation_is_not_found(void **)
 
 		assert_int_not_equal(invitation_find(texts[i], &found), 0);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(pasted_invitation_is_found),
-		cmocka_unit_test(damaged_invitation_is_not_found),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

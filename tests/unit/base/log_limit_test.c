@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a kind of line that a user can cause is logged only a few times in each
  * period, and does not silence other kinds. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/log_limit.h"
+#include "tests/lib/unit.h"
 
-static void a_flood_is_cut_until_the_next_period(void **)
+TEST(a_flood_is_cut_until_the_next_period)
 {
 	struct log_limit flood = {}, other = {};
 	unsigned count = 0;
@@ -22,13 +19,4 @@ static void a_flood_is_cut_until_the_next_period(void **)
 	assert_int_equal(count, 10);
 	assert_true(log_limit_warn(&other, 599999, "other"));
 	assert_true(log_limit_warn(&flood, 600000, "flood"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_flood_is_cut_until_the_next_period),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

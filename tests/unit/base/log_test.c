@@ -3,9 +3,7 @@
  * never exceeds its size limit, and only its owner has access. No name in a
  * message can forge a line or steer a terminal. */
 #include <fcntl.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,12 +11,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "tests/lib/unit.h"
 
 struct fixture {
 	char path[32];
@@ -117,7 +114,9 @@ static void log_more_than_fits_twice(void)
 	log_info("the last");
 }
 
-static void lines_are_appended_for_the_owner_alone(void **state)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(lines_are_appended_for_the_owner_alone)
 {
 	struct fixture *h = *state;
 	struct buffer text = {};
@@ -146,7 +145,7 @@ static void log_before_and_after(struct fixture *h)
 }
 
 /* As after the daemon has executed itself again. */
-static void an_inherited_file_gets_each_early_line_once(void **state)
+FIXTURE_TEST(an_inherited_file_gets_each_early_line_once)
 {
 	struct fixture *h = *state;
 	struct buffer text = {};
@@ -173,7 +172,7 @@ static void an_inherited_file_gets_each_early_line_once(void **state)
 	buffer_deinit(&text);
 }
 
-static void lines_logged_before_the_open_come_first(void **state)
+FIXTURE_TEST(lines_logged_before_the_open_come_first)
 {
 	struct fixture *h = *state;
 	struct buffer text = {};
@@ -195,7 +194,7 @@ static void lines_logged_before_the_open_come_first(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_fatal_message_reaches_the_file(void **state)
+FIXTURE_TEST(a_fatal_message_reaches_the_file)
 {
 	struct fixture *h = *state;
 	struct buffer text = {};
@@ -220,7 +219,7 @@ static void log_odd_names(void)
 	log_info("%s", newlines);
 }
 
-static void names_in_messages_are_escaped(void **state)
+FIXTURE_TEST(names_in_messages_are_escaped)
 {
 	struct fixture *h = *state;
 	struct buffer text = {};
@@ -242,7 +241,7 @@ static void names_in_messages_are_escaped(void **state)
 	buffer_deinit(&text);
 }
 
-static void a_full_file_is_rotated(void **state)
+FIXTURE_TEST(a_full_file_is_rotated)
 {
 	struct fixture *h = *state;
 	struct buffer text = {};
@@ -258,7 +257,7 @@ static void a_full_file_is_rotated(void **state)
 	buffer_deinit(&text);
 }
 
-static void disk_space_is_reserved_for_the_file(void **state)
+FIXTURE_TEST(disk_space_is_reserved_for_the_file)
 {
 	struct fixture *h = *state;
 	int fd = openat(h->directory, "raftfs.log", O_WRONLY | O_CREAT, 0600);
@@ -274,20 +273,4 @@ static void disk_space_is_reserved_for_the_file(void **state)
 	st = stat_of(h, "raftfs.log");
 	assert_true(st.st_blocks * 512 >= LIMIT_LOG_FILE_BYTES);
 	assert_true(st.st_size < 1024);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-	const struct CMUnitTest tests[] = {
-		TEST(an_inherited_file_gets_each_early_line_once),
-		TEST(lines_are_appended_for_the_owner_alone),
-		TEST(lines_logged_before_the_open_come_first),
-		TEST(a_fatal_message_reaches_the_file),
-		TEST(names_in_messages_are_escaped),
-		TEST(a_full_file_is_rotated),
-		TEST(disk_space_is_reserved_for_the_file),
-	};
-
-	return cmocka_run_group_tests_name("base/log", tests, nullptr, nullptr);
 }

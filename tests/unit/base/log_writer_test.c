@@ -2,9 +2,7 @@
 /* Promise: a thread that logs never waits for the reader of the log. When the
  * reader resumes, a message marks the place where lines were lost. */
 #include <sched.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,11 +13,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "base/log_writer.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 enum {
 	BURST = 20000, /* lines; more than the queue and any socket hold */
@@ -125,7 +122,7 @@ static int log_to_a_hanging_system_log(void)
 	return 0;
 }
 
-static void a_system_log_that_hangs_holds_up_nobody(void **)
+TEST(a_system_log_that_hangs_holds_up_nobody)
 {
 	run(log_to_a_hanging_system_log);
 }
@@ -155,7 +152,7 @@ static int log_to_a_full_pipe(void)
 	return 0;
 }
 
-static void a_pipe_that_nobody_reads_holds_up_nobody(void **)
+TEST(a_pipe_that_nobody_reads_holds_up_nobody)
 {
 	run(log_to_a_full_pipe);
 }
@@ -172,20 +169,7 @@ static int die_with_a_full_pipe(void)
 	exit(0);
 }
 
-static void a_process_exits_although_its_lines_are_not_read(void **)
+TEST(a_process_exits_although_its_lines_are_not_read)
 {
 	run(die_with_a_full_pipe);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_system_log_that_hangs_holds_up_nobody),
-		cmocka_unit_test(a_pipe_that_nobody_reads_holds_up_nobody),
-		cmocka_unit_test(
-			a_process_exits_although_its_lines_are_not_read),
-	};
-
-	return cmocka_run_group_tests_name("base/log_writer", tests, nullptr,
-					   nullptr);
 }

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An array grows to what is asked for, keeps its items, and seldom moves. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 
-static void appending_doubles_the_capacity(void **)
+TEST(appending_doubles_the_capacity)
 {
 	size_t capacity = 0;
 	size_t *items = nullptr;
@@ -25,7 +22,7 @@ static void appending_doubles_the_capacity(void **)
 	mem_free(items);
 }
 
-static void a_large_step_gets_what_it_asks_for(void **)
+TEST(a_large_step_gets_what_it_asks_for)
 {
 	size_t capacity = 0;
 	char *items = mem_grow(nullptr, &capacity, 2, 1);
@@ -35,14 +32,4 @@ static void a_large_step_gets_what_it_asks_for(void **)
 	assert_ptr_equal(mem_grow(items, &capacity, 3, 1), items);
 	assert_int_equal(capacity, 100);
 	mem_free(items);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(appending_doubles_the_capacity),
-		cmocka_unit_test(a_large_step_gets_what_it_asks_for),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: every status has a text, and every errno maps to a status. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/status.h"
+#include "tests/lib/unit.h"
 
-static void every_status_has_a_text(void **)
+TEST(every_status_has_a_text)
 {
 	for (int s = 0; s >= STATUS_SESSION_ENDED; s--) {
 		assert_non_null(status_text(s));
@@ -21,7 +18,7 @@ static void every_status_has_a_text(void **)
 	assert_string_equal(status_text(-1000), "no such status");
 }
 
-static void each_errno_has_its_status(void **)
+TEST(each_errno_has_its_status)
 {
 	const struct {
 		int error;
@@ -49,7 +46,7 @@ static void each_errno_has_its_status(void **)
 	}
 }
 
-static void a_failure_message_names_what_failed(void **)
+TEST(a_failure_message_names_what_failed)
 {
 	struct buffer problem = {};
 
@@ -62,16 +59,4 @@ static void a_failure_message_names_what_failed(void **)
 			    "cannot write /data/state: No space left on "
 			    "device");
 	buffer_deinit(&problem);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(every_status_has_a_text),
-		cmocka_unit_test(each_errno_has_its_status),
-		cmocka_unit_test(a_failure_message_names_what_failed),
-	};
-
-	return cmocka_run_group_tests_name("base/status", tests, nullptr,
-					   nullptr);
 }

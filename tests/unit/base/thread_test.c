@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A new thread has the name that it is given, or that of its creator. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/thread.h"
+#include "tests/lib/unit.h"
 
 enum { NAME_BYTES = 16 };
 
@@ -27,26 +24,16 @@ static void assert_named(const char *given, const char *expected)
 	assert_string_equal(name, expected);
 }
 
-static void a_thread_without_a_name_inherits_one(void **)
+TEST(a_thread_without_a_name_inherits_one)
 {
 	assert_int_equal(pthread_setname_np(pthread_self(), "raftfs-0.3"), 0);
 	assert_named(nullptr, "raftfs-0.3");
 }
 
 /* In some rounds, the new thread runs before its creator goes on. */
-static void a_thread_has_its_name_from_the_beginning(void **)
+TEST(a_thread_has_its_name_from_the_beginning)
 {
 	for (int i = 0; i < 500; i++) {
 		assert_named("raftfs-volumes", "raftfs-volumes");
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_thread_without_a_name_inherits_one),
-		cmocka_unit_test(a_thread_has_its_name_from_the_beginning),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

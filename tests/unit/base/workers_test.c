@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A pool runs all work in the order of its arrival, on threads with its name. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
 #include <semaphore.h>
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/workers.h"
+#include "tests/lib/unit.h"
 
 struct job {
 	struct work work;
@@ -41,7 +39,7 @@ static void start(struct workers *w)
 	workers_start(w, "raftfs-pool", 1);
 }
 
-static void a_stop_runs_what_is_queued_in_order(void **)
+TEST(a_stop_runs_what_is_queued_in_order)
 {
 	struct job jobs[100];
 	struct workers w;
@@ -58,7 +56,7 @@ static void a_stop_runs_what_is_queued_in_order(void **)
 	}
 }
 
-static void later_work_waits_for_its_time(void **)
+TEST(later_work_waits_for_its_time)
 {
 	struct job job = {.work.run = run};
 	uint64_t began_ms = clock_ms();
@@ -69,14 +67,4 @@ static void later_work_waits_for_its_time(void **)
 	assert_int_equal(sem_wait(&ended), 0);
 	workers_stop(&w);
 	assert_true(job.ran_ms >= began_ms + WORKERS_LATER_MS);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_stop_runs_what_is_queued_in_order),
-		cmocka_unit_test(later_work_waits_for_its_time),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

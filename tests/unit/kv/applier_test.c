@@ -4,15 +4,12 @@
  * start. */
 #include <poll.h>
 #include <sched.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 static void commit_soon(struct kv_fixture *fixture, const char *text,
@@ -49,7 +46,7 @@ static void keep_behind(void *context, uint64_t index,
 	}
 }
 
-static void a_lagging_node_ends_without_catching_up(void **state)
+KV_FIXTURE_TEST(a_lagging_node_ends_without_catching_up)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -86,7 +83,7 @@ static void refill(void *context, uint64_t, struct bytes notification)
 	}
 }
 
-static void a_queue_that_is_refilled_keeps_its_order(void **state)
+KV_FIXTURE_TEST(a_queue_that_is_refilled_keeps_its_order)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t last;
@@ -102,14 +99,4 @@ static void a_queue_that_is_refilled_keeps_its_order(void **state)
 	}
 
 	assert_log(fixture, "a;b;c;d;");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(a_lagging_node_ends_without_catching_up),
-		KV_FIXTURE_TEST(a_queue_that_is_refilled_keeps_its_order),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

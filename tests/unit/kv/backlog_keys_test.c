@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a follower that lags may read a cache key early only if no entry up to its read index
  * changes that key. One kv plays both sides. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 enum { WAITS = 1 };
@@ -49,7 +46,7 @@ static bool is_unchanged(struct kv_fixture *fixture, uint64_t key,
 			       &(struct kv_cache_keys){2, {999, key}}, since);
 }
 
-static void a_waiting_reader_asks_for_the_keys(void **state)
+KV_FIXTURE_TEST(a_waiting_reader_asks_for_the_keys)
 {
 	struct kv_fixture *fixture = *state;
 	enum peer_kind kind;
@@ -67,7 +64,7 @@ static void a_waiting_reader_asks_for_the_keys(void **state)
 	assert_true(alive.wants_backlog_keys);
 }
 
-static void only_keys_up_to_the_read_index_end_a_barrier(void **state)
+KV_FIXTURE_TEST(only_keys_up_to_the_read_index_end_a_barrier)
 {
 	GIVEN_FOLLOWER(*state);
 	begin_read(*state, 50);
@@ -81,7 +78,7 @@ static void only_keys_up_to_the_read_index_end_a_barrier(void **state)
 	assert_int_equal(status, WAITS);
 }
 
-static void a_late_answer_clears_no_key(void **state)
+KV_FIXTURE_TEST(a_late_answer_clears_no_key)
 {
 	GIVEN_FOLLOWER(*state);
 	hear(*state, (struct backlog_keys){2, 50, {1 << 7}});
@@ -113,7 +110,7 @@ static void change(struct kv_fixture *fixture, const char *key)
 	commit(fixture, e);
 }
 
-static void the_leader_lists_what_the_follower_lacks(void **state)
+KV_FIXTURE_TEST(the_leader_lists_what_the_follower_lacks)
 {
 	struct session_owner owner = {FAKENODE_OTHER, 1, 1};
 	struct kv_fixture *fixture = *state;
@@ -136,7 +133,7 @@ static void the_leader_lists_what_the_follower_lacks(void **state)
 	assert_false(is_unchanged(fixture, 'b', after));
 }
 
-static void keys_do_not_end_an_ordinary_barrier(void **state)
+KV_FIXTURE_TEST(keys_do_not_end_an_ordinary_barrier)
 {
 	struct kv_fixture *fixture = *state;
 	bool lease;
@@ -150,7 +147,7 @@ static void keys_do_not_end_an_ordinary_barrier(void **state)
 	assert_int_equal(status, WAITS);
 }
 
-static void keys_are_refreshed_while_the_backlog_lasts(void **state)
+KV_FIXTURE_TEST(keys_are_refreshed_while_the_backlog_lasts)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -158,18 +155,4 @@ static void keys_are_refreshed_while_the_backlog_lasts(void **state)
 	assert_false(backlog_keys_are_wanted(fixture->kv, clock_ms()));
 	hear(fixture, (struct backlog_keys){.after = 2, .through = 50});
 	assert_true(backlog_keys_are_wanted(fixture->kv, clock_ms()));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(a_waiting_reader_asks_for_the_keys),
-		KV_FIXTURE_TEST(only_keys_up_to_the_read_index_end_a_barrier),
-		KV_FIXTURE_TEST(a_late_answer_clears_no_key),
-		KV_FIXTURE_TEST(the_leader_lists_what_the_follower_lacks),
-		KV_FIXTURE_TEST(keys_do_not_end_an_ordinary_barrier),
-		KV_FIXTURE_TEST(keys_are_refreshed_while_the_backlog_lasts),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,13 +2,10 @@
 /* Promise: a barrier passes only when this node has applied a read index that
  * was requested after the barrier arrived. It never waits longer than its
  * timeout. It falls back to local data only while no leader is heard. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/barrier.h"
+#include "tests/lib/unit.h"
 
 struct reads {
 	struct barriers b;
@@ -77,7 +74,7 @@ static void assert_no_ask(struct reads *r, uint64_t now)
 	assert_int_equal(barriers_ask(&r->b, now, false, &lease), 0);
 }
 
-static void barriers_that_wait_together_share_a_ticket(void **)
+TEST(barriers_that_wait_together_share_a_ticket)
 {
 	struct reads r;
 	struct waiter a, b;
@@ -97,7 +94,7 @@ static void barriers_that_wait_together_share_a_ticket(void **)
 	drop(&r);
 }
 
-static void a_barrier_never_joins_a_ticket_in_flight(void **)
+TEST(a_barrier_never_joins_a_ticket_in_flight)
 {
 	struct reads r;
 	struct waiter a, b;
@@ -118,7 +115,7 @@ static void a_barrier_never_joins_a_ticket_in_flight(void **)
 	drop(&r);
 }
 
-static void a_strict_barrier_takes_no_lease(void **)
+TEST(a_strict_barrier_takes_no_lease)
 {
 	struct reads r;
 	struct waiter a, b;
@@ -139,7 +136,7 @@ static void a_strict_barrier_takes_no_lease(void **)
 	drop(&r);
 }
 
-static void a_refusal_is_asked_again_after_a_pause(void **)
+TEST(a_refusal_is_asked_again_after_a_pause)
 {
 	struct reads r;
 	struct waiter a;
@@ -161,7 +158,7 @@ static void a_refusal_is_asked_again_after_a_pause(void **)
 	drop(&r);
 }
 
-static void a_lost_ticket_is_followed_by_another(void **)
+TEST(a_lost_ticket_is_followed_by_another)
 {
 	struct reads r;
 	struct waiter a;
@@ -181,7 +178,7 @@ static void a_lost_ticket_is_followed_by_another(void **)
 	drop(&r);
 }
 
-static void a_barrier_that_waits_too_long_cuts_the_node_off(void **)
+TEST(a_barrier_that_waits_too_long_cuts_the_node_off)
 {
 	struct reads r;
 	struct waiter a, b, c;
@@ -209,7 +206,7 @@ static void a_barrier_that_waits_too_long_cuts_the_node_off(void **)
 	drop(&r);
 }
 
-static void a_strict_barrier_fails_without_a_quorum(void **)
+TEST(a_strict_barrier_fails_without_a_quorum)
 {
 	struct reads r;
 	struct waiter a;
@@ -226,7 +223,7 @@ static void a_strict_barrier_fails_without_a_quorum(void **)
 }
 
 /* Otherwise a path of three names would take three times as long to fail. */
-static void waiting_strict_barriers_fail_when_the_node_is_cut_off(void **)
+TEST(waiting_strict_barriers_fail_when_the_node_is_cut_off)
 {
 	struct reads r;
 	struct waiter a, b;
@@ -252,7 +249,7 @@ static void hear_leader(struct reads *r, uint64_t from, uint64_t end)
 
 /* The path to the status leads through the root. It must stay reachable while
  * the node catches up. */
-static void a_yielding_barrier_waits_a_second_during_catch_up(void **)
+TEST(a_yielding_barrier_waits_a_second_during_catch_up)
 {
 	struct reads r;
 	struct waiter a;
@@ -271,7 +268,7 @@ static void a_yielding_barrier_waits_a_second_during_catch_up(void **)
 
 /* A disk that stalls repeatedly looks like a series of pauses. They must not
  * each restart the whole timeout. */
-static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **)
+TEST(a_pause_gives_time_to_hear_a_leader_and_no_more)
 {
 	struct reads r;
 	struct waiter a;
@@ -289,7 +286,7 @@ static void a_pause_gives_time_to_hear_a_leader_and_no_more(void **)
 }
 
 /* The node must not answer after a second with data that may be of any age. */
-static void a_barrier_waits_and_then_fails_during_catch_up(void **)
+TEST(a_barrier_waits_and_then_fails_during_catch_up)
 {
 	struct reads r;
 	struct waiter a, b, s;
@@ -315,7 +312,7 @@ static void a_barrier_waits_and_then_fails_during_catch_up(void **)
 }
 
 /* The answer is queued behind the entries that the node has yet to receive. */
-static void a_slow_answer_of_a_leader_that_is_heard_is_waited_for(void **)
+TEST(a_slow_answer_of_a_leader_that_is_heard_is_waited_for)
 {
 	struct reads r;
 	struct waiter a;
@@ -333,7 +330,7 @@ static void a_slow_answer_of_a_leader_that_is_heard_is_waited_for(void **)
 	drop(&r);
 }
 
-static void reads_fall_back_if_the_leader_is_lost_during_catch_up(void **)
+TEST(reads_fall_back_if_the_leader_is_lost_during_catch_up)
 {
 	struct reads r;
 	struct waiter a, s;
@@ -354,7 +351,7 @@ static void reads_fall_back_if_the_leader_is_lost_during_catch_up(void **)
 	drop(&r);
 }
 
-static void hearing_a_leader_ends_the_cut_off_state(void **)
+TEST(hearing_a_leader_ends_the_cut_off_state)
 {
 	struct reads r;
 	struct waiter a;
@@ -375,7 +372,7 @@ static void hearing_a_leader_ends_the_cut_off_state(void **)
 
 /* Otherwise the read would fail before the node knows that there is no leader.
  * However short the timeout, a leader may be late by an election timeout. */
-static void with_a_short_timeout_it_falls_back_instead_of_failing(void **)
+TEST(with_a_short_timeout_it_falls_back_instead_of_failing)
 {
 	struct reads r;
 	struct waiter a;
@@ -395,7 +392,7 @@ static void with_a_short_timeout_it_falls_back_instead_of_failing(void **)
 
 /* See barrier.h, B4. If that applies for another reason, too, it still does
  * when the node reaches the index. */
-static void reads_fall_back_only_once_served_entries_are_reapplied(void **)
+TEST(reads_fall_back_only_once_served_entries_are_reapplied)
 {
 	struct reads r;
 	struct waiter a;
@@ -418,7 +415,7 @@ static void reads_fall_back_only_once_served_entries_are_reapplied(void **)
 	drop(&r);
 }
 
-static void an_interrupted_barrier_is_answered_at_once(void **)
+TEST(an_interrupted_barrier_is_answered_at_once)
 {
 	struct reads r;
 	struct waiter a, b;
@@ -440,7 +437,7 @@ static void an_interrupted_barrier_is_answered_at_once(void **)
 	drop(&r);
 }
 
-static void tickets_in_flight_are_bounded(void **)
+TEST(tickets_in_flight_are_bounded)
 {
 	struct reads r;
 	struct waiter a;
@@ -455,7 +452,7 @@ static void tickets_in_flight_are_bounded(void **)
 	drop(&r);
 }
 
-static void a_leader_behind_a_slow_link_may_be_silent_longer(void **)
+TEST(a_leader_behind_a_slow_link_may_be_silent_longer)
 {
 	struct reads r;
 	struct waiter a;
@@ -469,42 +466,4 @@ static void a_leader_behind_a_slow_link_may_be_silent_longer(void **)
 	barriers_expire(&r.b, 3250, &r.answers);
 	assert_told(&r, "a=fell back ");
 	drop(&r);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(barriers_that_wait_together_share_a_ticket),
-		cmocka_unit_test(a_barrier_never_joins_a_ticket_in_flight),
-		cmocka_unit_test(a_strict_barrier_takes_no_lease),
-		cmocka_unit_test(a_refusal_is_asked_again_after_a_pause),
-		cmocka_unit_test(a_lost_ticket_is_followed_by_another),
-		cmocka_unit_test(
-			a_barrier_that_waits_too_long_cuts_the_node_off),
-		cmocka_unit_test(a_strict_barrier_fails_without_a_quorum),
-		cmocka_unit_test(
-			waiting_strict_barriers_fail_when_the_node_is_cut_off),
-		cmocka_unit_test(
-			a_barrier_waits_and_then_fails_during_catch_up),
-		cmocka_unit_test(
-			a_slow_answer_of_a_leader_that_is_heard_is_waited_for),
-		cmocka_unit_test(
-			reads_fall_back_if_the_leader_is_lost_during_catch_up),
-		cmocka_unit_test(hearing_a_leader_ends_the_cut_off_state),
-		cmocka_unit_test(
-			with_a_short_timeout_it_falls_back_instead_of_failing),
-		cmocka_unit_test(
-			reads_fall_back_only_once_served_entries_are_reapplied),
-		cmocka_unit_test(
-			a_yielding_barrier_waits_a_second_during_catch_up),
-		cmocka_unit_test(
-			a_pause_gives_time_to_hear_a_leader_and_no_more),
-		cmocka_unit_test(an_interrupted_barrier_is_answered_at_once),
-		cmocka_unit_test(tickets_in_flight_are_bounded),
-		cmocka_unit_test(
-			a_leader_behind_a_slow_link_may_be_silent_longer),
-	};
-
-	return cmocka_run_group_tests_name("kv/barrier", tests, nullptr,
-					   nullptr);
 }

@@ -2,16 +2,13 @@
 /* Promise: a proposal that is bound to a session is applied in it or never, and can
  * wait without a deadline. If the session is kept, its node learns each outcome,
  * also from a snapshot or in the next daemon (kv/propose.h, P3a and P5). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "raft/transport/wire.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/other_node_fixture.h"
 
 enum { FIRST = KV_FIXTURE_FIRST_SESSION, HOUR_MS = 3600 * 1000 };
@@ -61,7 +58,7 @@ static void reconnect(struct kv_fixture *fixture)
 
 /* --- The session ---------------------------------------------------------- */
 
-static void only_the_session_in_use_takes_proposals(void **state)
+KV_FIXTURE_TEST(only_the_session_in_use_takes_proposals)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -82,7 +79,7 @@ static void only_the_session_in_use_takes_proposals(void **state)
 	assert_told(fixture, "c=its session has ended ");
 }
 
-static void the_end_of_the_session_answers_what_is_bound_to_it(void **state)
+KV_FIXTURE_TEST(the_end_of_the_session_answers_what_is_bound_to_it)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter unbound;
@@ -100,7 +97,7 @@ static void the_end_of_the_session_answers_what_is_bound_to_it(void **state)
 
 /* --- Deadlines ------------------------------------------------------------ */
 
-static void without_a_deadline_a_proposal_outlasts_the_leader(void **state)
+KV_FIXTURE_TEST(without_a_deadline_a_proposal_outlasts_the_leader)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t lost_ms;
@@ -122,7 +119,7 @@ static void without_a_deadline_a_proposal_outlasts_the_leader(void **state)
 	assert_told(fixture, "a=ok:a; b=ok:a;b; ");
 }
 
-static void a_session_that_is_given_up_may_still_apply_them(void **state)
+KV_FIXTURE_TEST(a_session_that_is_given_up_may_still_apply_them)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -138,7 +135,7 @@ static void a_session_that_is_given_up_may_still_apply_them(void **state)
 	assert_log(fixture, "a;");
 }
 
-static void a_proposal_can_be_made_to_expire(void **state)
+KV_FIXTURE_TEST(a_proposal_can_be_made_to_expire)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -153,7 +150,7 @@ static void a_proposal_can_be_made_to_expire(void **state)
 	assert_told(fixture, "b=ok:b; ");
 }
 
-static void a_signal_ends_the_wait(void **state)
+KV_FIXTURE_TEST(a_signal_ends_the_wait)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -168,7 +165,7 @@ static void a_signal_ends_the_wait(void **state)
 	assert_told(fixture, "b=ok:b; ");
 }
 
-static void a_divergence_ends_the_wait(void **state)
+KV_FIXTURE_TEST(a_divergence_ends_the_wait)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -194,7 +191,7 @@ static void load_snapshot(struct kv_fixture *fixture)
 	other_deinit(&o);
 }
 
-static void a_snapshot_that_keeps_the_session_has_each_outcome(void **state)
+KV_FIXTURE_TEST(a_snapshot_that_keeps_the_session_has_each_outcome)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter unbound;
@@ -211,7 +208,7 @@ static void a_snapshot_that_keeps_the_session_has_each_outcome(void **state)
 	assert_int_equal(saved[1].outcome, KV_NOT_APPLIED);
 }
 
-static void a_snapshot_without_the_session_leaves_outcomes_unknown(void **state)
+KV_FIXTURE_TEST(a_snapshot_without_the_session_leaves_outcomes_unknown)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -258,7 +255,7 @@ static void GIVEN_SUCCESSOR(struct kv_fixture *fixture, uint64_t kept_session)
 	reconnect(fixture);
 }
 
-static void the_next_daemon_finds_outcomes_in_the_kept_session(void **state)
+KV_FIXTURE_TEST(the_next_daemon_finds_outcomes_in_the_kept_session)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -272,7 +269,7 @@ static void the_next_daemon_finds_outcomes_in_the_kept_session(void **state)
 	assert_int_equal(saved[1].outcome, KV_NOT_APPLIED);
 }
 
-static void outcomes_in_a_forgotten_session_stay_unknown(void **state)
+KV_FIXTURE_TEST(outcomes_in_a_forgotten_session_stay_unknown)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -282,7 +279,7 @@ static void outcomes_in_a_forgotten_session_stay_unknown(void **state)
 	assert_int_equal(saved[0].outcome, KV_UNKNOWN);
 }
 
-static void a_result_below_low_stays_unknown(void **state)
+KV_FIXTURE_TEST(a_result_below_low_stays_unknown)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -301,31 +298,4 @@ static void a_result_below_low_stays_unknown(void **state)
 	}
 	assert_int_equal(saved[0].outcome, KV_UNKNOWN);
 	assert_int_equal(saved[1].outcome, KV_APPLIED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(only_the_session_in_use_takes_proposals),
-		KV_FIXTURE_TEST(
-			the_end_of_the_session_answers_what_is_bound_to_it),
-		KV_FIXTURE_TEST(
-			without_a_deadline_a_proposal_outlasts_the_leader),
-		KV_FIXTURE_TEST(
-			a_session_that_is_given_up_may_still_apply_them),
-		KV_FIXTURE_TEST(a_proposal_can_be_made_to_expire),
-		KV_FIXTURE_TEST(a_signal_ends_the_wait),
-		KV_FIXTURE_TEST(a_divergence_ends_the_wait),
-		KV_FIXTURE_TEST(
-			a_snapshot_that_keeps_the_session_has_each_outcome),
-		KV_FIXTURE_TEST(
-			a_snapshot_without_the_session_leaves_outcomes_unknown),
-		KV_FIXTURE_TEST(
-			the_next_daemon_finds_outcomes_in_the_kept_session),
-		KV_FIXTURE_TEST(outcomes_in_a_forgotten_session_stay_unknown),
-		KV_FIXTURE_TEST(a_result_below_low_stays_unknown),
-	};
-
-	return cmocka_run_group_tests_name("kv/bound_proposal", tests, nullptr,
-					   nullptr);
 }

@@ -1,21 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the leader's answers keep a follower's session alive, and the
  * follower reports how its clock and its timeout differ from the leader's. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "kv/status/status.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* One answer of the leader carries both its wall clock and its applied
  * index. */
-static void a_follower_tells_how_far_its_clock_is_from_the_leaders(void **state)
+KV_FIXTURE_TEST(a_follower_tells_how_far_its_clock_is_from_the_leaders)
 {
 	const uint64_t hour_ms = 3600000;
 	struct kv_fixture *fixture = *state;
@@ -48,7 +45,7 @@ static void a_follower_tells_how_far_its_clock_is_from_the_leaders(void **state)
 	buffer_deinit(&reply);
 }
 
-static void a_reply_from_the_leader_keeps_a_session_alive(void **state)
+KV_FIXTURE_TEST(a_reply_from_the_leader_keeps_a_session_alive)
 {
 	struct kv_fixture *fixture = *state;
 	struct heard heard = {.session = KV_FIXTURE_FIRST_SESSION};
@@ -87,7 +84,7 @@ static void pass(struct kv_fixture *fixture, uint64_t ms, bool is_reachable)
 }
 
 /* After a partition, the nodes need up to 1.8 s more to connect again. */
-static void a_session_survives_an_outage_of_half_its_time(void **state)
+KV_FIXTURE_TEST(a_session_survives_an_outage_of_half_its_time)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -123,7 +120,7 @@ static void hear_leader(struct kv_fixture *fixture, uint32_t session_ms,
 	buffer_deinit(&reply);
 }
 
-static void a_differing_session_timeout_is_logged_once(void **state)
+KV_FIXTURE_TEST(a_differing_session_timeout_is_logged_once)
 {
 	struct kv_fixture *fixture = *state;
 	char said[512];
@@ -148,7 +145,7 @@ static void a_differing_session_timeout_is_logged_once(void **state)
 }
 
 /* The data directory was put back from a copy, so its count of starts is too low. */
-static void a_session_of_a_later_start_is_replaced(void **state)
+KV_FIXTURE_TEST(a_session_of_a_later_start_is_replaced)
 {
 	struct session_owner later = {FAKENODE_SELF, .boot = 50, .opening = 1};
 	struct kv_fixture *fixture = *state;
@@ -163,7 +160,7 @@ static void a_session_of_a_later_start_is_replaced(void **state)
 }
 
 /* The other replicas have applied a, so it must not be proposed again. */
-static void a_session_that_the_state_has_lost_has_unknown_outcomes(void **state)
+KV_FIXTURE_TEST(a_session_that_the_state_has_lost_has_unknown_outcomes)
 {
 	struct record_key key = record_session(KV_FIXTURE_FIRST_SESSION);
 	struct kv_fixture *fixture = *state;
@@ -190,7 +187,7 @@ static void a_session_that_the_state_has_lost_has_unknown_outcomes(void **state)
 }
 
 /* After its disk and its clock have gone back, a node counts the same start again. */
-static void the_session_of_a_forgotten_start_is_not_taken_over(void **state)
+KV_FIXTURE_TEST(the_session_of_a_forgotten_start_is_not_taken_over)
 {
 	struct kv_fixture *fixture = *state;
 	struct entry *forgotten;
@@ -209,23 +206,4 @@ static void the_session_of_a_forgotten_start_is_not_taken_over(void **state)
 	fakenode_commit_entry(fixture->node, forgotten);
 
 	assert_int_equal(kv_session(fixture->kv), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(
-			a_follower_tells_how_far_its_clock_is_from_the_leaders),
-		KV_FIXTURE_TEST(a_reply_from_the_leader_keeps_a_session_alive),
-		KV_FIXTURE_TEST(a_session_survives_an_outage_of_half_its_time),
-		KV_FIXTURE_TEST(a_differing_session_timeout_is_logged_once),
-		KV_FIXTURE_TEST(a_session_of_a_later_start_is_replaced),
-		KV_FIXTURE_TEST(
-			a_session_that_the_state_has_lost_has_unknown_outcomes),
-		KV_FIXTURE_TEST(
-			the_session_of_a_forgotten_start_is_not_taken_over),
-	};
-
-	return cmocka_run_group_tests_name("kv/client_session", tests, nullptr,
-					   nullptr);
 }

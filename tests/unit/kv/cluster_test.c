@@ -6,20 +6,17 @@
  *
  * The tests run three real nodes with RocksDB over loopback. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "kv/kv.h"
 #include "kv/status/status.h"
 #include "tests/lib/deadline.h"
 #include "tests/lib/fakes/test_machine.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/node_fixture.h"
 
 enum { NODES = 3, ROUNDS = 4, OPERATIONS_MAX = 20000, PIPELINE = 8 };
@@ -394,9 +391,11 @@ static void assert_exactly_once(struct cluster *c, size_t acknowledged_min)
 	buffer_deinit(&other);
 }
 
+#define CLUSTER_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* --- Promises ------------------------------------------------------------- */
 
-static void a_fresh_read_sees_what_another_node_acknowledged(void **state)
+CLUSTER_TEST(a_fresh_read_sees_what_another_node_acknowledged)
 {
 	struct cluster *c = *state;
 
@@ -413,7 +412,7 @@ static void a_fresh_read_sees_what_another_node_acknowledged(void **state)
 	}
 }
 
-static void leaders_come_and_go_and_everything_happens_once(void **state)
+CLUSTER_TEST(leaders_come_and_go_and_everything_happens_once)
 {
 	struct cluster *c = *state;
 
@@ -439,7 +438,7 @@ static void leaders_come_and_go_and_everything_happens_once(void **state)
 	assert_exactly_once(c, (size_t)ROUNDS * 250);
 }
 
-static void a_whole_cluster_restarts_with_what_it_had(void **state)
+CLUSTER_TEST(a_whole_cluster_restarts_with_what_it_had)
 {
 	struct cluster *c = *state;
 
@@ -499,7 +498,7 @@ static void assert_repaired(struct cluster *c, struct member *m)
 		 "ls -d $D/damaged/state-*");
 }
 
-static void a_corrupt_state_is_repaired(void **state)
+CLUSTER_TEST(a_corrupt_state_is_repaired)
 {
 	struct cluster *c = *state;
 	struct member *m = &c->members[1];
@@ -517,7 +516,7 @@ static void a_corrupt_state_is_repaired(void **state)
 	assert_repaired(c, m);
 }
 
-static void a_rolled_back_state_is_repaired(void **state)
+CLUSTER_TEST(a_rolled_back_state_is_repaired)
 {
 	struct cluster *c = *state;
 	struct member *m = &c->members[2];
@@ -532,21 +531,4 @@ static void a_rolled_back_state_is_repaired(void **state)
 	shell(m, "rm -r $D/state-1 && mv $D/old $D/state-1");
 	start_member(m);
 	assert_repaired(c, m);
-}
-
-#define CLUSTER_TEST(name)                                                     \
-	cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		CLUSTER_TEST(a_fresh_read_sees_what_another_node_acknowledged),
-		CLUSTER_TEST(leaders_come_and_go_and_everything_happens_once),
-		CLUSTER_TEST(a_whole_cluster_restarts_with_what_it_had),
-		CLUSTER_TEST(a_corrupt_state_is_repaired),
-		CLUSTER_TEST(a_rolled_back_state_is_repaired),
-	};
-
-	return cmocka_run_group_tests_name("kv/cluster", tests, nullptr,
-					   nullptr);
 }

@@ -89,10 +89,10 @@ void assert_log(struct kv_fixture *fixture, const char *expected);
 bool kv_fixture_session_usable(struct kv_fixture *fixture);
 
 #define KV_FIXTURE_TEST(name)                                                  \
-	cmocka_unit_test_setup_teardown(name, kv_fixture_setup,                \
-					kv_fixture_teardown)
-#define KV_FIXTURE_TEST_ON_ROCKSDB(name)                                       \
-	{#name "_on_rocksdb", name, kv_fixture_setup_rocks,                    \
-	 kv_fixture_teardown, nullptr}
+	TEST_WITH(name, kv_fixture_setup, kv_fixture_teardown)
+#define KV_FIXTURE_TEST_ON_BOTH_STORES(name)                                   \
+	TEST_VARIANT(name, _on_rocksdb, kv_fixture_setup_rocks,                \
+		     kv_fixture_teardown)                                      \
+	KV_FIXTURE_TEST(name)
 
 #endif

@@ -3,26 +3,23 @@
  * reports that it fell back. A state that does not match the log is refused
  * with a line that says what is wrong and where. */
 #include <semaphore.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "kv/backup/backup.h"
 #include "kv/status/status.h"
 #include "kv/verify/verify.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* --- Reading -------------------------------------------------------------- */
 
-static void a_lease_answers_a_fresh_read_at_once(void **state)
+KV_FIXTURE_TEST(a_lease_answers_a_fresh_read_at_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -35,7 +32,7 @@ static void a_lease_answers_a_fresh_read_at_once(void **state)
 	assert_told(fixture, "a=fresh ");
 }
 
-static void a_local_read_asks_nobody(void **state)
+KV_FIXTURE_TEST(a_local_read_asks_nobody)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -49,7 +46,7 @@ static void a_local_read_asks_nobody(void **state)
 	assert_int_equal(fakenode_ticket(fixture->node, &lease), 0);
 }
 
-static void a_follower_waits_until_the_read_index_is_applied(void **state)
+KV_FIXTURE_TEST(a_follower_waits_until_the_read_index_is_applied)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -68,7 +65,7 @@ static void a_follower_waits_until_the_read_index_is_applied(void **state)
 	assert_told(fixture, "a=fresh ");
 }
 
-static void a_strict_read_does_not_take_the_lease(void **state)
+KV_FIXTURE_TEST(a_strict_read_does_not_take_the_lease)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -86,7 +83,7 @@ static void a_strict_read_does_not_take_the_lease(void **state)
 	assert_told(fixture, "a=fresh ");
 }
 
-static void a_new_leader_is_asked_at_once(void **state)
+KV_FIXTURE_TEST(a_new_leader_is_asked_at_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -107,7 +104,7 @@ static void a_new_leader_is_asked_at_once(void **state)
 	assert_told(fixture, "a=fresh ");
 }
 
-static void cut_off_reads_fall_back_until_a_leader_answers(void **state)
+KV_FIXTURE_TEST(cut_off_reads_fall_back_until_a_leader_answers)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -140,7 +137,7 @@ static void cut_off_reads_fall_back_until_a_leader_answers(void **state)
 }
 
 /* barrier.h, B4: the node's state may be older than data that it has served. */
-static void a_repaired_node_does_not_fall_back_to_local_reads(void **state)
+KV_FIXTURE_TEST(a_repaired_node_does_not_fall_back_to_local_reads)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter w[5];
@@ -184,7 +181,7 @@ static void answer_all_tickets(struct kv_fixture *fixture)
 }
 
 /* Once the status shows a leader, no read may return older data. */
-static void reads_wait_again_once_a_leader_is_heard(void **state)
+KV_FIXTURE_TEST(reads_wait_again_once_a_leader_is_heard)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -208,7 +205,7 @@ static void reads_wait_again_once_a_leader_is_heard(void **state)
 }
 
 /* Its role does not change, and no tick comes before the read. */
-static void reads_wait_again_once_the_same_leader_is_heard(void **state)
+KV_FIXTURE_TEST(reads_wait_again_once_the_same_leader_is_heard)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -232,7 +229,7 @@ static void reads_wait_again_once_the_same_leader_is_heard(void **state)
 }
 
 /* Reads must not return long replaced data while the status shows a quorum. */
-static void a_node_that_catches_up_serves_no_stale_read(void **state)
+KV_FIXTURE_TEST(a_node_that_catches_up_serves_no_stale_read)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -261,7 +258,7 @@ static void a_node_that_catches_up_serves_no_stale_read(void **state)
 }
 
 /* There is one read more than are allowed to wait. */
-static void too_many_reads_are_refused_and_show_nothing_old(void **state)
+KV_FIXTURE_TEST(too_many_reads_are_refused_and_show_nothing_old)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter *many = calloc(LIMIT_PROPOSALS, sizeof *many);
@@ -281,7 +278,7 @@ static void too_many_reads_are_refused_and_show_nothing_old(void **state)
 
 /* After SIGSTOP or a suspend, the node first reads what waits in its
  * sockets. */
-static void a_process_pause_does_not_cut_the_node_off(void **state)
+KV_FIXTURE_TEST(a_process_pause_does_not_cut_the_node_off)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -302,7 +299,7 @@ static void a_process_pause_does_not_cut_the_node_off(void **state)
 
 /* With --timeout 1, 0.5 or 0.3, reads must not return old content after these
  * pauses. One of them is the longest delay that does not count as a pause. */
-static void a_short_timeout_makes_no_pause_a_lost_leader(void **state)
+KV_FIXTURE_TEST(a_short_timeout_makes_no_pause_a_lost_leader)
 {
 	static const struct {
 		uint32_t timeout_ms;
@@ -328,7 +325,7 @@ static void a_short_timeout_makes_no_pause_a_lost_leader(void **state)
 }
 
 /* The leader was already late before the pause. */
-static void with_a_short_timeout_a_short_pause_counts_as_one(void **state)
+KV_FIXTURE_TEST(with_a_short_timeout_a_short_pause_counts_as_one)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -345,7 +342,7 @@ static void with_a_short_timeout_a_short_pause_counts_as_one(void **state)
 }
 
 /* open(2) is a look-up, which waits for a barrier, and then a proposal. */
-static void a_barrier_and_a_proposal_share_one_timeout(void **state)
+KV_FIXTURE_TEST(a_barrier_and_a_proposal_share_one_timeout)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -369,7 +366,7 @@ static void a_barrier_and_a_proposal_share_one_timeout(void **state)
 	assert_told(fixture, "b=timed out before it was proposed ");
 }
 
-static void the_status_names_the_lack_of_a_quorum(void **state)
+KV_FIXTURE_TEST(the_status_names_the_lack_of_a_quorum)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_status *status = malloc(sizeof *status);
@@ -389,7 +386,7 @@ static void the_status_names_the_lack_of_a_quorum(void **state)
 }
 
 /* Its leader was heard a moment ago, but not since a read began to wait. */
-static void a_cut_off_node_reports_no_quorum(void **state)
+KV_FIXTURE_TEST(a_cut_off_node_reports_no_quorum)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_status *status = malloc(sizeof *status);
@@ -414,7 +411,7 @@ static void a_cut_off_node_reports_no_quorum(void **state)
 	free(status);
 }
 
-static void while_founding_nobody_leads(void **state)
+KV_FIXTURE_TEST(while_founding_nobody_leads)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_status *status = malloc(sizeof *status);
@@ -447,7 +444,7 @@ static void GIVEN_HISTORY(struct kv_fixture *fixture)
 }
 
 /* Another node may have started at the same path meanwhile. */
-static void a_new_directory_at_the_same_path_is_left_alone(void **state)
+KV_FIXTURE_TEST(a_new_directory_at_the_same_path_is_left_alone)
 {
 	struct kv_fixture *fixture = *state;
 	char moved[sizeof fixture->directory + 8];
@@ -478,7 +475,7 @@ static void mark_the_end(void *context)
 }
 
 /* A stopping node finishes its saves, which can take long on a slow disk. */
-static void callers_are_answered_before_the_node_has_stopped(void **state)
+KV_FIXTURE_TEST(callers_are_answered_before_the_node_has_stopped)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a, b;
@@ -494,7 +491,7 @@ static void callers_are_answered_before_the_node_has_stopped(void **state)
 	assert_told(fixture, "a=outcome unknown b=session ended | ");
 }
 
-static void a_restart_keeps_everything(void **state)
+KV_FIXTURE_TEST(a_restart_keeps_everything)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter c;
@@ -510,7 +507,7 @@ static void a_restart_keeps_everything(void **state)
 	assert_told(fixture, "c=ok:a;b;c; ");
 }
 
-static void what_was_not_flushed_comes_back_from_the_log(void **state)
+KV_FIXTURE_TEST(what_was_not_flushed_comes_back_from_the_log)
 {
 	struct kv_fixture *fixture = *state;
 	struct memdisk *forgetful = memdisk_new();
@@ -541,7 +538,7 @@ static void assert_refused(struct kv_fixture *fixture, const char *word)
 	buffer_deinit(&problem);
 }
 
-static void a_database_that_lost_its_tail_is_refused(void **state)
+KV_FIXTURE_TEST(a_database_that_lost_its_tail_is_refused)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -553,7 +550,7 @@ static void a_database_that_lost_its_tail_is_refused(void **state)
 	assert_refused(fixture, "lost its tail");
 }
 
-static void a_database_ahead_of_the_log_is_refused(void **state)
+KV_FIXTURE_TEST(a_database_ahead_of_the_log_is_refused)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -564,7 +561,7 @@ static void a_database_ahead_of_the_log_is_refused(void **state)
 	assert_refused(fixture, "the log lost its tail");
 }
 
-static void a_log_that_begins_too_late_is_refused(void **state)
+KV_FIXTURE_TEST(a_log_that_begins_too_late_is_refused)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -576,7 +573,7 @@ static void a_log_that_begins_too_late_is_refused(void **state)
 	assert_refused(fixture, "begins after");
 }
 
-static void a_missing_or_damaged_marker_is_refused(void **state)
+KV_FIXTURE_TEST(a_missing_or_damaged_marker_is_refused)
 {
 	struct kv_fixture *fixture = *state;
 	char path[96];
@@ -608,7 +605,7 @@ static void request_while_closing(void *context)
 	assert_int_equal(status, STATUS_ENDED);
 }
 
-static void a_node_that_closes_refuses_requests_at_once(void **state)
+KV_FIXTURE_TEST(a_node_that_closes_refuses_requests_at_once)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -628,7 +625,7 @@ static int check_slowly(struct kv_reader *, struct buffer *)
 	return 0;
 }
 
-static void a_canceled_verification_has_a_result_at_once(void **state)
+KV_FIXTURE_TEST(a_canceled_verification_has_a_result_at_once)
 {
 	struct kv_fixture *fixture = *state;
 	enum scan_outcome outcome;
@@ -655,7 +652,7 @@ static void count_wake(void *count)
 	++*(int *)count;
 }
 
-static void those_who_wait_for_a_verification_are_woken_once(void **state)
+KV_FIXTURE_TEST(those_who_wait_for_a_verification_are_woken_once)
 {
 	struct kv_fixture *fixture = *state;
 	int count = 0;
@@ -672,7 +669,7 @@ static void those_who_wait_for_a_verification_are_woken_once(void **state)
 }
 
 /* Such a read shows that the state has all that the node may have served before. */
-static void a_repaired_node_reads_locally_after_a_leased_read(void **state)
+KV_FIXTURE_TEST(a_repaired_node_reads_locally_after_a_leased_read)
 {
 	struct kv_fixture *fixture = *state;
 	static struct waiter a, b;
@@ -687,49 +684,4 @@ static void a_repaired_node_reads_locally_after_a_leased_read(void **state)
 	kv_fixture_barrier(fixture, &b, "b", KV_READS_LOCAL);
 
 	assert_told(fixture, "b=fresh ");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(a_lease_answers_a_fresh_read_at_once),
-		KV_FIXTURE_TEST(a_local_read_asks_nobody),
-		KV_FIXTURE_TEST(
-			a_follower_waits_until_the_read_index_is_applied),
-		KV_FIXTURE_TEST(a_strict_read_does_not_take_the_lease),
-		KV_FIXTURE_TEST(a_new_leader_is_asked_at_once),
-		KV_FIXTURE_TEST(cut_off_reads_fall_back_until_a_leader_answers),
-		KV_FIXTURE_TEST(
-			a_repaired_node_does_not_fall_back_to_local_reads),
-		KV_FIXTURE_TEST(a_node_that_catches_up_serves_no_stale_read),
-		KV_FIXTURE_TEST(
-			too_many_reads_are_refused_and_show_nothing_old),
-		KV_FIXTURE_TEST(a_process_pause_does_not_cut_the_node_off),
-		KV_FIXTURE_TEST(a_short_timeout_makes_no_pause_a_lost_leader),
-		KV_FIXTURE_TEST(
-			with_a_short_timeout_a_short_pause_counts_as_one),
-		KV_FIXTURE_TEST(a_barrier_and_a_proposal_share_one_timeout),
-		KV_FIXTURE_TEST(reads_wait_again_once_a_leader_is_heard),
-		KV_FIXTURE_TEST(reads_wait_again_once_the_same_leader_is_heard),
-		KV_FIXTURE_TEST(the_status_names_the_lack_of_a_quorum),
-		KV_FIXTURE_TEST(a_cut_off_node_reports_no_quorum),
-		KV_FIXTURE_TEST(while_founding_nobody_leads),
-		KV_FIXTURE_TEST(a_new_directory_at_the_same_path_is_left_alone),
-		KV_FIXTURE_TEST(
-			callers_are_answered_before_the_node_has_stopped),
-		KV_FIXTURE_TEST(a_restart_keeps_everything),
-		KV_FIXTURE_TEST(what_was_not_flushed_comes_back_from_the_log),
-		KV_FIXTURE_TEST(a_database_that_lost_its_tail_is_refused),
-		KV_FIXTURE_TEST(a_database_ahead_of_the_log_is_refused),
-		KV_FIXTURE_TEST(a_log_that_begins_too_late_is_refused),
-		KV_FIXTURE_TEST(a_missing_or_damaged_marker_is_refused),
-		KV_FIXTURE_TEST(a_node_that_closes_refuses_requests_at_once),
-		KV_FIXTURE_TEST(a_canceled_verification_has_a_result_at_once),
-		KV_FIXTURE_TEST(
-			those_who_wait_for_a_verification_are_woken_once),
-		KV_FIXTURE_TEST(
-			a_repaired_node_reads_locally_after_a_leased_read),
-	};
-
-	return cmocka_run_group_tests_name("kv/kv", tests, nullptr, nullptr);
 }

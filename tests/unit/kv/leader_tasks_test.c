@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a leader creates the initial state once, and ends only sessions that
  * are silent. It collects garbage only after it has heard from all sessions. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "kv/apply/command.h"
 #include "tests/lib/fakes/test_machine.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 static void GIVEN_PEER_SESSION(struct kv_fixture *fixture)
@@ -33,7 +30,7 @@ static void hear_peer(struct kv_fixture *fixture, uint64_t session,
 	buffer_deinit(&message);
 }
 
-static void the_first_leader_proposes_the_initial_state_once(void **state)
+KV_FIXTURE_TEST(the_first_leader_proposes_the_initial_state_once)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -58,7 +55,7 @@ static void GIVEN_INITIAL_STATE(struct kv_fixture *fixture)
 			      command_init_root(bytes_of_text("root")));
 }
 
-static void a_leader_ends_a_session_it_does_not_hear(void **state)
+KV_FIXTURE_TEST(a_leader_ends_a_session_it_does_not_hear)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t peer;
@@ -88,7 +85,7 @@ static void a_leader_ends_a_session_it_does_not_hear(void **state)
 }
 
 /* expire_sessions() uses a time that was read before a keep-alive arrived. */
-static void a_keep_alive_during_the_session_scan_counts(void **state)
+KV_FIXTURE_TEST(a_keep_alive_during_the_session_scan_counts)
 {
 	struct kv_fixture *fixture = *state;
 	struct session s;
@@ -113,7 +110,7 @@ static void a_keep_alive_during_the_session_scan_counts(void **state)
 
 /* The session must not expire at once because this node has led for longer than
  * the session timeout. */
-static void a_new_session_is_given_its_time_by_an_old_leader(void **state)
+KV_FIXTURE_TEST(a_new_session_is_given_its_time_by_an_old_leader)
 {
 	struct kv_fixture *fixture = *state;
 	struct session s;
@@ -133,7 +130,7 @@ static void a_new_session_is_given_its_time_by_an_old_leader(void **state)
 	assert_int_equal(session_load(kv_newest(fixture->kv), peer, &s), 0);
 }
 
-static void a_leader_answers_keep_alives_while_it_has_a_quorum(void **state)
+KV_FIXTURE_TEST(a_leader_answers_keep_alives_while_it_has_a_quorum)
 {
 	struct kv_fixture *fixture = *state;
 	enum peer_kind kind;
@@ -159,7 +156,7 @@ static void a_leader_answers_keep_alives_while_it_has_a_quorum(void **state)
 	assert_int_equal(fakenode_sent(fixture->node, &to).size, 0);
 }
 
-static void gc_waits_until_every_session_was_heard(void **state)
+KV_FIXTURE_TEST(gc_waits_until_every_session_was_heard)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -219,7 +216,7 @@ static void GIVEN_TWO_SESSIONS(struct kv_fixture *fixture)
 	GIVEN_PEER_SESSION(fixture);
 }
 
-static void the_leaders_own_usage_scan_counts_as_a_report(void **state)
+KV_FIXTURE_TEST(the_leaders_own_usage_scan_counts_as_a_report)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -232,7 +229,7 @@ static void the_leaders_own_usage_scan_counts_as_a_report(void **state)
 	assert_string_equal(gc(fixture), "held at 3");
 }
 
-static void only_a_complete_report_counts(void **state)
+KV_FIXTURE_TEST(only_a_complete_report_counts)
 {
 	struct kv_fixture *fixture = *state;
 	struct alive a = {.applied = 2,
@@ -250,7 +247,7 @@ static void only_a_complete_report_counts(void **state)
 	assert_string_equal(gc(fixture), "free at 2");
 }
 
-static void a_report_that_arrives_late_frees_nothing(void **state)
+KV_FIXTURE_TEST(a_report_that_arrives_late_frees_nothing)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -261,7 +258,7 @@ static void a_report_that_arrives_late_frees_nothing(void **state)
 	assert_string_equal(gc(fixture), "held at 3");
 }
 
-static void without_a_majority_a_leader_has_no_tasks(void **state)
+KV_FIXTURE_TEST(without_a_majority_a_leader_has_no_tasks)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -277,7 +274,7 @@ static void without_a_majority_a_leader_has_no_tasks(void **state)
 
 /* A failed leadership transfer ends the leader lease for the rest of the
  * term. */
-static void without_a_lease_the_tasks_go_on(void **state)
+KV_FIXTURE_TEST(without_a_lease_the_tasks_go_on)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -303,7 +300,7 @@ static void timers(void *, struct kv_timers *t)
 }
 
 /* The peer is never heard, so gc() does not run. */
-static void a_timer_counts_from_before_the_election(void **state)
+KV_FIXTURE_TEST(a_timer_counts_from_before_the_election)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -345,7 +342,7 @@ static bool outlasts_waiting(struct kv_fixture *fixture, uint64_t session,
 	return session_load(kv_newest(fixture->kv), session, &s) == 0;
 }
 
-static void a_session_lives_while_its_node_awaits_the_opening(void **state)
+KV_FIXTURE_TEST(a_session_lives_while_its_node_awaits_the_opening)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t peer;
@@ -358,30 +355,4 @@ static void a_session_lives_while_its_node_awaits_the_opening(void **state)
 	assert_true(outlasts_waiting(fixture, peer, peer - 1));
 	assert_true(atomic_load(&fixture->gc_calls) > 0);
 	assert_false(outlasts_waiting(fixture, peer, peer));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(a_timer_counts_from_before_the_election),
-		KV_FIXTURE_TEST(
-			the_first_leader_proposes_the_initial_state_once),
-		KV_FIXTURE_TEST(a_leader_ends_a_session_it_does_not_hear),
-		KV_FIXTURE_TEST(a_keep_alive_during_the_session_scan_counts),
-		KV_FIXTURE_TEST(
-			a_new_session_is_given_its_time_by_an_old_leader),
-		KV_FIXTURE_TEST(
-			a_leader_answers_keep_alives_while_it_has_a_quorum),
-		KV_FIXTURE_TEST(gc_waits_until_every_session_was_heard),
-		KV_FIXTURE_TEST(the_leaders_own_usage_scan_counts_as_a_report),
-		KV_FIXTURE_TEST(only_a_complete_report_counts),
-		KV_FIXTURE_TEST(a_report_that_arrives_late_frees_nothing),
-		KV_FIXTURE_TEST(without_a_majority_a_leader_has_no_tasks),
-		KV_FIXTURE_TEST(without_a_lease_the_tasks_go_on),
-		KV_FIXTURE_TEST(
-			a_session_lives_while_its_node_awaits_the_opening),
-	};
-
-	return cmocka_run_group_tests_name("kv/leader_tasks", tests, nullptr,
-					   nullptr);
 }

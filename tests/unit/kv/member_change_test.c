@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: each request for a membership change is answered exactly once. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/members.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 struct asker {
@@ -36,7 +33,7 @@ static uint64_t ask(struct kv_fixture *fixture, struct asker *a,
 	return kv_change(fixture->kv, &change, on_changed, a);
 }
 
-static void the_answer_of_the_node_is_passed_on(void **state)
+KV_FIXTURE_TEST(the_answer_of_the_node_is_passed_on)
 {
 	struct kv_fixture *fixture = *state;
 	struct member_change asked;
@@ -63,7 +60,7 @@ static void the_answer_of_the_node_is_passed_on(void **state)
 	assert_string_equal(b.text, "n2 leads");
 }
 
-static void an_invalid_change_is_refused_at_once(void **state)
+KV_FIXTURE_TEST(an_invalid_change_is_refused_at_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct asker a;
@@ -75,7 +72,7 @@ static void an_invalid_change_is_refused_at_once(void **state)
 	assert_int_equal(a.status, STATUS_INVALID);
 }
 
-static void an_interrupted_caller_gets_no_second_answer(void **state)
+KV_FIXTURE_TEST(an_interrupted_caller_gets_no_second_answer)
 {
 	struct kv_fixture *fixture = *state;
 	struct member_change asked;
@@ -93,7 +90,7 @@ static void an_interrupted_caller_gets_no_second_answer(void **state)
 	assert_int_equal(a.status, STATUS_INTERRUPTED);
 }
 
-static void closing_answers_waiting_callers(void **state)
+KV_FIXTURE_TEST(closing_answers_waiting_callers)
 {
 	struct kv_fixture *fixture = *state;
 	struct asker a;
@@ -104,17 +101,4 @@ static void closing_answers_waiting_callers(void **state)
 
 	assert_int_equal(a.answers, 1);
 	assert_int_equal(a.status, STATUS_ENDED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(the_answer_of_the_node_is_passed_on),
-		KV_FIXTURE_TEST(an_invalid_change_is_refused_at_once),
-		KV_FIXTURE_TEST(an_interrupted_caller_gets_no_second_answer),
-		KV_FIXTURE_TEST(closing_answers_waiting_callers),
-	};
-
-	return cmocka_run_group_tests_name("kv/member_change", tests, nullptr,
-					   nullptr);
 }

@@ -3,21 +3,18 @@
  * what is certain. This holds across leader changes, lost or duplicated
  * entries, and ended sessions. Keep-alives report what the usage scan has
  * found. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* --- Changing ------------------------------------------------------------- */
 
-static void a_proposal_is_answered_when_it_is_applied(void **state)
+KV_FIXTURE_TEST(a_proposal_is_answered_when_it_is_applied)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -34,7 +31,7 @@ static void a_proposal_is_answered_when_it_is_applied(void **state)
 	assert_log(fixture, "a;");
 }
 
-static void proposals_wait_for_the_session_and_the_initial_state(void **state)
+KV_FIXTURE_TEST(proposals_wait_for_the_session_and_the_initial_state)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -58,7 +55,7 @@ static void proposals_wait_for_the_session_and_the_initial_state(void **state)
 	assert_told(fixture, "a=ok:root;a; ");
 }
 
-static void an_entry_in_the_log_twice_is_applied_once(void **state)
+KV_FIXTURE_TEST(an_entry_in_the_log_twice_is_applied_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -78,7 +75,7 @@ static void an_entry_in_the_log_twice_is_applied_once(void **state)
 	assert_log(fixture, "a;b;");
 }
 
-static void pending_proposals_are_resent_to_the_next_leader(void **state)
+KV_FIXTURE_TEST(pending_proposals_are_resent_to_the_next_leader)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -101,7 +98,7 @@ static void pending_proposals_are_resent_to_the_next_leader(void **state)
 }
 
 /* Both the lost copy and the one offered again get into the log. */
-static void a_resent_proposal_is_applied_once(void **state)
+KV_FIXTURE_TEST(a_resent_proposal_is_applied_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -120,7 +117,7 @@ static void a_resent_proposal_is_applied_once(void **state)
 	assert_log(fixture, "a;");
 }
 
-static void an_abandoned_proposal_may_still_be_applied_once(void **state)
+KV_FIXTURE_TEST(an_abandoned_proposal_may_still_be_applied_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -140,7 +137,7 @@ static void an_abandoned_proposal_may_still_be_applied_once(void **state)
 	assert_log(fixture, "a;");
 }
 
-static void without_a_leader_a_proposal_times_out(void **state)
+KV_FIXTURE_TEST(without_a_leader_a_proposal_times_out)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -160,7 +157,7 @@ static void without_a_leader_a_proposal_times_out(void **state)
 	assert_told(fixture, "b=timed out before it was proposed ");
 }
 
-static void a_session_ended_by_the_leader_is_replaced(void **state)
+KV_FIXTURE_TEST(a_session_ended_by_the_leader_is_replaced)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -182,7 +179,7 @@ static void a_session_ended_by_the_leader_is_replaced(void **state)
 	assert_log(fixture, "a;b;");
 }
 
-static void silence_ends_the_use_of_a_session(void **state)
+KV_FIXTURE_TEST(silence_ends_the_use_of_a_session)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -200,7 +197,7 @@ static void silence_ends_the_use_of_a_session(void **state)
 	assert_told(fixture, "a=ok:a; ");
 }
 
-static void an_interrupted_proposal_that_waits_is_given_up(void **state)
+KV_FIXTURE_TEST(an_interrupted_proposal_that_waits_is_given_up)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -213,7 +210,7 @@ static void an_interrupted_proposal_that_waits_is_given_up(void **state)
 	assert_told(fixture, "a=interrupted ");
 }
 
-static void close_answers_what_is_left(void **state)
+KV_FIXTURE_TEST(close_answers_what_is_left)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -338,7 +335,7 @@ static const char *scan(struct kv_fixture *fixture)
 	return buffer_text(&core_cluster.calls);
 }
 
-static void only_deleted_objects_in_use_are_reported(void **state)
+KV_FIXTURE_TEST(only_deleted_objects_in_use_are_reported)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -364,7 +361,7 @@ static void only_deleted_objects_in_use_are_reported(void **state)
 	assert_string_equal(scan(fixture), "scan -> at 2:");
 }
 
-static void an_object_is_asked_about_until_it_is_settled(void **state)
+KV_FIXTURE_TEST(an_object_is_asked_about_until_it_is_settled)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -380,7 +377,7 @@ static void an_object_is_asked_about_until_it_is_settled(void **state)
 	assert_string_equal(scan(fixture), "settled scan uses100 -> at 2: 100");
 }
 
-static void staged_objects_are_reported_only_if_they_are_held(void **state)
+KV_FIXTURE_TEST(staged_objects_are_reported_only_if_they_are_held)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -402,7 +399,7 @@ static void staged_objects_are_reported_only_if_they_are_held(void **state)
 	assert_string_equal(scan(fixture), "settled scan -> at 2:");
 }
 
-static void an_idle_node_neither_scans_nor_reports_early(void **state)
+KV_FIXTURE_TEST(an_idle_node_neither_scans_nor_reports_early)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -415,7 +412,7 @@ static void an_idle_node_neither_scans_nor_reports_early(void **state)
 	assert_string_equal(scan(fixture), "scan -> nothing");
 }
 
-static void a_failed_usage_scan_makes_no_report(void **state)
+KV_FIXTURE_TEST(a_failed_usage_scan_makes_no_report)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -427,7 +424,7 @@ static void a_failed_usage_scan_makes_no_report(void **state)
 	assert_true(last_alive(fixture).many);
 }
 
-static void a_report_from_before_the_session_is_not_sent(void **state)
+KV_FIXTURE_TEST(a_report_from_before_the_session_is_not_sent)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -442,7 +439,7 @@ static void a_report_from_before_the_session_is_not_sent(void **state)
 	assert_string_equal(scan(fixture), "scan -> at 4:");
 }
 
-static void keep_alives_go_on_during_a_slow_usage_scan(void **state)
+KV_FIXTURE_TEST(keep_alives_go_on_during_a_slow_usage_scan)
 {
 	struct kv_fixture *fixture = *state;
 	struct alive a;
@@ -459,7 +456,7 @@ static void keep_alives_go_on_during_a_slow_usage_scan(void **state)
 	assert_int_equal(a.newest, 2);
 }
 
-static void the_next_part_follows_the_answer_at_once(void **state)
+KV_FIXTURE_TEST(the_next_part_follows_the_answer_at_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct heard h = {.session = KV_FIXTURE_FIRST_SESSION};
@@ -481,36 +478,4 @@ static void the_next_part_follows_the_answer_at_once(void **state)
 	assert_int_equal(a.part.position, 4096);
 	assert_int_equal(a.held.size, 8 * 904);
 	buffer_deinit(&reply);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(a_proposal_is_answered_when_it_is_applied),
-		KV_FIXTURE_TEST(
-			proposals_wait_for_the_session_and_the_initial_state),
-		KV_FIXTURE_TEST(an_entry_in_the_log_twice_is_applied_once),
-		KV_FIXTURE_TEST(
-			pending_proposals_are_resent_to_the_next_leader),
-		KV_FIXTURE_TEST(a_resent_proposal_is_applied_once),
-		KV_FIXTURE_TEST(
-			an_abandoned_proposal_may_still_be_applied_once),
-		KV_FIXTURE_TEST(without_a_leader_a_proposal_times_out),
-		KV_FIXTURE_TEST(a_session_ended_by_the_leader_is_replaced),
-		KV_FIXTURE_TEST(silence_ends_the_use_of_a_session),
-		KV_FIXTURE_TEST(an_interrupted_proposal_that_waits_is_given_up),
-		KV_FIXTURE_TEST(close_answers_what_is_left),
-		KV_FIXTURE_TEST(only_deleted_objects_in_use_are_reported),
-		KV_FIXTURE_TEST(an_object_is_asked_about_until_it_is_settled),
-		KV_FIXTURE_TEST(
-			staged_objects_are_reported_only_if_they_are_held),
-		KV_FIXTURE_TEST(an_idle_node_neither_scans_nor_reports_early),
-		KV_FIXTURE_TEST(a_failed_usage_scan_makes_no_report),
-		KV_FIXTURE_TEST(a_report_from_before_the_session_is_not_sent),
-		KV_FIXTURE_TEST(keep_alives_go_on_during_a_slow_usage_scan),
-		KV_FIXTURE_TEST(the_next_part_follows_the_answer_at_once),
-	};
-
-	return cmocka_run_group_tests_name("kv/node_events", tests, nullptr,
-					   nullptr);
 }

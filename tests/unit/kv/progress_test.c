@@ -2,15 +2,12 @@
 /* Promise: a call waits for as long as the entries that it needs make progress, and fails
  * within the timeout otherwise. A proposal is not sent again while it may be on its way.
  * The status shows a stall for as long as changes time out. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "kv/status/status.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* What happens at each tick. */
@@ -84,7 +81,7 @@ static void assert_failed(struct kv_fixture *fixture, int status)
 	mem_free(text);
 }
 
-static void a_proposal_fails_one_timeout_after_its_progress(void **state)
+KV_FIXTURE_TEST(a_proposal_fails_one_timeout_after_its_progress)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 20000, ANSWERS | PARTS);
@@ -96,14 +93,14 @@ static void a_proposal_fails_one_timeout_after_its_progress(void **state)
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
-static void the_work_of_a_busy_cluster_is_no_progress(void **state)
+KV_FIXTURE_TEST(the_work_of_a_busy_cluster_is_no_progress)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 5000, ANSWERS | APPLIES);
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
-static void parts_do_not_count_if_nothing_reaches_the_leader(void **state)
+KV_FIXTURE_TEST(parts_do_not_count_if_nothing_reaches_the_leader)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 3000, ANSWERS | PARTS);
@@ -111,7 +108,7 @@ static void parts_do_not_count_if_nothing_reaches_the_leader(void **state)
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
-static void an_upload_counts_while_keep_alives_wait_behind_it(void **state)
+KV_FIXTURE_TEST(an_upload_counts_while_keep_alives_wait_behind_it)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 1000, ANSWERS | SENDS);
@@ -122,7 +119,7 @@ static void an_upload_counts_while_keep_alives_wait_behind_it(void **state)
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
-static void an_upload_to_a_leader_that_has_resigned_does_not_count(void **state)
+KV_FIXTURE_TEST(an_upload_to_a_leader_that_has_resigned_does_not_count)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 1000, ANSWERS | SENDS);
@@ -130,7 +127,7 @@ static void an_upload_to_a_leader_that_has_resigned_does_not_count(void **state)
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
-static void parts_that_never_make_an_entry_stop_counting(void **state)
+KV_FIXTURE_TEST(parts_that_never_make_an_entry_stop_counting)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 20000, ANSWERS | PARTS);
@@ -142,7 +139,7 @@ static void parts_that_never_make_an_entry_stop_counting(void **state)
 }
 
 /* An entry can be applied in the tick that first sees its last part. */
-static void the_parts_of_an_earlier_write_use_up_no_time(void **state)
+KV_FIXTURE_TEST(the_parts_of_an_earlier_write_use_up_no_time)
 {
 	static struct waiter a;
 	struct kv_fixture *fixture = *state;
@@ -157,7 +154,7 @@ static void the_parts_of_an_earlier_write_use_up_no_time(void **state)
 	assert_told(fixture, "");
 }
 
-static void a_proposal_that_keeps_losing_its_route_fails(void **state)
+KV_FIXTURE_TEST(a_proposal_that_keeps_losing_its_route_fails)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -172,7 +169,7 @@ static void a_proposal_that_keeps_losing_its_route_fails(void **state)
 	assert_failed(fixture, STATUS_UNKNOWN);
 }
 
-static void progress_does_not_delay_an_interruption(void **state)
+KV_FIXTURE_TEST(progress_does_not_delay_an_interruption)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -182,7 +179,7 @@ static void progress_does_not_delay_an_interruption(void **state)
 	assert_failed(fixture, STATUS_UNKNOWN);
 }
 
-static void a_proposal_waits_for_those_before_it(void **state)
+KV_FIXTURE_TEST(a_proposal_waits_for_those_before_it)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter b, c;
@@ -198,7 +195,7 @@ static void a_proposal_waits_for_those_before_it(void **state)
 	assert_told(fixture, "a=ok:a; b=ok:a;b; c=ok:a;b;c; ");
 }
 
-static void a_proposal_is_repeated_only_if_nothing_is_on_its_way(void **state)
+KV_FIXTURE_TEST(a_proposal_is_repeated_only_if_nothing_is_on_its_way)
 {
 	struct kv_fixture *fixture = *state;
 	static struct waiter a;
@@ -215,7 +212,7 @@ static void a_proposal_is_repeated_only_if_nothing_is_on_its_way(void **state)
 	assert_int_equal(fakenode_take(fixture->node), 2);
 }
 
-static void a_read_waits_while_its_node_catches_up(void **state)
+KV_FIXTURE_TEST(a_read_waits_while_its_node_catches_up)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -232,7 +229,7 @@ static void a_read_waits_while_its_node_catches_up(void **state)
 	assert_failed(fixture, STATUS_NO_QUORUM);
 }
 
-static void a_proposal_waits_behind_the_small_entries_of_others(void **state)
+KV_FIXTURE_TEST(a_proposal_waits_behind_the_small_entries_of_others)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 20000, ANSWERS | REPORTS | APPLIES | TRAILS);
@@ -241,14 +238,14 @@ static void a_proposal_waits_behind_the_small_entries_of_others(void **state)
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
-static void the_leaders_progress_does_not_help_a_stuck_node(void **state)
+KV_FIXTURE_TEST(the_leaders_progress_does_not_help_a_stuck_node)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 5000, ANSWERS | REPORTS | LAGS);
 	assert_failed(*state, STATUS_UNKNOWN);
 }
 
-static void a_proposal_waits_for_an_opening_behind_a_backlog(void **state)
+KV_FIXTURE_TEST(a_proposal_waits_for_an_opening_behind_a_backlog)
 {
 	struct kv_fixture *fixture = *state;
 	static struct waiter a;
@@ -265,7 +262,7 @@ static void a_proposal_waits_for_an_opening_behind_a_backlog(void **state)
 	assert_failed(fixture, STATUS_TIMED_OUT);
 }
 
-static void an_answer_without_a_session_renews_none(void **state)
+KV_FIXTURE_TEST(an_answer_without_a_session_renews_none)
 {
 	struct kv_fixture *fixture = *state;
 	struct buffer reply = {};
@@ -280,7 +277,7 @@ static void an_answer_without_a_session_renews_none(void **state)
 	assert_false(kv_fixture_session_usable(fixture));
 }
 
-static void parts_do_not_count_behind_a_stalled_disk(void **state)
+KV_FIXTURE_TEST(parts_do_not_count_behind_a_stalled_disk)
 {
 	struct kv *kv;
 	static struct node_status status;
@@ -296,7 +293,7 @@ static void parts_do_not_count_behind_a_stalled_disk(void **state)
 	assert_false(kv_progress_is_recent(kv, clock_ms()));
 }
 
-static void the_first_answer_on_a_new_route_confirms_nothing(void **state)
+KV_FIXTURE_TEST(the_first_answer_on_a_new_route_confirms_nothing)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -310,7 +307,7 @@ static void the_first_answer_on_a_new_route_confirms_nothing(void **state)
 	assert_failed(fixture, STATUS_UNKNOWN);
 }
 
-static void a_read_waits_for_its_index_while_the_leader_advances(void **state)
+KV_FIXTURE_TEST(a_read_waits_for_its_index_while_the_leader_advances)
 {
 	static struct waiter a;
 
@@ -330,7 +327,7 @@ static bool is_stalled(struct kv_fixture *fixture)
 	return status.is_stalled;
 }
 
-static void a_timeout_stalls_the_node_until_its_late_result(void **state)
+KV_FIXTURE_TEST(a_timeout_stalls_the_node_until_its_late_result)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -343,7 +340,7 @@ static void a_timeout_stalls_the_node_until_its_late_result(void **state)
 	assert_false(is_stalled(fixture));
 }
 
-static void a_lost_proposal_stalls_an_idle_node_for_two_timeouts(void **state)
+KV_FIXTURE_TEST(a_lost_proposal_stalls_an_idle_node_for_two_timeouts)
 {
 	GIVEN_SENT(*state);
 	pass(*state, 14800, ANSWERS | APPLIES);
@@ -352,7 +349,7 @@ static void a_lost_proposal_stalls_an_idle_node_for_two_timeouts(void **state)
 	assert_false(is_stalled(*state));
 }
 
-static void a_wait_without_a_deadline_stalls_only_without_progress(void **state)
+KV_FIXTURE_TEST(a_wait_without_a_deadline_stalls_only_without_progress)
 {
 	struct kv_fixture *fixture = *state;
 	static struct waiter a;
@@ -369,7 +366,7 @@ static void a_wait_without_a_deadline_stalls_only_without_progress(void **state)
 	assert_false(is_stalled(fixture));
 }
 
-static void overdue_entries_stall_a_node_without_callers(void **state)
+KV_FIXTURE_TEST(overdue_entries_stall_a_node_without_callers)
 {
 	GIVEN_FOLLOWER(*state);
 	pass(*state, 20000, ANSWERS);
@@ -380,7 +377,7 @@ static void overdue_entries_stall_a_node_without_callers(void **state)
 	assert_true(is_stalled(*state));
 }
 
-static void a_session_that_does_not_open_stalls_the_node(void **state)
+KV_FIXTURE_TEST(a_session_that_does_not_open_stalls_the_node)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -393,7 +390,7 @@ static void a_session_that_does_not_open_stalls_the_node(void **state)
 	assert_true(is_stalled(fixture));
 }
 
-static void an_interrupted_proposal_is_no_stall(void **state)
+KV_FIXTURE_TEST(an_interrupted_proposal_is_no_stall)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -402,50 +399,4 @@ static void an_interrupted_proposal_is_no_stall(void **state)
 	pass(fixture, 2000, ANSWERS);
 	assert_failed(fixture, STATUS_UNKNOWN);
 	assert_false(is_stalled(fixture));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(
-			a_timeout_stalls_the_node_until_its_late_result),
-		KV_FIXTURE_TEST(
-			a_lost_proposal_stalls_an_idle_node_for_two_timeouts),
-		KV_FIXTURE_TEST(
-			a_wait_without_a_deadline_stalls_only_without_progress),
-		KV_FIXTURE_TEST(overdue_entries_stall_a_node_without_callers),
-		KV_FIXTURE_TEST(a_session_that_does_not_open_stalls_the_node),
-		KV_FIXTURE_TEST(an_interrupted_proposal_is_no_stall),
-		KV_FIXTURE_TEST(
-			a_proposal_fails_one_timeout_after_its_progress),
-		KV_FIXTURE_TEST(the_work_of_a_busy_cluster_is_no_progress),
-		KV_FIXTURE_TEST(
-			parts_do_not_count_if_nothing_reaches_the_leader),
-		KV_FIXTURE_TEST(
-			an_upload_counts_while_keep_alives_wait_behind_it),
-		KV_FIXTURE_TEST(
-			an_upload_to_a_leader_that_has_resigned_does_not_count),
-		KV_FIXTURE_TEST(parts_that_never_make_an_entry_stop_counting),
-		KV_FIXTURE_TEST(the_parts_of_an_earlier_write_use_up_no_time),
-		KV_FIXTURE_TEST(a_proposal_that_keeps_losing_its_route_fails),
-		KV_FIXTURE_TEST(progress_does_not_delay_an_interruption),
-		KV_FIXTURE_TEST(a_proposal_waits_for_those_before_it),
-		KV_FIXTURE_TEST(
-			a_proposal_is_repeated_only_if_nothing_is_on_its_way),
-		KV_FIXTURE_TEST(a_read_waits_while_its_node_catches_up),
-		KV_FIXTURE_TEST(
-			the_leaders_progress_does_not_help_a_stuck_node),
-		KV_FIXTURE_TEST(
-			a_proposal_waits_for_an_opening_behind_a_backlog),
-		KV_FIXTURE_TEST(
-			a_proposal_waits_behind_the_small_entries_of_others),
-		KV_FIXTURE_TEST(an_answer_without_a_session_renews_none),
-		KV_FIXTURE_TEST(parts_do_not_count_behind_a_stalled_disk),
-		KV_FIXTURE_TEST(
-			the_first_answer_on_a_new_route_confirms_nothing),
-		KV_FIXTURE_TEST(
-			a_read_waits_for_its_index_while_the_leader_advances),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,16 +2,13 @@
 /* Promise: every proposal is answered once, and the answer claims only what is
  * certain. The answer "not applied" is never wrong. A proposal number is resent
  * only within the same session. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "kv/propose.h"
+#include "tests/lib/unit.h"
 
 enum { SESSION = 40 };
 
@@ -114,7 +111,7 @@ static void assert_only_the_first_is_in_the_background(struct told *t)
 /* --- Promises ------------------------------------------------------------- */
 
 /* No read lease is charged for it (raft/extensions/read_lease.h, RL5). */
-static void a_proposal_without_a_callback_is_in_the_background(void **)
+TEST(a_proposal_without_a_callback_is_in_the_background)
 {
 	struct told t;
 	struct waiter a;
@@ -136,7 +133,7 @@ static void a_proposal_without_a_callback_is_in_the_background(void **)
 	drop(&t);
 }
 
-static void a_proposal_waits_for_a_session(void **)
+TEST(a_proposal_waits_for_a_session)
 {
 	struct told t;
 	struct waiter a;
@@ -154,7 +151,7 @@ static void a_proposal_waits_for_a_session(void **)
 	drop(&t);
 }
 
-static void low_is_the_lowest_number_unanswered(void **)
+TEST(low_is_the_lowest_number_unanswered)
 {
 	struct told t;
 	struct waiter a, b, c, d;
@@ -176,7 +173,7 @@ static void low_is_the_lowest_number_unanswered(void **)
 	drop(&t);
 }
 
-static void a_lost_route_resends_under_the_same_number(void **)
+TEST(a_lost_route_resends_under_the_same_number)
 {
 	struct told t;
 	struct waiter a, b, c;
@@ -200,7 +197,7 @@ static void a_lost_route_resends_under_the_same_number(void **)
 	drop(&t);
 }
 
-static void an_applied_proposal_is_not_resent(void **)
+TEST(an_applied_proposal_is_not_resent)
 {
 	struct told t;
 	struct waiter a, b;
@@ -221,7 +218,7 @@ static void an_applied_proposal_is_not_resent(void **)
 }
 
 /* A copy in a log does not change when its proposal is offered again. */
-static void a_second_copy_is_another_entry(void **)
+TEST(a_second_copy_is_another_entry)
 {
 	struct told t;
 	struct waiter a, b;
@@ -246,7 +243,7 @@ static void a_second_copy_is_another_entry(void **)
 	drop(&t);
 }
 
-static void an_unsent_proposal_times_out(void **)
+TEST(an_unsent_proposal_times_out)
 {
 	struct told t;
 	struct waiter a;
@@ -265,7 +262,7 @@ static void an_unsent_proposal_times_out(void **)
 	drop(&t);
 }
 
-static void a_sent_proposal_has_an_unknown_outcome_at_the_deadline(void **)
+TEST(a_sent_proposal_has_an_unknown_outcome_at_the_deadline)
 {
 	struct told t;
 	struct waiter a, b;
@@ -289,7 +286,7 @@ static void a_sent_proposal_has_an_unknown_outcome_at_the_deadline(void **)
 	drop(&t);
 }
 
-static void the_end_of_the_session_gives_a_new_number(void **)
+TEST(the_end_of_the_session_gives_a_new_number)
 {
 	struct told t;
 	struct waiter a, b, c;
@@ -318,7 +315,7 @@ static void the_end_of_the_session_gives_a_new_number(void **)
 
 /* The end of the session was applied before any copy of the proposal. So the
  * proposal certainly had no effect. */
-static void a_timeout_after_the_session_ended_is_a_definite_failure(void **)
+TEST(a_timeout_after_the_session_ended_is_a_definite_failure)
 {
 	struct told t;
 	struct waiter a;
@@ -338,7 +335,7 @@ static void a_timeout_after_the_session_ended_is_a_definite_failure(void **)
 }
 
 /* kv/propose.h, P3a: only a snapshot shows that the session has ended. */
-static void proposals_of_a_lost_session_have_an_unknown_outcome(void **)
+TEST(proposals_of_a_lost_session_have_an_unknown_outcome)
 {
 	struct told t;
 	struct waiter a;
@@ -369,7 +366,7 @@ static void proposals_of_a_lost_session_have_an_unknown_outcome(void **)
 	drop(&t);
 }
 
-static void a_suspended_session_hands_nothing_over(void **)
+TEST(a_suspended_session_hands_nothing_over)
 {
 	struct told t;
 	struct waiter a, b;
@@ -389,7 +386,7 @@ static void a_suspended_session_hands_nothing_over(void **)
 	drop(&t);
 }
 
-static void an_interrupt_answers_an_unsent_proposal_at_once(void **)
+TEST(an_interrupt_answers_an_unsent_proposal_at_once)
 {
 	struct told t;
 	struct waiter a;
@@ -406,7 +403,7 @@ static void an_interrupt_answers_an_unsent_proposal_at_once(void **)
 	drop(&t);
 }
 
-static void an_interrupt_gives_a_sent_proposal_a_second(void **)
+TEST(an_interrupt_gives_a_sent_proposal_a_second)
 {
 	struct told t;
 	struct waiter a, b;
@@ -435,7 +432,7 @@ static void an_interrupt_gives_a_sent_proposal_a_second(void **)
 	drop(&t);
 }
 
-static void the_window_bounds_what_is_handed_over(void **)
+TEST(the_window_bounds_what_is_handed_over)
 {
 	struct told t;
 	static struct waiter many[LIMIT_WINDOW_PROPOSALS + 1];
@@ -458,7 +455,7 @@ static void the_window_bounds_what_is_handed_over(void **)
 	drop(&t);
 }
 
-static void large_proposals_wait_for_space(void **)
+TEST(large_proposals_wait_for_space)
 {
 	struct told t;
 	struct waiter w[20];
@@ -485,7 +482,7 @@ static void large_proposals_wait_for_space(void **)
 	free(megabyte);
 }
 
-static void what_is_too_big_or_too_many_is_refused(void **)
+TEST(what_is_too_big_or_too_many_is_refused)
 {
 	struct told t;
 	uint8_t *bytes = calloc(1, LIMIT_ENTRY_BYTES);
@@ -510,7 +507,7 @@ static void what_is_too_big_or_too_many_is_refused(void **)
 	free(bytes);
 }
 
-static void closing_tells_failed_from_unknown_outcomes(void **)
+TEST(closing_tells_failed_from_unknown_outcomes)
 {
 	struct told t;
 	struct waiter a, b;
@@ -526,36 +523,4 @@ static void closing_tells_failed_from_unknown_outcomes(void **)
 	assert_told(&t, "a=outcome unknown b=session ended ");
 	assert_int_equal(t.p->count, 0);
 	drop(&t);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_proposal_without_a_callback_is_in_the_background),
-		cmocka_unit_test(a_proposal_waits_for_a_session),
-		cmocka_unit_test(low_is_the_lowest_number_unanswered),
-		cmocka_unit_test(a_lost_route_resends_under_the_same_number),
-		cmocka_unit_test(an_applied_proposal_is_not_resent),
-		cmocka_unit_test(a_second_copy_is_another_entry),
-		cmocka_unit_test(an_unsent_proposal_times_out),
-		cmocka_unit_test(
-			a_sent_proposal_has_an_unknown_outcome_at_the_deadline),
-		cmocka_unit_test(the_end_of_the_session_gives_a_new_number),
-		cmocka_unit_test(
-			a_timeout_after_the_session_ended_is_a_definite_failure),
-		cmocka_unit_test(
-			proposals_of_a_lost_session_have_an_unknown_outcome),
-		cmocka_unit_test(a_suspended_session_hands_nothing_over),
-		cmocka_unit_test(
-			an_interrupt_answers_an_unsent_proposal_at_once),
-		cmocka_unit_test(an_interrupt_gives_a_sent_proposal_a_second),
-		cmocka_unit_test(the_window_bounds_what_is_handed_over),
-		cmocka_unit_test(large_proposals_wait_for_space),
-		cmocka_unit_test(what_is_too_big_or_too_many_is_refused),
-		cmocka_unit_test(closing_tells_failed_from_unknown_outcomes),
-	};
-
-	return cmocka_run_group_tests_name("kv/propose", tests, nullptr,
-					   nullptr);
 }

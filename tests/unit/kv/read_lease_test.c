@@ -2,16 +2,13 @@
 /* Promise: the read lease covers a read unless an entry that the reader has not
  * seen may change its cache key. The test is the node, the clock and the
  * cache. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "kv/apply/command.h"
 #include "kv/kv_internal.h"
+#include "tests/lib/unit.h"
 
 static struct kv *kv;
 static uint64_t now_ms, until_ms, revoked;
@@ -89,7 +86,9 @@ static uint64_t covers(uint64_t cache_key, uint64_t since)
 			     since);
 }
 
-static void nothing_is_covered_without_a_lease(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(nothing_is_covered_without_a_lease)
 {
 	atomic_store(&kv->applied, 10);
 	assert_int_equal(covers('a', 10), 1400);
@@ -99,7 +98,7 @@ static void nothing_is_covered_without_a_lease(void **)
 	assert_false(kv_read_lease_covers_all(kv));
 }
 
-static void an_entry_uncovers_only_its_cache_keys(void **)
+FIXTURE_TEST(an_entry_uncovers_only_its_cache_keys)
 {
 	atomic_store(&kv->applied, 10);
 	append(11, "ab");
@@ -112,14 +111,14 @@ static void an_entry_uncovers_only_its_cache_keys(void **)
 	assert_false(kv_read_lease_covers_all(kv));
 }
 
-static void a_read_from_before_an_entry_stays_uncovered(void **)
+FIXTURE_TEST(a_read_from_before_an_entry_stays_uncovered)
 {
 	append(11, "a");
 	atomic_store(&kv->applied, 11);
 	assert_false(covers('a', 10));
 }
 
-static void other_entries_uncover_no_cache_key(void **)
+FIXTURE_TEST(other_entries_uncover_no_cache_key)
 {
 	append_entry(11, entry_new(ENTRY_NOOP, "", 0));
 	append_entry(12, command_verify(false));
@@ -127,20 +126,20 @@ static void other_entries_uncover_no_cache_key(void **)
 	assert_true(covers('a', 10));
 }
 
-static void the_log_at_the_start_may_change_anything(void **)
+FIXTURE_TEST(the_log_at_the_start_may_change_anything)
 {
 	assert_false(covers('a', 9));
 	assert_true(covers('a', 10));
 }
 
-static void a_snapshot_may_change_anything(void **)
+FIXTURE_TEST(a_snapshot_may_change_anything)
 {
 	kv_read_lease_on_load(kv, 50);
 	assert_false(covers('a', 10));
 	assert_true(covers('a', 50));
 }
 
-static void a_truncation_keeps_earlier_entries_in_force(void **)
+FIXTURE_TEST(a_truncation_keeps_earlier_entries_in_force)
 {
 	append(11, "a");
 	append(12, "b");
@@ -161,7 +160,7 @@ static bool has_revoked(void *)
 	return is_revoked;
 }
 
-static void the_cache_revokes_when_it_can_promise_no_more(void **)
+FIXTURE_TEST(the_cache_revokes_when_it_can_promise_no_more)
 {
 	const struct kv_cache cache = {nullptr, on_revoke, has_revoked};
 
@@ -179,7 +178,7 @@ static void the_cache_revokes_when_it_can_promise_no_more(void **)
 	assert_true(kv_read_lease_has_revoked(kv));
 }
 
-static void the_end_of_a_session_may_change_anything(void **)
+FIXTURE_TEST(the_end_of_a_session_may_change_anything)
 {
 	const struct kv_cache cache = {nullptr, on_revoke, has_revoked};
 	const struct session_owner owner = {1, 1, 1};
@@ -203,7 +202,7 @@ static bool wants_at(uint64_t ms)
 	return is_wanted;
 }
 
-static void a_lease_is_wanted_for_a_while_after_a_read(void **)
+FIXTURE_TEST(a_lease_is_wanted_for_a_while_after_a_read)
 {
 	assert_true(covers('a', 10)); /* that is no read */
 	assert_false(wants_at(1000));
@@ -214,31 +213,9 @@ static void a_lease_is_wanted_for_a_while_after_a_read(void **)
 	assert_false(wants_at(3000));
 }
 
-static void no_lease_is_wanted_below_its_level(void **)
+FIXTURE_TEST(no_lease_is_wanted_below_its_level)
 {
 	kv->level = LEVEL_READ_LEASES - 1;
 	kv_read_lease_use(kv);
 	assert_false(wants_at(1000));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(nothing_is_covered_without_a_lease),
-		TEST(an_entry_uncovers_only_its_cache_keys),
-		TEST(a_read_from_before_an_entry_stays_uncovered),
-		TEST(other_entries_uncover_no_cache_key),
-		TEST(the_log_at_the_start_may_change_anything),
-		TEST(a_snapshot_may_change_anything),
-		TEST(a_truncation_keeps_earlier_entries_in_force),
-		TEST(the_cache_revokes_when_it_can_promise_no_more),
-		TEST(the_end_of_a_session_may_change_anything),
-		TEST(a_lease_is_wanted_for_a_while_after_a_read),
-		TEST(no_lease_is_wanted_below_its_level),
-	};
-
-	return cmocka_run_group_tests_name("kv/read_lease", tests, nullptr,
-					   nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node that has gone back in time with its memory gives no call the result of a
  * forgotten one, and repeats none (kv/rollback.h). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "raft/transport/wire.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/other_node_fixture.h"
 
 enum { FIRST = KV_FIXTURE_FIRST_SESSION, LOST_INDEX = 9 };
@@ -74,7 +71,7 @@ static void assert_fresh_start(struct kv_fixture *fixture)
 			 STATUS_NOT_FOUND);
 }
 
-static void all_proposals_fail_and_none_is_repeated(void **state)
+KV_FIXTURE_TEST(all_proposals_fail_and_none_is_repeated)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -89,7 +86,7 @@ static void all_proposals_fail_and_none_is_repeated(void **state)
 	assert_fresh_start(fixture);
 }
 
-static void a_forgotten_opening_is_not_taken_for_the_next(void **state)
+KV_FIXTURE_TEST(a_forgotten_opening_is_not_taken_for_the_next)
 {
 	struct kv_fixture *fixture = *state;
 	struct session first;
@@ -108,7 +105,7 @@ static void a_forgotten_opening_is_not_taken_for_the_next(void **state)
 }
 
 /* The forgotten opening may have a higher number than the present one, or a lower one. */
-static void the_same_loss_leads_to_another_session_each_time(void **state)
+KV_FIXTURE_TEST(the_same_loss_leads_to_another_session_each_time)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t in_image, last = FIRST;
@@ -127,7 +124,7 @@ static void the_same_loss_leads_to_another_session_each_time(void **state)
 	}
 }
 
-static void later_sessions_are_kept_again(void **state)
+KV_FIXTURE_TEST(later_sessions_are_kept_again)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t second;
@@ -144,7 +141,7 @@ static void later_sessions_are_kept_again(void **state)
 		kv_session_find_kept(kv_newest(fixture->kv), second, 0), 0);
 }
 
-static void a_start_on_an_old_disk_fails_no_call(void **state)
+KV_FIXTURE_TEST(a_start_on_an_old_disk_fails_no_call)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -156,7 +153,7 @@ static void a_start_on_an_old_disk_fails_no_call(void **state)
 }
 
 /* saved[1] belongs to a change that had not reached kv. */
-static void the_next_daemon_knows_of_the_rollback(void **state)
+KV_FIXTURE_TEST(the_next_daemon_knows_of_the_rollback)
 {
 	static struct kv_saved_result *const results[] = {&saved[0], &saved[1]};
 	struct kv_fixture *fixture = *state;
@@ -182,7 +179,7 @@ static void the_next_daemon_knows_of_the_rollback(void **state)
 
 /* --- No peer knows of the loss (RB2) -------------------------------------- */
 
-static void another_operation_under_the_same_number_shows_it(void **state)
+KV_FIXTURE_TEST(another_operation_under_the_same_number_shows_it)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -193,7 +190,7 @@ static void another_operation_under_the_same_number_shows_it(void **state)
 	assert_fresh_start(fixture);
 }
 
-static void a_number_that_was_never_used_shows_it(void **state)
+KV_FIXTURE_TEST(a_number_that_was_never_used_shows_it)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -204,7 +201,7 @@ static void a_number_that_was_never_used_shows_it(void **state)
 	assert_fresh_start(fixture);
 }
 
-static void a_snapshot_that_is_ahead_of_the_session_shows_it(void **state)
+KV_FIXTURE_TEST(a_snapshot_that_is_ahead_of_the_session_shows_it)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -215,7 +212,7 @@ static void a_snapshot_that_is_ahead_of_the_session_shows_it(void **state)
 	assert_fresh_start(fixture);
 }
 
-static void a_result_that_is_older_than_its_proposal_shows_it(void **state)
+KV_FIXTURE_TEST(a_result_that_is_older_than_its_proposal_shows_it)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -226,27 +223,4 @@ static void a_result_that_is_older_than_its_proposal_shows_it(void **state)
 
 	assert_told(fixture, "a=outcome unknown b=outcome unknown ");
 	assert_fresh_start(fixture);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(all_proposals_fail_and_none_is_repeated),
-		KV_FIXTURE_TEST(a_forgotten_opening_is_not_taken_for_the_next),
-		KV_FIXTURE_TEST(
-			the_same_loss_leads_to_another_session_each_time),
-		KV_FIXTURE_TEST(later_sessions_are_kept_again),
-		KV_FIXTURE_TEST(a_start_on_an_old_disk_fails_no_call),
-		KV_FIXTURE_TEST(the_next_daemon_knows_of_the_rollback),
-		KV_FIXTURE_TEST(
-			another_operation_under_the_same_number_shows_it),
-		KV_FIXTURE_TEST(a_number_that_was_never_used_shows_it),
-		KV_FIXTURE_TEST(
-			a_snapshot_that_is_ahead_of_the_session_shows_it),
-		KV_FIXTURE_TEST(
-			a_result_that_is_older_than_its_proposal_shows_it),
-	};
-
-	return cmocka_run_group_tests_name("kv/rollback", tests, nullptr,
-					   nullptr);
 }

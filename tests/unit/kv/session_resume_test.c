@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the next daemon continues the session, and learns whether each
  * proposal of the last one took effect. None does so later. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 static struct kv_resume_point resume_point;
@@ -64,7 +61,7 @@ static void THEN_THE_RESULT_IS(struct kv_fixture *fixture, const char *expected)
 				bytes_of_text(expected)));
 }
 
-static void a_proposal_that_was_committed_unseen_has_its_result(void **state)
+KV_FIXTURE_TEST(a_proposal_that_was_committed_unseen_has_its_result)
 {
 	struct kv_fixture *fixture = *state;
 	struct entry *a = GIVEN_IN_FLIGHT(fixture);
@@ -77,7 +74,7 @@ static void a_proposal_that_was_committed_unseen_has_its_result(void **state)
 	kv_fixture_done(fixture, "b", "b=ok:a;b; ");
 }
 
-static void a_proposal_that_comes_after_the_void_one_does_nothing(void **state)
+KV_FIXTURE_TEST(a_proposal_that_comes_after_the_void_one_does_nothing)
 {
 	struct kv_fixture *fixture = *state;
 	struct entry *a = GIVEN_IN_FLIGHT(fixture);
@@ -92,7 +89,7 @@ static void a_proposal_that_comes_after_the_void_one_does_nothing(void **state)
 	kv_fixture_done(fixture, "b", "b=ok:b; ");
 }
 
-static void a_result_that_the_state_has_forgotten_is_kept(void **state)
+KV_FIXTURE_TEST(a_result_that_the_state_has_forgotten_is_kept)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -107,7 +104,7 @@ static void a_result_that_the_state_has_forgotten_is_kept(void **state)
 	kv_fixture_done(fixture, "c", "c=ok:a;b;c; ");
 }
 
-static void the_outcome_is_unknown_if_the_session_ends_first(void **state)
+KV_FIXTURE_TEST(the_outcome_is_unknown_if_the_session_ends_first)
 {
 	struct kv_fixture *fixture = *state;
 	struct entry *a = GIVEN_IN_FLIGHT(fixture);
@@ -124,7 +121,7 @@ static void the_outcome_is_unknown_if_the_session_ends_first(void **state)
 	assert_log(fixture, "a;");
 }
 
-static void the_outcome_is_unknown_at_the_deadline(void **state)
+KV_FIXTURE_TEST(the_outcome_is_unknown_at_the_deadline)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -138,7 +135,7 @@ static void the_outcome_is_unknown_at_the_deadline(void **state)
 }
 
 /* Calls would fail meanwhile, and a failed close costs the session its locks. */
-static void progress_does_not_postpone_the_takeover(void **state)
+KV_FIXTURE_TEST(progress_does_not_postpone_the_takeover)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -152,7 +149,7 @@ static void progress_does_not_postpone_the_takeover(void **state)
 	assert_int_equal(fixture->kv->session.void_count, 0);
 }
 
-static void a_late_void_proposal_does_not_cost_the_next_session(void **state)
+KV_FIXTURE_TEST(a_late_void_proposal_does_not_cost_the_next_session)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -174,7 +171,7 @@ static void a_late_void_proposal_does_not_cost_the_next_session(void **state)
 	assert_true(kv_session_in_use(fixture->kv) > KV_FIXTURE_FIRST_SESSION);
 }
 
-static void a_session_that_may_have_expired_is_not_continued(void **state)
+KV_FIXTURE_TEST(a_session_that_may_have_expired_is_not_continued)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -189,7 +186,7 @@ static void a_session_that_may_have_expired_is_not_continued(void **state)
 	kv_fixture_done(fixture, "b", "b=ok:b; ");
 }
 
-static void only_the_continued_session_is_given_up(void **state)
+KV_FIXTURE_TEST(only_the_continued_session_is_given_up)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -206,7 +203,7 @@ static void only_the_continued_session_is_given_up(void **state)
 	assert_true(kv_fixture_session_usable(fixture));
 }
 
-static void a_new_session_shows_whether_entries_are_lost(void **state)
+KV_FIXTURE_TEST(a_new_session_shows_whether_entries_are_lost)
 {
 	struct kv_fixture *fixture = *state;
 	bool has_gone_back = false;
@@ -243,7 +240,7 @@ static bool reports_that_it_holds_all(struct kv_fixture *fixture)
 	return alive.many;
 }
 
-static void everything_is_held_until_the_holds_are_repeated(void **state)
+KV_FIXTURE_TEST(everything_is_held_until_the_holds_are_repeated)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -254,29 +251,4 @@ static void everything_is_held_until_the_holds_are_repeated(void **state)
 	assert_true(reports_that_it_holds_all(fixture));
 	kv_resume(fixture->kv);
 	assert_false(reports_that_it_holds_all(fixture));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(
-			a_proposal_that_was_committed_unseen_has_its_result),
-		KV_FIXTURE_TEST(
-			a_proposal_that_comes_after_the_void_one_does_nothing),
-		KV_FIXTURE_TEST(a_result_that_the_state_has_forgotten_is_kept),
-		KV_FIXTURE_TEST(
-			the_outcome_is_unknown_if_the_session_ends_first),
-		KV_FIXTURE_TEST(the_outcome_is_unknown_at_the_deadline),
-		KV_FIXTURE_TEST(progress_does_not_postpone_the_takeover),
-		KV_FIXTURE_TEST(
-			a_late_void_proposal_does_not_cost_the_next_session),
-		KV_FIXTURE_TEST(
-			a_session_that_may_have_expired_is_not_continued),
-		KV_FIXTURE_TEST(only_the_continued_session_is_given_up),
-		KV_FIXTURE_TEST(a_new_session_shows_whether_entries_are_lost),
-		KV_FIXTURE_TEST(
-			everything_is_held_until_the_holds_are_repeated),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -5,19 +5,16 @@
  * transfers its leadership to a voter with free space. */
 #include <limits.h>
 #include <sched.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "kv/space.h"
 #include "kv/status/status.h"
 #include "tests/lib/fakes/test_machine.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/other_node_fixture.h"
 
 /* Entry 1 opens this node's session and entry 2 creates the root. These
@@ -44,7 +41,7 @@ static void WHEN_LEADER_SAYS_FULL(struct kv_fixture *fixture, bool full)
 	WHEN_LEADER_SAYS(fixture, (struct heard){.full = full});
 }
 
-static void growth_is_refused_while_the_leader_reports_full(void **state)
+KV_FIXTURE_TEST(growth_is_refused_while_the_leader_reports_full)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a, b, c;
@@ -68,7 +65,7 @@ static void growth_is_refused_while_the_leader_reports_full(void **state)
 	free(status);
 }
 
-static void a_follower_tells_at_once_that_its_disk_is_low(void **state)
+KV_FIXTURE_TEST(a_follower_tells_at_once_that_its_disk_is_low)
 {
 	struct kv_fixture *fixture = *state;
 	enum peer_kind kind;
@@ -98,7 +95,7 @@ static bool refuses(struct kv_fixture *fixture, const char *operation)
 }
 
 /* Scripts wait for the status before they write again. */
-static void the_status_shows_free_space_only_when_writes_work(void **state)
+KV_FIXTURE_TEST(the_status_shows_free_space_only_when_writes_work)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_status *status = calloc(1, sizeof *status);
@@ -119,7 +116,7 @@ static void the_status_shows_free_space_only_when_writes_work(void **state)
 }
 
 /* An older leader never reports a margin. */
-static void overwrites_go_on_while_the_leader_reports_a_margin(void **state)
+KV_FIXTURE_TEST(overwrites_go_on_while_the_leader_reports_a_margin)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -133,7 +130,7 @@ static void overwrites_go_on_while_the_leader_reports_a_margin(void **state)
 	assert_true(refuses(fixture, "overwrite"));
 }
 
-static void overwrites_go_on_until_the_own_margin_is_gone(void **state)
+KV_FIXTURE_TEST(overwrites_go_on_until_the_own_margin_is_gone)
 {
 	struct kv_fixture *fixture = *state;
 	enum peer_kind kind;
@@ -165,8 +162,7 @@ static void count_answer(void *context, int status, struct bytes)
 }
 
 /* Each costs a block, so the credit of a tick is enough for 50. */
-static void
-a_burst_of_overwrites_is_paced_and_ends_with_the_margin(void **state)
+KV_FIXTURE_TEST(a_burst_of_overwrites_is_paced_and_ends_with_the_margin)
 {
 	struct kv_fixture *fixture = *state;
 	atomic_uint counts[3] = {}; /* applied, refused, others */
@@ -237,7 +233,7 @@ static void WHEN_VOTER_SAYS(struct kv_fixture *fixture, uint64_t session,
 }
 
 /* The margin that one voter has reported may be gone once it has caught up. */
-static void overwrites_need_a_margin_on_every_voter(void **state)
+KV_FIXTURE_TEST(overwrites_need_a_margin_on_every_voter)
 {
 	struct kv_fixture *fixture = *state;
 	struct alive other = {
@@ -264,7 +260,7 @@ static void overwrites_need_a_margin_on_every_voter(void **state)
 	assert_true(refuses(fixture, "overwrite"));
 }
 
-static void a_margin_comes_back_while_a_voter_is_away(void **state)
+KV_FIXTURE_TEST(a_margin_comes_back_while_a_voter_is_away)
 {
 	struct kv_fixture *fixture = *state;
 	struct alive other = {.session = OTHER_SESSION, .low = true};
@@ -294,7 +290,7 @@ static bool is_full(struct kv_fixture *fixture)
 	return full;
 }
 
-static void a_new_leader_of_a_full_cluster_waits_for_reports(void **state)
+KV_FIXTURE_TEST(a_new_leader_of_a_full_cluster_waits_for_reports)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -314,7 +310,7 @@ static void a_new_leader_of_a_full_cluster_waits_for_reports(void **state)
 	assert_false(is_full(fixture));
 }
 
-static void a_leader_low_on_space_hands_over_to_a_voter_with_space(void **state)
+KV_FIXTURE_TEST(a_leader_low_on_space_hands_over_to_a_voter_with_space)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -340,7 +336,7 @@ static void a_leader_low_on_space_hands_over_to_a_voter_with_space(void **state)
 
 /* The leader retries the transfer at intervals. After some time it refuses to
  * add data to its disk. */
-static void growth_is_refused_if_no_voter_takes_over_in_time(void **state)
+KV_FIXTURE_TEST(growth_is_refused_if_no_voter_takes_over_in_time)
 {
 	struct kv_fixture *fixture = *state;
 	unsigned tries = 0;
@@ -365,7 +361,7 @@ static void growth_is_refused_if_no_voter_takes_over_in_time(void **state)
 
 /* Members may have been added since the election. If the leader used the old
  * count, one full disk would stop all writes. */
-static void the_current_voters_decide_whether_the_cluster_is_full(void **state)
+KV_FIXTURE_TEST(the_current_voters_decide_whether_the_cluster_is_full)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -389,7 +385,7 @@ static void the_current_voters_decide_whether_the_cluster_is_full(void **state)
 
 /* Each half of {self, other, third} and {self, other, fourth} has a majority
  * with free space. */
-static void while_a_voter_is_replaced_each_half_counts(void **state)
+KV_FIXTURE_TEST(while_a_voter_is_replaced_each_half_counts)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -409,7 +405,7 @@ static void while_a_voter_is_replaced_each_half_counts(void **state)
 }
 
 /* Otherwise the nodes would pass the leadership around for ever. */
-static void leadership_stays_if_no_voter_has_space(void **state)
+KV_FIXTURE_TEST(leadership_stays_if_no_voter_has_space)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -427,7 +423,7 @@ static void leadership_stays_if_no_voter_has_space(void **state)
 }
 
 /* A silent voter cannot take over, whatever it reported last. */
-static void a_leader_does_not_hand_over_to_a_silent_voter(void **state)
+KV_FIXTURE_TEST(a_leader_does_not_hand_over_to_a_silent_voter)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -441,7 +437,7 @@ static void a_leader_does_not_hand_over_to_a_silent_voter(void **state)
 }
 
 /* The session of the node's previous run has not ended yet. */
-static void a_node_that_was_restarted_counts_once(void **state)
+KV_FIXTURE_TEST(a_node_that_was_restarted_counts_once)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -454,7 +450,7 @@ static void a_node_that_was_restarted_counts_once(void **state)
 	assert_false(is_full(fixture));
 }
 
-static void a_leader_low_on_space_refuses_growth(void **state)
+KV_FIXTURE_TEST(a_leader_low_on_space_refuses_growth)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a, b;
@@ -478,7 +474,7 @@ static void a_leader_low_on_space_refuses_growth(void **state)
 
 /* --- Waiting for free space ----------------------------------------------- */
 
-static void a_batch_without_space_is_applied_once_there_is(void **state)
+KV_FIXTURE_TEST(a_batch_without_space_is_applied_once_there_is)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a, b;
@@ -494,7 +490,7 @@ static void a_batch_without_space_is_applied_once_there_is(void **state)
 	assert_log(fixture, "a;b;");
 }
 
-static void what_fits_into_memory_is_applied_without_any_space(void **state)
+KV_FIXTURE_TEST(what_fits_into_memory_is_applied_without_any_space)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -509,8 +505,7 @@ static void what_fits_into_memory_is_applied_without_any_space(void **state)
 }
 
 /* Later writes of other nodes are committed, but not applied here. */
-static void
-a_read_that_waits_for_space_fails_and_shows_nothing_old(void **state)
+KV_FIXTURE_TEST(a_read_that_waits_for_space_fails_and_shows_nothing_old)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter a;
@@ -550,7 +545,7 @@ static void await_applying(struct kv *kv)
 }
 
 /* The snapshot covers the waiting entries and later ones. */
-static void a_snapshot_takes_the_place_of_what_waits_for_space(void **state)
+KV_FIXTURE_TEST(a_snapshot_takes_the_place_of_what_waits_for_space)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -586,7 +581,7 @@ static void GIVEN_STARTED_ON_A_FULL_DISK(struct kv_fixture *fixture)
 }
 
 /* The node must not need an operator to free space first. */
-static void a_node_starts_on_a_full_disk(void **state)
+KV_FIXTURE_TEST(a_node_starts_on_a_full_disk)
 {
 	struct kv_fixture *fixture = *state;
 	raft_index applied;
@@ -608,7 +603,7 @@ static void a_node_starts_on_a_full_disk(void **state)
 }
 
 /* The node served newer data before it stopped, and reads must not go back. */
-static void nothing_older_is_read_until_the_rest_is_applied(void **state)
+KV_FIXTURE_TEST(nothing_older_is_read_until_the_rest_is_applied)
 {
 	struct kv_fixture *fixture = *state;
 	struct waiter w[2];
@@ -645,7 +640,7 @@ static void close_and_hear(struct kv_fixture *fixture, char *said, size_t size)
 }
 
 /* The log has what the state on the disk lacks. */
-static void a_clean_end_on_a_full_disk_is_no_error(void **state)
+KV_FIXTURE_TEST(a_clean_end_on_a_full_disk_is_no_error)
 {
 	struct kv_fixture *fixture = *state;
 	char said[1024];
@@ -660,48 +655,4 @@ static void a_clean_end_on_a_full_disk_is_no_error(void **state)
 
 	GIVEN_OPEN(fixture);
 	assert_log(fixture, "a;");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(
-			growth_is_refused_while_the_leader_reports_full),
-		KV_FIXTURE_TEST(a_follower_tells_at_once_that_its_disk_is_low),
-		KV_FIXTURE_TEST(
-			the_status_shows_free_space_only_when_writes_work),
-		KV_FIXTURE_TEST(a_leader_low_on_space_refuses_growth),
-		KV_FIXTURE_TEST(
-			overwrites_go_on_while_the_leader_reports_a_margin),
-		KV_FIXTURE_TEST(overwrites_go_on_until_the_own_margin_is_gone),
-		KV_FIXTURE_TEST(
-			a_burst_of_overwrites_is_paced_and_ends_with_the_margin),
-		KV_FIXTURE_TEST(overwrites_need_a_margin_on_every_voter),
-		KV_FIXTURE_TEST(a_margin_comes_back_while_a_voter_is_away),
-		KV_FIXTURE_TEST(
-			a_new_leader_of_a_full_cluster_waits_for_reports),
-		KV_FIXTURE_TEST(
-			a_leader_low_on_space_hands_over_to_a_voter_with_space),
-		KV_FIXTURE_TEST(
-			growth_is_refused_if_no_voter_takes_over_in_time),
-		KV_FIXTURE_TEST(
-			the_current_voters_decide_whether_the_cluster_is_full),
-		KV_FIXTURE_TEST(while_a_voter_is_replaced_each_half_counts),
-		KV_FIXTURE_TEST(leadership_stays_if_no_voter_has_space),
-		KV_FIXTURE_TEST(a_leader_does_not_hand_over_to_a_silent_voter),
-		KV_FIXTURE_TEST(a_node_that_was_restarted_counts_once),
-		KV_FIXTURE_TEST(a_batch_without_space_is_applied_once_there_is),
-		KV_FIXTURE_TEST(
-			what_fits_into_memory_is_applied_without_any_space),
-		KV_FIXTURE_TEST(
-			a_read_that_waits_for_space_fails_and_shows_nothing_old),
-		KV_FIXTURE_TEST(
-			a_snapshot_takes_the_place_of_what_waits_for_space),
-		KV_FIXTURE_TEST(a_node_starts_on_a_full_disk),
-		KV_FIXTURE_TEST(
-			nothing_older_is_read_until_the_rest_is_applied),
-		KV_FIXTURE_TEST(a_clean_end_on_a_full_disk_is_no_error),
-	};
-
-	return cmocka_run_group_tests_name("kv/space", tests, nullptr, nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: encoding appends a message to the buffer. A decoded long field
  * points into the body. A field of the wrong type is refused. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "proto/codec.h"
 #include "proto/kv.pb.h"
+#include "tests/lib/unit.h"
 
 static int decode(struct bytes body, kv_Command *m)
 {
@@ -28,7 +25,7 @@ static void GIVEN_COMMAND(struct buffer *out, uint64_t session,
 	codec_encode(out, kv_Command_fields, &m, 64);
 }
 
-static void a_message_is_appended(void **)
+TEST(a_message_is_appended)
 {
 	struct buffer out = {};
 	kv_Command m = kv_Command_init_zero;
@@ -42,7 +39,7 @@ static void a_message_is_appended(void **)
 	buffer_deinit(&out);
 }
 
-static void a_long_field_is_found_where_it_lies(void **)
+TEST(a_long_field_is_found_where_it_lies)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
@@ -58,7 +55,7 @@ static void a_long_field_is_found_where_it_lies(void **)
 	buffer_deinit(&out);
 }
 
-static void an_empty_field_is_left_out(void **)
+TEST(an_empty_field_is_left_out)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
@@ -74,7 +71,7 @@ static void an_empty_field_is_left_out(void **)
 }
 
 /* The caller also learns how often the field occurred. */
-static void the_last_of_several_counts(void **)
+TEST(the_last_of_several_counts)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
@@ -91,7 +88,7 @@ static void the_last_of_several_counts(void **)
 }
 
 /* nanopb hands such a field over in a copy that does not outlive the call. */
-static void a_field_of_a_wrong_type_is_refused(void **)
+TEST(a_field_of_a_wrong_type_is_refused)
 {
 	static const uint8_t body[] = {
 		kv_Command_operation_tag << 3 | PB_WT_VARINT, 5};
@@ -102,7 +99,7 @@ static void a_field_of_a_wrong_type_is_refused(void **)
 	assert_false(decode(bytes_of(body, sizeof body), &m));
 }
 
-static void what_ends_within_the_field_is_refused(void **)
+TEST(what_ends_within_the_field_is_refused)
 {
 	struct buffer out = {};
 	struct codec_slice slice;
@@ -113,19 +110,4 @@ static void what_ends_within_the_field_is_refused(void **)
 	codec_take(&m.operation, &slice, buffer_bytes(&out));
 	assert_false(decode(buffer_bytes(&out), &m));
 	buffer_deinit(&out);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_message_is_appended),
-		cmocka_unit_test(a_long_field_is_found_where_it_lies),
-		cmocka_unit_test(an_empty_field_is_left_out),
-		cmocka_unit_test(the_last_of_several_counts),
-		cmocka_unit_test(a_field_of_a_wrong_type_is_refused),
-		cmocka_unit_test(what_ends_within_the_field_is_refused),
-	};
-
-	return cmocka_run_group_tests_name("proto/codec", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node that was restored from an image and has lost acknowledged
  * entries does not lead. It votes for no candidate that lacks those entries. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -68,7 +65,7 @@ static void wait_quiet(void)
 	single_core_clock(&s, s.config.election_ms);
 }
 
-static void row_64_a_rolled_back_node_does_not_stand(void **)
+TEST(row_64_a_rolled_back_node_does_not_stand)
 {
 	given_restart(3, false);
 	given_acked_index();
@@ -78,7 +75,7 @@ static void row_64_a_rolled_back_node_does_not_stand(void **)
 	single_core_deinit(&s);
 }
 
-static void row_64_a_rolled_back_node_votes_only_for_complete_logs(void **)
+TEST(row_64_a_rolled_back_node_votes_only_for_complete_logs)
 {
 	given_restart(3, false);
 	given_acked_index();
@@ -92,7 +89,7 @@ static void row_64_a_rolled_back_node_votes_only_for_complete_logs(void **)
 }
 
 /* Only the candidate knows of the lost entry, and its own log lacks it too. */
-static void a_vote_request_carries_an_acked_index(void **)
+TEST(a_vote_request_carries_an_acked_index)
 {
 	struct raft_msg ask = {
 		.kind = RAFT_VOTE,
@@ -109,7 +106,7 @@ static void a_vote_request_carries_an_acked_index(void **)
 	single_core_deinit(&s);
 }
 
-static void a_candidate_withdraws_when_told_of_its_rollback(void **)
+TEST(a_candidate_withdraws_when_told_of_its_rollback)
 {
 	given_restart(3, false);
 	single_core_clock(&s, 2 * (raft_ms)s.config.election_ms);
@@ -122,7 +119,7 @@ static void a_candidate_withdraws_when_told_of_its_rollback(void **)
 	single_core_deinit(&s);
 }
 
-static void it_is_a_normal_member_once_its_log_is_back(void **)
+TEST(it_is_a_normal_member_once_its_log_is_back)
 {
 	given_restart(3, false);
 	given_acked_index();
@@ -142,7 +139,7 @@ static void it_is_a_normal_member_once_its_log_is_back(void **)
 
 /* The acked index of node 2 is from T2 and the disk is from T3. So the log was
  * truncated since. */
-static void a_log_that_was_cut_has_lost_nothing(void **)
+TEST(a_log_that_was_cut_has_lost_nothing)
 {
 	given_restart(3, false);
 	connect(2, (struct raft_greeting){.acked_index = {1, 2, {2, 9}}});
@@ -155,7 +152,7 @@ static void a_log_that_was_cut_has_lost_nothing(void **)
 	single_core_deinit(&s);
 }
 
-static void a_leader_rolled_back_with_its_memory_resigns(void **)
+TEST(a_leader_rolled_back_with_its_memory_resigns)
 {
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s);
@@ -166,7 +163,7 @@ static void a_leader_rolled_back_with_its_memory_resigns(void **)
 	single_core_deinit(&s);
 }
 
-static void a_loss_is_known_to_the_next_start(void **)
+TEST(a_loss_is_known_to_the_next_start)
 {
 	struct raft_acked_index acked_indexes[LIMIT_PEERS];
 
@@ -183,7 +180,7 @@ static void a_loss_is_known_to_the_next_start(void **)
 
 /* Term 7 is on the disk. A crash would lose the entries again, and an acked index
  * of term 3 would then have no effect. */
-static void a_loss_is_kept_until_the_entries_are_durable(void **)
+TEST(a_loss_is_kept_until_the_entries_are_durable)
 {
 	struct raft_acked_index acked_indexes[LIMIT_PEERS];
 
@@ -204,7 +201,7 @@ static void a_loss_is_kept_until_the_entries_are_durable(void **)
 }
 
 /* The leader of term 8 replaces entry 10 while none of the entries is durable. */
-static void a_truncation_does_not_make_up_for_a_loss(void **)
+TEST(a_truncation_does_not_make_up_for_a_loss)
 {
 	struct raft_acked_index acked_indexes[LIMIT_PEERS];
 
@@ -223,7 +220,7 @@ static void a_truncation_does_not_make_up_for_a_loss(void **)
 
 /* The reply to the leader of term 4 waits for a save, and is sent even though the
  * entry has been replaced by then. */
-static void an_entry_that_was_cut_before_its_save_is_no_loss(void **)
+TEST(an_entry_that_was_cut_before_its_save_is_no_loss)
 {
 	given_restart(3, false);
 	single_core_append(&s, 4, POS(3, 3), 0, LOG(4));
@@ -236,7 +233,7 @@ static void an_entry_that_was_cut_before_its_save_is_no_loss(void **)
 
 /* The node has learned of a loss in term 1, and has restarted in term 3. Node 3
  * knows that it has lost even more. */
-static void a_further_acked_index_does_not_hide_a_loss(void **)
+TEST(a_further_acked_index_does_not_hide_a_loss)
 {
 	static const struct raft_acked_index saved = {1, 3, {1, 5}};
 	struct raft_boot boot = {
@@ -270,7 +267,7 @@ static void acknowledge(raft_id from, raft_index match)
 					   .round = 1});
 }
 
-static void heartbeats_spread_what_members_acknowledged(void **)
+TEST(heartbeats_spread_what_members_acknowledged)
 {
 	raft_index told[4] = {};
 
@@ -294,7 +291,7 @@ static void heartbeats_spread_what_members_acknowledged(void **)
 	single_core_deinit(&s);
 }
 
-static void a_leader_that_resigned_still_knows(void **)
+TEST(a_leader_that_resigned_still_knows)
 {
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	single_core_lead(&s);
@@ -306,7 +303,7 @@ static void a_leader_that_resigned_still_knows(void **)
 	single_core_deinit(&s);
 }
 
-static void a_leader_that_compacted_still_knows(void **)
+TEST(a_leader_that_compacted_still_knows)
 {
 	single_core_init_leader(&s);
 	single_core_propose(&s);
@@ -325,7 +322,7 @@ static void a_leader_that_compacted_still_knows(void **)
 
 static const struct raft_greeting plain = {.term = 3, .last = {3, 3}};
 
-static void an_old_disk_waits_for_every_voter(void **)
+TEST(an_old_disk_waits_for_every_voter)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -339,7 +336,7 @@ static void an_old_disk_waits_for_every_voter(void **)
 	single_core_deinit(&s);
 }
 
-static void an_old_disk_goes_on_without_those_who_never_come(void **)
+TEST(an_old_disk_goes_on_without_those_who_never_come)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -354,7 +351,7 @@ static void an_old_disk_goes_on_without_those_who_never_come(void **)
 }
 
 /* The disk may have lost more entries than node 2 knows of. */
-static void a_rolled_back_node_waits_for_every_voter(void **)
+TEST(a_rolled_back_node_waits_for_every_voter)
 {
 	given_restart(3, false);
 	given_acked_index();
@@ -367,7 +364,7 @@ static void a_rolled_back_node_waits_for_every_voter(void **)
 
 /* Node 3 has an entry that no acked index covers. This node may have
  * acknowledged it. */
-static void an_old_disk_votes_for_the_longest_log_it_has_met(void **)
+TEST(an_old_disk_votes_for_the_longest_log_it_has_met)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -380,7 +377,7 @@ static void an_old_disk_votes_for_the_longest_log_it_has_met(void **)
 }
 
 /* The node may have led or voted in T4. */
-static void an_old_disk_does_not_stand_in_a_forgotten_term(void **)
+TEST(an_old_disk_does_not_stand_in_a_forgotten_term)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -394,7 +391,7 @@ static void an_old_disk_does_not_stand_in_a_forgotten_term(void **)
 }
 
 /* Node 3 may have led in T4, with the vote that this node has forgotten. */
-static void a_late_heartbeat_does_not_end_the_wait_for_a_voter(void **)
+TEST(a_late_heartbeat_does_not_end_the_wait_for_a_voter)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -409,7 +406,7 @@ static void a_late_heartbeat_does_not_end_the_wait_for_a_voter(void **)
 
 /* This node may have committed entry 4 early. Its leader, node 3, has no acked
  * index for that if the acknowledgment was lost. */
-static void an_old_disk_waits_until_it_has_caught_up(void **)
+TEST(an_old_disk_waits_until_it_has_caught_up)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -428,7 +425,7 @@ static void an_old_disk_waits_until_it_has_caught_up(void **)
 }
 
 /* The same with an image that is too new to be noticed. Node 3 has stepped down. */
-static void a_restarted_node_votes_only_for_logs_with_an_open_offer(void **)
+TEST(a_restarted_node_votes_only_for_logs_with_an_open_offer)
 {
 	given_restart(3, false);
 	connect(3, (struct raft_greeting){
@@ -444,7 +441,7 @@ static void a_restarted_node_votes_only_for_logs_with_an_open_offer(void **)
 	single_core_deinit(&s);
 }
 
-static void a_disk_stays_old_until_the_entries_are_durable(void **)
+TEST(a_disk_stays_old_until_the_entries_are_durable)
 {
 	raft_seq seq;
 
@@ -464,7 +461,7 @@ static void a_disk_stays_old_until_the_entries_are_durable(void **)
 }
 
 /* The node may have voted in term 4, and its wait has run out. */
-static void a_disk_stays_old_while_it_could_vote_twice(void **)
+TEST(a_disk_stays_old_while_it_could_vote_twice)
 {
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){.term = 4, .last = {4, 4}});
@@ -525,7 +522,7 @@ static bool confirms(raft_index commit)
 }
 
 /* This node may have voted in T4 for node 3. Node 2 need not know of that leader. */
-static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **)
+TEST(row_64_an_old_disk_does_not_answer_a_replaced_leader)
 {
 	struct raft_msg reply;
 
@@ -542,7 +539,7 @@ static void row_64_an_old_disk_does_not_answer_a_replaced_leader(void **)
 	single_core_deinit(&s);
 }
 
-static void a_normal_restart_counts_at_once(void **)
+TEST(a_normal_restart_counts_at_once)
 {
 	struct raft_msg reply;
 
@@ -557,7 +554,7 @@ static void a_normal_restart_counts_at_once(void **)
 }
 
 /* The entries that it lacks may name another voter. */
-static void an_old_disk_counts_with_all_voters_and_the_log(void **)
+TEST(an_old_disk_counts_with_all_voters_and_the_log)
 {
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){
@@ -571,7 +568,7 @@ static void an_old_disk_counts_with_all_voters_and_the_log(void **)
 }
 
 /* Otherwise a leader that needs this node would resign during each attempt to catch it up. */
-static void an_old_disk_that_knows_the_voters_counts_while_it_lags(void **)
+TEST(an_old_disk_that_knows_the_voters_counts_while_it_lags)
 {
 	given_restart(3, true);
 	connect(2, (struct raft_greeting){.term = 3, .last = {3, 900}});
@@ -581,7 +578,7 @@ static void an_old_disk_that_knows_the_voters_counts_while_it_lags(void **)
 	single_core_deinit(&s);
 }
 
-static void an_old_disk_counts_after_a_minute_without_a_voter(void **)
+TEST(an_old_disk_counts_after_a_minute_without_a_voter)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -593,7 +590,7 @@ static void an_old_disk_counts_after_a_minute_without_a_voter(void **)
 }
 
 /* Node 3 may lead in T4 with this node's vote. That is so after the wait, too. */
-static void an_old_disk_deposes_the_leader_of_an_earlier_term(void **)
+TEST(an_old_disk_deposes_the_leader_of_an_earlier_term)
 {
 	for (raft_ms waited = 0; waited <= 60000; waited += 60000) {
 		given_restart(3, true);
@@ -608,7 +605,7 @@ static void an_old_disk_deposes_the_leader_of_an_earlier_term(void **)
 }
 
 /* It may have lost a vote together with the entries. */
-static void a_rolled_back_node_still_waits_with_its_entries_back(void **)
+TEST(a_rolled_back_node_still_waits_with_its_entries_back)
 {
 	given_restart(3, false);
 	connect(2, (struct raft_greeting){.term = 3,
@@ -624,7 +621,7 @@ static void a_rolled_back_node_still_waits_with_its_entries_back(void **)
 }
 
 /* It may have voted after the image was made. */
-static void an_old_disk_does_not_count_as_fresh(void **)
+TEST(an_old_disk_does_not_count_as_fresh)
 {
 	static const struct raft_run run = {1, 1};
 	static const uint32_t size = 10;
@@ -657,7 +654,7 @@ static bool is_transfer_granted(void)
 }
 
 /* This node may have voted in T4 for node 3, while the order to stand was on its way to 2. */
-static void an_old_disk_supports_a_transfer_only_with_all_voters(void **)
+TEST(an_old_disk_supports_a_transfer_only_with_all_voters)
 {
 	given_restart(3, true);
 	connect(2, plain);
@@ -668,7 +665,7 @@ static void an_old_disk_supports_a_transfer_only_with_all_voters(void **)
 	single_core_deinit(&s);
 }
 
-static void an_old_disk_takes_no_snapshot_of_a_replaced_leader(void **)
+TEST(an_old_disk_takes_no_snapshot_of_a_replaced_leader)
 {
 	struct raft_change change = {
 		.index = 1, .members = {.voter_count = 3, .voters = {1, 2, 3}}};
@@ -685,7 +682,7 @@ static void an_old_disk_takes_no_snapshot_of_a_replaced_leader(void **)
 
 /* --- The only voter of an old disk ---------------------------------------- */
 
-static void the_only_voter_leads_at_once(void **)
+TEST(the_only_voter_leads_at_once)
 {
 	given_restart(1, false);
 	single_core_clock(&s, 0);
@@ -694,7 +691,7 @@ static void the_only_voter_leads_at_once(void **)
 }
 
 /* Other members may have joined since. They would reconnect within seconds. */
-static void the_only_voter_of_an_old_disk_waits_for_a_call(void **)
+TEST(the_only_voter_of_an_old_disk_waits_for_a_call)
 {
 	given_restart(1, true);
 	single_core_clock(&s, 3999);
@@ -705,76 +702,11 @@ static void the_only_voter_of_an_old_disk_waits_for_a_call(void **)
 	single_core_deinit(&s);
 }
 
-static void row_64_the_only_voter_that_is_told_of_a_loss_does_not_stand(void **)
+TEST(row_64_the_only_voter_that_is_told_of_a_loss_does_not_stand)
 {
 	given_restart(1, true);
 	given_acked_index();
 	single_core_clock(&s, 60000);
 	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(row_64_a_rolled_back_node_does_not_stand),
-		cmocka_unit_test(
-			row_64_a_rolled_back_node_votes_only_for_complete_logs),
-		cmocka_unit_test(a_vote_request_carries_an_acked_index),
-		cmocka_unit_test(
-			a_candidate_withdraws_when_told_of_its_rollback),
-		cmocka_unit_test(it_is_a_normal_member_once_its_log_is_back),
-		cmocka_unit_test(a_log_that_was_cut_has_lost_nothing),
-		cmocka_unit_test(a_leader_rolled_back_with_its_memory_resigns),
-		cmocka_unit_test(a_loss_is_known_to_the_next_start),
-		cmocka_unit_test(
-			a_disk_stays_old_until_the_entries_are_durable),
-		cmocka_unit_test(a_disk_stays_old_while_it_could_vote_twice),
-		cmocka_unit_test(a_loss_is_kept_until_the_entries_are_durable),
-		cmocka_unit_test(a_truncation_does_not_make_up_for_a_loss),
-		cmocka_unit_test(
-			an_entry_that_was_cut_before_its_save_is_no_loss),
-		cmocka_unit_test(a_further_acked_index_does_not_hide_a_loss),
-		cmocka_unit_test(heartbeats_spread_what_members_acknowledged),
-		cmocka_unit_test(a_leader_that_resigned_still_knows),
-		cmocka_unit_test(a_leader_that_compacted_still_knows),
-		cmocka_unit_test(an_old_disk_waits_for_every_voter),
-		cmocka_unit_test(
-			an_old_disk_supports_a_transfer_only_with_all_voters),
-		cmocka_unit_test(
-			an_old_disk_goes_on_without_those_who_never_come),
-		cmocka_unit_test(a_rolled_back_node_waits_for_every_voter),
-		cmocka_unit_test(
-			an_old_disk_votes_for_the_longest_log_it_has_met),
-		cmocka_unit_test(
-			an_old_disk_does_not_stand_in_a_forgotten_term),
-		cmocka_unit_test(
-			a_late_heartbeat_does_not_end_the_wait_for_a_voter),
-		cmocka_unit_test(an_old_disk_waits_until_it_has_caught_up),
-		cmocka_unit_test(
-			a_restarted_node_votes_only_for_logs_with_an_open_offer),
-		cmocka_unit_test(
-			an_old_disk_takes_no_snapshot_of_a_replaced_leader),
-		cmocka_unit_test(
-			row_64_an_old_disk_does_not_answer_a_replaced_leader),
-		cmocka_unit_test(
-			a_rolled_back_node_still_waits_with_its_entries_back),
-		cmocka_unit_test(
-			an_old_disk_counts_with_all_voters_and_the_log),
-		cmocka_unit_test(
-			an_old_disk_counts_after_a_minute_without_a_voter),
-		cmocka_unit_test(
-			an_old_disk_deposes_the_leader_of_an_earlier_term),
-		cmocka_unit_test(an_old_disk_does_not_count_as_fresh),
-		cmocka_unit_test(a_normal_restart_counts_at_once),
-		cmocka_unit_test(
-			an_old_disk_that_knows_the_voters_counts_while_it_lags),
-		cmocka_unit_test(the_only_voter_leads_at_once),
-		cmocka_unit_test(
-			the_only_voter_of_an_old_disk_waits_for_a_call),
-		cmocka_unit_test(
-			row_64_the_only_voter_that_is_told_of_a_loss_does_not_stand),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a follower accepts its leader's entries and acknowledges only
  * durable ones. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/runs.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
 
-static void an_entry_is_acknowledged_once_it_is_saved(void **)
+TEST(an_entry_is_acknowledged_once_it_is_saved)
 {
 	const struct raft_action *save, *early, *reply;
 
@@ -34,7 +31,7 @@ static void an_entry_is_acknowledged_once_it_is_saved(void **)
 	single_core_deinit(&s);
 }
 
-static void a_copy_is_acknowledged_with_the_pending_save(void **)
+TEST(a_copy_is_acknowledged_with_the_pending_save)
 {
 	const struct raft_action *reply;
 
@@ -53,7 +50,7 @@ static void a_copy_is_acknowledged_with_the_pending_save(void **)
 /* tests/PITFALLS.md, 22: a save of (T2,2) is overwritten by (T3,2), and that
  * by (T4,2). The completion of the first says nothing about the current entry
  * 2. */
-static void completion_of_an_overwritten_save_does_not_count(void **)
+TEST(completion_of_an_overwritten_save_does_not_count)
 {
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(1, 1), 1, LOG(2));
@@ -72,7 +69,7 @@ static void completion_of_an_overwritten_save_does_not_count(void **)
 
 /* Pitfall 24: index 5 is beyond the log; its term "unknown" must not equal
  * 0. */
-static void an_unknown_term_before_the_first_entry_is_no_match(void **)
+TEST(an_unknown_term_before_the_first_entry_is_no_match)
 {
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	single_core_append(&s, 2, POS(0, 5), 6, EMPTY);
@@ -90,7 +87,7 @@ static void an_unknown_term_before_the_first_entry_is_no_match(void **)
 }
 
 /* Pitfall 26: (prev none, first = 50). */
-static void entries_with_a_gap_are_ignored(void **)
+TEST(entries_with_a_gap_are_ignored)
 {
 	const struct raft_run run = {.term = 2, .last = 60};
 	const uint32_t sizes[60] = {};
@@ -117,7 +114,7 @@ static void entries_with_a_gap_are_ignored(void **)
 	single_core_deinit(&s);
 }
 
-static void what_is_committed_is_never_cut(void **)
+TEST(what_is_committed_is_never_cut)
 {
 	single_core_init(&s, 3, 2, 2, LOG(1, 2, 2));
 	single_core_append(&s, 3, POS(1, 1), 3, LOG(3, 3));
@@ -128,7 +125,7 @@ static void what_is_committed_is_never_cut(void **)
 	single_core_deinit(&s);
 }
 
-static void a_refusal_skips_a_whole_term(void **)
+TEST(a_refusal_skips_a_whole_term)
 {
 	const struct raft_action *reply;
 
@@ -143,7 +140,7 @@ static void a_refusal_skips_a_whole_term(void **)
 	single_core_deinit(&s);
 }
 
-static void a_conflict_is_cut_at_its_first_entry(void **)
+TEST(a_conflict_is_cut_at_its_first_entry)
 {
 	const struct raft_action *save;
 
@@ -159,7 +156,7 @@ static void a_conflict_is_cut_at_its_first_entry(void **)
 	single_core_deinit(&s);
 }
 
-static void committed_entries_are_applied_once_saved(void **)
+TEST(committed_entries_are_applied_once_saved)
 {
 	const struct raft_action *apply;
 
@@ -178,7 +175,7 @@ static void committed_entries_are_applied_once_saved(void **)
 	single_core_deinit(&s);
 }
 
-static void an_old_leader_is_told_the_term(void **)
+TEST(an_old_leader_is_told_the_term)
 {
 	const struct raft_action *reply;
 
@@ -194,7 +191,7 @@ static void an_old_leader_is_told_the_term(void **)
 
 /* More saves are pending than the core tracks separately. An acknowledgment may
  * then be late, but never early. */
-static void a_very_slow_disk_only_delays_acknowledgements(void **)
+TEST(a_very_slow_disk_only_delays_acknowledgements)
 {
 	raft_index i;
 
@@ -242,7 +239,7 @@ static void GIVEN_NO_SPACE_FOR_A_TERM(raft_term term)
 	single_core_save_newest(&s);
 }
 
-static void an_entry_whose_term_has_no_space_is_not_acknowledged(void **)
+TEST(an_entry_whose_term_has_no_space_is_not_acknowledged)
 {
 	const raft_term term = RUNS_MAX + 1;
 	const struct raft_action *save, *reply;
@@ -260,28 +257,4 @@ static void an_entry_whose_term_has_no_space_is_not_acknowledged(void **)
 	assert_int_equal(reply->send.last, RUNS_MAX);
 	assert_int_equal(single_core_status(&s).commit, RUNS_MAX);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_entry_is_acknowledged_once_it_is_saved),
-		cmocka_unit_test(a_copy_is_acknowledged_with_the_pending_save),
-		cmocka_unit_test(
-			completion_of_an_overwritten_save_does_not_count),
-		cmocka_unit_test(
-			an_unknown_term_before_the_first_entry_is_no_match),
-		cmocka_unit_test(entries_with_a_gap_are_ignored),
-		cmocka_unit_test(what_is_committed_is_never_cut),
-		cmocka_unit_test(a_refusal_skips_a_whole_term),
-		cmocka_unit_test(a_conflict_is_cut_at_its_first_entry),
-		cmocka_unit_test(committed_entries_are_applied_once_saved),
-		cmocka_unit_test(an_old_leader_is_told_the_term),
-		cmocka_unit_test(a_very_slow_disk_only_delays_acknowledgements),
-		cmocka_unit_test(
-			an_entry_whose_term_has_no_space_is_not_acknowledged),
-	};
-
-	return cmocka_run_group_tests_name("raft/append", tests, nullptr,
-					   nullptr);
 }

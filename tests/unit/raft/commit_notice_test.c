@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a member that waits for a commit is told of it at once. Any other
  * learns of it from a later append, or after notice_ms. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/raft_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -50,7 +47,9 @@ static void GIVEN_A_NOTICE_HELD_BACK(void)
 	assert_int_equal(told(), 0);
 }
 
-static void an_idle_member_is_told_after_the_delay(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(an_idle_member_is_told_after_the_delay)
 {
 	GIVEN_A_NOTICE_HELD_BACK();
 	assert_int_equal(raft_deadline(s.core), s.now + 3);
@@ -58,7 +57,7 @@ static void an_idle_member_is_told_after_the_delay(void **)
 	assert_int_equal(told(), 3);
 }
 
-static void a_late_append_replaces_the_notice(void **)
+FIXTURE_TEST(a_late_append_replaces_the_notice)
 {
 	GIVEN_A_NOTICE_HELD_BACK();
 	assert_int_equal(single_core_propose(&s), 0);
@@ -70,7 +69,7 @@ static void a_late_append_replaces_the_notice(void **)
 	assert_int_equal(told(), 0);
 }
 
-static void one_slow_save_changes_nothing(void **)
+FIXTURE_TEST(one_slow_save_changes_nothing)
 {
 	assert_int_equal(single_core_propose(&s), 0);
 	s.now += 2;
@@ -79,7 +78,7 @@ static void one_slow_save_changes_nothing(void **)
 	assert_int_equal(told(), 2);
 }
 
-static void each_append_tells_while_saves_are_slow(void **)
+FIXTURE_TEST(each_append_tells_while_saves_are_slow)
 {
 	s.core->commit_notice.slow_saves = 15;
 	assert_int_equal(single_core_propose(&s), 0);
@@ -97,7 +96,7 @@ static void each_append_tells_while_saves_are_slow(void **)
 	assert_int_equal(told(), 3);
 }
 
-static void a_read_brings_the_notice(void **)
+FIXTURE_TEST(a_read_brings_the_notice)
 {
 	GIVEN_A_NOTICE_HELD_BACK();
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ,
@@ -108,7 +107,7 @@ static void a_read_brings_the_notice(void **)
 	assert_int_equal(told(), 3);
 }
 
-static void the_proposer_is_told_at_once(void **)
+FIXTURE_TEST(the_proposer_is_told_at_once)
 {
 	const uint32_t size = 10;
 	const raft_id origin = 2;
@@ -123,28 +122,11 @@ static void the_proposer_is_told_at_once(void **)
 	assert_int_equal(told(), 3);
 }
 
-static void a_configuration_is_told_at_once(void **)
+FIXTURE_TEST(a_configuration_is_told_at_once)
 {
 	assert_int_equal(
 		single_core_change(&s, MEMBERS(VOTERS(1, 2, 3), LEARNERS(4))),
 		0);
 	commit_entry_3();
 	assert_int_equal(told(), 3);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-	const struct CMUnitTest tests[] = {
-		TEST(an_idle_member_is_told_after_the_delay),
-		TEST(a_late_append_replaces_the_notice),
-		TEST(one_slow_save_changes_nothing),
-		TEST(each_append_tells_while_saves_are_slow),
-		TEST(a_read_brings_the_notice),
-		TEST(the_proposer_is_told_at_once),
-		TEST(a_configuration_is_told_at_once),
-	};
-
-	return cmocka_run_group_tests_name("raft/commit_notice", tests, nullptr,
-					   nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a leader accepts only a legal next configuration, one at a time. A
  * configuration is a log entry and is in force as soon as it is appended. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -26,7 +23,7 @@ static void given_joint(void)
 	single_core_acknowledge(&s, 4, 3);
 }
 
-static void a_change_is_an_entry_and_counts_at_once(void **)
+TEST(a_change_is_an_entry_and_counts_at_once)
 {
 	const struct raft_action *save;
 	struct raft_status st;
@@ -53,7 +50,7 @@ static void a_change_is_an_entry_and_counts_at_once(void **)
 	single_core_deinit(&s);
 }
 
-static void only_legal_successors_are_taken(void **)
+TEST(only_legal_successors_are_taken)
 {
 	const struct raft_members many = {
 		.voter_count = LIMIT_VOTERS + 1,
@@ -102,7 +99,7 @@ static void only_legal_successors_are_taken(void **)
 	single_core_deinit(&s);
 }
 
-static void a_joint_configuration_leads_only_to_its_new_voters(void **)
+TEST(a_joint_configuration_leads_only_to_its_new_voters)
 {
 	given_joint();
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 3))),
@@ -122,7 +119,7 @@ static void a_joint_configuration_leads_only_to_its_new_voters(void **)
 }
 
 /* tests/PITFALLS.md, 30, 32 and 38. */
-static void every_change_has_the_same_preconditions(void **)
+TEST(every_change_has_the_same_preconditions)
 {
 	const struct raft_members *next = MEMBERS(VOTERS(1, 2, 3), LEARNERS(4));
 
@@ -141,7 +138,7 @@ static void every_change_has_the_same_preconditions(void **)
 	single_core_deinit(&s);
 }
 
-static void changes_count_against_the_bytes_allowed(void **)
+TEST(changes_count_against_the_bytes_allowed)
 {
 	const uint32_t sizes[] = {10000};
 	struct raft_event ev = {.kind = RAFT_EV_PROPOSE};
@@ -157,7 +154,7 @@ static void changes_count_against_the_bytes_allowed(void **)
 	single_core_deinit(&s);
 }
 
-static void entries_with_a_quorum_after_a_change_commit_at_once(void **)
+TEST(entries_with_a_quorum_after_a_change_commit_at_once)
 {
 	single_core_init(&s, 2, 1, 1, LOG(1));
 	single_core_lead(&s);
@@ -179,7 +176,7 @@ static void entries_with_a_quorum_after_a_change_commit_at_once(void **)
 	single_core_deinit(&s);
 }
 
-static void a_remaining_member_keeps_its_progress(void **)
+TEST(a_remaining_member_keeps_its_progress)
 {
 	struct raft_peer_status peer;
 
@@ -198,22 +195,4 @@ static void a_remaining_member_keeps_its_progress(void **)
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 4))), 0);
 	assert_int_equal(raft_peer(s.core, 3, &peer), STATUS_NOT_FOUND);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_change_is_an_entry_and_counts_at_once),
-		cmocka_unit_test(only_legal_successors_are_taken),
-		cmocka_unit_test(
-			a_joint_configuration_leads_only_to_its_new_voters),
-		cmocka_unit_test(every_change_has_the_same_preconditions),
-		cmocka_unit_test(changes_count_against_the_bytes_allowed),
-		cmocka_unit_test(
-			entries_with_a_quorum_after_a_change_commit_at_once),
-		cmocka_unit_test(a_remaining_member_keeps_its_progress),
-	};
-
-	return cmocka_run_group_tests_name("raft/configuration_change", tests,
-					   nullptr, nullptr);
 }

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node finds each contradiction between its committed entries and
  * those of a leader, and no other difference counts as one. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -88,33 +85,35 @@ static void THEN_IT_DIVERGES(void)
 	assert_int_equal(raft_term_at(s.core, 4), 2);
 }
 
-static void another_committed_entry_contradicts(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, GIVEN_FOLLOWER, teardown)
+
+FIXTURE_TEST(another_committed_entry_contradicts)
 {
 	single_core_append(&s, 3, POS(2, 2), 3, LOG(3, 3, 3, 3));
 	THEN_IT_DIVERGES();
 }
 
-static void a_shorter_log_of_a_later_term_contradicts(void **)
+FIXTURE_TEST(a_shorter_log_of_a_later_term_contradicts)
 {
 	single_core_recv(&s, heartbeat(POS(3, 3), 3));
 	THEN_IT_DIVERGES();
 }
 
-static void a_later_term_below_the_base_contradicts(void **)
+FIXTURE_TEST(a_later_term_below_the_base_contradicts)
 {
 	cut_log(4);
 	single_core_recv(&s, heartbeat(POS(3, 2), 2));
 	THEN_IT_DIVERGES();
 }
 
-static void an_earlier_term_beyond_the_log_contradicts(void **)
+FIXTURE_TEST(an_earlier_term_beyond_the_log_contradicts)
 {
 	single_core_recv(&s, heartbeat(POS(1, 70), 70));
 	THEN_IT_DIVERGES();
 }
 
 /* The leader has cut its log up to 70, so only a snapshot could follow. */
-static void a_term_that_began_too_early_contradicts(void **)
+FIXTURE_TEST(a_term_that_began_too_early_contradicts)
 {
 	struct raft_msg m = heartbeat(POS(3, 70), 80);
 
@@ -125,7 +124,7 @@ static void a_term_that_began_too_early_contradicts(void **)
 	THEN_IT_DIVERGES();
 }
 
-static void another_entry_of_the_same_term_contradicts(void **)
+FIXTURE_TEST(another_entry_of_the_same_term_contradicts)
 {
 	struct raft_event ev = {.kind = RAFT_EV_RECV};
 
@@ -135,7 +134,7 @@ static void another_entry_of_the_same_term_contradicts(void **)
 	THEN_IT_DIVERGES();
 }
 
-static void a_snapshot_contradicts_by_its_last_entry(void **)
+FIXTURE_TEST(a_snapshot_contradicts_by_its_last_entry)
 {
 	assert_int_equal(snapshot(POS(3, 4)), STATUS_NOT_LEADER);
 	assert_int_equal(single_core_status(&s).suspect, 2);
@@ -143,7 +142,7 @@ static void a_snapshot_contradicts_by_its_last_entry(void **)
 	THEN_IT_DIVERGES();
 }
 
-static void a_read_index_that_contradicts_serves_no_read(void **)
+FIXTURE_TEST(a_read_index_that_contradicts_serves_no_read)
 {
 	const struct raft_event read = {.kind = RAFT_EV_READ};
 
@@ -156,14 +155,14 @@ static void a_read_index_that_contradicts_serves_no_read(void **)
 	THEN_IT_DIVERGES();
 }
 
-static void a_leader_without_a_majority_settles_nothing(void **)
+FIXTURE_TEST(a_leader_without_a_majority_settles_nothing)
 {
 	single_core_recv(&s, heartbeat(POS(3, 3), 3));
 	answer(read_number(), 0, true);
 	assert_false(single_core_status(&s).has_diverged);
 }
 
-static void a_node_with_another_leader_keeps_it(void **)
+FIXTURE_TEST(a_node_with_another_leader_keeps_it)
 {
 	struct raft_msg own = heartbeat(POS(2, 5), 4);
 
@@ -175,7 +174,7 @@ static void a_node_with_another_leader_keeps_it(void **)
 	assert_int_equal(single_core_status(&s).leader, 3);
 }
 
-static void what_either_has_not_committed_is_no_contradiction(void **)
+FIXTURE_TEST(what_either_has_not_committed_is_no_contradiction)
 {
 	struct raft_msg behind = heartbeat(POS(3, 70), 80);
 
@@ -187,7 +186,7 @@ static void what_either_has_not_committed_is_no_contradiction(void **)
 	assert_int_equal(single_core_status(&s).commit, 6);
 }
 
-static void what_only_a_diverged_node_has_is_not_waited_for(void **)
+FIXTURE_TEST(what_only_a_diverged_node_has_is_not_waited_for)
 {
 	struct raft_event ev = {.kind = RAFT_EV_LINK,
 				.link = {.peer = 3, .up = true}};
@@ -233,7 +232,7 @@ static bool helps_node_3(raft_term term, struct raft_pos pos)
 	return !single_core_sent(&s, RAFT_PREVOTE_REPLY, 3, 0)->send.reject;
 }
 
-static void a_loss_that_only_the_suspect_names_costs_no_vote(void **)
+FIXTURE_TEST(a_loss_that_only_the_suspect_names_costs_no_vote)
 {
 	name_loss(3, POS(2, 5));
 	name_loss(2, POS(3, 8));
@@ -247,7 +246,7 @@ static void a_loss_that_only_the_suspect_names_costs_no_vote(void **)
 	assert_false(helps_node_3(3, POS(2, 5)));
 }
 
-static void the_original_of_a_clone_can_be_elected(void **)
+FIXTURE_TEST(the_original_of_a_clone_can_be_elected)
 {
 	struct raft_msg grant = {
 		.kind = RAFT_PREVOTE_REPLY, .from = 3, .term = 4};
@@ -272,21 +271,21 @@ static void THEN_IT_REQUIRES_ENTRY_7(void)
 	assert_true(helps_node_3(4, POS(2, 7)));
 }
 
-static void a_loss_that_another_node_named_before_counts(void **)
+FIXTURE_TEST(a_loss_that_another_node_named_before_counts)
 {
 	name_loss(3, POS(2, 7));
 	name_loss(2, POS(3, 9));
 	THEN_IT_REQUIRES_ENTRY_7();
 }
 
-static void a_loss_that_another_node_names_later_counts(void **)
+FIXTURE_TEST(a_loss_that_another_node_names_later_counts)
 {
 	name_loss(2, POS(3, 9));
 	name_loss(3, POS(2, 7));
 	THEN_IT_REQUIRES_ENTRY_7();
 }
 
-static void the_only_voter_does_not_disregard_its_suspect(void **)
+FIXTURE_TEST(the_only_voter_does_not_disregard_its_suspect)
 {
 	single_core_deinit(&s);
 	single_core_init(&s, 1, 2, 4, LOG(1, 2, 2, 2, 2));
@@ -294,33 +293,4 @@ static void the_only_voter_does_not_disregard_its_suspect(void **)
 	suspect_node_2();
 	single_core_clock(&s, 60000);
 	assert_int_equal(single_core_status(&s).role, RAFT_FOLLOWER);
-}
-
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, GIVEN_FOLLOWER, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(another_committed_entry_contradicts),
-		TEST(a_shorter_log_of_a_later_term_contradicts),
-		TEST(a_later_term_below_the_base_contradicts),
-		TEST(an_earlier_term_beyond_the_log_contradicts),
-		TEST(a_term_that_began_too_early_contradicts),
-		TEST(another_entry_of_the_same_term_contradicts),
-		TEST(a_snapshot_contradicts_by_its_last_entry),
-		TEST(a_read_index_that_contradicts_serves_no_read),
-		TEST(a_leader_without_a_majority_settles_nothing),
-		TEST(a_node_with_another_leader_keeps_it),
-		TEST(what_either_has_not_committed_is_no_contradiction),
-		TEST(what_only_a_diverged_node_has_is_not_waited_for),
-		TEST(a_loss_that_only_the_suspect_names_costs_no_vote),
-		TEST(the_original_of_a_clone_can_be_elected),
-		TEST(a_loss_that_another_node_named_before_counts),
-		TEST(a_loss_that_another_node_names_later_counts),
-		TEST(the_only_voter_does_not_disregard_its_suspect),
-	};
-
-	return cmocka_run_group_tests_name("raft/divergence", tests, nullptr,
-					   nullptr);
 }

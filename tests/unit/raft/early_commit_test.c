@@ -2,14 +2,11 @@
 /* Promise: an offer costs no message, and a member that cannot use one is told
  * of the commit as before (raft/extensions/early_commit.c). Node 2 is the proposer. The
  * scenarios 95 to 103 show the conditions of safety. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/raft_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -72,7 +69,9 @@ static struct raft_msg sent(void)
 	return action != nullptr ? action->send : (struct raft_msg){};
 }
 
-static void the_offer_takes_the_place_of_the_notice(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(the_offer_takes_the_place_of_the_notice)
 {
 	forward();
 	assert_int_equal(sent().offer.index, 3);
@@ -83,7 +82,7 @@ static void the_offer_takes_the_place_of_the_notice(void **)
 	assert_int_equal(sent().kind, RAFT_MSG_NONE);
 }
 
-static void a_large_entry_is_not_offered_over_a_slow_link(void **)
+FIXTURE_TEST(a_large_entry_is_not_offered_over_a_slow_link)
 {
 	s.core->config.uncommitted_bytes = LIMIT_UNCOMMITTED_BYTES;
 	entry_size = 1 << 20;
@@ -99,14 +98,14 @@ static void a_large_entry_is_not_offered_over_a_slow_link(void **)
 	assert_int_equal(sent().offer.index, 5);
 }
 
-static void entries_of_others_are_not_offered(void **)
+FIXTURE_TEST(entries_of_others_are_not_offered)
 {
 	assert_int_equal(single_core_propose(&s), 0);
 	single_core_save_newest(&s);
 	assert_int_equal(sent().kind, RAFT_MSG_NONE);
 }
 
-static void an_earlier_release_gets_the_notice_and_no_offer(void **)
+FIXTURE_TEST(an_earlier_release_gets_the_notice_and_no_offer)
 {
 	takes_offers = false;
 	acknowledge(2);
@@ -116,7 +115,7 @@ static void an_earlier_release_gets_the_notice_and_no_offer(void **)
 	assert_int_equal(sent().commit, 3);
 }
 
-static void a_holder_that_does_not_revoke_gets_the_notice(void **)
+FIXTURE_TEST(a_holder_that_does_not_revoke_gets_the_notice)
 {
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_READ_LEASE_REPORT,
 					       .from = 2,
@@ -133,7 +132,7 @@ static void a_holder_that_does_not_revoke_gets_the_notice(void **)
 	assert_int_equal(sent().commit, 3);
 }
 
-static void an_offer_is_repeated_over_a_new_connection(void **)
+FIXTURE_TEST(an_offer_is_repeated_over_a_new_connection)
 {
 	forward();
 	single_core_step(&s,
@@ -149,7 +148,7 @@ static void an_offer_is_repeated_over_a_new_connection(void **)
 }
 
 /* Reads would wait for it, however slow the link is. */
-static void an_entry_that_was_not_sent_is_not_offered(void **)
+FIXTURE_TEST(an_entry_that_was_not_sent_is_not_offered)
 {
 	for (uint32_t i = 0; i < s.config.inflight_messages; i++) {
 		forward();
@@ -160,7 +159,7 @@ static void an_entry_that_was_not_sent_is_not_offered(void **)
 	assert_int_equal(read_index_now(s.core), 6);
 }
 
-static void an_offer_is_open_until_it_is_known_to_be_committed(void **)
+FIXTURE_TEST(an_offer_is_open_until_it_is_known_to_be_committed)
 {
 	forward();
 	acknowledge(3);
@@ -176,7 +175,7 @@ static void an_offer_is_open_until_it_is_known_to_be_committed(void **)
 }
 
 /* An empty append may overtake the entries that its offer names. */
-static void an_offer_does_not_outlast_its_term(void **)
+FIXTURE_TEST(an_offer_does_not_outlast_its_term)
 {
 	single_core_deinit(&s);
 	single_core_init(&s, 3, 1, 1, LOG(1));
@@ -199,7 +198,7 @@ static bool heartbeat_reply_takes_offers(void)
 }
 
 /* Reads on all nodes would wait for its disk. */
-static void a_member_whose_disk_stalls_wants_no_offer(void **)
+FIXTURE_TEST(a_member_whose_disk_stalls_wants_no_offer)
 {
 	raft_seq seq;
 
@@ -212,24 +211,4 @@ static void a_member_whose_disk_stalls_wants_no_offer(void **)
 	assert_false(heartbeat_reply_takes_offers());
 	single_core_saved(&s, seq);
 	assert_true(heartbeat_reply_takes_offers());
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-	const struct CMUnitTest tests[] = {
-		TEST(the_offer_takes_the_place_of_the_notice),
-		TEST(a_large_entry_is_not_offered_over_a_slow_link),
-		TEST(entries_of_others_are_not_offered),
-		TEST(an_earlier_release_gets_the_notice_and_no_offer),
-		TEST(a_holder_that_does_not_revoke_gets_the_notice),
-		TEST(an_offer_is_repeated_over_a_new_connection),
-		TEST(an_entry_that_was_not_sent_is_not_offered),
-		TEST(an_offer_is_open_until_it_is_known_to_be_committed),
-		TEST(an_offer_does_not_outlast_its_term),
-		TEST(a_member_whose_disk_stalls_wants_no_offer),
-	};
-
-	return cmocka_run_group_tests_name("raft/early_commit", tests, nullptr,
-					   nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: nodes stand for election, win and step down by the rules (Raft
  * paper, section 5.2; Raft thesis, sections 6.2 and 9.6). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -19,7 +16,7 @@ static struct raft_msg vote(raft_id from, raft_term term)
 }
 
 /* Timeouts are drawn from [election_ms, 2 * election_ms). */
-static void timeouts_lie_between_one_and_two_election_times(void **)
+TEST(timeouts_lie_between_one_and_two_election_times)
 {
 	raft_ms least = UINT64_MAX, most = 0, timeout;
 	int i;
@@ -39,7 +36,7 @@ static void timeouts_lie_between_one_and_two_election_times(void **)
 	single_core_deinit(&s);
 }
 
-static void the_lease_promise_outlives_a_change_of_term(void **)
+TEST(the_lease_promise_outlives_a_change_of_term)
 {
 	single_core_init(&s, 3, 2, 0, EMPTY);
 	single_core_append(&s, 2, (struct raft_pos){0, 0}, 0, EMPTY);
@@ -57,7 +54,7 @@ static void the_lease_promise_outlives_a_change_of_term(void **)
 	single_core_deinit(&s);
 }
 
-static void a_grant_waits_for_its_save(void **)
+TEST(a_grant_waits_for_its_save)
 {
 	const struct raft_action *save, *reply;
 	raft_seq seq;
@@ -82,7 +79,7 @@ static void a_grant_waits_for_its_save(void **)
 	single_core_deinit(&s);
 }
 
-static void a_leader_resigns_when_its_quorum_is_silent(void **)
+TEST(a_leader_resigns_when_its_quorum_is_silent)
 {
 	raft_ms since;
 
@@ -102,7 +99,7 @@ static void a_leader_resigns_when_its_quorum_is_silent(void **)
 	single_core_deinit(&s);
 }
 
-static void data_that_arrives_delays_the_resignation_briefly(void **)
+TEST(data_that_arrives_delays_the_resignation_briefly)
 {
 	struct raft_event ev = {.kind = RAFT_EV_DATA_ARRIVED,
 				.data_arrived.peer = 2};
@@ -124,7 +121,7 @@ static void data_that_arrives_delays_the_resignation_briefly(void **)
 	single_core_deinit(&s);
 }
 
-static void a_paused_leader_takes_no_proposal(void **)
+TEST(a_paused_leader_takes_no_proposal)
 {
 	const uint32_t size = 1;
 	struct raft_event ev = {.kind = RAFT_EV_PROPOSE};
@@ -140,7 +137,7 @@ static void a_paused_leader_takes_no_proposal(void **)
 	single_core_deinit(&s);
 }
 
-static void a_stalled_disk_grants_no_prevote_and_does_not_stand(void **)
+TEST(a_stalled_disk_grants_no_prevote_and_does_not_stand)
 {
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_append(&s, 2, (struct raft_pos){0, 0}, 0, EMPTY);
@@ -160,7 +157,7 @@ static void a_stalled_disk_grants_no_prevote_and_does_not_stand(void **)
 }
 
 /* tests/PITFALLS.md, 13: the node may be a member without knowing it yet. */
-static void an_observer_votes_and_follows_but_does_not_stand(void **)
+TEST(an_observer_votes_and_follows_but_does_not_stand)
 {
 	struct raft_boot boot = {.now = 1000, .fresh = true};
 	const struct raft_action *reply;
@@ -190,7 +187,7 @@ static void an_observer_votes_and_follows_but_does_not_stand(void **)
 }
 
 /* A node that is not a member sends a vote, an acknowledgment and a read. */
-static void answers_of_non_members_do_not_count(void **)
+TEST(answers_of_non_members_do_not_count)
 {
 	const enum raft_msg_kind kinds[] = {RAFT_PREVOTE_REPLY, RAFT_VOTE_REPLY,
 					    RAFT_APPEND_REPLY, RAFT_READ,
@@ -210,26 +207,4 @@ static void answers_of_non_members_do_not_count(void **)
 	assert_int_equal(single_core_status(&s).term, 1);
 	assert_int_equal(single_core_status(&s).counters.messages_ignored, i);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			timeouts_lie_between_one_and_two_election_times),
-		cmocka_unit_test(the_lease_promise_outlives_a_change_of_term),
-		cmocka_unit_test(a_grant_waits_for_its_save),
-		cmocka_unit_test(a_leader_resigns_when_its_quorum_is_silent),
-		cmocka_unit_test(
-			data_that_arrives_delays_the_resignation_briefly),
-		cmocka_unit_test(a_paused_leader_takes_no_proposal),
-		cmocka_unit_test(
-			a_stalled_disk_grants_no_prevote_and_does_not_stand),
-		cmocka_unit_test(
-			an_observer_votes_and_follows_but_does_not_stand),
-		cmocka_unit_test(answers_of_non_members_do_not_count),
-	};
-
-	return cmocka_run_group_tests_name("raft/election", tests, nullptr,
-					   nullptr);
 }

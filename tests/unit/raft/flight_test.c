@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: no more data is in flight than the link carries in the slack
  * time. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "raft/extensions/flight.h"
+#include "tests/lib/unit.h"
 
 enum { SLACK_MS = 150, MBIT = 125 /* bytes a millisecond */ };
 
@@ -35,7 +32,7 @@ static void pass_all(unsigned times, uint64_t rate, uint64_t way_ms)
 	}
 }
 
-static void the_limit_settles_at_what_the_link_carries_in_the_slack(void **)
+TEST(the_limit_settles_at_what_the_link_carries_in_the_slack)
 {
 	static const uint64_t rates[] = {MBIT, (uint64_t)10 * MBIT,
 					 (uint64_t)100 * MBIT};
@@ -49,7 +46,7 @@ static void the_limit_settles_at_what_the_link_carries_in_the_slack(void **)
 	}
 }
 
-static void it_at_most_doubles_with_each_answer(void **)
+TEST(it_at_most_doubles_with_each_answer)
 {
 	begin();
 	assert_int_equal(flight_limit(&f, now), FLIGHT_FIRST_BYTES);
@@ -59,7 +56,7 @@ static void it_at_most_doubles_with_each_answer(void **)
 	assert_int_equal(flight_limit(&f, now), 2048 * FLIGHT_FIRST_BYTES);
 }
 
-static void high_latency_is_not_low_bandwidth(void **)
+TEST(high_latency_is_not_low_bandwidth)
 {
 	begin();
 	flight_trip(&f, 250);
@@ -67,7 +64,7 @@ static void high_latency_is_not_low_bandwidth(void **)
 	assert_true(flight_limit(&f, now) >= 100 * MBIT * SLACK_MS / 2);
 }
 
-static void a_link_that_becomes_slow_is_noticed(void **)
+TEST(a_link_that_becomes_slow_is_noticed)
 {
 	begin();
 	pass_all(12, (uint64_t)1000 * MBIT, 0);
@@ -78,7 +75,7 @@ static void a_link_that_becomes_slow_is_noticed(void **)
 	assert_true(flight_limit(&f, now) <= (size_t)MBIT * SLACK_MS);
 }
 
-static void one_pause_costs_no_more_than_half(void **)
+TEST(one_pause_costs_no_more_than_half)
 {
 	uint64_t before;
 
@@ -89,7 +86,7 @@ static void one_pause_costs_no_more_than_half(void **)
 	assert_int_equal(flight_limit(&f, now), before / 2);
 }
 
-static void what_is_not_used_is_forgotten(void **)
+TEST(what_is_not_used_is_forgotten)
 {
 	uint64_t before;
 
@@ -103,28 +100,11 @@ static void what_is_not_used_is_forgotten(void **)
 	assert_int_equal(flight_limit(&f, now), FLIGHT_FIRST_BYTES);
 }
 
-static void a_forgotten_mark_tells_nothing(void **)
+TEST(a_forgotten_mark_tells_nothing)
 {
 	begin();
 	flight_mark(&f, 1 << 20, now);
 	flight_forget(&f);
 	flight_arrived(&f, SLACK_MS, now + 1);
 	assert_int_equal(flight_limit(&f, now), FLIGHT_FIRST_BYTES);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			the_limit_settles_at_what_the_link_carries_in_the_slack),
-		cmocka_unit_test(it_at_most_doubles_with_each_answer),
-		cmocka_unit_test(high_latency_is_not_low_bandwidth),
-		cmocka_unit_test(a_link_that_becomes_slow_is_noticed),
-		cmocka_unit_test(one_pause_costs_no_more_than_half),
-		cmocka_unit_test(what_is_not_used_is_forgotten),
-		cmocka_unit_test(a_forgotten_mark_tells_nothing),
-	};
-
-	return cmocka_run_group_tests_name("raft/flight", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an idle learner gets entries and commits together, after at most
  * learner_batch_ms. One that is in use gets them at once, like a voter. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/raft_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 enum { LEARNER = 4, BATCH_MS = 15 };
@@ -67,7 +64,9 @@ static void GIVEN_HELD_BACK(raft_index index)
 	assert_null(sent());
 }
 
-static void entries_and_their_commit_share_one_append(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(entries_and_their_commit_share_one_append)
 {
 	GIVEN_HELD_BACK(4);
 	single_core_clock(&s, 5);
@@ -80,7 +79,7 @@ static void entries_and_their_commit_share_one_append(void **)
 	GIVEN_HELD_BACK(6);
 }
 
-static void a_commit_after_the_batch_comes_with_the_next(void **)
+FIXTURE_TEST(a_commit_after_the_batch_comes_with_the_next)
 {
 	assert_int_equal(single_core_propose(&s), 0);
 	single_core_save_newest(&s);
@@ -105,17 +104,17 @@ static void assert_served_at_once_after(enum raft_msg_kind kind)
 	assert_sent(5, 4);
 }
 
-static void a_reader_is_served_at_once(void **)
+FIXTURE_TEST(a_reader_is_served_at_once)
 {
 	assert_served_at_once_after(RAFT_READ);
 }
 
-static void the_holder_of_a_lease_is_served_at_once(void **)
+FIXTURE_TEST(the_holder_of_a_lease_is_served_at_once)
 {
 	assert_served_at_once_after(RAFT_READ_LEASE_REPORT);
 }
 
-static void a_writer_is_served_at_once(void **)
+FIXTURE_TEST(a_writer_is_served_at_once)
 {
 	const uint32_t size = 10;
 	const raft_id origin = LEARNER;
@@ -130,7 +129,7 @@ static void a_writer_is_served_at_once(void **)
 	assert_sent(5, 4);
 }
 
-static void a_configuration_is_sent_at_once(void **)
+FIXTURE_TEST(a_configuration_is_sent_at_once)
 {
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2, 3),
 							LEARNERS(LEARNER, 5))),
@@ -138,7 +137,7 @@ static void a_configuration_is_sent_at_once(void **)
 	assert_sent(4, 3);
 }
 
-static void the_rest_of_a_batch_waits_only_for_the_window(void **)
+FIXTURE_TEST(the_rest_of_a_batch_waits_only_for_the_window)
 {
 	s.core->config.message_entries = 1;
 	s.core->config.inflight_messages = 1;
@@ -149,21 +148,4 @@ static void the_rest_of_a_batch_waits_only_for_the_window(void **)
 	assert_true(raft_deadline(s.core) > s.now);
 	single_core_acknowledge(&s, LEARNER, 4);
 	assert_sent(5, 5);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-	const struct CMUnitTest tests[] = {
-		TEST(entries_and_their_commit_share_one_append),
-		TEST(a_commit_after_the_batch_comes_with_the_next),
-		TEST(a_reader_is_served_at_once),
-		TEST(the_holder_of_a_lease_is_served_at_once),
-		TEST(a_writer_is_served_at_once),
-		TEST(a_configuration_is_sent_at_once),
-		TEST(the_rest_of_a_batch_waits_only_for_the_window),
-	};
-
-	return cmocka_run_group_tests_name("raft/idle_learner", tests, nullptr,
-					   nullptr);
 }

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* While a configuration is joint, every decision needs a majority of the old
  * voters and a majority of the new ones. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
 
-static void a_joint_commit_needs_both_halves(void **)
+TEST(a_joint_commit_needs_both_halves)
 {
 	single_core_init_leader(&s);
 	single_core_change(&s, MEMBERS(VOTERS(1, 4, 5), OUTGOING(1, 2, 3)));
@@ -28,7 +25,7 @@ static void a_joint_commit_needs_both_halves(void **)
 	single_core_deinit(&s);
 }
 
-static void a_joint_lease_and_round_need_both_halves(void **)
+TEST(a_joint_lease_and_round_need_both_halves)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ};
 
@@ -47,7 +44,7 @@ static void a_joint_lease_and_round_need_both_halves(void **)
 	single_core_deinit(&s);
 }
 
-static void a_joint_leader_needs_to_hear_both_halves(void **)
+TEST(a_joint_leader_needs_to_hear_both_halves)
 {
 	raft_ms end;
 
@@ -65,7 +62,7 @@ static void a_joint_leader_needs_to_hear_both_halves(void **)
 	single_core_deinit(&s);
 }
 
-static void a_joint_candidate_needs_both_halves(void **)
+TEST(a_joint_candidate_needs_both_halves)
 {
 	const struct raft_change joint = {
 		3, {VOTERS(1, 4, 5), OUTGOING(1, 2, 3), LEARNERS(6)}};
@@ -94,7 +91,7 @@ static void a_joint_candidate_needs_both_halves(void **)
 	single_core_deinit(&s);
 }
 
-static void one_refusing_half_ends_a_campaign(void **)
+TEST(one_refusing_half_ends_a_campaign)
 {
 	const struct raft_change joint = {3,
 					  {VOTERS(1, 4, 5), OUTGOING(1, 2, 3)}};
@@ -115,7 +112,7 @@ static void one_refusing_half_ends_a_campaign(void **)
 }
 
 /* tests/PITFALLS.md, 37. */
-static void a_lone_voter_in_one_half_is_not_the_only_voter(void **)
+TEST(a_lone_voter_in_one_half_is_not_the_only_voter)
 {
 	const struct raft_change joint = {2, {VOTERS(1), OUTGOING(1, 2, 3)}};
 
@@ -127,20 +124,4 @@ static void a_lone_voter_in_one_half_is_not_the_only_voter(void **)
 
 	assert_int_equal(single_core_status(&s).role, RAFT_PRECANDIDATE);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_joint_commit_needs_both_halves),
-		cmocka_unit_test(a_joint_lease_and_round_need_both_halves),
-		cmocka_unit_test(a_joint_leader_needs_to_hear_both_halves),
-		cmocka_unit_test(a_joint_candidate_needs_both_halves),
-		cmocka_unit_test(one_refusing_half_ends_a_campaign),
-		cmocka_unit_test(
-			a_lone_voter_in_one_half_is_not_the_only_voter),
-	};
-
-	return cmocka_run_group_tests_name("raft/joint_configuration", tests,
-					   nullptr, nullptr);
 }

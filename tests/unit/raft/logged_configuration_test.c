@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node's configuration follows its log. It changes when entries are
  * appended or truncated, and is recovered at a start. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
 
-static void a_follower_takes_the_newest_of_a_message(void **)
+TEST(a_follower_takes_the_newest_of_a_message)
 {
 	const struct raft_change changes[] = {
 		{2, {VOTERS(1, 2, 3), LEARNERS(4)}},
@@ -29,7 +26,7 @@ static void a_follower_takes_the_newest_of_a_message(void **)
 	single_core_deinit(&s);
 }
 
-static void a_copy_of_a_message_changes_nothing(void **)
+TEST(a_copy_of_a_message_changes_nothing)
 {
 	const struct raft_change joint = {2,
 					  {VOTERS(1, 2, 4), OUTGOING(1, 2, 3)}};
@@ -45,7 +42,7 @@ static void a_copy_of_a_message_changes_nothing(void **)
 
 /* tests/PITFALLS.md, 33: the previous configuration is in force again. A later one at
  * the same index is a different configuration. */
-static void a_truncated_configuration_is_out_of_force(void **)
+TEST(a_truncated_configuration_is_out_of_force)
 {
 	const struct raft_change first = {2,
 					  {VOTERS(1, 2, 4), OUTGOING(1, 2, 3)}};
@@ -70,7 +67,7 @@ static void a_truncated_configuration_is_out_of_force(void **)
 
 /* The second newest configuration is committed, so no leader can truncate
  * it. */
-static void no_message_cuts_two_configurations(void **)
+TEST(no_message_cuts_two_configurations)
 {
 	const struct raft_change changes[] = {
 		{2, {VOTERS(1, 2, 3), LEARNERS(4)}},
@@ -86,7 +83,7 @@ static void no_message_cuts_two_configurations(void **)
 	single_core_deinit(&s);
 }
 
-static void unsound_configurations_are_ignored(void **)
+TEST(unsound_configurations_are_ignored)
 {
 	const struct raft_change none = {2, {.voter_count = 0}};
 	const struct raft_change outside = {9, {VOTERS(1, 2, 3)}};
@@ -103,7 +100,7 @@ static void unsound_configurations_are_ignored(void **)
 	single_core_deinit(&s);
 }
 
-static void boot_knows_the_configurations_of_the_log(void **)
+TEST(boot_knows_the_configurations_of_the_log)
 {
 	struct raft_boot boot = {
 		.now = 1000,
@@ -130,7 +127,7 @@ static void boot_knows_the_configurations_of_the_log(void **)
 
 /* Pitfall 63, for a node that has become the only voter. The previous leader
  * may still answer reads under a lease that this node acknowledged. */
-static void a_new_sole_voter_waits_after_a_restart(void **)
+TEST(a_new_sole_voter_waits_after_a_restart)
 {
 	struct raft_run runs[] = {{2, 9}, {3, 12}};
 	struct raft_boot boot = {
@@ -164,7 +161,7 @@ static void a_new_sole_voter_waits_after_a_restart(void **)
 
 /* The node still follows a leader and is that leader's whole majority.
  * Completing a save must not make it start an election. */
-static void an_only_voter_does_not_stand_against_its_leader(void **)
+TEST(an_only_voter_does_not_stand_against_its_leader)
 {
 	const struct raft_change alone = {3, {VOTERS(1)}};
 
@@ -183,7 +180,7 @@ static void an_only_voter_does_not_stand_against_its_leader(void **)
 
 /* The node's promise still holds after it has forgotten its leader. So a save
  * must not start an election then either. */
-static void an_only_voter_keeps_its_promise(void **)
+TEST(an_only_voter_keeps_its_promise)
 {
 	const struct raft_change alone = {3, {VOTERS(1), LEARNERS(3)}};
 	struct raft_status st;
@@ -203,23 +200,4 @@ static void an_only_voter_keeps_its_promise(void **)
 	assert_int_equal(st.leader, 0);
 	assert_int_equal(st.role, RAFT_FOLLOWER);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_follower_takes_the_newest_of_a_message),
-		cmocka_unit_test(a_copy_of_a_message_changes_nothing),
-		cmocka_unit_test(a_truncated_configuration_is_out_of_force),
-		cmocka_unit_test(no_message_cuts_two_configurations),
-		cmocka_unit_test(unsound_configurations_are_ignored),
-		cmocka_unit_test(boot_knows_the_configurations_of_the_log),
-		cmocka_unit_test(a_new_sole_voter_waits_after_a_restart),
-		cmocka_unit_test(
-			an_only_voter_does_not_stand_against_its_leader),
-		cmocka_unit_test(an_only_voter_keeps_its_promise),
-	};
-
-	return cmocka_run_group_tests_name("raft/logged_configuration", tests,
-					   nullptr, nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a marked voter stands after all others, and is the last choice for a
  * transfer. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 enum { FIRST = 1 << 0, SECOND = 1 << 1, THIRD = 1 << 2 };
@@ -36,14 +33,14 @@ static void assert_timeouts(uint32_t marked, raft_ms least, raft_ms limit)
 	single_core_deinit(&s);
 }
 
-static void a_marked_voter_stands_late_but_stands(void **)
+TEST(a_marked_voter_stands_late_but_stands)
 {
 	assert_timeouts(FIRST, 1200, 1500);
 	assert_timeouts(FIRST | THIRD, 1200, 1500);
 	assert_timeouts(THIRD, 600, 1200);
 }
 
-static void nobody_waits_if_all_are_marked(void **)
+TEST(nobody_waits_if_all_are_marked)
 {
 	assert_timeouts(FIRST | SECOND | THIRD, 600, 1200);
 }
@@ -66,7 +63,7 @@ static void assert_default_target(raft_id target)
 	single_core_deinit(&s);
 }
 
-static void an_unmarked_voter_is_preferred_to_a_higher_match(void **)
+TEST(an_unmarked_voter_is_preferred_to_a_higher_match)
 {
 	GIVEN_LEADER_WITH_MARKED_SECOND();
 	single_core_acknowledge(&s, 3, 2);
@@ -74,7 +71,7 @@ static void an_unmarked_voter_is_preferred_to_a_higher_match(void **)
 	assert_default_target(3);
 }
 
-static void a_marked_voter_is_preferred_to_a_silent_one(void **)
+TEST(a_marked_voter_is_preferred_to_a_silent_one)
 {
 	GIVEN_LEADER_WITH_MARKED_SECOND();
 	single_core_acknowledge(&s, 3, 3);
@@ -85,25 +82,9 @@ static void a_marked_voter_is_preferred_to_a_silent_one(void **)
 	assert_default_target(2);
 }
 
-static void a_marked_voter_is_preferred_to_one_with_an_unknown_log(void **)
+TEST(a_marked_voter_is_preferred_to_one_with_an_unknown_log)
 {
 	GIVEN_LEADER_WITH_MARKED_SECOND();
 
 	assert_default_target(2);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_marked_voter_stands_late_but_stands),
-		cmocka_unit_test(nobody_waits_if_all_are_marked),
-		cmocka_unit_test(
-			an_unmarked_voter_is_preferred_to_a_higher_match),
-		cmocka_unit_test(a_marked_voter_is_preferred_to_a_silent_one),
-		cmocka_unit_test(
-			a_marked_voter_is_preferred_to_one_with_an_unknown_log),
-	};
-
-	return cmocka_run_group_tests_name("raft/marked_voter", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the leader probes a peer's log backwards, and then replicates
  * through a bounded window. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/progress.h"
+#include "tests/lib/unit.h"
 
 static struct raft_progress p;
 static const struct raft_config config = {
@@ -23,7 +20,7 @@ static void given_replicating(raft_index last)
 	progress_accept(&p, last, last);
 }
 
-static void one_probe_at_a_time(void **)
+TEST(one_probe_at_a_time)
 {
 	progress_init(&p, 2, 5, 0);
 	assert_true(progress_ready(&p, &config, 10));
@@ -33,7 +30,7 @@ static void one_probe_at_a_time(void **)
 	assert_int_equal(p.next, 6);
 }
 
-static void probes_strictly_fall_and_never_below_match(void **)
+TEST(probes_strictly_fall_and_never_below_match)
 {
 	raft_index refused;
 
@@ -50,7 +47,7 @@ static void probes_strictly_fall_and_never_below_match(void **)
 }
 
 /* The peer's disk was restored from an image during this leader's term. */
-static void a_follower_that_lost_acknowledged_entries_is_probed(void **)
+TEST(a_follower_that_lost_acknowledged_entries_is_probed)
 {
 	given_replicating(200);
 	progress_reset(&p, 200);
@@ -63,7 +60,7 @@ static void a_follower_that_lost_acknowledged_entries_is_probed(void **)
 	assert_int_equal(p.match, 100);
 }
 
-static void a_late_refusal_means_nothing(void **)
+TEST(a_late_refusal_means_nothing)
 {
 	progress_init(&p, 2, 9, 0);
 	assert_true(progress_reject(&p, 9, 5));
@@ -76,7 +73,7 @@ static void a_late_refusal_means_nothing(void **)
 }
 
 /* After a lost link, probing restarts at a higher index. */
-static void a_refusal_of_no_outstanding_probe_means_nothing(void **)
+TEST(a_refusal_of_no_outstanding_probe_means_nothing)
 {
 	progress_init(&p, 2, 9, 0);
 	assert_true(progress_reject(&p, 9, 5));
@@ -86,7 +83,7 @@ static void a_refusal_of_no_outstanding_probe_means_nothing(void **)
 	assert_int_equal(p.next, 10);
 }
 
-static void the_window_is_bounded_by_messages(void **)
+TEST(the_window_is_bounded_by_messages)
 {
 	given_replicating(5);
 	progress_sent(&p, 6, 1);
@@ -99,7 +96,7 @@ static void the_window_is_bounded_by_messages(void **)
 	progress_check(&p, 9);
 }
 
-static void the_window_is_bounded_by_bytes_unless_empty(void **)
+TEST(the_window_is_bounded_by_bytes_unless_empty)
 {
 	given_replicating(5);
 	assert_true(progress_ready(&p, &config, 500));
@@ -108,7 +105,7 @@ static void the_window_is_bounded_by_bytes_unless_empty(void **)
 	assert_false(progress_ready(&p, &config, 11));
 }
 
-static void a_gap_empties_the_window_and_probes(void **)
+TEST(a_gap_empties_the_window_and_probes)
 {
 	given_replicating(5);
 	progress_sent(&p, 6, 1);
@@ -122,7 +119,7 @@ static void a_gap_empties_the_window_and_probes(void **)
 	progress_check(&p, 7);
 }
 
-static void a_lost_link_starts_again_after_the_match(void **)
+TEST(a_lost_link_starts_again_after_the_match)
 {
 	given_replicating(5);
 	progress_sent(&p, 6, 1);
@@ -134,7 +131,7 @@ static void a_lost_link_starts_again_after_the_match(void **)
 	assert_true(progress_ready(&p, &config, 1));
 }
 
-static void held_but_not_saved_is_no_match(void **)
+TEST(held_but_not_saved_is_no_match)
 {
 	progress_init(&p, 2, 5, 0);
 	progress_accept(&p, 2, 5);
@@ -144,7 +141,7 @@ static void held_but_not_saved_is_no_match(void **)
 	assert_int_equal(p.state, PROGRESS_REPLICATE);
 }
 
-static void a_paused_peer_resumes_when_it_has_caught_up(void **)
+TEST(a_paused_peer_resumes_when_it_has_caught_up)
 {
 	progress_init(&p, 2, 5, 0);
 	assert_true(progress_reject(&p, 5, 1));
@@ -155,26 +152,4 @@ static void a_paused_peer_resumes_when_it_has_caught_up(void **)
 
 	assert_int_equal(p.state, PROGRESS_REPLICATE);
 	assert_int_equal(p.next, 5);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(one_probe_at_a_time),
-		cmocka_unit_test(probes_strictly_fall_and_never_below_match),
-		cmocka_unit_test(
-			a_follower_that_lost_acknowledged_entries_is_probed),
-		cmocka_unit_test(a_late_refusal_means_nothing),
-		cmocka_unit_test(
-			a_refusal_of_no_outstanding_probe_means_nothing),
-		cmocka_unit_test(the_window_is_bounded_by_messages),
-		cmocka_unit_test(the_window_is_bounded_by_bytes_unless_empty),
-		cmocka_unit_test(a_gap_empties_the_window_and_probes),
-		cmocka_unit_test(a_lost_link_starts_again_after_the_match),
-		cmocka_unit_test(held_but_not_saved_is_no_match),
-		cmocka_unit_test(a_paused_peer_resumes_when_it_has_caught_up),
-	};
-
-	return cmocka_run_group_tests_name("raft/progress", tests, nullptr,
-					   nullptr);
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: majorities are computed correctly for every number of voters. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/quorum.h"
+#include "tests/lib/unit.h"
 
 /* For every vector of small values, brute force finds the greatest value that
  * more than half of them reach (tests/PITFALLS.md, 17). */
-static void value_agrees_with_brute_force(void **)
+TEST(value_agrees_with_brute_force)
 {
 	uint64_t values[6], best, candidate;
 	size_t count, i, reach;
@@ -38,7 +35,7 @@ static void value_agrees_with_brute_force(void **)
 	}
 }
 
-static void nine_voters_need_five(void **)
+TEST(nine_voters_need_five)
 {
 	const uint64_t values[] = {9, 1, 8, 2, 7, 3, 6, 4, 5};
 
@@ -48,7 +45,7 @@ static void nine_voters_need_five(void **)
 }
 
 /* An election is undecided while the missing votes could change the result. */
-static void votes_agree_with_brute_force(void **)
+TEST(votes_agree_with_brute_force)
 {
 	size_t voters, yes, no;
 
@@ -65,16 +62,4 @@ static void votes_agree_with_brute_force(void **)
 			}
 		}
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(value_agrees_with_brute_force),
-		cmocka_unit_test(nine_voters_need_five),
-		cmocka_unit_test(votes_agree_with_brute_force),
-	};
-
-	return cmocka_run_group_tests_name("raft/quorum", tests, nullptr,
-					   nullptr);
 }

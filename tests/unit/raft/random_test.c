@@ -7,16 +7,13 @@
  *
  * RANDOM_SEED=n runs one seed, and RANDOM_COUNT=n that many seeds from there.
  * By default a fixed set runs for a few seconds. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/random.h"
 #include "tests/lib/models/core_cluster.h"
+#include "tests/lib/unit.h"
 
 enum { SEEDS = 1000, ACTIONS = 8000 };
 
@@ -582,7 +579,7 @@ static void one_run(uint64_t seed)
 	core_cluster_free(run.w);
 }
 
-static void random_clusters_keep_every_promise(void **)
+TEST(random_clusters_keep_every_promise)
 {
 	const char *seed = getenv("RANDOM_SEED");
 	const char *count = getenv("RANDOM_COUNT");
@@ -603,14 +600,4 @@ static void random_clusters_keep_every_promise(void **)
 	       (unsigned long long)totals.early_commits);
 	assert_true(runs < SEEDS || totals.repairs > SEEDS);
 	assert_true(runs < SEEDS || totals.early_commits / 2 > SEEDS);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(random_clusters_keep_every_promise),
-	};
-
-	return cmocka_run_group_tests_name("raft/random", tests, nullptr,
-					   nullptr);
 }

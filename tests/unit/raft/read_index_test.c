@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: each read is answered once, and never with a stale read index. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -44,7 +41,7 @@ static void given_follower(void)
 	single_core_append(&s, 2, (struct raft_pos){1, 1}, 1, EMPTY);
 }
 
-static void no_leader_no_read(void **)
+TEST(no_leader_no_read)
 {
 	single_core_init(&s, 3, 1, 1, LOG(1));
 
@@ -52,7 +49,7 @@ static void no_leader_no_read(void **)
 	single_core_deinit(&s);
 }
 
-static void reads_gather_for_the_next_round(void **)
+TEST(reads_gather_for_the_next_round)
 {
 	const struct raft_action *action;
 
@@ -81,7 +78,7 @@ static void reads_gather_for_the_next_round(void **)
 	single_core_deinit(&s);
 }
 
-static void the_lease_answers_at_once_but_never_a_strict_read(void **)
+TEST(the_lease_answers_at_once_but_never_a_strict_read)
 {
 	const struct raft_action *action;
 
@@ -97,7 +94,7 @@ static void the_lease_answers_at_once_but_never_a_strict_read(void **)
 	single_core_deinit(&s);
 }
 
-static void the_lease_ends_exactly(void **)
+TEST(the_lease_ends_exactly)
 {
 	raft_ms until;
 
@@ -115,7 +112,7 @@ static void the_lease_ends_exactly(void **)
 	single_core_deinit(&s);
 }
 
-static void a_lone_voter_always_has_the_lease(void **)
+TEST(a_lone_voter_always_has_the_lease)
 {
 	single_core_init(&s, 1, 1, 0, LOG(1));
 	single_core_clock(&s, 0);
@@ -130,7 +127,7 @@ static void a_lone_voter_always_has_the_lease(void **)
 	single_core_deinit(&s);
 }
 
-static void lost_leadership_answers_every_read(void **)
+TEST(lost_leadership_answers_every_read)
 {
 	size_t i;
 
@@ -156,7 +153,7 @@ static void lost_leadership_answers_every_read(void **)
 	single_core_deinit(&s);
 }
 
-static void a_follower_asks_once_for_all_that_gathered(void **)
+TEST(a_follower_asks_once_for_all_that_gathered)
 {
 	struct raft_msg reply = {
 		.kind = RAFT_READ_REPLY, .from = 2, .term = 2, .pos.index = 2};
@@ -183,7 +180,7 @@ static void a_follower_asks_once_for_all_that_gathered(void **)
 	single_core_deinit(&s);
 }
 
-static void a_follower_repeats_a_lost_request(void **)
+TEST(a_follower_repeats_a_lost_request)
 {
 	uint64_t number;
 
@@ -200,7 +197,7 @@ static void a_follower_repeats_a_lost_request(void **)
 	single_core_deinit(&s);
 }
 
-static void another_leader_ends_a_followers_reads(void **)
+TEST(another_leader_ends_a_followers_reads)
 {
 	const struct raft_action *action;
 
@@ -218,7 +215,7 @@ static void another_leader_ends_a_followers_reads(void **)
 	single_core_deinit(&s);
 }
 
-static void a_repeated_request_is_held_once(void **)
+TEST(a_repeated_request_is_held_once)
 {
 	const struct raft_msg ask = {
 		.kind = RAFT_READ, .from = 3, .term = 2, .round = 7};
@@ -235,24 +232,4 @@ static void a_repeated_request_is_held_once(void **)
 		single_core_sent(&s, RAFT_READ_REPLY, 3, 0)->send.round, 7);
 	assert_null(single_core_sent(&s, RAFT_READ_REPLY, 3, 1));
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(no_leader_no_read),
-		cmocka_unit_test(reads_gather_for_the_next_round),
-		cmocka_unit_test(
-			the_lease_answers_at_once_but_never_a_strict_read),
-		cmocka_unit_test(the_lease_ends_exactly),
-		cmocka_unit_test(a_lone_voter_always_has_the_lease),
-		cmocka_unit_test(lost_leadership_answers_every_read),
-		cmocka_unit_test(a_follower_asks_once_for_all_that_gathered),
-		cmocka_unit_test(a_follower_repeats_a_lost_request),
-		cmocka_unit_test(another_leader_ends_a_followers_reads),
-		cmocka_unit_test(a_repeated_request_is_held_once),
-	};
-
-	return cmocka_run_group_tests_name("raft/read_index", tests, nullptr,
-					   nullptr);
 }

@@ -2,13 +2,10 @@
 /* Promise: a leader commits nothing that the holder of a read lease has not
  * revoked, and no lease outlasts its own (raft/extensions/read_lease.h). Node 3 is the
  * holder. The leader's own lease has 500 ms left when a test begins. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 enum { ASKED = 70000 }; /* by the holder's clock */
@@ -101,9 +98,11 @@ static void pass(raft_ms ms)
 	}
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* --- RL1 ------------------------------------------------------------------ */
 
-static void a_commit_goes_as_far_as_the_holder_has_revoked(void **)
+FIXTURE_TEST(a_commit_goes_as_far_as_the_holder_has_revoked)
 {
 	assert_true(ask(2));
 	write_entry();
@@ -116,14 +115,14 @@ static void a_commit_goes_as_far_as_the_holder_has_revoked(void **)
 	assert_int_equal(commit(), 4);
 }
 
-static void a_member_that_does_not_ask_delays_nothing(void **)
+FIXTURE_TEST(a_member_that_does_not_ask_delays_nothing)
 {
 	report(POS(2, 2), false);
 	write_entry();
 	assert_int_equal(commit(), 3);
 }
 
-static void a_member_behind_the_commit_index_gets_no_lease(void **)
+FIXTURE_TEST(a_member_behind_the_commit_index_gets_no_lease)
 {
 	write_entry();
 	assert_false(ask(2));
@@ -131,7 +130,7 @@ static void a_member_behind_the_commit_index_gets_no_lease(void **)
 	assert_true(ask(3));
 }
 
-static void a_late_or_impossible_report_is_ignored(void **)
+FIXTURE_TEST(a_late_or_impossible_report_is_ignored)
 {
 	assert_true(ask(2));
 	write_entry();
@@ -146,7 +145,7 @@ static void a_late_or_impossible_report_is_ignored(void **)
 	assert_int_equal(commit(), 4);
 }
 
-static void the_leader_waits_for_its_own_revocation(void **)
+FIXTURE_TEST(the_leader_waits_for_its_own_revocation)
 {
 	struct raft_event revoked = {.kind = RAFT_EV_READ_LEASE,
 				     .read_lease = {true, true}};
@@ -159,7 +158,7 @@ static void the_leader_waits_for_its_own_revocation(void **)
 	assert_int_equal(commit(), 3);
 }
 
-static void a_removed_member_is_awaited_until_its_lease_ends(void **)
+FIXTURE_TEST(a_removed_member_is_awaited_until_its_lease_ends)
 {
 	assert_true(ask(2));
 	assert_int_equal(single_core_change(&s, MEMBERS(VOTERS(1, 2),
@@ -178,7 +177,7 @@ static void a_removed_member_is_awaited_until_its_lease_ends(void **)
 
 /* --- RL2 ------------------------------------------------------------------ */
 
-static void a_lease_ends_earlier_for_its_holder(void **)
+FIXTURE_TEST(a_lease_ends_earlier_for_its_holder)
 {
 	assert_int_equal(ask(2), 416);
 	write_entry();
@@ -191,7 +190,7 @@ static void a_lease_ends_earlier_for_its_holder(void **)
 
 /* --- RL3 ------------------------------------------------------------------ */
 
-static void no_lease_outlasts_that_of_the_leader(void **)
+FIXTURE_TEST(no_lease_outlasts_that_of_the_leader)
 {
 	single_core_clock(&s, 380);
 	assert_int_equal(ask(2), 100); /* five sixths of 120 ms */
@@ -200,7 +199,7 @@ static void no_lease_outlasts_that_of_the_leader(void **)
 	assert_int_equal(refusal, RAFT_REFUSAL_LEADER);
 }
 
-static void a_transfer_waits_for_the_leases_while_writes_go_on(void **)
+FIXTURE_TEST(a_transfer_waits_for_the_leases_while_writes_go_on)
 {
 	assert_true(ask(2));
 	assert_int_equal(single_core_transfer(&s, 2), 0);
@@ -225,7 +224,7 @@ static bool grants_vote(void)
 	return !single_core_sent(&s, RAFT_VOTE_REPLY, 2, 0)->send.reject;
 }
 
-static void a_former_leader_votes_only_after_the_leases(void **)
+FIXTURE_TEST(a_former_leader_votes_only_after_the_leases)
 {
 	assert_true(ask(2));
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND_REPLY,
@@ -254,7 +253,7 @@ static raft_ms restart(struct raft_boot boot)
 	return raft_deadline(s.core) - s.now;
 }
 
-static void a_restarted_only_voter_waits_for_its_learner(void **)
+FIXTURE_TEST(a_restarted_only_voter_waits_for_its_learner)
 {
 	struct raft_boot boot = {.members = {VOTERS(1), LEARNERS(3)},
 				 .members_index = 2,
@@ -265,7 +264,7 @@ static void a_restarted_only_voter_waits_for_its_learner(void **)
 	assert_in_range(restart(boot), 600, 1200);
 }
 
-static void it_also_waits_if_the_removal_is_not_committed(void **)
+FIXTURE_TEST(it_also_waits_if_the_removal_is_not_committed)
 {
 	struct raft_boot boot = {.members = {VOTERS(1)},
 				 .members_index = 2,
@@ -276,7 +275,7 @@ static void it_also_waits_if_the_removal_is_not_committed(void **)
 	assert_in_range(restart(boot), 600, 1200);
 }
 
-static void the_only_member_waits_for_its_last_start(void **)
+FIXTURE_TEST(the_only_member_waits_for_its_last_start)
 {
 	struct raft_boot boot = {.members = {VOTERS(1)},
 				 .members_index = 2,
@@ -288,7 +287,7 @@ static void the_only_member_waits_for_its_last_start(void **)
 
 /* --- RL4 ------------------------------------------------------------------ */
 
-static void the_next_start_cannot_revoke_for_the_last(void **)
+FIXTURE_TEST(the_next_start_cannot_revoke_for_the_last)
 {
 	assert_true(ask(2));
 	write_entry();
@@ -312,7 +311,7 @@ static void delay_a_write(raft_ms ms)
 
 /* The waits take 759 ms and cost 750. That is 250 ms more than may be owed, so
  * paying it back takes 5,000 ms from their beginning. */
-static void the_pause_is_twenty_times_the_excess(void **)
+FIXTURE_TEST(the_pause_is_twenty_times_the_excess)
 {
 	delay_a_write(103);
 	delay_a_write(303);
@@ -325,7 +324,7 @@ static void the_pause_is_twenty_times_the_excess(void **)
 	assert_true(ask(5));
 }
 
-static void a_silent_holder_owes_only_the_rest_of_its_lease(void **)
+FIXTURE_TEST(a_silent_holder_owes_only_the_rest_of_its_lease)
 {
 	assert_true(ask(2));
 	write_entry();
@@ -348,7 +347,7 @@ static raft_ms wait_for_one_that_only_asks(void)
 	return s.now - began;
 }
 
-static void a_holder_that_only_asks_delays_a_write_once(void **)
+FIXTURE_TEST(a_holder_that_only_asks_delays_a_write_once)
 {
 	assert_true(ask(2));
 	write_entry();
@@ -370,7 +369,7 @@ static void holder_proposes(void)
 }
 
 /* Other nodes' reads may wait for that entry. */
-static void it_cannot_hold_back_its_own_write_for_ever(void **)
+FIXTURE_TEST(it_cannot_hold_back_its_own_write_for_ever)
 {
 	assert_true(ask(2));
 	holder_proposes();
@@ -378,41 +377,11 @@ static void it_cannot_hold_back_its_own_write_for_ever(void **)
 	assert_int_equal(wait_for_one_that_only_asks(), 1000);
 }
 
-static void its_own_write_does_not_hide_that_of_another(void **)
+FIXTURE_TEST(its_own_write_does_not_hide_that_of_another)
 {
 	assert_true(ask(2));
 	assert_int_equal(single_core_propose(&s), 0);
 	holder_proposes();
 	majority_saves();
 	assert_int_equal(wait_for_one_that_only_asks(), 500);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_commit_goes_as_far_as_the_holder_has_revoked),
-		TEST(a_member_that_does_not_ask_delays_nothing),
-		TEST(a_member_behind_the_commit_index_gets_no_lease),
-		TEST(a_late_or_impossible_report_is_ignored),
-		TEST(the_leader_waits_for_its_own_revocation),
-		TEST(a_removed_member_is_awaited_until_its_lease_ends),
-		TEST(a_lease_ends_earlier_for_its_holder),
-		TEST(no_lease_outlasts_that_of_the_leader),
-		TEST(a_transfer_waits_for_the_leases_while_writes_go_on),
-		TEST(a_former_leader_votes_only_after_the_leases),
-		TEST(a_restarted_only_voter_waits_for_its_learner),
-		TEST(it_also_waits_if_the_removal_is_not_committed),
-		TEST(the_only_member_waits_for_its_last_start),
-		TEST(the_next_start_cannot_revoke_for_the_last),
-		TEST(the_pause_is_twenty_times_the_excess),
-		TEST(a_silent_holder_owes_only_the_rest_of_its_lease),
-		TEST(a_holder_that_only_asks_delays_a_write_once),
-		TEST(it_cannot_hold_back_its_own_write_for_ever),
-		TEST(its_own_write_does_not_hide_that_of_another),
-	};
-
-	return cmocka_run_group_tests_name("raft/read_lease_grant", tests,
-					   nullptr, nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a follower asks for a read lease only while it wants one, accepts
  * only its own, and reports what it has revoked (raft/extensions/read_lease.h). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -62,7 +59,9 @@ static raft_ms grant(raft_id from, uint64_t start, raft_ms until)
 	return single_core_status(&s).read_lease_until;
 }
 
-static void it_asks_twice_a_heartbeat_while_it_wants_a_lease(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(it_asks_twice_a_heartbeat_while_it_wants_a_lease)
 {
 	tell(false, true);
 	assert_null(report());
@@ -77,7 +76,7 @@ static void it_asks_twice_a_heartbeat_while_it_wants_a_lease(void **)
 }
 
 /* RL2 */
-static void a_late_grant_neither_prolongs_nor_shortens_the_lease(void **)
+FIXTURE_TEST(a_late_grant_neither_prolongs_nor_shortens_the_lease)
 {
 	uint64_t start = ask();
 
@@ -88,7 +87,7 @@ static void a_late_grant_neither_prolongs_nor_shortens_the_lease(void **)
 	assert_int_equal(single_core_status(&s).read_lease_binds_until, 1800);
 }
 
-static void a_grant_of_another_node_or_for_too_long_is_ignored(void **)
+FIXTURE_TEST(a_grant_of_another_node_or_for_too_long_is_ignored)
 {
 	uint64_t start = ask();
 
@@ -96,7 +95,7 @@ static void a_grant_of_another_node_or_for_too_long_is_ignored(void **)
 	assert_int_equal(grant(2, start, 1501), 0);
 }
 
-static void a_refusal_is_shown_while_a_lease_is_wanted(void **)
+FIXTURE_TEST(a_refusal_is_shown_while_a_lease_is_wanted)
 {
 	uint64_t start = ask();
 
@@ -116,12 +115,12 @@ static void a_refusal_is_shown_while_a_lease_is_wanted(void **)
 }
 
 /* RL4 */
-static void a_grant_for_another_start_is_ignored(void **)
+FIXTURE_TEST(a_grant_for_another_start_is_ignored)
 {
 	assert_int_equal(grant(2, ask() + 1, 1400), 0);
 }
 
-static void a_new_term_ends_the_lease_and_needs_an_entry(void **)
+FIXTURE_TEST(a_new_term_ends_the_lease_and_needs_an_entry)
 {
 	assert_int_equal(grant(2, ask(), 1400), 1400);
 	s.now += 100;
@@ -134,7 +133,7 @@ static void a_new_term_ends_the_lease_and_needs_an_entry(void **)
 }
 
 /* RL1 */
-static void an_entry_is_not_reported_before_it_is_revoked(void **)
+FIXTURE_TEST(an_entry_is_not_reported_before_it_is_revoked)
 {
 	ask();
 	single_core_append(&s, 2, POS(2, 2), 2, LOG(2));
@@ -145,7 +144,7 @@ static void an_entry_is_not_reported_before_it_is_revoked(void **)
 	assert_int_equal(report()->pos.index, 3);
 }
 
-static void an_entry_that_replaces_a_revoked_one_is_unrevoked(void **)
+FIXTURE_TEST(an_entry_that_replaces_a_revoked_one_is_unrevoked)
 {
 	single_core_append(&s, 2, POS(2, 2), 2, LOG(2));
 	tell(true, true);
@@ -154,7 +153,7 @@ static void an_entry_that_replaces_a_revoked_one_is_unrevoked(void **)
 	assert_true(single_core_status(&s).unrevoked);
 }
 
-static void a_report_does_not_wait_long_for_the_disk(void **)
+FIXTURE_TEST(a_report_does_not_wait_long_for_the_disk)
 {
 	ask();
 	single_core_append(&s, 2, POS(2, 2), 2, LOG(2));
@@ -167,7 +166,7 @@ static void a_report_does_not_wait_long_for_the_disk(void **)
 		single_core_sent(&s, RAFT_READ_LEASE_REPORT, 2, 0)->after, 0);
 }
 
-static void it_reports_as_long_as_a_lost_grant_may_last(void **)
+FIXTURE_TEST(it_reports_as_long_as_a_lost_grant_may_last)
 {
 	ask();
 	tell(false, false);
@@ -181,25 +180,4 @@ static void it_reports_as_long_as_a_lost_grant_may_last(void **)
 	single_core_save_newest(&s);
 	tell(false, true);
 	assert_null(report());
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(it_asks_twice_a_heartbeat_while_it_wants_a_lease),
-		TEST(a_late_grant_neither_prolongs_nor_shortens_the_lease),
-		TEST(a_grant_of_another_node_or_for_too_long_is_ignored),
-		TEST(a_refusal_is_shown_while_a_lease_is_wanted),
-		TEST(a_grant_for_another_start_is_ignored),
-		TEST(a_new_term_ends_the_lease_and_needs_an_entry),
-		TEST(an_entry_is_not_reported_before_it_is_revoked),
-		TEST(an_entry_that_replaces_a_revoked_one_is_unrevoked),
-		TEST(a_report_does_not_wait_long_for_the_disk),
-		TEST(it_reports_as_long_as_a_lost_grant_may_last),
-	};
-
-	return cmocka_run_group_tests_name("raft/read_lease_hold", tests,
-					   nullptr, nullptr);
 }

@@ -6,14 +6,11 @@
  * The cores of core_cluster.h run in exact time. The three voters are near each
  * other, and the readers are learners at some distance. The tests look only at
  * what users see: how long each write takes, and when a reader has its lease. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "tests/lib/models/core_cluster.h"
+#include "tests/lib/unit.h"
 
 enum {
 	LEADER = 1,
@@ -263,9 +260,11 @@ static const struct writer busy = {.proposer = LEADER, .pause_ms = 10};
 /* The pauses are so long that a far reader can get a lease in each. */
 static const struct writer steady = {.proposer = LEADER, .pause_ms = 170};
 
+#define FIXTURE_TEST(name) TEST_WITH(name, nullptr, tear_down)
+
 /* --- The share ------------------------------------------------------------ */
 
-static void most_writes_do_not_wait_for_a_far_reader(void **)
+FIXTURE_TEST(most_writes_do_not_wait_for_a_far_reader)
 {
 	given_readers(1, (struct reader){.trip_ms = 20});
 	when_it_writes(busy, MINUTE_MS);
@@ -273,7 +272,7 @@ static void most_writes_do_not_wait_for_a_far_reader(void **)
 	assert_true(world.writer.slow_writes < world.writer.writes / 20);
 }
 
-static void a_far_reader_delays_a_slow_stream_little(void **)
+FIXTURE_TEST(a_far_reader_delays_a_slow_stream_little)
 {
 	given_readers(1, (struct reader){.trip_ms = 40});
 	when_it_writes(steady, MINUTE_MS);
@@ -281,7 +280,7 @@ static void a_far_reader_delays_a_slow_stream_little(void **)
 	assert_true(world.reader[READER].leased_ms > MINUTE_MS / 5);
 }
 
-static void a_reader_that_crashes_every_second_stalls_little(void **)
+FIXTURE_TEST(a_reader_that_crashes_every_second_stalls_little)
 {
 	given_readers(1, (struct reader){.period_ms = 1000,
 					 .reads_ms = 900,
@@ -291,7 +290,7 @@ static void a_reader_that_crashes_every_second_stalls_little(void **)
 	assert_in_range(world.writer.longest_ms, 300, 480);
 }
 
-static void far_readers_that_take_turns_share_one_budget(void **)
+FIXTURE_TEST(far_readers_that_take_turns_share_one_budget)
 {
 	given_readers(8, (struct reader){.trip_ms = 40,
 					 .period_ms = 8000,
@@ -300,7 +299,7 @@ static void far_readers_that_take_turns_share_one_budget(void **)
 	then_the_share_is_small();
 }
 
-static void far_readers_together_delay_a_burst_as_one_does(void **)
+FIXTURE_TEST(far_readers_together_delay_a_burst_as_one_does)
 {
 	given_readers(8, (struct reader){.trip_ms = 40});
 	when_it_writes(busy, 5000);
@@ -309,7 +308,7 @@ static void far_readers_together_delay_a_burst_as_one_does(void **)
 
 /* --- Who keeps a lease ---------------------------------------------------- */
 
-static void a_near_reader_keeps_its_lease_beside_a_busy_writer(void **)
+FIXTURE_TEST(a_near_reader_keeps_its_lease_beside_a_busy_writer)
 {
 	given_readers(1, (struct reader){.trip_ms = 2});
 	when_it_writes((struct writer){.proposer = LEADER, .pause_ms = 1},
@@ -318,7 +317,7 @@ static void a_near_reader_keeps_its_lease_beside_a_busy_writer(void **)
 }
 
 /* Once a second, the near reader answers 20 ms late. */
-static void a_near_reader_does_not_pay_for_a_far_one(void **)
+FIXTURE_TEST(a_near_reader_does_not_pay_for_a_far_one)
 {
 	given_readers(2, (struct reader){});
 	world.reader[READER + 1].trip_ms = 40;
@@ -334,7 +333,7 @@ static void a_near_reader_does_not_pay_for_a_far_one(void **)
 }
 
 /* Creating, writing and closing a file are three entries. */
-static void occasional_writes_cost_far_readers_nothing(void **)
+FIXTURE_TEST(occasional_writes_cost_far_readers_nothing)
 {
 	given_readers(4, (struct reader){.trip_ms = 150});
 	when_it_writes((struct writer){.proposer = LEADER,
@@ -345,7 +344,7 @@ static void occasional_writes_cost_far_readers_nothing(void **)
 }
 
 /* The leader removes what the reader has deleted, once a second. */
-static void a_node_s_own_writes_never_cost_it_its_lease(void **)
+FIXTURE_TEST(a_node_s_own_writes_never_cost_it_its_lease)
 {
 	given_readers(1, (struct reader){.trip_ms = 160});
 	world.second_writer = (struct writer){
@@ -353,24 +352,4 @@ static void a_node_s_own_writes_never_cost_it_its_lease(void **)
 	when_it_writes((struct writer){.proposer = READER, .pause_ms = 2},
 		       20000);
 	assert_int_equal(world.reader[READER].leased_ms, 20000);
-}
-
-#define TEST(name) cmocka_unit_test_teardown(name, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(most_writes_do_not_wait_for_a_far_reader),
-		TEST(a_far_reader_delays_a_slow_stream_little),
-		TEST(a_reader_that_crashes_every_second_stalls_little),
-		TEST(far_readers_that_take_turns_share_one_budget),
-		TEST(far_readers_together_delay_a_burst_as_one_does),
-		TEST(a_near_reader_keeps_its_lease_beside_a_busy_writer),
-		TEST(a_near_reader_does_not_pay_for_a_far_one),
-		TEST(occasional_writes_cost_far_readers_nothing),
-		TEST(a_node_s_own_writes_never_cost_it_its_lease),
-	};
-
-	return cmocka_run_group_tests_name("raft/read_lease_share", tests,
-					   nullptr, nullptr);
 }

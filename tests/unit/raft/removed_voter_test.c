@@ -1,20 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a removed voter takes part until its removal is committed. If it is
  * the leader, it then transfers its leadership. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
 
 /* tests/PITFALLS.md, 40: the removed voter may hold the only copy of the last
  * configuration. */
-static void a_removed_voter_stands_until_its_removal_commits(void **)
+TEST(a_removed_voter_stands_until_its_removal_commits)
 {
 	const struct raft_change without = {2, {VOTERS(2, 3)}};
 	struct raft_boot boot = {
@@ -43,7 +40,7 @@ static void a_removed_voter_stands_until_its_removal_commits(void **)
 	single_core_deinit(&s);
 }
 
-static void a_removed_candidate_does_not_count_its_own_vote(void **)
+TEST(a_removed_candidate_does_not_count_its_own_vote)
 {
 	struct raft_boot boot = {
 		.now = 1000,
@@ -100,7 +97,7 @@ static void given_removed_leader(void)
 	assert_int_equal(single_core_status(&s).role, RAFT_LEADER);
 }
 
-static void a_removed_leader_tells_hands_over_and_resigns(void **)
+TEST(a_removed_leader_tells_hands_over_and_resigns)
 {
 	size_t i, told = 0, timeout = 0;
 
@@ -126,7 +123,7 @@ static void a_removed_leader_tells_hands_over_and_resigns(void **)
 	single_core_deinit(&s);
 }
 
-static void a_removed_leader_waits_for_a_laggard_but_not_for_ever(void **)
+TEST(a_removed_leader_waits_for_a_laggard_but_not_for_ever)
 {
 	raft_ms until;
 
@@ -155,7 +152,7 @@ static void a_removed_leader_waits_for_a_laggard_but_not_for_ever(void **)
 	single_core_deinit(&s);
 }
 
-static void a_removed_leaders_followers_read_and_stand(void **)
+TEST(a_removed_leaders_followers_read_and_stand)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ};
 	struct raft_boot boot = {
@@ -186,21 +183,4 @@ static void a_removed_leaders_followers_read_and_stand(void **)
 
 	assert_int_equal(single_core_status(&s).role, RAFT_CANDIDATE);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_removed_voter_stands_until_its_removal_commits),
-		cmocka_unit_test(
-			a_removed_candidate_does_not_count_its_own_vote),
-		cmocka_unit_test(a_removed_leader_tells_hands_over_and_resigns),
-		cmocka_unit_test(
-			a_removed_leader_waits_for_a_laggard_but_not_for_ever),
-		cmocka_unit_test(a_removed_leaders_followers_read_and_stand),
-	};
-
-	return cmocka_run_group_tests_name("raft/removed_voter", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node that has lost its log does not vote until it again has every
  * entry that may depend on its earlier acknowledgments. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 enum { NUMBER = 77 };
@@ -62,7 +59,7 @@ static void append(raft_index before, bool entry, uint64_t repair,
 	single_core_step(&s, ev);
 }
 
-static void a_node_under_repair_neither_votes_nor_stands(void **)
+TEST(a_node_under_repair_neither_votes_nor_stands)
 {
 	given_loss();
 	single_core_clock(&s, 10 * (raft_ms)s.config.election_ms);
@@ -80,7 +77,7 @@ static void a_node_under_repair_neither_votes_nor_stands(void **)
 	single_core_deinit(&s);
 }
 
-static void the_only_voter_does_not_stand_either(void **)
+TEST(the_only_voter_does_not_stand_either)
 {
 	struct raft_boot boot = {
 		.hard = {.term = 5, .vote = 1},
@@ -97,7 +94,7 @@ static void the_only_voter_does_not_stand_either(void **)
 	single_core_deinit(&s);
 }
 
-static void leaders_of_lower_terms_repair_nothing(void **)
+TEST(leaders_of_lower_terms_repair_nothing)
 {
 	given_loss();
 	single_core_recv(&s, (struct raft_msg){.kind = RAFT_APPEND,
@@ -109,7 +106,7 @@ static void leaders_of_lower_terms_repair_nothing(void **)
 	single_core_deinit(&s);
 }
 
-static void row_45_repair_ends_when_the_target_is_durable(void **)
+TEST(row_45_repair_ends_when_the_target_is_durable)
 {
 	given_loss();
 	append(0, true, NUMBER, 2);
@@ -131,7 +128,7 @@ static void row_45_repair_ends_when_the_target_is_durable(void **)
 	single_core_deinit(&s);
 }
 
-static void a_target_for_another_start_is_ignored(void **)
+TEST(a_target_for_another_start_is_ignored)
 {
 	given_loss();
 	append(0, true, 0, 0);
@@ -180,7 +177,7 @@ static raft_seq propose(void)
 	return single_core_action(&s, RAFT_DO_SAVE, 0)->save.seq;
 }
 
-static void the_old_match_of_a_node_under_repair_does_not_count(void **)
+TEST(the_old_match_of_a_node_under_repair_does_not_count)
 {
 	raft_seq save;
 
@@ -205,7 +202,7 @@ static void the_old_match_of_a_node_under_repair_does_not_count(void **)
 	single_core_deinit(&s);
 }
 
-static void the_target_is_the_last_index_at_the_first_report(void **)
+TEST(the_target_is_the_last_index_at_the_first_report)
 {
 	const struct raft_action *action;
 
@@ -228,7 +225,7 @@ static void the_target_is_the_last_index_at_the_first_report(void **)
 	single_core_deinit(&s);
 }
 
-static void leadership_does_not_go_to_a_node_under_repair(void **)
+TEST(leadership_does_not_go_to_a_node_under_repair)
 {
 	struct raft_event ev = {.kind = RAFT_EV_TRANSFER};
 
@@ -242,23 +239,4 @@ static void leadership_does_not_go_to_a_node_under_repair(void **)
 	assert_int_equal(single_core_step(&s, ev), 0);
 	assert_int_equal(single_core_status(&s).transfer_target, 3);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_node_under_repair_neither_votes_nor_stands),
-		cmocka_unit_test(the_only_voter_does_not_stand_either),
-		cmocka_unit_test(leaders_of_lower_terms_repair_nothing),
-		cmocka_unit_test(row_45_repair_ends_when_the_target_is_durable),
-		cmocka_unit_test(a_target_for_another_start_is_ignored),
-		cmocka_unit_test(
-			the_old_match_of_a_node_under_repair_does_not_count),
-		cmocka_unit_test(
-			the_target_is_the_last_index_at_the_first_report),
-		cmocka_unit_test(leadership_does_not_go_to_a_node_under_repair),
-	};
-
-	return cmocka_run_group_tests_name("raft/repair", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a heartbeat waits behind entries only on a link that is known to be fast. A leader
  * knows whether a member lags, and whose answers count. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/raft_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static void propose(struct single_core *s, uint32_t size)
@@ -44,13 +41,13 @@ static bool heartbeat_overtakes(bool gets_references)
 	return is_ahead;
 }
 
-static void a_reference_does_not_show_that_a_link_is_fast(void **)
+TEST(a_reference_does_not_show_that_a_link_is_fast)
 {
 	assert_false(heartbeat_overtakes(false));
 	assert_true(heartbeat_overtakes(true));
 }
 
-static void only_a_member_that_answers_can_lag(void **)
+TEST(only_a_member_that_answers_can_lag)
 {
 	struct single_core s;
 
@@ -87,14 +84,14 @@ static enum raft_role role_after_replies(bool confirms_rounds)
 	return role;
 }
 
-static void a_waiting_voter_keeps_no_leader_in_office(void **)
+TEST(a_waiting_voter_keeps_no_leader_in_office)
 {
 	assert_int_equal(role_after_replies(true), RAFT_LEADER);
 	assert_int_equal(role_after_replies(false), RAFT_FOLLOWER);
 }
 
 /* Node 3 has confirmed nothing for long. It could never catch up without a snapshot. */
-static void a_waiting_voter_gets_a_snapshot(void **)
+TEST(a_waiting_voter_gets_a_snapshot)
 {
 	struct single_core s;
 
@@ -116,17 +113,4 @@ static void a_waiting_voter_gets_a_snapshot(void **)
 					       .reject = true});
 	assert_non_null(single_core_action(&s, RAFT_DO_SEND_SNAP, 0));
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_reference_does_not_show_that_a_link_is_fast),
-		cmocka_unit_test(only_a_member_that_answers_can_lag),
-		cmocka_unit_test(a_waiting_voter_keeps_no_leader_in_office),
-		cmocka_unit_test(a_waiting_voter_gets_a_snapshot),
-	};
-
-	return cmocka_run_group_tests_name("raft/replicate", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs remember every entry's term through appends, cuts and compactions. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/random.h"
 #include "raft/runs.h"
+#include "tests/lib/unit.h"
 
 static struct runs t;
 
@@ -24,7 +21,7 @@ static void given_runs(const raft_term *terms)
 }
 #define GIVEN_RUNS(...) given_runs((const raft_term[]){__VA_ARGS__, 0})
 
-static void an_empty_log_ends_at_its_base(void **)
+TEST(an_empty_log_ends_at_its_base)
 {
 	runs_init(&t, (struct raft_pos){3, 7});
 
@@ -34,7 +31,7 @@ static void an_empty_log_ends_at_its_base(void **)
 	assert_int_equal(runs_term(&t, 8), 0);
 }
 
-static void entries_of_one_term_are_one_run(void **)
+TEST(entries_of_one_term_are_one_run)
 {
 	GIVEN_RUNS(1, 1, 1, 2);
 
@@ -45,7 +42,7 @@ static void entries_of_one_term_are_one_run(void **)
 }
 
 /* A new leader overwrites a suffix: the older run must shrink, not vanish. */
-static void truncate_inside_a_run_keeps_its_head(void **)
+TEST(truncate_inside_a_run_keeps_its_head)
 {
 	GIVEN_RUNS(1, 1, 1, 2);
 	runs_truncate(&t, 2);
@@ -55,7 +52,7 @@ static void truncate_inside_a_run_keeps_its_head(void **)
 	assert_int_equal(runs_term(&t, 3), 0);
 }
 
-static void compact_inside_a_run_keeps_its_tail(void **)
+TEST(compact_inside_a_run_keeps_its_tail)
 {
 	GIVEN_RUNS(1, 1, 1, 2);
 	runs_compact(&t, 2);
@@ -67,7 +64,7 @@ static void compact_inside_a_run_keeps_its_tail(void **)
 	assert_int_equal(runs_term(&t, 4), 2);
 }
 
-static void compact_to_the_tip_leaves_the_base(void **)
+TEST(compact_to_the_tip_leaves_the_base)
 {
 	GIVEN_RUNS(1, 1, 2);
 	runs_compact(&t, 3);
@@ -77,7 +74,7 @@ static void compact_to_the_tip_leaves_the_base(void **)
 	assert_int_equal(runs_last_pos(&t).term, 2);
 }
 
-static void agree_skips_whole_terms(void **)
+TEST(agree_skips_whole_terms)
 {
 	GIVEN_RUNS(1, 1, 4, 4, 4, 6);
 
@@ -88,7 +85,7 @@ static void agree_skips_whole_terms(void **)
 	assert_int_equal(runs_agree(&t, 4, 0), 0);
 }
 
-static void a_new_run_is_refused_when_all_are_taken(void **)
+TEST(a_new_run_is_refused_when_all_are_taken)
 {
 	raft_term term;
 
@@ -105,7 +102,7 @@ static void a_new_run_is_refused_when_all_are_taken(void **)
 }
 
 /* Compare the runs with a plain array of terms over a long random history. */
-static void random_histories_agree_with_an_array(void **)
+TEST(random_histories_agree_with_an_array)
 {
 	static raft_term array[1 << 16];
 	uint64_t random = 7;
@@ -141,21 +138,4 @@ static void random_histories_agree_with_an_array(void **)
 			assert_int_equal(runs_term(&t, i), array[i]);
 		}
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_empty_log_ends_at_its_base),
-		cmocka_unit_test(entries_of_one_term_are_one_run),
-		cmocka_unit_test(truncate_inside_a_run_keeps_its_head),
-		cmocka_unit_test(compact_inside_a_run_keeps_its_tail),
-		cmocka_unit_test(compact_to_the_tip_leaves_the_base),
-		cmocka_unit_test(agree_skips_whole_terms),
-		cmocka_unit_test(a_new_run_is_refused_when_all_are_taken),
-		cmocka_unit_test(random_histories_agree_with_an_array),
-	};
-
-	return cmocka_run_group_tests_name("raft/runs", tests, nullptr,
-					   nullptr);
 }

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the sizes of recent entries are known. Older entries count as
  * large. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/sizes.h"
+#include "tests/lib/unit.h"
 
 static struct sizes z;
 
-static void what_is_unknown_counts_as_the_largest(void **)
+TEST(what_is_unknown_counts_as_the_largest)
 {
 	sizes_init(&z, 3);
 	sizes_append(&z, 4, 10);
@@ -26,7 +23,7 @@ static void what_is_unknown_counts_as_the_largest(void **)
 	assert_int_equal(sizes_sum(&z, 5, 5), 0);
 }
 
-static void the_ring_forgets_the_oldest(void **)
+TEST(the_ring_forgets_the_oldest)
 {
 	raft_index i;
 
@@ -41,7 +38,7 @@ static void the_ring_forgets_the_oldest(void **)
 }
 
 /* After a truncation a slot may hold the size of an entry that is gone. */
-static void a_forgotten_size_stays_forgotten(void **)
+TEST(a_forgotten_size_stays_forgotten)
 {
 	raft_index i;
 
@@ -55,7 +52,7 @@ static void a_forgotten_size_stays_forgotten(void **)
 	assert_int_equal(sizes_at(&z, 100), 9);
 }
 
-static void a_lent_ring_keeps_the_known_sizes_and_takes_more(void **)
+TEST(a_lent_ring_keeps_the_known_sizes_and_takes_more)
 {
 	static uint32_t memory[2 * SIZES_MAX];
 	static struct sizes moved;
@@ -73,18 +70,4 @@ static void a_lent_ring_keeps_the_known_sizes_and_takes_more(void **)
 	for (i = 34465; i <= 165536; i++) {
 		assert_int_equal(sizes_at(&moved, i), i);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(what_is_unknown_counts_as_the_largest),
-		cmocka_unit_test(the_ring_forgets_the_oldest),
-		cmocka_unit_test(a_forgotten_size_stays_forgotten),
-		cmocka_unit_test(
-			a_lent_ring_keeps_the_known_sizes_and_takes_more),
-	};
-
-	return cmocka_run_group_tests_name("raft/sizes", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a disk that is busy with large entries has not stalled, and a leader does
  * not commit far ahead of its own disk. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/raft_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 enum { MIB = 1 << 20, ENTRIES = 12, LAST = 2 + ENTRIES };
@@ -50,7 +47,9 @@ static bool has_stalled_after(raft_ms ms)
 	return single_core_status(&s).disk_stalled;
 }
 
-static void a_stall_counts_from_the_last_large_save(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(a_stall_counts_from_the_last_large_save)
 {
 	replicate(MIB);
 	for (size_t i = 0; i < 5; i++) {
@@ -62,7 +61,7 @@ static void a_stall_counts_from_the_last_large_save(void **)
 	assert_true(has_stalled_after(1));
 }
 
-static void a_small_save_does_not_postpone_a_stall(void **)
+FIXTURE_TEST(a_small_save_does_not_postpone_a_stall)
 {
 	replicate(100);
 	assert_false(has_stalled_after(2000));
@@ -71,7 +70,7 @@ static void a_small_save_does_not_postpone_a_stall(void **)
 	assert_true(has_stalled_after(1000));
 }
 
-static void the_commit_is_at_most_8_mib_ahead_of_the_disk(void **)
+FIXTURE_TEST(the_commit_is_at_most_8_mib_ahead_of_the_disk)
 {
 	replicate(MIB);
 	assert_int_equal(single_core_status(&s).commit, 10);
@@ -82,23 +81,9 @@ static void the_commit_is_at_most_8_mib_ahead_of_the_disk(void **)
 	assert_int_equal(single_core_status(&s).commit, LAST);
 }
 
-static void small_entries_are_committed_without_the_disk(void **)
+FIXTURE_TEST(small_entries_are_committed_without_the_disk)
 {
 	replicate(100);
 
 	assert_int_equal(single_core_status(&s).commit, LAST);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-	const struct CMUnitTest tests[] = {
-		TEST(a_stall_counts_from_the_last_large_save),
-		TEST(a_small_save_does_not_postpone_a_stall),
-		TEST(the_commit_is_at_most_8_mib_ahead_of_the_disk),
-		TEST(small_entries_are_committed_without_the_disk),
-	};
-
-	return cmocka_run_group_tests_name("raft/slow_disk", tests, nullptr,
-					   nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a follower does not stand for election while data of its leader arrives, because the
  * leader's heartbeat may wait behind that data. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -30,18 +27,8 @@ static enum raft_role role_after_data_of(raft_id peer)
 	return role;
 }
 
-static void only_data_of_the_leader_postpones_an_election(void **)
+TEST(only_data_of_the_leader_postpones_an_election)
 {
 	assert_int_equal(role_after_data_of(2), RAFT_FOLLOWER);
 	assert_int_not_equal(role_after_data_of(3), RAFT_FOLLOWER);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(only_data_of_the_leader_postpones_an_election),
-	};
-
-	return cmocka_run_group_tests_name("raft/slow_leader", tests, nullptr,
-					   nullptr);
 }

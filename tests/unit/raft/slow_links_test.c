@@ -7,14 +7,11 @@
  * A link behaves like raft/transport/connection.h: entries pass in order, and
  * messages without entries overtake them, even in the middle of a message. To a
  * node of release 0.1.0 everything passes in order. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "tests/lib/models/core_cluster.h"
+#include "tests/lib/unit.h"
 
 enum {
 	MBIT = 125, /* bytes a millisecond */
@@ -291,7 +288,7 @@ static void write_for(unsigned seconds, uint32_t size, unsigned writers)
 		    (uint64_t)seconds * 1000 * net.rate[lead]);
 }
 
-static void writes_of_1_mib_change_no_leader(void **)
+TEST(writes_of_1_mib_change_no_leader)
 {
 	static const uint32_t counts[] = {3, 5};
 	size_t i;
@@ -304,7 +301,7 @@ static void writes_of_1_mib_change_no_leader(void **)
 	}
 }
 
-static void many_small_writes_change_no_leader(void **)
+TEST(many_small_writes_change_no_leader)
 {
 	given_nodes(3, MBIT, false);
 	elect();
@@ -313,7 +310,7 @@ static void many_small_writes_change_no_leader(void **)
 }
 
 /* No message overtakes entries sent to an old node, so few may be in flight. */
-static void nodes_of_the_first_release_keep_up_too(void **)
+TEST(nodes_of_the_first_release_keep_up_too)
 {
 	static const uint32_t sizes[] = {1500, 4096, 16384};
 	size_t i;
@@ -326,7 +323,7 @@ static void nodes_of_the_first_release_keep_up_too(void **)
 	}
 }
 
-static void sixty_four_members_keep_their_leader(void **)
+TEST(sixty_four_members_keep_their_leader)
 {
 	given_nodes(LIMIT_PEERS, MBIT, false);
 	elect();
@@ -336,7 +333,7 @@ static void sixty_four_members_keep_their_leader(void **)
 
 /* The entries have arrived and the disks are slow. The leader has nothing more
  * to send. */
-static void a_slow_disk_is_not_asked_again_and_again(void **)
+TEST(a_slow_disk_is_not_asked_again_and_again)
 {
 	struct raft_status before, after;
 	raft_id lead;
@@ -363,7 +360,7 @@ static void a_slow_disk_is_not_asked_again_and_again(void **)
 
 /* The links to most members were fast and have now stalled. Everything that the
  * leader has sent to them stays in its memory. */
-static void what_is_in_flight_to_all_members_is_bounded(void **)
+TEST(what_is_in_flight_to_all_members_is_bounded)
 {
 	raft_id lead, id;
 
@@ -385,7 +382,7 @@ static void what_is_in_flight_to_all_members_is_bounded(void **)
 }
 
 /* Most members are slow. A fast one still gets all that the leader can send. */
-static void slow_members_hold_up_no_fast_one(void **)
+TEST(slow_members_hold_up_no_fast_one)
 {
 	raft_id lead, id;
 
@@ -402,20 +399,4 @@ static void slow_members_hold_up_no_fast_one(void **)
 	}
 	assert_int_equal(leader(), lead);
 	drop_nodes();
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(many_small_writes_change_no_leader),
-		cmocka_unit_test(nodes_of_the_first_release_keep_up_too),
-		cmocka_unit_test(sixty_four_members_keep_their_leader),
-		cmocka_unit_test(a_slow_disk_is_not_asked_again_and_again),
-		cmocka_unit_test(what_is_in_flight_to_all_members_is_bounded),
-		cmocka_unit_test(slow_members_hold_up_no_fast_one),
-		cmocka_unit_test(writes_of_1_mib_change_no_leader),
-	};
-
-	return cmocka_run_group_tests_name("raft/slow", tests, nullptr,
-					   nullptr);
 }

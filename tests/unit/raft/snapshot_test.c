@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a snapshot replaces the log, but never discards a committed
  * entry. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -83,7 +80,7 @@ static const char *state_of(raft_id id)
 	return peer.state;
 }
 
-static void compacted_entries_are_sent_as_a_snapshot_once(void **)
+TEST(compacted_entries_are_sent_as_a_snapshot_once)
 {
 	given_leader_with_a_cut_log();
 
@@ -97,7 +94,7 @@ static void compacted_entries_are_sent_as_a_snapshot_once(void **)
 	single_core_deinit(&s);
 }
 
-static void after_the_snapshot_its_end_is_probed(void **)
+TEST(after_the_snapshot_its_end_is_probed)
 {
 	const struct raft_action *append;
 	struct raft_peer_status peer;
@@ -114,7 +111,7 @@ static void after_the_snapshot_its_end_is_probed(void **)
 	single_core_deinit(&s);
 }
 
-static void a_failed_snapshot_is_repeated_later(void **)
+TEST(a_failed_snapshot_is_repeated_later)
 {
 	raft_ms since;
 
@@ -145,7 +142,7 @@ static void a_failed_snapshot_is_repeated_later(void **)
 	single_core_deinit(&s);
 }
 
-static void no_snapshot_is_sent_to_a_silent_follower(void **)
+TEST(no_snapshot_is_sent_to_a_silent_follower)
 {
 	const struct raft_msg from_2 = {.kind = RAFT_APPEND_REPLY,
 					.from = 2,
@@ -175,7 +172,7 @@ static void no_snapshot_is_sent_to_a_silent_follower(void **)
 	single_core_deinit(&s);
 }
 
-static void a_lost_link_begins_no_second_snapshot(void **)
+TEST(a_lost_link_begins_no_second_snapshot)
 {
 	struct raft_event link = {.kind = RAFT_EV_LINK, .link.peer = 3};
 
@@ -203,7 +200,7 @@ static void a_lost_link_begins_no_second_snapshot(void **)
 
 /* tests/PITFALLS.md, 51: the log was cut further while the snapshot was on its
  * way. */
-static void a_snapshot_before_the_base_is_followed_by_another(void **)
+TEST(a_snapshot_before_the_base_is_followed_by_another)
 {
 	given_leader_with_a_cut_log();
 	sent(3, 2, true);
@@ -213,7 +210,7 @@ static void a_snapshot_before_the_base_is_followed_by_another(void **)
 	single_core_deinit(&s);
 }
 
-static void the_end_of_an_unknown_transfer_means_nothing(void **)
+TEST(the_end_of_an_unknown_transfer_means_nothing)
 {
 	given_leader_with_a_cut_log();
 	sent(2, 1, true);
@@ -224,7 +221,7 @@ static void the_end_of_an_unknown_transfer_means_nothing(void **)
 	single_core_deinit(&s);
 }
 
-static void loading_waits_for_every_save(void **)
+TEST(loading_waits_for_every_save)
 {
 	const struct raft_action *save, *load;
 
@@ -243,7 +240,7 @@ static void loading_waits_for_every_save(void **)
 }
 
 /* Pitfall 48: entry 2 of the log differs from the snapshot's last entry. */
-static void a_loaded_snapshot_is_the_whole_log(void **)
+TEST(a_loaded_snapshot_is_the_whole_log)
 {
 	struct raft_status st;
 
@@ -269,7 +266,7 @@ static void a_loaded_snapshot_is_the_whole_log(void **)
 }
 
 /* Pitfall 49. */
-static void what_is_committed_is_not_loaded_again(void **)
+TEST(what_is_committed_is_not_loaded_again)
 {
 	single_core_init(&s, 3, 2, 3, LOG(1, 2, 2, 2));
 	assert_int_equal(received(2, POS(2, 3), &voters_123), 0);
@@ -279,7 +276,7 @@ static void what_is_committed_is_not_loaded_again(void **)
 	single_core_deinit(&s);
 }
 
-static void a_log_that_agrees_is_kept_and_committed(void **)
+TEST(a_log_that_agrees_is_kept_and_committed)
 {
 	single_core_init(&s, 3, 2, 1, LOG(1, 2, 2, 2));
 	assert_int_equal(received(2, POS(2, 3), &voters_123), 0);
@@ -292,7 +289,7 @@ static void a_log_that_agrees_is_kept_and_committed(void **)
 	single_core_deinit(&s);
 }
 
-static void a_snapshot_of_no_leader_of_ours_is_refused(void **)
+TEST(a_snapshot_of_no_leader_of_ours_is_refused)
 {
 	const struct raft_change none = {.index = 0};
 
@@ -316,7 +313,7 @@ static void a_snapshot_of_no_leader_of_ours_is_refused(void **)
 	single_core_deinit(&s);
 }
 
-static void a_leader_takes_no_snapshot(void **)
+TEST(a_leader_takes_no_snapshot)
 {
 	single_core_init(&s, 3, 1, 0, EMPTY);
 	single_core_lead(&s);
@@ -326,7 +323,7 @@ static void a_leader_takes_no_snapshot(void **)
 	single_core_deinit(&s);
 }
 
-static void one_is_loaded_at_a_time(void **)
+TEST(one_is_loaded_at_a_time)
 {
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	received(2, POS(2, 5), &voters_123);
@@ -341,7 +338,7 @@ static void one_is_loaded_at_a_time(void **)
 
 /* Pitfall 54. The node does not vote either, because it may save nothing
  * during the load. */
-static void an_installing_node_neither_stands_nor_votes_nor_saves(void **)
+TEST(an_installing_node_neither_stands_nor_votes_nor_saves)
 {
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	received(2, POS(2, 5), &voters_123);
@@ -378,7 +375,7 @@ static void an_installing_node_neither_stands_nor_votes_nor_saves(void **)
 
 /* Otherwise the leader of two nodes would step down while the other one
  * loads. */
-static void an_installing_node_still_answers_its_leader(void **)
+TEST(an_installing_node_still_answers_its_leader)
 {
 	const struct raft_action *reply;
 
@@ -393,7 +390,7 @@ static void an_installing_node_still_answers_its_leader(void **)
 	single_core_deinit(&s);
 }
 
-static void a_candidate_follows_whoever_sent_the_snapshot(void **)
+TEST(a_candidate_follows_whoever_sent_the_snapshot)
 {
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	s.now = raft_deadline(s.core);
@@ -405,32 +402,4 @@ static void a_candidate_follows_whoever_sent_the_snapshot(void **)
 	assert_int_equal(single_core_status(&s).leader, 2);
 	assert_true(single_core_status(&s).loading);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(compacted_entries_are_sent_as_a_snapshot_once),
-		cmocka_unit_test(after_the_snapshot_its_end_is_probed),
-		cmocka_unit_test(a_failed_snapshot_is_repeated_later),
-		cmocka_unit_test(no_snapshot_is_sent_to_a_silent_follower),
-		cmocka_unit_test(a_lost_link_begins_no_second_snapshot),
-		cmocka_unit_test(
-			a_snapshot_before_the_base_is_followed_by_another),
-		cmocka_unit_test(the_end_of_an_unknown_transfer_means_nothing),
-		cmocka_unit_test(loading_waits_for_every_save),
-		cmocka_unit_test(a_loaded_snapshot_is_the_whole_log),
-		cmocka_unit_test(what_is_committed_is_not_loaded_again),
-		cmocka_unit_test(a_log_that_agrees_is_kept_and_committed),
-		cmocka_unit_test(a_snapshot_of_no_leader_of_ours_is_refused),
-		cmocka_unit_test(a_leader_takes_no_snapshot),
-		cmocka_unit_test(one_is_loaded_at_a_time),
-		cmocka_unit_test(
-			an_installing_node_neither_stands_nor_votes_nor_saves),
-		cmocka_unit_test(an_installing_node_still_answers_its_leader),
-		cmocka_unit_test(a_candidate_follows_whoever_sent_the_snapshot),
-	};
-
-	return cmocka_run_group_tests_name("raft/snapshot", tests, nullptr,
-					   nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The core is deterministic, bounded, and no message can break it. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include <string.h>
 
 #include "base/mem.h"
 #include "raft/random.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -328,7 +325,7 @@ static int step(raft_seq *newest, struct raft_event ev)
 
 /* Feed the core false, absurd and badly timed events. A failed CHECK would end
  * the test. */
-static void no_message_breaks_an_invariant(void **)
+TEST(no_message_breaks_an_invariant)
 {
 	uint64_t seed;
 
@@ -346,7 +343,7 @@ static void no_message_breaks_an_invariant(void **)
 
 /* Random events seldom make a leader that has a lease, so these runs begin with
  * one. */
-static void no_message_breaks_a_read_lease(void **)
+TEST(no_message_breaks_a_read_lease)
 {
 	for (uint64_t seed = 1; seed <= 500; seed++) {
 		raft_seq newest = 2; /* the vote and the no-op */
@@ -362,7 +359,7 @@ static void no_message_breaks_a_read_lease(void **)
 	assert_true(leases_granted > 10 && leases_held > 10);
 }
 
-static void equal_state_and_event_give_equal_actions(void **)
+TEST(equal_state_and_event_give_equal_actions)
 {
 	struct raft *copy = mem_alloc(raft_size());
 	struct raft_out out = {.capacity = raft_actions_max()};
@@ -391,7 +388,7 @@ static void equal_state_and_event_give_equal_actions(void **)
 
 /* There are 9 voters and 55 learners. All windows are open and all reads
  * wait. */
-static void the_largest_cluster_fits_the_actions(void **)
+TEST(the_largest_cluster_fits_the_actions)
 {
 	static const uint32_t sizes[64] = {};
 	struct raft_boot boot = {.now = 1000, .fresh = true};
@@ -454,7 +451,7 @@ static void the_largest_cluster_fits_the_actions(void **)
 	single_core_deinit(&s);
 }
 
-static void only_a_leader_reports_a_peers_progress(void **)
+TEST(only_a_leader_reports_a_peers_progress)
 {
 	struct raft_peer_status peer;
 
@@ -468,7 +465,7 @@ static void only_a_leader_reports_a_peers_progress(void **)
 }
 
 /* Empty entries never reach the limit on bytes. */
-static void the_number_of_uncommitted_entries_is_limited(void **)
+TEST(the_number_of_uncommitted_entries_is_limited)
 {
 	static const uint32_t sizes[LIMIT_MESSAGE_ENTRIES];
 	const struct raft_event ev = {.kind = RAFT_EV_PROPOSE,
@@ -482,19 +479,4 @@ static void the_number_of_uncommitted_entries_is_limited(void **)
 
 	assert_int_equal(single_core_step(&s, ev), STATUS_FULL);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(no_message_breaks_an_invariant),
-		cmocka_unit_test(no_message_breaks_a_read_lease),
-		cmocka_unit_test(equal_state_and_event_give_equal_actions),
-		cmocka_unit_test(the_largest_cluster_fits_the_actions),
-		cmocka_unit_test(only_a_leader_reports_a_peers_progress),
-		cmocka_unit_test(the_number_of_uncommitted_entries_is_limited),
-	};
-
-	return cmocka_run_group_tests_name("raft/step", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a leader that cannot commit, for example because it withholds a snapshot, can still
  * hand over to a voter that has its first entry. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/status.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -21,7 +18,7 @@ static void two_grant(enum raft_msg_kind kind)
 			 (struct raft_msg){.kind = kind, .from = 3, .term = 2});
 }
 
-static void a_leader_without_a_commit_hands_over_by_name(void **)
+TEST(a_leader_without_a_commit_hands_over_by_name)
 {
 	single_core_init(&s, 5, 1, 1, LOG(1));
 	s.now = raft_deadline(s.core);
@@ -38,14 +35,4 @@ static void a_leader_without_a_commit_hands_over_by_name(void **)
 	assert_int_equal(single_core_transfer(&s, 2), 0);
 	assert_non_null(single_core_sent(&s, RAFT_TIMEOUT_NOW, 2, 0));
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_leader_without_a_commit_hands_over_by_name),
-	};
-
-	return cmocka_run_group_tests_name("raft/stuck_leader", tests, nullptr,
-					   nullptr);
 }

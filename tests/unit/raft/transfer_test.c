@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a leader transfers its leadership to another voter, and keeps it if
  * the transfer fails. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
 static struct single_core s;
@@ -19,7 +16,7 @@ static void timeout_now(raft_id from, raft_term term)
 					       .term = term});
 }
 
-static void the_target_is_told_once_it_has_everything(void **)
+TEST(the_target_is_told_once_it_has_everything)
 {
 	single_core_init_leader(&s);
 	assert_int_equal(single_core_transfer(&s, 3), 0);
@@ -35,7 +32,7 @@ static void the_target_is_told_once_it_has_everything(void **)
 	single_core_deinit(&s);
 }
 
-static void the_default_target_has_the_highest_match(void **)
+TEST(the_default_target_has_the_highest_match)
 {
 	single_core_init_leader(&s);
 	assert_int_equal(single_core_transfer(&s, 0), 0);
@@ -44,7 +41,7 @@ static void the_default_target_has_the_highest_match(void **)
 	single_core_deinit(&s);
 }
 
-static void the_default_target_must_be_responsive(void **)
+TEST(the_default_target_must_be_responsive)
 {
 	single_core_init_leader(&s);
 	single_core_acknowledge(&s, 3, 1);
@@ -57,7 +54,7 @@ static void the_default_target_must_be_responsive(void **)
 	single_core_deinit(&s);
 }
 
-static void proposals_are_refused_during_a_transfer(void **)
+TEST(proposals_are_refused_during_a_transfer)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
 	const struct raft_members same = {.voter_count = 3,
@@ -76,7 +73,7 @@ static void proposals_are_refused_during_a_transfer(void **)
 	single_core_deinit(&s);
 }
 
-static void refusals_say_why(void **)
+TEST(refusals_say_why)
 {
 	single_core_init(&s, 3, 1, 1, LOG(1));
 	assert_int_equal(single_core_transfer(&s, 2), STATUS_NOT_LEADER);
@@ -97,7 +94,7 @@ static void refusals_say_why(void **)
 
 /* A leader that stops during a joint configuration hands over as usual. Its
  * successor needs both majorities, and leaves the joint configuration. */
-static void a_joint_configuration_is_handed_over(void **)
+TEST(a_joint_configuration_is_handed_over)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
 	const struct raft_members next = {
@@ -127,7 +124,7 @@ static void a_joint_configuration_is_handed_over(void **)
 	single_core_deinit(&s);
 }
 
-static void a_learner_is_no_target(void **)
+TEST(a_learner_is_no_target)
 {
 	struct raft_event change = {.kind = RAFT_EV_CHANGE};
 	const struct raft_members next = {
@@ -146,7 +143,7 @@ static void a_learner_is_no_target(void **)
 }
 
 /* tests/PITFALLS.md, 60. */
-static void a_transfer_is_aborted_after_an_election_timeout(void **)
+TEST(a_transfer_is_aborted_after_an_election_timeout)
 {
 	raft_ms until;
 
@@ -169,7 +166,7 @@ static void a_transfer_is_aborted_after_an_election_timeout(void **)
 	single_core_deinit(&s);
 }
 
-static void a_transfer_expires_without_a_timer_event(void **)
+TEST(a_transfer_expires_without_a_timer_event)
 {
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 3);
@@ -181,7 +178,7 @@ static void a_transfer_expires_without_a_timer_event(void **)
 	single_core_deinit(&s);
 }
 
-static void a_transfer_ends_when_the_target_disconnects(void **)
+TEST(a_transfer_ends_when_the_target_disconnects)
 {
 	struct raft_event link = {.kind = RAFT_EV_LINK, .link.peer = 2};
 
@@ -199,7 +196,7 @@ static void a_transfer_ends_when_the_target_disconnects(void **)
 }
 
 /* Pitfall 58. */
-static void the_lease_does_not_come_back_in_this_term(void **)
+TEST(the_lease_does_not_come_back_in_this_term)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ, .read.lease = true};
 	struct raft_event link = {.kind = RAFT_EV_LINK, .link.peer = 2};
@@ -226,7 +223,7 @@ static void the_lease_does_not_come_back_in_this_term(void **)
 	single_core_deinit(&s);
 }
 
-static void the_next_term_has_its_own_lease(void **)
+TEST(the_next_term_has_its_own_lease)
 {
 	single_core_init_leader(&s);
 	single_core_transfer(&s, 2);
@@ -250,7 +247,7 @@ static void the_next_term_has_its_own_lease(void **)
 	single_core_deinit(&s);
 }
 
-static void timeout_now_starts_a_transfer_election_at_once(void **)
+TEST(timeout_now_starts_a_transfer_election_at_once)
 {
 	const struct raft_action *vote;
 
@@ -271,7 +268,7 @@ static void timeout_now_starts_a_transfer_election_at_once(void **)
 }
 
 /* If the target loses that election, its next one is an ordinary election. */
-static void the_transfer_flag_ends_with_the_election(void **)
+TEST(the_transfer_flag_ends_with_the_election)
 {
 	const struct raft_action *vote;
 
@@ -291,7 +288,7 @@ static void the_transfer_flag_ends_with_the_election(void **)
 	single_core_deinit(&s);
 }
 
-static void timeout_now_is_accepted_only_from_the_leader(void **)
+TEST(timeout_now_is_accepted_only_from_the_leader)
 {
 	single_core_init(&s, 3, 2, 1, LOG(1));
 	timeout_now(2, 2); /* the node knows no leader yet */
@@ -304,7 +301,7 @@ static void timeout_now_is_accepted_only_from_the_leader(void **)
 	single_core_deinit(&s);
 }
 
-static void waiting_reads_of_the_target_are_answered(void **)
+TEST(waiting_reads_of_the_target_are_answered)
 {
 	struct raft_event read = {.kind = RAFT_EV_READ};
 
@@ -320,7 +317,7 @@ static void waiting_reads_of_the_target_are_answered(void **)
 
 /* Pitfall 59: a voter grants this vote even if it has just heard from a
  * leader or has just started. */
-static void a_transfer_vote_is_granted_despite_the_lease(void **)
+TEST(a_transfer_vote_is_granted_despite_the_lease)
 {
 	struct raft_msg vote = {
 		.kind = RAFT_VOTE, .from = 3, .term = 3, .pos = {1, 1}};
@@ -342,7 +339,7 @@ static void a_transfer_vote_is_granted_despite_the_lease(void **)
 	single_core_deinit(&s);
 }
 
-static void a_transfer_vote_needs_a_current_log_and_an_unused_vote(void **)
+TEST(a_transfer_vote_needs_a_current_log_and_an_unused_vote)
 {
 	struct raft_msg vote = {.kind = RAFT_VOTE,
 				.from = 3,
@@ -361,34 +358,4 @@ static void a_transfer_vote_needs_a_current_log_and_an_unused_vote(void **)
 	single_core_recv(&s, vote);
 	assert_true(single_core_sent(&s, RAFT_VOTE_REPLY, 2, 0)->send.reject);
 	single_core_deinit(&s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_target_is_told_once_it_has_everything),
-		cmocka_unit_test(the_default_target_has_the_highest_match),
-		cmocka_unit_test(the_default_target_must_be_responsive),
-		cmocka_unit_test(proposals_are_refused_during_a_transfer),
-		cmocka_unit_test(refusals_say_why),
-		cmocka_unit_test(a_joint_configuration_is_handed_over),
-		cmocka_unit_test(a_learner_is_no_target),
-		cmocka_unit_test(
-			a_transfer_is_aborted_after_an_election_timeout),
-		cmocka_unit_test(a_transfer_expires_without_a_timer_event),
-		cmocka_unit_test(a_transfer_ends_when_the_target_disconnects),
-		cmocka_unit_test(the_lease_does_not_come_back_in_this_term),
-		cmocka_unit_test(the_next_term_has_its_own_lease),
-		cmocka_unit_test(
-			timeout_now_starts_a_transfer_election_at_once),
-		cmocka_unit_test(the_transfer_flag_ends_with_the_election),
-		cmocka_unit_test(timeout_now_is_accepted_only_from_the_leader),
-		cmocka_unit_test(waiting_reads_of_the_target_are_answered),
-		cmocka_unit_test(a_transfer_vote_is_granted_despite_the_lease),
-		cmocka_unit_test(
-			a_transfer_vote_needs_a_current_log_and_an_unused_vote),
-	};
-
-	return cmocka_run_group_tests_name("raft/transfer", tests, nullptr,
-					   nullptr);
 }

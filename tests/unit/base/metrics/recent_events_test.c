@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: each event is listed once, in its best description, and evicts only its own kind. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/metrics/metric.h"
 #include "base/metrics/recent_events.h"
+#include "tests/lib/unit.h"
 
 static size_t count_of(const char *text)
 {
@@ -20,7 +17,7 @@ static size_t count_of(const char *text)
 	return found;
 }
 
-static void a_flapping_link_evicts_no_election(void **)
+TEST(a_flapping_link_evicts_no_election)
 {
 	recent_did(RECENT_ELECTION, 1, "elected");
 	for (int i = 0; i < 100; i++) {
@@ -30,7 +27,7 @@ static void a_flapping_link_evicts_no_election(void **)
 	assert_int_equal(count_of("link"), 8);
 }
 
-static void a_report_replaces_an_observation_for_good(void **)
+TEST(a_report_replaces_an_observation_for_good)
 {
 	struct recent_event report = {
 		.kind = RECENT_ELECTION, .key = 2, .text = "reported"};
@@ -43,7 +40,7 @@ static void a_report_replaces_an_observation_for_good(void **)
 	assert_int_equal(count_of("observed"), 0);
 }
 
-static void an_old_report_evicts_nothing_newer(void **)
+TEST(an_old_report_evicts_nothing_newer)
 {
 	struct recent_event report = {.kind = RECENT_CATCH_UP,
 				      .key = 1,
@@ -59,12 +56,6 @@ static void an_old_report_evicts_nothing_newer(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_flapping_link_evicts_no_election),
-		cmocka_unit_test(a_report_replaces_an_observation_for_good),
-		cmocka_unit_test(an_old_report_evicts_nothing_newer),
-	};
-
 	metrics_start();
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
+	return unit_run(nullptr, nullptr);
 }

@@ -2,14 +2,11 @@
 /* Promise: a trace gives each change the times of its own entry, counts exactly,
  * and does nothing while it is off. The test is the clock. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "base/metrics/trace.h"
+#include "tests/lib/unit.h"
 
 static _Atomic uint64_t now_us = 1;
 static atomic_uint clock_reads;
@@ -35,7 +32,7 @@ static void pass_after(uint64_t us, enum trace_point point, uint64_t last)
 	trace_entries(point, last);
 }
 
-static void a_point_reads_no_clock_while_it_is_off(void **)
+TEST(a_point_reads_no_clock_while_it_is_off)
 {
 	trace_start(1);
 	(void)stop_trace();
@@ -49,7 +46,7 @@ static void a_point_reads_no_clock_while_it_is_off(void **)
 	assert_int_equal(clock_reads, 0);
 }
 
-static void a_step_counts_from_what_the_point_waited_for(void **)
+TEST(a_step_counts_from_what_the_point_waited_for)
 {
 	struct trace_summary s;
 
@@ -81,7 +78,7 @@ static void a_step_counts_from_what_the_point_waited_for(void **)
 	assert_int_equal(s.other[TRACE_APPLIED].total_p50_us, 127);
 }
 
-static void reads_and_overwritten_entries_leave_no_times(void **)
+TEST(reads_and_overwritten_entries_leave_no_times)
 {
 	struct trace_summary s;
 
@@ -99,7 +96,7 @@ static void reads_and_overwritten_entries_leave_no_times(void **)
 	assert_int_equal(s.other[TRACE_APPLIED].total_p99_us, 9);
 }
 
-static void percentiles_cover_more_entries_than_there_are_slots(void **)
+TEST(percentiles_cover_more_entries_than_there_are_slots)
 {
 	struct timeline_row row;
 
@@ -128,7 +125,7 @@ static void *change_all_at_once(void *unused)
 	return unused;
 }
 
-static void counts_stay_right_when_threads_overfill_the_tables(void **)
+TEST(counts_stay_right_when_threads_overfill_the_tables)
 {
 	pthread_t thread;
 
@@ -142,7 +139,7 @@ static void counts_stay_right_when_threads_overfill_the_tables(void **)
 	assert_int_equal(stop_trace().changes, 40000);
 }
 
-static void a_trace_may_be_replaced_while_points_are_passed(void **)
+TEST(a_trace_may_be_replaced_while_points_are_passed)
 {
 	struct trace_summary s;
 	pthread_t thread;
@@ -155,22 +152,4 @@ static void a_trace_may_be_replaced_while_points_are_passed(void **)
 	assert_false(trace_stop(2, &s));
 	assert_true(trace_stop(1, &s));
 	pthread_join(thread, nullptr);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_point_reads_no_clock_while_it_is_off),
-		cmocka_unit_test(a_step_counts_from_what_the_point_waited_for),
-		cmocka_unit_test(reads_and_overwritten_entries_leave_no_times),
-		cmocka_unit_test(
-			percentiles_cover_more_entries_than_there_are_slots),
-		cmocka_unit_test(
-			counts_stay_right_when_threads_overfill_the_tables),
-		cmocka_unit_test(
-			a_trace_may_be_replaced_while_points_are_passed),
-	};
-
-	return cmocka_run_group_tests_name("base/metrics/trace", tests, nullptr,
-					   nullptr);
 }

@@ -2,20 +2,17 @@
 /* Promise: the heap is trimmed once after work, and only rarely while the process is busy,
  * unless free memory makes the process too large. */
 #include <malloc.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "base/os/heap_trim.h"
+#include "tests/lib/unit.h"
 
-static void work_is_followed_by_one_trim(void **)
+TEST(work_is_followed_by_one_trim)
 {
 	struct heap_trim t = {};
 
@@ -28,7 +25,7 @@ static void work_is_followed_by_one_trim(void **)
 	assert_false(heap_trim_watch(&t, 3600000, 20000));
 }
 
-static void a_request_waits_for_an_idle_period(void **)
+TEST(a_request_waits_for_an_idle_period)
 {
 	struct heap_trim t = {};
 
@@ -40,7 +37,7 @@ static void a_request_waits_for_an_idle_period(void **)
 	assert_false(heap_trim_watch(&t, 20000, 3040));
 }
 
-static void endless_work_is_trimmed_twice_a_minute(void **)
+TEST(endless_work_is_trimmed_twice_a_minute)
 {
 	struct heap_trim t = {};
 
@@ -77,7 +74,7 @@ static bool is_trimmed_on_the_way_to(size_t mib)
 	return (residency & 1) == 0;
 }
 
-static void only_a_large_process_that_has_grown_is_trimmed(void **)
+TEST(only_a_large_process_that_has_grown_is_trimmed)
 {
 	if (mallinfo2().arena == 0) {
 		return; /* a sanitizer has its own allocator */
@@ -96,18 +93,4 @@ static void only_a_large_process_that_has_grown_is_trimmed(void **)
 		}
 		(void)malloc_trim(0);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(work_is_followed_by_one_trim),
-		cmocka_unit_test(a_request_waits_for_an_idle_period),
-		cmocka_unit_test(endless_work_is_trimmed_twice_a_minute),
-		cmocka_unit_test(
-			only_a_large_process_that_has_grown_is_trimmed),
-	};
-
-	return cmocka_run_group_tests_name("base/os/heap_trim", tests, nullptr,
-					   nullptr);
 }

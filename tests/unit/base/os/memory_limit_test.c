@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the lowest limit of memory that applies to the process is found. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/os/memory_limit.h"
+#include "tests/lib/unit.h"
 
 static char root[64];
 
@@ -43,7 +40,9 @@ static void GIVEN_FILE(const char *name, const char *text)
 	assert_int_equal(fclose(file), 0);
 }
 
-static void without_a_limit_the_machine_counts(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(without_a_limit_the_machine_counts)
 {
 	uint64_t machine = memory_limit_bytes(root);
 
@@ -55,7 +54,7 @@ static void without_a_limit_the_machine_counts(void **)
 	assert_int_equal(memory_limit_bytes(root), machine);
 }
 
-static void the_lowest_limit_of_all_ancestors_counts(void **)
+FIXTURE_TEST(the_lowest_limit_of_all_ancestors_counts)
 {
 	GIVEN_FILE("/proc/self/cgroup", "0::/a.slice/b.service\n");
 	GIVEN_FILE("/sys/fs/cgroup/other/memory.max", "1000\n");
@@ -66,22 +65,9 @@ static void the_lowest_limit_of_all_ancestors_counts(void **)
 }
 
 /* The container sees its own group as the root, under the host's name. */
-static void a_container_with_version_1_finds_its_limit(void **)
+FIXTURE_TEST(a_container_with_version_1_finds_its_limit)
 {
 	GIVEN_FILE("/proc/self/cgroup", "5:cpu:/x\n4:memory:/docker/1f\n");
 	GIVEN_FILE("/sys/fs/cgroup/memory/memory.limit_in_bytes", "5000\n");
 	assert_int_equal(memory_limit_bytes(root), 5000);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(without_a_limit_the_machine_counts),
-		TEST(the_lowest_limit_of_all_ancestors_counts),
-		TEST(a_container_with_version_1_finds_its_limit),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,19 +2,16 @@
 /* Promise: the filesystem that contains a path is found, however the path is
  * spelled. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "tests/lib/unit.h"
 
 static char home[] = "/tmp/test_base_mounts.XXXXXX";
 
@@ -37,7 +34,7 @@ static int teardown(void **)
 }
 
 /* /proc is a mount on every machine. */
-static void a_path_into_a_mount_is_found(void **)
+TEST(a_path_into_a_mount_is_found)
 {
 	assert_true(path_walk_enters("/proc", "proc"));
 	assert_true(path_walk_enters("/proc/", "proc"));
@@ -47,7 +44,7 @@ static void a_path_into_a_mount_is_found(void **)
 	assert_false(path_walk_enters("/no/such/directory", "proc"));
 }
 
-static void symbolic_links_are_followed(void **)
+TEST(symbolic_links_are_followed)
 {
 	assert_int_equal(symlink("/proc", at("absolute")), 0);
 	assert_int_equal(symlink("../../proc/sys", at("relative")), 0);
@@ -60,13 +57,13 @@ static void symbolic_links_are_followed(void **)
 	assert_false(path_walk_enters(at("loop/x"), "proc"));
 }
 
-static void a_path_that_only_passes_a_mount_is_not_inside_it(void **)
+TEST(a_path_that_only_passes_a_mount_is_not_inside_it)
 {
 	assert_false(path_walk_enters("/proc/../tmp/x", "proc"));
 	assert_true(path_walk_enters("/proc/../proc/x", "proc"));
 }
 
-static void the_table_lists_proc_with_its_type(void **)
+TEST(the_table_lists_proc_with_its_type)
 {
 	struct mount_table table;
 	struct mount_table_line line;
@@ -82,7 +79,7 @@ static void the_table_lists_proc_with_its_type(void **)
 	assert_true(found);
 }
 
-static void the_table_of_a_missing_process_is_empty(void **)
+TEST(the_table_of_a_missing_process_is_empty)
 {
 	struct mount_table table;
 	struct mount_table_line line;
@@ -94,15 +91,5 @@ static void the_table_of_a_missing_process_is_empty(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_path_into_a_mount_is_found),
-		cmocka_unit_test(symbolic_links_are_followed),
-		cmocka_unit_test(
-			a_path_that_only_passes_a_mount_is_not_inside_it),
-		cmocka_unit_test(the_table_lists_proc_with_its_type),
-		cmocka_unit_test(the_table_of_a_missing_process_is_empty),
-	};
-
-	return cmocka_run_group_tests_name("base/os/path_walk", tests, setup,
-					   teardown);
+	return unit_run(setup, teardown);
 }

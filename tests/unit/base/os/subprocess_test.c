@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a subprocess keeps no descriptor of its parent, such as that of the mount. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/os/subprocess.h"
+#include "tests/lib/unit.h"
 
 static void tell_if_open(int socket, const void *fd)
 {
@@ -19,7 +16,7 @@ static void tell_if_open(int socket, const void *fd)
 	(void)send(socket, &is_open, sizeof is_open, 0);
 }
 
-static void it_closes_them_if_its_sockets_took_the_last_free_ones(void **)
+TEST(it_closes_them_if_its_sockets_took_the_last_free_ones)
 {
 	int kept = open("/dev/null", O_RDONLY);
 	struct subprocess child;
@@ -43,15 +40,4 @@ static void it_closes_them_if_its_sockets_took_the_last_free_ones(void **)
 	assert_false(is_open);
 	subprocess_stop(&child);
 	close(kept);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			it_closes_them_if_its_sockets_took_the_last_free_ones),
-	};
-
-	return cmocka_run_group_tests_name("base/os/subprocess", tests, nullptr,
-					   nullptr);
 }

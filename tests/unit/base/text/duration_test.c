@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a duration is read exactly and never becomes shorter, and any other text
  * is refused. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/text/duration.h"
+#include "tests/lib/unit.h"
 
 static uint64_t ms_of(const char *text)
 {
@@ -18,7 +15,7 @@ static uint64_t ms_of(const char *text)
 	return ms;
 }
 
-static void number_has_a_unit_or_means_seconds(void **)
+TEST(number_has_a_unit_or_means_seconds)
 {
 	assert_int_equal(ms_of("0"), 0);
 	assert_int_equal(ms_of("010"), 10000);
@@ -30,7 +27,7 @@ static void number_has_a_unit_or_means_seconds(void **)
 	assert_int_equal(ms_of("999999999w"), 604799999395200000);
 }
 
-static void unit_may_follow_a_blank_and_be_spelled_out(void **)
+TEST(unit_may_follow_a_blank_and_be_spelled_out)
 {
 	assert_int_equal(ms_of("5 s"), 5000);
 	assert_int_equal(ms_of("30sec"), 30000);
@@ -41,7 +38,7 @@ static void unit_may_follow_a_blank_and_be_spelled_out(void **)
 	assert_int_equal(ms_of("2days"), 172800000);
 }
 
-static void fraction_is_rounded_up(void **)
+TEST(fraction_is_rounded_up)
 {
 	assert_int_equal(ms_of(".5"), 500);
 	assert_int_equal(ms_of("1.250"), 1250);
@@ -49,7 +46,7 @@ static void fraction_is_rounded_up(void **)
 	assert_int_equal(ms_of("0.000000000000000000000001"), 1);
 }
 
-static void other_text_is_refused(void **)
+TEST(other_text_is_refused)
 {
 	static const char *const texts[] = {
 		"",	      ".",   "s",    "-1",  "+1",   " 1",
@@ -62,16 +59,4 @@ static void other_text_is_refused(void **)
 			fail_msg("'%s' was accepted", texts[i]);
 		}
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(number_has_a_unit_or_means_seconds),
-		cmocka_unit_test(unit_may_follow_a_blank_and_be_spelled_out),
-		cmocka_unit_test(fraction_is_rounded_up),
-		cmocka_unit_test(other_text_is_refused),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

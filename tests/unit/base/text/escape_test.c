@@ -2,14 +2,11 @@
 /* Promise: no text can steer a terminal, or reverse or break a line. All other
  * characters stay as they are, unless a flag says otherwise. */
 #include <jansson.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/text/escape.h"
+#include "tests/lib/unit.h"
 
 static void assert_escaped(const char *text, unsigned flags,
 			   const char *expected)
@@ -21,7 +18,7 @@ static void assert_escaped(const char *text, unsigned flags,
 	buffer_deinit(&out);
 }
 
-static void each_flag_has_its_effect(void **)
+TEST(each_flag_has_its_effect)
 {
 	const char *text = "a b\\\n\33\303\274";
 
@@ -38,7 +35,7 @@ static void each_flag_has_its_effect(void **)
 		       "\\006\\a\\b\\t\\v\\f\\r\\016");
 }
 
-static void an_unsafe_character_is_escaped_whole(void **)
+TEST(an_unsafe_character_is_escaped_whole)
 {
 	assert_escaped("a\302\205b", 0, "a\\302\\205b");
 	assert_escaped("a\342\200\250b", 0, "a\\342\\200\\250b");
@@ -53,7 +50,7 @@ static bool is_kept(const uint8_t *text, size_t size)
 			   ESCAPE_KEEP_BACKSLASHES) == size;
 }
 
-static void exactly_the_listed_characters_are_escaped(void **)
+TEST(exactly_the_listed_characters_are_escaped)
 {
 	struct buffer escaped = {};
 
@@ -76,7 +73,7 @@ static void exactly_the_listed_characters_are_escaped(void **)
 
 /* The first two bytes decide about overlong forms, surrogates and the end of
  * Unicode. No character that ends in 0xbf is unsafe. */
-static void invalid_utf8_is_what_jansson_refuses(void **)
+TEST(invalid_utf8_is_what_jansson_refuses)
 {
 	for (unsigned pair = 0x8080; pair <= 0xffff; pair++) {
 		uint8_t text[] = {(uint8_t)(pair >> 8), (uint8_t)pair, 0xbf,
@@ -94,7 +91,7 @@ static void invalid_utf8_is_what_jansson_refuses(void **)
 	assert_escaped("cut \342\202", 0, "cut \\342\\202");
 }
 
-static void a_copy_is_cut_between_characters(void **)
+TEST(a_copy_is_cut_between_characters)
 {
 	static const size_t expected[] = {0, 1, 1, 3, 3, 3, 3, 7, 8, 8};
 	struct bytes text = bytes_of_text("a\303\274\nb");
@@ -107,18 +104,4 @@ static void a_copy_is_cut_between_characters(void **)
 		assert_memory_equal(out, "a\303\274\\012b", expected[size_max]);
 		assert_int_equal(out[expected[size_max]], '.');
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_flag_has_its_effect),
-		cmocka_unit_test(an_unsafe_character_is_escaped_whole),
-		cmocka_unit_test(exactly_the_listed_characters_are_escaped),
-		cmocka_unit_test(invalid_utf8_is_what_jansson_refuses),
-		cmocka_unit_test(a_copy_is_cut_between_characters),
-	};
-
-	return cmocka_run_group_tests_name("base/text/escape", tests, nullptr,
-					   nullptr);
 }

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: times and sizes are printed in their released forms. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/text/format.h"
+#include "tests/lib/unit.h"
 
-static void times_are_in_utc(void **)
+TEST(times_are_in_utc)
 {
 	char text[FORMAT_TIME_BYTES];
 
@@ -33,7 +30,7 @@ static void assert_size(uint64_t bytes, const char *expected)
 	buffer_deinit(&out);
 }
 
-static void sizes_have_the_largest_unit_that_fits(void **)
+TEST(sizes_have_the_largest_unit_that_fits)
 {
 	assert_size(0, "0 B, 0.0 KiB");
 	assert_size(1023, "1023 B, 1.0 KiB");
@@ -41,15 +38,4 @@ static void sizes_have_the_largest_unit_that_fits(void **)
 	assert_size(1 << 20, "1 MiB, 1.0 MiB");
 	assert_size(3 << 29, "1.5 GiB, 1.5 GiB");
 	assert_size(UINT64_MAX, "16 EiB, 16.0 EiB");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(times_are_in_utc),
-		cmocka_unit_test(sizes_have_the_largest_unit_that_fits),
-	};
-
-	return cmocka_run_group_tests_name("base/text/format", tests, nullptr,
-					   nullptr);
 }

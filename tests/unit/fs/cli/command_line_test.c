@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: raftfsctl parses a valid command line as intended. For an invalid
  * one it has one line that says what is wrong and what to write instead. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/cli/command_line.h"
+#include "tests/lib/unit.h"
 
 static char *copy;
 static char *argv[16];
@@ -71,7 +68,7 @@ static void assert_read_as(const char *line, const char *expected)
 	buffer_deinit(&text);
 }
 
-static void options_stand_anywhere_in_both_forms(void **)
+TEST(options_stand_anywhere_in_both_forms)
 {
 	assert_read_as("ls /x -0", "ls -0= | /x");
 	assert_read_as("ls -0 /x", "ls -0= | /x");
@@ -92,7 +89,7 @@ static void options_stand_anywhere_in_both_forms(void **)
 	assert_int_equal(unsetenv("POSIXLY_CORRECT"), 0);
 }
 
-static void arguments_may_begin_with_a_dash(void **)
+TEST(arguments_may_begin_with_a_dash)
 {
 	assert_read_as("set /temperature -5", "set | /temperature -5");
 	assert_read_as("set /v --help", "set | /v --help");
@@ -108,7 +105,7 @@ static void arguments_may_begin_with_a_dash(void **)
 	assert_wrong("set -5 /v", "no such option: -5");
 }
 
-static void odd_lines_of_the_first_releases_keep_their_meaning(void **)
+TEST(odd_lines_of_the_first_releases_keep_their_meaning)
 {
 	assert_read_as("member -- add n4 h:1 --learner",
 		       "member --learner= | add n4 h:1");
@@ -121,7 +118,7 @@ static void odd_lines_of_the_first_releases_keep_their_meaning(void **)
 	assert_string_equal(a.data, "/d");
 }
 
-static void options_of_a_command_are_spelled_out(void **)
+TEST(options_of_a_command_are_spelled_out)
 {
 	assert_wrong("status --js", "no such option: --js");
 	assert_wrong("limits --max 1G", "no such option: --max");
@@ -133,7 +130,7 @@ static void options_of_a_command_are_spelled_out(void **)
 	assert_wrong("log --count", "option --count needs a value");
 }
 
-static void help_and_version_are_options_and_commands(void **)
+TEST(help_and_version_are_options_and_commands)
 {
 	assert_read_as("--help", "help |");
 	assert_read_as("help", "help |");
@@ -145,7 +142,7 @@ static void help_and_version_are_options_and_commands(void **)
 	assert_read_as("version", "version |");
 }
 
-static void a_mount_point_stands_before_the_command(void **)
+TEST(a_mount_point_stands_before_the_command)
 {
 	GIVEN("/no/such/mount status");
 	assert_string_equal(a.mountpoint, "/no/such/mount");
@@ -160,7 +157,7 @@ static void a_mount_point_stands_before_the_command(void **)
 }
 
 /* The number of arguments after the command does not matter. */
-static void an_unknown_command_gets_suggestions(void **)
+TEST(an_unknown_command_gets_suggestions)
 {
 	assert_wrong("stauts",
 		     "no such command: stauts (did you mean status?)");
@@ -181,14 +178,14 @@ static void an_unknown_command_gets_suggestions(void **)
 		     "no such command: a-word-that-is-longer-than-any-command");
 }
 
-static void a_missing_command_and_extra_arguments_are_refused(void **)
+TEST(a_missing_command_and_extra_arguments_are_refused)
 {
 	assert_wrong("", "no command given");
 	assert_wrong("get /x y", "too many arguments: y");
 	assert_wrong("status now", "too many arguments: now");
 }
 
-static void an_option_has_its_place(void **)
+TEST(an_option_has_its_place)
 {
 	assert_wrong("--json status", "option --json must follow its command");
 	assert_wrong("status --data /d",
@@ -202,7 +199,7 @@ static void an_option_has_its_place(void **)
 	assert_wrong("--data= status", "an empty path was given to --data");
 }
 
-static void options_of_a_program_are_not_read_without_the_dashes(void **)
+TEST(options_of_a_program_are_not_read_without_the_dashes)
 {
 	assert_read_as("run /l ls -l", "run | /l ls -l");
 	assert_read_as("run /l --wait 1 df -h", "run --wait=1 | /l df -h");
@@ -211,7 +208,7 @@ static void options_of_a_program_are_not_read_without_the_dashes(void **)
 	assert_wrong("run /l --wiat 1 -- ls", "no such option: --wiat");
 }
 
-static void commands_that_work_through_a_mount_take_no_daemon(void **)
+TEST(commands_that_work_through_a_mount_take_no_daemon)
 {
 	assert_wrong("--data /d run /l -- ls",
 		     "run takes the whole path of a file on a mount, and no "
@@ -239,24 +236,5 @@ static int teardown(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(options_stand_anywhere_in_both_forms),
-		cmocka_unit_test(arguments_may_begin_with_a_dash),
-		cmocka_unit_test(
-			odd_lines_of_the_first_releases_keep_their_meaning),
-		cmocka_unit_test(options_of_a_command_are_spelled_out),
-		cmocka_unit_test(help_and_version_are_options_and_commands),
-		cmocka_unit_test(a_mount_point_stands_before_the_command),
-		cmocka_unit_test(an_unknown_command_gets_suggestions),
-		cmocka_unit_test(
-			a_missing_command_and_extra_arguments_are_refused),
-		cmocka_unit_test(an_option_has_its_place),
-		cmocka_unit_test(
-			options_of_a_program_are_not_read_without_the_dashes),
-		cmocka_unit_test(
-			commands_that_work_through_a_mount_take_no_daemon),
-	};
-
-	return cmocka_run_group_tests_name("fs/cli/command_line", tests,
-					   nullptr, teardown);
+	return unit_run(nullptr, teardown);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the line for an invited node reads as in all releases, because scripts read it. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/control/invited_line.h"
+#include "tests/lib/unit.h"
 
 #define WORD "n4-ab000000000000000000000000000000@h:7"
 
@@ -22,7 +19,7 @@ static void assert_line(struct member_invited invited, const char *remark,
 	buffer_deinit(&line);
 }
 
-static void a_plain_cluster_names_the_options(void **)
+TEST(a_plain_cluster_names_the_options)
 {
 	assert_line((struct member_invited){MEMBER_ADD, .contact = "h:7"}, "",
 		    "n4 is invited; start it: raftfs --id n4 --join h:7 ...");
@@ -37,7 +34,7 @@ static void a_plain_cluster_names_the_options(void **)
 		    "--join h:7 ...");
 }
 
-static void an_encrypted_cluster_gives_the_invitation(void **)
+TEST(an_encrypted_cluster_gives_the_invitation)
 {
 	const uint8_t secret[16] = {0xab};
 
@@ -49,15 +46,4 @@ static void an_encrypted_cluster_gives_the_invitation(void **)
 		    "",
 		    "n4 is invited; start it within an hour: "
 		    "raftfs --join " WORD " /mnt/raftfs");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_plain_cluster_names_the_options),
-		cmocka_unit_test(an_encrypted_cluster_gives_the_invitation),
-	};
-
-	return cmocka_run_group_tests_name("fs/control/invited_line", tests,
-					   nullptr, nullptr);
 }

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the writer produces the released layouts, keeps every number exact,
  * and writes valid JSON in ASCII whatever a name contains. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/text/escape.h"
 #include "fs/control/json_writer.h"
+#include "tests/lib/unit.h"
 
 /* Compare what was written since the last call. */
 static void assert_written(struct json_writer *w, const char *expected)
@@ -18,7 +15,7 @@ static void assert_written(struct json_writer *w, const char *expected)
 	buffer_deinit(w->out);
 }
 
-static void values_keep_their_order_and_range(void **)
+TEST(values_keep_their_order_and_range)
 {
 	struct buffer out = {};
 	struct json_writer w = {.out = &out};
@@ -34,7 +31,7 @@ static void values_keep_their_order_and_range(void **)
 			   "\"w\": null}\n");
 }
 
-static void indented_containers_nest(void **)
+TEST(indented_containers_nest)
 {
 	struct buffer out = {};
 	struct json_writer w = {.out = &out};
@@ -51,7 +48,7 @@ static void indented_containers_nest(void **)
 		       "{\n  \"a\": [],\n  \"b\": [\n    1,\n    2\n  ]\n}\n");
 }
 
-static void a_list_is_written_in_chunks(void **)
+TEST(a_list_is_written_in_chunks)
 {
 	struct buffer out = {};
 	struct json_writer w = {.out = &out};
@@ -84,7 +81,7 @@ static void assert_name(struct bytes name, const char *expected)
 	assert_written(&w, expected);
 }
 
-static void only_a_name_that_is_not_utf8_is_escaped(void **)
+TEST(only_a_name_that_is_not_utf8_is_escaped)
 {
 	assert_name((struct bytes){}, "[null, null, null]\n");
 	assert_name(bytes_of_text(""), "[\"\", \"\", null]\n");
@@ -94,17 +91,4 @@ static void only_a_name_that_is_not_utf8_is_escaped(void **)
 		    "[null, \"\\\\040\\\\303\\\\274\\\\377\", \"20c3bcff\"]\n");
 	assert_name(bytes_of_text("\\377"),
 		    "[\"\\\\377\", \"\\\\377\", null]\n");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(values_keep_their_order_and_range),
-		cmocka_unit_test(indented_containers_nest),
-		cmocka_unit_test(a_list_is_written_in_chunks),
-		cmocka_unit_test(only_a_name_that_is_not_utf8_is_escaped),
-	};
-
-	return cmocka_run_group_tests_name("fs/control/json_writer", tests,
-					   nullptr, nullptr);
 }

@@ -2,14 +2,11 @@
 /* Promise: sizes are read as people type them, and anything else is refused
  * with the reason. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/control/limit_args.h"
+#include "tests/lib/unit.h"
 
 static uint64_t size_of(const char *text)
 {
@@ -37,7 +34,7 @@ static void assert_refused(const char *first, const char *second,
 	buffer_deinit(&problem);
 }
 
-static void sizes_have_units_and_fractions(void **)
+TEST(sizes_have_units_and_fractions)
 {
 	assert_int_equal(size_of("1048577"), 1048577);
 	assert_int_equal(size_of("1024k"), 1048576);
@@ -47,7 +44,7 @@ static void sizes_have_units_and_fractions(void **)
 	assert_int_equal(size_of("1T"), 1099511627776);
 }
 
-static void other_sizes_are_refused(void **)
+TEST(other_sizes_are_refused)
 {
 	const char *bad[] = {"",	  "0",
 			     "G",	  "-1G",
@@ -62,22 +59,10 @@ static void other_sizes_are_refused(void **)
 	}
 }
 
-static void wrong_options_are_named(void **)
+TEST(wrong_options_are_named)
 {
 	assert_refused("--inodes", "1MB", "a number from 16 to 16777216");
 	assert_refused("--bytes=1G", "--inodes", "--inodes needs a value");
 	assert_refused("--bytes=1G", "--bytes=2G", "--bytes was given twice");
 	assert_refused("--byte", "1G", "no such option of limits: --byte");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(sizes_have_units_and_fractions),
-		cmocka_unit_test(other_sizes_are_refused),
-		cmocka_unit_test(wrong_options_are_named),
-	};
-
-	return cmocka_run_group_tests_name("fs/control/limit_args", tests,
-					   nullptr, nullptr);
 }

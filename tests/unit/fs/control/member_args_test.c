@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the arguments of a member command are parsed as intended, or refused
  * with one line that shows the usage. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/control/member_args.h"
+#include "tests/lib/unit.h"
 
 static struct message_request request;
 static struct member_change change;
@@ -50,7 +47,7 @@ static void assert_refused(const char *command, const char *line,
 	assert_string_equal(found, usage);
 }
 
-static void each_action_takes_its_args(void **)
+TEST(each_action_takes_its_args)
 {
 	GIVEN_MEMBER("demote n2", MEMBER_DEMOTE);
 	GIVEN_MEMBER("mark n2", MEMBER_MARK);
@@ -77,7 +74,7 @@ static void each_action_takes_its_args(void **)
 	assert_string_equal(change.address, "h:5");
 }
 
-static void listing_is_the_default(void **)
+TEST(listing_is_the_default)
 {
 	assert_null(parse("member", ""));
 	assert_true(list);
@@ -85,7 +82,7 @@ static void listing_is_the_default(void **)
 	assert_true(list);
 }
 
-static void a_transfer_names_the_new_leader_or_nobody(void **)
+TEST(a_transfer_names_the_new_leader_or_nobody)
 {
 	assert_null(parse("transfer", ""));
 	assert_int_equal(change.kind, MEMBER_TRANSFER);
@@ -95,7 +92,7 @@ static void a_transfer_names_the_new_leader_or_nobody(void **)
 	assert_refused("transfer", "n2 n3", "transfer [ID]");
 }
 
-static void the_level_is_shown_raised_held_or_released(void **)
+TEST(the_level_is_shown_raised_held_or_released)
 {
 	assert_null(parse("level", ""));
 	assert_true(list);
@@ -110,7 +107,7 @@ static void the_level_is_shown_raised_held_or_released(void **)
 	assert_refused("level", "now now", "level [now | hold | auto]");
 }
 
-static void wrong_args_get_the_usage(void **)
+TEST(wrong_args_get_the_usage)
 {
 	assert_refused("member", "add n4",
 		       "member add ID HOST:PORT [--learner]");
@@ -127,18 +124,4 @@ static void wrong_args_get_the_usage(void **)
 		"member", "evict n4",
 		"member list, add, promote, demote, mark, unmark, remove, "
 		"replace or address");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_action_takes_its_args),
-		cmocka_unit_test(listing_is_the_default),
-		cmocka_unit_test(a_transfer_names_the_new_leader_or_nobody),
-		cmocka_unit_test(the_level_is_shown_raised_held_or_released),
-		cmocka_unit_test(wrong_args_get_the_usage),
-	};
-
-	return cmocka_run_group_tests_name("fs/control/member_args", tests,
-					   nullptr, nullptr);
 }

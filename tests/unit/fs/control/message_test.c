@@ -2,15 +2,12 @@
 /* Promise: messages between raftfsctl and the daemon are decoded as they were
  * encoded. Any other input is refused. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/frame.h"
 #include "base/status.h"
 #include "fs/control/message.h"
+#include "tests/lib/unit.h"
 
 static struct bytes body_of(struct buffer *out, enum message_kind kind)
 {
@@ -23,7 +20,7 @@ static struct bytes body_of(struct buffer *out, enum message_kind kind)
 	return frame.body;
 }
 
-static void a_request_comes_back_as_it_was(void **)
+TEST(a_request_comes_back_as_it_was)
 {
 	struct message_request in = {.command = "set",
 				     .path = "/a b/\xff",
@@ -48,7 +45,7 @@ static void a_request_comes_back_as_it_was(void **)
 	buffer_deinit(&b);
 }
 
-static void the_largest_request_comes_back(void **)
+TEST(the_largest_request_comes_back)
 {
 	struct message_request in = {.command = "set"};
 	struct message_request out;
@@ -77,7 +74,7 @@ static void the_largest_request_comes_back(void **)
 	buffer_deinit(&b);
 }
 
-static void a_response_comes_back_as_it_was(void **)
+TEST(a_response_comes_back_as_it_was)
 {
 	struct message_response in = {.error = EROFS,
 				      .reason = "no quorum",
@@ -99,7 +96,7 @@ static void a_response_comes_back_as_it_was(void **)
 }
 
 /* Field 1 is the command, field 2 the path (proto/control.proto). */
-static void a_nul_in_a_path_is_refused(void **)
+TEST(a_nul_in_a_path_is_refused)
 {
 	struct message_request out;
 
@@ -108,7 +105,7 @@ static void a_nul_in_a_path_is_refused(void **)
 			 STATUS_MALFORMED);
 }
 
-static void a_path_over_the_bound_is_refused(void **)
+TEST(a_path_over_the_bound_is_refused)
 {
 	uint8_t body[3 + LIMIT_PATH_BYTES] = {0x12, 0x80, 0x20};
 	struct message_request out;
@@ -120,7 +117,7 @@ static void a_path_over_the_bound_is_refused(void **)
 			 STATUS_MALFORMED);
 }
 
-static void a_command_over_the_bound_is_refused(void **)
+TEST(a_command_over_the_bound_is_refused)
 {
 	struct message_request out;
 
@@ -131,7 +128,7 @@ static void a_command_over_the_bound_is_refused(void **)
 		STATUS_MALFORMED);
 }
 
-static void half_a_message_is_refused(void **)
+TEST(half_a_message_is_refused)
 {
 	struct message_request out;
 
@@ -141,7 +138,7 @@ static void half_a_message_is_refused(void **)
 			 STATUS_MALFORMED);
 }
 
-static void an_error_beyond_errno_is_refused(void **)
+TEST(an_error_beyond_errno_is_refused)
 {
 	struct message_response out;
 
@@ -151,7 +148,7 @@ static void an_error_beyond_errno_is_refused(void **)
 }
 
 /* nanopb hands such a field over as a copy on its own stack. */
-static void data_of_another_wire_type_is_refused(void **)
+TEST(data_of_another_wire_type_is_refused)
 {
 	static const uint8_t body[] = {0x0a, 3, 's', 'e', 't', 0x21, 1,
 				       2,    3, 4,   5,	  6,   7,    8};
@@ -160,21 +157,4 @@ static void data_of_another_wire_type_is_refused(void **)
 	assert_int_equal(message_decode_request(bytes_of(body, sizeof body),
 						&request),
 			 STATUS_MALFORMED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(data_of_another_wire_type_is_refused),
-		cmocka_unit_test(a_request_comes_back_as_it_was),
-		cmocka_unit_test(the_largest_request_comes_back),
-		cmocka_unit_test(a_response_comes_back_as_it_was),
-		cmocka_unit_test(a_nul_in_a_path_is_refused),
-		cmocka_unit_test(a_path_over_the_bound_is_refused),
-		cmocka_unit_test(a_command_over_the_bound_is_refused),
-		cmocka_unit_test(half_a_message_is_refused),
-		cmocka_unit_test(an_error_beyond_errno_is_refused),
-	};
-	return cmocka_run_group_tests_name("control/message", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: names are printed sorted and unchanged, but cannot send control
  * sequences to a terminal. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/control/names.h"
+#include "tests/lib/unit.h"
 
 static void assert_printed(const char *names, size_t size,
 			   enum names_style style, const char *expected,
@@ -27,7 +24,7 @@ static void assert_printed(const char *names, size_t size,
 	assert_printed(names, sizeof(names), style, expected,                  \
 		       sizeof(expected) - 1)
 
-static void names_are_sorted_a_line_each(void **)
+TEST(names_are_sorted_a_line_each)
 {
 	PRINTED("b\0ab\0a", NAMES_LINES, "a\nab\nb\n");
 	PRINTED("b\0ab\0a", NAMES_TERMINAL, "a\nab\nb\n");
@@ -35,13 +32,13 @@ static void names_are_sorted_a_line_each(void **)
 	assert_printed("", 0, NAMES_LINES, "", 0);
 }
 
-static void a_program_gets_them_as_they_are(void **)
+TEST(a_program_gets_them_as_they_are)
 {
 	PRINTED("two\nlines\0c:\\d", NAMES_LINES, "c:\\d\ntwo\nlines\n");
 	PRINTED("two\nlines\0c:\\d", NAMES_NUL, "c:\\d\0two\nlines\0");
 }
 
-static void a_terminal_is_not_steered(void **)
+TEST(a_terminal_is_not_steered)
 {
 	PRINTED("two\nlines", NAMES_TERMINAL, "two\\nlines\n");
 	PRINTED("\a\b\t\v\f\r", NAMES_TERMINAL, "\\a\\b\\t\\v\\f\\r\n");
@@ -50,7 +47,7 @@ static void a_terminal_is_not_steered(void **)
 	PRINTED("x\302\2332J", NAMES_TERMINAL, "x\\302\\2332J\n");
 }
 
-static void only_valid_utf8_reaches_a_terminal(void **)
+TEST(only_valid_utf8_reaches_a_terminal)
 {
 	PRINTED("\302\240\303\274\342\202\254\360\237\224\221", NAMES_TERMINAL,
 		"\302\240\303\274\342\202\254\360\237\224\221\n");
@@ -58,17 +55,4 @@ static void only_valid_utf8_reaches_a_terminal(void **)
 	PRINTED("\342\233x", NAMES_TERMINAL, "\\342\\233x\n");
 	PRINTED("overlong \300\233", NAMES_TERMINAL, "overlong \\300\\233\n");
 	PRINTED("cut \302", NAMES_TERMINAL, "cut \\302\n");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(names_are_sorted_a_line_each),
-		cmocka_unit_test(a_program_gets_them_as_they_are),
-		cmocka_unit_test(a_terminal_is_not_steered),
-		cmocka_unit_test(only_valid_utf8_reaches_a_terminal),
-	};
-
-	return cmocka_run_group_tests_name("fs/control/names", tests, nullptr,
-					   nullptr);
 }

@@ -3,17 +3,14 @@
  * and serves many watches without reading the state for each. */
 #include <errno.h>
 #include <semaphore.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 
-#include <cmocka.h>
-
 #include "fs/control/watch_protocol.h"
 #include "fs/status/local/holdings.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 static const struct bytes nothing;
@@ -100,7 +97,10 @@ static void upgrade_slowly(void *, const struct control_upgrade *request)
 	request->done(request->context, 0, "done");
 }
 
-static void long_steps_delay_neither_health_nor_watches(void **state)
+#define FIXTURE_TEST(name)                                                     \
+	TEST_WITH(name, server_fixture_setup, server_fixture_teardown)
+
+FIXTURE_TEST(long_steps_delay_neither_health_nor_watches)
 {
 	struct server_fixture *w = *state;
 	struct message_request r = waiting_request(w);
@@ -133,7 +133,7 @@ static void long_steps_delay_neither_health_nor_watches(void **state)
 /* --- Places --------------------------------------------------------------- */
 
 /* 16 descriptors are 10 watches, 4 commands and 2 spare ones. */
-static void health_is_answered_when_all_places_are_taken(void **state)
+FIXTURE_TEST(health_is_answered_when_all_places_are_taken)
 {
 	struct server_fixture *w = *state;
 	struct message_request r = waiting_request(w);
@@ -169,7 +169,7 @@ static void health_is_answered_when_all_places_are_taken(void **state)
 
 /* --- Watches -------------------------------------------------------------- */
 
-static void each_of_1000_watches_gets_its_event_and_no_other(void **state)
+FIXTURE_TEST(each_of_1000_watches_gets_its_event_and_no_other)
 {
 	static struct client *clients[1000];
 	struct server_fixture *w = *state;
@@ -200,7 +200,7 @@ static void each_of_1000_watches_gets_its_event_and_no_other(void **state)
 	buffer_deinit(&out);
 }
 
-static void a_wait_with_a_limit_ends_after_what_has_passed(void **state)
+FIXTURE_TEST(a_wait_with_a_limit_ends_after_what_has_passed)
 {
 	struct server_fixture *w = *state;
 	struct message_request r = waiting_request(w);
@@ -220,22 +220,12 @@ static void a_wait_with_a_limit_ends_after_what_has_passed(void **state)
 	buffer_deinit(&out);
 }
 
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, server_fixture_setup,            \
-					server_fixture_teardown)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(long_steps_delay_neither_health_nor_watches),
-		TEST(health_is_answered_when_all_places_are_taken),
-		TEST(each_of_1000_watches_gets_its_event_and_no_other),
-		TEST(a_wait_with_a_limit_ends_after_what_has_passed),
-	};
 	struct rlimit limit;
 
 	getrlimit(RLIMIT_NOFILE, &limit);
 	limit.rlim_cur = limit.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &limit);
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
+	return unit_run(nullptr, nullptr);
 }

@@ -2,8 +2,6 @@
 /* Promise: the control socket tolerates garbage, clients that disconnect, and a
  * stop while requests are in progress. Only its owner can use it. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,16 +11,18 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "fs/tree/tree.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/server/server_fixture.h"
+
+#define FIXTURE_TEST(name)                                                     \
+	TEST_WITH(name, server_fixture_setup, server_fixture_teardown)
 
 /* --- What peers do -------------------------------------------------------- */
 
-static void one_connection_serves_many_requests(void **state)
+FIXTURE_TEST(one_connection_serves_many_requests)
 {
 	struct server_fixture *w = *state;
 	struct client *client = server_fixture_connect(w);
@@ -64,7 +64,7 @@ static void assert_cut_off(const struct server_fixture *w, const void *bytes,
 	close(fd);
 }
 
-static void garbage_closes_the_connection_only(void **state)
+FIXTURE_TEST(garbage_closes_the_connection_only)
 {
 	/* Header: size 1 Gi, protocol version 1, kind request. */
 	static const uint8_t huge[16] = {0, 0, 0, 0x40, 1, 1};
@@ -84,7 +84,7 @@ static void garbage_closes_the_connection_only(void **state)
 
 /* The header shows that the frame is too large, so the daemon does not wait for
  * the body. */
-static void a_frame_larger_than_any_request_is_cut_off_at_once(void **state)
+FIXTURE_TEST(a_frame_larger_than_any_request_is_cut_off_at_once)
 {
 	uint8_t header[16] = {};
 	struct server_fixture *w = *state;
@@ -96,7 +96,7 @@ static void a_frame_larger_than_any_request_is_cut_off_at_once(void **state)
 	assert_cut_off(w, header, sizeof header);
 }
 
-static void a_peer_may_leave_at_any_moment(void **state)
+FIXTURE_TEST(a_peer_may_leave_at_any_moment)
 {
 	struct server_fixture *w = *state;
 	struct buffer request = {};
@@ -123,7 +123,7 @@ static void a_peer_may_leave_at_any_moment(void **state)
 	buffer_deinit(&request);
 }
 
-static void a_change_goes_on_when_its_peer_has_left(void **state)
+FIXTURE_TEST(a_change_goes_on_when_its_peer_has_left)
 {
 	struct server_fixture *w = *state;
 	struct client *client = server_fixture_connect(w);
@@ -152,7 +152,7 @@ static void find_no_fence(void *, pid_t, uint32_t,
 	fence->count = 0;
 }
 
-static void a_change_is_dropped_if_its_fence_cannot_be_known(void **state)
+FIXTURE_TEST(a_change_is_dropped_if_its_fence_cannot_be_known)
 {
 	struct server_fixture *w = *state;
 	struct control_config config = {.kv = w->kv,
@@ -181,7 +181,7 @@ static void a_change_is_dropped_if_its_fence_cannot_be_known(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_slow_change_holds_up_nobody_else(void **state)
+FIXTURE_TEST(a_slow_change_holds_up_nobody_else)
 {
 	struct server_fixture *w = *state;
 	struct client *client = server_fixture_connect(w);
@@ -197,7 +197,7 @@ static void a_slow_change_holds_up_nobody_else(void **state)
 	client_close(client);
 }
 
-static void a_stop_answers_or_drops_what_is_under_way(void **state)
+FIXTURE_TEST(a_stop_answers_or_drops_what_is_under_way)
 {
 	struct server_fixture *w = *state;
 	struct client *waiting = server_fixture_connect(w);
@@ -220,7 +220,7 @@ static void a_stop_answers_or_drops_what_is_under_way(void **state)
 
 /* --- The socket itself ---------------------------------------------------- */
 
-static void the_socket_is_for_its_owner_only(void **state)
+FIXTURE_TEST(the_socket_is_for_its_owner_only)
 {
 	struct server_fixture *w = *state;
 	struct stat st;
@@ -229,7 +229,7 @@ static void the_socket_is_for_its_owner_only(void **state)
 	assert_int_equal(st.st_mode, S_IFSOCK | 0600);
 }
 
-static void a_stale_socket_is_replaced(void **state)
+FIXTURE_TEST(a_stale_socket_is_replaced)
 {
 	struct server_fixture *w = *state;
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -252,7 +252,7 @@ static void a_stale_socket_is_replaced(void **state)
 }
 
 /* Another daemon may have started in a new directory at the same path. */
-static void the_end_removes_the_own_socket_alone(void **state)
+FIXTURE_TEST(the_end_removes_the_own_socket_alone)
 {
 	struct server_fixture *w = *state;
 	char *moved = mem_printf("%s.moved", w->directory);
@@ -278,7 +278,7 @@ static void the_end_removes_the_own_socket_alone(void **state)
 	mem_free(moved);
 }
 
-static void what_is_no_socket_is_left_alone(void **state)
+FIXTURE_TEST(what_is_no_socket_is_left_alone)
 {
 	struct server_fixture *w = *state;
 	struct buffer problem = {};
@@ -297,7 +297,7 @@ static void what_is_no_socket_is_left_alone(void **state)
 	mem_free(path);
 }
 
-static void a_path_too_long_for_a_socket_is_refused(void **state)
+FIXTURE_TEST(a_path_too_long_for_a_socket_is_refused)
 {
 	struct server_fixture *w = *state;
 	struct buffer problem = {};
@@ -312,29 +312,4 @@ static void a_path_too_long_for_a_socket_is_refused(void **state)
 			 STATUS_INVALID);
 	assert_non_null(strstr(buffer_text(&problem), "longer than"));
 	buffer_deinit(&problem);
-}
-
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, server_fixture_setup,            \
-					server_fixture_teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(one_connection_serves_many_requests),
-		TEST(garbage_closes_the_connection_only),
-		TEST(a_frame_larger_than_any_request_is_cut_off_at_once),
-		TEST(a_peer_may_leave_at_any_moment),
-		TEST(a_change_goes_on_when_its_peer_has_left),
-		TEST(a_change_is_dropped_if_its_fence_cannot_be_known),
-		TEST(a_slow_change_holds_up_nobody_else),
-		TEST(a_stop_answers_or_drops_what_is_under_way),
-		TEST(the_socket_is_for_its_owner_only),
-		TEST(a_stale_socket_is_replaced),
-		TEST(the_end_removes_the_own_socket_alone),
-		TEST(what_is_no_socket_is_left_alone),
-		TEST(a_path_too_long_for_a_socket_is_refused),
-	};
-	return cmocka_run_group_tests_name("fs/server/control", tests, nullptr,
-					   nullptr);
 }

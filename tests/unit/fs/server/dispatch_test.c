@@ -2,8 +2,6 @@
 /* Promise: a client can read and change the tree through the socket, without a
  * mount. Errors carry the errno that a mount would return. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,11 +10,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "fs/status/files.h"
 #include "fs/tree/tree.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 static void GIVEN_DIRECTORY(struct server_fixture *w, const char *name)
@@ -40,9 +37,12 @@ static void GIVEN_LINK(struct server_fixture *w, const char *name,
 	assert_int_equal(server_fixture_apply(w, &op), 0);
 }
 
+#define FIXTURE_TEST(name)                                                     \
+	TEST_WITH(name, server_fixture_setup, server_fixture_teardown)
+
 /* --- What commands do ----------------------------------------------------- */
 
-static void what_is_set_is_read_back(void **state)
+FIXTURE_TEST(what_is_set_is_read_back)
 {
 	struct server_fixture *w = *state;
 
@@ -52,7 +52,7 @@ static void what_is_set_is_read_back(void **state)
 	server_fixture_assert_content(w, "/key", "");
 }
 
-static void a_new_file_is_0644_and_the_callers(void **state)
+FIXTURE_TEST(a_new_file_is_0644_and_the_callers)
 {
 	struct server_fixture *w = *state;
 	struct fs_attr attr;
@@ -65,7 +65,7 @@ static void a_new_file_is_0644_and_the_callers(void **state)
 	assert_int_equal(attr.gid, getgid());
 }
 
-static void content_of_many_chunks_is_whole(void **state)
+FIXTURE_TEST(content_of_many_chunks_is_whole)
 {
 	struct server_fixture *w = *state;
 	struct buffer in = {};
@@ -88,7 +88,7 @@ static void content_of_many_chunks_is_whole(void **state)
 
 /* A connection serves its next request only when the previous one is complete.
  * So the status request waits for the end of the read. */
-static void a_read_keeps_no_view_open(void **state)
+FIXTURE_TEST(a_read_keeps_no_view_open)
 {
 	struct server_fixture *w = *state;
 	struct client *client = server_fixture_connect(w);
@@ -103,7 +103,7 @@ static void a_read_keeps_no_view_open(void **state)
 	client_close(client);
 }
 
-static void ls_names_what_is_there(void **state)
+FIXTURE_TEST(ls_names_what_is_there)
 {
 	struct server_fixture *w = *state;
 	struct buffer out = {};
@@ -125,7 +125,7 @@ static void ls_names_what_is_there(void **state)
 }
 
 /* 2,500 names of 200 bytes are two chunks. */
-static void a_listing_of_many_chunks_is_whole(void **state)
+FIXTURE_TEST(a_listing_of_many_chunks_is_whole)
 {
 	struct server_fixture *w = *state;
 	struct buffer out = {};
@@ -154,7 +154,7 @@ static void a_listing_of_many_chunks_is_whole(void **state)
 	buffer_deinit(&out);
 }
 
-static void rm_removes_files_and_empty_directories(void **state)
+FIXTURE_TEST(rm_removes_files_and_empty_directories)
 {
 	struct server_fixture *w = *state;
 
@@ -168,7 +168,7 @@ static void rm_removes_files_and_empty_directories(void **state)
 	assert_int_equal(server_fixture_do(w, "ls", "/dir"), ENOENT);
 }
 
-static void paths_that_do_not_lead_there_are_told(void **state)
+FIXTURE_TEST(paths_that_do_not_lead_there_are_told)
 {
 	struct server_fixture *w = *state;
 	char name[LIMIT_NAME_BYTES + 3] = "/";
@@ -196,7 +196,8 @@ static void paths_that_do_not_lead_there_are_told(void **state)
 }
 
 /* The node knows nothing about any path, not even that it is absent. */
-static void before_founding_no_path_is_said_to_be_absent(void **state)
+TEST_WITH(before_founding_no_path_is_said_to_be_absent,
+	  server_fixture_setup_rootless, server_fixture_teardown)
 {
 	static const char why[] = "no quorum: not created yet, waiting for n2";
 	struct server_fixture *w = *state;
@@ -216,7 +217,7 @@ static void before_founding_no_path_is_said_to_be_absent(void **state)
 	client_close(client);
 }
 
-static void refusals_carry_the_mounts_errno_and_the_reason(void **state)
+FIXTURE_TEST(refusals_carry_the_mounts_errno_and_the_reason)
 {
 	struct server_fixture *w = *state;
 	struct client *client = server_fixture_connect(w);
@@ -256,7 +257,7 @@ static void ask_members(const struct server_fixture *w,
 	client_close(client);
 }
 
-static void members_are_changed_and_refusals_say_why(void **state)
+FIXTURE_TEST(members_are_changed_and_refusals_say_why)
 {
 	struct server_fixture *w = *state;
 	struct message_response response;
@@ -284,7 +285,7 @@ static void members_are_changed_and_refusals_say_why(void **state)
 	buffer_deinit(&out);
 }
 
-static void a_backup_is_made_where_it_is_asked_for(void **state)
+FIXTURE_TEST(a_backup_is_made_where_it_is_asked_for)
 {
 	struct server_fixture *w = *state;
 	struct buffer out = {};
@@ -303,7 +304,7 @@ static void a_backup_is_made_where_it_is_asked_for(void **state)
 }
 
 /* The backup succeeds, but with a warning. */
-static void a_backup_of_a_node_that_is_cut_off_says_so(void **state)
+FIXTURE_TEST(a_backup_of_a_node_that_is_cut_off_says_so)
 {
 	struct server_fixture *w = *state;
 	struct client *client = server_fixture_connect(w);
@@ -334,7 +335,7 @@ static void a_backup_of_a_node_that_is_cut_off_says_so(void **state)
 	client_close(client);
 }
 
-static void status_needs_no_quorum(void **state)
+FIXTURE_TEST(status_needs_no_quorum)
 {
 	struct server_fixture *w = *state;
 	struct buffer out = {};
@@ -350,7 +351,7 @@ static void status_needs_no_quorum(void **state)
 	buffer_deinit(&out);
 }
 
-static void files_of_the_mount_name_the_socket_and_the_leader(void **state)
+FIXTURE_TEST(files_of_the_mount_name_the_socket_and_the_leader)
 {
 	struct server_fixture *w = *state;
 	size_t count = 0;
@@ -369,33 +370,4 @@ static void files_of_the_mount_name_the_socket_and_the_leader(void **state)
 	assert_string_equal(buffer_text(&all), buffer_text(&wanted));
 	buffer_deinit(&all);
 	buffer_deinit(&wanted);
-}
-
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, server_fixture_setup,            \
-					server_fixture_teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(what_is_set_is_read_back),
-		TEST(a_new_file_is_0644_and_the_callers),
-		TEST(content_of_many_chunks_is_whole),
-		TEST(a_read_keeps_no_view_open),
-		TEST(ls_names_what_is_there),
-		TEST(a_listing_of_many_chunks_is_whole),
-		TEST(rm_removes_files_and_empty_directories),
-		TEST(paths_that_do_not_lead_there_are_told),
-		cmocka_unit_test_setup_teardown(
-			before_founding_no_path_is_said_to_be_absent,
-			server_fixture_setup_rootless, server_fixture_teardown),
-		TEST(refusals_carry_the_mounts_errno_and_the_reason),
-		TEST(members_are_changed_and_refusals_say_why),
-		TEST(a_backup_is_made_where_it_is_asked_for),
-		TEST(a_backup_of_a_node_that_is_cut_off_says_so),
-		TEST(status_needs_no_quorum),
-		TEST(files_of_the_mount_name_the_socket_and_the_leader),
-	};
-	return cmocka_run_group_tests_name("fs/server/dispatch", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an event wakes exactly the watches that it concerns, and is read once
  * for all of them. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "fs/server/watch_set.h"
 #include "tests/lib/fakes/counting_reader.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture fixture;
@@ -72,7 +69,9 @@ static void watch_some_paths(void)
 	}
 }
 
-static void a_change_wakes_the_watches_at_and_above_it(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(a_change_wakes_the_watches_at_and_above_it)
 {
 	uint64_t dir = GIVEN_DIR(k, FS_ROOT, "a");
 
@@ -84,7 +83,7 @@ static void a_change_wakes_the_watches_at_and_above_it(void **)
 	assert_int_equal(set.count, 5);
 }
 
-static void a_rename_also_wakes_those_below_both_paths(void **)
+FIXTURE_TEST(a_rename_also_wakes_those_below_both_paths)
 {
 	GIVEN_DIR(k, FS_ROOT, "a");
 	watch_some_paths();
@@ -94,7 +93,7 @@ static void a_rename_also_wakes_those_below_both_paths(void **)
 			    "[][/a][/a][/a/f][/a/f/x][/a/ff][/b/x]");
 }
 
-static void a_watch_that_comes_late_gets_its_first_event(void **)
+FIXTURE_TEST(a_watch_that_comes_late_gets_its_first_event)
 {
 	struct waiting_watch early, late = {.path = "/f"};
 
@@ -110,7 +109,7 @@ static void a_watch_that_comes_late_gets_its_first_event(void **)
 	assert_ptr_equal(set.watches[0], &early);
 }
 
-static void an_event_is_read_once_for_1000_watches(void **)
+FIXTURE_TEST(an_event_is_read_once_for_1000_watches)
 {
 	static struct waiting_watch watches[1000];
 	static char paths[1000][16];
@@ -127,7 +126,7 @@ static void an_event_is_read_once_for_1000_watches(void **)
 	assert_int_equal(c.read_count, 2); /* the span and the event */
 }
 
-static void a_watch_is_woken_long_before_its_position_is_lost(void **)
+FIXTURE_TEST(a_watch_is_woken_long_before_its_position_is_lost)
 {
 	struct waiting_watch watch;
 
@@ -140,19 +139,4 @@ static void a_watch_is_woken_long_before_its_position_is_lost(void **)
 
 	assert_string_equal(scan(fixture_reader(k)), "[/quiet]");
 	assert_int_equal(watch.next_event, LIMIT_JOURNAL_EVENTS / 8);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_change_wakes_the_watches_at_and_above_it),
-		TEST(a_rename_also_wakes_those_below_both_paths),
-		TEST(a_watch_that_comes_late_gets_its_first_event),
-		TEST(an_event_is_read_once_for_1000_watches),
-		TEST(a_watch_is_woken_long_before_its_position_is_lost),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: whatever a reader can see of a random operation is covered by the
  * cache keys of that operation. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include <sys/stat.h>
 #include <xxhash.h>
 
 #include "fs/tree/read_keys.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/acl_bytes.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
@@ -251,7 +248,7 @@ static void run(uint64_t seed)
 	fixture_close(&k);
 }
 
-static void cache_keys_cover_every_change(void **)
+TEST(cache_keys_cover_every_change)
 {
 	for (uint64_t seed = 1; seed <= 70; seed++) {
 		run(seed);
@@ -264,14 +261,14 @@ static void cache_keys_cover_every_change(void **)
 	assert_true(changes[FS_OP_EMPTY] > 0);
 }
 
-static void a_write_has_only_the_key_of_its_file(void **)
+TEST(a_write_has_only_the_key_of_its_file)
 {
 	struct fs_op op = {.kind = FS_OP_WRITE, .ino = 7};
 
 	assert_int_equal(fs_cache_keys_of_op(&op).count, 1);
 }
 
-static void a_link_counts_as_a_change_of_rights(void **)
+TEST(a_link_counts_as_a_change_of_rights)
 {
 	struct fs_op op = {.kind = FS_OP_LINK,
 			   .dir = FS_ROOT,
@@ -281,7 +278,7 @@ static void a_link_counts_as_a_change_of_rights(void **)
 	assert_true(has(&op, fs_cache_key_of_rights(7)));
 }
 
-static void only_a_key_of_rights_gives_an_inode(void **)
+TEST(only_a_key_of_rights_gives_an_inode)
 {
 	assert_int_equal(fs_inode_of_rights(fs_cache_key_of_rights(7)), 7);
 	for (uint64_t ino = 1; ino < 20; ino++) {
@@ -294,7 +291,7 @@ static void only_a_key_of_rights_gives_an_inode(void **)
 
 /* The kernel may cache the attributes of only one of the names that share a
  * key. */
-static void short_names_in_nearby_directories_have_their_own_keys(void **)
+TEST(short_names_in_nearby_directories_have_their_own_keys)
 {
 	enum { DIRECTORIES = 32, NAMES = 10, COUNT = DIRECTORIES * NAMES };
 	uint64_t keys[COUNT];
@@ -308,19 +305,4 @@ static void short_names_in_nearby_directories_have_their_own_keys(void **)
 			assert_int_not_equal(keys[i], keys[j]);
 		}
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(cache_keys_cover_every_change),
-		cmocka_unit_test(a_write_has_only_the_key_of_its_file),
-		cmocka_unit_test(a_link_counts_as_a_change_of_rights),
-		cmocka_unit_test(only_a_key_of_rights_gives_an_inode),
-		cmocka_unit_test(
-			short_names_in_nearby_directories_have_their_own_keys),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/cache_key", tests, nullptr,
-					   nullptr);
 }

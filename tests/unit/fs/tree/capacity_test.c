@@ -2,14 +2,11 @@
 /* Promise: limits change within their bounds only, and a limit below the
  * present use refuses nothing but growth. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/capacity.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { MIB = 1 << 20 };
@@ -48,7 +45,7 @@ static void assert_limits(struct tree_fixture *k, uint64_t file, uint64_t bytes,
 	assert_int_equal(capacity.inodes, inodes);
 }
 
-static void only_the_named_limits_change(void **)
+TEST(only_the_named_limits_change)
 {
 	struct tree_fixture k;
 
@@ -61,7 +58,7 @@ static void only_the_named_limits_change(void **)
 	fixture_close(&k);
 }
 
-static void a_bad_request_changes_nothing(void **)
+TEST(a_bad_request_changes_nothing)
 {
 	struct fs_op empty = {.kind = FS_OP_LIMITS};
 	struct tree_fixture k;
@@ -80,7 +77,7 @@ static void a_bad_request_changes_nothing(void **)
 	fixture_close(&k);
 }
 
-static void a_file_above_the_limits_can_change_but_not_grow(void **)
+TEST(a_file_above_the_limits_can_change_but_not_grow)
 {
 	struct tree_fixture k;
 	uint64_t big;
@@ -101,17 +98,4 @@ static void a_file_above_the_limits_can_change_but_not_grow(void **)
 	assert_int_equal(fixture_unlink(&k, FS_ROOT, "big"), 0);
 	assert_int_equal(fixture_set(&k, FS_ROOT, "new", "x"), 0);
 	fixture_close(&k);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(only_the_named_limits_change),
-		cmocka_unit_test(a_bad_request_changes_nothing),
-		cmocka_unit_test(
-			a_file_above_the_limits_can_change_but_not_grow),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/capacity", tests, nullptr,
-					   nullptr);
 }

@@ -4,12 +4,8 @@
  *
  * TREES=N examines so many random trees. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/capacity.h"
 #include "fs/tree/history/closes.h"
@@ -24,6 +20,7 @@
 #include "fs/tree/records/quota.h"
 #include "fs/tree/resources.h"
 #include "tests/lib/fakes/failing_batch.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 #include "tests/unit/fs/tree/tree_random.h"
 
@@ -269,7 +266,7 @@ static void examine_tree(uint64_t seed, uint32_t level)
 	fixture_close(&k);
 }
 
-static void every_failed_read_is_reported(void **)
+TEST(every_failed_read_is_reported)
 {
 	const char *wanted = getenv("TREES");
 	uint64_t count =
@@ -280,14 +277,4 @@ static void every_failed_read_is_reported(void **)
 			     FS_LEVEL_EMPTYING - tree % FS_LEVEL_EMPTYING);
 	}
 	buffer_deinit(&out);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(every_failed_read_is_reported),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/failing_store", tests,
-					   nullptr, nullptr);
 }

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the tree reports the content that it drops, so that the flusher knows when there
  * is space to get back. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
@@ -115,30 +112,18 @@ static void assert_always_reported(drop how)
 	}
 }
 
-static void removed_files_count(void **)
+TEST(removed_files_count)
 {
 	assert_always_reported(unlink_it);
 }
 
-static void truncated_content_counts(void **)
+TEST(truncated_content_counts)
 {
 	assert_always_reported(empty_it);
 	assert_always_reported(halve_it);
 }
 
-static void holes_count(void **)
+TEST(holes_count)
 {
 	assert_always_reported(punch_it);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(removed_files_count),
-		cmocka_unit_test(truncated_content_counts),
-		cmocka_unit_test(holes_count),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/freed_bytes", tests,
-					   nullptr, nullptr);
 }

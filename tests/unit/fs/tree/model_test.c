@@ -2,14 +2,11 @@
 /* Promise: in a random history, the tree answers every operation as a simple
  * model of POSIX does. Both hold the same names, attributes and bytes. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "tests/lib/models/treegen.h"
 #include "tests/lib/models/treemodel.h"
+#include "tests/lib/unit.h"
 
 /* Chunks end at 8 MiB. */
 constexpr uint64_t FILE_BYTES = 12ULL << 20;
@@ -50,7 +47,7 @@ static void run(uint32_t level, uint64_t seed, uint64_t size_max,
 	fixture_close(&k);
 }
 
-static void small_files_and_many_names_agree_with_the_model(void **)
+TEST(small_files_and_many_names_agree_with_the_model)
 {
 	run(1, 1, 6000, 12000);
 	run(FS_LEVEL_CONDITIONS, 2, 6000, 12000);
@@ -58,13 +55,13 @@ static void small_files_and_many_names_agree_with_the_model(void **)
 	run(FS_LEVEL_EMPTYING, 6, 6000, 18000);
 }
 
-static void large_files_agree_with_the_model(void **)
+TEST(large_files_agree_with_the_model)
 {
 	run(1, 3, FILE_BYTES + 3000000, 8000);
 }
 
 /* This shows that the random histories were varied enough. */
-static void every_outcome_has_come_up(void **)
+TEST(every_outcome_has_come_up)
 {
 	static const int errors[] = {EPERM,  ENOENT,   EEXIST,	  ENOTDIR,
 				     EISDIR, EINVAL,   EFBIG,	  ENOSPC,
@@ -75,17 +72,4 @@ static void every_outcome_has_come_up(void **)
 	for (size_t i = 0; i < COUNT_OF(errors); i++) {
 		assert_true(seen[errors[i]] > 0);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			small_files_and_many_names_agree_with_the_model),
-		cmocka_unit_test(large_files_agree_with_the_model),
-		cmocka_unit_test(every_outcome_has_come_up),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/model", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: operations and results are decoded as they were encoded. A malformed
  * operation is refused before it is applied. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "fs/tree/tree.h"
+#include "tests/lib/unit.h"
 
 static int decode_text(const char *text, size_t size, struct fs_op *op)
 {
@@ -34,7 +31,7 @@ static struct fs_op mkdir_named(const char *name)
 		.kind = FS_OP_MKDIR, .dir = 1, .name = bytes_of_text(name)};
 }
 
-static void every_field_survives(void **)
+TEST(every_field_survives)
 {
 	struct fs_op op = {.kind = FS_OP_RENAME,
 			   .flags = FS_EXCHANGE,
@@ -77,7 +74,7 @@ static void every_field_survives(void **)
 	buffer_deinit(&encoded);
 }
 
-static void data_of_a_full_write_is_not_copied(void **)
+TEST(data_of_a_full_write_is_not_copied)
 {
 	uint8_t *data = mem_zalloc(LIMIT_WRITE_BYTES);
 	struct fs_op op = {.kind = FS_OP_WRITE,
@@ -99,7 +96,7 @@ static void data_of_a_full_write_is_not_copied(void **)
 	mem_free(data);
 }
 
-static void purge_carries_its_numbers(void **)
+TEST(purge_carries_its_numbers)
 {
 	struct fs_op op = {.kind = FS_OP_PURGE, .ino_count = FS_PURGE_MAX};
 	struct buffer encoded = {};
@@ -116,7 +113,7 @@ static void purge_carries_its_numbers(void **)
 	buffer_deinit(&encoded);
 }
 
-static void names_are_bounded(void **)
+TEST(names_are_bounded)
 {
 	char name[LIMIT_NAME_BYTES + 2] = {};
 	struct fs_op op = mkdir_named("x");
@@ -135,7 +132,7 @@ static void names_are_bounded(void **)
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void what_a_kind_does_not_have_is_refused(void **)
+TEST(what_a_kind_does_not_have_is_refused)
 {
 	struct fs_op op = mkdir_named("x");
 
@@ -152,14 +149,14 @@ static void what_a_kind_does_not_have_is_refused(void **)
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void a_kind_of_zero_is_refused(void **)
+TEST(a_kind_of_zero_is_refused)
 {
 	struct fs_op op = {.kind = (enum fs_op_kind)0};
 
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void what_is_not_known_is_of_a_newer_build(void **)
+TEST(what_is_not_known_is_of_a_newer_build)
 {
 	struct fs_op op = {.kind = (enum fs_op_kind)1000};
 
@@ -171,7 +168,7 @@ static void what_is_not_known_is_of_a_newer_build(void **)
 	assert_int_equal(refused(&op), STATUS_VERSION);
 }
 
-static void numbers_beyond_off_t_are_refused(void **)
+TEST(numbers_beyond_off_t_are_refused)
 {
 	struct fs_op op = {.kind = FS_OP_WRITE, .offset = 1ULL << 63};
 
@@ -184,7 +181,7 @@ static void numbers_beyond_off_t_are_refused(void **)
 	assert_int_equal(refused(&op), STATUS_MALFORMED);
 }
 
-static void too_much_data_is_refused(void **)
+TEST(too_much_data_is_refused)
 {
 	uint8_t *data = mem_zalloc(LIMIT_WRITE_BYTES + 1);
 	struct fs_op op = {.kind = FS_OP_WRITE,
@@ -194,7 +191,7 @@ static void too_much_data_is_refused(void **)
 	mem_free(data);
 }
 
-static void garbage_is_refused(void **)
+TEST(garbage_is_refused)
 {
 	struct fs_op op;
 
@@ -212,7 +209,7 @@ static void garbage_is_refused(void **)
 }
 
 /* nanopb reads a field of a wrong type into its own stack. */
-static void a_name_of_another_wire_type_is_refused(void **)
+TEST(a_name_of_another_wire_type_is_refused)
 {
 	struct fs_op op;
 
@@ -231,7 +228,7 @@ static void assert_same_attr(const struct fs_attr *a, const struct fs_attr *b)
 	assert_true(a->ctime_ns == b->ctime_ns && a->version == b->version);
 }
 
-static void a_result_survives(void **)
+TEST(a_result_survives)
 {
 	struct fs_result result = {
 		.error = 28,
@@ -266,25 +263,4 @@ static void a_result_survives(void **)
 	assert_int_equal(fs_result_decode(bytes_of("\xff", 1), &again),
 			 STATUS_MALFORMED);
 	buffer_deinit(&encoded);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(every_field_survives),
-		cmocka_unit_test(data_of_a_full_write_is_not_copied),
-		cmocka_unit_test(purge_carries_its_numbers),
-		cmocka_unit_test(names_are_bounded),
-		cmocka_unit_test(what_a_kind_does_not_have_is_refused),
-		cmocka_unit_test(a_kind_of_zero_is_refused),
-		cmocka_unit_test(what_is_not_known_is_of_a_newer_build),
-		cmocka_unit_test(numbers_beyond_off_t_are_refused),
-		cmocka_unit_test(too_much_data_is_refused),
-		cmocka_unit_test(garbage_is_refused),
-		cmocka_unit_test(a_name_of_another_wire_type_is_refused),
-		cmocka_unit_test(a_result_survives),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/op", tests, nullptr,
-					   nullptr);
 }

@@ -2,14 +2,11 @@
 /* Promise: lookups find names and resolve paths. A listing of a changing
  * directory neither skips nor repeats a name that existed throughout. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 struct names {
@@ -47,7 +44,7 @@ static uint64_t end_of(struct tree_fixture *k, uint64_t dir)
 	return end;
 }
 
-static void a_listing_is_in_the_order_of_making(void **state)
+TREE_TEST(a_listing_is_in_the_order_of_making)
 {
 	struct tree_fixture *k = *state;
 	struct names names = {};
@@ -61,7 +58,7 @@ static void a_listing_is_in_the_order_of_making(void **state)
 	assert_string_equal(names.text, "z a m ");
 }
 
-static void what_comes_later_is_not_listed(void **state)
+TREE_TEST(what_comes_later_is_not_listed)
 {
 	struct tree_fixture *k = *state;
 	struct names names = {};
@@ -78,7 +75,7 @@ static void what_comes_later_is_not_listed(void **state)
 	assert_string_equal(names.text, "a b ");
 }
 
-static void removals_do_not_shift_a_listing(void **state)
+TREE_TEST(removals_do_not_shift_a_listing)
 {
 	struct tree_fixture *k = *state;
 	struct names names = {};
@@ -99,7 +96,7 @@ static void removals_do_not_shift_a_listing(void **state)
 }
 
 /* `mv t k` is repeated, so the name k exists throughout. */
-static void a_replaced_name_is_neither_skipped_nor_repeated(void **state)
+TREE_TEST(a_replaced_name_is_neither_skipped_nor_repeated)
 {
 	struct tree_fixture *k = *state;
 	struct names names = {};
@@ -121,7 +118,7 @@ static void a_replaced_name_is_neither_skipped_nor_repeated(void **state)
 	assert_string_equal(names.text, "a k z ");
 }
 
-static void exchanged_names_keep_their_places(void **state)
+TREE_TEST(exchanged_names_keep_their_places)
 {
 	struct tree_fixture *k = *state;
 	struct names names = {};
@@ -139,7 +136,7 @@ static void exchanged_names_keep_their_places(void **state)
 	assert_string_equal(names.text, "a b ");
 }
 
-static void a_listing_outlives_a_restart(void **state)
+TREE_TEST(a_listing_outlives_a_restart)
 {
 	struct tree_fixture *k = *state;
 	struct names names = {};
@@ -156,7 +153,7 @@ static void a_listing_outlives_a_restart(void **state)
 	assert_string_equal(names.text, "a b ");
 }
 
-static void listings_need_a_directory(void **state)
+TREE_TEST(listings_need_a_directory)
 {
 	struct tree_fixture *k = *state;
 	struct names names = {};
@@ -179,7 +176,7 @@ static void listings_need_a_directory(void **state)
 	assert_string_equal(names.text, "");
 }
 
-static void lookup_finds_names_and_dots(void **state)
+TREE_TEST(lookup_finds_names_and_dots)
 {
 	struct tree_fixture *k = *state;
 	char name[LIMIT_NAME_BYTES + 2] = {};
@@ -206,7 +203,7 @@ static void lookup_finds_names_and_dots(void **state)
 	assert_int_equal(parent, FS_ROOT);
 }
 
-static void the_longest_name_can_be_made_and_found(void **state)
+TREE_TEST(the_longest_name_can_be_made_and_found)
 {
 	struct tree_fixture *k = *state;
 	char name[LIMIT_NAME_BYTES + 1] = {};
@@ -227,7 +224,7 @@ static int64_t resolve(struct tree_fixture *k, const char *path)
 	return rc == 0 ? (int64_t)attr.ino : rc;
 }
 
-static void paths_are_walked(void **state)
+TREE_TEST(paths_are_walked)
 {
 	struct tree_fixture *k = *state;
 	char path[LIMIT_PATH_BYTES + 1] = {};
@@ -256,7 +253,7 @@ static void paths_are_walked(void **state)
 	assert_int_equal(resolve(k, path), -ENAMETOOLONG);
 }
 
-static void nothing_is_there_before_the_root(void **)
+TEST(nothing_is_there_before_the_root)
 {
 	struct memdisk *disk = memdisk_new();
 	struct store *s = memstore_open(disk);
@@ -271,7 +268,7 @@ static void nothing_is_there_before_the_root(void **)
 	memdisk_free(disk);
 }
 
-static void a_view_does_not_move(void **state)
+TREE_TEST(a_view_does_not_move)
 {
 	struct tree_fixture *k = *state;
 	struct buffer out = {};
@@ -293,25 +290,4 @@ static void a_view_does_not_move(void **state)
 	assert_int_equal(out.data[99999], 'a');
 	k->store->ops->view_close(k->store, view);
 	buffer_deinit(&out);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(a_listing_is_in_the_order_of_making),
-		TREE_TEST(what_comes_later_is_not_listed),
-		TREE_TEST(removals_do_not_shift_a_listing),
-		TREE_TEST(a_replaced_name_is_neither_skipped_nor_repeated),
-		TREE_TEST(exchanged_names_keep_their_places),
-		TREE_TEST(a_listing_outlives_a_restart),
-		TREE_TEST(listings_need_a_directory),
-		TREE_TEST(lookup_finds_names_and_dots),
-		TREE_TEST(the_longest_name_can_be_made_and_found),
-		TREE_TEST(paths_are_walked),
-		cmocka_unit_test(nothing_is_there_before_the_root),
-		TREE_TEST(a_view_does_not_move),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/read", tests, nullptr,
-					   nullptr);
 }

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a small write and the look-up before it cost RocksDB about one read and
  * one key, even if each entry is a batch of its own. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/directory.h"
 #include "fs/tree/tree.h"
 #include "kv/apply/apply.h"
 #include "kv/apply/session.h"
 #include "raft/configuration/level.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/store/rocksdb_spy.h"
 
 enum { COUNT = 1000 };
@@ -117,24 +114,14 @@ static void write_often(uint32_t flags)
 	assert_in_range(rocksdb_spy.writes, 1, COUNT / 25);
 }
 
-static void an_overwrite_costs_one_read_and_one_key(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(an_overwrite_costs_one_read_and_one_key)
 {
 	write_often(FS_TRUNCATE);
 }
 
-static void an_append_costs_one_read_and_one_key(void **)
+FIXTURE_TEST(an_append_costs_one_read_and_one_key)
 {
 	write_often(FS_APPEND);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(an_overwrite_costs_one_read_and_one_key),
-		TEST(an_append_costs_one_read_and_one_key),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

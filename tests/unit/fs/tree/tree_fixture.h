@@ -51,8 +51,7 @@ void fixture_close(struct tree_fixture *k);
 
 /* A cmocka test that gets a new tree as *state. The tree must be consistent
  * when the test ends. */
-#define TREE_TEST(name)                                                        \
-	cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
+#define TREE_TEST(name) TEST_WITH(name, fixture_setup, fixture_teardown)
 int fixture_setup(void **state);
 int fixture_teardown(void **state);
 

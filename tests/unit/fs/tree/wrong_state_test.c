@@ -7,15 +7,11 @@
  *
  * FAULTS=N draws so many faults in each tree. */
 #include <limits.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
@@ -25,6 +21,7 @@
 #include "kv/apply/session.h"
 #include "tests/lib/deadline.h"
 #include "tests/lib/fakes/memstore.h"
+#include "tests/lib/unit.h"
 #include "tests/tools/mutation.h"
 #include "tests/tools/replay_ops.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
@@ -321,7 +318,7 @@ static void survive(const struct mutation *m)
 	buffer_deinit(&leader.operations);
 }
 
-static void any_single_fault_is_survived(void **)
+TEST(any_single_fault_is_survived)
 {
 	const char *wanted = getenv("FAULTS");
 	uint64_t count =
@@ -376,7 +373,7 @@ static int status_with_inode(struct tree_fixture *k, struct fs_attr wrong,
 	return rc;
 }
 
-static void a_name_of_an_inode_without_links_is_damage(void **state)
+TREE_TEST(a_name_of_an_inode_without_links_is_damage)
 {
 	struct fs_op op = {.kind = FS_OP_UNLINK,
 			   .dir = FS_ROOT,
@@ -388,7 +385,7 @@ static void a_name_of_an_inode_without_links_is_damage(void **state)
 	assert_int_equal(status_with_inode(*state, attr, &op), STATUS_CORRUPT);
 }
 
-static void a_size_at_which_an_append_overflows_is_damage(void **state)
+TREE_TEST(a_size_at_which_an_append_overflows_is_damage)
 {
 	struct fs_attr attr =
 		fixture_attr(*state, GIVEN_FILE(*state, FS_ROOT, "f"));
@@ -411,7 +408,7 @@ static uint64_t oldest_after_expiry(struct tree_fixture *k)
 	return revisions.oldest;
 }
 
-static void young_revisions_stay_whatever_the_leader_proposes(void **state)
+TREE_TEST(young_revisions_stay_whatever_the_leader_proposes)
 {
 	struct tree_fixture *k = *state;
 
@@ -428,14 +425,6 @@ static void young_revisions_stay_whatever_the_leader_proposes(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(any_single_fault_is_survived),
-		TREE_TEST(a_name_of_an_inode_without_links_is_damage),
-		TREE_TEST(a_size_at_which_an_append_overflows_is_damage),
-		TREE_TEST(young_revisions_stay_whatever_the_leader_proposes),
-	};
-
 	fs_machine(0, 0, &machine);
-	return cmocka_run_group_tests_name("fs/tree/wrong_state", tests,
-					   nullptr, nullptr);
+	return unit_run(nullptr, nullptr);
 }

@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a removed volume is a day old after a day of the plugin's running time, and
  * never earlier. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "fs/volumes/ages.h"
+#include "tests/lib/unit.h"
 
 enum { MINUTE_MS = 60000, DAY_MINUTES = 24 * 60 };
 
@@ -47,7 +45,9 @@ static void run_for(int minutes, const struct listing *present)
 	}
 }
 
-static void each_name_gets_a_whole_day(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(each_name_gets_a_whole_day)
 {
 	run_for(19, &only_a);
 	run_for(DAY_MINUTES, &both);
@@ -57,7 +57,7 @@ static void each_name_gets_a_whole_day(void **)
 	assert_true(ages_is_a_day_old(&ages, "b"));
 }
 
-static void a_reboot_keeps_the_count(void **)
+FIXTURE_TEST(a_reboot_keeps_the_count)
 {
 	run_for(DAY_MINUTES - 5, &only_a);
 	ages.counted_ms = now_ms = 0;
@@ -67,23 +67,10 @@ static void a_reboot_keeps_the_count(void **)
 	assert_true(ages_is_a_day_old(&ages, "a"));
 }
 
-static void a_week_of_suspension_is_one_step(void **)
+FIXTURE_TEST(a_week_of_suspension_is_one_step)
 {
 	run_for(10, &only_a);
 	now_ms += UINT64_C(7) * AGES_DAY_MS;
 	run_for(DAY_MINUTES - 10, &only_a);
 	assert_false(ages_is_a_day_old(&ages, "a"));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(each_name_gets_a_whole_day),
-		TEST(a_reboot_keeps_the_count),
-		TEST(a_week_of_suspension_is_one_step),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: what Docker sends is understood, and a name or an ID that is accepted stays
  * a single file name. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "fs/volumes/request.h"
+#include "tests/lib/unit.h"
 
 static struct volume_request accepted(enum volume_call call, const char *body)
 {
@@ -49,7 +47,7 @@ static void refused(enum volume_call call, const char *pattern,
 
 #define VALUES(...) ((const char *const[]){__VA_ARGS__, nullptr})
 
-static void paths_name_the_calls(void **)
+TEST(paths_name_the_calls)
 {
 	enum volume_call call;
 
@@ -59,7 +57,7 @@ static void paths_name_the_calls(void **)
 	assert_false(volume_call_find("", &call));
 }
 
-static void the_requests_of_docker_are_understood(void **)
+TEST(the_requests_of_docker_are_understood)
 {
 	struct volume_request r;
 
@@ -83,7 +81,7 @@ static void the_requests_of_docker_are_understood(void **)
 	assert_int_equal(r.options.mode, 02770);
 }
 
-static void malformed_bodies_are_refused(void **)
+TEST(malformed_bodies_are_refused)
 {
 	refused(VOLUME_GET, "?",
 		VALUES("{", "{} {}", "{\"Name\":\"a\\u0000b\"}",
@@ -96,7 +94,7 @@ static void malformed_bodies_are_refused(void **)
 		VALUES("[]", "{\"uid\":1}"), "is not a");
 }
 
-static void names_and_ids_stay_single_names(void **)
+TEST(names_and_ids_stay_single_names)
 {
 	char name[VOLUME_NAME_BYTES + 2] = "";
 
@@ -113,7 +111,7 @@ static void names_and_ids_stay_single_names(void **)
 		VALUES("../a", "a@b", name), "ID");
 }
 
-static void wrong_options_are_refused(void **)
+TEST(wrong_options_are_refused)
 {
 	refused(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":{\"uid\":\"?\"}}",
 		VALUES("", "-1", "+1", " 1", "1:1", "www-data", "4294967295",
@@ -138,7 +136,7 @@ static int64_t size_of(const char *text)
 	return accepted(VOLUME_CREATE, body).options.size;
 }
 
-static void sizes_have_the_units_of_raftfsctl(void **)
+TEST(sizes_have_the_units_of_raftfsctl)
 {
 	assert_int_equal(size_of("4096"), 4096);
 	assert_int_equal(size_of("2m"), 2097152);
@@ -147,26 +145,11 @@ static void sizes_have_the_units_of_raftfsctl(void **)
 	assert_int_equal(size_of("1P"), 1125899906842624);
 }
 
-static void a_mode_that_yaml_has_made_decimal_is_refused(void **)
+TEST(a_mode_that_yaml_has_made_decimal_is_refused)
 {
 	/* 0700, 0711, 0750, 0755, 0770, 0777, 01777 and 02775 */
 	refused(VOLUME_CREATE, "{\"Name\":\"a\",\"Opts\":{\"mode\":\"?\"}}",
 		VALUES("448", "457", "488", "493", "504", "511", "1023",
 		       "1533"),
 		"quote");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(paths_name_the_calls),
-		cmocka_unit_test(the_requests_of_docker_are_understood),
-		cmocka_unit_test(malformed_bodies_are_refused),
-		cmocka_unit_test(names_and_ids_stay_single_names),
-		cmocka_unit_test(wrong_options_are_refused),
-		cmocka_unit_test(sizes_have_the_units_of_raftfsctl),
-		cmocka_unit_test(a_mode_that_yaml_has_made_decimal_is_refused),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

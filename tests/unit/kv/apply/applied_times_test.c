@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the time that is found for an index is never before it was applied, and
  * at most one step later, as far back as the span. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/applied_times.h"
+#include "tests/lib/unit.h"
 
 static struct applied_times times;
 
@@ -17,7 +14,7 @@ static int set_up(void **)
 	return 0;
 }
 
-static void an_index_counts_from_the_first_sample_that_has_it(void **)
+TEST_WITH(an_index_counts_from_the_first_sample_that_has_it, set_up, nullptr)
 {
 	assert_true(applied_times_find(&times, 1) == UINT64_MAX);
 	applied_times_add(&times, 5, 1000);
@@ -31,7 +28,7 @@ static void an_index_counts_from_the_first_sample_that_has_it(void **)
 }
 
 /* The entry i is applied at i tenths of a second. */
-static void a_busy_node_remembers_hours(void **)
+TEST_WITH(a_busy_node_remembers_hours, set_up, nullptr)
 {
 	const uint64_t last = 4ULL * 36000;
 
@@ -47,17 +44,4 @@ static void a_busy_node_remembers_hours(void **)
 	}
 	assert_in_range(applied_times_find(&times, 1), 100,
 			last * 100 - APPLIED_TIMES_SPAN_MS);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(
-			an_index_counts_from_the_first_sample_that_has_it,
-			set_up),
-		cmocka_unit_test_setup(a_busy_node_remembers_hours, set_up),
-	};
-
-	return cmocka_run_group_tests_name("kv/apply/applied_times", tests,
-					   nullptr, nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The state does not depend on how entries are grouped into batches, or on
  * crashes between the batches. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "tests/lib/fakes/failing_batch.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
 
 static bool print_item(void *context, struct bytes key, struct bytes value)
@@ -68,7 +65,7 @@ static void GIVEN_HISTORY(struct entry **entries)
 	}
 }
 
-static void the_state_does_not_depend_on_batches_or_restarts(void **)
+TEST(the_state_does_not_depend_on_batches_or_restarts)
 {
 	struct entry *entries[HISTORY];
 	struct replica one;
@@ -136,7 +133,7 @@ static size_t crash_after(struct entry **entries, size_t count, size_t kept,
 }
 
 /* Whichever commits survive a crash, the state matches its applied index. */
-static void row_41_an_index_is_kept_only_with_what_it_covers(void **)
+TEST(row_41_an_index_is_kept_only_with_what_it_covers)
 {
 	enum { ENTRIES = 60 };
 	struct entry *entries[HISTORY];
@@ -175,7 +172,7 @@ static void row_41_an_index_is_kept_only_with_what_it_covers(void **)
 	buffer_deinit(&right);
 }
 
-static void a_batch_that_fails_leaves_the_state_as_it_was(void **)
+TEST(a_batch_that_fails_leaves_the_state_as_it_was)
 {
 	struct replica r;
 	struct entry *e;
@@ -196,7 +193,7 @@ static void a_batch_that_fails_leaves_the_state_as_it_was(void **)
 	drop(&r);
 }
 
-static void a_batch_is_bounded_in_entries_and_bytes(void **)
+TEST(a_batch_is_bounded_in_entries_and_bytes)
 {
 	struct entry *small = entry_new(ENTRY_NOOP, "", 0);
 	struct entry *big =
@@ -223,7 +220,7 @@ static size_t one_mib(void *, struct bytes)
 	return 1 << 20;
 }
 
-static void a_batch_counts_what_short_operations_write(void **)
+TEST(a_batch_counts_what_short_operations_write)
 {
 	struct kv_machine machine = {.extra_bytes = one_mib};
 	struct applier a = {.machine = &machine};
@@ -268,7 +265,7 @@ static void abort_failing(struct store *s, struct kv_batch *)
 }
 
 /* The sessions are 3 and 7. */
-static void whichever_read_fails_nothing_is_applied(void **)
+TEST(whichever_read_fails_nothing_is_applied)
 {
 	struct entry *batch[] = {
 		members_at(KV_LEVEL_KEPT_SESSIONS),
@@ -315,7 +312,7 @@ static void whichever_read_fails_nothing_is_applied(void **)
 	drop(&r);
 }
 
-static void a_damaged_record_of_kv_is_reported(void **)
+TEST(a_damaged_record_of_kv_is_reported)
 {
 	static const char *const keys[] = {"mapplied", "mmembersat", "sh1",
 					   "sh12345678"};
@@ -337,22 +334,4 @@ static void a_damaged_record_of_kv_is_reported(void **)
 				 STATUS_CORRUPT);
 		drop(&r);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			the_state_does_not_depend_on_batches_or_restarts),
-		cmocka_unit_test(
-			row_41_an_index_is_kept_only_with_what_it_covers),
-		cmocka_unit_test(a_batch_that_fails_leaves_the_state_as_it_was),
-		cmocka_unit_test(a_batch_is_bounded_in_entries_and_bytes),
-		cmocka_unit_test(a_batch_counts_what_short_operations_write),
-		cmocka_unit_test(whichever_read_fails_nothing_is_applied),
-		cmocka_unit_test(a_damaged_record_of_kv_is_reported),
-	};
-
-	return cmocka_run_group_tests_name("kv/apply_batch", tests, nullptr,
-					   nullptr);
 }

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an entry is applied at the level that was in force before it. A
  * command that this build does not know is skipped only at level 1. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
 
 static uint32_t levels_seen[4];
@@ -19,7 +16,7 @@ static int record_level(void *, struct kv_batch *, const struct kv_at *at,
 	return 0;
 }
 
-static void an_operation_is_applied_at_the_level_before_it(void **)
+TEST(an_operation_is_applied_at_the_level_before_it)
 {
 	struct memdisk *disk = memdisk_new();
 	struct replica r;
@@ -54,7 +51,7 @@ static void an_operation_is_applied_at_the_level_before_it(void **)
 }
 
 /* Field 8 of kv.Command, which no build has used yet. */
-static void an_unknown_command_is_skipped_at_level_1_alone(void **)
+TEST(an_unknown_command_is_skipped_at_level_1_alone)
 {
 	struct entry *e = entry_new(ENTRY_COMMAND, "\x42\x01x", 3);
 	struct replica r;
@@ -71,7 +68,7 @@ static void an_unknown_command_is_skipped_at_level_1_alone(void **)
 	drop(&r);
 }
 
-static void a_round_of_verification_is_unknown_below_level_5(void **)
+TEST(a_round_of_verification_is_unknown_below_level_5)
 {
 	struct entry *e = command_verify(false);
 	struct replica r;
@@ -85,18 +82,4 @@ static void a_round_of_verification_is_unknown_below_level_5(void **)
 	apply(&r, e);
 	assert_int_equal(r.applier.events[0].kind, APPLY_VERIFY);
 	drop(&r);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			an_operation_is_applied_at_the_level_before_it),
-		cmocka_unit_test(
-			an_unknown_command_is_skipped_at_level_1_alone),
-		cmocka_unit_test(
-			a_round_of_verification_is_unknown_below_level_5),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An operation is applied exactly once within its session, and never after
  * that session has ended. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
 
 static void assert_log(struct replica *r, const char *expected)
@@ -50,7 +47,7 @@ static size_t count_keys(struct replica *r, const char *prefix)
 
 /* --- Sessions ------------------------------------------------------------- */
 
-static void a_retried_operation_is_answered_from_its_result(void **)
+TEST(a_retried_operation_is_answered_from_its_result)
 {
 	struct replica r;
 	uint64_t s;
@@ -67,7 +64,7 @@ static void a_retried_operation_is_answered_from_its_result(void **)
 	drop(&r);
 }
 
-static void operations_need_not_come_in_the_order_of_their_numbers(void **)
+TEST(operations_need_not_come_in_the_order_of_their_numbers)
 {
 	struct replica r;
 	uint64_t s;
@@ -84,7 +81,7 @@ static void operations_need_not_come_in_the_order_of_their_numbers(void **)
 	drop(&r);
 }
 
-static void a_stored_result_that_is_too_long_is_damage(void **)
+TEST(a_stored_result_that_is_too_long_is_damage)
 {
 	static const uint8_t result[LIMIT_RESULT_BYTES + 1];
 	struct record_key key;
@@ -105,7 +102,7 @@ static void a_stored_result_that_is_too_long_is_damage(void **)
 	drop(&r);
 }
 
-static void a_number_below_low_is_ignored(void **)
+TEST(a_number_below_low_is_ignored)
 {
 	struct replica r;
 	uint64_t s;
@@ -121,7 +118,7 @@ static void a_number_below_low_is_ignored(void **)
 	drop(&r);
 }
 
-static void results_below_low_are_forgotten(void **)
+TEST(results_below_low_are_forgotten)
 {
 	struct replica r;
 	uint64_t s;
@@ -139,7 +136,7 @@ static void results_below_low_are_forgotten(void **)
 	drop(&r);
 }
 
-static void an_ended_session_changes_nothing_any_more(void **)
+TEST(an_ended_session_changes_nothing_any_more)
 {
 	struct replica r;
 	uint64_t s;
@@ -161,7 +158,7 @@ static void an_ended_session_changes_nothing_any_more(void **)
 	drop(&r);
 }
 
-static void opening_ends_the_older_session_of_the_node(void **)
+TEST(opening_ends_the_older_session_of_the_node)
 {
 	struct replica r;
 	uint64_t s;
@@ -180,7 +177,7 @@ static void opening_ends_the_older_session_of_the_node(void **)
 	drop(&r);
 }
 
-static void a_late_copy_of_an_opening_ends_nothing(void **)
+TEST(a_late_copy_of_an_opening_ends_nothing)
 {
 	struct replica r;
 	uint64_t s;
@@ -202,7 +199,7 @@ static void a_late_copy_of_an_opening_ends_nothing(void **)
 	drop(&r);
 }
 
-static void a_window_of_results_is_all_a_session_keeps(void **)
+TEST(a_window_of_results_is_all_a_session_keeps)
 {
 	struct replica r;
 	uint64_t s;
@@ -226,7 +223,7 @@ static void a_window_of_results_is_all_a_session_keeps(void **)
 
 /* --- Everything else ------------------------------------------------------ */
 
-static void garbage_moves_the_applied_index_only(void **)
+TEST(garbage_moves_the_applied_index_only)
 {
 	struct replica r;
 	struct applied stored;
@@ -245,7 +242,7 @@ static void garbage_moves_the_applied_index_only(void **)
 	drop(&r);
 }
 
-static void the_initial_state_is_created_once(void **)
+TEST(the_initial_state_is_created_once)
 {
 	struct replica r;
 
@@ -258,7 +255,7 @@ static void the_initial_state_is_created_once(void **)
 	drop(&r);
 }
 
-static void members_are_kept_as_they_came(void **)
+TEST(members_are_kept_as_they_came)
 {
 	struct replica r;
 	struct buffer value = {};
@@ -279,7 +276,7 @@ static void members_are_kept_as_they_came(void **)
 	drop(&r);
 }
 
-static void time_never_falls_by_less_than_the_skew(void **)
+TEST(time_never_falls_by_less_than_the_skew)
 {
 	const uint64_t s = SECOND_NS;
 
@@ -291,7 +288,7 @@ static void time_never_falls_by_less_than_the_skew(void **)
 	assert_int_equal(applier_time(20 * s, 90 * s), 20 * s);
 }
 
-static void the_time_rule_outlives_a_restart(void **)
+TEST(the_time_rule_outlives_a_restart)
 {
 	struct replica r;
 	uint64_t s;
@@ -318,7 +315,7 @@ static void write_notification(void *context, uint64_t index,
 		      (int)notification.size, (const char *)notification.data);
 }
 
-static void watchers_are_notified_in_order_with_the_index(void **)
+TEST(watchers_are_notified_in_order_with_the_index)
 {
 	struct replica r;
 	struct buffer told = {};
@@ -339,7 +336,7 @@ static void watchers_are_notified_in_order_with_the_index(void **)
 	drop(&r);
 }
 
-static void a_removed_watcher_is_not_notified(void **)
+TEST(a_removed_watcher_is_not_notified)
 {
 	struct replica r;
 	struct buffer told = {};
@@ -362,31 +359,4 @@ static void a_removed_watcher_is_not_notified(void **)
 	buffer_deinit(&told);
 	buffer_deinit(&others);
 	drop(&r);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_retried_operation_is_answered_from_its_result),
-		cmocka_unit_test(
-			operations_need_not_come_in_the_order_of_their_numbers),
-		cmocka_unit_test(a_stored_result_that_is_too_long_is_damage),
-		cmocka_unit_test(a_number_below_low_is_ignored),
-		cmocka_unit_test(results_below_low_are_forgotten),
-		cmocka_unit_test(an_ended_session_changes_nothing_any_more),
-		cmocka_unit_test(opening_ends_the_older_session_of_the_node),
-		cmocka_unit_test(a_late_copy_of_an_opening_ends_nothing),
-		cmocka_unit_test(a_window_of_results_is_all_a_session_keeps),
-		cmocka_unit_test(garbage_moves_the_applied_index_only),
-		cmocka_unit_test(the_initial_state_is_created_once),
-		cmocka_unit_test(members_are_kept_as_they_came),
-		cmocka_unit_test(time_never_falls_by_less_than_the_skew),
-		cmocka_unit_test(the_time_rule_outlives_a_restart),
-		cmocka_unit_test(a_removed_watcher_is_not_notified),
-		cmocka_unit_test(watchers_are_notified_in_order_with_the_index),
-	};
-
-	return cmocka_run_group_tests_name("kv/apply/apply", tests, nullptr,
-					   nullptr);
 }

@@ -1,16 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: from level 7 on, the state has a clock that no step of a wall clock moves,
  * and kept sessions age by it (kv/apply/cluster_clock.h). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 enum { DAY_S = 86400, OTHER_NODE = 78 };
 
@@ -61,7 +56,9 @@ static bool is_kept(uint64_t session)
 	return kv_session_find_kept(&r.store->reader, session, 0) == 0;
 }
 
-static void it_starts_with_the_level(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(it_starts_with_the_level)
 {
 	command_at(500);
 	assert_int_equal(r.applier.applied.clock.now_ns, 0);
@@ -71,7 +68,7 @@ static void it_starts_with_the_level(void **)
 	assert_int_equal(clock_s(), 7);
 }
 
-static void a_noop_bridges_steps_in_both_directions(void **)
+FIXTURE_TEST(a_noop_bridges_steps_in_both_directions)
 {
 	start_at(1000);
 	noop_at(1010);
@@ -85,7 +82,7 @@ static void a_noop_bridges_steps_in_both_directions(void **)
 	assert_int_equal(clock_s(), 36);
 }
 
-static void it_never_goes_back(void **)
+FIXTURE_TEST(it_never_goes_back)
 {
 	start_at(1000);
 	command_at(1010);
@@ -95,7 +92,7 @@ static void it_never_goes_back(void **)
 	assert_int_equal(clock_s(), 70);
 }
 
-static void a_session_is_kept_for_a_day_of_this_clock(void **)
+FIXTURE_TEST(a_session_is_kept_for_a_day_of_this_clock)
 {
 	uint64_t id = GIVEN_SESSION(&r);
 
@@ -109,7 +106,7 @@ static void a_session_is_kept_for_a_day_of_this_clock(void **)
 	assert_false(is_kept(id));
 }
 
-static void a_session_from_before_ages_from_the_start(void **)
+FIXTURE_TEST(a_session_from_before_ages_from_the_start)
 {
 	uint64_t id = GIVEN_SESSION(&r);
 
@@ -119,17 +116,4 @@ static void a_session_from_before_ages_from_the_start(void **)
 	assert_true(is_kept(id));
 	command_at(1001 + DAY_S);
 	assert_false(is_kept(id));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(it_starts_with_the_level),
-		TEST(a_noop_bridges_steps_in_both_directions),
-		TEST(it_never_goes_back),
-		TEST(a_session_is_kept_for_a_day_of_this_clock),
-		TEST(a_session_from_before_ages_from_the_start),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the entries and messages of kv are decoded as they were encoded. Any
  * other input is refused without a crash. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
+#include "tests/lib/unit.h"
 
-static void an_operation_comes_back_as_it_was(void **)
+TEST(an_operation_comes_back_as_it_was)
 {
 	struct entry *e = command_operation(bytes_of_text("hello"));
 	struct kv_command c;
@@ -26,7 +23,7 @@ static void an_operation_comes_back_as_it_was(void **)
 	entry_unref(e);
 }
 
-static void the_largest_operation_fits_in_an_entry(void **)
+TEST(the_largest_operation_fits_in_an_entry)
 {
 	uint8_t *bytes = calloc(1, COMMAND_OPERATION_BYTES);
 	struct entry *e =
@@ -42,7 +39,7 @@ static void the_largest_operation_fits_in_an_entry(void **)
 	free(bytes);
 }
 
-static void an_empty_operation_is_one(void **)
+TEST(an_empty_operation_is_one)
 {
 	struct entry *e = command_operation(bytes_of("", 0));
 	struct kv_command c;
@@ -55,7 +52,7 @@ static void an_empty_operation_is_one(void **)
 	entry_unref(e);
 }
 
-static void session_and_initial_state_commands_round_trip(void **)
+TEST(session_and_initial_state_commands_round_trip)
 {
 	struct session_owner owner = {7, 8, 9};
 	struct entry *open = command_open(&owner, 0);
@@ -87,7 +84,7 @@ static void assert_refused(const char *bytes, size_t size)
 			 STATUS_MALFORMED);
 }
 
-static void commands_that_break_a_rule_are_refused(void **)
+TEST(commands_that_break_a_rule_are_refused)
 {
 	assert_refused("", 0);
 	assert_refused("\xff", 1);
@@ -103,7 +100,7 @@ static void commands_that_break_a_rule_are_refused(void **)
 	assert_refused("\x3a\x01x\x3a\x01y", 6);
 }
 
-static void a_kind_that_is_not_known_is_of_a_newer_build(void **)
+TEST(a_kind_that_is_not_known_is_of_a_newer_build)
 {
 	struct kv_command c;
 
@@ -112,7 +109,7 @@ static void a_kind_that_is_not_known_is_of_a_newer_build(void **)
 			 STATUS_VERSION);
 }
 
-static void a_low_mark_outside_the_window_is_refused(void **)
+TEST(a_low_mark_outside_the_window_is_refused)
 {
 	struct entry *e = command_operation(bytes_of_text("x"));
 	struct kv_command c;
@@ -124,7 +121,7 @@ static void a_low_mark_outside_the_window_is_refused(void **)
 	entry_unref(e);
 }
 
-static void mutated_commands_never_reach_outside_their_bytes(void **)
+TEST(mutated_commands_never_reach_outside_their_bytes)
 {
 	struct entry *e = command_operation(bytes_of_text("operation"));
 
@@ -152,7 +149,7 @@ static void mutated_commands_never_reach_outside_their_bytes(void **)
 	entry_unref(e);
 }
 
-static void messages_between_nodes_come_back(void **)
+TEST(messages_between_nodes_come_back)
 {
 	struct alive a = {
 		.session = 5,
@@ -213,23 +210,4 @@ static void messages_between_nodes_come_back(void **)
 	assert_int_equal(peer_decode(bytes_of("", 0), &kind, &alive, &heard),
 			 STATUS_MALFORMED);
 	buffer_deinit(&message);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_operation_comes_back_as_it_was),
-		cmocka_unit_test(the_largest_operation_fits_in_an_entry),
-		cmocka_unit_test(an_empty_operation_is_one),
-		cmocka_unit_test(session_and_initial_state_commands_round_trip),
-		cmocka_unit_test(commands_that_break_a_rule_are_refused),
-		cmocka_unit_test(a_kind_that_is_not_known_is_of_a_newer_build),
-		cmocka_unit_test(a_low_mark_outside_the_window_is_refused),
-		cmocka_unit_test(
-			mutated_commands_never_reach_outside_their_bytes),
-		cmocka_unit_test(messages_between_nodes_come_back),
-	};
-
-	return cmocka_run_group_tests_name("kv/apply/command", tests, nullptr,
-					   nullptr);
 }

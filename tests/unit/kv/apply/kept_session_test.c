@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: from level 6 on, a session that ends keeps its results until its node no
  * longer wants them, or for a day (kv/apply/session.h, SE4 and SE5). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/apply/apply_fixture.h"
 
 constexpr uint64_t DAY_NS = 86400ULL * SECOND_NS;
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 enum { OTHER_NODE = 78 };
 
@@ -69,7 +65,9 @@ static bool has_result(uint64_t session, uint64_t number)
 	return rc == 0;
 }
 
-static void an_ended_session_keeps_its_results_but_is_not_live(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(an_ended_session_keeps_its_results_but_is_not_live)
 {
 	uint64_t id = open_next(NODE, 0);
 	struct session found;
@@ -91,7 +89,7 @@ static void an_ended_session_keeps_its_results_but_is_not_live(void **)
 	assert_int_equal(sum, 0);
 }
 
-static void below_level_6_nothing_is_kept(void **)
+FIXTURE_TEST(below_level_6_nothing_is_kept)
 {
 	uint64_t id;
 
@@ -105,7 +103,7 @@ static void below_level_6_nothing_is_kept(void **)
 	assert_string_equal(buffer_text(&forgotten), "");
 }
 
-static void an_opening_forgets_its_nodes_sessions_below_a_bound(void **)
+FIXTURE_TEST(an_opening_forgets_its_nodes_sessions_below_a_bound)
 {
 	assert_int_equal(open_next(OTHER_NODE, 0), 2);
 	assert_int_equal(open_next(OTHER_NODE, 2), 3);
@@ -128,7 +126,7 @@ static void an_opening_forgets_its_nodes_sessions_below_a_bound(void **)
 	assert_true(is_kept(2));
 }
 
-static void a_copy_of_an_opening_forgets_nothing(void **)
+FIXTURE_TEST(a_copy_of_an_opening_forgets_nothing)
 {
 	open_at(NODE, 1, 0, SECOND_NS);
 	open_at(NODE, 2, 2, SECOND_NS);
@@ -140,7 +138,7 @@ static void a_copy_of_an_opening_forgets_nothing(void **)
 }
 
 /* The node may learn of session 2 late, and use it. */
-static void a_late_copy_of_an_opening_keeps_the_session_it_made(void **)
+FIXTURE_TEST(a_late_copy_of_an_opening_keeps_the_session_it_made)
 {
 	open_at(NODE, 2, 0, SECOND_NS);
 	apply(&r, command_end(2));
@@ -152,7 +150,7 @@ static void a_late_copy_of_an_opening_keeps_the_session_it_made(void **)
 	assert_string_equal(buffer_text(&forgotten), "4 ");
 }
 
-static void any_opening_forgets_what_ended_over_a_day_ago(void **)
+FIXTURE_TEST(any_opening_forgets_what_ended_over_a_day_ago)
 {
 	uint64_t id = open_next(NODE, 0);
 
@@ -165,7 +163,7 @@ static void any_opening_forgets_what_ended_over_a_day_ago(void **)
 	assert_string_equal(buffer_text(&forgotten), "2 ");
 }
 
-static void a_kept_session_belongs_to_its_node(void **)
+FIXTURE_TEST(a_kept_session_belongs_to_its_node)
 {
 	uint64_t kept = open_next(NODE, 0);
 	uint64_t own = open_next(NODE, kept);
@@ -179,7 +177,7 @@ static void a_kept_session_belongs_to_its_node(void **)
 			 STATUS_NOT_FOUND);
 }
 
-static void the_record_has_these_bytes(void **)
+FIXTURE_TEST(the_record_has_these_bytes)
 {
 	static const char record[] = "\x09\x4d\0\0\0\0\0\0\0"
 				     "\x11\1\0\0\0\0\0\0\0"
@@ -197,21 +195,4 @@ static void the_record_has_these_bytes(void **)
 	assert_int_equal(value.size, sizeof record - 1);
 	assert_memory_equal(value.data, record, value.size);
 	buffer_deinit(&value);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(an_ended_session_keeps_its_results_but_is_not_live),
-		TEST(below_level_6_nothing_is_kept),
-		TEST(an_opening_forgets_its_nodes_sessions_below_a_bound),
-		TEST(a_copy_of_an_opening_forgets_nothing),
-		TEST(a_late_copy_of_an_opening_keeps_the_session_it_made),
-		TEST(any_opening_forgets_what_ended_over_a_day_ago),
-		TEST(a_kept_session_belongs_to_its_node),
-		TEST(the_record_has_these_bytes),
-	};
-
-	return cmocka_run_group_tests_name("kv/apply/kept_session", tests,
-					   nullptr, nullptr);
 }

@@ -2,9 +2,7 @@
 /* Promise: a backup is read back unchanged, or refused with a line that says
  * where it is damaged. An incomplete backup never appears under its name. */
 #include <errno.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,8 +13,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/frame.h"
 #include "base/mem.h"
@@ -24,6 +20,7 @@
 #include "kv/backup/archive.h"
 #include "proto/codec.h"
 #include "proto/kv.pb.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/later_frame.h"
 
 static char home[64];
@@ -101,7 +98,9 @@ static bool there(const char *name)
 	return access(at(name), F_OK) == 0;
 }
 
-static void a_backup_comes_back_as_it_was(void **)
+#define ARCHIVE_TEST(name) TEST_WITH(name, setup, teardown)
+
+ARCHIVE_TEST(a_backup_comes_back_as_it_was)
 {
 	struct archive a;
 	struct buffer problem = {};
@@ -174,7 +173,7 @@ static void assert_any_damage_is_refused(void)
 	buffer_deinit(&problem);
 }
 
-static void any_damage_is_refused_and_leaves_nothing(void **)
+ARCHIVE_TEST(any_damage_is_refused_and_leaves_nothing)
 {
 	GIVEN_BACKUP();
 	assert_any_damage_is_refused();
@@ -193,7 +192,7 @@ static bool begins_with(const char *name, const char *text)
 
 /* archive.h, AR5: release 0.1.0 accepts only files that begin with
  * "raftfsbk". */
-static void the_first_line_names_the_release_that_is_required(void **)
+ARCHIVE_TEST(the_first_line_names_the_release_that_is_required)
 {
 	struct buffer problem = {};
 	struct archive a;
@@ -234,7 +233,7 @@ static void read_file(const char *name, struct buffer *out)
 
 /* An interrupted copy over an older backup leaves such a file. Each of its
  * parts is valid by itself. */
-static void a_mix_of_two_backups_is_refused(void **)
+ARCHIVE_TEST(a_mix_of_two_backups_is_refused)
 {
 	struct buffer first = {};
 	struct buffer second = {};
@@ -265,7 +264,7 @@ static void a_mix_of_two_backups_is_refused(void **)
 	buffer_deinit(&problem);
 }
 
-static void a_foreign_file_is_reported_as_not_a_backup(void **)
+ARCHIVE_TEST(a_foreign_file_is_reported_as_not_a_backup)
 {
 	struct buffer problem = {};
 
@@ -278,7 +277,7 @@ static void a_foreign_file_is_reported_as_not_a_backup(void **)
 	buffer_deinit(&problem);
 }
 
-static void a_failed_backup_keeps_the_earlier_one(void **)
+ARCHIVE_TEST(a_failed_backup_keeps_the_earlier_one)
 {
 	struct archive a = {.index = 1, .name = "n1"};
 	struct buffer problem = {};
@@ -319,7 +318,7 @@ int __wrap_fsync(int fd)
 	return fdatasync(fd);
 }
 
-static void a_backup_can_be_cancelled_during_its_sync(void **)
+ARCHIVE_TEST(a_backup_can_be_cancelled_during_its_sync)
 {
 	struct archive a = {.index = 42, .name = "n1"};
 	struct buffer problem = {};
@@ -370,7 +369,7 @@ static void GIVEN_ONE_OF_EACH_KIND(void)
 }
 
 /* archive.h, AR4 holds for the final name and for the temporary one. */
-static void only_a_regular_file_is_replaced(void **)
+ARCHIVE_TEST(only_a_regular_file_is_replaced)
 {
 	static const struct {
 		const char *name, *says;
@@ -422,7 +421,7 @@ static void add_part(FILE *f, uint64_t number, uint8_t kind,
 }
 
 /* No release writes such a backup, but its checksums are valid. */
-static void a_file_that_is_in_it_twice_is_named(void **)
+ARCHIVE_TEST(a_file_that_is_in_it_twice_is_named)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_BackupFile twice = {.name = "CURRENT"};
@@ -445,7 +444,7 @@ static void a_file_that_is_in_it_twice_is_named(void **)
 }
 
 /* No part is empty, so the end record has a field that it does not know. */
-static void a_backup_without_files_is_refused(void **)
+ARCHIVE_TEST(a_backup_without_files_is_refused)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_Backup end = {.name = "n1"};
@@ -465,7 +464,7 @@ static void a_backup_without_files_is_refused(void **)
 }
 
 /* One backup has a part of kind 9. The other has parts of version 2. */
-static void a_newer_backup_is_reported_as_newer(void **)
+ARCHIVE_TEST(a_newer_backup_is_reported_as_newer)
 {
 	kv_Backup begin = {.index = 9, .term = 2, .name = "n1"};
 	kv_BackupEnd later = {.files = 2};
@@ -495,7 +494,7 @@ static void a_newer_backup_is_reported_as_newer(void **)
 	buffer_deinit(&problem);
 }
 
-static void unpacking_refuses_an_existing_directory(void **)
+ARCHIVE_TEST(unpacking_refuses_an_existing_directory)
 {
 	struct buffer problem = {};
 
@@ -541,7 +540,7 @@ static void GIVEN_PARTS(const char *parts)
 	assert_int_equal(fclose(f), 0);
 }
 
-static void wrong_parts_with_valid_checksums_are_refused(void **)
+ARCHIVE_TEST(wrong_parts_with_valid_checksums_are_refused)
 {
 	static const struct {
 		const char *parts, *says;
@@ -574,7 +573,7 @@ static void wrong_parts_with_valid_checksums_are_refused(void **)
 	}
 }
 
-static void a_write_that_fails_leaves_nothing(void **)
+ARCHIVE_TEST(a_write_that_fails_leaves_nothing)
 {
 	struct buffer problem = {};
 	struct rlimit was;
@@ -601,7 +600,7 @@ static void a_write_that_fails_leaves_nothing(void **)
 	buffer_deinit(&problem);
 }
 
-static void a_file_that_cannot_be_read_is_not_left_out(void **)
+ARCHIVE_TEST(a_file_that_cannot_be_read_is_not_left_out)
 {
 	struct buffer problem = {};
 
@@ -613,7 +612,7 @@ static void a_file_that_cannot_be_read_is_not_left_out(void **)
 	buffer_deinit(&problem);
 }
 
-static void the_name_is_checked_again_after_the_writing(void **)
+ARCHIVE_TEST(the_name_is_checked_again_after_the_writing)
 {
 	struct buffer problem = {};
 
@@ -622,32 +621,4 @@ static void the_name_is_checked_again_after_the_writing(void **)
 	assert_int_equal(save("b", &problem), STATUS_EXISTS);
 	assert_false(there("b.partial"));
 	buffer_deinit(&problem);
-}
-
-#define ARCHIVE_TEST(name)                                                     \
-	cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		ARCHIVE_TEST(a_backup_comes_back_as_it_was),
-		ARCHIVE_TEST(any_damage_is_refused_and_leaves_nothing),
-		ARCHIVE_TEST(the_first_line_names_the_release_that_is_required),
-		ARCHIVE_TEST(a_mix_of_two_backups_is_refused),
-		ARCHIVE_TEST(a_foreign_file_is_reported_as_not_a_backup),
-		ARCHIVE_TEST(a_failed_backup_keeps_the_earlier_one),
-		ARCHIVE_TEST(a_backup_can_be_cancelled_during_its_sync),
-		ARCHIVE_TEST(only_a_regular_file_is_replaced),
-		ARCHIVE_TEST(a_file_that_is_in_it_twice_is_named),
-		ARCHIVE_TEST(a_backup_without_files_is_refused),
-		ARCHIVE_TEST(a_newer_backup_is_reported_as_newer),
-		ARCHIVE_TEST(unpacking_refuses_an_existing_directory),
-		ARCHIVE_TEST(wrong_parts_with_valid_checksums_are_refused),
-		ARCHIVE_TEST(a_write_that_fails_leaves_nothing),
-		ARCHIVE_TEST(a_file_that_cannot_be_read_is_not_left_out),
-		ARCHIVE_TEST(the_name_is_checked_again_after_the_writing),
-	};
-
-	return cmocka_run_group_tests_name("kv/archive", tests, nullptr,
-					   nullptr);
 }

@@ -3,7 +3,6 @@
  * one. After an interrupted recovery, the node does not start. */
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,19 +11,20 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "kv/backup/backup.h"
 #include "kv/kv_internal.h"
 #include "kv/members.h"
 #include "kv/state/unfinished_file.h"
 #include "raft/log/log.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/backup/backup_fixture.h"
+
+#define BACKUP_TEST(name) TEST_WITH(name, setup, teardown)
 
 /* A single-node cluster stands in for the last survivor of three nodes. Its log
  * has more entries than are known to be committed. */
-static void a_survivor_becomes_a_new_cluster(void **state)
+BACKUP_TEST(a_survivor_becomes_a_new_cluster)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
@@ -69,7 +69,7 @@ static void on_moved(void *context, int status, const char *text,
 
 /* The address is not on loopback, or its machine is gone. A recovery does not
  * listen, so it needs neither a permission nor the address. */
-static void a_survivor_is_recovered_whatever_its_address_was(void **state)
+BACKUP_TEST(a_survivor_is_recovered_whatever_its_address_was)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, nullptr, "d1");
@@ -100,8 +100,7 @@ static void a_survivor_is_recovered_whatever_its_address_was(void **state)
 	buffer_deinit(&problem);
 }
 
-static void
-an_interrupted_recovery_must_be_repeated_before_a_start(void **state)
+BACKUP_TEST(an_interrupted_recovery_must_be_repeated_before_a_start)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
@@ -152,7 +151,7 @@ static void GIVEN_UNCOMMITTED_TAIL(struct core_cluster *w)
 
 /* An applied entry counts as committed for ever. So the tail is applied only
  * after the node has been barred from its old cluster. */
-static void the_log_tail_is_not_applied_before_recovery_begins(void **state)
+BACKUP_TEST(the_log_tail_is_not_applied_before_recovery_begins)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
@@ -177,7 +176,7 @@ static void the_log_tail_is_not_applied_before_recovery_begins(void **state)
 	buffer_deinit(&problem);
 }
 
-static void there_must_be_something_to_recover(void **state)
+BACKUP_TEST(there_must_be_something_to_recover)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "none");
@@ -222,7 +221,7 @@ int openat(int directory, const char *path, int flags, ...)
 }
 
 /* The survivor has the last copy of the data. Each round starts with a new one. */
-static void whichever_open_fails_a_recovery_can_be_repeated(void **state)
+BACKUP_TEST(whichever_open_fails_a_recovery_can_be_repeated)
 {
 	struct core_cluster *w = *state;
 	bool has_failed = true;
@@ -254,22 +253,4 @@ static void whichever_open_fails_a_recovery_can_be_repeated(void **state)
 		buffer_deinit(&problem);
 	}
 	assert_true(refusals >= 3);
-}
-
-#define BACKUP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		BACKUP_TEST(a_survivor_becomes_a_new_cluster),
-		BACKUP_TEST(a_survivor_is_recovered_whatever_its_address_was),
-		BACKUP_TEST(
-			an_interrupted_recovery_must_be_repeated_before_a_start),
-		BACKUP_TEST(the_log_tail_is_not_applied_before_recovery_begins),
-		BACKUP_TEST(there_must_be_something_to_recover),
-		BACKUP_TEST(whichever_open_fails_a_recovery_can_be_repeated),
-	};
-
-	return cmocka_run_group_tests_name("kv/recover", tests, nullptr,
-					   nullptr);
 }

@@ -5,8 +5,6 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,16 +12,17 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "kv/backup/archive.h"
 #include "kv/backup/backup.h"
 #include "kv/kv_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/backup/backup_fixture.h"
 
+#define BACKUP_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* The spelling of the path does not matter. */
-static void a_backup_does_not_overwrite_the_nodes_own_files(void **state)
+BACKUP_TEST(a_backup_does_not_overwrite_the_nodes_own_files)
 {
 	static const char *const names[] = {"d1/identity", "d1/log/new",
 					    "here/identity", "d1/../d1/new"};
@@ -45,7 +44,7 @@ static void a_backup_does_not_overwrite_the_nodes_own_files(void **state)
 	assert_state(w, "root;a;");
 }
 
-static void a_backup_becomes_a_new_cluster(void **state)
+BACKUP_TEST(a_backup_becomes_a_new_cluster)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
@@ -83,7 +82,7 @@ static int add_forgotten(void *, struct kv_batch *, const struct kv_at *at)
 	return 0;
 }
 
-static void a_restoration_forgets_live_and_kept_sessions(void **state)
+BACKUP_TEST(a_restoration_forgets_live_and_kept_sessions)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
@@ -118,7 +117,7 @@ static void a_restoration_forgets_live_and_kept_sessions(void **state)
 }
 
 /* The backup may contain formats that an earlier level does not have. */
-static void a_restored_cluster_has_the_level_of_its_backup(void **state)
+BACKUP_TEST(a_restored_cluster_has_the_level_of_its_backup)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
@@ -159,7 +158,7 @@ static void assert_begins(struct core_cluster *w, const char *name,
 
 /* Release 0.1.0 accepts files that begin with "raftfsbk"; it has only level
  * 1. */
-static void only_a_backup_of_level_1_is_for_every_release(void **state)
+BACKUP_TEST(only_a_backup_of_level_1_is_for_every_release)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
@@ -192,7 +191,7 @@ static void flip(int fd, off_t pos)
 }
 
 /* Reading all keys would not find rot in the table's filter, for example. */
-static void no_rot_in_a_table_is_saved(void **state)
+BACKUP_TEST(no_rot_in_a_table_is_saved)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
@@ -221,7 +220,7 @@ static void no_rot_in_a_table_is_saved(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_backup_goes_into_no_directory_that_is_in_use(void **state)
+BACKUP_TEST(a_backup_goes_into_no_directory_that_is_in_use)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n1", "d1");
@@ -240,7 +239,7 @@ static void a_backup_goes_into_no_directory_that_is_in_use(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_damaged_backup_makes_nothing(void **state)
+BACKUP_TEST(a_damaged_backup_makes_nothing)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
@@ -278,7 +277,7 @@ static int open_nothing(void *, const char *, struct store **,
 }
 
 /* A failure at any point leaves nothing behind, and a retry is possible. */
-static void a_restoration_that_fails_leaves_what_was_there(void **state)
+BACKUP_TEST(a_restoration_that_fails_leaves_what_was_there)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
@@ -311,7 +310,7 @@ static void a_restoration_that_fails_leaves_what_was_there(void **state)
 	buffer_deinit(&problem);
 }
 
-static void backups_are_made_one_at_a_time(void **state)
+BACKUP_TEST(backups_are_made_one_at_a_time)
 {
 	struct core_cluster *w = *state;
 
@@ -334,7 +333,7 @@ static void on_saved(void *context, int status, const char *text)
 	answer(context, status, bytes_of_text(text));
 }
 
-static void a_backup_waits_for_one_that_is_about_to_end(void **state)
+BACKUP_TEST(a_backup_waits_for_one_that_is_about_to_end)
 {
 	struct core_cluster *w = *state;
 	unsigned before;
@@ -354,7 +353,7 @@ static void a_backup_waits_for_one_that_is_about_to_end(void **state)
 	assert_true(there(w, "backup"));
 }
 
-static void a_header_that_belongs_to_another_state_is_refused(void **state)
+BACKUP_TEST(a_header_that_belongs_to_another_state_is_refused)
 {
 	struct core_cluster *w = *state;
 	struct kv_config config = core_cluster_config(w, "n9", "d2");
@@ -378,27 +377,4 @@ static void a_header_that_belongs_to_another_state_is_refused(void **state)
 	assert_non_null(strstr(buffer_text(&problem), "the backup says"));
 	assert_false(there(w, "d2"));
 	buffer_deinit(&problem);
-}
-
-#define BACKUP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		BACKUP_TEST(a_backup_becomes_a_new_cluster),
-		BACKUP_TEST(a_restoration_forgets_live_and_kept_sessions),
-		BACKUP_TEST(a_restored_cluster_has_the_level_of_its_backup),
-		BACKUP_TEST(only_a_backup_of_level_1_is_for_every_release),
-		BACKUP_TEST(a_backup_does_not_overwrite_the_nodes_own_files),
-		BACKUP_TEST(a_backup_goes_into_no_directory_that_is_in_use),
-		BACKUP_TEST(no_rot_in_a_table_is_saved),
-		BACKUP_TEST(a_damaged_backup_makes_nothing),
-		BACKUP_TEST(a_restoration_that_fails_leaves_what_was_there),
-		BACKUP_TEST(backups_are_made_one_at_a_time),
-		BACKUP_TEST(a_backup_waits_for_one_that_is_about_to_end),
-		BACKUP_TEST(a_header_that_belongs_to_another_state_is_refused),
-	};
-
-	return cmocka_run_group_tests_name("kv/restore", tests, nullptr,
-					   nullptr);
 }

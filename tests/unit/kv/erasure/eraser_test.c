@@ -3,14 +3,11 @@
  * allows no snapshot before that. It waits for the leader only for a limited
  * time, and it says how far it is. */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 #include "tests/unit/kv/other_node_fixture.h"
 
@@ -125,7 +122,7 @@ static void sleep_led(struct kv_fixture *fixture, uint64_t ms)
 
 /* --- Tests ---------------------------------------------------------------- */
 
-static void one_pass_serves_many_requests_and_is_not_repeated(void **state)
+KV_FIXTURE_TEST(one_pass_serves_many_requests_and_is_not_repeated)
 {
 	struct kv_fixture *fixture = *state;
 	uint64_t index = 0;
@@ -148,7 +145,7 @@ static void one_pass_serves_many_requests_and_is_not_repeated(void **state)
 	assert_int_equal(node_erased(fixture->node), 0);
 }
 
-static void a_pass_that_fails_stops_copies_and_survives_a_restart(void **state)
+KV_FIXTURE_TEST(a_pass_that_fails_stops_copies_and_survives_a_restart)
 {
 	struct kv_fixture *fixture = *state;
 	const atomic_bool is_canceled = false;
@@ -175,7 +172,7 @@ static void a_pass_that_fails_stops_copies_and_survives_a_restart(void **state)
 }
 
 /* eraser.h, EZ3 */
-static void a_request_that_is_not_freed_delays_copies_for_30_s(void **state)
+KV_FIXTURE_TEST(a_request_that_is_not_freed_delays_copies_for_30_s)
 {
 	struct kv_fixture *fixture = *state;
 	const atomic_bool is_canceled = false;
@@ -197,7 +194,7 @@ static void a_request_that_is_not_freed_delays_copies_for_30_s(void **state)
 }
 
 /* eraser.h, EZ4 */
-static void the_tables_of_a_snapshot_are_rewritten(void **state)
+KV_FIXTURE_TEST(the_tables_of_a_snapshot_are_rewritten)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -228,7 +225,7 @@ static void count_call(void *count)
 }
 
 /* The fake node hands the question, and then the answer, back to its sender. */
-static void a_poll_gets_answers_and_gives_up_on_the_silent(void **state)
+KV_FIXTURE_TEST(a_poll_gets_answers_and_gives_up_on_the_silent)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_erasure e = {.index = 1000};
@@ -257,7 +254,7 @@ static void a_poll_gets_answers_and_gives_up_on_the_silent(void **state)
 					   clock_ms() + KV_ERASURE_SILENT_MS));
 }
 
-static void a_backup_that_waits_for_an_erasure_can_be_canceled(void **state)
+KV_FIXTURE_TEST(a_backup_that_waits_for_an_erasure_can_be_canceled)
 {
 	struct kv_fixture *fixture = *state;
 	const atomic_bool is_canceled = true;
@@ -270,7 +267,7 @@ static void a_backup_that_waits_for_an_erasure_can_be_canceled(void **state)
 	buffer_deinit(&text);
 }
 
-static void an_interrupt_ends_only_its_own_poll(void **state)
+KV_FIXTURE_TEST(an_interrupt_ends_only_its_own_poll)
 {
 	struct kv_fixture *fixture = *state;
 	struct kv_erasure polls[2] = {{.index = 1000}, {.index = 1000}};
@@ -284,24 +281,4 @@ static void an_interrupt_ends_only_its_own_poll(void **state)
 	assert_true(calls[0] == 1 && calls[1] == 0);
 	fakenode_sleep(fixture->node, KV_ERASURE_POLL_MS);
 	assert_true(calls[0] == 1 && calls[1] == 1);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(
-			one_pass_serves_many_requests_and_is_not_repeated),
-		KV_FIXTURE_TEST(
-			a_pass_that_fails_stops_copies_and_survives_a_restart),
-		KV_FIXTURE_TEST(
-			a_request_that_is_not_freed_delays_copies_for_30_s),
-		KV_FIXTURE_TEST(the_tables_of_a_snapshot_are_rewritten),
-		KV_FIXTURE_TEST(a_poll_gets_answers_and_gives_up_on_the_silent),
-		KV_FIXTURE_TEST(
-			a_backup_that_waits_for_an_erasure_can_be_canceled),
-		KV_FIXTURE_TEST(an_interrupt_ends_only_its_own_poll),
-	};
-
-	return cmocka_run_group_tests_name("kv/erasure/eraser", tests, nullptr,
-					   nullptr);
 }

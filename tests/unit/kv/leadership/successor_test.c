@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a marked leader hands over to an unmarked voter that can lead, and
  * to no other. A leader that must hand over prefers unmarked voters. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/command.h"
 #include "tests/lib/fakes/test_machine.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 /* Entry 1 opens this node's session and entry 2 creates the root. */
@@ -84,7 +81,7 @@ static unsigned attempts_in(struct kv_fixture *fixture, unsigned ms,
 
 /* --- A marked leader ------------------------------------------------------ */
 
-static void a_marked_leader_hands_over_at_once(void **state)
+KV_FIXTURE_TEST(a_marked_leader_hands_over_at_once)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -97,7 +94,7 @@ static void a_marked_leader_hands_over_at_once(void **state)
 	assert_int_equal(fakenode_handed_over(fixture->node), FAKENODE_OTHER);
 }
 
-static void there_is_no_hand_over_without_need_or_hope(void **state)
+KV_FIXTURE_TEST(there_is_no_hand_over_without_need_or_hope)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -118,7 +115,7 @@ static void there_is_no_hand_over_without_need_or_hope(void **state)
 }
 
 /* They are at 0, 1, 3, 7 and 15 s. */
-static void failed_attempts_become_rarer_across_terms(void **state)
+KV_FIXTURE_TEST(failed_attempts_become_rarer_across_terms)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -131,7 +128,7 @@ static void failed_attempts_become_rarer_across_terms(void **state)
 	assert_int_equal(attempts_in(fixture, 2000, other_can), 1);
 }
 
-static void the_pause_ends_with_its_cause(void **state)
+KV_FIXTURE_TEST(the_pause_ends_with_its_cause)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -163,7 +160,7 @@ static bool says_it_can_lead(struct kv_fixture *fixture)
 	return alive.can_lead;
 }
 
-static void a_voter_that_would_resign_does_not_offer_itself(void **state)
+KV_FIXTURE_TEST(a_voter_that_would_resign_does_not_offer_itself)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -183,7 +180,7 @@ static void a_voter_that_would_resign_does_not_offer_itself(void **state)
 	assert_false(says_it_can_lead(fixture));
 }
 
-static void a_voter_without_a_majority_does_not_offer_itself(void **state)
+KV_FIXTURE_TEST(a_voter_without_a_majority_does_not_offer_itself)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -201,7 +198,7 @@ static void a_voter_without_a_majority_does_not_offer_itself(void **state)
 }
 
 /* It would ignore the leader's request to stand (raft/extensions/voter_wait.h). */
-static void a_voter_that_waits_for_others_does_not_offer_itself(void **state)
+KV_FIXTURE_TEST(a_voter_that_waits_for_others_does_not_offer_itself)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -215,7 +212,7 @@ static void a_voter_that_waits_for_others_does_not_offer_itself(void **state)
 
 /* --- Other reasons to hand over ------------------------------------------- */
 
-static void a_full_leader_tries_an_unmarked_voter_first(void **state)
+KV_FIXTURE_TEST(a_full_leader_tries_an_unmarked_voter_first)
 {
 	struct kv_fixture *fixture = *state;
 	const raft_id targets[] = {FAKENODE_OTHER, FAKENODE_OTHER,
@@ -234,7 +231,7 @@ static void a_full_leader_tries_an_unmarked_voter_first(void **state)
 	}
 }
 
-static void a_wrong_leader_tries_an_unmarked_voter_first(void **state)
+KV_FIXTURE_TEST(a_wrong_leader_tries_an_unmarked_voter_first)
 {
 	struct kv_fixture *fixture = *state;
 	raft_id targets[4];
@@ -251,25 +248,4 @@ static void a_wrong_leader_tries_an_unmarked_voter_first(void **state)
 	assert_int_equal(targets[1], FAKENODE_OTHER);
 	assert_true(targets[2] == FAKENODE_THIRD ||
 		    targets[3] == FAKENODE_THIRD);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(a_marked_leader_hands_over_at_once),
-		KV_FIXTURE_TEST(there_is_no_hand_over_without_need_or_hope),
-		KV_FIXTURE_TEST(failed_attempts_become_rarer_across_terms),
-		KV_FIXTURE_TEST(the_pause_ends_with_its_cause),
-		KV_FIXTURE_TEST(
-			a_voter_that_would_resign_does_not_offer_itself),
-		KV_FIXTURE_TEST(
-			a_voter_without_a_majority_does_not_offer_itself),
-		KV_FIXTURE_TEST(
-			a_voter_that_waits_for_others_does_not_offer_itself),
-		KV_FIXTURE_TEST(a_full_leader_tries_an_unmarked_voter_first),
-		KV_FIXTURE_TEST(a_wrong_leader_tries_an_unmarked_voter_first),
-	};
-
-	return cmocka_run_group_tests_name("kv/leadership/successor", tests,
-					   nullptr, nullptr);
 }

@@ -2,12 +2,9 @@
 /* Promise: a node that is told to end while it starts does not first apply its
  * whole log. It shows nothing old meanwhile, and its next start does the rest.
  * A state with a wrong configuration counts as damaged. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 static bool is_ending_after_one_batch(void *)
@@ -17,7 +14,7 @@ static bool is_ending_after_one_batch(void *)
 	return ++asked_count > 1;
 }
 
-static void the_end_cuts_the_replay_short(void **state)
+KV_FIXTURE_TEST(the_end_cuts_the_replay_short)
 {
 	struct kv_fixture *fixture = *state;
 	raft_index durable;
@@ -91,12 +88,12 @@ static void assert_only_right_opens(struct kv_fixture *fixture,
 	assert_int_equal(open_with(fixture, index, "right"), 0);
 }
 
-static void a_wrong_configuration_is_damage(void **state)
+KV_FIXTURE_TEST(a_wrong_configuration_is_damage)
 {
 	assert_only_right_opens(*state, GIVEN_CONFIGURATION(*state));
 }
 
-static void so_it_is_when_the_log_no_longer_has_the_entry(void **state)
+KV_FIXTURE_TEST(so_it_is_when_the_log_no_longer_has_the_entry)
 {
 	struct kv_fixture *fixture = *state;
 	raft_index index = GIVEN_CONFIGURATION(fixture);
@@ -108,16 +105,4 @@ static void so_it_is_when_the_log_no_longer_has_the_entry(void **state)
 		entry_unref(log->entries[--log->count]);
 	}
 	assert_only_right_opens(fixture, index);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(the_end_cuts_the_replay_short),
-		KV_FIXTURE_TEST(a_wrong_configuration_is_damage),
-		KV_FIXTURE_TEST(so_it_is_when_the_log_no_longer_has_the_entry),
-	};
-
-	return cmocka_run_group_tests_name("kv/state/open_state", tests,
-					   nullptr, nullptr);
 }

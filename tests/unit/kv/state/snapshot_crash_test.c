@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: after a crash at any point of loading a snapshot, the node starts
  * with the old state and its log, or with the new state and an empty log. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/other_node_fixture.h"
 
-static void row_53_a_missed_log_reset_is_done_at_the_start(void **state)
+KV_FIXTURE_TEST(row_53_a_missed_log_reset_is_done_at_the_start)
 {
 	struct kv_fixture *fixture = *state;
 	struct buffer problem = {};
@@ -48,7 +45,7 @@ static void row_53_a_missed_log_reset_is_done_at_the_start(void **state)
 	other_deinit(&o);
 }
 
-static void a_state_whose_log_is_of_another_history_is_refused(void **state)
+KV_FIXTURE_TEST(a_state_whose_log_is_of_another_history_is_refused)
 {
 	struct kv_fixture *fixture = *state;
 	struct buffer problem = {};
@@ -64,7 +61,7 @@ static void a_state_whose_log_is_of_another_history_is_refused(void **state)
 }
 
 /* The power failed after the rename and before the state file was written. */
-static void row_53_a_state_that_no_marker_names_is_removed(void **state)
+KV_FIXTURE_TEST(row_53_a_state_that_no_marker_names_is_removed)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -91,7 +88,7 @@ static void row_53_a_state_that_no_marker_names_is_removed(void **state)
 }
 
 /* The load comes too late for the apply thread. */
-static void a_load_while_closing_counts_at_the_next_start(void **state)
+KV_FIXTURE_TEST(a_load_while_closing_counts_at_the_next_start)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -110,18 +107,4 @@ static void a_load_while_closing_counts_at_the_next_start(void **state)
 	GIVEN_OPEN(fixture);
 	assert_log(fixture, "x;");
 	other_deinit(&o);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(row_53_a_missed_log_reset_is_done_at_the_start),
-		KV_FIXTURE_TEST(
-			a_state_whose_log_is_of_another_history_is_refused),
-		KV_FIXTURE_TEST(row_53_a_state_that_no_marker_names_is_removed),
-		KV_FIXTURE_TEST(a_load_while_closing_counts_at_the_next_start),
-	};
-
-	return cmocka_run_group_tests_name("kv/state/snapshot, crashes", tests,
-					   nullptr, nullptr);
 }

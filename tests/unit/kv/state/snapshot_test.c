@@ -6,20 +6,17 @@
 #include <pthread.h>
 #include <sched.h>
 #include <semaphore.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/directory.h"
 #include "kv/apply/command.h"
 #include "kv/state/snapshot.h"
 #include "kv/store/swappable_store.h"
 #include "tests/lib/fakes/test_machine.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/other_node_fixture.h"
 
 /* Create a follower, and a second node's state at the same log index. */
@@ -31,7 +28,8 @@ static void GIVEN_PAIR(struct kv_fixture *fixture, struct other *o)
 
 /* --- Creating a snapshot -------------------------------------------------- */
 
-static void a_snapshot_says_where_it_ends_and_who_is_a_member(void **state)
+KV_FIXTURE_TEST_ON_BOTH_STORES(
+	a_snapshot_says_where_it_ends_and_who_is_a_member)
 {
 	struct kv_fixture *fixture = *state;
 	struct snap_info info = {.pos = {}};
@@ -67,7 +65,10 @@ static bool count_bytes(void *sum, size_t bytes)
 	return true;
 }
 
-static void rot_in_a_received_table_is_found(void **state)
+#define TEST_OF_TABLES(name)                                                   \
+	TEST_WITH(name, kv_fixture_setup_rocks, kv_fixture_teardown)
+
+TEST_OF_TABLES(rot_in_a_received_table_is_found)
 {
 	struct kv_fixture *fixture = *state;
 	struct snap_info info = {.pos = {}};
@@ -98,7 +99,7 @@ static void rot_in_a_received_table_is_found(void **state)
 }
 
 /* The newest table has only one key, which nothing asks for. */
-static void a_state_with_unnoticed_rot_gives_no_snapshot(void **state)
+TEST_OF_TABLES(a_state_with_unnoticed_rot_gives_no_snapshot)
 {
 	struct kv_fixture *fixture = *state;
 	static const char value[8192];
@@ -132,7 +133,7 @@ static void a_state_with_unnoticed_rot_gives_no_snapshot(void **state)
 
 /* --- The state ------------------------------------------------------------ */
 
-static void an_installed_snapshot_replaces_the_whole_state(void **state)
+KV_FIXTURE_TEST_ON_BOTH_STORES(an_installed_snapshot_replaces_the_whole_state)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -179,7 +180,7 @@ static void an_installed_snapshot_replaces_the_whole_state(void **state)
 	other_deinit(&o);
 }
 
-static void watchers_are_told_that_anything_may_have_changed(void **state)
+KV_FIXTURE_TEST(watchers_are_told_that_anything_may_have_changed)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -198,7 +199,7 @@ static void watchers_are_told_that_anything_may_have_changed(void **state)
 	other_deinit(&o);
 }
 
-static void a_read_that_waits_for_it_is_answered(void **state)
+KV_FIXTURE_TEST(a_read_that_waits_for_it_is_answered)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -222,7 +223,7 @@ static void a_read_that_waits_for_it_is_answered(void **state)
 	other_deinit(&o);
 }
 
-static void an_initial_state_from_a_snapshot_counts(void **state)
+KV_FIXTURE_TEST(an_initial_state_from_a_snapshot_counts)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -292,7 +293,7 @@ static void await_install(struct kv *kv)
 
 /* The applier is in the middle of an entry, and more are queued. It
  * finishes that entry, but does not apply the others to the new state. */
-static void entries_before_its_end_are_dropped(void **state)
+KV_FIXTURE_TEST(entries_before_its_end_are_dropped)
 {
 	struct kv_fixture *fixture = *state;
 	struct stop stop;
@@ -331,7 +332,7 @@ static void entries_before_its_end_are_dropped(void **state)
 	sem_destroy(&stop.go_on);
 }
 
-static void an_install_waits_for_disk_space(void **state)
+KV_FIXTURE_TEST(an_install_waits_for_disk_space)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -362,7 +363,7 @@ static void *load_in_vain(void *context)
 }
 
 /* The old state then remains, also at the next start. */
-static void an_install_stops_waiting_for_space_at_shutdown(void **state)
+KV_FIXTURE_TEST(an_install_stops_waiting_for_space_at_shutdown)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -390,7 +391,7 @@ static void an_install_stops_waiting_for_space_at_shutdown(void **state)
 
 /* The snapshot includes the entry of a. That of b follows it; that of c is
  * lost. */
-static void proposals_in_flight_are_resolved_exactly_once(void **state)
+KV_FIXTURE_TEST(proposals_in_flight_are_resolved_exactly_once)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -422,7 +423,7 @@ static void proposals_in_flight_are_resolved_exactly_once(void **state)
 }
 
 /* The same entries are committed again after the snapshot. */
-static void a_duplicate_after_the_snapshot_changes_nothing(void **state)
+KV_FIXTURE_TEST(a_duplicate_after_the_snapshot_changes_nothing)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -447,7 +448,7 @@ static void a_duplicate_after_the_snapshot_changes_nothing(void **state)
 
 /* The snapshot includes the end of the session, so its results are gone. The
  * node cannot tell that a was applied and b was not. c was never sent. */
-static void proposals_of_an_ended_session_have_an_unknown_outcome(void **state)
+KV_FIXTURE_TEST(proposals_of_an_ended_session_have_an_unknown_outcome)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -475,7 +476,7 @@ static void proposals_of_an_ended_session_have_an_unknown_outcome(void **state)
 	other_deinit(&o);
 }
 
-static void a_session_opened_within_it_is_used(void **state)
+KV_FIXTURE_TEST(a_session_opened_within_it_is_used)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -497,7 +498,7 @@ static void a_session_opened_within_it_is_used(void **state)
 
 /* --- Refused -------------------------------------------------------------- */
 
-static void a_snapshot_with_the_wrong_last_position_is_refused(void **state)
+KV_FIXTURE_TEST(a_snapshot_with_the_wrong_last_position_is_refused)
 {
 	struct kv_fixture *fixture = *state;
 	struct raft_pos pos;
@@ -524,8 +525,7 @@ static void a_snapshot_with_the_wrong_last_position_is_refused(void **state)
 }
 
 /* A directory has the name under which the state file is written. */
-static void
-a_snapshot_that_cannot_be_recorded_leaves_the_old_state(void **state)
+KV_FIXTURE_TEST(a_snapshot_that_cannot_be_recorded_leaves_the_old_state)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -584,7 +584,7 @@ static void *read_on(void *context)
 	return nullptr;
 }
 
-static void readers_live_through_many_installs(void **state)
+KV_FIXTURE_TEST_ON_BOTH_STORES(readers_live_through_many_installs)
 {
 	struct kv_fixture *fixture = *state;
 	struct readers r = {.stop = false};
@@ -612,44 +612,4 @@ static void readers_live_through_many_installs(void **state)
 	}
 	assert_int_equal(swappable_sweep(fixture->kv->store), 0);
 	other_deinit(&o);
-}
-
-#define TEST_OF_TABLES(name)                                                   \
-	cmocka_unit_test_setup_teardown(name, kv_fixture_setup_rocks,          \
-					kv_fixture_teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(
-			a_snapshot_says_where_it_ends_and_who_is_a_member),
-		KV_FIXTURE_TEST_ON_ROCKSDB(
-			a_snapshot_says_where_it_ends_and_who_is_a_member),
-		KV_FIXTURE_TEST(an_installed_snapshot_replaces_the_whole_state),
-		KV_FIXTURE_TEST_ON_ROCKSDB(
-			an_installed_snapshot_replaces_the_whole_state),
-		KV_FIXTURE_TEST(
-			watchers_are_told_that_anything_may_have_changed),
-		KV_FIXTURE_TEST(a_read_that_waits_for_it_is_answered),
-		KV_FIXTURE_TEST(an_initial_state_from_a_snapshot_counts),
-		TEST_OF_TABLES(rot_in_a_received_table_is_found),
-		TEST_OF_TABLES(a_state_with_unnoticed_rot_gives_no_snapshot),
-		KV_FIXTURE_TEST(entries_before_its_end_are_dropped),
-		KV_FIXTURE_TEST(an_install_waits_for_disk_space),
-		KV_FIXTURE_TEST(an_install_stops_waiting_for_space_at_shutdown),
-		KV_FIXTURE_TEST(proposals_in_flight_are_resolved_exactly_once),
-		KV_FIXTURE_TEST(a_duplicate_after_the_snapshot_changes_nothing),
-		KV_FIXTURE_TEST(
-			proposals_of_an_ended_session_have_an_unknown_outcome),
-		KV_FIXTURE_TEST(a_session_opened_within_it_is_used),
-		KV_FIXTURE_TEST(
-			a_snapshot_with_the_wrong_last_position_is_refused),
-		KV_FIXTURE_TEST(readers_live_through_many_installs),
-		KV_FIXTURE_TEST_ON_ROCKSDB(readers_live_through_many_installs),
-		KV_FIXTURE_TEST(
-			a_snapshot_that_cannot_be_recorded_leaves_the_old_state),
-	};
-
-	return cmocka_run_group_tests_name("kv/state/snapshot", tests, nullptr,
-					   nullptr);
 }

@@ -2,18 +2,15 @@
 /* Promise: the file `state` is read back as it was saved. A damaged file is
  * distinguished from one that a newer raftfs wrote. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/frame.h"
 #include "kv/state/state_file.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/later_frame.h"
 
 static const struct state_file saved = {
@@ -82,7 +79,9 @@ static void assert_load(const struct data *d, int expected, const char *says)
 	buffer_deinit(&problem);
 }
 
-static void the_state_file_round_trips(void **state)
+#define MARKER_TEST(name) TEST_WITH(name, setup, teardown)
+
+MARKER_TEST(the_state_file_round_trips)
 {
 	const struct data *d = *state;
 	struct state_file m;
@@ -100,7 +99,7 @@ static void the_state_file_round_trips(void **state)
 	assert_int_equal(m.installed, saved.installed);
 }
 
-static void any_damage_is_reported_as_corruption(void **state)
+MARKER_TEST(any_damage_is_reported_as_corruption)
 {
 	static const uint8_t fills[] = {0, 2, 'x', 0xff};
 	const struct data *d = *state;
@@ -125,7 +124,7 @@ static void any_damage_is_reported_as_corruption(void **state)
 }
 
 /* If this counted as damage, the node would begin a repair or fail to start. */
-static void a_newer_file_is_reported_as_newer(void **state)
+MARKER_TEST(a_newer_file_is_reported_as_newer)
 {
 	const struct data *d = *state;
 	struct buffer file = {};
@@ -144,18 +143,4 @@ static void a_newer_file_is_reported_as_newer(void **state)
 		d, STATUS_VERSION,
 		": install the newer release on this node and start it again");
 	buffer_deinit(&file);
-}
-
-#define MARKER_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		MARKER_TEST(the_state_file_round_trips),
-		MARKER_TEST(any_damage_is_reported_as_corruption),
-		MARKER_TEST(a_newer_file_is_reported_as_newer),
-	};
-
-	return cmocka_run_group_tests_name("kv/state/state_file", tests,
-					   nullptr, nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: every node is told about a wrong wall clock. The majority decides
  * whose clock is wrong. Network delay is not mistaken for skew. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/status/clock_skew.h"
+#include "tests/lib/unit.h"
 
 enum { DAY_MS = 86400000, LEADER = 1, NOW = 1000000 };
 
@@ -47,7 +44,9 @@ static void WHEN_JUDGED(void)
 	WHEN_JUDGED_AFTER(0);
 }
 
-static void network_delay_is_not_clock_skew(void **)
+#define CLOCKS_TEST(name) TEST_WITH(name, setup, teardown)
+
+CLOCKS_TEST(network_delay_is_not_clock_skew)
 {
 	assert_int_equal(clocks_compare(0, 0, 5000, 5000), 0);
 	assert_int_equal(clocks_compare(0, 100, DAY_MS + 100, 50), DAY_MS - 50);
@@ -58,7 +57,7 @@ static void network_delay_is_not_clock_skew(void **)
 	assert_int_equal(clocks_compare(0, 10000, 20000, 21000), -1000);
 }
 
-static void clocks_that_agree_are_not_off(void **)
+CLOCKS_TEST(clocks_that_agree_are_not_off)
 {
 	GIVEN_CLOCK(2, 900);
 	GIVEN_CLOCK(3, -900);
@@ -67,7 +66,7 @@ static void clocks_that_agree_are_not_off(void **)
 	assert_int_equal(off.verdict, CLOCKS_DECIDED);
 }
 
-static void a_follower_against_the_majority_is_off(void **)
+CLOCKS_TEST(a_follower_against_the_majority_is_off)
 {
 	GIVEN_CLOCK(2, -DAY_MS);
 	GIVEN_CLOCK(3, 10);
@@ -78,7 +77,7 @@ static void a_follower_against_the_majority_is_off(void **)
 	assert_int_equal(off.verdict, CLOCKS_DECIDED);
 }
 
-static void a_leader_against_the_majority_is_off_itself(void **)
+CLOCKS_TEST(a_leader_against_the_majority_is_off_itself)
 {
 	GIVEN_CLOCK(2, -DAY_MS);
 	GIVEN_CLOCK(3, -DAY_MS);
@@ -89,7 +88,7 @@ static void a_leader_against_the_majority_is_off_itself(void **)
 	assert_int_equal(off.verdict, CLOCKS_DECIDED);
 }
 
-static void two_nodes_cannot_tell_whose_clock_is_wrong(void **)
+CLOCKS_TEST(two_nodes_cannot_tell_whose_clock_is_wrong)
 {
 	GIVEN_CLOCK(2, DAY_MS);
 	WHEN_JUDGED();
@@ -103,7 +102,7 @@ static void two_nodes_cannot_tell_whose_clock_is_wrong(void **)
 
 /* The node's release does not compare clocks, or it has not heard from this
  * leader yet. */
-static void a_member_that_reports_no_skew_does_not_count(void **)
+CLOCKS_TEST(a_member_that_reports_no_skew_does_not_count)
 {
 	struct alive silent = {.session = 9, .ahead_ms = DAY_MS};
 
@@ -116,7 +115,7 @@ static void a_member_that_reports_no_skew_does_not_count(void **)
 	assert_int_equal(off.count, 0);
 }
 
-static void a_verdict_is_logged_when_it_is_new_and_once_in_a_while(void **)
+CLOCKS_TEST(a_verdict_is_logged_when_it_is_new_and_once_in_a_while)
 {
 	struct clocks c = {.verdict_ms = 0};
 	const struct clocks_off none = {.verdict = CLOCKS_DECIDED};
@@ -135,23 +134,4 @@ static void a_verdict_is_logged_when_it_is_new_and_once_in_a_while(void **)
 	assert_false(clocks_take(&c, &one, NOW + CLOCKS_LOG_MS + 1));
 	assert_true(clocks_take(&c, &none, NOW + CLOCKS_LOG_MS + 2));
 	assert_false(clocks_take(&c, &none, NOW + 3 * CLOCKS_LOG_MS));
-}
-
-#define CLOCKS_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		CLOCKS_TEST(network_delay_is_not_clock_skew),
-		CLOCKS_TEST(clocks_that_agree_are_not_off),
-		CLOCKS_TEST(a_follower_against_the_majority_is_off),
-		CLOCKS_TEST(a_leader_against_the_majority_is_off_itself),
-		CLOCKS_TEST(two_nodes_cannot_tell_whose_clock_is_wrong),
-		CLOCKS_TEST(a_member_that_reports_no_skew_does_not_count),
-		CLOCKS_TEST(
-			a_verdict_is_logged_when_it_is_new_and_once_in_a_while),
-	};
-
-	return cmocka_run_group_tests_name("kv/status/clock_skew", tests,
-					   nullptr, nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a member traces when another one asks, and stops by itself if that
  * one never asks for the summary. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "kv/status/trace_message.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 static void tell(struct kv_fixture *fixture, const struct trace_message *m)
@@ -32,7 +29,7 @@ static struct trace_message ask(struct kv_fixture *fixture,
 	return m;
 }
 
-static void a_member_reports_the_changes_since_the_start(void **state)
+KV_FIXTURE_TEST(a_member_reports_the_changes_since_the_start)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -46,7 +43,7 @@ static void a_member_reports_the_changes_since_the_start(void **state)
 	assert_false(trace_is_on);
 }
 
-static void a_forgotten_trace_stops_by_itself(void **state)
+KV_FIXTURE_TEST(a_forgotten_trace_stops_by_itself)
 {
 	struct kv_fixture *fixture = *state;
 
@@ -62,7 +59,7 @@ static void a_forgotten_trace_stops_by_itself(void **state)
 			 TRACE_MESSAGE_LOST);
 }
 
-static void a_trace_that_is_too_long_does_not_start(void **state)
+KV_FIXTURE_TEST(a_trace_that_is_too_long_does_not_start)
 {
 	struct trace_message m = {.kind = TRACE_MESSAGE_START, .seconds = 601};
 
@@ -70,16 +67,4 @@ static void a_trace_that_is_too_long_does_not_start(void **state)
 	tell(*state, &m);
 
 	assert_false(trace_is_on);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		KV_FIXTURE_TEST(a_member_reports_the_changes_since_the_start),
-		KV_FIXTURE_TEST(a_forgotten_trace_stops_by_itself),
-		KV_FIXTURE_TEST(a_trace_that_is_too_long_does_not_start),
-	};
-
-	return cmocka_run_group_tests_name("kv/status/cluster_trace", tests,
-					   nullptr, nullptr);
 }

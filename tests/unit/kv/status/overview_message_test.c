@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an answer carries the own events of a node, with their ages. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/status/overview_message.h"
+#include "tests/lib/unit.h"
 
-static void only_own_events_of_known_kinds_arrive(void **)
+TEST(only_own_events_of_known_kinds_arrive)
 {
 	struct overview_message m = {
 		.event_count = 3,
@@ -26,13 +23,4 @@ static void only_own_events_of_known_kinds_arrive(void **)
 	assert_int_equal(m.events[0].time_ms, -700);
 	assert_false(m.events[0].is_own);
 	buffer_deinit(&encoded);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(only_own_events_of_known_kinds_arrive),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,13 +2,10 @@
 /* Promise: the number of tolerated failures counts only voters on which writes
  * could depend at once, in each half of a joint configuration. A follower that
  * has the leader's list gets the leader's number. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/status/ready_voters.h"
+#include "tests/lib/unit.h"
 
 enum { NOW_MS = 100000, COMMIT = 50 };
 
@@ -68,7 +65,7 @@ static unsigned on_member(raft_id id)
 	return other.tolerated_failures;
 }
 
-static void a_minority_of_the_voters_may_fail(void **)
+TEST(a_minority_of_the_voters_may_fail)
 {
 	static const struct {
 		const char *members;
@@ -84,7 +81,7 @@ static void a_minority_of_the_voters_may_fail(void **)
 	}
 }
 
-static void the_weaker_half_of_a_joint_configuration_decides(void **)
+TEST(the_weaker_half_of_a_joint_configuration_decides)
 {
 	GIVEN_MEMBERS("vvi");
 	assert_int_equal(on_the_leader(), 0);
@@ -99,7 +96,7 @@ static void the_weaker_half_of_a_joint_configuration_decides(void **)
 	assert_int_equal(on_the_leader(), 1);
 }
 
-static void a_voter_that_takes_no_part_does_not_count(void **)
+TEST(a_voter_that_takes_no_part_does_not_count)
 {
 	GIVEN_MEMBERS("vvvvvvvvvl");
 	status.node.members[9].connected = false;
@@ -115,7 +112,7 @@ static void a_voter_that_takes_no_part_does_not_count(void **)
 	assert_int_equal(on_the_leader(), 0);
 }
 
-static void all_members_learn_that_a_voter_is_behind(void **)
+TEST(all_members_learn_that_a_voter_is_behind)
 {
 	GIVEN_MEMBERS("vvvl");
 	ready_voters_tick(&voters, COMMIT + 9, NOW_MS + 1000);
@@ -131,7 +128,7 @@ static void all_members_learn_that_a_voter_is_behind(void **)
 	assert_int_equal(on_member(4), 0);
 }
 
-static void a_voter_without_free_space_does_not_count(void **)
+TEST(a_voter_without_free_space_does_not_count)
 {
 	GIVEN_MEMBERS("vvvvv");
 	assert_true(keepalives_hear(&keepalives,
@@ -144,7 +141,7 @@ static void a_voter_without_free_space_does_not_count(void **)
 	keepalives_reset(&keepalives);
 }
 
-static void a_follower_adds_what_it_knows_itself(void **)
+TEST(a_follower_adds_what_it_knows_itself)
 {
 	GIVEN_MEMBERS("vvvvv");
 	assert_int_equal(on_the_leader(), 2);
@@ -165,7 +162,7 @@ static void GIVEN_UNHEARD(raft_id by, raft_id id)
 	assert_true(keepalives_hear(&keepalives, &a, by, NOW_MS));
 }
 
-static void of_two_voters_without_a_link_only_one_counts(void **)
+TEST(of_two_voters_without_a_link_only_one_counts)
 {
 	GIVEN_MEMBERS("vvvvvl");
 	GIVEN_UNHEARD(6, 2); /* no election needs a learner */
@@ -177,21 +174,4 @@ static void of_two_voters_without_a_link_only_one_counts(void **)
 	assert_int_equal(on_the_leader(), 1);
 	assert_int_equal(on_member(6), 1);
 	keepalives_reset(&keepalives);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_minority_of_the_voters_may_fail),
-		cmocka_unit_test(
-			the_weaker_half_of_a_joint_configuration_decides),
-		cmocka_unit_test(a_voter_that_takes_no_part_does_not_count),
-		cmocka_unit_test(all_members_learn_that_a_voter_is_behind),
-		cmocka_unit_test(a_voter_without_free_space_does_not_count),
-		cmocka_unit_test(a_follower_adds_what_it_knows_itself),
-		cmocka_unit_test(of_two_voters_without_a_link_only_one_counts),
-	};
-
-	return cmocka_run_group_tests_name("kv/status/ready_voters", tests,
-					   nullptr, nullptr);
 }

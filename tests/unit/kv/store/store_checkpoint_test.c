@@ -2,18 +2,15 @@
 /* A checkpoint is a store of its own, and shows the original as it was at
  * one moment. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "kv/store/store.h"
 #include "tests/lib/fakes/memstore.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/store/store_fixture.h"
 
 /* Hash the names, sizes and contents of the files in the directory. */
@@ -30,7 +27,9 @@ static void fingerprint(const char *directory, char text[33])
 	assert_int_equal(pclose(out), 0);
 }
 
-static void a_checkpoint_is_a_store_of_its_own(void **state)
+#define STORE_TEST(name) TEST_WITH(name, setup, teardown)
+
+STORE_TEST(a_checkpoint_is_a_store_of_its_own)
 {
 	struct pair *p = *state;
 	struct buffer problem = {};
@@ -81,7 +80,7 @@ static void a_checkpoint_is_a_store_of_its_own(void **state)
 	buffer_deinit(&problem);
 }
 
-static void what_is_no_checkpoint_is_not_opened(void **state)
+STORE_TEST(what_is_no_checkpoint_is_not_opened)
 {
 	struct pair *p = *state;
 	struct buffer problem = {};
@@ -134,7 +133,7 @@ static bool count_one(void *context, struct bytes, struct bytes)
 
 /* A checkpoint holds whole batches up to some index, including all that were
  * committed before it was requested. */
-static void a_checkpoint_during_writes_is_consistent(void **state)
+STORE_TEST(a_checkpoint_during_writes_is_consistent)
 {
 	struct pair *p = *state;
 	struct writer w = {.store = p->rocks};
@@ -172,18 +171,4 @@ static void a_checkpoint_during_writes_is_consistent(void **state)
 	assert_true(atomic_load(&w.written) > 0);
 	buffer_deinit(&problem);
 	buffer_deinit(&value);
-}
-
-#define STORE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		STORE_TEST(a_checkpoint_is_a_store_of_its_own),
-		STORE_TEST(what_is_no_checkpoint_is_not_opened),
-		STORE_TEST(a_checkpoint_during_writes_is_consistent),
-	};
-
-	return cmocka_run_group_tests_name("kv/store_checkpoint", tests,
-					   nullptr, nullptr);
 }

@@ -4,17 +4,14 @@
  *
  * The values are random, so RocksDB stores them uncompressed. Each test first
  * shows that the search finds its secret. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/mem.h"
 #include "kv/store/store_internal.h"
+#include "tests/lib/unit.h"
 
 enum { VALUE_BYTES = 32 << 10, NEEDLE_BYTES = 64, MIB_VALUES = 32 };
 
@@ -118,7 +115,9 @@ static int tear_down(void **)
 	return directory_remove(t.path);
 }
 
-static void removed_and_replaced_values_leave_the_files(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(removed_and_replaced_values_leave_the_files)
 {
 	change(1, 11);
 	change(2, 22);
@@ -134,7 +133,7 @@ static void removed_and_replaced_values_leave_the_files(void **)
 }
 
 /* The only table has both values, and no removal. */
-static void a_value_that_a_view_has_kept_leaves_too(void **)
+FIXTURE_TEST(a_value_that_a_view_has_kept_leaves_too)
 {
 	change(1, 11);
 	assert_int_equal(rocks_write_back(rocks_of(t.s)), 0);
@@ -148,7 +147,7 @@ static void a_value_that_a_view_has_kept_leaves_too(void **)
 }
 
 /* The removal is only in the table in front of RocksDB. */
-static void a_removal_that_is_only_in_memory_counts(void **)
+FIXTURE_TEST(a_removal_that_is_only_in_memory_counts)
 {
 	change(1, 11);
 	flush();
@@ -169,7 +168,7 @@ static bool open_view(void *, const struct store_erasure *)
 
 /* A view that is opened during erase() does not delay it. So both values end in
  * a table of the last level, which no other compaction has a reason to touch. */
-static void a_table_of_the_last_level_is_rewritten(void **)
+FIXTURE_TEST(a_table_of_the_last_level_is_rewritten)
 {
 	change(1, 11);
 	assert_int_equal(t.s->ops->erase(t.s, open_view, nullptr), 0);
@@ -179,7 +178,7 @@ static void a_table_of_the_last_level_is_rewritten(void **)
 	assert_false(is_on_disk(11));
 }
 
-static void a_large_store_is_erased_in_steps_that_can_be_ended(void **)
+FIXTURE_TEST(a_large_store_is_erased_in_steps_that_can_be_ended)
 {
 	enum { COUNT = 50 * MIB_VALUES };
 
@@ -200,7 +199,7 @@ static void a_large_store_is_erased_in_steps_that_can_be_ended(void **)
 	assert_true(is_on_disk(1001) && is_on_disk(1000 + COUNT - 2));
 }
 
-static void an_empty_store_is_erased_at_once(void **)
+FIXTURE_TEST(an_empty_store_is_erased_at_once)
 {
 	assert_int_equal(erase(), 0);
 }
@@ -210,7 +209,7 @@ static bool refuse_to_wait(void *, const struct store_erasure *e)
 	return e->phase != STORE_ERASE_VIEWS;
 }
 
-static void the_wait_for_a_view_can_be_ended(void **)
+FIXTURE_TEST(the_wait_for_a_view_can_be_ended)
 {
 	change(1, 11);
 	flush();
@@ -227,7 +226,7 @@ static bool end_at_files(void *, const struct store_erasure *e)
 }
 
 /* An iterator keeps RocksDB from deleting the tables that it has replaced. */
-static void a_replaced_table_that_is_still_read_is_awaited(void **)
+FIXTURE_TEST(a_replaced_table_that_is_still_read_is_awaited)
 {
 	rocksdb_readoptions_t *options = rocksdb_readoptions_create();
 	rocksdb_iterator_t *scan;
@@ -243,22 +242,4 @@ static void a_replaced_table_that_is_still_read_is_awaited(void **)
 	rocksdb_readoptions_destroy(options);
 	assert_int_equal(erase(), 0);
 	assert_false(is_on_disk(11));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(removed_and_replaced_values_leave_the_files),
-		TEST(a_value_that_a_view_has_kept_leaves_too),
-		TEST(a_removal_that_is_only_in_memory_counts),
-		TEST(a_table_of_the_last_level_is_rewritten),
-		TEST(a_large_store_is_erased_in_steps_that_can_be_ended),
-		TEST(an_empty_store_is_erased_at_once),
-		TEST(the_wait_for_a_view_can_be_ended),
-		TEST(a_replaced_table_that_is_still_read_is_awaited),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

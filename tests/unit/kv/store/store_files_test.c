@@ -3,18 +3,15 @@
  * whatever the defaults of the build that wrote them. The store leaves no other
  * files, and closing it writes nothing. */
 #include <dirent.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/mem.h"
 #include "kv/store/store.h"
+#include "tests/lib/unit.h"
 
 enum { FOOTER_BYTES = 53, XXH3 = 4, KEYS = 1000 };
 
@@ -108,10 +105,12 @@ static bool holds(const struct buffer *file, const void *what, size_t size)
 	return memmem(file->data, file->size, what, size) != nullptr;
 }
 
+#define FILES_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* The 53-byte footer holds the kind of checksum, the padded positions of the
  * indexes, the format version and a magic number. The name of a property omits
  * the prefix that it shares with the previous one. */
-static void a_table_is_of_the_form_that_all_builds_read(void **state)
+FILES_TEST(a_table_is_of_the_form_that_all_builds_read)
 {
 	static const char index[] =
 		"rocksdb.block.based.table.index.type\0\0\0";
@@ -135,7 +134,7 @@ static void a_table_is_of_the_form_that_all_builds_read(void **state)
 }
 
 /* If this counted as damage, the node would discard its state. */
-static void a_table_of_a_later_form_is_no_damage(void **state)
+FILES_TEST(a_table_of_a_later_form_is_no_damage)
 {
 	struct disk *d = *state;
 	struct buffer problem = {};
@@ -161,7 +160,7 @@ static void a_table_of_a_later_form_is_no_damage(void **state)
 }
 
 /* A copy on another node would have the same id. */
-static void the_manifest_does_not_name_the_database(void **state)
+FILES_TEST(the_manifest_does_not_name_the_database)
 {
 	struct disk *d = *state;
 	struct buffer id = {};
@@ -179,7 +178,7 @@ static void the_manifest_does_not_name_the_database(void **state)
 
 /* The record of each new table has its first and its last key. So with a key of
  * 16 KiB, the flushes write more than 1 MiB to manifests. */
-static void the_manifest_does_not_grow_with_the_flushes(void **state)
+FILES_TEST(the_manifest_does_not_grow_with_the_flushes)
 {
 	static char key[16 << 10];
 	struct disk *d = *state;
@@ -210,7 +209,7 @@ static void the_manifest_does_not_grow_with_the_flushes(void **state)
 }
 
 /* RocksDB would write 17 KB of log at each opening, and keep two such files. */
-static void no_log_of_its_own_is_left(void **state)
+FILES_TEST(no_log_of_its_own_is_left)
 {
 	static const char *const old[] = {"LOG", "LOG.old.1797614400000000"};
 	struct disk *d = *state;
@@ -239,7 +238,7 @@ static void no_log_of_its_own_is_left(void **state)
 
 /* Unflushed changes are in the Raft log. A replaced state is removed right
  * after it is closed. */
-static void closing_does_not_flush(void **state)
+FILES_TEST(closing_does_not_flush)
 {
 	struct disk *d = *state;
 	struct buffer value = {};
@@ -255,21 +254,4 @@ static void closing_does_not_flush(void **state)
 			 0);
 	assert_string_equal(buffer_text(&value), "old");
 	buffer_deinit(&value);
-}
-
-#define FILES_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FILES_TEST(a_table_is_of_the_form_that_all_builds_read),
-		FILES_TEST(a_table_of_a_later_form_is_no_damage),
-		FILES_TEST(the_manifest_does_not_name_the_database),
-		FILES_TEST(the_manifest_does_not_grow_with_the_flushes),
-		FILES_TEST(no_log_of_its_own_is_left),
-		FILES_TEST(closing_does_not_flush),
-	};
-
-	return cmocka_run_group_tests_name("kv/store_files", tests, nullptr,
-					   nullptr);
 }

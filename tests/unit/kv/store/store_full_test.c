@@ -5,8 +5,6 @@
 #include <glob.h>
 #include <poll.h>
 #include <sched.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,11 +12,10 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "kv/store/store.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 enum { MIB = 1 << 20, KEYS = 10000, KEY_BYTES = 4096, STEP = 400 };
 
@@ -116,7 +113,7 @@ static bool count_one(void *context, struct bytes, struct bytes)
 /* After a full disk RocksDB stops compacting until there is free space for the
  * whole input of the compaction, and sometimes for ever. Reopening makes it
  * retry. */
-static void a_reopened_store_reclaims_deleted_space(void **state)
+TEST_WITH(a_reopened_store_reclaims_deleted_space, setup, teardown)
 {
 	struct disk *d = *state;
 	struct store *s = d->store;
@@ -157,7 +154,7 @@ static void a_reopened_store_reclaims_deleted_space(void **state)
 }
 
 /* RocksDB must not abort the process because its own log finds no space. */
-static void a_start_on_a_disk_without_a_free_byte_says_so(void **state)
+TEST_WITH(a_start_on_a_disk_without_a_free_byte_says_so, setup, teardown)
 {
 	struct disk *d = *state;
 	struct buffer problem = {};
@@ -187,7 +184,7 @@ static void a_start_on_a_disk_without_a_free_byte_says_so(void **state)
 
 /* Which file finds no space depends on how much is left. If it is the options file, the
  * start fails in the same way, and so does not depend on the version of RocksDB. */
-static void a_start_with_little_space_works_or_says_so(void **state)
+TEST_WITH(a_start_with_little_space_works_or_says_so, setup, teardown)
 {
 	struct disk *d = *state;
 	struct buffer problem = {};
@@ -217,22 +214,4 @@ static void a_start_with_little_space_works_or_says_so(void **state)
 	globfree(&found);
 	mem_free(options);
 	buffer_deinit(&problem);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			a_start_with_little_space_works_or_says_so, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			a_start_on_a_disk_without_a_free_byte_says_so, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			a_reopened_store_reclaims_deleted_space, setup,
-			teardown),
-	};
-
-	return cmocka_run_group_tests_name("kv/store_full", tests, nullptr,
-					   nullptr);
 }

@@ -3,17 +3,14 @@
  * histories of batches, aborts, views, flushes, checkpoints, crashes and full disks.
  *
  * SEED=N runs one history, and SEEDS=N so many. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/mem.h"
 #include "kv/store/store_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/store/rocksdb_spy.h"
 #include "tests/unit/kv/store/store_fixture.h"
 
@@ -382,7 +379,7 @@ static void run_history(unsigned seed)
 	(void)teardown(&pair);
 }
 
-static void the_store_answers_like_its_model(void **)
+TEST(the_store_answers_like_its_model)
 {
 	const char *one = getenv("SEED");
 	const char *count = getenv("SEEDS");
@@ -400,14 +397,4 @@ static void the_store_answers_like_its_model(void **)
 		run_history((unsigned)i);
 	}
 	assert_true(refused_commits > 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_store_answers_like_its_model),
-	};
-
-	return cmocka_run_group_tests_name("kv/store_model", tests, nullptr,
-					   nullptr);
 }

@@ -2,17 +2,14 @@
 /* Promise: the store treats an exhausted quota as a full disk. It reports that,
  * loses nothing, and continues once the quota is raised. */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "kv/store/store.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 #include "tests/tools/quota.h"
 
 enum { KEYS = 1000, PAUSE_MS = 100 };
@@ -104,7 +101,7 @@ static void assert_waits_for(struct disk *d, void (*use_up)(bool used_up))
 }
 
 /* RocksDB 7.8 by itself waits for no flush after it has recovered. */
-static void a_flush_after_a_recovery_is_complete(void **state)
+TEST_WITH(a_flush_after_a_recovery_is_complete, setup, teardown)
 {
 	struct disk *d = *state;
 	struct buffer problem = {};
@@ -125,17 +122,17 @@ static void a_flush_after_a_recovery_is_complete(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_flush_waits_for_a_quota_and_loses_nothing(void **state)
+TEST_WITH(a_flush_waits_for_a_quota_and_loses_nothing, setup, teardown)
 {
 	assert_waits_for(*state, quota_use_up);
 }
 
-static void a_flush_also_waits_when_a_sync_exceeds_the_quota(void **state)
+TEST_WITH(a_flush_also_waits_when_a_sync_exceeds_the_quota, setup, teardown)
 {
 	assert_waits_for(*state, quota_use_up_unsaid);
 }
 
-static void opening_over_quota_fails_and_says_why(void **state)
+TEST_WITH(opening_over_quota_fails_and_says_why, setup, teardown)
 {
 	struct disk *d = *state;
 
@@ -148,23 +145,4 @@ static void opening_over_quota_fails_and_says_why(void **state)
 	quota_use_up(false);
 	assert_int_equal(open_store(d), 0);
 	assert_value(d->store, "old");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			a_flush_waits_for_a_quota_and_loses_nothing, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			a_flush_also_waits_when_a_sync_exceeds_the_quota, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			opening_over_quota_fails_and_says_why, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			a_flush_after_a_recovery_is_complete, setup, teardown),
-	};
-
-	return cmocka_run_group_tests_name("kv/store_quota", tests, nullptr,
-					   nullptr);
 }

@@ -4,19 +4,16 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "kv/store/store_internal.h"
 #include "kv/store/swappable_store.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/store/store_fixture.h"
 
 enum { FOOTER_BYTES = 53 };
@@ -123,7 +120,9 @@ static void assert_every_byte_counts(struct store *s, const char *directory,
 	mem_free(path);
 }
 
-static void every_byte_of_a_cached_table_is_verified(void **state)
+#define STORE_TEST(name) TEST_WITH(name, setup, teardown)
+
+STORE_TEST(every_byte_of_a_cached_table_is_verified)
 {
 	struct pair *p = *state;
 
@@ -133,7 +132,7 @@ static void every_byte_of_a_cached_table_is_verified(void **state)
 	assert_every_byte_counts(p->rocks, p->path, "*.sst");
 }
 
-static void every_byte_of_the_manifest_is_verified(void **state)
+STORE_TEST(every_byte_of_the_manifest_is_verified)
 {
 	struct pair *p = *state;
 
@@ -144,7 +143,7 @@ static void every_byte_of_the_manifest_is_verified(void **state)
 }
 
 /* Large keys make records that span several blocks of the manifest. */
-static void a_manifest_may_end_anywhere(void **state)
+STORE_TEST(a_manifest_may_end_anywhere)
 {
 	static char key[40000];
 	struct pair *p = *state;
@@ -162,7 +161,7 @@ static void a_manifest_may_end_anywhere(void **state)
 	mem_free(path);
 }
 
-static void a_table_that_is_hidden_by_newer_ones_is_verified(void **state)
+STORE_TEST(a_table_that_is_hidden_by_newer_ones_is_verified)
 {
 	struct pair *p = *state;
 	char *path;
@@ -176,7 +175,7 @@ static void a_table_that_is_hidden_by_newer_ones_is_verified(void **state)
 	mem_free(path);
 }
 
-static void a_cut_or_missing_table_is_found(void **state)
+STORE_TEST(a_cut_or_missing_table_is_found)
 {
 	struct pair *p = *state;
 	char *path;
@@ -193,7 +192,7 @@ static void a_cut_or_missing_table_is_found(void **state)
 	mem_free(path);
 }
 
-static void a_checkpoint_is_verified(void **state)
+STORE_TEST(a_checkpoint_is_verified)
 {
 	struct pair *p = *state;
 	char *copy = mem_printf("%s/copy", p->directory);
@@ -211,7 +210,7 @@ static void a_checkpoint_is_verified(void **state)
 }
 
 /* Release 0.1.0 used the defaults of its RocksDB. */
-static void tables_with_crc32c_are_verified(void **state)
+STORE_TEST(tables_with_crc32c_are_verified)
 {
 	rocksdb_block_based_table_options_t *table =
 		rocksdb_block_based_options_create();
@@ -228,7 +227,7 @@ static void tables_with_crc32c_are_verified(void **state)
 	assert_every_byte_counts(p->rocks, p->path, "*.sst");
 }
 
-static void a_table_of_a_later_format_is_no_damage(void **state)
+STORE_TEST(a_table_of_a_later_format_is_no_damage)
 {
 	struct pair *p = *state;
 	char *path;
@@ -263,7 +262,7 @@ static bool count_bytes(void *context, size_t bytes)
 	return c->bytes < c->bytes_max;
 }
 
-static void the_caller_sets_the_pace(void **state)
+STORE_TEST(the_caller_sets_the_pace)
 {
 	struct pair *p = *state;
 	struct pacer c = {.bytes_max = SIZE_MAX};
@@ -295,7 +294,7 @@ static bool compact(void *context, size_t bytes)
 	return true;
 }
 
-static void tables_may_be_deleted_meanwhile(void **state)
+STORE_TEST(tables_may_be_deleted_meanwhile)
 {
 	struct pair *p = *state;
 	struct pacer c = {.store = p->rocks};
@@ -328,7 +327,7 @@ static void *keep_scrubbing(void *context)
 	return nullptr;
 }
 
-static void other_work_raises_no_alarm_but_damage_does(void **state)
+STORE_TEST(other_work_raises_no_alarm_but_damage_does)
 {
 	struct pair *p = *state;
 	struct scrubber c = {};
@@ -368,7 +367,7 @@ static uint64_t cached_bytes(struct store *s)
 	return bytes;
 }
 
-static void a_view_for_a_scan_leaves_the_cache_alone(void **state)
+STORE_TEST(a_view_for_a_scan_leaves_the_cache_alone)
 {
 	struct store *s = ((struct pair *)*state)->rocks;
 	struct buffer value = {};
@@ -391,27 +390,4 @@ static void a_view_for_a_scan_leaves_the_cache_alone(void **state)
 	assert_true(cached_bytes(s) > before + 500000);
 	s->ops->view_close(s, view);
 	buffer_deinit(&value);
-}
-
-#define STORE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		STORE_TEST(every_byte_of_a_cached_table_is_verified),
-		STORE_TEST(every_byte_of_the_manifest_is_verified),
-		STORE_TEST(a_manifest_may_end_anywhere),
-		STORE_TEST(a_table_that_is_hidden_by_newer_ones_is_verified),
-		STORE_TEST(a_cut_or_missing_table_is_found),
-		STORE_TEST(a_checkpoint_is_verified),
-		STORE_TEST(tables_with_crc32c_are_verified),
-		STORE_TEST(a_table_of_a_later_format_is_no_damage),
-		STORE_TEST(the_caller_sets_the_pace),
-		STORE_TEST(tables_may_be_deleted_meanwhile),
-		STORE_TEST(other_work_raises_no_alarm_but_damage_does),
-		STORE_TEST(a_view_for_a_scan_leaves_the_cache_alone),
-	};
-
-	return cmocka_run_group_tests_name("kv/store/store_scrub", tests,
-					   nullptr, nullptr);
 }

@@ -2,20 +2,18 @@
 /* Promise: the RocksDB store and the in-memory store give the same answers,
  * across batches, views, flushes and reopening. */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
 #include <rocksdb/c.h>
 
 #include "kv/store/store_internal.h"
 #include "tests/lib/deadline.h"
 #include "tests/lib/fakes/memstore.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/store/store_fixture.h"
 
 enum { KEYS = 300, ROUNDS = 400, OPERATIONS = 12 };
@@ -89,9 +87,11 @@ static void change_both(struct pair *p, bool commit)
 	}
 }
 
+#define STORE_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* --- Promises ------------------------------------------------------------- */
 
-static void both_stores_answer_alike_through_any_history(void **state)
+STORE_TEST(both_stores_answer_alike_through_any_history)
 {
 	struct pair *p = *state;
 
@@ -110,7 +110,7 @@ static void both_stores_answer_alike_through_any_history(void **state)
 }
 
 /* RocksDB keeps a marker for each removed key until a compaction. */
-static void a_scan_passes_no_removed_key_beyond_its_prefix(void **state)
+STORE_TEST(a_scan_passes_no_removed_key_beyond_its_prefix)
 {
 	struct pair *p = *state;
 	struct store *s = p->rocks;
@@ -138,7 +138,7 @@ static void a_scan_passes_no_removed_key_beyond_its_prefix(void **state)
 	rocksdb_perfcontext_destroy(counters);
 }
 
-static void a_prefix_may_end_with_the_highest_byte(void **state)
+STORE_TEST(a_prefix_may_end_with_the_highest_byte)
 {
 	static const char *const keys[] = {"a\xff", "a\xff\xff", "b", "\xff"};
 	struct pair *p = *state;
@@ -159,7 +159,7 @@ static void a_prefix_may_end_with_the_highest_byte(void **state)
 	}
 }
 
-static void a_view_stays_as_it_was(void **state)
+STORE_TEST(a_view_stays_as_it_was)
 {
 	struct pair *p = *state;
 	struct kv_view *left;
@@ -177,7 +177,7 @@ static void a_view_stays_as_it_was(void **state)
 	p->memory->ops->view_close(p->memory, right);
 }
 
-static void a_batch_sees_its_own_changes_and_no_one_else_does(void **state)
+STORE_TEST(a_batch_sees_its_own_changes_and_no_one_else_does)
 {
 	struct pair *p = *state;
 	struct store *stores[] = {p->rocks, p->memory};
@@ -202,7 +202,7 @@ static void a_batch_sees_its_own_changes_and_no_one_else_does(void **state)
 	}
 }
 
-static void memory_forgets_what_was_not_flushed(void **state)
+STORE_TEST(memory_forgets_what_was_not_flushed)
 {
 	struct pair *p = *state;
 	struct store *s = p->memory;
@@ -229,7 +229,7 @@ static uint64_t hash_of(struct kv_reader *r)
 	return memstore_hash(r, bytes_of_text("left out"));
 }
 
-static void the_hash_of_memory_tells_contents_apart(void **state)
+STORE_TEST(the_hash_of_memory_tells_contents_apart)
 {
 	struct pair *p = *state;
 	struct store *s = p->memory;
@@ -263,7 +263,7 @@ static void the_hash_of_memory_tells_contents_apart(void **state)
 	other->ops->close(other);
 }
 
-static void memory_keeps_some_of_what_was_not_flushed(void **)
+STORE_TEST(memory_keeps_some_of_what_was_not_flushed)
 {
 	struct memdisk *disk = memdisk_new();
 	struct buffer value = {};
@@ -295,7 +295,7 @@ static void memory_keeps_some_of_what_was_not_flushed(void **)
 	buffer_deinit(&value);
 }
 
-static void a_database_open_elsewhere_is_busy(void **state)
+STORE_TEST(a_database_open_elsewhere_is_busy)
 {
 	struct pair *p = *state;
 	struct store *second;
@@ -308,7 +308,7 @@ static void a_database_open_elsewhere_is_busy(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_new_directory_at_the_same_path_is_left_alone(void **state)
+STORE_TEST(a_new_directory_at_the_same_path_is_left_alone)
 {
 	struct pair *p = *state;
 	char moved[128];
@@ -329,7 +329,7 @@ static void a_new_directory_at_the_same_path_is_left_alone(void **state)
 	GIVEN_STORES(p);
 }
 
-static void a_damaged_database_is_named(void **state)
+STORE_TEST(a_damaged_database_is_named)
 {
 	struct pair *p = *state;
 	struct buffer problem = {};
@@ -374,7 +374,7 @@ static void change_many(struct store *s, unsigned count, bool remove)
 }
 
 /* Two tables and so few keys trigger no automatic compaction. */
-static void what_was_removed_gives_its_space_back(void **state)
+STORE_TEST(what_was_removed_gives_its_space_back)
 {
 	struct pair *p = *state;
 	struct store *s = p->rocks;
@@ -393,7 +393,7 @@ static void what_was_removed_gives_its_space_back(void **state)
 }
 
 /* This happens to the blocks of a large file when it is purged. */
-static void many_keys_removed_give_their_space_back_unasked(void **state)
+STORE_TEST(many_keys_removed_give_their_space_back_unasked)
 {
 	struct pair *p = *state;
 	struct store *s = p->rocks;
@@ -412,7 +412,7 @@ static void many_keys_removed_give_their_space_back_unasked(void **state)
 }
 
 /* A round of verification may hold a view while a large file is purged. */
-static void a_later_change_frees_what_a_view_has_held(void **state)
+STORE_TEST(a_later_change_frees_what_a_view_has_held)
 {
 	struct pair *p = *state;
 	struct store *s = p->rocks;
@@ -434,28 +434,4 @@ static void a_later_change_frees_what_a_view_has_held(void **state)
 		(void)poll(nullptr, 0, 10);
 	}
 	assert_true(looks > 0);
-}
-
-#define STORE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		STORE_TEST(both_stores_answer_alike_through_any_history),
-		STORE_TEST(a_scan_passes_no_removed_key_beyond_its_prefix),
-		STORE_TEST(a_prefix_may_end_with_the_highest_byte),
-		STORE_TEST(a_view_stays_as_it_was),
-		STORE_TEST(a_later_change_frees_what_a_view_has_held),
-		STORE_TEST(a_batch_sees_its_own_changes_and_no_one_else_does),
-		STORE_TEST(memory_forgets_what_was_not_flushed),
-		STORE_TEST(memory_keeps_some_of_what_was_not_flushed),
-		STORE_TEST(the_hash_of_memory_tells_contents_apart),
-		STORE_TEST(a_database_open_elsewhere_is_busy),
-		STORE_TEST(a_new_directory_at_the_same_path_is_left_alone),
-		STORE_TEST(a_damaged_database_is_named),
-		STORE_TEST(what_was_removed_gives_its_space_back),
-		STORE_TEST(many_keys_removed_give_their_space_back_unasked),
-	};
-
-	return cmocka_run_group_tests_name("kv/store", tests, nullptr, nullptr);
 }

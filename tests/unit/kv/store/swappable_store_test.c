@@ -3,20 +3,17 @@
  * on the old store, and new reads use the new one. No store is closed too early
  * or left behind. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/mem.h"
 #include "kv/store/swappable_store.h"
 #include "tests/lib/fakes/memstore.h"
+#include "tests/lib/unit.h"
 
 enum { REPLACEMENTS = 200, READERS = 3 };
 
@@ -125,7 +122,9 @@ static int corrupt_scan(struct kv_reader *, struct bytes, struct bytes,
 	return STATUS_CORRUPT;
 }
 
-static void corruption_found_by_a_read_is_reported(void **state)
+#define SWAP_TEST(name) TEST_WITH(name, setup, teardown)
+
+SWAP_TEST(corruption_found_by_a_read_is_reported)
 {
 	static const struct kv_reader_ops rotten = {corrupt_get, corrupt_scan};
 	struct place *p = *state;
@@ -145,7 +144,7 @@ static void corruption_found_by_a_read_is_reported(void **state)
 	mem_free(path);
 }
 
-static void calls_reach_the_wrapped_store(void **state)
+SWAP_TEST(calls_reach_the_wrapped_store)
 {
 	struct place *p = *state;
 	struct store *s = p->front;
@@ -170,7 +169,7 @@ static void calls_reach_the_wrapped_store(void **state)
 	mem_free(copy);
 }
 
-static void a_read_after_a_swap_sees_the_new_store(void **state)
+SWAP_TEST(a_read_after_a_swap_sees_the_new_store)
 {
 	struct place *p = *state;
 
@@ -180,7 +179,7 @@ static void a_read_after_a_swap_sees_the_new_store(void **state)
 	assert_value(&p->front->reader, "b", "three");
 }
 
-static void a_view_stays_with_the_old_one(void **state)
+SWAP_TEST(a_view_stays_with_the_old_one)
 {
 	struct place *p = *state;
 	struct kv_view *view = p->front->ops->view(p->front);
@@ -218,7 +217,7 @@ static bool replace_within(void *context, struct bytes, struct bytes value)
 	return true;
 }
 
-static void a_scan_stays_with_the_old_one(void **state)
+SWAP_TEST(a_scan_stays_with_the_old_one)
 {
 	struct scan s = {.p = *state};
 
@@ -231,7 +230,7 @@ static void a_scan_stays_with_the_old_one(void **state)
 }
 
 /* swappable_store.h, SS4 */
-static void it_is_reopened_when_nobody_uses_it(void **state)
+SWAP_TEST(it_is_reopened_when_nobody_uses_it)
 {
 	struct place *p = *state;
 	struct store *f = p->front;
@@ -248,7 +247,7 @@ static void it_is_reopened_when_nobody_uses_it(void **state)
 	assert_int_equal(f->ops->reopen(f), 0);
 }
 
-static void a_replaced_store_is_released_at_close(void **state)
+SWAP_TEST(a_replaced_store_is_released_at_close)
 {
 	struct place *p = *state;
 
@@ -308,7 +307,7 @@ static void *sweep_on(void *context)
 	return nullptr;
 }
 
-static void readers_live_through_many_replacements(void **state)
+SWAP_TEST(readers_live_through_many_replacements)
 {
 	struct place *p = *state;
 	struct readers r = {.front = p->front};
@@ -337,7 +336,7 @@ static void readers_live_through_many_replacements(void **state)
 }
 
 /* The name is too long for the suffix that a directory gets while it is removed. */
-static void a_directory_that_cannot_be_removed_stays_on_the_list(void **state)
+TEST_WITH(a_directory_that_cannot_be_removed_stays_on_the_list, setup, teardown)
 {
 	struct place *p = *state;
 	char *path = mem_printf("%s/%0255d", p->home, 0);
@@ -352,26 +351,4 @@ static void a_directory_that_cannot_be_removed_stays_on_the_list(void **state)
 	assert_false(there(p, 1));
 	assert_value(&p->front->reader, "a", "three");
 	mem_free(path);
-}
-
-#define SWAP_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		SWAP_TEST(calls_reach_the_wrapped_store),
-		SWAP_TEST(corruption_found_by_a_read_is_reported),
-		SWAP_TEST(a_read_after_a_swap_sees_the_new_store),
-		SWAP_TEST(a_view_stays_with_the_old_one),
-		SWAP_TEST(a_scan_stays_with_the_old_one),
-		SWAP_TEST(it_is_reopened_when_nobody_uses_it),
-		SWAP_TEST(a_replaced_store_is_released_at_close),
-		SWAP_TEST(readers_live_through_many_replacements),
-		cmocka_unit_test_setup_teardown(
-			a_directory_that_cannot_be_removed_stays_on_the_list,
-			setup, teardown),
-	};
-
-	return cmocka_run_group_tests_name("kv/store/swappable_store", tests,
-					   nullptr, nullptr);
 }

@@ -4,15 +4,12 @@
  * threads see whole commits without waiting for a write. */
 #include <malloc.h>
 #include <sched.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/thread.h"
 #include "kv/store/store_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/store/rocksdb_spy.h"
 #include "tests/unit/kv/store/store_fixture.h"
 
@@ -73,9 +70,11 @@ static void write_back(void)
 	assert_int_equal(rocks_write_back(rocks_of(store)), 0);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, teardown)
+
 /* --- Work ----------------------------------------------------------------- */
 
-static void only_the_last_value_of_a_key_is_written(void **)
+FIXTURE_TEST(only_the_last_value_of_a_key_is_written)
 {
 	for (int i = 0; i < 1000; i++) {
 		put_one(store, "counter", "value");
@@ -84,7 +83,7 @@ static void only_the_last_value_of_a_key_is_written(void **)
 	assert_int_equal(rocksdb_spy.written_keys, 1);
 }
 
-static void a_key_that_came_and_went_is_not_written(void **)
+FIXTURE_TEST(a_key_that_came_and_went_is_not_written)
 {
 	assert_value(&store->reader, "result", nullptr);
 	put_one(store, "result", "1");
@@ -94,7 +93,7 @@ static void a_key_that_came_and_went_is_not_written(void **)
 }
 
 /* The flush writes the key, so the batch must write its removal. */
-static void a_flush_may_come_between_begin_and_commit(void **)
+FIXTURE_TEST(a_flush_may_come_between_begin_and_commit)
 {
 	struct kv_batch *b;
 
@@ -113,7 +112,7 @@ static void a_flush_may_come_between_begin_and_commit(void **)
 	assert_value(&store->reader, "result", nullptr);
 }
 
-static void a_key_is_read_from_rocksdb_once_by_all_readers(void **)
+FIXTURE_TEST(a_key_is_read_from_rocksdb_once_by_all_readers)
 {
 	for (int i = 0; i < 3; i++) {
 		struct kv_batch *b;
@@ -134,7 +133,7 @@ static void a_key_is_read_from_rocksdb_once_by_all_readers(void **)
 	assert_int_equal(rocksdb_spy.reads, 2);
 }
 
-static void a_view_for_a_scan_reads_what_rocksdb_has(void **)
+FIXTURE_TEST(a_view_for_a_scan_reads_what_rocksdb_has)
 {
 	struct kv_view *view;
 
@@ -152,7 +151,7 @@ static bool take_one(void *, struct bytes, struct bytes)
 	return false;
 }
 
-static void a_scan_that_is_ended_takes_no_further_step(void **)
+FIXTURE_TEST(a_scan_that_is_ended_takes_no_further_step)
 {
 	struct bytes all = bytes_of("", 0);
 
@@ -165,7 +164,7 @@ static void a_scan_that_is_ended_takes_no_further_step(void **)
 
 /* --- Bounds --------------------------------------------------------------- */
 
-static void a_write_back_takes_few_keys(void **)
+FIXTURE_TEST(a_write_back_takes_few_keys)
 {
 	for (unsigned i = 0; i < 10 * (WRITE_BACK_KEYS + 1); i++) {
 		assert_int_equal(put_many(i, 1, 1), 0);
@@ -174,7 +173,7 @@ static void a_write_back_takes_few_keys(void **)
 	assert_int_equal(rocksdb_spy.written_keys, 10 * (WRITE_BACK_KEYS + 1));
 }
 
-static void large_batches_share_a_write_back(void **)
+FIXTURE_TEST(large_batches_share_a_write_back)
 {
 	for (unsigned i = 0; i < 60; i++) {
 		assert_int_equal(put_many(100 * i, 100, 1), 0);
@@ -183,7 +182,7 @@ static void large_batches_share_a_write_back(void **)
 }
 
 /* Without its balance the tree would be a list, deeper than the stack. */
-static void a_large_batch_of_rising_keys_is_committed(void **)
+FIXTURE_TEST(a_large_batch_of_rising_keys_is_committed)
 {
 	assert_int_equal(put_many(0, 100000, 0), 0);
 	assert_int_equal(rocksdb_spy.written_keys, 100000);
@@ -197,7 +196,7 @@ static size_t heap_bytes(void)
 	return m.uordblks + m.hblkhd;
 }
 
-static void a_view_keeps_no_later_batch_in_memory(void **)
+FIXTURE_TEST(a_view_keeps_no_later_batch_in_memory)
 {
 	struct kv_view *view;
 	size_t before;
@@ -217,7 +216,7 @@ static void a_view_keeps_no_later_batch_in_memory(void **)
 	store->ops->view_close(store, view);
 }
 
-static void the_cache_is_bounded(void **)
+FIXTURE_TEST(the_cache_is_bounded)
 {
 	static struct read_cache cache;
 	char name[NAME_BYTES];
@@ -245,7 +244,7 @@ static uint64_t fitting_bytes(void)
 	return bytes;
 }
 
-static void less_fits_into_memory_until_the_next_flush(void **)
+FIXTURE_TEST(less_fits_into_memory_until_the_next_flush)
 {
 	uint64_t before = fitting_bytes();
 
@@ -256,7 +255,7 @@ static void less_fits_into_memory_until_the_next_flush(void **)
 	assert_int_equal(fitting_bytes(), before);
 }
 
-static void the_table_counts_as_not_flushed(void **)
+FIXTURE_TEST(the_table_counts_as_not_flushed)
 {
 	uint64_t need = store->ops->need(store);
 	uint64_t slack = fitting_bytes();
@@ -269,7 +268,7 @@ static void the_table_counts_as_not_flushed(void **)
 	assert_true(store->ops->bytes(store) >= bytes + 100000);
 }
 
-static void a_full_disk_refuses_only_the_commit_that_needs_it(void **)
+FIXTURE_TEST(a_full_disk_refuses_only_the_commit_that_needs_it)
 {
 	rocksdb_spy.is_full = true;
 	assert_int_equal(put_many(0, WRITE_BACK_KEYS_MAX, 0), 0);
@@ -294,7 +293,7 @@ static void read_during_the_write(void)
 	store->ops->view_close(store, view);
 }
 
-static void readers_do_not_wait_for_a_write(void **)
+FIXTURE_TEST(readers_do_not_wait_for_a_write)
 {
 	put_one(store, "key", "1");
 	rocksdb_spy.before_write = read_during_the_write;
@@ -381,7 +380,7 @@ static void *read_on(void *context)
 	return context;
 }
 
-static void readers_on_other_threads_see_whole_commits(void **)
+FIXTURE_TEST(readers_on_other_threads_see_whole_commits)
 {
 	pthread_t readers[READERS];
 
@@ -399,31 +398,4 @@ static void readers_on_other_threads_see_whole_commits(void **)
 		assert_int_equal(pthread_join(readers[i], nullptr), 0);
 	}
 	check_view(&store->reader);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(only_the_last_value_of_a_key_is_written),
-		TEST(a_key_that_came_and_went_is_not_written),
-		TEST(a_flush_may_come_between_begin_and_commit),
-		TEST(a_key_is_read_from_rocksdb_once_by_all_readers),
-		TEST(a_view_for_a_scan_reads_what_rocksdb_has),
-		TEST(a_scan_that_is_ended_takes_no_further_step),
-		TEST(a_write_back_takes_few_keys),
-		TEST(large_batches_share_a_write_back),
-		TEST(a_large_batch_of_rising_keys_is_committed),
-		TEST(a_view_keeps_no_later_batch_in_memory),
-		TEST(the_cache_is_bounded),
-		TEST(less_fits_into_memory_until_the_next_flush),
-		TEST(the_table_counts_as_not_flushed),
-		TEST(a_full_disk_refuses_only_the_commit_that_needs_it),
-		TEST(readers_do_not_wait_for_a_write),
-		TEST(readers_on_other_threads_see_whole_commits),
-	};
-
-	return cmocka_run_group_tests_name("kv/write_back", tests, nullptr,
-					   nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a report of any length reaches the leader, and counts only when all
  * of it has arrived, whatever happens to its parts. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "kv/usage/report.h"
+#include "tests/lib/unit.h"
 
 static struct report newest;
 static struct report_sender sender;
@@ -93,7 +90,9 @@ static void assert_leader_has(uint64_t index, uint64_t first, uint64_t count)
 	assert_false(report_has(r, first + count));
 }
 
-static void a_short_report_is_one_that_older_leaders_understand(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, nullptr, teardown)
+
+FIXTURE_TEST(a_short_report_is_one_that_older_leaders_understand)
 {
 	struct alive a;
 
@@ -108,7 +107,7 @@ static void a_short_report_is_one_that_older_leaders_understand(void **)
 	assert_leader_has(7, 100, 4096);
 }
 
-static void a_long_report_counts_after_its_last_part(void **)
+FIXTURE_TEST(a_long_report_counts_after_its_last_part)
 {
 	GIVEN_REPORT(7, 100, 1);
 	assert_false(exchange());
@@ -125,7 +124,7 @@ static void a_long_report_counts_after_its_last_part(void **)
 	assert_leader_has(8, 200, 2 * 4096 + 1);
 }
 
-static void an_unchanged_list_is_not_sent_again(void **)
+FIXTURE_TEST(an_unchanged_list_is_not_sent_again)
 {
 	GIVEN_REPORT(7, 100, 10000);
 	assert_int_equal(exchange_all(), 3);
@@ -138,7 +137,7 @@ static void an_unchanged_list_is_not_sent_again(void **)
 	assert_leader_has(9, 100, 10000);
 }
 
-static void a_list_that_keeps_changing_arrives(void **)
+FIXTURE_TEST(a_list_that_keeps_changing_arrives)
 {
 	for (uint64_t i = 1; i <= 3; i++) {
 		GIVEN_REPORT(i, 100 * i, 10000);
@@ -148,7 +147,7 @@ static void a_list_that_keeps_changing_arrives(void **)
 	assert_leader_has(1, 100, 10000);
 }
 
-static void a_repeated_answer_causes_no_further_part(void **)
+FIXTURE_TEST(a_repeated_answer_causes_no_further_part)
 {
 	GIVEN_REPORT(7, 100, 10000);
 	assert_true(exchange());
@@ -159,7 +158,7 @@ static void a_repeated_answer_causes_no_further_part(void **)
 	assert_leader_has(7, 100, 10000);
 }
 
-static void a_new_leader_gets_the_list_from_its_beginning(void **)
+FIXTURE_TEST(a_new_leader_gets_the_list_from_its_beginning)
 {
 	GIVEN_REPORT(7, 100, 10000);
 	assert_true(exchange());
@@ -175,7 +174,7 @@ static void a_new_leader_gets_the_list_from_its_beginning(void **)
 }
 
 /* Such a leader never says what it has received. */
-static void an_older_leader_gets_a_list_once_it_is_short(void **)
+FIXTURE_TEST(an_older_leader_gets_a_list_once_it_is_short)
 {
 	GIVEN_REPORT(7, 100, 10000);
 	send_into(&message);
@@ -188,7 +187,7 @@ static void an_older_leader_gets_a_list_once_it_is_short(void **)
 	assert_int_equal(decode(&message).held.size, 8);
 }
 
-static void many_without_a_part_means_every_object(void **)
+FIXTURE_TEST(many_without_a_part_means_every_object)
 {
 	GIVEN_REPORT(7, 100, 1);
 	assert_false(exchange());
@@ -199,7 +198,7 @@ static void many_without_a_part_means_every_object(void **)
 	assert_true(report_has(&leader.complete, 1));
 }
 
-static void a_list_beyond_the_limit_means_every_object(void **)
+FIXTURE_TEST(a_list_beyond_the_limit_means_every_object)
 {
 	GIVEN_REPORT(7, 100, COMMAND_LIST_IDS + 1);
 
@@ -208,7 +207,7 @@ static void a_list_beyond_the_limit_means_every_object(void **)
 	assert_true(report_has(&leader.complete, 1));
 }
 
-static void a_part_outside_its_list_does_not_decode(void **)
+FIXTURE_TEST(a_part_outside_its_list_does_not_decode)
 {
 	static const struct list_position wrong[] = {
 		{.count = COMMAND_LIST_IDS + 1},
@@ -232,7 +231,7 @@ static void a_part_outside_its_list_does_not_decode(void **)
 
 /* The report with the index i has 9000 ids from i on. Any of the last four
  * keep-alives may arrive next. */
-static void lost_late_and_repeated_parts_make_no_wrong_report(void **)
+FIXTURE_TEST(lost_late_and_repeated_parts_make_no_wrong_report)
 {
 	struct buffer sent[4] = {};
 	uint64_t random = 1;
@@ -259,26 +258,4 @@ static void lost_late_and_repeated_parts_make_no_wrong_report(void **)
 	for (size_t i = 0; i < 4; i++) {
 		buffer_deinit(&sent[i]);
 	}
-}
-
-#define TEST(name) cmocka_unit_test_teardown(name, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_short_report_is_one_that_older_leaders_understand),
-		TEST(a_long_report_counts_after_its_last_part),
-		TEST(an_unchanged_list_is_not_sent_again),
-		TEST(a_list_that_keeps_changing_arrives),
-		TEST(a_repeated_answer_causes_no_further_part),
-		TEST(a_new_leader_gets_the_list_from_its_beginning),
-		TEST(an_older_leader_gets_a_list_once_it_is_short),
-		TEST(many_without_a_part_means_every_object),
-		TEST(a_list_beyond_the_limit_means_every_object),
-		TEST(a_part_outside_its_list_does_not_decode),
-		TEST(lost_late_and_repeated_parts_make_no_wrong_report),
-	};
-
-	return cmocka_run_group_tests_name("kv/report", tests, nullptr,
-					   nullptr);
 }

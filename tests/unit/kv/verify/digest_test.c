@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: digests are equal only for equal states, and sketches name subjects
  * that differ and no others. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/status.h"
 #include "kv/verify/digest.h"
+#include "tests/lib/unit.h"
 
 enum { KEYS = 20000 };
 
@@ -61,7 +58,7 @@ static struct found compare(void)
 	return f;
 }
 
-static void the_order_of_keys_does_not_matter(void **)
+TEST(the_order_of_keys_does_not_matter)
 {
 	given_states(7, 1000, 0);
 	assert_true(digest_equal(a.digest, b.digest));
@@ -69,7 +66,7 @@ static void the_order_of_keys_does_not_matter(void **)
 }
 
 /* Nodes of different releases compare these numbers. */
-static void the_hash_of_level_5_stays(void **)
+TEST(the_hash_of_level_5_stays)
 {
 	struct buffer encoded = {};
 
@@ -82,7 +79,7 @@ static void the_hash_of_level_5_stays(void **)
 	buffer_deinit(&encoded);
 }
 
-static void a_byte_that_moves_from_key_to_value_is_a_difference(void **)
+TEST(a_byte_that_moves_from_key_to_value_is_a_difference)
 {
 	given_states(7, 0, 0);
 	state_hash_add(&a, bytes_of_text("ab"), bytes_of_text("c"), 1);
@@ -90,7 +87,7 @@ static void a_byte_that_moves_from_key_to_value_is_a_difference(void **)
 	assert_false(digest_equal(a.digest, b.digest));
 }
 
-static void one_changed_or_added_key_is_always_named(void **)
+TEST(one_changed_or_added_key_is_always_named)
 {
 	const uint64_t highest = (UINT64_C(1) << 60) - 1;
 
@@ -106,7 +103,7 @@ static void one_changed_or_added_key_is_always_named(void **)
 	}
 }
 
-static void several_keys_of_one_subject_are_one_difference(void **)
+TEST(several_keys_of_one_subject_are_one_difference)
 {
 	given_states(7, 100, 1);
 	state_hash_add(&a, bytes_of_text("entry"), bytes_of_text("v"), 1);
@@ -114,7 +111,7 @@ static void several_keys_of_one_subject_are_one_difference(void **)
 	assert_int_equal(compare().highest, 1);
 }
 
-static void of_ten_differences_nearly_all_are_named(void **)
+TEST(of_ten_differences_nearly_all_are_named)
 {
 	size_t named = 0;
 
@@ -126,14 +123,14 @@ static void of_ten_differences_nearly_all_are_named(void **)
 	assert_in_range(named, 950, 1000);
 }
 
-static void of_many_differences_some_are_named_and_nothing_else(void **)
+TEST(of_many_differences_some_are_named_and_nothing_else)
 {
 	given_states(7, KEYS, KEYS / 2);
 	assert_in_range(compare().count, 16, 200);
 	assert_in_range(compare().highest, 1, KEYS / 2);
 }
 
-static void a_sketch_is_decoded_as_it_was_and_nothing_else_is(void **)
+TEST(a_sketch_is_decoded_as_it_was_and_nothing_else_is)
 {
 	struct buffer e = {};
 
@@ -148,24 +145,4 @@ static void a_sketch_is_decoded_as_it_was_and_nothing_else_is(void **)
 	assert_int_equal(sketch_decode(buffer_bytes(&e), &b.sketch),
 			 STATUS_MALFORMED);
 	buffer_deinit(&e);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_order_of_keys_does_not_matter),
-		cmocka_unit_test(the_hash_of_level_5_stays),
-		cmocka_unit_test(
-			a_byte_that_moves_from_key_to_value_is_a_difference),
-		cmocka_unit_test(one_changed_or_added_key_is_always_named),
-		cmocka_unit_test(
-			several_keys_of_one_subject_are_one_difference),
-		cmocka_unit_test(of_ten_differences_nearly_all_are_named),
-		cmocka_unit_test(
-			of_many_differences_some_are_named_and_nothing_else),
-		cmocka_unit_test(
-			a_sketch_is_decoded_as_it_was_and_nothing_else_is),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

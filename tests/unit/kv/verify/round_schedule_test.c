@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: rounds come daily and on wishes, and those that no user has requested
  * take at most 1 % of a day. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/verify/round_schedule.h"
+#include "tests/lib/unit.h"
 
 enum { START_MS = 5000 };
 
-static void a_round_is_due_after_a_day_or_on_a_wish(void **)
+TEST(a_round_is_due_after_a_day_or_on_a_wish)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
@@ -22,7 +19,7 @@ static void a_round_is_due_after_a_day_or_on_a_wish(void **)
 	assert_true(schedule_is_due(&s, WISH_NONE, START_MS + SCHEDULE_DAY_MS));
 }
 
-static void a_lost_entry_is_proposed_again(void **)
+TEST(a_lost_entry_is_proposed_again)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
@@ -31,7 +28,7 @@ static void a_lost_entry_is_proposed_again(void **)
 	assert_true(schedule_is_due(&s, WISH_REQUESTED, 15000));
 }
 
-static void a_different_member_gets_time_to_leave(void **)
+TEST(a_different_member_gets_time_to_leave)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
@@ -65,7 +62,7 @@ static uint64_t busiest_day_s(uint64_t round_s)
 	return most_s;
 }
 
-static void endless_wishes_take_at_most_a_hundredth_of_a_day(void **)
+TEST(endless_wishes_take_at_most_a_hundredth_of_a_day)
 {
 	static const uint64_t rounds_s[] = {1, 7, 60, 200, 431, 500, 860};
 
@@ -74,25 +71,11 @@ static void endless_wishes_take_at_most_a_hundredth_of_a_day(void **)
 	}
 }
 
-static void requested_rounds_delay_no_others(void **)
+TEST(requested_rounds_delay_no_others)
 {
 	struct round_schedule s = {.last_ms = START_MS};
 
 	schedule_on_began(&s, true, 10000);
 	schedule_on_ended(&s, KV_VERDICT_EQUAL, 1000000);
 	assert_true(schedule_is_due(&s, WISH_AUTOMATIC, 1000000));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_round_is_due_after_a_day_or_on_a_wish),
-		cmocka_unit_test(a_lost_entry_is_proposed_again),
-		cmocka_unit_test(a_different_member_gets_time_to_leave),
-		cmocka_unit_test(
-			endless_wishes_take_at_most_a_hundredth_of_a_day),
-		cmocka_unit_test(requested_rounds_delay_no_others),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

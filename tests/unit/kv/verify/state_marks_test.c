@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the next start knows what a round has found out about the state. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/kv/kv_fixture.h"
 
 static struct state_marks after_restart(struct kv_fixture *fixture,
@@ -18,7 +15,8 @@ static struct state_marks after_restart(struct kv_fixture *fixture,
 	return fixture->kv->verifier.marks;
 }
 
-static void a_suspicion_outlasts_a_restart_until_it_is_lifted(void **state)
+TEST_WITH(a_suspicion_outlasts_a_restart_until_it_is_lifted,
+	  kv_fixture_setup_rocks, kv_fixture_teardown)
 {
 	struct kv_fixture *fixture = *state;
 	struct state_marks marks = {.is_suspect = true, .is_outvoted = true};
@@ -31,16 +29,4 @@ static void a_suspicion_outlasts_a_restart_until_it_is_lifted(void **state)
 	marks = after_restart(fixture, (struct state_marks){});
 	assert_false(marks.is_suspect);
 	assert_false(marks.is_outvoted);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			a_suspicion_outlasts_a_restart_until_it_is_lifted,
-			kv_fixture_setup_rocks, kv_fixture_teardown),
-	};
-
-	return cmocka_run_group_tests_name("kv/verify/state_marks", tests,
-					   nullptr, nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a scan covers every key at a bounded rate, can be canceled, and never
  * gives a digest for a state that it has not read whole. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "kv/verify/state_scan.h"
 #include "tests/lib/fakes/failing_batch.h"
 #include "tests/lib/fakes/memstore.h"
+#include "tests/lib/unit.h"
 
 enum { KEYS = 100, VALUE_BYTES = 10000, WORK_PER_S = 1000 };
 
@@ -88,7 +85,9 @@ static void scan(struct store *s, struct kv_reader *reader, struct run *r)
 	state_scan_run(&scan, &r->hash, &r->result);
 }
 
-static void the_records_of_kv_are_covered_too(void **state)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(the_records_of_kv_are_covered_too)
 {
 	struct store *s = *state;
 	struct run before = {};
@@ -104,7 +103,7 @@ static void the_records_of_kv_are_covered_too(void **state)
 
 /* The test does not wait, so the last pause has the time of the whole scan: a
  * millisecond for each byte. */
-static void pauses_keep_the_rate(void **state)
+FIXTURE_TEST(pauses_keep_the_rate)
 {
 	struct store *s = *state;
 	struct run r = {};
@@ -114,7 +113,7 @@ static void pauses_keep_the_rate(void **state)
 	assert_in_range(r.last_ms, r.work_done * 9 / 10, r.work_done);
 }
 
-static void a_requested_scan_pauses_only_for_writers(void **state)
+FIXTURE_TEST(a_requested_scan_pauses_only_for_writers)
 {
 	struct store *s = *state;
 	struct run quiet = {.is_requested = true};
@@ -127,7 +126,7 @@ static void a_requested_scan_pauses_only_for_writers(void **state)
 	assert_in_range(busy.last_ms, busy.work_done * 9 / 10, busy.work_done);
 }
 
-static void the_finding_of_the_check_is_reported(void **state)
+FIXTURE_TEST(the_finding_of_the_check_is_reported)
 {
 	struct store *s = *state;
 	struct run r = {};
@@ -138,7 +137,7 @@ static void the_finding_of_the_check_is_reported(void **state)
 	assert_string_equal(r.result.inconsistency, "a link count is wrong");
 }
 
-static void a_canceled_scan_ends_at_once_without_a_digest(void **state)
+FIXTURE_TEST(a_canceled_scan_ends_at_once_without_a_digest)
 {
 	struct store *s = *state;
 	struct run r = {.cancel_at = 10};
@@ -159,7 +158,7 @@ static int scan_nothing(struct kv_reader *, struct bytes, struct bytes,
 	return 0;
 }
 
-static void a_read_that_fails_in_the_check_is_damage(void **state)
+FIXTURE_TEST(a_read_that_fails_in_the_check_is_damage)
 {
 	static const struct kv_reader_ops ops = {get_rotten, scan_nothing};
 	struct kv_reader rotten = {&ops};
@@ -170,7 +169,7 @@ static void a_read_that_fails_in_the_check_is_damage(void **state)
 }
 
 /* A digest of a part, or a finding of damage, would get a sound replica replaced. */
-static void a_read_that_fails_without_damage_cancels_the_scan(void **state)
+FIXTURE_TEST(a_read_that_fails_without_damage_cancels_the_scan)
 {
 	struct store *s = *state;
 
@@ -183,21 +182,4 @@ static void a_read_that_fails_without_damage_cancels_the_scan(void **state)
 		scan(s, &f.batch.reader, &r);
 		assert_int_equal(r.result.outcome, SCAN_CANCELED);
 	}
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(the_records_of_kv_are_covered_too),
-		TEST(pauses_keep_the_rate),
-		TEST(a_requested_scan_pauses_only_for_writers),
-		TEST(the_finding_of_the_check_is_reported),
-		TEST(a_canceled_scan_ends_at_once_without_a_digest),
-		TEST(a_read_that_fails_in_the_check_is_damage),
-		TEST(a_read_that_fails_without_damage_cancels_the_scan),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -7,14 +7,11 @@
  * case for a copy; '-' for a node that is down; '?' for one that still scans.
  * Nodes after a '+' are learners. */
 #include <ctype.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "kv/verify/verifier.h"
+#include "tests/lib/unit.h"
 
 enum { NODES_MAX = 8, INDEX = 40, BEGAN_MS = 100000 };
 
@@ -159,7 +156,7 @@ static const char *repaired(void)
 	return text;
 }
 
-static void every_node_draws_the_same_verdict(void **)
+TEST(every_node_draws_the_same_verdict)
 {
 	static const struct {
 		const char *states, *findings, *repaired;
@@ -208,7 +205,7 @@ static void every_node_draws_the_same_verdict(void **)
 	}
 }
 
-static void both_sides_learn_what_differs(void **)
+TEST(both_sides_learn_what_differs)
 {
 	given("aab");
 	for (size_t i = 0; i < count; i++) {
@@ -217,7 +214,7 @@ static void both_sides_learn_what_differs(void **)
 	}
 }
 
-static void a_repair_waits_for_each_other_voter(void **)
+TEST(a_repair_waits_for_each_other_voter)
 {
 	given("aab");
 	now_ms += ROUND_SILENT_MS;
@@ -235,7 +232,7 @@ static void a_repair_waits_for_each_other_voter(void **)
 	assert_string_equal(repaired(), "");
 }
 
-static void a_repair_waits_for_the_end_of_a_membership_change(void **)
+TEST(a_repair_waits_for_the_end_of_a_membership_change)
 {
 	given("aab");
 	status.raft.joint = true;
@@ -243,7 +240,7 @@ static void a_repair_waits_for_the_end_of_a_membership_change(void **)
 	assert_string_equal(repaired(), "");
 }
 
-static void removing_one_side_ends_a_dispute(void **)
+TEST(removing_one_side_ends_a_dispute)
 {
 	given("ab");
 	status.member_count = 1;
@@ -271,7 +268,7 @@ static const char *repaired_under(raft_id leader)
 	return text;
 }
 
-static void damaged_voters_are_repaired_one_after_the_other(void **)
+TEST(damaged_voters_are_repaired_one_after_the_other)
 {
 	static const struct scan_result damaged = {.outcome = SCAN_DAMAGED};
 
@@ -288,7 +285,7 @@ static void damaged_voters_are_repaired_one_after_the_other(void **)
 	assert_string_equal(repaired_under(3), "");
 }
 
-static void a_scan_is_awaited_while_it_makes_progress(void **)
+TEST(a_scan_is_awaited_while_it_makes_progress)
 {
 	given("aa?");
 	for (int i = 0; i < 10; i++) {
@@ -300,7 +297,7 @@ static void a_scan_is_awaited_while_it_makes_progress(void **)
 	assert_string_equal(findings_of(0), "==m");
 }
 
-static void a_late_result_still_counts(void **)
+TEST(a_late_result_still_counts)
 {
 	given("ab?");
 	is_down[2] = true;
@@ -313,7 +310,7 @@ static void a_late_result_still_counts(void **)
 	assert_string_equal(findings_of(0), "=x=");
 }
 
-static void a_member_that_has_passed_the_entry_is_not_awaited(void **)
+TEST(a_member_that_has_passed_the_entry_is_not_awaited)
 {
 	given("aa?");
 	round_begin(&nodes[2], 0, now_ms);
@@ -335,7 +332,7 @@ static bool first_prevails(const char *states)
 	return v.prevails;
 }
 
-static void copies_do_not_prevail_because_a_voter_is_down(void **)
+TEST(copies_do_not_prevail_because_a_voter_is_down)
 {
 	assert_false(first_prevails("aA-"));
 	assert_false(first_prevails("aaAb-"));
@@ -344,7 +341,7 @@ static void copies_do_not_prevail_because_a_voter_is_down(void **)
 	assert_true(first_prevails("AAA+-"));
 }
 
-static void a_voter_under_repair_keeps_nobody_suspect(void **)
+TEST(a_voter_under_repair_keeps_nobody_suspect)
 {
 	struct verdict v;
 
@@ -367,7 +364,7 @@ static bool first_sees_third_replaced(void)
 	return verifier.result.replicas[2].is_replaced;
 }
 
-static void a_member_that_replays_the_round_is_seen_as_repaired(void **)
+TEST(a_member_that_replays_the_round_is_seen_as_repaired)
 {
 	given("aab");
 	assert_false(first_sees_third_replaced());
@@ -404,7 +401,7 @@ static const char *turns_of(const char *roles)
 	return text;
 }
 
-static void a_damaged_voter_goes_only_if_a_majority_stays(void **)
+TEST(a_damaged_voter_goes_only_if_a_majority_stays)
 {
 	assert_string_equal(turns_of("ssw"), "ssG");
 	assert_string_equal(turns_of("sww"), "sGw");
@@ -419,7 +416,7 @@ static void a_damaged_voter_goes_only_if_a_majority_stays(void **)
 }
 
 /* The sender of a question may not have heard yet that this node is damaged. */
-static void only_a_fresh_answer_gives_a_voter_its_turn(void **)
+TEST(only_a_fresh_answer_gives_a_voter_its_turn)
 {
 	const struct round_report question = {.awaits_turn = true,
 					      .wants_answer = true};
@@ -436,26 +433,5 @@ static void only_a_fresh_answer_gives_a_voter_its_turn(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(every_node_draws_the_same_verdict),
-		cmocka_unit_test(both_sides_learn_what_differs),
-		cmocka_unit_test(a_repair_waits_for_each_other_voter),
-		cmocka_unit_test(
-			a_repair_waits_for_the_end_of_a_membership_change),
-		cmocka_unit_test(removing_one_side_ends_a_dispute),
-		cmocka_unit_test(
-			damaged_voters_are_repaired_one_after_the_other),
-		cmocka_unit_test(a_scan_is_awaited_while_it_makes_progress),
-		cmocka_unit_test(a_late_result_still_counts),
-		cmocka_unit_test(a_damaged_voter_goes_only_if_a_majority_stays),
-		cmocka_unit_test(only_a_fresh_answer_gives_a_voter_its_turn),
-		cmocka_unit_test(
-			a_member_that_replays_the_round_is_seen_as_repaired),
-		cmocka_unit_test(copies_do_not_prevail_because_a_voter_is_down),
-		cmocka_unit_test(a_voter_under_repair_keeps_nobody_suspect),
-		cmocka_unit_test(
-			a_member_that_has_passed_the_entry_is_not_awaited),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, teardown);
+	return unit_run(nullptr, teardown);
 }

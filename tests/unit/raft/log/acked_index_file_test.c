@@ -1,22 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: acked indexes survive a restart. A torn write loses only its own
  * update. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/log/acked_index_file.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
 static const struct raft_acked_index acked_indexes[] = {
 	{.id = 0x1122334455667788, .term = 7, .pos = {6, 200}},
 	{.id = 2, .term = 9, .pos = {9, 201}},
 };
 
-static void a_new_directory_has_no_acked_indexes(void **)
+TEST(a_new_directory_has_no_acked_indexes)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct acked_index_file n;
@@ -28,7 +25,7 @@ static void a_new_directory_has_no_acked_indexes(void **)
 	faultdisk_free(f);
 }
 
-static void acked_indexes_outlive_the_process(void **)
+TEST(acked_indexes_outlive_the_process)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct acked_index_file n;
@@ -49,7 +46,7 @@ static void acked_indexes_outlive_the_process(void **)
 }
 
 /* The newest slot is overwritten in part, as a power cut may leave it. */
-static void a_torn_write_leaves_the_one_before_it(void **)
+TEST(a_torn_write_leaves_the_one_before_it)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
@@ -73,15 +70,4 @@ static void a_torn_write_leaves_the_one_before_it(void **)
 	assert_int_equal(n.count, 2);
 	acked_index_file_close(&n);
 	faultdisk_free(f);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_new_directory_has_no_acked_indexes),
-		cmocka_unit_test(acked_indexes_outlive_the_process),
-		cmocka_unit_test(a_torn_write_leaves_the_one_before_it),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the recorded commit index survives a kill of the process. After a
  * power cut it is never higher than what was recorded. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/log/committed_file.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
-static void a_new_directory_has_no_commit_index(void **)
+TEST(a_new_directory_has_no_commit_index)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -23,7 +20,7 @@ static void a_new_directory_has_no_commit_index(void **)
 	faultdisk_free(f);
 }
 
-static void the_commit_index_survives_a_restart(void **)
+TEST(the_commit_index_survives_a_restart)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -41,7 +38,7 @@ static void the_commit_index_survives_a_restart(void **)
 	faultdisk_free(f);
 }
 
-static void the_commit_index_never_decreases(void **)
+TEST(the_commit_index_never_decreases)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -58,7 +55,7 @@ static void the_commit_index_never_decreases(void **)
 	faultdisk_free(f);
 }
 
-static void a_new_log_has_no_commit_index(void **)
+TEST(a_new_log_has_no_commit_index)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -77,7 +74,7 @@ static void a_new_log_has_no_commit_index(void **)
 }
 
 /* The mark is reset right after the log has been started afresh. */
-static void a_reset_of_the_commit_index_survives_a_power_cut(void **)
+TEST(a_reset_of_the_commit_index_survives_a_power_cut)
 {
 	for (uint64_t seed = 1; seed <= 20; seed++) {
 		struct faultdisk *f = faultdisk_new();
@@ -99,7 +96,7 @@ static void a_reset_of_the_commit_index_survives_a_power_cut(void **)
 	}
 }
 
-static void the_commit_index_is_saved_on_a_full_disk(void **)
+TEST(the_commit_index_is_saved_on_a_full_disk)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
@@ -121,7 +118,7 @@ static void the_commit_index_is_saved_on_a_full_disk(void **)
 	faultdisk_free(f);
 }
 
-static void creating_the_file_on_a_full_disk_fails(void **)
+TEST(creating_the_file_on_a_full_disk_fails)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct committed_file m;
@@ -134,7 +131,7 @@ static void creating_the_file_on_a_full_disk_fails(void **)
 	faultdisk_free(f);
 }
 
-static void a_power_cut_leaves_a_saved_commit_index_or_none(void **)
+TEST(a_power_cut_leaves_a_saved_commit_index_or_none)
 {
 	for (uint64_t seed = 1; seed <= 200; seed++) {
 		struct faultdisk *f = faultdisk_new();
@@ -152,22 +149,4 @@ static void a_power_cut_leaves_a_saved_commit_index_or_none(void **)
 		committed_file_close(&m);
 		faultdisk_free(f);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_new_directory_has_no_commit_index),
-		cmocka_unit_test(the_commit_index_survives_a_restart),
-		cmocka_unit_test(the_commit_index_never_decreases),
-		cmocka_unit_test(a_new_log_has_no_commit_index),
-		cmocka_unit_test(
-			a_reset_of_the_commit_index_survives_a_power_cut),
-		cmocka_unit_test(the_commit_index_is_saved_on_a_full_disk),
-		cmocka_unit_test(creating_the_file_on_a_full_disk_fails),
-		cmocka_unit_test(
-			a_power_cut_leaves_a_saved_commit_index_or_none),
-	};
-	return cmocka_run_group_tests_name("node/mark", tests, nullptr,
-					   nullptr);
 }

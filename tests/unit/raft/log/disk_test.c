@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the real disk and the faultdisk keep the same contract. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "base/status.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
 struct fixture {
 	char path[32];
@@ -77,7 +74,12 @@ static struct disk_file *GIVEN_FILE(struct disk *d, const char *name,
 	return file;
 }
 
-static void what_is_written_is_read(void **state)
+#define FAULT(name) TEST_WITH(name, setup_fault, teardown_fault)
+#define BOTH(name)                                                             \
+	TEST_VARIANT(name, _on_a_real_disk, setup_system, teardown_system)     \
+	FAULT(name)
+
+BOTH(what_is_written_is_read)
 {
 	struct disk *d = ((struct fixture *)*state)->disk;
 	struct disk_file *file = GIVEN_FILE(d, "a", "hello");
@@ -95,7 +97,7 @@ static void what_is_written_is_read(void **state)
 }
 
 /* The old content is in the page cache, and is not synced. */
-static void a_direct_write_is_read_or_unsupported(void **state)
+BOTH(a_direct_write_is_read_or_unsupported)
 {
 	static alignas(DISK_BLOCK_BYTES) char block[DISK_BLOCK_BYTES] = "new";
 	struct disk *d = ((struct fixture *)*state)->disk;
@@ -118,7 +120,7 @@ static void a_direct_write_is_read_or_unsupported(void **state)
 	d->ops->close(file);
 }
 
-static void reading_past_the_end_is_short(void **state)
+BOTH(reading_past_the_end_is_short)
 {
 	struct disk *d = ((struct fixture *)*state)->disk;
 	struct disk_file *file = GIVEN_FILE(d, "a", "hello");
@@ -129,8 +131,7 @@ static void reading_past_the_end_is_short(void **state)
 	d->ops->close(file);
 }
 
-static void
-creating_what_exists_and_opening_what_does_not_are_refused(void **state)
+BOTH(creating_what_exists_and_opening_what_does_not_are_refused)
 {
 	struct disk *d = ((struct fixture *)*state)->disk;
 	struct disk_file *file;
@@ -143,7 +144,7 @@ creating_what_exists_and_opening_what_does_not_are_refused(void **state)
 	assert_int_equal(d->ops->rename(d, "b", "a"), STATUS_NOT_FOUND);
 }
 
-static void a_rename_replaces_and_an_open_file_lives_on(void **state)
+BOTH(a_rename_replaces_and_an_open_file_lives_on)
 {
 	struct disk *d = ((struct fixture *)*state)->disk;
 	struct disk_file *old = GIVEN_FILE(d, "a", "old");
@@ -168,7 +169,7 @@ static void gather(void *context, const char *name)
 	strcat(context, name);
 }
 
-static void a_list_has_the_names_there_are(void **state)
+BOTH(a_list_has_the_names_there_are)
 {
 	struct disk *d = ((struct fixture *)*state)->disk;
 	char names[64] = "";
@@ -183,7 +184,7 @@ static void a_list_has_the_names_there_are(void **state)
 
 /* --- The real disk -------------------------------------------------------- */
 
-static void a_directory_that_is_not_there_is_refused(void **)
+TEST(a_directory_that_is_not_there_is_refused)
 {
 	struct disk *d;
 
@@ -195,7 +196,7 @@ static void a_directory_that_is_not_there_is_refused(void **)
 
 /* --- The faultdisk -------------------------------------------------------- */
 
-static void what_was_not_synced_may_be_lost(void **state)
+FAULT(what_was_not_synced_may_be_lost)
 {
 	struct fixture *f = *state;
 	struct disk_file *file = GIVEN_FILE(f->disk, "a", "synced");
@@ -217,7 +218,7 @@ static void what_was_not_synced_may_be_lost(void **state)
 	f->disk->ops->close(file);
 }
 
-static void what_was_synced_is_never_lost(void **state)
+FAULT(what_was_synced_is_never_lost)
 {
 	struct fixture *f = *state;
 	struct disk_file *file = GIVEN_FILE(f->disk, "a", "synced");
@@ -234,7 +235,7 @@ static void what_was_synced_is_never_lost(void **state)
 	f->disk->ops->close(file);
 }
 
-static void names_need_a_sync_of_the_directory(void **state)
+FAULT(names_need_a_sync_of_the_directory)
 {
 	struct fixture *f = *state;
 	unsigned lost = 0;
@@ -256,7 +257,7 @@ static void names_need_a_sync_of_the_directory(void **state)
 	assert_in_range(lost, 1, 31);
 }
 
-static void the_nth_call_fails_and_no_other(void **state)
+FAULT(the_nth_call_fails_and_no_other)
 {
 	struct fixture *f = *state;
 	struct disk_file *file = GIVEN_FILE(f->disk, "a", "x");
@@ -269,7 +270,7 @@ static void the_nth_call_fails_and_no_other(void **state)
 	f->disk->ops->close(file);
 }
 
-static void no_call_takes_effect_after_a_power_cut(void **state)
+FAULT(no_call_takes_effect_after_a_power_cut)
 {
 	struct fixture *f = *state;
 	struct disk_file *file = GIVEN_FILE(f->disk, "a", "x");
@@ -281,31 +282,4 @@ static void no_call_takes_effect_after_a_power_cut(void **state)
 	assert_true(faultdisk_is_dark(f->fault));
 	assert_true(faultdisk_has(f->fault, "a"));
 	f->disk->ops->close(file);
-}
-
-int main(void)
-{
-#define BOTH(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, setup_system, teardown_system),  \
-		cmocka_unit_test_setup_teardown(name, setup_fault,             \
-						teardown_fault)
-#define FAULT(name)                                                            \
-	cmocka_unit_test_setup_teardown(name, setup_fault, teardown_fault)
-	const struct CMUnitTest tests[] = {
-		BOTH(what_is_written_is_read),
-		BOTH(a_direct_write_is_read_or_unsupported),
-		BOTH(reading_past_the_end_is_short),
-		BOTH(creating_what_exists_and_opening_what_does_not_are_refused),
-		BOTH(a_rename_replaces_and_an_open_file_lives_on),
-		BOTH(a_list_has_the_names_there_are),
-		cmocka_unit_test(a_directory_that_is_not_there_is_refused),
-		FAULT(what_was_not_synced_may_be_lost),
-		FAULT(what_was_synced_is_never_lost),
-		FAULT(names_need_a_sync_of_the_directory),
-		FAULT(the_nth_call_fails_and_no_other),
-		FAULT(no_call_takes_effect_after_a_power_cut),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/disk", tests, nullptr,
-					   nullptr);
 }

@@ -3,17 +3,14 @@
  * files. A reader never gets an entry that is no longer in the log. "row_N" is
  * bug N of tests/PITFALLS.md. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/one_log_fixture.h"
 
 /* Segments are removed oldest first. Each removal is durable before the
  * next. */
-static void row_46_compaction_over_segments_leaves_no_hole(void **state)
+LOG_TEST(row_46_compaction_over_segments_leaves_no_hole)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -34,7 +31,7 @@ static void row_46_compaction_over_segments_leaves_no_hole(void **state)
 	assert_holds(f);
 }
 
-static void compaction_drops_whole_segments_up_to_the_index(void **state)
+LOG_TEST(compaction_drops_whole_segments_up_to_the_index)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -51,7 +48,7 @@ static void compaction_drops_whole_segments_up_to_the_index(void **state)
 
 /* The driver cuts what the state machine has flushed, although the last saved
  * commit index may be lower. So a cut proves that the entries are committed. */
-static void compaction_raises_the_commit_index(void **state)
+LOG_TEST(compaction_raises_the_commit_index)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -68,8 +65,7 @@ static void compaction_raises_the_commit_index(void **state)
 
 /* The first record of the remaining segment truncates the log to before the
  * position in the segment's header. */
-static void
-the_base_is_known_after_a_truncation_over_a_cut_segment(void **state)
+LOG_TEST(the_base_is_known_after_a_truncation_over_a_cut_segment)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -85,7 +81,7 @@ the_base_is_known_after_a_truncation_over_a_cut_segment(void **state)
 	assert_int_equal(s.last, 2);
 }
 
-static void a_spare_is_taken_when_there_is_one(void **state)
+LOG_TEST(a_spare_is_taken_when_there_is_one)
 {
 	struct fixture *f = *state;
 	unsigned before;
@@ -102,7 +98,7 @@ static void a_spare_is_taken_when_there_is_one(void **state)
 }
 
 /* A retired segment is full of old records; none may come back. */
-static void a_recycled_segment_is_empty_wherever_the_power_goes(void **state)
+LOG_TEST(a_recycled_segment_is_empty_wherever_the_power_goes)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -133,7 +129,7 @@ static void *read_first(void *context)
 	return nullptr;
 }
 
-static void a_read_that_compaction_overtakes_finds_nothing(void **state)
+LOG_TEST(a_read_that_compaction_overtakes_finds_nothing)
 {
 	struct fixture *f = *state;
 	pthread_t reader;
@@ -161,7 +157,7 @@ static void *read_replaced(void *context)
 	return nullptr;
 }
 
-static void a_read_that_a_truncation_overtakes_finds_the_new_entry(void **state)
+LOG_TEST(a_read_that_a_truncation_overtakes_finds_the_new_entry)
 {
 	struct fixture *f = *state;
 	pthread_t reader;
@@ -177,7 +173,7 @@ static void a_read_that_a_truncation_overtakes_finds_the_new_entry(void **state)
 }
 
 /* Entry 4 is in the segment in use. Its file is kept for reuse at first. */
-static void a_wipe_ends_the_segment_and_keeps_no_file_of_it(void **state)
+LOG_TEST(a_wipe_ends_the_segment_and_keeps_no_file_of_it)
 {
 	struct fixture *f = *state;
 	struct log *log = f->fixture.log;
@@ -201,24 +197,4 @@ static void a_wipe_ends_the_segment_and_keeps_no_file_of_it(void **state)
 	assert_holds(f);
 	log_fixture_append(&f->fixture, &f->model, 1, 5, 1, 100);
 	assert_holds(f);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		LOG_TEST(row_46_compaction_over_segments_leaves_no_hole),
-		LOG_TEST(compaction_drops_whole_segments_up_to_the_index),
-		LOG_TEST(compaction_raises_the_commit_index),
-		LOG_TEST(a_wipe_ends_the_segment_and_keeps_no_file_of_it),
-		LOG_TEST(
-			the_base_is_known_after_a_truncation_over_a_cut_segment),
-		LOG_TEST(a_spare_is_taken_when_there_is_one),
-		LOG_TEST(a_recycled_segment_is_empty_wherever_the_power_goes),
-		LOG_TEST(a_read_that_compaction_overtakes_finds_nothing),
-		LOG_TEST(
-			a_read_that_a_truncation_overtakes_finds_the_new_entry),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/log_compact", tests,
-					   nullptr, nullptr);
 }

@@ -9,14 +9,11 @@
  * disk call. The test ends when a run finishes before the fault. If the fault
  * is a full disk, the run continues after it. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/log_fixture.h"
 
 enum { STEPS = 40, SEEDS = 12, NTH_MAX = 4000 };
@@ -268,17 +265,17 @@ static void run_all(enum fault fault)
 	}
 }
 
-static void nothing_acknowledged_is_lost_wherever_the_power_goes(void **)
+TEST(nothing_acknowledged_is_lost_wherever_the_power_goes)
 {
 	run_all(FAULT_POWER);
 }
 
-static void nothing_acknowledged_is_lost_whichever_call_fails(void **)
+TEST(nothing_acknowledged_is_lost_whichever_call_fails)
 {
 	run_all(FAULT_IO);
 }
 
-static void nothing_acknowledged_is_lost_when_space_runs_out(void **)
+TEST(nothing_acknowledged_is_lost_when_space_runs_out)
 {
 	run_all(FAULT_NO_SPACE);
 }
@@ -343,7 +340,7 @@ static bool garbage_is_harmless_or_named(struct run *r, const char *name,
 	return is_harmless_or_named(r, &k, name, at);
 }
 
-static void any_flipped_bit_is_harmless_or_named(void **)
+TEST(any_flipped_bit_is_harmless_or_named)
 {
 	struct run *r = mem_zalloc(sizeof *r);
 	char name[32];
@@ -368,7 +365,7 @@ static void any_flipped_bit_is_harmless_or_named(void **)
 	mem_free(r);
 }
 
-static void garbage_anywhere_is_harmless_or_named(void **)
+TEST(garbage_anywhere_is_harmless_or_named)
 {
 	struct run *r = mem_zalloc(sizeof *r);
 	char name[32];
@@ -391,7 +388,7 @@ static void garbage_anywhere_is_harmless_or_named(void **)
 }
 
 /* The log is corrupted while it is open. A read must detect that. */
-static void a_corrupt_entry_is_reported_when_read(void **)
+TEST(a_corrupt_entry_is_reported_when_read)
 {
 	struct log_fixture_model *m = mem_zalloc(sizeof *m);
 	struct log_fixture k;
@@ -418,7 +415,7 @@ static int read_first_block(struct disk_file *, uint64_t at, void *,
 }
 
 /* An unreadable sector counts as damage, not as a transient error. */
-static void a_sector_that_does_not_read_is_named(void **)
+TEST(a_sector_that_does_not_read_is_named)
 {
 	struct log_fixture_model *m = mem_zalloc(sizeof *m);
 	struct disk broken;
@@ -450,23 +447,4 @@ static void a_sector_that_does_not_read_is_named(void **)
 	buffer_deinit(&problem);
 	log_fixture_deinit(&k);
 	mem_free(m);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			nothing_acknowledged_is_lost_wherever_the_power_goes),
-		cmocka_unit_test(
-			nothing_acknowledged_is_lost_whichever_call_fails),
-		cmocka_unit_test(
-			nothing_acknowledged_is_lost_when_space_runs_out),
-		cmocka_unit_test(any_flipped_bit_is_harmless_or_named),
-		cmocka_unit_test(garbage_anywhere_is_harmless_or_named),
-		cmocka_unit_test(a_corrupt_entry_is_reported_when_read),
-		cmocka_unit_test(a_sector_that_does_not_read_is_named),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/log under faults", tests,
-					   nullptr, nullptr);
 }

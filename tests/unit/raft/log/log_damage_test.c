@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: opening a damaged log fails with a message that names the file.
  * "row_N" is bug N of tests/PITFALLS.md. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/log/segment.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/one_log_fixture.h"
 
 static void assert_damage(struct fixture *f, const char *name,
@@ -26,7 +23,7 @@ static void zero_sector(struct fixture *f, const char *name, uint64_t at)
 	faultdisk_overwrite(f->fixture.disk, name, at, zeros, sizeof zeros);
 }
 
-static void row_45_rot_in_the_middle_is_named(void **state)
+LOG_TEST(row_45_rot_in_the_middle_is_named)
 {
 	struct fixture *f = *state;
 
@@ -37,7 +34,7 @@ static void row_45_rot_in_the_middle_is_named(void **state)
 }
 
 /* Zeros look like a torn write, but the records after them rule that out. */
-static void row_45_a_lost_sector_in_the_middle_is_named(void **state)
+LOG_TEST(row_45_a_lost_sector_in_the_middle_is_named)
 {
 	struct fixture *f = *state;
 
@@ -47,7 +44,7 @@ static void row_45_a_lost_sector_in_the_middle_is_named(void **state)
 	assert_damage(f, FIRST, "offset 4096: record checksum");
 }
 
-static void row_45_a_lost_record_header_in_the_middle_is_named(void **state)
+LOG_TEST(row_45_a_lost_record_header_in_the_middle_is_named)
 {
 	struct fixture *f = *state;
 
@@ -58,7 +55,7 @@ static void row_45_a_lost_record_header_in_the_middle_is_named(void **state)
 }
 
 /* The end of an older segment is known from the next one's header. */
-static void row_45_a_lost_record_before_the_next_segment_is_named(void **state)
+LOG_TEST(row_45_a_lost_record_before_the_next_segment_is_named)
 {
 	struct fixture *f = *state;
 
@@ -68,7 +65,7 @@ static void row_45_a_lost_record_before_the_next_segment_is_named(void **state)
 	assert_damage(f, FIRST, "offset 8192: record checksum");
 }
 
-static void row_45_rot_in_the_last_record_is_named(void **state)
+LOG_TEST(row_45_rot_in_the_last_record_is_named)
 {
 	struct fixture *f = *state;
 
@@ -78,7 +75,7 @@ static void row_45_rot_in_the_last_record_is_named(void **state)
 	assert_damage(f, FIRST, "offset 4096: record checksum");
 }
 
-static void a_missing_segment_is_named(void **state)
+LOG_TEST(a_missing_segment_is_named)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->fixture.disk);
@@ -90,7 +87,7 @@ static void a_missing_segment_is_named(void **state)
 	assert_damage(f, SECOND, "missing");
 }
 
-static void a_file_of_another_size_is_named(void **state)
+LOG_TEST(a_file_of_another_size_is_named)
 {
 	struct fixture *f = *state;
 
@@ -104,7 +101,7 @@ static void a_file_of_another_size_is_named(void **state)
 	assert_damage(f, FIRST, "size");
 }
 
-static void a_damaged_header_is_named(void **state)
+LOG_TEST(a_damaged_header_is_named)
 {
 	struct fixture *f = *state;
 
@@ -115,7 +112,7 @@ static void a_damaged_header_is_named(void **state)
 }
 
 /* A segment under another segment's name is valid except for its number. */
-static void a_segment_under_another_name_is_named(void **state)
+LOG_TEST(a_segment_under_another_name_is_named)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->fixture.disk);
@@ -127,7 +124,7 @@ static void a_segment_under_another_name_is_named(void **state)
 	assert_damage(f, SECOND, "names another segment");
 }
 
-static void another_format_is_refused_as_such(void **state)
+LOG_TEST(another_format_is_refused_as_such)
 {
 	struct fixture *f = *state;
 	struct segment_header h = {.bytes = LOG_FIXTURE_SEGMENT_BYTES,
@@ -145,7 +142,7 @@ static void another_format_is_refused_as_such(void **state)
 		strstr(log_fixture_problem(&f->fixture), "by a newer raftfs"));
 }
 
-static void a_header_that_breaks_the_rules_is_named(void **state)
+LOG_TEST(a_header_that_breaks_the_rules_is_named)
 {
 	struct fixture *f = *state;
 	struct segment_header h = {
@@ -173,7 +170,7 @@ static void write_header(struct fixture *f, const char *name,
 
 /* Every checksum is valid, but no correct node writes this
  * (raft/log/log.h, L4). */
-static void a_record_that_breaks_the_rules_is_named(void **state)
+LOG_TEST(a_record_that_breaks_the_rules_is_named)
 {
 	static const struct {
 		struct raft_hard hard;
@@ -220,7 +217,7 @@ static void a_record_that_breaks_the_rules_is_named(void **state)
 	entry_unref(e);
 }
 
-static void a_bad_sector_is_damage_wherever_it_is(void **state)
+LOG_TEST(a_bad_sector_is_damage_wherever_it_is)
 {
 	static const char *const names[] = {FIRST, SECOND};
 	struct fixture *f = *state;
@@ -236,7 +233,7 @@ static void a_bad_sector_is_damage_wherever_it_is(void **state)
 }
 
 /* A report of damage would make the node discard an intact log. */
-static void a_lack_of_memory_is_not_damage(void **state)
+LOG_TEST(a_lack_of_memory_is_not_damage)
 {
 	struct fixture *f = *state;
 	unsigned nth = 0;
@@ -260,7 +257,7 @@ static void a_lack_of_memory_is_not_damage(void **state)
 	assert_holds(f);
 }
 
-static void a_header_that_does_not_continue_the_log_is_named(void **state)
+LOG_TEST(a_header_that_does_not_continue_the_log_is_named)
 {
 	struct fixture *f = *state;
 	uint8_t bytes[LOG_FIXTURE_SEGMENT_BYTES];
@@ -282,7 +279,7 @@ static void a_header_that_does_not_continue_the_log_is_named(void **state)
 }
 
 /* A segment that was made of one would count as damaged at the next start. */
-static void spares_of_another_size_are_not_used(void **state)
+LOG_TEST(spares_of_another_size_are_not_used)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->fixture.disk);
@@ -298,7 +295,7 @@ static void spares_of_another_size_are_not_used(void **state)
 	assert_holds(f);
 }
 
-static void no_segment_is_removed_after_a_failed_save(void **state)
+LOG_TEST(no_segment_is_removed_after_a_failed_save)
 {
 	const struct log_record vote = {.hard = {2, 1}, .keep = 4};
 	struct fixture *f = *state;
@@ -310,30 +307,4 @@ static void no_segment_is_removed_after_a_failed_save(void **state)
 	assert_int_equal(log_compact(f->fixture.log, 3), STATUS_IO);
 	assert_int_equal(log_wipe(f->fixture.log, 4), STATUS_IO);
 	assert_true(faultdisk_has(f->fixture.disk, FIRST));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		LOG_TEST(row_45_rot_in_the_middle_is_named),
-		LOG_TEST(row_45_a_lost_sector_in_the_middle_is_named),
-		LOG_TEST(row_45_a_lost_record_header_in_the_middle_is_named),
-		LOG_TEST(row_45_a_lost_record_before_the_next_segment_is_named),
-		LOG_TEST(row_45_rot_in_the_last_record_is_named),
-		LOG_TEST(a_missing_segment_is_named),
-		LOG_TEST(a_file_of_another_size_is_named),
-		LOG_TEST(a_damaged_header_is_named),
-		LOG_TEST(a_segment_under_another_name_is_named),
-		LOG_TEST(another_format_is_refused_as_such),
-		LOG_TEST(a_header_that_breaks_the_rules_is_named),
-		LOG_TEST(a_record_that_breaks_the_rules_is_named),
-		LOG_TEST(a_bad_sector_is_damage_wherever_it_is),
-		LOG_TEST(a_lack_of_memory_is_not_damage),
-		LOG_TEST(a_header_that_does_not_continue_the_log_is_named),
-		LOG_TEST(spares_of_another_size_are_not_used),
-		LOG_TEST(no_segment_is_removed_after_a_failed_save),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/log: damage", tests,
-					   nullptr, nullptr);
 }

@@ -2,12 +2,9 @@
 /* Promise: on a full disk the log refuses saves and stays unchanged, whichever
  * call reports the error. It accepts saves again once there is space, and no
  * remains of a failed save follow them. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/one_log_fixture.h"
 
 enum { CRASH_SEEDS = 40, TWO_SEGMENTS_BYTES = 2 * LOG_FIXTURE_SEGMENT_BYTES };
@@ -39,7 +36,7 @@ static int try_save(struct fixture *f, const struct log_fixture_save *s)
 
 /* On btrfs and ZFS, overwriting needs space even if the blocks are allocated
  * and synced. */
-static void a_full_disk_that_copies_on_write_refuses_saves(void **state)
+LOG_TEST(a_full_disk_that_copies_on_write_refuses_saves)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save s;
@@ -65,7 +62,7 @@ static void a_full_disk_that_copies_on_write_refuses_saves(void **state)
 
 /* With a quota on a network filesystem, the write succeeds and the sync
  * fails. */
-static void a_sync_without_space_makes_nothing_durable(void **state)
+LOG_TEST(a_sync_without_space_makes_nothing_durable)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save s = one_entry(&f->model, 600);
@@ -83,7 +80,7 @@ static void a_sync_without_space_makes_nothing_durable(void **state)
 }
 
 /* The remains of the long record must not follow the short one. */
-static void a_shorter_save_follows_one_that_failed(void **state)
+LOG_TEST(a_shorter_save_follows_one_that_failed)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save failed = one_entry(&f->model, 7000);
@@ -102,7 +99,7 @@ static void a_shorter_save_follows_one_that_failed(void **state)
 
 /* The failed record may be complete on disk. The next segment would then
  * contradict it. */
-static void a_larger_save_follows_in_the_next_segment(void **state)
+LOG_TEST(a_larger_save_follows_in_the_next_segment)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save failed = one_entry(&f->model, 100);
@@ -121,7 +118,7 @@ static void a_larger_save_follows_in_the_next_segment(void **state)
 
 /* The process ends after a failed sync. The next one reads data from the page
  * cache that the disk may not have. */
-static void what_a_start_has_read_survives_a_power_cut(void **state)
+LOG_TEST(what_a_start_has_read_survives_a_power_cut)
 {
 	struct fixture *f = *state;
 	struct log_fixture_model before;
@@ -149,7 +146,7 @@ static void what_a_start_has_read_survives_a_power_cut(void **state)
 }
 
 /* The header overwrites zeros that are already allocated. */
-static void a_segment_begins_once_its_header_has_space(void **state)
+LOG_TEST(a_segment_begins_once_its_header_has_space)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save s;
@@ -170,7 +167,7 @@ static void a_segment_begins_once_its_header_has_space(void **state)
 }
 
 /* btrfs may need space to remove a file. No old segment may be left behind. */
-static void compaction_without_space_is_completed_by_the_next(void **state)
+LOG_TEST(compaction_without_space_is_completed_by_the_next)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -194,7 +191,7 @@ static void compaction_without_space_is_completed_by_the_next(void **state)
 }
 
 /* A flush of the state may be under way, and would fail on a disk that is full. */
-static void a_segment_leaves_the_last_space_for_a_while(void **state)
+LOG_TEST(a_segment_leaves_the_last_space_for_a_while)
 {
 	struct fixture *f = *state;
 
@@ -208,28 +205,10 @@ static void a_segment_leaves_the_last_space_for_a_while(void **state)
 }
 
 /* A start does not try again. */
-static void without_a_saver_a_segment_takes_the_last_space(void **state)
+LOG_TEST(without_a_saver_a_segment_takes_the_last_space)
 {
 	struct fixture *f = *state;
 
 	faultdisk_limit(f->fixture.disk, TWO_SEGMENTS_BYTES);
 	assert_int_equal(log_prepare(f->fixture.log), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		LOG_TEST(a_full_disk_that_copies_on_write_refuses_saves),
-		LOG_TEST(a_sync_without_space_makes_nothing_durable),
-		LOG_TEST(a_shorter_save_follows_one_that_failed),
-		LOG_TEST(a_larger_save_follows_in_the_next_segment),
-		LOG_TEST(what_a_start_has_read_survives_a_power_cut),
-		LOG_TEST(a_segment_begins_once_its_header_has_space),
-		LOG_TEST(compaction_without_space_is_completed_by_the_next),
-		LOG_TEST(a_segment_leaves_the_last_space_for_a_while),
-		LOG_TEST(without_a_saver_a_segment_takes_the_last_space),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/log on a full disk", tests,
-					   nullptr, nullptr);
 }

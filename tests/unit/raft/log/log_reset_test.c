@@ -3,14 +3,11 @@
  * A power cut at any point leaves the old log or the new one. Remains of the
  * old log never become valid again. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "raft/log/segment.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/one_log_fixture.h"
 
 static const struct raft_pos far = {.index = 900, .term = 4};
@@ -50,7 +47,7 @@ static void reset(struct fixture *f, struct raft_pos pos)
 
 /* --- The log after a reset ------------------------------------------------ */
 
-static void a_reset_leaves_an_empty_log_after_the_position(void **state)
+LOG_TEST(a_reset_leaves_an_empty_log_after_the_position)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -74,7 +71,7 @@ static void a_reset_leaves_an_empty_log_after_the_position(void **state)
 	assert_holds(f);
 }
 
-static void the_log_goes_on_after_a_reset(void **state)
+LOG_TEST(the_log_goes_on_after_a_reset)
 {
 	struct fixture *f = *state;
 
@@ -93,7 +90,7 @@ static void the_log_goes_on_after_a_reset(void **state)
 
 /* tests/PITFALLS.md, 48: the position lies within the log, but not with that
  * term. */
-static void row_48_entries_of_another_term_do_not_come_back(void **state)
+LOG_TEST(row_48_entries_of_another_term_do_not_come_back)
 {
 	struct fixture *f = *state;
 	const struct raft_pos within = {.index = 5, .term = 2};
@@ -108,7 +105,7 @@ static void row_48_entries_of_another_term_do_not_come_back(void **state)
 	assert_holds(f);
 }
 
-static void an_empty_log_can_be_reset(void **state)
+LOG_TEST(an_empty_log_can_be_reset)
 {
 	struct fixture *f = *state;
 
@@ -119,7 +116,7 @@ static void an_empty_log_can_be_reset(void **state)
 	assert_holds(f);
 }
 
-static void what_is_committed_is_not_discarded(void **state)
+LOG_TEST(what_is_committed_is_not_discarded)
 {
 	struct fixture *f = *state;
 	const struct raft_pos below = {.index = 1, .term = 1};
@@ -197,7 +194,7 @@ static bool lose_power(struct fixture *f, unsigned nth, uint64_t seed)
 	return went;
 }
 
-static void row_53_the_power_may_go_at_any_operation(void **state)
+LOG_TEST(row_53_the_power_may_go_at_any_operation)
 {
 	struct fixture *f = *state;
 	unsigned nth = 1;
@@ -230,7 +227,7 @@ static void GIVEN_STALE_SEGMENTS(struct fixture *f)
 	assert_true(faultdisk_has(f->fixture.disk, SECOND));
 }
 
-static void segments_from_before_a_reset_are_ignored(void **state)
+LOG_TEST(segments_from_before_a_reset_are_ignored)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->fixture.disk);
@@ -244,7 +241,7 @@ static void segments_from_before_a_reset_are_ignored(void **state)
 	assert_false(faultdisk_has(f->fixture.disk, SECOND));
 }
 
-static void a_lost_beginning_is_named(void **state)
+LOG_TEST(a_lost_beginning_is_named)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->fixture.disk);
@@ -261,7 +258,7 @@ static void a_lost_beginning_is_named(void **state)
 			       "log-0000000000000004"));
 }
 
-static void a_failed_reset_poisons_the_log(void **state)
+LOG_TEST(a_failed_reset_poisons_the_log)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save s = {.hard = {.term = 4, .vote = 7}, .keep = 8};
@@ -275,7 +272,7 @@ static void a_failed_reset_poisons_the_log(void **state)
 	assert_int_equal(log_reset(f->fixture.log, far), STATUS_IO);
 }
 
-static void without_space_nothing_is_reset_yet(void **state)
+LOG_TEST(without_space_nothing_is_reset_yet)
 {
 	struct fixture *f = *state;
 
@@ -307,7 +304,7 @@ static void *read_second(void *context)
 	return nullptr;
 }
 
-static void a_read_that_a_reset_overtakes_finds_nothing(void **state)
+LOG_TEST(a_read_that_a_reset_overtakes_finds_nothing)
 {
 	struct fixture *f = *state;
 	struct reader r = {.log = f->fixture.log};
@@ -322,24 +319,4 @@ static void a_read_that_a_reset_overtakes_finds_nothing(void **state)
 	pthread_join(thread, nullptr);
 
 	assert_int_equal(r.rc, STATUS_NOT_FOUND);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		LOG_TEST(a_reset_leaves_an_empty_log_after_the_position),
-		LOG_TEST(the_log_goes_on_after_a_reset),
-		LOG_TEST(row_48_entries_of_another_term_do_not_come_back),
-		LOG_TEST(an_empty_log_can_be_reset),
-		LOG_TEST(what_is_committed_is_not_discarded),
-		LOG_TEST(row_53_the_power_may_go_at_any_operation),
-		LOG_TEST(segments_from_before_a_reset_are_ignored),
-		LOG_TEST(a_lost_beginning_is_named),
-		LOG_TEST(a_failed_reset_poisons_the_log),
-		LOG_TEST(without_space_nothing_is_reset_yet),
-		LOG_TEST(a_read_that_a_reset_overtakes_finds_nothing),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/log_reset", tests, nullptr,
-					   nullptr);
 }

@@ -2,20 +2,17 @@
 /* Promise: what log_save() has acknowledged is there after a crash, and each
  * save is there as a whole or not at all. "row_N" is bug N of
  * tests/PITFALLS.md. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/one_log_fixture.h"
 
 enum { CRASH_SEEDS = 20 };
 
 /* --- Making and opening --------------------------------------------------- */
 
-static void a_new_log_is_empty(void **state)
+LOG_TEST(a_new_log_is_empty)
 {
 	struct fixture *f = *state;
 	struct log_state s;
@@ -29,7 +26,7 @@ static void a_new_log_is_empty(void **state)
 	assert_int_equal(s.bytes, LOG_FIXTURE_SEGMENT_BYTES);
 }
 
-static void everything_is_there_after_a_clean_restart(void **state)
+LOG_TEST(everything_is_there_after_a_clean_restart)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save s = {.hard = {.term = 3, .vote = 9},
@@ -49,7 +46,7 @@ static void everything_is_there_after_a_clean_restart(void **state)
 	assert_holds(f);
 }
 
-static void runs_and_sizes_are_those_of_the_log(void **state)
+LOG_TEST(runs_and_sizes_are_those_of_the_log)
 {
 	struct fixture *f = *state;
 	struct raft_run *runs;
@@ -75,7 +72,7 @@ static void runs_and_sizes_are_those_of_the_log(void **state)
 	mem_free(sizes);
 }
 
-static void a_discarded_entry_is_not_read(void **state)
+LOG_TEST(a_discarded_entry_is_not_read)
 {
 	struct fixture *f = *state;
 	struct entry *e;
@@ -111,7 +108,7 @@ static bool save_during_power_cut(struct fixture *f,
 	return true;
 }
 
-static void row_3_term_and_vote_are_saved_as_one(void **state)
+LOG_TEST(row_3_term_and_vote_are_saved_as_one)
 {
 	struct fixture *f = *state;
 
@@ -125,7 +122,7 @@ static void row_3_term_and_vote_are_saved_as_one(void **state)
 }
 
 /* The entry of term 5 must not be there without term 5. */
-static void row_21_an_entry_never_outruns_its_term(void **state)
+LOG_TEST(row_21_an_entry_never_outruns_its_term)
 {
 	struct fixture *f = *state;
 	unsigned both = 0;
@@ -145,7 +142,7 @@ static void row_21_an_entry_never_outruns_its_term(void **state)
 	assert_in_range(both, 1, CRASH_SEEDS - 1);
 }
 
-static void row_44_a_failed_sync_is_never_tried_again(void **state)
+LOG_TEST(row_44_a_failed_sync_is_never_tried_again)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save s = {.hard = {.term = 1}};
@@ -163,7 +160,7 @@ static void row_44_a_failed_sync_is_never_tried_again(void **state)
 	assert_int_equal(faultdisk_calls(f->fixture.disk), calls);
 }
 
-static void row_45_a_torn_tail_is_cut_and_stays_cut(void **state)
+LOG_TEST(row_45_a_torn_tail_is_cut_and_stays_cut)
 {
 	struct fixture *f = *state;
 	unsigned cut = 0;
@@ -188,7 +185,7 @@ static void row_45_a_torn_tail_is_cut_and_stays_cut(void **state)
 }
 
 /* A truncation back over three segments happens as a whole or not at all. */
-static void row_46_a_truncation_over_segments_leaves_no_hole(void **state)
+LOG_TEST(row_46_a_truncation_over_segments_leaves_no_hole)
 {
 	struct fixture *f = *state;
 	unsigned done = 0;
@@ -208,7 +205,7 @@ static void row_46_a_truncation_over_segments_leaves_no_hole(void **state)
 	assert_in_range(done, 1, CRASH_SEEDS - 1);
 }
 
-static void row_47_no_space_for_a_segment_leaves_the_log_as_it_was(void **state)
+LOG_TEST(row_47_no_space_for_a_segment_leaves_the_log_as_it_was)
 {
 	struct fixture *f = *state;
 	struct log_fixture_save s = {.hard = {.term = 1},
@@ -237,7 +234,7 @@ static void row_47_no_space_for_a_segment_leaves_the_log_as_it_was(void **state)
 	assert_holds(f);
 }
 
-static void row_47_no_space_for_a_spare_harms_no_save(void **state)
+LOG_TEST(row_47_no_space_for_a_spare_harms_no_save)
 {
 	struct fixture *f = *state;
 
@@ -248,25 +245,4 @@ static void row_47_no_space_for_a_spare_harms_no_save(void **state)
 	assert_false(faultdisk_has(f->fixture.disk, "log-new"));
 	GIVEN_ENTRIES(f, 3);
 	assert_holds(f);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		LOG_TEST(a_new_log_is_empty),
-		LOG_TEST(everything_is_there_after_a_clean_restart),
-		LOG_TEST(runs_and_sizes_are_those_of_the_log),
-		LOG_TEST(a_discarded_entry_is_not_read),
-		LOG_TEST(row_3_term_and_vote_are_saved_as_one),
-		LOG_TEST(row_21_an_entry_never_outruns_its_term),
-		LOG_TEST(row_44_a_failed_sync_is_never_tried_again),
-		LOG_TEST(row_45_a_torn_tail_is_cut_and_stays_cut),
-		LOG_TEST(row_46_a_truncation_over_segments_leaves_no_hole),
-		LOG_TEST(
-			row_47_no_space_for_a_segment_leaves_the_log_as_it_was),
-		LOG_TEST(row_47_no_space_for_a_spare_harms_no_save),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/log", tests, nullptr,
-					   nullptr);
 }

@@ -3,13 +3,10 @@
  * large ones are written to the disk only once. Neither changes what the log
  * holds. log_crash_test.c puts the same writes under faults. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/log_fixture.h"
 
 enum {
@@ -83,7 +80,9 @@ static void then_it_survives_a_power_cut(struct fixture *f)
 	assert_null(log_fixture_differs(f->k.log, &f->m, f->m.commit));
 }
 
-static void only_small_records_bypass_the_page_cache(void **state)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(only_small_records_bypass_the_page_cache)
 {
 	struct fixture *f = *state;
 	struct faultdisk_written written;
@@ -100,7 +99,7 @@ static void only_small_records_bypass_the_page_cache(void **state)
 }
 
 /* The sizes leave the end of the log at every sector of a block. */
-static void a_small_record_keeps_the_others_in_its_block(void **state)
+FIXTURE_TEST(a_small_record_keeps_the_others_in_its_block)
 {
 	struct fixture *f = *state;
 
@@ -127,17 +126,17 @@ static void falls_back(struct fixture *f, enum faultdisk_direct direct)
 	then_it_survives_a_power_cut(f);
 }
 
-static void a_disk_without_direct_io_takes_small_records(void **state)
+FIXTURE_TEST(a_disk_without_direct_io_takes_small_records)
 {
 	falls_back(*state, FAULTDISK_DIRECT_NO_OPEN);
 }
 
-static void a_refused_direct_write_goes_through_the_page_cache(void **state)
+FIXTURE_TEST(a_refused_direct_write_goes_through_the_page_cache)
 {
 	falls_back(*state, FAULTDISK_DIRECT_NO_WRITE);
 }
 
-static void a_segment_for_large_records_is_not_written_twice(void **state)
+FIXTURE_TEST(a_segment_for_large_records_is_not_written_twice)
 {
 	struct fixture *f = *state;
 
@@ -150,7 +149,7 @@ static void a_segment_for_large_records_is_not_written_twice(void **state)
 	then_it_survives_a_power_cut(f);
 }
 
-static void zeros_are_written_again_when_records_are_not_large(void **state)
+FIXTURE_TEST(zeros_are_written_again_when_records_are_not_large)
 {
 	struct fixture *f = *state;
 
@@ -162,8 +161,7 @@ static void zeros_are_written_again_when_records_are_not_large(void **state)
 	assert_int_equal(prepare(f), SEGMENT_BYTES);
 }
 
-static void
-small_records_seldom_reach_blocks_that_are_only_allocated(void **state)
+FIXTURE_TEST(small_records_seldom_reach_blocks_that_are_only_allocated)
 {
 	struct fixture *f = *state;
 
@@ -205,7 +203,7 @@ static bool spare_is_zero(struct fixture *f)
 	return size == 0;
 }
 
-static void an_allocated_spare_leaves_nothing_of_a_retired_segment(void **state)
+FIXTURE_TEST(an_allocated_spare_leaves_nothing_of_a_retired_segment)
 {
 	struct fixture *f = *state;
 
@@ -217,7 +215,7 @@ static void an_allocated_spare_leaves_nothing_of_a_retired_segment(void **state)
 	assert_true(spare_is_zero(f));
 }
 
-static void a_retired_segment_keeps_its_space_on_a_full_disk(void **state)
+FIXTURE_TEST(a_retired_segment_keeps_its_space_on_a_full_disk)
 {
 	struct fixture *f = *state;
 
@@ -247,7 +245,7 @@ static void given_that_allocation_fails(struct fixture *f, int error)
 	disk->ops = &ops;
 }
 
-static void zeros_are_written_on_a_disk_that_cannot_allocate(void **state)
+FIXTURE_TEST(zeros_are_written_on_a_disk_that_cannot_allocate)
 {
 	struct fixture *f = *state;
 
@@ -259,7 +257,7 @@ static void zeros_are_written_on_a_disk_that_cannot_allocate(void **state)
 }
 
 /* There is no spare, so every third save makes a segment. */
-static void a_save_outlives_a_refused_or_interrupted_allocation(void **state)
+FIXTURE_TEST(a_save_outlives_a_refused_or_interrupted_allocation)
 {
 	static const int errors[] = {EINTR, ENOSYS, EPERM};
 	struct fixture *f = *state;
@@ -273,26 +271,4 @@ static void a_save_outlives_a_refused_or_interrupted_allocation(void **state)
 					 3 * LARGE_RECORD);
 	}
 	then_it_survives_a_power_cut(f);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(only_small_records_bypass_the_page_cache),
-		TEST(a_small_record_keeps_the_others_in_its_block),
-		TEST(a_disk_without_direct_io_takes_small_records),
-		TEST(a_refused_direct_write_goes_through_the_page_cache),
-		TEST(a_segment_for_large_records_is_not_written_twice),
-		TEST(zeros_are_written_again_when_records_are_not_large),
-		TEST(small_records_seldom_reach_blocks_that_are_only_allocated),
-		TEST(an_allocated_spare_leaves_nothing_of_a_retired_segment),
-		TEST(a_retired_segment_keeps_its_space_on_a_full_disk),
-		TEST(zeros_are_written_on_a_disk_that_cannot_allocate),
-		TEST(a_save_outlives_a_refused_or_interrupted_allocation),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/log_write", tests, nullptr,
-					   nullptr);
 }

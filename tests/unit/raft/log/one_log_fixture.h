@@ -18,8 +18,7 @@ struct fixture {
 int logtest_setup(void **state);
 int logtest_teardown(void **state);
 
-#define LOG_TEST(name)                                                         \
-	cmocka_unit_test_setup_teardown(name, logtest_setup, logtest_teardown)
+#define LOG_TEST(name) TEST_WITH(name, logtest_setup, logtest_teardown)
 
 /* Save count entries of term 1, one by one. Three of them fill a segment. */
 void GIVEN_ENTRIES(struct fixture *f, size_t count);

@@ -2,16 +2,13 @@
 /* Promise: the reserve holds a part of the disk. It releases the space when the
  * disk is full and takes it back afterwards. Another program that fills the
  * disk does not end the node. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "raft/log/reserve.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
 enum { SIZE = 1 << 20, RESERVE = SIZE / 4, START = RESERVE / 8 };
 
@@ -91,7 +88,9 @@ static bool is_held(struct fixture *f)
 	return held_bytes(f) == RESERVE;
 }
 
-static void with_free_space_the_reserve_is_made(void **state)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(with_free_space_the_reserve_is_made)
 {
 	struct fixture *f = *state;
 	uint64_t free, total;
@@ -105,7 +104,7 @@ static void with_free_space_the_reserve_is_made(void **state)
 	assert_int_equal(free, SIZE - RESERVE - START);
 }
 
-static void low_space_is_reported_before_the_disk_is_full(void **state)
+FIXTURE_TEST(low_space_is_reported_before_the_disk_is_full)
 {
 	struct fixture *f = *state;
 
@@ -123,7 +122,7 @@ static void low_space_is_reported_before_the_disk_is_full(void **state)
 	assert_false(reserve_is_low(&f->reserve));
 }
 
-static void a_full_disk_gets_the_reserve_and_gives_it_back_later(void **state)
+FIXTURE_TEST(a_full_disk_gets_the_reserve_and_gives_it_back_later)
 {
 	struct fixture *f = *state;
 
@@ -145,7 +144,7 @@ static void a_full_disk_gets_the_reserve_and_gives_it_back_later(void **state)
 	assert_false(reserve_is_low(&f->reserve));
 }
 
-static void the_margin_is_three_quarters_of_the_reserve(void **state)
+FIXTURE_TEST(the_margin_is_three_quarters_of_the_reserve)
 {
 	struct fixture *f = *state;
 
@@ -162,7 +161,7 @@ static void the_margin_is_three_quarters_of_the_reserve(void **state)
 }
 
 /* The other program takes all free space each time, until its write fails. */
-static void another_program_gets_one_piece_at_a_time(void **state)
+FIXTURE_TEST(another_program_gets_one_piece_at_a_time)
 {
 	struct fixture *f = *state;
 
@@ -177,7 +176,7 @@ static void another_program_gets_one_piece_at_a_time(void **state)
 	assert_false(reserve_refused(&f->reserve, START));
 }
 
-static void a_request_for_space_releases_no_more_than_needed(void **state)
+FIXTURE_TEST(a_request_for_space_releases_no_more_than_needed)
 {
 	struct fixture *f = *state;
 
@@ -189,7 +188,7 @@ static void a_request_for_space_releases_no_more_than_needed(void **state)
 	assert_int_equal(held_bytes(f), RESERVE / 4 * 3);
 }
 
-static void a_partly_used_reserve_is_found_at_a_start_and_refilled(void **state)
+FIXTURE_TEST(a_partly_used_reserve_is_found_at_a_start_and_refilled)
 {
 	struct fixture *f = *state;
 
@@ -210,7 +209,7 @@ static void a_partly_used_reserve_is_found_at_a_start_and_refilled(void **state)
 	assert_false(reserve_is_low(&f->reserve));
 }
 
-static void a_start_on_a_full_disk_has_the_reserve(void **state)
+FIXTURE_TEST(a_start_on_a_full_disk_has_the_reserve)
 {
 	struct fixture *f = *state;
 
@@ -225,8 +224,7 @@ static void a_start_on_a_full_disk_has_the_reserve(void **state)
 
 /* The node has released the reserve, and another program has taken the
  * space. */
-static void
-a_start_on_a_disk_without_a_reserve_has_a_part_of_its_own(void **state)
+FIXTURE_TEST(a_start_on_a_disk_without_a_reserve_has_a_part_of_its_own)
 {
 	struct fixture *f = *state;
 
@@ -250,7 +248,7 @@ a_start_on_a_disk_without_a_reserve_has_a_part_of_its_own(void **state)
 	assert_true(faultdisk_has(f->disk, "reserve-start"));
 }
 
-static void a_half_made_reserve_is_made_whole(void **state)
+FIXTURE_TEST(a_half_made_reserve_is_made_whole)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->disk);
@@ -262,7 +260,7 @@ static void a_half_made_reserve_is_made_whole(void **state)
 }
 
 /* Release 0.1.0 kept the reserve in one file. The disk is full. */
-static void the_reserve_of_the_first_release_is_taken_over(void **state)
+FIXTURE_TEST(the_reserve_of_the_first_release_is_taken_over)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->disk);
@@ -276,7 +274,7 @@ static void the_reserve_of_the_first_release_is_taken_over(void **state)
 }
 
 /* The filesystem does not report a quota. Only a refused write reveals it. */
-static void a_quota_is_a_full_disk(void **state)
+FIXTURE_TEST(a_quota_is_a_full_disk)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->disk);
@@ -305,7 +303,7 @@ static void a_quota_is_a_full_disk(void **state)
 }
 
 /* While the trial file exists, other writers lack its space. */
-static void a_quota_is_tried_with_a_large_file_every_ten_seconds(void **state)
+FIXTURE_TEST(a_quota_is_tried_with_a_large_file_every_ten_seconds)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->disk);
@@ -334,7 +332,7 @@ static void a_quota_is_tried_with_a_large_file_every_ten_seconds(void **state)
 	assert_false(reserve_has(&f->reserve, RESERVE + START + 1));
 }
 
-static void a_start_at_the_end_of_a_quota_has_the_reserve(void **state)
+FIXTURE_TEST(a_start_at_the_end_of_a_quota_has_the_reserve)
 {
 	struct fixture *f = *state;
 	struct disk *d = faultdisk_disk(f->disk);
@@ -350,28 +348,4 @@ static void a_start_at_the_end_of_a_quota_has_the_reserve(void **state)
 	assert_false(is_held(f));
 	assert_true(faultdisk_has(f->disk, "reserve-start"));
 	assert_true(reserve_has(&f->reserve, RESERVE));
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-	const struct CMUnitTest tests[] = {
-		TEST(with_free_space_the_reserve_is_made),
-		TEST(low_space_is_reported_before_the_disk_is_full),
-		TEST(a_full_disk_gets_the_reserve_and_gives_it_back_later),
-		TEST(the_margin_is_three_quarters_of_the_reserve),
-		TEST(another_program_gets_one_piece_at_a_time),
-		TEST(a_request_for_space_releases_no_more_than_needed),
-		TEST(a_partly_used_reserve_is_found_at_a_start_and_refilled),
-		TEST(a_start_on_a_full_disk_has_the_reserve),
-		TEST(a_start_on_a_disk_without_a_reserve_has_a_part_of_its_own),
-		TEST(a_half_made_reserve_is_made_whole),
-		TEST(the_reserve_of_the_first_release_is_taken_over),
-		TEST(a_quota_is_a_full_disk),
-		TEST(a_quota_is_tried_with_a_large_file_every_ten_seconds),
-		TEST(a_start_at_the_end_of_a_quota_has_the_reserve),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/reserve", tests, nullptr,
-					   nullptr);
 }

@@ -2,15 +2,12 @@
 /* Promise: entries that no member needs are dropped. The log stays bounded even
  * if members are down. Entries that a snapshot transfer needs are kept, within
  * separate limits. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "raft/log/retention.h"
 #include "raft/log/segment.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/log_fixture.h"
 
 enum { TAIL = RETENTION_TAIL_ENTRIES, MANY = 10 * RETENTION_TAIL_ENTRIES };
@@ -35,7 +32,7 @@ static raft_index look(const struct retention_view *v)
 	return retention_look(&c, v);
 }
 
-static void a_tail_stays(void **)
+TEST(a_tail_stays)
 {
 	struct retention_view v = all_well();
 
@@ -45,7 +42,7 @@ static void a_tail_stays(void **)
 }
 
 /* retention.h, RT1 */
-static void only_entries_in_the_state_are_compacted(void **)
+TEST(only_entries_in_the_state_are_compacted)
 {
 	struct retention_view v = all_well();
 
@@ -57,7 +54,7 @@ static void only_entries_in_the_state_are_compacted(void **)
 }
 
 /* retention.h, RT2 */
-static void a_tail_of_large_entries_is_shorter(void **)
+TEST(a_tail_of_large_entries_is_shorter)
 {
 	struct retention_view v = all_well();
 
@@ -66,7 +63,7 @@ static void a_tail_of_large_entries_is_shorter(void **)
 }
 
 /* retention.h, RT3 */
-static void row_51_retention_for_an_absent_member_is_bounded(void **)
+TEST(row_51_retention_for_an_absent_member_is_bounded)
 {
 	struct retention_view v = all_well();
 
@@ -82,7 +79,7 @@ static void row_51_retention_for_an_absent_member_is_bounded(void **)
 }
 
 /* retention.h, RT4 */
-static void row_51_what_follows_a_pin_stays(void **)
+TEST(row_51_what_follows_a_pin_stays)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
@@ -102,7 +99,7 @@ static void row_51_what_follows_a_pin_stays(void **)
 	assert_int_equal(retention_look(&c, &v), MANY - 1);
 }
 
-static void row_51_a_pin_that_asks_for_too_much_is_lost(void **)
+TEST(row_51_a_pin_that_asks_for_too_much_is_lost)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
@@ -122,7 +119,7 @@ static void row_51_a_pin_that_asks_for_too_much_is_lost(void **)
 	assert_false(retention_pinned(&c, b));
 }
 
-static void a_pin_is_lost_when_it_is_not_renewed(void **)
+TEST(a_pin_is_lost_when_it_is_not_renewed)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
@@ -141,7 +138,7 @@ static void a_pin_is_lost_when_it_is_not_renewed(void **)
 	assert_false(retention_pinned(&c, a));
 }
 
-static void pins_are_bounded_and_their_numbers_never_repeat(void **)
+TEST(pins_are_bounded_and_their_numbers_never_repeat)
 {
 	struct retention c = {.last_pin = UINT32_MAX - 1};
 	unsigned pins[RETENTION_PINS];
@@ -159,7 +156,7 @@ static void pins_are_bounded_and_their_numbers_never_repeat(void **)
 	assert_false(retention_pinned(&c, pins[1]));
 }
 
-static void retention_is_rechecked_by_entry_count_or_time(void **)
+TEST(retention_is_rechecked_by_entry_count_or_time)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
@@ -175,7 +172,7 @@ static void retention_is_rechecked_by_entry_count_or_time(void **)
 /* --- log_excess ----------------------------------------------------------- */
 
 /* Three entries to a segment. */
-static void the_excess_of_a_log_is_in_whole_segments(void **)
+TEST(the_excess_of_a_log_is_in_whole_segments)
 {
 	const uint64_t segment = LOG_FIXTURE_SEGMENT_BYTES;
 	struct log_fixture_model *m = mem_zalloc(sizeof *m);
@@ -209,7 +206,7 @@ static void the_excess_of_a_log_is_in_whole_segments(void **)
 }
 
 /* retention.h, RT5 */
-static void released_entries_go_unless_unflushed_or_pinned(void **)
+TEST(released_entries_go_unless_unflushed_or_pinned)
 {
 	struct retention c = {.last_pin = 0};
 	struct retention_view v = all_well();
@@ -221,27 +218,4 @@ static void released_entries_go_unless_unflushed_or_pinned(void **)
 	assert_int_equal(retention_look(&c, &v), MANY - 5);
 	assert_int_not_equal(retention_pin(&c, 7, v.now), 0);
 	assert_int_equal(retention_look(&c, &v), 7);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_tail_stays),
-		cmocka_unit_test(only_entries_in_the_state_are_compacted),
-		cmocka_unit_test(a_tail_of_large_entries_is_shorter),
-		cmocka_unit_test(
-			row_51_retention_for_an_absent_member_is_bounded),
-		cmocka_unit_test(row_51_what_follows_a_pin_stays),
-		cmocka_unit_test(row_51_a_pin_that_asks_for_too_much_is_lost),
-		cmocka_unit_test(a_pin_is_lost_when_it_is_not_renewed),
-		cmocka_unit_test(
-			pins_are_bounded_and_their_numbers_never_repeat),
-		cmocka_unit_test(
-			released_entries_go_unless_unflushed_or_pinned),
-		cmocka_unit_test(retention_is_rechecked_by_entry_count_or_time),
-		cmocka_unit_test(the_excess_of_a_log_is_in_whole_segments),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/retention", tests, nullptr,
-					   nullptr);
 }

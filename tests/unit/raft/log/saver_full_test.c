@@ -2,17 +2,17 @@
 /* Promise: on a full disk, saves wait until there is space. Requests that only
  * free space overtake them. A saver that is stopped leaves a correct log. */
 #include <limits.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/saver_fixture.h"
 
+#define FIXTURE_TEST(name)                                                     \
+	TEST_WITH(name, saver_fixture_setup, saver_fixture_teardown)
+
 /* No segment can be prepared, and none is needed: saves go on. */
-static void row_47_no_space_for_a_spare_stops_no_save(void **state)
+FIXTURE_TEST(row_47_no_space_for_a_spare_stops_no_save)
 {
 	struct saver_fixture *f = *state;
 
@@ -31,7 +31,7 @@ static void row_47_no_space_for_a_spare_stops_no_save(void **state)
 
 /* There is no space for the next segment. The save waits and is reported only
  * when durable. The process does not end. */
-static void row_47_a_save_waits_until_the_disk_has_space(void **state)
+FIXTURE_TEST(row_47_a_save_waits_until_the_disk_has_space)
 {
 	struct saver_fixture *f = *state;
 
@@ -56,7 +56,7 @@ static void row_47_a_save_waits_until_the_disk_has_space(void **state)
 }
 
 /* On btrfs every save needs space, even in allocated blocks. */
-static void a_save_waits_for_space_to_overwrite(void **state)
+FIXTURE_TEST(a_save_waits_for_space_to_overwrite)
 {
 	struct saver_fixture *f = *state;
 
@@ -73,7 +73,7 @@ static void a_save_waits_for_space_to_overwrite(void **state)
 }
 
 /* The space lasts only for the saver's next action. */
-static void space_is_used_before_another_program_takes_it(void **state)
+FIXTURE_TEST(space_is_used_before_another_program_takes_it)
 {
 	struct saver_fixture *f = *state;
 
@@ -116,7 +116,7 @@ static void GIVEN_A_SAVE_THAT_WAITS(struct saver_fixture *f)
 }
 
 /* Only the cut can make room for the save that was queued before it. */
-static void row_47_compaction_overtakes_a_save_waiting_for_space(void **state)
+FIXTURE_TEST(row_47_compaction_overtakes_a_save_waiting_for_space)
 {
 	struct saver_fixture *f = *state;
 
@@ -132,7 +132,7 @@ static void row_47_compaction_overtakes_a_save_waiting_for_space(void **state)
 }
 
 /* A cut that is queued after a reset refers to the new log. */
-static void row_47_compaction_does_not_overtake_a_reset(void **state)
+FIXTURE_TEST(row_47_compaction_does_not_overtake_a_reset)
 {
 	struct saver_fixture *f = *state;
 	const struct raft_pos pos = {.index = 900, .term = 1};
@@ -167,7 +167,7 @@ static void fill(struct saver_fixture *f)
 	faultdisk_limit(f->fixture.disk, 0);
 }
 
-static void row_47_a_reset_waits_until_the_disk_has_space(void **state)
+FIXTURE_TEST(row_47_a_reset_waits_until_the_disk_has_space)
 {
 	struct saver_fixture *f = *state;
 	const struct raft_pos pos = {.index = 900, .term = 3};
@@ -185,7 +185,7 @@ static void row_47_a_reset_waits_until_the_disk_has_space(void **state)
 }
 
 /* The cut refers to the new log even while the reset waits for space. */
-static void row_47_compaction_does_not_overtake_a_waiting_reset(void **state)
+FIXTURE_TEST(row_47_compaction_does_not_overtake_a_waiting_reset)
 {
 	struct saver_fixture *f = *state;
 	const struct raft_pos pos = {.index = 900, .term = 3};
@@ -203,7 +203,7 @@ static void row_47_compaction_does_not_overtake_a_waiting_reset(void **state)
 	saver_fixture_assert_holds(f);
 }
 
-static void row_47_a_saver_that_stops_drops_a_reset_without_space(void **state)
+FIXTURE_TEST(row_47_a_saver_that_stops_drops_a_reset_without_space)
 {
 	struct saver_fixture *f = *state;
 	const struct raft_pos pos = {.index = 900, .term = 3};
@@ -219,7 +219,7 @@ static void row_47_a_saver_that_stops_drops_a_reset_without_space(void **state)
 	saver_fixture_assert_holds(f);
 }
 
-static void row_47_a_saver_stops_although_the_disk_is_full(void **state)
+FIXTURE_TEST(row_47_a_saver_stops_although_the_disk_is_full)
 {
 	struct saver_fixture *f = *state;
 	struct log_fixture_model before;
@@ -243,7 +243,7 @@ static void row_47_a_saver_stops_although_the_disk_is_full(void **state)
 
 /* Otherwise a higher commit index, saved later, would commit the replaced
  * entries. */
-static void a_saver_that_stops_leaves_nothing_that_was_replaced(void **state)
+FIXTURE_TEST(a_saver_that_stops_leaves_nothing_that_was_replaced)
 {
 	struct saver_fixture *f = *state;
 	struct log_state s;
@@ -267,7 +267,7 @@ static void a_saver_that_stops_leaves_nothing_that_was_replaced(void **state)
 
 /* The entries are durable. Without them, the commit index that was saved with
  * them would be past the end of the log. */
-static void logged_entries_stay_if_only_the_vote_file_lacks_space(void **state)
+FIXTURE_TEST(logged_entries_stay_if_only_the_vote_file_lacks_space)
 {
 	struct saver_fixture *f = *state;
 	struct faultdisk *full = faultdisk_new();
@@ -290,28 +290,4 @@ static void logged_entries_stay_if_only_the_vote_file_lacks_space(void **state)
 	assert_int_equal(s.last, 3);
 	vote_file_close(&promise);
 	faultdisk_free(full);
-}
-
-int main(void)
-{
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, saver_fixture_setup,             \
-					saver_fixture_teardown)
-	const struct CMUnitTest tests[] = {
-		TEST(row_47_no_space_for_a_spare_stops_no_save),
-		TEST(row_47_a_save_waits_until_the_disk_has_space),
-		TEST(a_save_waits_for_space_to_overwrite),
-		TEST(space_is_used_before_another_program_takes_it),
-		TEST(row_47_compaction_overtakes_a_save_waiting_for_space),
-		TEST(row_47_compaction_does_not_overtake_a_reset),
-		TEST(row_47_a_reset_waits_until_the_disk_has_space),
-		TEST(row_47_compaction_does_not_overtake_a_waiting_reset),
-		TEST(row_47_a_saver_that_stops_drops_a_reset_without_space),
-		TEST(row_47_a_saver_stops_although_the_disk_is_full),
-		TEST(a_saver_that_stops_leaves_nothing_that_was_replaced),
-		TEST(logged_entries_stay_if_only_the_vote_file_lacks_space),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/saver, full disks", tests,
-					   nullptr, nullptr);
 }

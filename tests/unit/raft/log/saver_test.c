@@ -4,17 +4,14 @@
  * process. */
 #include <limits.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/log/saver_fixture.h"
 
 enum { MANY = 1500 };
@@ -27,7 +24,10 @@ static void GIVEN_A_HELD_SYNC(struct saver_fixture *f)
 	faultdisk_await_held(f->fixture.disk);
 }
 
-static void saves_queued_during_a_sync_become_one_record(void **state)
+#define FIXTURE_TEST(name)                                                     \
+	TEST_WITH(name, saver_fixture_setup, saver_fixture_teardown)
+
+FIXTURE_TEST(saves_queued_during_a_sync_become_one_record)
 {
 	struct saver_fixture *f = *state;
 	unsigned before = faultdisk_syncs(f->fixture.disk, SAVER_FIXTURE_FIRST);
@@ -48,7 +48,7 @@ static void saves_queued_during_a_sync_become_one_record(void **state)
 	saver_fixture_assert_holds(f);
 }
 
-static void a_save_completes_without_waiting_for_a_batch(void **state)
+FIXTURE_TEST(a_save_completes_without_waiting_for_a_batch)
 {
 	struct saver_fixture *f = *state;
 
@@ -61,7 +61,7 @@ static void a_save_completes_without_waiting_for_a_batch(void **state)
 	saver_fixture_assert_holds(f);
 }
 
-static void a_later_save_discards_what_is_still_queued(void **state)
+FIXTURE_TEST(a_later_save_discards_what_is_still_queued)
 {
 	struct saver_fixture *f = *state;
 
@@ -79,7 +79,7 @@ static void a_later_save_discards_what_is_still_queued(void **state)
 
 /* Index 2 is saved in term 1, replaced in term 2 and again in term 3: the
  * first completion must not stand for the later writes. */
-static void row_22_a_completion_names_the_save_it_is_for(void **state)
+FIXTURE_TEST(row_22_a_completion_names_the_save_it_is_for)
 {
 	struct saver_fixture *f = *state;
 
@@ -101,7 +101,7 @@ static void row_22_a_completion_names_the_save_it_is_for(void **state)
 }
 
 /* Three entries of 3500 bytes fit in a record here. All are queued at once. */
-static void a_record_larger_than_the_bound_is_split_between_saves(void **state)
+FIXTURE_TEST(a_record_larger_than_the_bound_is_split_between_saves)
 {
 	struct saver_fixture *f = *state;
 
@@ -118,7 +118,7 @@ static void a_record_larger_than_the_bound_is_split_between_saves(void **state)
 	saver_fixture_assert_holds(f);
 }
 
-static void compaction_runs_after_earlier_saves(void **state)
+FIXTURE_TEST(compaction_runs_after_earlier_saves)
 {
 	struct saver_fixture *f = *state;
 	struct log_state s;
@@ -139,7 +139,7 @@ static void compaction_runs_after_earlier_saves(void **state)
 }
 
 /* Saves that were queued before the reset come first, above all its term. */
-static void a_reset_comes_between_the_saves_around_it(void **state)
+FIXTURE_TEST(a_reset_comes_between_the_saves_around_it)
 {
 	struct saver_fixture *f = *state;
 	const struct raft_pos pos = {.index = 900, .term = 3};
@@ -184,7 +184,7 @@ static void *read_all(void *context)
 	return nullptr;
 }
 
-static void readers_see_whole_entries_while_saves_and_cuts_go_on(void **state)
+FIXTURE_TEST(readers_see_whole_entries_while_saves_and_cuts_go_on)
 {
 	struct saver_fixture *f = *state;
 	pthread_t readers[2];
@@ -233,7 +233,7 @@ static void save_on_a_failing_disk(int err)
 	}
 }
 
-static void row_44_a_failed_sync_ends_the_process_with_one_line(void **)
+TEST(row_44_a_failed_sync_ends_the_process_with_one_line)
 {
 	char text[512] = "";
 	int ends[2];
@@ -256,26 +256,4 @@ static void row_44_a_failed_sync_ends_the_process_with_one_line(void **)
 	assert_non_null(strstr(text, "cannot save the log: " SAVER_FIXTURE_FIRST
 				     ": sync: Input/output error\n"));
 	assert_ptr_equal(strchr(text, '\n'), text + strlen(text) - 1);
-}
-
-int main(void)
-{
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, saver_fixture_setup,             \
-					saver_fixture_teardown)
-	const struct CMUnitTest tests[] = {
-		TEST(saves_queued_during_a_sync_become_one_record),
-		TEST(a_save_completes_without_waiting_for_a_batch),
-		TEST(a_later_save_discards_what_is_still_queued),
-		TEST(row_22_a_completion_names_the_save_it_is_for),
-		TEST(a_record_larger_than_the_bound_is_split_between_saves),
-		TEST(compaction_runs_after_earlier_saves),
-		TEST(a_reset_comes_between_the_saves_around_it),
-		TEST(readers_see_whole_entries_while_saves_and_cuts_go_on),
-		cmocka_unit_test(
-			row_44_a_failed_sync_ends_the_process_with_one_line),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/saver", tests, nullptr,
-					   nullptr);
 }

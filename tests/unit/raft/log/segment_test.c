@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a record is accepted only if it is complete and at its place in the
  * chain. A torn write is distinguished from corruption. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "raft/log/segment.h"
+#include "tests/lib/unit.h"
 
 enum { AREA_BYTES = 16384, AT = 512 };
 
@@ -57,7 +54,7 @@ static enum record_verdict check(const uint8_t *area,
 	return record_decode(bytes_of(area, AREA_BYTES), AT, at, &r, &reason);
 }
 
-static void a_record_comes_back_as_it_was(void **)
+TEST(a_record_comes_back_as_it_was)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 1000);
@@ -83,7 +80,7 @@ static void a_record_comes_back_as_it_was(void **)
 	assert_int_equal(e.data.size, 1000);
 }
 
-static void a_record_counts_only_in_its_place_of_the_chain(void **)
+TEST(a_record_counts_only_in_its_place_of_the_chain)
 {
 	uint8_t area[AREA_BYTES];
 	struct record_place other = place;
@@ -103,7 +100,7 @@ static void a_record_counts_only_in_its_place_of_the_chain(void **)
 	assert_int_equal(check(area, &other), RECORD_DAMAGED);
 }
 
-static void any_prefix_of_a_record_is_torn(void **)
+TEST(any_prefix_of_a_record_is_torn)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 700);
@@ -116,7 +113,7 @@ static void any_prefix_of_a_record_is_torn(void **)
 	assert_int_equal(check(area, &place), RECORD_NONE);
 }
 
-static void a_record_without_one_of_its_sectors_is_torn(void **)
+TEST(a_record_without_one_of_its_sectors_is_torn)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 2000);
@@ -129,7 +126,7 @@ static void a_record_without_one_of_its_sectors_is_torn(void **)
 	}
 }
 
-static void any_flipped_bit_of_a_record_is_damage(void **)
+TEST(any_flipped_bit_of_a_record_is_damage)
 {
 	uint8_t area[AREA_BYTES];
 	size_t size = GIVEN_RECORD(area, 700);
@@ -143,7 +140,7 @@ static void any_flipped_bit_of_a_record_is_damage(void **)
 }
 
 /* Its checksums are right, so it is no damage. */
-static void a_record_with_an_unknown_entry_is_of_a_newer_release(void **)
+TEST(a_record_with_an_unknown_entry_is_of_a_newer_release)
 {
 	uint8_t area[AREA_BYTES] = {};
 	struct entry *e = entry_new(ENTRY_COMMAND + 1, "x", 1);
@@ -162,7 +159,7 @@ static void a_record_with_an_unknown_entry_is_of_a_newer_release(void **)
 
 /* A user may store a log in the tree, so a payload can contain records. A valid
  * record cannot be made without the seed. */
-static void a_payload_can_not_pose_as_a_later_record(void **)
+TEST(a_payload_can_not_pose_as_a_later_record)
 {
 	uint8_t area[AREA_BYTES];
 	struct record_place before = place;
@@ -177,7 +174,7 @@ static void a_payload_can_not_pose_as_a_later_record(void **)
 			 0);
 }
 
-static void an_entry_proves_its_index(void **)
+TEST(an_entry_proves_its_index)
 {
 	uint8_t area[AREA_BYTES] = {};
 	struct bytes entry = bytes_of(area + AT + RECORD_HEADER_BYTES,
@@ -194,7 +191,7 @@ static void an_entry_proves_its_index(void **)
 			 STATUS_CORRUPT);
 }
 
-static void only_segments_have_a_segments_name(void **)
+TEST(only_segments_have_a_segments_name)
 {
 	char name[SEGMENT_NAME_BYTES];
 	uint64_t number;
@@ -207,24 +204,4 @@ static void only_segments_have_a_segments_name(void **)
 	assert_false(segment_number("log-spare", &number));
 	assert_false(segment_number("log-000000000000BEEF", &number));
 	assert_false(segment_number("log-000000000000beef0", &number));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_record_comes_back_as_it_was),
-		cmocka_unit_test(
-			a_record_counts_only_in_its_place_of_the_chain),
-		cmocka_unit_test(any_prefix_of_a_record_is_torn),
-		cmocka_unit_test(a_record_without_one_of_its_sectors_is_torn),
-		cmocka_unit_test(any_flipped_bit_of_a_record_is_damage),
-		cmocka_unit_test(
-			a_record_with_an_unknown_entry_is_of_a_newer_release),
-		cmocka_unit_test(a_payload_can_not_pose_as_a_later_record),
-		cmocka_unit_test(an_entry_proves_its_index),
-		cmocka_unit_test(only_segments_have_a_segments_name),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/segment", tests, nullptr,
-					   nullptr);
 }

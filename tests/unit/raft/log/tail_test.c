@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the tail keeps all entries that are not durable yet. It keeps
  * durable ones only within its limits. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/log/tail.h"
+#include "tests/lib/unit.h"
 
 static void GIVEN_APPENDED(struct tail *t, raft_index first, raft_index last,
 			   raft_term term)
@@ -23,7 +20,7 @@ static void GIVEN_APPENDED(struct tail *t, raft_index first, raft_index last,
 	}
 }
 
-static void entries_are_found_by_index(void **)
+TEST(entries_are_found_by_index)
 {
 	struct tail t;
 
@@ -38,7 +35,7 @@ static void entries_are_found_by_index(void **)
 	tail_deinit(&t);
 }
 
-static void a_truncated_suffix_is_replaced(void **)
+TEST(a_truncated_suffix_is_replaced)
 {
 	struct tail t;
 
@@ -54,7 +51,7 @@ static void a_truncated_suffix_is_replaced(void **)
 	tail_deinit(&t);
 }
 
-static void truncation_below_what_is_held_starts_again_there(void **)
+TEST(truncation_below_what_is_held_starts_again_there)
 {
 	struct tail t;
 
@@ -69,7 +66,7 @@ static void truncation_below_what_is_held_starts_again_there(void **)
 	tail_deinit(&t);
 }
 
-static void the_oldest_go_first_and_only_while_over_the_bound(void **)
+TEST(the_oldest_go_first_and_only_while_over_the_bound)
 {
 	struct tail t;
 
@@ -84,7 +81,7 @@ static void the_oldest_go_first_and_only_while_over_the_bound(void **)
 	tail_deinit(&t);
 }
 
-static void shrinking_keeps_what_is_pinned_or_fits(void **)
+TEST(shrinking_keeps_what_is_pinned_or_fits)
 {
 	struct tail t;
 
@@ -98,7 +95,7 @@ static void shrinking_keeps_what_is_pinned_or_fits(void **)
 	tail_deinit(&t);
 }
 
-static void what_is_not_durable_is_never_let_go(void **)
+TEST(what_is_not_durable_is_never_let_go)
 {
 	struct tail t;
 
@@ -112,7 +109,7 @@ static void what_is_not_durable_is_never_let_go(void **)
 	tail_deinit(&t);
 }
 
-static void bytes_are_counted_back_to_zero(void **)
+TEST(bytes_are_counted_back_to_zero)
 {
 	struct tail t;
 
@@ -128,7 +125,7 @@ static void bytes_are_counted_back_to_zero(void **)
 	tail_deinit(&t);
 }
 
-static void an_entry_in_use_elsewhere_survives_its_eviction(void **)
+TEST(an_entry_in_use_elsewhere_survives_its_eviction)
 {
 	struct tail t;
 	struct entry *e;
@@ -143,24 +140,4 @@ static void an_entry_in_use_elsewhere_survives_its_eviction(void **)
 	assert_int_equal(e->index, 1);
 	entry_unref(e);
 	tail_deinit(&t);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(entries_are_found_by_index),
-		cmocka_unit_test(a_truncated_suffix_is_replaced),
-		cmocka_unit_test(
-			truncation_below_what_is_held_starts_again_there),
-		cmocka_unit_test(
-			the_oldest_go_first_and_only_while_over_the_bound),
-		cmocka_unit_test(shrinking_keeps_what_is_pinned_or_fits),
-		cmocka_unit_test(what_is_not_durable_is_never_let_go),
-		cmocka_unit_test(bytes_are_counted_back_to_zero),
-		cmocka_unit_test(
-			an_entry_in_use_elsewhere_survives_its_eviction),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/tail", tests, nullptr,
-					   nullptr);
 }

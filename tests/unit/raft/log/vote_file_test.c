@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: term and vote survive in a file beside the log. If its checksum
  * fails, they count as unknown. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/log/vote_file.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
 static const struct raft_hard HARD = {.term = 7, .vote = 0x1122334455667788};
 
-static void a_new_file_knows_nothing(void **)
+TEST(a_new_file_knows_nothing)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
@@ -27,7 +24,7 @@ static void a_new_file_knows_nothing(void **)
 	faultdisk_free(f);
 }
 
-static void what_was_saved_outlives_a_power_cut(void **)
+TEST(what_was_saved_outlives_a_power_cut)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
@@ -46,7 +43,7 @@ static void what_was_saved_outlives_a_power_cut(void **)
 	faultdisk_free(f);
 }
 
-static void an_unchanged_vote_is_not_rewritten(void **)
+TEST(an_unchanged_vote_is_not_rewritten)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
@@ -63,7 +60,7 @@ static void an_unchanged_vote_is_not_rewritten(void **)
 	faultdisk_free(f);
 }
 
-static void a_corrupt_file_yields_no_vote(void **)
+TEST(a_corrupt_file_yields_no_vote)
 {
 	for (uint64_t at = 0; at < 32; at++) {
 		struct faultdisk *f = faultdisk_new();
@@ -80,7 +77,7 @@ static void a_corrupt_file_yields_no_vote(void **)
 	}
 }
 
-static void a_failed_sync_does_not_count_as_saved(void **)
+TEST(a_failed_sync_does_not_count_as_saved)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct vote_file p;
@@ -95,7 +92,7 @@ static void a_failed_sync_does_not_count_as_saved(void **)
 
 /* The next process reads from the page cache, which may differ from the
  * disk. */
-static void what_a_start_has_read_is_saved_anew(void **)
+TEST(what_a_start_has_read_is_saved_anew)
 {
 	for (uint64_t seed = 1; seed <= 20; seed++) {
 		struct faultdisk *f = faultdisk_new();
@@ -118,7 +115,7 @@ static void what_a_start_has_read_is_saved_anew(void **)
 	}
 }
 
-static void a_start_on_a_full_disk_takes_what_it_reads(void **)
+TEST(a_start_on_a_full_disk_takes_what_it_reads)
 {
 	struct faultdisk *f = faultdisk_new();
 	const struct raft_hard next = {.term = 8};
@@ -135,20 +132,4 @@ static void a_start_on_a_full_disk_takes_what_it_reads(void **)
 	assert_int_equal(vote_file_save(&p, next, true), STATUS_NO_SPACE);
 	vote_file_close(&p);
 	faultdisk_free(f);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_new_file_knows_nothing),
-		cmocka_unit_test(what_was_saved_outlives_a_power_cut),
-		cmocka_unit_test(an_unchanged_vote_is_not_rewritten),
-		cmocka_unit_test(a_corrupt_file_yields_no_vote),
-		cmocka_unit_test(a_failed_sync_does_not_count_as_saved),
-		cmocka_unit_test(what_a_start_has_read_is_saved_anew),
-		cmocka_unit_test(a_start_on_a_full_disk_takes_what_it_reads),
-	};
-
-	return cmocka_run_group_tests_name("raft/log/vote_file", tests, nullptr,
-					   nullptr);
 }

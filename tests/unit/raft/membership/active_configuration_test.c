@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the newest configuration is in force. If it is truncated, the
  * previous one is in force again. The log knows the indexes of both. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/log/log.h"
 #include "raft/membership/active_configuration.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
 static struct configs c;
 
@@ -32,7 +29,7 @@ static raft_id in_force(void)
 	return now != nullptr ? now->members[0].id : 0;
 }
 
-static void none_is_in_force_at_first(void **)
+TEST(none_is_in_force_at_first)
 {
 	configs_reset(&c, 0, nullptr);
 
@@ -41,7 +38,7 @@ static void none_is_in_force_at_first(void **)
 	assert_int_equal(in_force(), 11);
 }
 
-static void the_one_before_comes_back_when_the_newest_is_truncated(void **)
+TEST(the_one_before_comes_back_when_the_newest_is_truncated)
 {
 	configs_reset(&c, 4, GIVEN(44));
 	configs_append(&c, 9, GIVEN(99));
@@ -57,7 +54,7 @@ static void the_one_before_comes_back_when_the_newest_is_truncated(void **)
 	assert_int_equal(c.before.members[0].id, 44);
 }
 
-static void the_first_one_may_be_truncated_too(void **)
+TEST(the_first_one_may_be_truncated_too)
 {
 	configs_reset(&c, 0, nullptr);
 	configs_append(&c, 3, GIVEN(33));
@@ -67,7 +64,7 @@ static void the_first_one_may_be_truncated_too(void **)
 	assert_int_equal(in_force(), 0);
 }
 
-static void a_snapshot_leaves_nothing_before_its_own(void **)
+TEST(a_snapshot_leaves_nothing_before_its_own)
 {
 	configs_reset(&c, 4, GIVEN(44));
 	configs_append(&c, 9, GIVEN(99));
@@ -108,7 +105,7 @@ static raft_index newest(struct log *log)
 	return log_find(log, ENTRY_MEMBERS, UINT64_MAX);
 }
 
-static void the_log_knows_where_its_configurations_are(void **)
+TEST(the_log_knows_where_its_configurations_are)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct log_config config = {.disk = faultdisk_disk(f),
@@ -133,20 +130,4 @@ static void the_log_knows_where_its_configurations_are(void **)
 	log_close(log);
 	faultdisk_free(f);
 	buffer_deinit(&problem);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(none_is_in_force_at_first),
-		cmocka_unit_test(
-			the_one_before_comes_back_when_the_newest_is_truncated),
-		cmocka_unit_test(the_first_one_may_be_truncated_too),
-		cmocka_unit_test(a_snapshot_leaves_nothing_before_its_own),
-		cmocka_unit_test(the_log_knows_where_its_configurations_are),
-	};
-
-	return cmocka_run_group_tests_name(
-		"raft/membership/active_configuration", tests, nullptr,
-		nullptr);
 }

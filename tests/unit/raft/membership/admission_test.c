@@ -2,15 +2,12 @@
 /* Promise: a node admits members, and nodes that may have a newer
  * configuration. New nodes need an invitation. A node whose configuration may
  * be outdated denies no other node. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/membership/admission.h"
+#include "tests/lib/unit.h"
 
 static struct configs configs;
 static struct wire_config founding;
@@ -62,7 +59,7 @@ static void assert_denies(const struct admission_self *self,
 	assert_int_equal(denial, reason);
 }
 
-static void members_are_admitted(void **)
+TEST(members_are_admitted)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, true);
@@ -72,7 +69,7 @@ static void members_are_admitted(void **)
 	assert_admits(&self, &n2, ADMIT_MEMBER);
 }
 
-static void an_empty_founder_gets_its_founding(void **)
+TEST(an_empty_founder_gets_its_founding)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, false);
@@ -83,7 +80,7 @@ static void an_empty_founder_gets_its_founding(void **)
 	assert_admits(&self, &n2, ADMIT_JOIN);
 }
 
-static void a_bound_newcomer_may_ask_again(void **)
+TEST(a_bound_newcomer_may_ask_again)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n4 = GIVEN_HELLO("n4", 4, false);
@@ -96,7 +93,7 @@ static void a_bound_newcomer_may_ask_again(void **)
 	assert_admits(&self, &n4, ADMIT_JOIN);
 }
 
-static void an_invited_name_joins_and_calls_as_a_nonmember(void **)
+TEST(an_invited_name_joins_and_calls_as_a_nonmember)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello empty = GIVEN_HELLO("n4", 4, false);
@@ -110,7 +107,7 @@ static void an_invited_name_joins_and_calls_as_a_nonmember(void **)
 }
 
 /* tests/PITFALLS.md, 31. */
-static void a_wiped_member_is_told_to_be_replaced(void **)
+TEST(a_wiped_member_is_told_to_be_replaced)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello wiped = GIVEN_HELLO("n2", 99, false);
@@ -120,7 +117,7 @@ static void a_wiped_member_is_told_to_be_replaced(void **)
 	assert_denies(&self, &wiped, WIRE_DENIED_LATER);
 }
 
-static void an_unknown_name_is_told_by_the_leader(void **)
+TEST(an_unknown_name_is_told_by_the_leader)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, false);
@@ -130,7 +127,7 @@ static void an_unknown_name_is_told_by_the_leader(void **)
 	assert_denies(&self, &n9, WIRE_DENIED_LATER);
 }
 
-static void a_removed_member_is_told_by_the_leader(void **)
+TEST(a_removed_member_is_told_by_the_leader)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -141,7 +138,7 @@ static void a_removed_member_is_told_by_the_leader(void **)
 	assert_denies(&self, &n9, WIRE_DENIED_LATER);
 }
 
-static void a_node_with_a_possibly_newer_configuration_is_a_nonmember(void **)
+TEST(a_node_with_a_possibly_newer_configuration_is_a_nonmember)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -155,7 +152,7 @@ static void a_node_with_a_possibly_newer_configuration_is_a_nonmember(void **)
 }
 
 /* A later configuration on another node is not committed, and never will be. */
-static void a_deciding_leader_trusts_its_own_configuration(void **)
+TEST(a_deciding_leader_trusts_its_own_configuration)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -167,7 +164,7 @@ static void a_deciding_leader_trusts_its_own_configuration(void **)
 
 /* This node may have been restored from an old image, and release 0.1.0 would
  * believe its denial. */
-static void a_first_release_node_that_may_be_ahead_waits(void **)
+TEST(a_first_release_node_that_may_be_ahead_waits)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
@@ -179,7 +176,7 @@ static void a_first_release_node_that_may_be_ahead_waits(void **)
 }
 
 /* The removal may still be truncated, so the node's vote may be needed. */
-static void a_member_until_just_now_is_a_nonmember(void **)
+TEST(a_member_until_just_now_is_a_nonmember)
 {
 	struct admission_self self = GIVEN_LEADER();
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, true);
@@ -209,7 +206,7 @@ static void assert_line(enum wire_denial reason, bool founded, const char *line)
 	buffer_deinit(&out);
 }
 
-static void each_line_has_the_command_to_run(void **)
+TEST(each_line_has_the_command_to_run)
 {
 	assert_line(WIRE_DENIED_UNKNOWN, true,
 		    "h:1 belongs to cluster ab000000000000000000000000000000, "
@@ -232,28 +229,4 @@ static void each_line_has_the_command_to_run(void **)
 		    "a member: raftfsctl member add n4 h:4");
 	assert_line(WIRE_DENIED_LATER, true,
 		    "it does not know this node; the leader is at h:4");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(members_are_admitted),
-		cmocka_unit_test(an_empty_founder_gets_its_founding),
-		cmocka_unit_test(a_bound_newcomer_may_ask_again),
-		cmocka_unit_test(
-			an_invited_name_joins_and_calls_as_a_nonmember),
-		cmocka_unit_test(a_wiped_member_is_told_to_be_replaced),
-		cmocka_unit_test(an_unknown_name_is_told_by_the_leader),
-		cmocka_unit_test(a_removed_member_is_told_by_the_leader),
-		cmocka_unit_test(
-			a_node_with_a_possibly_newer_configuration_is_a_nonmember),
-		cmocka_unit_test(
-			a_deciding_leader_trusts_its_own_configuration),
-		cmocka_unit_test(a_first_release_node_that_may_be_ahead_waits),
-		cmocka_unit_test(a_member_until_just_now_is_a_nonmember),
-		cmocka_unit_test(each_line_has_the_command_to_run),
-	};
-
-	return cmocka_run_group_tests_name("raft/membership/admission", tests,
-					   nullptr, nullptr);
 }

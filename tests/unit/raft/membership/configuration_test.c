@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: every change leads from one valid configuration to another. A
  * refused change has no effect and gives the reason. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/membership/configuration_steps.h"
+#include "tests/lib/unit.h"
 
 /* Voters n1 = 1, n2 = 2 ... */
 static struct wire_config GIVEN_VOTERS(size_t count) {
@@ -89,7 +86,7 @@ static void assert_is(const struct wire_config *c, const char *text)
 	buffer_deinit(&out);
 }
 
-static void a_newcomer_becomes_a_voter_step_by_step(void **)
+TEST(a_newcomer_becomes_a_voter_step_by_step)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct raft_members m;
@@ -118,7 +115,7 @@ static void a_newcomer_becomes_a_voter_step_by_step(void **)
 	assert_int_equal(m.outgoing_count, 0);
 }
 
-static void several_may_become_voters_at_once(void **)
+TEST(several_may_become_voters_at_once)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -133,7 +130,7 @@ static void several_may_become_voters_at_once(void **)
 	assert_is(&c, "n1:voter n2:voter n3:voter");
 }
 
-static void a_permanent_learner_is_promoted_only_by_command(void **)
+TEST(a_permanent_learner_is_promoted_only_by_command)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -149,7 +146,7 @@ static void a_permanent_learner_is_promoted_only_by_command(void **)
 			 STATUS_EXISTS);
 }
 
-static void a_voter_goes_by_a_joint_configuration(void **)
+TEST(a_voter_goes_by_a_joint_configuration)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct raft_members m;
@@ -167,7 +164,7 @@ static void a_voter_goes_by_a_joint_configuration(void **)
 	assert_is(&c, "n2:voter n3:voter");
 }
 
-static void learners_and_invitations_go_at_once(void **)
+TEST(learners_and_invitations_go_at_once)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -179,7 +176,7 @@ static void learners_and_invitations_go_at_once(void **)
 	assert_is(&c, "n1:voter");
 }
 
-static void the_only_voter_stays(void **)
+TEST(the_only_voter_stays)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -192,7 +189,7 @@ static void the_only_voter_stays(void **)
 			 STATUS_NOT_FOUND);
 }
 
-static void a_wiped_voter_is_replaced_under_its_name(void **)
+TEST(a_wiped_voter_is_replaced_under_its_name)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct raft_members m;
@@ -214,7 +211,7 @@ static void a_wiped_voter_is_replaced_under_its_name(void **)
 	assert_int_equal(c.members[1].id, 22);
 }
 
-static void a_voter_is_replaced_by_another_name(void **)
+TEST(a_voter_is_replaced_by_another_name)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 
@@ -228,7 +225,7 @@ static void a_voter_is_replaced_by_another_name(void **)
 	assert_is(&c, "a9:voter n1:voter n3:voter");
 }
 
-static void a_second_replacement_takes_the_place_of_the_first(void **)
+TEST(a_second_replacement_takes_the_place_of_the_first)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 
@@ -249,7 +246,7 @@ static void a_second_replacement_takes_the_place_of_the_first(void **)
 			 STATUS_EXISTS);
 }
 
-static void a_learner_is_replaced_when_its_successor_comes(void **)
+TEST(a_learner_is_replaced_when_its_successor_comes)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -264,7 +261,7 @@ static void a_learner_is_replaced_when_its_successor_comes(void **)
 	assert_int_equal(c.members[1].replaces, 0);
 }
 
-static void removing_a_name_removes_its_same_name_replacement(void **)
+TEST(removing_a_name_removes_its_same_name_replacement)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 
@@ -275,7 +272,7 @@ static void removing_a_name_removes_its_same_name_replacement(void **)
 	assert_is(&c, "*n1:voter n2:outgoing n3:voter");
 }
 
-static void removal_first_withdraws_a_same_name_invitation(void **)
+TEST(removal_first_withdraws_a_same_name_invitation)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct wire_change ask = {.kind = MEMBER_UNINVITE, .name = "n2"};
@@ -310,7 +307,7 @@ static void removal_first_withdraws_a_same_name_invitation(void **)
 	assert_is(&c, "n1:voter n2:voter n3:voter n4:invited");
 }
 
-static void removing_the_replaced_member_leaves_a_plain_newcomer(void **)
+TEST(removing_the_replaced_member_leaves_a_plain_newcomer)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 
@@ -322,7 +319,7 @@ static void removing_the_replaced_member_leaves_a_plain_newcomer(void **)
 	assert_int_equal(c.members[2].replaces, 0);
 }
 
-static void two_members_cannot_share_an_address(void **)
+TEST(two_members_cannot_share_an_address)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
 
@@ -338,7 +335,7 @@ static void two_members_cannot_share_an_address(void **)
 			 STATUS_NOT_FOUND);
 }
 
-static void a_member_without_an_address_cannot_be_joined(void **)
+TEST(a_member_without_an_address_cannot_be_joined)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -349,7 +346,7 @@ static void a_member_without_an_address_cannot_be_joined(void **)
 	assert_int_equal(add(&c, "n2", "h:2"), 0);
 }
 
-static void a_wildcard_is_refused_as_a_member_address(void **)
+TEST(a_wildcard_is_refused_as_a_member_address)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -364,7 +361,7 @@ static void a_wildcard_is_refused_as_a_member_address(void **)
 	assert_int_equal(add(&c, "n2", "h:2"), STATUS_INVALID);
 }
 
-static void names_are_added_once(void **)
+TEST(names_are_added_once)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -390,7 +387,7 @@ static void names_are_added_once(void **)
 			 STATUS_EXISTS);
 }
 
-static void a_newcomers_final_role_is_known_from_the_start(void **)
+TEST(a_newcomers_final_role_is_known_from_the_start)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change stays = {.kind = MEMBER_ADD,
@@ -416,7 +413,7 @@ static void a_newcomers_final_role_is_known_from_the_start(void **)
 	assert_string_equal(config_becomes(config_named(&c, "n2")), "");
 }
 
-static void voters_and_members_are_bounded(void **)
+TEST(voters_and_members_are_bounded)
 {
 	struct wire_config c = GIVEN_VOTERS(LIMIT_VOTERS);
 	char name[8], address[8];
@@ -439,7 +436,7 @@ static void voters_and_members_are_bounded(void **)
 	assert_true(config_valid(&c));
 }
 
-static void a_completed_change_is_recognised_in_the_configuration(void **)
+TEST(a_completed_change_is_recognised_in_the_configuration)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change ask = {
@@ -466,7 +463,7 @@ static void a_completed_change_is_recognised_in_the_configuration(void **)
 	assert_true(config_shows(&c, &ask));
 }
 
-static void an_unreachable_configuration_is_invalid(void **)
+TEST(an_unreachable_configuration_is_invalid)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
 
@@ -501,7 +498,7 @@ static int demote(struct wire_config *c, const char *name, const char *line)
 	return change(c, MEMBER_DEMOTE, name, "", "", line);
 }
 
-static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **)
+TEST(a_demoted_voter_stays_a_learner_until_it_is_promoted)
 {
 	struct wire_config c = GIVEN_VOTERS(2);
 	struct wire_change asked = {.kind = MEMBER_DEMOTE, .name = "n2"};
@@ -528,7 +525,7 @@ static void a_demoted_voter_stays_a_learner_until_it_is_promoted(void **)
 	assert_is(&c, "n1:voter");
 }
 
-static void a_demoted_newcomer_does_not_become_a_voter(void **)
+TEST(a_demoted_newcomer_does_not_become_a_voter)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 
@@ -539,7 +536,7 @@ static void a_demoted_newcomer_does_not_become_a_voter(void **)
 	assert_int_equal(config_promote(&c, 22), STATUS_NOT_FOUND);
 }
 
-static void neither_side_of_a_replacement_is_demoted(void **)
+TEST(neither_side_of_a_replacement_is_demoted)
 {
 	const char *line = "n4 is about to replace n2: repeat the command when "
 			   "that is done";
@@ -553,7 +550,7 @@ static void neither_side_of_a_replacement_is_demoted(void **)
 	assert_int_equal(demote(&c, "n3", nullptr), 0);
 }
 
-static void a_mark_passes_to_the_replacement(void **)
+TEST(a_mark_passes_to_the_replacement)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 	struct raft_members m;
@@ -572,7 +569,7 @@ static void a_mark_passes_to_the_replacement(void **)
 	assert_false(config_has_marks(&c));
 }
 
-static void a_renewed_invitation_keeps_or_changes_the_address(void **)
+TEST(a_renewed_invitation_keeps_or_changes_the_address)
 {
 	struct wire_config c = GIVEN_VOTERS(1);
 	struct wire_change as_learner = {
@@ -595,56 +592,10 @@ static void a_renewed_invitation_keeps_or_changes_the_address(void **)
 	buffer_deinit(&problem);
 }
 
-static void only_a_member_can_be_replaced(void **)
+TEST(only_a_member_can_be_replaced)
 {
 	struct wire_config c = GIVEN_VOTERS(3);
 
 	assert_int_equal(change(&c, MEMBER_REPLACE, "n4", "n9", "h:4", nullptr),
 			 STATUS_NOT_FOUND);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_newcomer_becomes_a_voter_step_by_step),
-		cmocka_unit_test(several_may_become_voters_at_once),
-		cmocka_unit_test(
-			a_permanent_learner_is_promoted_only_by_command),
-		cmocka_unit_test(a_voter_goes_by_a_joint_configuration),
-		cmocka_unit_test(learners_and_invitations_go_at_once),
-		cmocka_unit_test(the_only_voter_stays),
-		cmocka_unit_test(
-			a_demoted_voter_stays_a_learner_until_it_is_promoted),
-		cmocka_unit_test(a_demoted_newcomer_does_not_become_a_voter),
-		cmocka_unit_test(neither_side_of_a_replacement_is_demoted),
-		cmocka_unit_test(a_mark_passes_to_the_replacement),
-		cmocka_unit_test(a_wiped_voter_is_replaced_under_its_name),
-		cmocka_unit_test(a_voter_is_replaced_by_another_name),
-		cmocka_unit_test(
-			a_second_replacement_takes_the_place_of_the_first),
-		cmocka_unit_test(
-			a_learner_is_replaced_when_its_successor_comes),
-		cmocka_unit_test(
-			removing_a_name_removes_its_same_name_replacement),
-		cmocka_unit_test(
-			removal_first_withdraws_a_same_name_invitation),
-		cmocka_unit_test(
-			removing_the_replaced_member_leaves_a_plain_newcomer),
-		cmocka_unit_test(two_members_cannot_share_an_address),
-		cmocka_unit_test(a_member_without_an_address_cannot_be_joined),
-		cmocka_unit_test(a_wildcard_is_refused_as_a_member_address),
-		cmocka_unit_test(names_are_added_once),
-		cmocka_unit_test(
-			a_newcomers_final_role_is_known_from_the_start),
-		cmocka_unit_test(voters_and_members_are_bounded),
-		cmocka_unit_test(
-			a_completed_change_is_recognised_in_the_configuration),
-		cmocka_unit_test(an_unreachable_configuration_is_invalid),
-		cmocka_unit_test(
-			a_renewed_invitation_keeps_or_changes_the_address),
-		cmocka_unit_test(only_a_member_can_be_replaced),
-	};
-
-	return cmocka_run_group_tests_name("raft/membership/configuration",
-					   tests, nullptr, nullptr);
 }

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a cluster is founded once, and only if all its nodes are empty. A
  * node that returns empty, or comes from another cluster, is told so. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/membership/founding.h"
+#include "tests/lib/unit.h"
 
 static const struct wire_member three[] = {
 	{.name = "n1", .id = 0, .address = "a:1"},
@@ -89,7 +86,7 @@ check(const struct identity *id, const struct wire_hello *hello,
 	return rc;
 }
 
-static void the_first_name_founds_once_all_are_heard(void **)
+TEST(the_first_name_founds_once_all_are_heard)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
@@ -109,7 +106,7 @@ static void the_first_name_founds_once_all_are_heard(void **)
 	assert_string_equal(record.members[1].address, "b:2");
 }
 
-static void nobody_but_the_first_name_founds(void **)
+TEST(nobody_but_the_first_name_founds)
 {
 	struct wire_hello n1 = GIVEN_HELLO("n1", 1, "n2");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n2");
@@ -128,7 +125,7 @@ static void nobody_but_the_first_name_founds(void **)
 	buffer_deinit(&text);
 }
 
-static void a_lost_peer_is_waited_for_again(void **)
+TEST(a_lost_peer_is_waited_for_again)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
@@ -150,7 +147,7 @@ static void a_lost_peer_is_waited_for_again(void **)
 	buffer_deinit(&text);
 }
 
-static void everybody_who_is_missing_is_named(void **)
+TEST(everybody_who_is_missing_is_named)
 {
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
 	struct founding f;
@@ -176,7 +173,7 @@ static void everybody_who_is_missing_is_named(void **)
 	buffer_deinit(&text);
 }
 
-static void a_peer_with_another_list_is_waited_for(void **)
+TEST(a_peer_with_another_list_is_waited_for)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct founding f;
@@ -191,7 +188,7 @@ static void a_peer_with_another_list_is_waited_for(void **)
 	buffer_deinit(&text);
 }
 
-static void a_single_node_founds_at_once(void **)
+TEST(a_single_node_founds_at_once)
 {
 	struct founding f;
 
@@ -200,7 +197,7 @@ static void a_single_node_founds_at_once(void **)
 	assert_true(founding_ready(&f));
 }
 
-static void a_record_is_taken_only_with_this_incarnation(void **)
+TEST(a_record_is_taken_only_with_this_incarnation)
 {
 	struct identity member = GIVEN_MEMBER("n2", 2);
 	struct founding f;
@@ -212,7 +209,7 @@ static void a_record_is_taken_only_with_this_incarnation(void **)
 	assert_int_equal(founding_accept(&f, &member.founding), STATUS_FOREIGN);
 }
 
-static void a_record_of_other_peers_is_not_taken(void **)
+TEST(a_record_of_other_peers_is_not_taken)
 {
 	struct identity member = GIVEN_MEMBER("n2", 2);
 	struct founding f;
@@ -222,7 +219,7 @@ static void a_record_of_other_peers_is_not_taken(void **)
 	assert_int_equal(founding_accept(&f, &member.founding), STATUS_FOREIGN);
 }
 
-static void members_of_one_cluster_speak(void **)
+TEST(members_of_one_cluster_speak)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
@@ -231,7 +228,7 @@ static void members_of_one_cluster_speak(void **)
 	assert_int_equal(check(&id, &hello, "n2", nullptr), 0);
 }
 
-static void an_empty_member_is_welcome_for_its_record(void **)
+TEST(an_empty_member_is_welcome_for_its_record)
 {
 	struct identity founded = GIVEN_MEMBER("n1", 1);
 	struct identity empty = GIVEN_EMPTY("n2", 2);
@@ -242,7 +239,7 @@ static void an_empty_member_is_welcome_for_its_record(void **)
 	assert_int_equal(check(&empty, &from_founded, nullptr, nullptr), 0);
 }
 
-static void a_member_of_another_cluster_is_foreign(void **)
+TEST(a_member_of_another_cluster_is_foreign)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
@@ -253,7 +250,7 @@ static void a_member_of_another_cluster_is_foreign(void **)
 			 STATUS_FOREIGN);
 }
 
-static void a_hello_for_someone_else_is_not_answered(void **)
+TEST(a_hello_for_someone_else_is_not_answered)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n3");
@@ -266,7 +263,7 @@ static void a_hello_for_someone_else_is_not_answered(void **)
 			 STATUS_NOT_FOUND);
 }
 
-static void unexpected_names_are_refused(void **)
+TEST(unexpected_names_are_refused)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct identity empty = GIVEN_EMPTY("n1", 7);
@@ -283,7 +280,7 @@ static void unexpected_names_are_refused(void **)
 
 /* A joining node may have any name, even this node's. admission_check() checks
  * the name. */
-static void a_joining_node_accepts_any_node_of_a_cluster(void **)
+TEST(a_joining_node_accepts_any_node_of_a_cluster)
 {
 	struct identity member = GIVEN_MEMBER("n1", 1);
 	struct identity empty = GIVEN_EMPTY("n1", 7);
@@ -296,7 +293,7 @@ static void a_joining_node_accepts_any_node_of_a_cluster(void **)
 			 STATUS_INVALID);
 }
 
-static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **)
+TEST(a_cluster_at_an_unknown_level_is_not_spoken_to)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
@@ -310,7 +307,7 @@ static void a_cluster_at_an_unknown_level_is_not_spoken_to(void **)
 			 STATUS_VERSION);
 }
 
-static void a_node_without_the_current_level_is_told(void **)
+TEST(a_node_without_the_current_level_is_told)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
 	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
@@ -344,35 +341,8 @@ static bool is_founded_with_mark(uint32_t newest_of_n2)
 	return record.members[2].avoids_leading;
 }
 
-static void a_founder_is_marked_if_the_level_allows_it(void **)
+TEST(a_founder_is_marked_if_the_level_allows_it)
 {
 	assert_true(is_founded_with_mark(LEVEL_MARKS));
 	assert_false(is_founded_with_mark(LEVEL_MARKS - 1));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_first_name_founds_once_all_are_heard),
-		cmocka_unit_test(a_founder_is_marked_if_the_level_allows_it),
-		cmocka_unit_test(nobody_but_the_first_name_founds),
-		cmocka_unit_test(a_lost_peer_is_waited_for_again),
-		cmocka_unit_test(everybody_who_is_missing_is_named),
-		cmocka_unit_test(a_peer_with_another_list_is_waited_for),
-		cmocka_unit_test(a_single_node_founds_at_once),
-		cmocka_unit_test(a_record_is_taken_only_with_this_incarnation),
-		cmocka_unit_test(a_record_of_other_peers_is_not_taken),
-		cmocka_unit_test(members_of_one_cluster_speak),
-		cmocka_unit_test(an_empty_member_is_welcome_for_its_record),
-		cmocka_unit_test(a_member_of_another_cluster_is_foreign),
-		cmocka_unit_test(a_hello_for_someone_else_is_not_answered),
-		cmocka_unit_test(unexpected_names_are_refused),
-		cmocka_unit_test(a_joining_node_accepts_any_node_of_a_cluster),
-		cmocka_unit_test(
-			a_cluster_at_an_unknown_level_is_not_spoken_to),
-		cmocka_unit_test(a_node_without_the_current_level_is_told),
-	};
-
-	return cmocka_run_group_tests_name("raft/membership/founding", tests,
-					   nullptr, nullptr);
 }

@@ -2,19 +2,16 @@
 /* Promise: after any fault during an update, the identity file is the old one
  * or the new one. A damaged file is reported by name. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "raft/membership/identity.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
 static void GIVEN_FOUNDED(struct identity *id)
 {
@@ -33,7 +30,7 @@ static void GIVEN_FOUNDED(struct identity *id)
 	buffer_deinit(&record);
 }
 
-static void identity_comes_back_as_it_was_saved(void **)
+TEST(identity_comes_back_as_it_was_saved)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct buffer problem = {};
@@ -59,7 +56,7 @@ static void identity_comes_back_as_it_was_saved(void **)
 	buffer_deinit(&problem);
 }
 
-static void a_joined_node_keeps_the_configuration_it_joined_with(void **)
+TEST(a_joined_node_keeps_the_configuration_it_joined_with)
 {
 	static struct wire_config config;
 	struct faultdisk *f = faultdisk_new();
@@ -100,7 +97,7 @@ static void a_joined_node_keeps_the_configuration_it_joined_with(void **)
 }
 
 /* Before the second start, the disk is restored from an image of the first. */
-static void a_start_has_a_number_that_no_other_had(void **)
+TEST(a_start_has_a_number_that_no_other_had)
 {
 	struct identity id, image;
 	uint64_t first, second;
@@ -116,7 +113,7 @@ static void a_start_has_a_number_that_no_other_had(void **)
 	assert_true(image.boot > second);
 }
 
-static void an_empty_directory_has_none(void **)
+TEST(an_empty_directory_has_none)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct buffer problem = {};
@@ -129,7 +126,7 @@ static void an_empty_directory_has_none(void **)
 	faultdisk_free(f);
 }
 
-static void incarnations_differ(void **)
+TEST(incarnations_differ)
 {
 	struct identity a, b;
 
@@ -169,7 +166,7 @@ static bool crash_in(unsigned nth, uint64_t seed)
 	return dark;
 }
 
-static void a_power_cut_at_any_step_leaves_the_old_or_the_new(void **)
+TEST(a_power_cut_at_any_step_leaves_the_old_or_the_new)
 {
 	unsigned nth = 1;
 
@@ -211,7 +208,7 @@ static bool fail_in(unsigned nth)
 	return rc != 0;
 }
 
-static void a_failed_step_is_reported_and_leaves_the_old_or_the_new(void **)
+TEST(a_failed_step_is_reported_and_leaves_the_old_or_the_new)
 {
 	unsigned failed = 0;
 
@@ -222,7 +219,7 @@ static void a_failed_step_is_reported_and_leaves_the_old_or_the_new(void **)
 	assert_int_equal(failed, 5);
 }
 
-static void a_flipped_bit_anywhere_is_named_damage(void **)
+TEST(a_flipped_bit_anywhere_is_named_damage)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
@@ -247,7 +244,7 @@ static void a_flipped_bit_anywhere_is_named_damage(void **)
 	buffer_deinit(&problem);
 }
 
-static void a_shortened_file_is_damage(void **)
+TEST(a_shortened_file_is_damage)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct buffer problem = {};
@@ -266,7 +263,7 @@ static void a_shortened_file_is_damage(void **)
 	buffer_deinit(&problem);
 }
 
-static void a_directory_is_locked_once(void **)
+TEST(a_directory_is_locked_once)
 {
 	char directory[] = "/tmp/raftfs-lock-XXXXXX";
 	struct buffer problem = {};
@@ -288,7 +285,7 @@ static void a_directory_is_locked_once(void **)
 }
 
 /* None of this may look like a missing identity, which would be made anew. */
-static void an_identity_of_any_other_size_is_damaged(void **)
+TEST(an_identity_of_any_other_size_is_damaged)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
@@ -314,27 +311,4 @@ static void an_identity_of_any_other_size_is_damaged(void **)
 	}
 	faultdisk_free(f);
 	buffer_deinit(&problem);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(identity_comes_back_as_it_was_saved),
-		cmocka_unit_test(
-			a_joined_node_keeps_the_configuration_it_joined_with),
-		cmocka_unit_test(a_start_has_a_number_that_no_other_had),
-		cmocka_unit_test(an_empty_directory_has_none),
-		cmocka_unit_test(incarnations_differ),
-		cmocka_unit_test(
-			a_power_cut_at_any_step_leaves_the_old_or_the_new),
-		cmocka_unit_test(
-			a_failed_step_is_reported_and_leaves_the_old_or_the_new),
-		cmocka_unit_test(a_flipped_bit_anywhere_is_named_damage),
-		cmocka_unit_test(a_shortened_file_is_damage),
-		cmocka_unit_test(a_directory_is_locked_once),
-		cmocka_unit_test(an_identity_of_any_other_size_is_damaged),
-	};
-
-	return cmocka_run_group_tests_name("raft/membership/identity", tests,
-					   nullptr, nullptr);
 }

@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node trusts pinned keys, keys that members have endorsed since,
  * and nodes with a valid invitation, and nobody else (trust.h, TR1 to TR4). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/membership/configuration_steps.h"
 #include "raft/membership/endorsement.h"
 #include "raft/membership/trust.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/transport/tls_fixture.h"
 
 #define SECRET bytes_of_text("the secret of the founders")
@@ -74,7 +71,7 @@ static void endorse(uint8_t signer, uint8_t key)
 	endorsement_add(&later, &signing, tls_fixture_key(key).pin);
 }
 
-static void member_needs_its_own_key_whatever_else_it_has(void **)
+TEST_WITH(member_needs_its_own_key_whatever_else_it_has, begin, end)
 {
 	assert_true(trusts(2, 2));
 	caller.secret = SECRET;
@@ -84,7 +81,7 @@ static void member_needs_its_own_key_whatever_else_it_has(void **)
 	assert_false(trusts(4, 2));
 }
 
-static void invitation_is_for_one_name_and_ends_in_time(void **)
+TEST_WITH(invitation_is_for_one_name_and_ends_in_time, begin, end)
 {
 	caller.invitation = bytes_of_text("0123456789abcdeX");
 	assert_false(trusts(3, 3));
@@ -97,7 +94,7 @@ static void invitation_is_for_one_name_and_ends_in_time(void **)
 	assert_denial(WIRE_DENIED_EXPIRED);
 }
 
-static void a_wall_clock_cannot_lengthen_an_invitation(void **)
+TEST_WITH(a_wall_clock_cannot_lengthen_an_invitation, begin, end)
 {
 	const uint64_t hour_ns = UINT64_C(3600000000000);
 
@@ -113,7 +110,7 @@ static void a_wall_clock_cannot_lengthen_an_invitation(void **)
 	assert_false(trusts(3, 3));
 }
 
-static void invitation_works_once(void **)
+TEST_WITH(invitation_works_once, begin, end)
 {
 	caller.invitation = bytes_of_text(INVITATION);
 	assert_int_equal(config_bind(&pinned, "n3", 33), 0);
@@ -121,7 +118,7 @@ static void invitation_works_once(void **)
 	assert_denial(WIRE_DENIED_USED);
 }
 
-static void shared_secret_counts_only_where_an_invitation_says_so(void **)
+TEST_WITH(shared_secret_counts_only_where_an_invitation_says_so, begin, end)
 {
 	caller.secret = SECRET;
 	assert_false(trusts(3, 3));
@@ -130,7 +127,7 @@ static void shared_secret_counts_only_where_an_invitation_says_so(void **)
 	assert_false(trusts(4, 4));
 }
 
-static void own_invitation_convinces_only_an_empty_node(void **)
+TEST_WITH(own_invitation_convinces_only_an_empty_node, begin, end)
 {
 	checker.invitation = bytes_of_text(INVITATION);
 	assert_false(trusts(9, 9));
@@ -140,7 +137,7 @@ static void own_invitation_convinces_only_an_empty_node(void **)
 	assert_false(trusts(9, 9));
 }
 
-static void endorsements_bridge_32_admissions(void **)
+TEST_WITH(endorsements_bridge_32_admissions, begin, end)
 {
 	for (uint8_t key = 2; key < 34; key++) {
 		endorse(key, (uint8_t)(key + 1));
@@ -151,7 +148,7 @@ static void endorsements_bridge_32_admissions(void **)
 	assert_false(trusts(35, 35));
 }
 
-static void removed_member_gains_nothing_from_endorsements(void **)
+TEST_WITH(removed_member_gains_nothing_from_endorsements, begin, end)
 {
 	endorse(2, 4);
 	endorse(4, 5);
@@ -163,7 +160,7 @@ static void removed_member_gains_nothing_from_endorsements(void **)
 	assert_false(trusts(4, 4));
 }
 
-static void endorsement_is_for_one_key_and_cluster(void **)
+TEST_WITH(endorsement_is_for_one_key_and_cluster, begin, end)
 {
 	endorse(2, 4);
 	later.endorsements.at[0].pin = tls_fixture_key(5).pin;
@@ -171,35 +168,4 @@ static void endorsement_is_for_one_key_and_cluster(void **)
 	later = (struct wire_config){.cluster = {8}, .serial = 5};
 	endorse(2, 4);
 	assert_false(trusts(4, 4));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			member_needs_its_own_key_whatever_else_it_has, begin,
-			end),
-		cmocka_unit_test_setup_teardown(
-			invitation_is_for_one_name_and_ends_in_time, begin,
-			end),
-		cmocka_unit_test_setup_teardown(
-			a_wall_clock_cannot_lengthen_an_invitation, begin, end),
-		cmocka_unit_test_setup_teardown(invitation_works_once, begin,
-						end),
-		cmocka_unit_test_setup_teardown(
-			shared_secret_counts_only_where_an_invitation_says_so,
-			begin, end),
-		cmocka_unit_test_setup_teardown(
-			own_invitation_convinces_only_an_empty_node, begin,
-			end),
-		cmocka_unit_test_setup_teardown(
-			endorsements_bridge_32_admissions, begin, end),
-		cmocka_unit_test_setup_teardown(
-			removed_member_gains_nothing_from_endorsements, begin,
-			end),
-		cmocka_unit_test_setup_teardown(
-			endorsement_is_for_one_key_and_cluster, begin, end),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

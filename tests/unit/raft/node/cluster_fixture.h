@@ -15,8 +15,7 @@ int GIVEN_FOUR(void **state);
 int GIVEN_FIVE(void **state);
 int fixture_teardown(void **state);
 
-#define FIXTURE_TEST(given, name)                                              \
-	cmocka_unit_test_setup_teardown(name, given, fixture_teardown)
+#define NODES_TEST(name, given) TEST_WITH(name, given, fixture_teardown)
 
 /* Start all nodes of the fixture as voters of one cluster. Return the
  * leader. */

@@ -2,18 +2,15 @@
 /* slow */
 /* Promise: complete nodes found a cluster and agree on one sequence, whichever
  * of them proposes. They continue when any one node stops and returns. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
-static void a_single_node_commits_alone_and_replays(void **state)
+NODES_TEST(a_single_node_commits_alone_and_replays, GIVEN_ONE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[0];
@@ -42,7 +39,7 @@ static void a_single_node_commits_alone_and_replays(void **state)
 	assert_memory_equal(first.cluster, second.cluster, 16);
 }
 
-static void every_node_may_propose_and_all_get_one_sequence(void **state)
+NODES_TEST(every_node_may_propose_and_all_get_one_sequence, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -54,7 +51,7 @@ static void every_node_may_propose_and_all_get_one_sequence(void **state)
 	assert_all_have(fixture, 3000);
 }
 
-static void entries_of_a_mebibyte_travel_from_a_follower(void **state)
+NODES_TEST(entries_of_a_mebibyte_travel_from_a_follower, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -97,17 +94,17 @@ static void catch_up_in_few_messages(struct fixture *fixture, bool restarts)
 	assert_in_range(sent, 0, 5000);
 }
 
-static void the_oldest_entries_of_a_long_log_are_sent_together(void **state)
+NODES_TEST(the_oldest_entries_of_a_long_log_are_sent_together, GIVEN_THREE)
 {
 	catch_up_in_few_messages(*state, false);
 }
 
-static void entries_from_before_a_restart_are_sent_together(void **state)
+NODES_TEST(entries_from_before_a_restart_are_sent_together, GIVEN_THREE)
 {
 	catch_up_in_few_messages(*state, true);
 }
 
-static void the_loss_of_the_leader_is_survived(void **state)
+NODES_TEST(the_loss_of_the_leader_is_survived, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *old, *leader;
@@ -128,7 +125,7 @@ static void the_loss_of_the_leader_is_survived(void **state)
 	assert_all_have(fixture, 600);
 }
 
-static void proposals_in_flight_when_the_leader_goes_are_not_lost(void **state)
+NODES_TEST(proposals_in_flight_when_the_leader_goes_are_not_lost, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k;
@@ -146,7 +143,7 @@ static void proposals_in_flight_when_the_leader_goes_are_not_lost(void **state)
 	assert_all_have(fixture, 20000);
 }
 
-static void a_follower_that_was_away_catches_up(void **state)
+NODES_TEST(a_follower_that_was_away_catches_up, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *away;
@@ -163,8 +160,7 @@ static void a_follower_that_was_away_catches_up(void **state)
 	assert_all_have(fixture, 10000);
 }
 
-static void
-without_a_quorum_nothing_commits_and_the_status_says_so(void **state)
+NODES_TEST(without_a_quorum_nothing_commits_and_the_status_says_so, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -195,7 +191,7 @@ without_a_quorum_nothing_commits_and_the_status_says_so(void **state)
 	assert_string_equal(status.waiting, "");
 }
 
-static void reads_see_what_was_written_before(void **state)
+NODES_TEST(reads_see_what_was_written_before, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	raft_index index, lease;
@@ -218,7 +214,7 @@ static void reads_see_what_was_written_before(void **state)
 
 /* The lease ends before the leader notices that it is alone. In between, only
  * the clock shows that. */
-static void an_ended_lease_is_false_and_leaves_the_index_alone(void **state)
+NODES_TEST(an_ended_lease_is_false_and_leaves_the_index_alone, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -242,7 +238,7 @@ static void an_ended_lease_is_false_and_leaves_the_index_alone(void **state)
 	} while (leased || status.raft.role == RAFT_LEADER);
 }
 
-static void messages_reach_members_and_itself(void **state)
+NODES_TEST(messages_reach_members_and_itself, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *a = &fixture->nodes[0], *b = &fixture->nodes[1];
@@ -264,7 +260,7 @@ static bool has_committed(const struct node_status *status, uint64_t index)
 
 /* node_internal.h, N4: deliveries stop at the limit, and resume when the state
  * machine has advanced. */
-static void a_slow_state_is_not_flooded(void **state)
+NODES_TEST(a_slow_state_is_not_flooded, GIVEN_ONE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[0];
@@ -282,7 +278,7 @@ static void a_slow_state_is_not_flooded(void **state)
 	assert_true(fixture_await(k, 100));
 }
 
-static void what_all_have_flushed_is_cut_from_the_log(void **state)
+NODES_TEST(what_all_have_flushed_is_cut_from_the_log, GIVEN_ONE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[0];
@@ -304,7 +300,7 @@ static void what_all_have_flushed_is_cut_from_the_log(void **state)
 
 /* The follower forwards more than the leader accepts at once. A refusal must
  * not make it resend everything, or duplicates would crowd the log. */
-static void what_a_follower_forwards_is_appended_once(void **state)
+NODES_TEST(what_a_follower_forwards_is_appended_once, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	const uint32_t count =
@@ -332,7 +328,7 @@ static bool is_bounded(const struct node_status *status, uint64_t bytes)
 
 /* A member that is down must not make the log fill the disk. This is the other
  * half of tests/PITFALLS.md, 51. */
-static void the_log_stays_bounded_while_a_member_is_away(void **state)
+NODES_TEST(the_log_stays_bounded_while_a_member_is_away, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[0];
@@ -367,7 +363,7 @@ static bool is_linked(const struct node_status *status, uint64_t)
 
 /* The directory of one founder is emptied while the third node is still
  * missing. */
-static void a_founder_may_come_back_as_another_before_the_founding(void **state)
+NODES_TEST(a_founder_may_come_back_as_another_before_the_founding, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -387,7 +383,7 @@ static void a_founder_may_come_back_as_another_before_the_founding(void **state)
 
 /* founding.h, F2: the node crashes after it has received the founding record
  * and before it has saved it. */
-static void a_member_that_missed_the_founding_is_handed_it_again(void **state)
+NODES_TEST(a_member_that_missed_the_founding_is_handed_it_again, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -415,50 +411,4 @@ static void a_member_that_missed_the_founding_is_handed_it_again(void **state)
 	fixture_start_all(fixture);
 
 	assert_all_have(fixture, 10);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_ONE,
-			     a_single_node_commits_alone_and_replays),
-		FIXTURE_TEST(GIVEN_THREE,
-			     every_node_may_propose_and_all_get_one_sequence),
-		FIXTURE_TEST(GIVEN_THREE,
-			     entries_of_a_mebibyte_travel_from_a_follower),
-		FIXTURE_TEST(GIVEN_THREE, the_loss_of_the_leader_is_survived),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			proposals_in_flight_when_the_leader_goes_are_not_lost),
-		FIXTURE_TEST(GIVEN_THREE, a_follower_that_was_away_catches_up),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			without_a_quorum_nothing_commits_and_the_status_says_so),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			the_oldest_entries_of_a_long_log_are_sent_together),
-		FIXTURE_TEST(GIVEN_THREE,
-			     entries_from_before_a_restart_are_sent_together),
-		FIXTURE_TEST(GIVEN_THREE, reads_see_what_was_written_before),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			an_ended_lease_is_false_and_leaves_the_index_alone),
-		FIXTURE_TEST(GIVEN_THREE, messages_reach_members_and_itself),
-		FIXTURE_TEST(GIVEN_ONE, a_slow_state_is_not_flooded),
-		FIXTURE_TEST(GIVEN_ONE,
-			     what_all_have_flushed_is_cut_from_the_log),
-		FIXTURE_TEST(GIVEN_THREE,
-			     what_a_follower_forwards_is_appended_once),
-		FIXTURE_TEST(GIVEN_THREE,
-			     the_log_stays_bounded_while_a_member_is_away),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_founder_may_come_back_as_another_before_the_founding),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_member_that_missed_the_founding_is_handed_it_again),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/cluster", tests, nullptr,
-					   nullptr);
 }

@@ -6,18 +6,15 @@
  * Time is counted in heartbeats of 50 ms, which a busy machine delays as it
  * does everything else. */
 #include <limits.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/clock.h"
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* What all nodes together have done to their logs and files `committed`. */
@@ -108,7 +105,7 @@ static struct fixture_node *GIVEN_IDLE_PAIR(struct fixture *fixture)
 	return leader;
 }
 
-static void a_lone_change_costs_one_more_sync_and_then_nothing(void **state)
+NODES_TEST(a_lone_change_costs_one_more_sync_and_then_nothing, GIVEN_TWO)
 {
 	struct fixture_node *leader = GIVEN_IDLE_PAIR(*state);
 
@@ -122,7 +119,7 @@ static void a_lone_change_costs_one_more_sync_and_then_nothing(void **state)
 	assert_int_equal(writes, 4);
 }
 
-static void a_stream_of_changes_is_synced_only_when_it_pauses(void **state)
+NODES_TEST(a_stream_of_changes_is_synced_only_when_it_pauses, GIVEN_TWO)
 {
 	struct fixture_node *leader = GIVEN_IDLE_PAIR(*state);
 	uint64_t now = clock_ms(), end = now + 1700;
@@ -155,7 +152,7 @@ static void run_in(const struct fixture_node *k, const char *words)
 
 /* The previous daemon may have been killed before its sync. A stop would save
  * the index in the log, so the log is put back as it was before. */
-static void a_start_without_a_quorum_syncs_the_index_it_finds(void **state)
+NODES_TEST(a_start_without_a_quorum_syncs_the_index_it_finds, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_IDLE_PAIR(fixture);
@@ -169,20 +166,4 @@ static void a_start_without_a_quorum_syncs_the_index_it_finds(void **state)
 	fixture_start(follower);
 
 	assert_true(fixture_await_until(has_synced_once, nullptr));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(
-			GIVEN_TWO,
-			a_lone_change_costs_one_more_sync_and_then_nothing),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_stream_of_changes_is_synced_only_when_it_pauses),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_start_without_a_quorum_syncs_the_index_it_finds),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/deliver", tests, nullptr,
-					   nullptr);
 }

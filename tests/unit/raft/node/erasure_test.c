@@ -2,15 +2,12 @@
 /* Promise: a node withholds entries from a new member whatever its saver is doing
  * to the log meanwhile. */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "raft/log/log_internal.h"
 #include "raft/node/node_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 enum { WITHHELD = 2 };
@@ -68,7 +65,7 @@ static void give_newcomer(struct fixture_node *k)
 
 /* --- Tests ---------------------------------------------------------------- */
 
-static void a_newcomer_may_ask_while_the_log_is_being_cut(void **state)
+NODES_TEST(a_newcomer_may_ask_while_the_log_is_being_cut, GIVEN_ONE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[0];
@@ -88,15 +85,4 @@ static void a_newcomer_may_ask_while_the_log_is_being_cut(void **state)
 
 	fixture_propose(k, 100, 1, 8);
 	assert_true(fixture_await(k, FIXTURE_BEYOND_SHORT_LOG + 1));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_ONE,
-			     a_newcomer_may_ask_while_the_log_is_being_cut),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/erasure", tests, nullptr,
-					   nullptr);
 }

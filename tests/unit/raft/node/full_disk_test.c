@@ -2,18 +2,15 @@
 /* Promise: a node with a full disk never treats an entry as committed unless
  * its cluster has committed it, and does not hold up the reads of others. */
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "raft/log/log_internal.h"
 #include "raft/node/node_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 enum {
@@ -145,7 +142,7 @@ static bool waits_to_save(const struct node_status *status, uint64_t index)
 	return has_commit(status, index) && status->raft.saved < index;
 }
 
-static void what_was_replaced_on_a_full_disk_is_not_committed(void **state)
+NODES_TEST(what_was_replaced_on_a_full_disk_is_not_committed, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *third = &fixture->nodes[2];
@@ -210,7 +207,7 @@ static bool has_saved(const struct node_status *status, uint64_t index)
 
 /* An offer that the follower never takes would keep all reads waiting
  * (raft/extensions/early_commit.c, EC5). */
-static void a_change_on_a_full_follower_holds_up_no_read(void **state)
+NODES_TEST(a_change_on_a_full_follower_holds_up_no_read, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -241,17 +238,4 @@ static void a_change_on_a_full_follower_holds_up_no_read(void **state)
 	atomic_store(&is_full, false);
 	assert_int_equal(seen.read_at_commit_until, seen.leader_lease_until);
 	assert_all_have(fixture, 3);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_THREE,
-			     what_was_replaced_on_a_full_disk_is_not_committed),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_change_on_a_full_follower_holds_up_no_read),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/full", tests, nullptr,
-					   nullptr);
 }

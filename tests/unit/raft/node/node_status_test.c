@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: other threads read at the leader's commit index only while the core
  * allows that. They learn of each contact with a leader. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/single_core.h"
 
-static void an_open_offer_suspends_reads_by_the_leader_lease(void **)
+TEST(an_open_offer_suspends_reads_by_the_leader_lease)
 {
 	struct node *n = mem_zalloc(sizeof *n);
 	raft_index index = 0;
@@ -32,7 +29,7 @@ static void an_open_offer_suspends_reads_by_the_leader_lease(void **)
 }
 
 /* The status is published only after all steps of an iteration. */
-static void a_leader_counts_as_heard_after_its_term_has_ended(void **)
+TEST(a_leader_counts_as_heard_after_its_term_has_ended)
 {
 	struct node *n = mem_zalloc(sizeof *n);
 	struct single_core s;
@@ -55,17 +52,4 @@ static void a_leader_counts_as_heard_after_its_term_has_ended(void **)
 	assert_int_equal(node_led(n), s.now);
 	single_core_deinit(&s);
 	mem_free(n);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			an_open_offer_suspends_reads_by_the_leader_lease),
-		cmocka_unit_test(
-			a_leader_counts_as_heard_after_its_term_has_ended),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/node_status", tests,
-					   nullptr, nullptr);
 }

@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node that cannot be opened says why in one line and changes
  * nothing. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "raft/log/committed_file.h"
 #include "raft/log/log.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* Open n1 alone with the given peers, in its fixture's directory. */
@@ -56,7 +53,7 @@ static void change(struct fixture *fixture, const char *command)
 	mem_free(line);
 }
 
-static void a_peer_list_without_this_node_is_refused(void **state)
+NODES_TEST(a_peer_list_without_this_node_is_refused, GIVEN_TWO)
 {
 	struct node_peer peers[] = {{"n2", "127.0.0.1:7002"}};
 
@@ -66,7 +63,7 @@ static void a_peer_list_without_this_node_is_refused(void **state)
 	assert_no_directory(*state);
 }
 
-static void a_name_given_twice_is_refused(void **state)
+NODES_TEST(a_name_given_twice_is_refused, GIVEN_TWO)
 {
 	struct node_peer peers[] = {{"n1", "127.0.0.1:7001"},
 				    {"n1", "127.0.0.1:7002"}};
@@ -76,7 +73,7 @@ static void a_name_given_twice_is_refused(void **state)
 	assert_no_directory(*state);
 }
 
-static void a_bad_address_is_refused(void **state)
+NODES_TEST(a_bad_address_is_refused, GIVEN_TWO)
 {
 	struct node_peer peers[] = {{"n1", "127.0.0.1"}};
 
@@ -86,7 +83,7 @@ static void a_bad_address_is_refused(void **state)
 	assert_no_directory(*state);
 }
 
-static void founders_are_given_where_others_can_call_them(void **state)
+NODES_TEST(founders_are_given_where_others_can_call_them, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct node_peer peers[] = {{"n1", fixture->nodes[0].address},
@@ -100,7 +97,7 @@ static void founders_are_given_where_others_can_call_them(void **state)
 	assert_no_directory(fixture);
 }
 
-static void a_bad_name_is_refused(void **state)
+NODES_TEST(a_bad_name_is_refused, GIVEN_TWO)
 {
 	struct node_peer peers[] = {{"n/1", "127.0.0.1:1"}};
 
@@ -109,7 +106,7 @@ static void a_bad_name_is_refused(void **state)
 	assert_no_directory(*state);
 }
 
-static void too_many_peers_are_refused(void **state)
+NODES_TEST(too_many_peers_are_refused, GIVEN_TWO)
 {
 	struct node_peer peers[LIMIT_VOTERS + 1];
 	char names[LIMIT_VOTERS + 1][8];
@@ -125,7 +122,7 @@ static void too_many_peers_are_refused(void **state)
 	assert_no_directory(*state);
 }
 
-static void a_port_in_use_is_refused(void **state)
+NODES_TEST(a_port_in_use_is_refused, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct node_peer peers[] = {{"n1", fixture->nodes[1].address}};
@@ -137,7 +134,7 @@ static void a_port_in_use_is_refused(void **state)
 	assert_no_directory(fixture);
 }
 
-static void a_directory_in_a_missing_one_is_refused(void **state)
+NODES_TEST(a_directory_in_a_missing_one_is_refused, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -150,7 +147,7 @@ static void a_directory_in_a_missing_one_is_refused(void **state)
 			 STATUS_INVALID);
 }
 
-static void a_directory_with_a_log_of_unknown_origin_is_left_alone(void **state)
+NODES_TEST(a_directory_with_a_log_of_unknown_origin_is_left_alone, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	change(fixture, "mkdir $D && touch $D/log && touch $D/mine");
@@ -159,7 +156,7 @@ static void a_directory_with_a_log_of_unknown_origin_is_left_alone(void **state)
 	change(fixture, "test -e $D/mine && test ! -e $D/identity");
 }
 
-static void a_directory_in_use_is_refused(void **state)
+NODES_TEST(a_directory_in_use_is_refused, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -170,7 +167,7 @@ static void a_directory_in_use_is_refused(void **state)
 			 STATUS_BUSY);
 }
 
-static void a_directory_of_another_node_is_refused(void **state)
+NODES_TEST(a_directory_of_another_node_is_refused, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -183,7 +180,7 @@ static void a_directory_of_another_node_is_refused(void **state)
 			 STATUS_FOREIGN);
 }
 
-static void the_directory_is_for_its_owner_only(void **state)
+NODES_TEST(the_directory_is_for_its_owner_only, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct stat st;
@@ -194,7 +191,7 @@ static void the_directory_is_for_its_owner_only(void **state)
 	assert_int_equal(st.st_mode & 0777, 0700);
 }
 
-static void a_damaged_identity_is_named(void **state)
+NODES_TEST(a_damaged_identity_is_named, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -208,7 +205,7 @@ static void a_damaged_identity_is_named(void **state)
 			 STATUS_CORRUPT);
 }
 
-static void a_log_without_an_identity_is_refused(void **state)
+NODES_TEST(a_log_without_an_identity_is_refused, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -220,7 +217,7 @@ static void a_log_without_an_identity_is_refused(void **state)
 	change(fixture, "test ! -e $D/identity");
 }
 
-static void a_lost_log_is_never_begun_again(void **state)
+NODES_TEST(a_lost_log_is_never_begun_again, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -232,7 +229,7 @@ static void a_lost_log_is_never_begun_again(void **state)
 			 STATUS_CORRUPT);
 }
 
-static void a_state_from_beyond_the_log_is_refused(void **state)
+NODES_TEST(a_state_from_beyond_the_log_is_refused, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct node_state beyond = {.applied = 5};
@@ -308,7 +305,7 @@ static raft_index commit_of(struct fixture *fixture)
 
 /* The node was killed after it had served entry 3. It must never serve an older
  * state. */
-static void entries_served_before_a_kill_stay_committed(void **state)
+NODES_TEST(entries_served_before_a_kill_stay_committed, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -318,7 +315,7 @@ static void entries_served_before_a_kill_stay_committed(void **state)
 	assert_int_equal(commit_of(fixture), 3);
 }
 
-static void a_saved_commit_index_beyond_the_log_is_ignored(void **state)
+NODES_TEST(a_saved_commit_index_beyond_the_log_is_ignored, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 
@@ -328,7 +325,7 @@ static void a_saved_commit_index_beyond_the_log_is_ignored(void **state)
 	assert_int_equal(commit_of(fixture), 1);
 }
 
-static void other_bad_options_are_refused(void **state)
+NODES_TEST(other_bad_options_are_refused, GIVEN_TWO)
 {
 	static const struct node_peer own = {"n1", "127.0.0.1:7001"};
 	static const struct {
@@ -363,7 +360,7 @@ static void other_bad_options_are_refused(void **state)
 	}
 }
 
-static void a_file_that_cannot_be_opened_is_not_taken_for_missing(void **state)
+NODES_TEST(a_file_that_cannot_be_opened_is_not_taken_for_missing, GIVEN_TWO)
 {
 	static const char *const names[] = {"lock",	    "identity",
 					    "identity.new", "promise",
@@ -381,42 +378,4 @@ static void a_file_that_cannot_be_opened_is_not_taken_for_missing(void **state)
 		       "rmdir $D/$F; test ! -e $D.$F || mv $D.$F $D/$F");
 	}
 	assert_int_equal(open_with(fixture, nullptr, 0, ""), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_peer_list_without_this_node_is_refused),
-		FIXTURE_TEST(GIVEN_TWO, a_name_given_twice_is_refused),
-		FIXTURE_TEST(GIVEN_TWO, a_bad_address_is_refused),
-		FIXTURE_TEST(GIVEN_TWO,
-			     founders_are_given_where_others_can_call_them),
-		FIXTURE_TEST(GIVEN_TWO, a_bad_name_is_refused),
-		FIXTURE_TEST(GIVEN_TWO, too_many_peers_are_refused),
-		FIXTURE_TEST(GIVEN_TWO, a_port_in_use_is_refused),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_directory_in_a_missing_one_is_refused),
-		FIXTURE_TEST(
-			GIVEN_TWO,
-			a_directory_with_a_log_of_unknown_origin_is_left_alone),
-		FIXTURE_TEST(GIVEN_TWO, a_directory_in_use_is_refused),
-		FIXTURE_TEST(GIVEN_TWO, a_directory_of_another_node_is_refused),
-		FIXTURE_TEST(GIVEN_TWO, the_directory_is_for_its_owner_only),
-		FIXTURE_TEST(GIVEN_TWO, a_damaged_identity_is_named),
-		FIXTURE_TEST(GIVEN_TWO, a_log_without_an_identity_is_refused),
-		FIXTURE_TEST(GIVEN_TWO, a_lost_log_is_never_begun_again),
-		FIXTURE_TEST(GIVEN_TWO, a_state_from_beyond_the_log_is_refused),
-		FIXTURE_TEST(GIVEN_TWO,
-			     entries_served_before_a_kill_stay_committed),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_saved_commit_index_beyond_the_log_is_ignored),
-		FIXTURE_TEST(GIVEN_TWO, other_bad_options_are_refused),
-		FIXTURE_TEST(
-			GIVEN_TWO,
-			a_file_that_cannot_be_opened_is_not_taken_for_missing),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/open", tests, nullptr,
-					   nullptr);
 }

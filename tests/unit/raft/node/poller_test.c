@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the poller reports each event once, and loses none. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include <unistd.h>
 
 #include "raft/node/poller.h"
+#include "tests/lib/unit.h"
 
 static uv_loop_t loop;
 static uv_poll_t input;
@@ -40,16 +37,18 @@ static int tear_down(void **)
 	return uv_loop_close(&loop);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* The event loop relies on this. Otherwise a write that had to wait would go on
  * only with the next event. */
-static void libuv_wants_an_iteration_for_a_new_descriptor(void **)
+FIXTURE_TEST(libuv_wants_an_iteration_for_a_new_descriptor)
 {
 	assert_int_equal(uv_backend_timeout(&loop), 0);
 	(void)uv_run(&loop, UV_RUN_NOWAIT);
 	assert_int_equal(uv_backend_timeout(&loop), -1);
 }
 
-static void wakes_and_alarms_are_reported_once(void **)
+FIXTURE_TEST(wakes_and_alarms_are_reported_once)
 {
 	for (int i = 0; i < 3; i++) {
 		poller_wake(poller);
@@ -59,7 +58,7 @@ static void wakes_and_alarms_are_reported_once(void **)
 	}
 }
 
-static void unread_input_is_reported_again_once_it_is_watched(void **)
+FIXTURE_TEST(unread_input_is_reported_again_once_it_is_watched)
 {
 	(void)uv_run(&loop, UV_RUN_NOWAIT);
 	assert_int_equal(write(ends[1], "x", 1), 1);
@@ -68,17 +67,4 @@ static void unread_input_is_reported_again_once_it_is_watched(void **)
 	assert_int_equal(poller_wait(poller), POLLER_WOKEN);
 	poller_watch(poller);
 	assert_int_equal(poller_wait(poller), POLLER_INPUT);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-	const struct CMUnitTest tests[] = {
-		TEST(libuv_wants_an_iteration_for_a_new_descriptor),
-		TEST(wakes_and_alarms_are_reported_once),
-		TEST(unread_input_is_reported_again_once_it_is_watched),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/poller", tests, nullptr,
-					   nullptr);
 }

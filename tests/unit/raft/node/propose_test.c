@@ -2,21 +2,18 @@
 /* Promise: any event that may have lost a proposal or its refusal is reported
  * as a change of the route to the leader. A refusal is not lost because there
  * is no connection to send it on. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "raft/transport/wire.h"
 #include "tests/lib/fakes/caller.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* The leader uses a new connection before the follower has noticed the end of
  * the old one. A refusal may have been lost with the old one. */
-static void a_replaced_connection_is_a_new_route(void **state)
+NODES_TEST(a_replaced_connection_is_a_new_route, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_CLUSTER(fixture);
@@ -58,7 +55,7 @@ static void GIVEN_PROPOSE_AND_NOISE(struct buffer *out)
 	buffer_append(out, noise, sizeof noise);
 }
 
-static void a_refusal_waits_for_a_route(void **state)
+NODES_TEST(a_refusal_waits_for_a_route, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *alone = &fixture->nodes[0],
@@ -90,15 +87,4 @@ static void a_refusal_waits_for_a_route(void **state)
 	buffer_deinit(&ear.in);
 	buffer_deinit(&calls);
 	buffer_deinit(&answer);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_THREE, a_replaced_connection_is_a_new_route),
-		FIXTURE_TEST(GIVEN_TWO, a_refusal_waits_for_a_route),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/propose", tests, nullptr,
-					   nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: stamps are dates of the leader's wall clock, and yet their differences are
  * monotonic time, except after a no-op (raft/node/stamper.h). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/node/stamper.h"
+#include "tests/lib/unit.h"
 
 constexpr uint64_t SECOND = 1000000000;
 
@@ -38,7 +35,7 @@ static uint64_t GIVEN_ELECTED(uint64_t last_s, struct stamper_time time)
 	return stamp_s(ENTRY_NOOP, time);
 }
 
-static void a_new_leader_credits_its_own_time_since_the_last_entry(void **)
+TEST(a_new_leader_credits_its_own_time_since_the_last_entry)
 {
 	assert_int_equal(GIVEN_ELECTED(7000, at(130, 5000)), 7030);
 	assert_false(wants_noop(at(131, 5001)));
@@ -47,13 +44,13 @@ static void a_new_leader_credits_its_own_time_since_the_last_entry(void **)
 	assert_int_equal(stamp_s(ENTRY_COMMAND, at(900, 5770)), 5770);
 }
 
-static void nothing_is_credited_without_the_last_entry(void **)
+TEST(nothing_is_credited_without_the_last_entry)
 {
 	assert_int_equal(GIVEN_ELECTED(0, at(130, 5000)), 0);
 	assert_int_not_equal(stamper.stamp_ns, 0);
 }
 
-static void idle_time_after_an_election_needs_a_second_noop(void **)
+TEST(idle_time_after_an_election_needs_a_second_noop)
 {
 	(void)GIVEN_ELECTED(7000, at(130, 5000));
 	assert_int_equal(stamp_s(ENTRY_MEMBERS, at(170, 5040)), 7070);
@@ -62,7 +59,7 @@ static void idle_time_after_an_election_needs_a_second_noop(void **)
 	assert_int_equal(stamp_s(ENTRY_COMMAND, at(190, 5060)), 5060);
 }
 
-static void a_step_reaches_the_stamps_only_over_a_noop(void **)
+TEST(a_step_reaches_the_stamps_only_over_a_noop)
 {
 	static const uint64_t walls_s[] = {10, 5009, 5011, 900000};
 
@@ -79,25 +76,10 @@ static void a_step_reaches_the_stamps_only_over_a_noop(void **)
 	}
 }
 
-static void a_delay_between_reading_the_clocks_is_no_step(void **)
+TEST(a_delay_between_reading_the_clocks_is_no_step)
 {
 	(void)GIVEN_ELECTED(7000, at(130, 5000));
 	(void)stamp_s(ENTRY_COMMAND, at(130, 5000));
 	assert_false(wants_noop((struct stamper_time){
 		140 * SECOND, 5011 * SECOND, 143 * SECOND}));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_new_leader_credits_its_own_time_since_the_last_entry),
-		cmocka_unit_test(nothing_is_credited_without_the_last_entry),
-		cmocka_unit_test(
-			idle_time_after_an_election_needs_a_second_noop),
-		cmocka_unit_test(a_step_reaches_the_stamps_only_over_a_noop),
-		cmocka_unit_test(a_delay_between_reading_the_clocks_is_no_step),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

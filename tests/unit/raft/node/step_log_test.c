@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the step log prints each event and each action as one line. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/node/step_log.h"
+#include "tests/lib/unit.h"
 
 static void assert_event(const struct raft_event *ev, const char *text)
 {
@@ -27,7 +24,7 @@ static void assert_action(const struct raft_action *action, const char *text)
 	buffer_deinit(&out);
 }
 
-static void events_read_as_lines(void **)
+TEST(events_read_as_lines)
 {
 	struct raft_event clock = {.kind = RAFT_EV_CLOCK, .now = 7};
 	struct raft_event propose = {
@@ -53,7 +50,7 @@ static void events_read_as_lines(void **)
 	assert_event(&compacted, "7 compacted index=5 term=2");
 }
 
-static void a_message_shows_all_its_fields(void **)
+TEST(a_message_shows_all_its_fields)
 {
 	struct raft_event ev = {
 		.kind = RAFT_EV_RECV,
@@ -74,7 +71,7 @@ static void a_message_shows_all_its_fields(void **)
 			  "commit=4 settled=1 round=8 reject");
 }
 
-static void actions_read_as_lines(void **)
+TEST(actions_read_as_lines)
 {
 	struct raft_action save = {
 		.kind = RAFT_DO_SAVE,
@@ -95,7 +92,7 @@ static void actions_read_as_lines(void **)
 	assert_action(&role, "role leader term=2 leader=00a1 reason=vote won");
 }
 
-static void snapshots_members_and_leases_read_as_lines(void **)
+TEST(snapshots_members_and_leases_read_as_lines)
 {
 	static const struct raft_members members = {
 		.voter_count = 3, .outgoing_count = 2, .learner_count = 1};
@@ -124,17 +121,4 @@ static void snapshots_members_and_leases_read_as_lines(void **)
 	assert_action(&actions[0], "members index=5");
 	assert_action(&actions[1], "send snapshot to=0001");
 	assert_action(&actions[2], "load snapshot pos=5/2");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(events_read_as_lines),
-		cmocka_unit_test(a_message_shows_all_its_fields),
-		cmocka_unit_test(actions_read_as_lines),
-		cmocka_unit_test(snapshots_members_and_leases_read_as_lines),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/step_log", tests, nullptr,
-					   nullptr);
 }

@@ -2,8 +2,6 @@
 /* Promise: a reader returns all data that the receiver lacks, in order and with
  * valid checksums. A copy that cannot be sent is not made. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,12 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
 #include <xxhash.h>
 
 #include "base/directory.h"
 #include "base/mem.h"
 #include "raft/snapshot/snap_copy.h"
+#include "tests/lib/unit.h"
 
 enum { BIG = 3 * SNAP_CHUNK_BYTES + 1000 };
 
@@ -146,7 +144,9 @@ static void assert_received(void)
 				bytes_of_text("manifest")));
 }
 
-static void a_copy_knows_its_files(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(a_copy_knows_its_files)
 {
 	assert_int_equal(make(), 0);
 
@@ -159,7 +159,7 @@ static void a_copy_knows_its_files(void **)
 	assert_int_equal(copy->info.pos.index, 50);
 }
 
-static void everything_is_read_for_an_empty_receiver(void **)
+FIXTURE_TEST(everything_is_read_for_an_empty_receiver)
 {
 	uint64_t kept;
 
@@ -173,7 +173,7 @@ static void everything_is_read_for_an_empty_receiver(void **)
 	assert_int_equal(hashes[2], XXH3_64bits("manifest", 8));
 }
 
-static void what_the_receiver_has_is_not_read_again(void **)
+FIXTURE_TEST(what_the_receiver_has_is_not_read_again)
 {
 	struct snap_piece pieces[] = {{0, 1000, XXH3_64bits(big, 1000)},
 				      {2, 8, XXH3_64bits("manifest", 8)}};
@@ -189,7 +189,7 @@ static void what_the_receiver_has_is_not_read_again(void **)
 	assert_int_equal(hashes[0], XXH3_64bits(big, BIG));
 }
 
-static void data_that_differs_at_the_receiver_is_read_again(void **)
+FIXTURE_TEST(data_that_differs_at_the_receiver_is_read_again)
 {
 	struct snap_piece pieces[] = {{0, 1000, XXH3_64bits(big, 999)},
 				      {1, 1, 7}, /* larger than the file */
@@ -206,7 +206,7 @@ static void data_that_differs_at_the_receiver_is_read_again(void **)
 	assert_int_equal(kept, 0);
 }
 
-static void a_file_that_shrank_is_noticed(void **)
+FIXTURE_TEST(a_file_that_shrank_is_noticed)
 {
 	struct snap_reader *r;
 	enum snap_read what;
@@ -225,7 +225,7 @@ static void a_file_that_shrank_is_noticed(void **)
 	mem_free(path);
 }
 
-static void what_an_earlier_attempt_left_is_removed_first(void **)
+FIXTURE_TEST(what_an_earlier_attempt_left_is_removed_first)
 {
 	assert_int_equal(mkdir(directory, 0700), 0);
 	put(directory, "000001.sst", "old", 3);
@@ -233,7 +233,7 @@ static void what_an_earlier_attempt_left_is_removed_first(void **)
 	assert_int_equal(copy->count, 3);
 }
 
-static void what_can_not_be_sent_is_not_left_there(void **)
+FIXTURE_TEST(what_can_not_be_sent_is_not_left_there)
 {
 	test_machine.extra = "a b";
 	assert_int_equal(make(), STATUS_INVALID);
@@ -244,22 +244,4 @@ static void what_can_not_be_sent_is_not_left_there(void **)
 	test_machine.members = "";
 	assert_int_equal(make(), STATUS_INVALID);
 	assert_int_equal(access(directory, F_OK), -1);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_copy_knows_its_files),
-		TEST(everything_is_read_for_an_empty_receiver),
-		TEST(what_the_receiver_has_is_not_read_again),
-		TEST(data_that_differs_at_the_receiver_is_read_again),
-		TEST(a_file_that_shrank_is_noticed),
-		TEST(what_an_earlier_attempt_left_is_removed_first),
-		TEST(what_can_not_be_sent_is_not_left_there),
-	};
-
-	return cmocka_run_group_tests_name("raft/snapshot/snap_copy", tests,
-					   nullptr, nullptr);
 }

@@ -2,8 +2,6 @@
 /* Promise: when the intake reports that it has finished, all data is in the
  * directory. The data that waits for the disk is bounded. After a failure the
  * intake does nothing more. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
 #include <semaphore.h>
 #include <xxhash.h>
 
@@ -19,6 +16,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "raft/snapshot/snap_intake.h"
+#include "tests/lib/unit.h"
 
 enum { WINDOW = SNAP_WINDOW_BYTES / SNAP_CHUNK_BYTES };
 
@@ -134,7 +132,9 @@ static void GIVEN_SCANNED(void)
 	assert_told("scanned=ok ");
 }
 
-static void received_chunks_are_written_to_the_directory(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(received_chunks_are_written_to_the_directory)
 {
 	struct stat st;
 	char path[96];
@@ -162,7 +162,7 @@ static void received_chunks_are_written_to_the_directory(void **)
 	assert_int_equal(st.st_size, BIG);
 }
 
-static void a_scan_reports_the_staged_files(void **)
+FIXTURE_TEST(a_scan_reports_the_staged_files)
 {
 	const struct snap_piece *pieces;
 	size_t count;
@@ -184,7 +184,7 @@ static void a_scan_reports_the_staged_files(void **)
 }
 
 /* snap_intake.h, IN1. No job is answered before collect(). */
-static void more_than_the_window_is_not_taken(void **)
+FIXTURE_TEST(more_than_the_window_is_not_taken)
 {
 	GIVEN_SCANNED();
 	for (uint64_t i = 0; i < WINDOW; i++) {
@@ -197,7 +197,7 @@ static void more_than_the_window_is_not_taken(void **)
 }
 
 /* snap_intake.h, IN1: empty chunks count too. */
-static void more_chunks_than_files_can_be_are_not_taken(void **)
+FIXTURE_TEST(more_chunks_than_files_can_be_are_not_taken)
 {
 	unsigned taken = 0;
 
@@ -210,7 +210,7 @@ static void more_chunks_than_files_can_be_are_not_taken(void **)
 }
 
 /* snap_intake.h, IN2 */
-static void after_a_failure_nothing_is_done(void **)
+FIXTURE_TEST(after_a_failure_nothing_is_done)
 {
 	GIVEN_SCANNED();
 	assert_true(write_big(SNAP_CHUNK_BYTES)); /* a gap */
@@ -222,7 +222,7 @@ static void after_a_failure_nothing_is_done(void **)
 		    "written=session ended:262144 finished=session ended ");
 }
 
-static void a_scan_that_fails_is_the_end(void **)
+FIXTURE_TEST(a_scan_that_fails_is_the_end)
 {
 	assert_int_equal(directory_remove(root), 0);
 	snap_intake_scan(intake);
@@ -233,7 +233,7 @@ static void a_scan_that_fails_is_the_end(void **)
 	assert_int_equal(mkdir(root, 0700), 0);
 }
 
-static void jobs_dropped_by_a_stop_are_not_answered(void **)
+FIXTURE_TEST(jobs_dropped_by_a_stop_are_not_answered)
 {
 	GIVEN_SCANNED();
 	for (uint64_t i = 0; i < WINDOW; i++) {
@@ -245,22 +245,4 @@ static void jobs_dropped_by_a_stop_are_not_answered(void **)
 
 	assert_true(snap_intake_idle(intake));
 	assert_null(strstr(buffer_text(&told), "finished=ok"));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(received_chunks_are_written_to_the_directory),
-		TEST(a_scan_reports_the_staged_files),
-		TEST(more_than_the_window_is_not_taken),
-		TEST(more_chunks_than_files_can_be_are_not_taken),
-		TEST(after_a_failure_nothing_is_done),
-		TEST(a_scan_that_fails_is_the_end),
-		TEST(jobs_dropped_by_a_stop_are_not_answered),
-	};
-
-	return cmocka_run_group_tests_name("raft/snapshot/snap_intake", tests,
-					   nullptr, nullptr);
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a sender never exceeds the rate over any interval. A sender that
  * always has data reaches the rate, however late its timer is. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "raft/snapshot/snap_pace.h"
+#include "tests/lib/unit.h"
 
 enum { RATE = 1000000, PIECE = 25000 };
 
-static void a_piece_goes_at_once_and_the_next_in_its_time(void **)
+TEST(a_piece_goes_at_once_and_the_next_in_its_time)
 {
 	struct snap_pace p = {.rate = RATE};
 
@@ -25,7 +22,7 @@ static void a_piece_goes_at_once_and_the_next_in_its_time(void **)
 	assert_true(snap_pace_take(&p, 5025, PIECE));
 }
 
-static void what_was_not_used_is_not_saved_up(void **)
+TEST(what_was_not_used_is_not_saved_up)
 {
 	struct snap_pace p = {.rate = RATE};
 	uint64_t sent = 0;
@@ -50,7 +47,7 @@ static uint64_t sent_in_ten_seconds(raft_ms every)
 	return sent;
 }
 
-static void the_rate_is_kept(void **)
+TEST(the_rate_is_kept)
 {
 	for (raft_ms every = 1; every <= 50; every++) {
 		uint64_t sent = sent_in_ten_seconds(every);
@@ -59,7 +56,7 @@ static void the_rate_is_kept(void **)
 	}
 }
 
-static void a_low_rate_waits_long_and_ends(void **)
+TEST(a_low_rate_waits_long_and_ends)
 {
 	struct snap_pace p = {.rate = 1, .at = 1000};
 	raft_ms now = 1000;
@@ -71,17 +68,4 @@ static void a_low_rate_waits_long_and_ends(void **)
 		assert_in_range(waits, 1, 10);
 	}
 	assert_in_range(now, 4000, 4100);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_piece_goes_at_once_and_the_next_in_its_time),
-		cmocka_unit_test(what_was_not_used_is_not_saved_up),
-		cmocka_unit_test(the_rate_is_kept),
-		cmocka_unit_test(a_low_rate_waits_long_and_ends),
-	};
-
-	return cmocka_run_group_tests_name("raft/snapshot/snap_pace", tests,
-					   nullptr, nullptr);
 }

@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: staging finishes only if the files are durable and equal those sent,
  * byte for byte. An attempt that is interrupted at any point is resumed. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <xxhash.h>
 
 #include "base/mem.h"
 #include "base/status.h"
 #include "raft/snapshot/snap_stage.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 
 enum { FILES = 4, BIG = 600000, CHUNK = 100000 };
 
@@ -147,9 +145,11 @@ static void assert_staged(void)
 	}
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* --- The normal case ------------------------------------------------------ */
 
-static void what_was_finished_survives_a_crash(void **)
+FIXTURE_TEST(what_was_finished_survives_a_crash)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -163,7 +163,7 @@ static void what_was_finished_survives_a_crash(void **)
 	assert_staged();
 }
 
-static void what_is_not_of_the_offer_is_removed(void **)
+FIXTURE_TEST(what_is_not_of_the_offer_is_removed)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -177,7 +177,7 @@ static void what_is_not_of_the_offer_is_removed(void **)
 	assert_staged();
 }
 
-static void an_interrupted_attempt_resumes_where_it_stopped(void **)
+FIXTURE_TEST(an_interrupted_attempt_resumes_where_it_stopped)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -195,7 +195,7 @@ static void an_interrupted_attempt_resumes_where_it_stopped(void **)
 	assert_staged();
 }
 
-static void a_whole_file_is_not_sent_again(void **)
+FIXTURE_TEST(a_whole_file_is_not_sent_again)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -208,7 +208,7 @@ static void a_whole_file_is_not_sent_again(void **)
 	assert_staged();
 }
 
-static void a_file_that_differs_is_sent_again(void **)
+FIXTURE_TEST(a_file_that_differs_is_sent_again)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -224,7 +224,7 @@ static void a_file_that_differs_is_sent_again(void **)
 
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void a_file_with_the_wrong_checksum_is_corrupt(void **)
+FIXTURE_TEST(a_file_with_the_wrong_checksum_is_corrupt)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	struct snap_chunk chunk = chunk_at(1, 0);
@@ -239,7 +239,7 @@ static void a_file_with_the_wrong_checksum_is_corrupt(void **)
 	assert_staged();
 }
 
-static void a_piece_that_rotted_meanwhile_is_noticed(void **)
+FIXTURE_TEST(a_piece_that_rotted_meanwhile_is_noticed)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -253,7 +253,7 @@ static void a_piece_that_rotted_meanwhile_is_noticed(void **)
 	assert_staged();
 }
 
-static void chunks_out_of_place_are_refused(void **)
+FIXTURE_TEST(chunks_out_of_place_are_refused)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	struct snap_chunk chunk = chunk_at(0, CHUNK);
@@ -277,7 +277,7 @@ static void chunks_out_of_place_are_refused(void **)
 }
 
 /* Files are written once and in order. That bounds what a sender can write. */
-static void a_file_that_was_left_is_not_written_again(void **)
+FIXTURE_TEST(a_file_that_was_left_is_not_written_again)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 	struct snap_chunk chunk = chunk_at(0, CHUNK);
@@ -294,7 +294,7 @@ static void a_file_that_was_left_is_not_written_again(void **)
 	snap_stage_free(s);
 }
 
-static void what_is_missing_is_not_called_finished(void **)
+FIXTURE_TEST(what_is_missing_is_not_called_finished)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -311,7 +311,7 @@ static bool stop_at_once(void *)
 	return true;
 }
 
-static void a_scan_ends_when_it_is_asked_to(void **)
+FIXTURE_TEST(a_scan_ends_when_it_is_asked_to)
 {
 	struct snap_stage *s = snap_stage_new(faultdisk_disk(f), files, FILES,
 					      stop_at_once, nullptr);
@@ -323,7 +323,7 @@ static void a_scan_ends_when_it_is_asked_to(void **)
 	snap_stage_free(s);
 }
 
-static void finishing_ends_when_it_is_asked_to(void **)
+FIXTURE_TEST(finishing_ends_when_it_is_asked_to)
 {
 	struct snap_stage *s = GIVEN_STAGE();
 
@@ -336,7 +336,7 @@ static void finishing_ends_when_it_is_asked_to(void **)
 	snap_stage_free(s);
 }
 
-static void staging_resumes_after_a_power_cut_at_any_call(void **)
+FIXTURE_TEST(staging_resumes_after_a_power_cut_at_any_call)
 {
 	unsigned cuts = 0;
 	int rc = STATUS_IO;
@@ -365,7 +365,7 @@ static void staging_resumes_after_a_power_cut_at_any_call(void **)
 	assert_true(cuts > 20);
 }
 
-static void any_failed_call_is_reported_and_staging_resumes(void **)
+FIXTURE_TEST(any_failed_call_is_reported_and_staging_resumes)
 {
 	unsigned fails = 0;
 	bool reached = true; /* the nth call was made */
@@ -397,7 +397,7 @@ static void any_failed_call_is_reported_and_staging_resumes(void **)
 	assert_true(fails > 15);
 }
 
-static void a_failed_read_never_leaves_a_wrong_snapshot(void **)
+FIXTURE_TEST(a_failed_read_never_leaves_a_wrong_snapshot)
 {
 	unsigned nth = 0;
 	bool is_past_last_call;
@@ -423,30 +423,4 @@ static void a_failed_read_never_leaves_a_wrong_snapshot(void **)
 		}
 	} while (!is_past_last_call);
 	assert_true(nth > 20);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(what_was_finished_survives_a_crash),
-		TEST(what_is_not_of_the_offer_is_removed),
-		TEST(an_interrupted_attempt_resumes_where_it_stopped),
-		TEST(a_whole_file_is_not_sent_again),
-		TEST(a_file_that_differs_is_sent_again),
-		TEST(a_file_with_the_wrong_checksum_is_corrupt),
-		TEST(a_piece_that_rotted_meanwhile_is_noticed),
-		TEST(chunks_out_of_place_are_refused),
-		TEST(a_file_that_was_left_is_not_written_again),
-		TEST(what_is_missing_is_not_called_finished),
-		TEST(a_scan_ends_when_it_is_asked_to),
-		TEST(finishing_ends_when_it_is_asked_to),
-		TEST(staging_resumes_after_a_power_cut_at_any_call),
-		TEST(any_failed_call_is_reported_and_staging_resumes),
-		TEST(a_failed_read_never_leaves_a_wrong_snapshot),
-	};
-
-	return cmocka_run_group_tests_name("raft/snapshot/snap_stage", tests,
-					   nullptr, nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a snapshot fills its line, but delays other messages only briefly, and never has more
  * chunks in flight than a receiver of any release takes. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include <sys/param.h>
 
 #include "raft/snapshot/snap_window.h"
+#include "tests/lib/unit.h"
 
 enum { SLACK_MS = 100, RUN_MS = 30000 };
 
@@ -44,7 +41,7 @@ static void send_over(uint64_t bytes_per_ms, uint64_t trip_ms)
 	assert_in_range(100 * w.taken / (RUN_MS * bytes_per_ms), 90, 100);
 }
 
-static void lines_are_filled_but_their_buffers_are_not(void **)
+TEST(lines_are_filled_but_their_buffers_are_not)
 {
 	send_over(125, 2);
 	send_over(125, 150);
@@ -54,7 +51,7 @@ static void lines_are_filled_but_their_buffers_are_not(void **)
 	send_over(125000, 1);
 }
 
-static void chunks_grow_if_each_is_acknowledged_at_once(void **)
+TEST(chunks_grow_if_each_is_acknowledged_at_once)
 {
 	struct snap_window w;
 
@@ -66,14 +63,4 @@ static void chunks_grow_if_each_is_acknowledged_at_once(void **)
 	assert_int_equal(snap_window_chunk_bytes(&w, 40), SNAP_CHUNK_BYTES);
 	assert_false(snap_window_ack(&w, w.sent + 1, 40));
 	assert_false(snap_window_ack(&w, w.sent - 1, 40));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(lines_are_filled_but_their_buffers_are_not),
-		cmocka_unit_test(chunks_grow_if_each_is_acknowledged_at_once),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

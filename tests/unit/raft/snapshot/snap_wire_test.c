@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: snapshot messages are decoded as they were encoded. The decoder
  * refuses values that are out of bounds. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <xxhash.h>
 
 #include "base/mem.h"
 #include "base/status.h"
 #include "raft/snapshot/snap_wire.h"
 #include "raft/transport/wire.h"
+#include "tests/lib/unit.h"
 
 static struct snap_message message; /* large: not on the stack */
 static struct buffer body;	    /* of the last message */
@@ -58,7 +56,7 @@ static int chunk_through(const struct snap_chunk *chunk, uint64_t sum)
 	return snap_decode(buffer_bytes(&body), SNAP_CHUNK, &message);
 }
 
-static void an_offer_comes_through(void **)
+TEST(an_offer_comes_through)
 {
 	struct snap_offer offer = GIVEN_OFFER();
 
@@ -77,7 +75,7 @@ static void an_offer_comes_through(void **)
 	assert_int_equal(message.files[1].size, 16);
 }
 
-static void the_largest_offer_fits_in_a_frame(void **)
+TEST(the_largest_offer_fits_in_a_frame)
 {
 	struct snap_file *files = mem_zalloc(SNAP_FILES_MAX * sizeof *files);
 	uint8_t *members = mem_zalloc(SNAP_MEMBERS_BYTES_MAX);
@@ -103,7 +101,7 @@ static void the_largest_offer_fits_in_a_frame(void **)
 	mem_free(members);
 }
 
-static void an_offer_of_more_than_can_be_is_refused(void **)
+TEST(an_offer_of_more_than_can_be_is_refused)
 {
 	struct snap_file files[] = {{"a", SNAP_BYTES_MAX}, {"b", 1}};
 	struct snap_offer offer = GIVEN_OFFER();
@@ -114,7 +112,7 @@ static void an_offer_of_more_than_can_be_is_refused(void **)
 	assert_int_equal(offer_through(&offer, files), STATUS_MALFORMED);
 }
 
-static void a_name_that_leads_elsewhere_is_refused(void **)
+TEST(a_name_that_leads_elsewhere_is_refused)
 {
 	static const char *const bad[] = {"",	    "..",	".hidden",
 					  "a/b",    "/etc",	"a\nb",
@@ -132,7 +130,7 @@ static void a_name_that_leads_elsewhere_is_refused(void **)
 	}
 }
 
-static void names_out_of_order_or_twice_are_refused(void **)
+TEST(names_out_of_order_or_twice_are_refused)
 {
 	struct snap_file falling[] = {{"b", 1}, {"a", 1}};
 	struct snap_file twice[] = {{"a", 1}, {"a", 1}};
@@ -142,7 +140,7 @@ static void names_out_of_order_or_twice_are_refused(void **)
 	assert_int_equal(offer_through(&offer, twice), STATUS_MALFORMED);
 }
 
-static void an_offer_that_makes_no_sense_is_refused(void **)
+TEST(an_offer_that_makes_no_sense_is_refused)
 {
 	struct snap_offer offer = GIVEN_OFFER();
 
@@ -168,7 +166,7 @@ static void an_offer_that_makes_no_sense_is_refused(void **)
 	assert_int_equal(offer_through(&offer, two_files), STATUS_MALFORMED);
 }
 
-static void pieces_come_through(void **)
+TEST(pieces_come_through)
 {
 	static const struct snap_piece pieces[] = {{0, 10, 7}, {9, 1, 8}};
 
@@ -184,7 +182,7 @@ static void pieces_come_through(void **)
 	assert_int_equal(message.pieces, 0);
 }
 
-static void pieces_out_of_order_or_bounds_are_refused(void **)
+TEST(pieces_out_of_order_or_bounds_are_refused)
 {
 	struct snap_piece twice[] = {{3, 10, 7}, {3, 1, 8}};
 	struct snap_piece beyond = {SNAP_FILES_MAX, 1, 1};
@@ -197,7 +195,7 @@ static void pieces_out_of_order_or_bounds_are_refused(void **)
 	assert_int_equal(pieces_through(&huge, 1), STATUS_MALFORMED);
 }
 
-static void a_chunk_comes_through(void **)
+TEST(a_chunk_comes_through)
 {
 	uint8_t *data = mem_zalloc(SNAP_CHUNK_BYTES);
 	struct snap_chunk chunk = {
@@ -218,7 +216,7 @@ static void a_chunk_comes_through(void **)
 	mem_free(data);
 }
 
-static void a_chunk_that_changed_on_its_way_is_named_corrupt(void **)
+TEST(a_chunk_that_changed_on_its_way_is_named_corrupt)
 {
 	struct snap_chunk chunk = {.data = bytes_of_text("data")};
 	uint64_t sum = XXH3_64bits("dama", 4);
@@ -226,7 +224,7 @@ static void a_chunk_that_changed_on_its_way_is_named_corrupt(void **)
 	assert_int_equal(chunk_through(&chunk, sum), STATUS_CORRUPT);
 }
 
-static void a_chunk_out_of_bounds_is_refused(void **)
+TEST(a_chunk_out_of_bounds_is_refused)
 {
 	struct snap_chunk chunk = {.data = bytes_of_text("data")};
 	uint64_t sum = XXH3_64bits("data", 4);
@@ -238,7 +236,7 @@ static void a_chunk_out_of_bounds_is_refused(void **)
 	assert_int_equal(chunk_through(&chunk, sum), STATUS_MALFORMED);
 }
 
-static void acks_and_verdicts_come_through(void **)
+TEST(acks_and_verdicts_come_through)
 {
 	struct snap_verdict installed = {0, 900};
 	struct snap_verdict full = {STATUS_NO_SPACE, 0};
@@ -265,7 +263,7 @@ static void acks_and_verdicts_come_through(void **)
 			 0);
 }
 
-static void an_invalid_verdict_is_refused(void **)
+TEST(an_invalid_verdict_is_refused)
 {
 	struct snap_verdict strange = {1, 900};
 
@@ -282,7 +280,7 @@ static void an_invalid_verdict_is_refused(void **)
 			 STATUS_MALFORMED);
 }
 
-static void other_kinds_are_refused(void **)
+TEST(other_kinds_are_refused)
 {
 	for (unsigned kind = 0; kind < 256; kind++) {
 		if (kind < SNAP_OFFER || kind > SNAP_VERDICT) {
@@ -295,24 +293,5 @@ static void other_kinds_are_refused(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(an_offer_comes_through),
-		cmocka_unit_test(the_largest_offer_fits_in_a_frame),
-		cmocka_unit_test(an_offer_of_more_than_can_be_is_refused),
-		cmocka_unit_test(a_name_that_leads_elsewhere_is_refused),
-		cmocka_unit_test(names_out_of_order_or_twice_are_refused),
-		cmocka_unit_test(an_offer_that_makes_no_sense_is_refused),
-		cmocka_unit_test(pieces_come_through),
-		cmocka_unit_test(pieces_out_of_order_or_bounds_are_refused),
-		cmocka_unit_test(a_chunk_comes_through),
-		cmocka_unit_test(
-			a_chunk_that_changed_on_its_way_is_named_corrupt),
-		cmocka_unit_test(a_chunk_out_of_bounds_is_refused),
-		cmocka_unit_test(acks_and_verdicts_come_through),
-		cmocka_unit_test(an_invalid_verdict_is_refused),
-		cmocka_unit_test(other_kinds_are_refused),
-	};
-
-	return cmocka_run_group_tests_name("raft/snapshot/snap_wire", tests,
-					   nullptr, teardown);
+	return unit_run(nullptr, teardown);
 }

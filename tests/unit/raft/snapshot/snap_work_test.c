@@ -2,15 +2,12 @@
 /* Promise: jobs run one at a time in the order of submission. Each is reported
  * once. A stop waits only for the running job. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "raft/snapshot/snap_work.h"
+#include "tests/lib/unit.h"
 
 enum { JOBS = 100 };
 
@@ -87,7 +84,7 @@ static void await_ran(unsigned count)
 	pthread_mutex_unlock(&mutex);
 }
 
-static void jobs_run_and_are_told_in_order(void **)
+TEST(jobs_run_and_are_told_in_order)
 {
 	static struct numbered jobs[JOBS];
 	struct snap_work *w;
@@ -115,7 +112,7 @@ static void *stop_work(void *w)
 	return nullptr;
 }
 
-static void a_stop_waits_only_for_the_running_job(void **)
+TEST(a_stop_waits_only_for_the_running_job)
 {
 	static struct numbered jobs[JOBS];
 	struct snap_work *w;
@@ -141,15 +138,4 @@ static void a_stop_waits_only_for_the_running_job(void **)
 	assert_int_equal(ran_count, 1);
 	assert_int_equal(told_count, 1);
 	assert_int_equal(not_run, JOBS - 1);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(jobs_run_and_are_told_in_order),
-		cmocka_unit_test(a_stop_waits_only_for_the_running_job),
-	};
-
-	return cmocka_run_group_tests_name("raft/snapshot/snap_work", tests,
-					   nullptr, nullptr);
 }

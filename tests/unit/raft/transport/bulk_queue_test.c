@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: large data frames arrive complete and in order over a link of any
  * rate. They hardly delay other frames. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "raft/transport/bulk_queue.h"
+#include "tests/lib/unit.h"
 
 enum {
 	SLACK_MS = 150,
@@ -150,7 +147,7 @@ static unsigned other_ms(void)
 	return ms;
 }
 
-static void others_hardly_wait_behind_1_mib_at_1_mbit(void **)
+TEST_WITH(others_hardly_wait_behind_1_mib_at_1_mbit, setup, teardown)
 {
 	unsigned longest = 0;
 
@@ -166,7 +163,7 @@ static void others_hardly_wait_behind_1_mib_at_1_mbit(void **)
 	assert_in_range(link.now, 1000 + 8388, 1000 + 10000);
 }
 
-static void data_keeps_its_order(void **)
+TEST_WITH(data_keeps_its_order, setup, teardown)
 {
 	for (uint8_t i = 1; i <= 9; i++) {
 		send_data(i % 2 == 0 ? 100 : 50000, i);
@@ -179,7 +176,7 @@ static void data_keeps_its_order(void **)
 	}
 }
 
-static void a_fast_link_soon_takes_whole_frames(void **)
+TEST_WITH(a_fast_link_soon_takes_whole_frames, setup, teardown)
 {
 	size_t parts;
 
@@ -195,7 +192,7 @@ static void a_fast_link_soon_takes_whole_frames(void **)
 	assert_in_range(link.now, 1000, 1000 + 40);
 }
 
-static void little_data_needs_no_marks(void **)
+TEST_WITH(little_data_needs_no_marks, setup, teardown)
 {
 	for (size_t i = 0; i < 10; i++) {
 		send_data(300, 1);
@@ -203,7 +200,7 @@ static void little_data_needs_no_marks(void **)
 	assert_int_equal(link.out_number, 1 + 10);
 }
 
-static void echoes_of_nothing_are_refused(void **)
+TEST_WITH(echoes_of_nothing_are_refused, setup, teardown)
 {
 	uint8_t body[8];
 
@@ -219,7 +216,7 @@ static void echoes_of_nothing_are_refused(void **)
 }
 
 /* The other side may wait for a frame whose length was damaged on the way. */
-static void a_link_without_echoes_is_given_up(void **)
+TEST_WITH(a_link_without_echoes_is_given_up, setup, teardown)
 {
 	struct bytes mib = bytes_of(mem_zalloc(1 << 20), 1 << 20);
 
@@ -232,13 +229,13 @@ static void a_link_without_echoes_is_given_up(void **)
 	mem_free((void *)(uintptr_t)mib.data);
 }
 
-static void a_link_without_data_awaits_no_echo(void **)
+TEST_WITH(a_link_without_data_awaits_no_echo, setup, teardown)
 {
 	assert_false(bulk_queue_is_silent(&link.bulk_queue,
 					  link.now + BULK_QUEUE_SILENT_MS));
 }
 
-static void parts_that_do_not_fit_are_refused(void **)
+TEST_WITH(parts_that_do_not_fit_are_refused, setup, teardown)
 {
 	static const uint8_t one[4] = {KIND, 1, 2, 3};
 	static const uint8_t other[4] = {OTHER, 1, 2, 3};
@@ -249,30 +246,4 @@ static void parts_that_do_not_fit_are_refused(void **)
 	assert_false(bulk_queue_join(&link.whole, bytes_of(other, 3), 5));
 	assert_false(bulk_queue_join(&link.whole, bytes_of(one, 4), 5));
 	assert_true(bulk_queue_join(&link.whole, bytes_of(one, 3), 5));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			others_hardly_wait_behind_1_mib_at_1_mbit, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(data_keeps_its_order, setup,
-						teardown),
-		cmocka_unit_test_setup_teardown(
-			a_fast_link_soon_takes_whole_frames, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			a_link_without_echoes_is_given_up, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			a_link_without_data_awaits_no_echo, setup, teardown),
-		cmocka_unit_test_setup_teardown(little_data_needs_no_marks,
-						setup, teardown),
-		cmocka_unit_test_setup_teardown(echoes_of_nothing_are_refused,
-						setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			parts_that_do_not_fit_are_refused, setup, teardown),
-	};
-
-	return cmocka_run_group_tests_name("transport/bulk_queue", tests,
-					   nullptr, nullptr);
 }

@@ -4,14 +4,11 @@
  *
  * Several connections may share the link. It sends their frames in the order in
  * which it gets them, and each echo comes one round trip after its mark. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/transport/bulk_queue.h"
+#include "tests/lib/unit.h"
 
 enum {
 	SLACK_MS = 150,
@@ -163,7 +160,7 @@ static void given_link(size_t senders, uint64_t mbit, uint64_t trip_ms)
 
 static const uint64_t long_trips[] = {100, 140, 149, 150, 155, 200};
 
-static void a_round_trip_that_rose_in_a_pause_is_learned(void **)
+TEST(a_round_trip_that_rose_in_a_pause_is_learned)
 {
 	for (size_t i = 0; i < COUNT_OF(long_trips); i++) {
 		given_link(1, 100, 1);
@@ -176,7 +173,7 @@ static void a_round_trip_that_rose_in_a_pause_is_learned(void **)
 
 /* A round trip just below the slack makes no answer late. The limit then stays
  * where it was, which uses about half of the link. */
-static void a_round_trip_that_rises_under_load_is_learned(void **)
+TEST(a_round_trip_that_rises_under_load_is_learned)
 {
 	for (size_t i = 0; i < COUNT_OF(long_trips); i++) {
 		given_link(1, 20, 1);
@@ -190,7 +187,7 @@ static void a_round_trip_that_rises_under_load_is_learned(void **)
 	}
 }
 
-static void a_round_trip_that_fell_in_a_pause_is_learned(void **)
+TEST(a_round_trip_that_fell_in_a_pause_is_learned)
 {
 	given_link(1, 1, 200);
 	(void)one_mib_ms();
@@ -201,7 +198,7 @@ static void a_round_trip_that_fell_in_a_pause_is_learned(void **)
 	assert_in_range(net.longest_wait_ms, 1, 2 * SLACK_MS);
 }
 
-static void a_rate_that_falls_and_rises_is_followed(void **)
+TEST(a_rate_that_falls_and_rises_is_followed)
 {
 	given_link(1, 10, 1);
 	(void)send_for(2000);
@@ -215,7 +212,7 @@ static void a_rate_that_falls_and_rises_is_followed(void **)
 	assert_in_range(send_for(1000), 800 * net.rate, UINT32_MAX);
 }
 
-static void a_slow_link_with_a_long_round_trip_stays_busy(void **)
+TEST(a_slow_link_with_a_long_round_trip_stays_busy)
 {
 	given_link(1, 2, 200);
 	(void)send_for(3000);
@@ -223,7 +220,7 @@ static void a_slow_link_with_a_long_round_trip_stays_busy(void **)
 }
 
 /* To each sender, the data of the others looks like a longer round trip. */
-static void senders_that_share_a_slow_link_keep_its_queue_short(void **)
+TEST(senders_that_share_a_slow_link_keep_its_queue_short)
 {
 	static const uint64_t mbits[] = {1, 2, 10};
 
@@ -238,16 +235,5 @@ static void senders_that_share_a_slow_link_keep_its_queue_short(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_round_trip_that_rose_in_a_pause_is_learned),
-		cmocka_unit_test(a_round_trip_that_rises_under_load_is_learned),
-		cmocka_unit_test(a_round_trip_that_fell_in_a_pause_is_learned),
-		cmocka_unit_test(a_rate_that_falls_and_rises_is_followed),
-		cmocka_unit_test(a_slow_link_with_a_long_round_trip_stays_busy),
-		cmocka_unit_test(
-			senders_that_share_a_slow_link_keep_its_queue_short),
-	};
-
-	return cmocka_run_group_tests_name("transport/changing_links", tests,
-					   nullptr, teardown);
+	return unit_run(nullptr, teardown);
 }

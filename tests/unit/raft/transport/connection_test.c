@@ -2,17 +2,14 @@
 /* Promise: progress on a long frame counts as a sign of life, so a slow link is
  * not mistaken for a broken one. */
 #include <arpa/inet.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "raft/transport/connection.h"
 #include "tests/lib/fakes/scaled_clock.h"
+#include "tests/lib/unit.h"
 
 enum { KIND = 3, BODY_BYTES = 8 * CONN_ALIVE_BYTES, SWEEPS = 5 };
 
@@ -100,7 +97,7 @@ static void arrive(size_t bytes)
 	}
 }
 
-static void a_part_of_a_long_frame_is_a_sign_of_life(void **)
+TEST_WITH(a_part_of_a_long_frame_is_a_sign_of_life, setup, teardown)
 {
 	while (way.sent + CONN_ALIVE_BYTES < way.frame.size) {
 		arrive(CONN_ALIVE_BYTES);
@@ -113,7 +110,7 @@ static void a_part_of_a_long_frame_is_a_sign_of_life(void **)
 }
 
 /* An occasional byte must not keep a connection alive. */
-static void a_few_bytes_are_not_a_sign_of_life(void **)
+TEST_WITH(a_few_bytes_are_not_a_sign_of_life, setup, teardown)
 {
 	arrive(1);
 	assert_int_equal(way.conn->silent, SWEEPS);
@@ -138,7 +135,7 @@ static void part_arrives(uint64_t number)
 	}
 }
 
-static void only_a_frame_that_takes_long_has_slow_parts(void **)
+TEST_WITH(only_a_frame_that_takes_long_has_slow_parts, setup, teardown)
 {
 	scaled_clock_set_speed(0);
 	conn_enable_bulk_queue(way.conn, 0);
@@ -181,7 +178,7 @@ static void send_data(size_t size)
 }
 
 /* The first mark goes ahead of all data, and passes a path that drops large packets. */
-static void only_the_echo_of_data_confirms_a_part(void **)
+TEST_WITH(only_the_echo_of_data_confirms_a_part, setup, teardown)
 {
 	scaled_clock_set_speed(0);
 	conn_enable_bulk_queue(way.conn, 100);
@@ -194,7 +191,7 @@ static void only_the_echo_of_data_confirms_a_part(void **)
 }
 
 /* The limit shrinks on an idle link, until a mark for the last part is due. */
-static void a_late_mark_confirms_no_part(void **)
+TEST_WITH(a_late_mark_confirms_no_part, setup, teardown)
 {
 	const struct bulk_queue *q = &way.conn->bulk_queue;
 	const size_t flight_bytes = FLIGHT_FIRST_BYTES;
@@ -214,25 +211,4 @@ static void a_late_mark_confirms_no_part(void **)
 	assert_int_equal(q->marked, q->sent);
 	echo_arrives(q->marked);
 	assert_int_equal(way.conn->slow_part_moved, 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			a_part_of_a_long_frame_is_a_sign_of_life, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			a_few_bytes_are_not_a_sign_of_life, setup, teardown),
-		cmocka_unit_test_setup_teardown(
-			only_a_frame_that_takes_long_has_slow_parts, setup,
-			teardown),
-		cmocka_unit_test_setup_teardown(
-			only_the_echo_of_data_confirms_a_part, setup, teardown),
-		cmocka_unit_test_setup_teardown(a_late_mark_confirms_no_part,
-						setup, teardown),
-	};
-
-	return cmocka_run_group_tests_name("node/conn", tests, nullptr,
-					   nullptr);
 }

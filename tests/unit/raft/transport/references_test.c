@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a reference leads to the payload that was proposed, or to none. It keeps few payloads
  * in memory, and a fast link is spared the digests. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/transport/references.h"
+#include "tests/lib/unit.h"
 
 enum { LARGE = 1000000, MS = 1000000, PROPOSER = 2, HELD_MAX = 300 };
 
@@ -68,7 +65,9 @@ static void refer_to(const uint8_t *digest)
 	append.core.last++;
 }
 
-static void the_digest_is_sha_256(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(the_digest_is_sha_256)
 {
 	assert_memory_equal(forward('a', LARGE),
 			    "\xcd\xc7\x6e\x5c\x99\x14\xfb\x92\x81\xa1\xc7\xe2"
@@ -78,7 +77,7 @@ static void the_digest_is_sha_256(void **)
 			    32);
 }
 
-static void a_reference_finds_its_own_payload(void **)
+FIXTURE_TEST(a_reference_finds_its_own_payload)
 {
 	assert_non_null(forward('a', LARGE));
 	refer_to(forward('b', LARGE));
@@ -87,7 +86,7 @@ static void a_reference_finds_its_own_payload(void **)
 	assert_true(bytes_equal(append.entries[0].data, entry_bytes(held[1])));
 }
 
-static void an_append_ends_before_a_missing_payload(void **)
+FIXTURE_TEST(an_append_ends_before_a_missing_payload)
 {
 	/* From a time as the leader. This node has not computed that digest. */
 	references_note(&r, GIVEN_ENTRY('x', 1), PROPOSER, unknown);
@@ -99,7 +98,7 @@ static void an_append_ends_before_a_missing_payload(void **)
 	assert_int_equal(append.core.last, 11);
 }
 
-static void references_do_not_exceed_a_message(void **)
+FIXTURE_TEST(references_do_not_exceed_a_message)
 {
 	for (int i = 0; i < 5; i++) {
 		refer_to(forward('a', LARGE));
@@ -109,7 +108,7 @@ static void references_do_not_exceed_a_message(void **)
 	assert_int_equal(append.payload_bytes, 4000000);
 }
 
-static void only_the_proposer_gets_a_reference_and_only_once(void **)
+FIXTURE_TEST(only_the_proposer_gets_a_reference_and_only_once)
 {
 	struct entry *e = GIVEN_ENTRY('a', LARGE);
 
@@ -120,7 +119,7 @@ static void only_the_proposer_gets_a_reference_and_only_once(void **)
 	assert_null(references_take(&r, e, PROPOSER));
 }
 
-static void a_payload_goes_when_it_is_used_or_given_up(void **)
+FIXTURE_TEST(a_payload_goes_when_it_is_used_or_given_up)
 {
 	refer_to(forward('a', LARGE));
 	assert_non_null(forward('b', LARGE));
@@ -133,7 +132,7 @@ static void a_payload_goes_when_it_is_used_or_given_up(void **)
 	assert_ptr_equal(r.at[0].entry, held[1]);
 }
 
-static void the_newest_given_up_payloads_stay_until_they_return(void **)
+FIXTURE_TEST(the_newest_given_up_payloads_stay_until_they_return)
 {
 	for (int i = 0; i < 10; i++) {
 		assert_non_null(forward((char)('a' + i), LARGE));
@@ -150,7 +149,7 @@ static void the_newest_given_up_payloads_stay_until_they_return(void **)
 	assert_int_equal(r.count, 6);
 }
 
-static void small_entries_and_copies_get_no_digest(void **)
+FIXTURE_TEST(small_entries_and_copies_get_no_digest)
 {
 	struct entry *copy = GIVEN_ENTRY('a', LARGE);
 	const uint8_t *digest;
@@ -160,7 +159,7 @@ static void small_entries_and_copies_get_no_digest(void **)
 	assert_null(digest);
 }
 
-static void the_number_of_references_is_bounded(void **)
+FIXTURE_TEST(the_number_of_references_is_bounded)
 {
 	for (int i = 0; i < 257; i++) {
 		references_note(&r, GIVEN_ENTRY('a', 1), PROPOSER, unknown);
@@ -178,31 +177,11 @@ static void round_trip(uint64_t ms)
 	references_resolve(&r, &append);
 }
 
-static void digests_pause_on_a_link_beyond_a_gigabit(void **)
+FIXTURE_TEST(digests_pause_on_a_link_beyond_a_gigabit)
 {
 	round_trip(8);
 	round_trip(7);
 	assert_null(forward('a', LARGE));
 	now_ns += UINT64_C(10000) * MS;
 	assert_non_null(forward('a', LARGE));
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-	const struct CMUnitTest tests[] = {
-		TEST(the_digest_is_sha_256),
-		TEST(a_reference_finds_its_own_payload),
-		TEST(an_append_ends_before_a_missing_payload),
-		TEST(references_do_not_exceed_a_message),
-		TEST(only_the_proposer_gets_a_reference_and_only_once),
-		TEST(a_payload_goes_when_it_is_used_or_given_up),
-		TEST(the_newest_given_up_payloads_stay_until_they_return),
-		TEST(small_entries_and_copies_get_no_digest),
-		TEST(the_number_of_references_is_bounded),
-		TEST(digests_pause_on_a_link_beyond_a_gigabit),
-	};
-
-	return cmocka_run_group_tests_name("raft/transport/references", tests,
-					   nullptr, nullptr);
 }

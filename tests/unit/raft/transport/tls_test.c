@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a session names the other side's key, hides and protects its data,
  * and gives proofs that hold nowhere else. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/status.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/transport/tls_fixture.h"
 
 #define TEXT bytes_of_text("the content of a file")
@@ -38,7 +35,7 @@ static void pass_handshake_bytewise(struct tls *from, struct tls *to)
 	}
 }
 
-static void handshake_ends_only_with_its_last_byte(void **)
+TEST_WITH(handshake_ends_only_with_its_last_byte, nullptr, forget)
 {
 	tls_fixture_begin(&fixture, 1, 2);
 	pass_handshake_bytewise(fixture.caller, fixture.called);
@@ -52,12 +49,12 @@ static void handshake_ends_only_with_its_last_byte(void **)
 		pin_equal(tls_peer(fixture.caller), tls_fixture_key(2).pin));
 }
 
-static void plain_hello_of_790_bytes_is_no_handshake(void **)
+TEST_WITH(plain_hello_of_790_bytes_is_no_handshake, nullptr, forget)
 {
 	assert_false(tls_recognize((const uint8_t[]){0x16, 0x03, 0x00}));
 }
 
-static void record_is_hidden_and_cannot_be_repeated(void **)
+TEST_WITH(record_is_hidden_and_cannot_be_repeated, nullptr, forget)
 {
 	tls_fixture_connect(&fixture, 1, 2);
 	assert_int_equal(tls_send(fixture.caller, TEXT, &network), 0);
@@ -73,7 +70,7 @@ static void record_is_hidden_and_cannot_be_repeated(void **)
 }
 
 /* A record adds 22 bytes, and a KeyUpdate has 5 of its own. */
-static void long_session_changes_its_key(void **)
+TEST_WITH(long_session_changes_its_key, nullptr, forget)
 {
 	tls_fixture_connect(&fixture, 1, 2);
 	for (int i = 0; i < 70000; i++) {
@@ -89,7 +86,7 @@ static void long_session_changes_its_key(void **)
 	assert_int_equal(arrived.size, 70000);
 }
 
-static void proof_holds_for_one_secret_purpose_side_and_session(void **)
+TEST_WITH(proof_holds_for_one_secret_purpose_side_and_session, nullptr, forget)
 {
 	struct tls_proof proof;
 
@@ -103,26 +100,4 @@ static void proof_holds_for_one_secret_purpose_side_and_session(void **)
 	assert_false(tls_verify(fixture.caller, "a", TEXT, &proof));
 	tls_fixture_connect(&fixture, 1, 2);
 	assert_false(tls_verify(fixture.called, "a", TEXT, &proof));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(
-			handshake_ends_only_with_its_last_byte, nullptr,
-			forget),
-		cmocka_unit_test_setup_teardown(
-			plain_hello_of_790_bytes_is_no_handshake, nullptr,
-			forget),
-		cmocka_unit_test_setup_teardown(
-			record_is_hidden_and_cannot_be_repeated, nullptr,
-			forget),
-		cmocka_unit_test_setup_teardown(long_session_changes_its_key,
-						nullptr, forget),
-		cmocka_unit_test_setup_teardown(
-			proof_holds_for_one_secret_purpose_side_and_session,
-			nullptr, forget),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

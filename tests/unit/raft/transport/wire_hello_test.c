@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a HELLO is decoded to what the other node encoded, and one that is
  * out of bounds or contradicts itself is refused. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/transport/wire.h"
+#include "tests/lib/unit.h"
 
 static struct wire_message message; /* large: not on the stack */
 
@@ -48,7 +45,7 @@ static int hello_through(const struct wire_hello *hello)
 	return rc;
 }
 
-static void hello_comes_through(void **)
+TEST(hello_comes_through)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -58,7 +55,7 @@ static void hello_comes_through(void **)
 }
 
 /* The HELLO of release 0.1.0 lacks the fields 17 to 19. */
-static void a_node_of_the_first_release_knows_its_own_level(void **)
+TEST(a_node_of_the_first_release_knows_its_own_level)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -70,7 +67,7 @@ static void a_node_of_the_first_release_knows_its_own_level(void **)
 	assert_int_equal(message.hello.levels.newest, LEVEL_FIRST);
 }
 
-static void a_range_of_levels_that_falls_is_refused(void **)
+TEST(a_range_of_levels_that_falls_is_refused)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -79,7 +76,7 @@ static void a_range_of_levels_that_falls_is_refused(void **)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_says_what_the_connection_is_for(void **)
+TEST(hello_says_what_the_connection_is_for)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -91,7 +88,7 @@ static void hello_says_what_the_connection_is_for(void **)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_of_a_founded_node_names_its_cluster(void **)
+TEST(hello_of_a_founded_node_names_its_cluster)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -106,7 +103,7 @@ static void hello_of_a_founded_node_names_its_cluster(void **)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_with_control_characters_in_a_name_is_refused(void **)
+TEST(hello_with_control_characters_in_a_name_is_refused)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -115,7 +112,7 @@ static void hello_with_control_characters_in_a_name_is_refused(void **)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_with_members_out_of_order_is_refused(void **)
+TEST(hello_with_members_out_of_order_is_refused)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -124,7 +121,7 @@ static void hello_with_members_out_of_order_is_refused(void **)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void hello_without_an_incarnation_is_refused(void **)
+TEST(hello_without_an_incarnation_is_refused)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -133,7 +130,7 @@ static void hello_without_an_incarnation_is_refused(void **)
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
 }
 
-static void a_joining_hello_has_no_recipient_and_no_cluster(void **)
+TEST(a_joining_hello_has_no_recipient_and_no_cluster)
 {
 	struct wire_hello hello = valid_hello();
 
@@ -147,25 +144,4 @@ static void a_joining_hello_has_no_recipient_and_no_cluster(void **)
 	hello.joining = hello.founded = true;
 	memset(hello.cluster, 7, sizeof hello.cluster);
 	assert_int_equal(hello_through(&hello), STATUS_MALFORMED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(hello_comes_through),
-		cmocka_unit_test(
-			a_node_of_the_first_release_knows_its_own_level),
-		cmocka_unit_test(a_range_of_levels_that_falls_is_refused),
-		cmocka_unit_test(hello_says_what_the_connection_is_for),
-		cmocka_unit_test(hello_of_a_founded_node_names_its_cluster),
-		cmocka_unit_test(
-			hello_with_control_characters_in_a_name_is_refused),
-		cmocka_unit_test(hello_with_members_out_of_order_is_refused),
-		cmocka_unit_test(hello_without_an_incarnation_is_refused),
-		cmocka_unit_test(
-			a_joining_hello_has_no_recipient_and_no_cluster),
-	};
-
-	return cmocka_run_group_tests_name("raft/transport/wire: HELLO", tests,
-					   nullptr, nullptr);
 }

@@ -1,19 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: messages about members are decoded intact, and only within
  * bounds. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/transport/wire.h"
+#include "tests/lib/unit.h"
 
 static struct wire_message message;
 
-static void config_comes_through_whole_and_fits(void **)
+TEST(config_comes_through_whole_and_fits)
 {
 	static struct wire_config c, back;
 	struct buffer body = {};
@@ -49,7 +46,7 @@ static void config_comes_through_whole_and_fits(void **)
 }
 
 /* Logs and states have these bytes, so they must never change. */
-static void a_stored_mark_and_a_stored_demotion_are_read(void **)
+TEST(a_stored_mark_and_a_stored_demotion_are_read)
 {
 	static const char stored[] =
 		"\x0a\x10"
@@ -79,7 +76,7 @@ static void a_stored_mark_and_a_stored_demotion_are_read(void **)
 	buffer_deinit(&again);
 }
 
-static void founding_comes_through_and_its_ids_are_distinct(void **)
+TEST(founding_comes_through_and_its_ids_are_distinct)
 {
 	struct wire_config f = {
 		.level = LEVEL_FIRST,
@@ -114,7 +111,7 @@ static int denied_through(const struct wire_denied *denied)
 	return rc;
 }
 
-static void denial_comes_through(void **)
+TEST(denial_comes_through)
 {
 	struct wire_denied denied = {
 		.reason = WIRE_DENIED_UNKNOWN,
@@ -143,7 +140,7 @@ static int change_through(const struct wire_change *change)
 	return rc;
 }
 
-static void change_comes_through_with_what_its_kind_needs(void **)
+TEST(change_comes_through_with_what_its_kind_needs)
 {
 	struct wire_change change = {
 		.ticket = 5,
@@ -178,7 +175,7 @@ static void change_comes_through_with_what_its_kind_needs(void **)
 	assert_int_equal(change_through(&change), STATUS_MALFORMED);
 }
 
-static void an_answer_to_a_change_is_within_bounds_and_printable(void **)
+TEST(an_answer_to_a_change_is_within_bounds_and_printable)
 {
 	struct wire_changed changed = {
 		.ticket = 5,
@@ -209,21 +206,4 @@ static void an_answer_to_a_change_is_within_bounds_and_printable(void **)
 				     &message),
 			 STATUS_MALFORMED);
 	buffer_deinit(&body);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(config_comes_through_whole_and_fits),
-		cmocka_unit_test(a_stored_mark_and_a_stored_demotion_are_read),
-		cmocka_unit_test(
-			founding_comes_through_and_its_ids_are_distinct),
-		cmocka_unit_test(denial_comes_through),
-		cmocka_unit_test(change_comes_through_with_what_its_kind_needs),
-		cmocka_unit_test(
-			an_answer_to_a_change_is_within_bounds_and_printable),
-	};
-
-	return cmocka_run_group_tests_name("raft/transport/wire members", tests,
-					   nullptr, nullptr);
 }

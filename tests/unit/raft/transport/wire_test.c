@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: messages between nodes are decoded as they were encoded. The decoder
  * refuses values that are out of bounds. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "raft/transport/wire.h"
+#include "tests/lib/unit.h"
 
 static struct wire_message message; /* large: not on the stack */
 
@@ -82,7 +79,7 @@ static void assert_same(const struct raft_msg *a, const struct raft_msg *b)
 			    sizeof a->acked_index);
 }
 
-static void append_comes_through_whole(void **)
+TEST(append_comes_through_whole)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *entries[] = {GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one"),
@@ -102,7 +99,7 @@ static void append_comes_through_whole(void **)
 	assert_int_equal(message.entries[1].data.size, 0);
 }
 
-static void every_field_of_a_reply_comes_through(void **)
+TEST(every_field_of_a_reply_comes_through)
 {
 	struct raft_msg msg = {
 		.kind = RAFT_READ_REPLY,
@@ -127,7 +124,7 @@ static void every_field_of_a_reply_comes_through(void **)
 	assert_same(&message.core, &msg);
 }
 
-static void largest_message_comes_through(void **)
+TEST(largest_message_comes_through)
 {
 	struct raft_msg msg = append_message(1, 1 + LIMIT_MESSAGE_ENTRIES);
 	static struct entry *entries[LIMIT_MESSAGE_ENTRIES];
@@ -145,7 +142,7 @@ static void largest_message_comes_through(void **)
 	assert_int_equal(message.payload_bytes, LIMIT_MESSAGE_BYTES);
 }
 
-static void largest_entry_comes_through_alone(void **)
+TEST(largest_entry_comes_through_alone)
 {
 	struct raft_msg msg = append_message(1, 2);
 	struct entry *e = entry_new(ENTRY_COMMAND, nullptr, LIMIT_ENTRY_BYTES);
@@ -158,7 +155,7 @@ static void largest_entry_comes_through_alone(void **)
 	assert_int_equal(message.entries[0].data.size, LIMIT_ENTRY_BYTES);
 }
 
-static void append_with_a_gap_is_refused(void **)
+TEST(append_with_a_gap_is_refused)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one");
@@ -166,14 +163,14 @@ static void append_with_a_gap_is_refused(void **)
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void append_that_ends_before_it_begins_is_refused(void **)
+TEST(append_that_ends_before_it_begins_is_refused)
 {
 	struct raft_msg msg = append_message(10, 9);
 
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void falling_terms_are_refused(void **)
+TEST(falling_terms_are_refused)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *entries[] = {GIVEN_ENTRY(ENTRY_COMMAND, 11, 6, "a"),
@@ -182,7 +179,7 @@ static void falling_terms_are_refused(void **)
 	assert_int_equal(through(&msg, entries, 2), STATUS_MALFORMED);
 }
 
-static void entry_older_than_the_one_before_it_is_refused(void **)
+TEST(entry_older_than_the_one_before_it_is_refused)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 4, "a");
@@ -190,7 +187,7 @@ static void entry_older_than_the_one_before_it_is_refused(void **)
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void entry_newer_than_its_message_is_refused(void **)
+TEST(entry_newer_than_its_message_is_refused)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 8, "a");
@@ -198,7 +195,7 @@ static void entry_newer_than_its_message_is_refused(void **)
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void entry_of_term_zero_is_refused(void **)
+TEST(entry_of_term_zero_is_refused)
 {
 	struct raft_msg msg = append_message(0, 1);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 1, 0, "a");
@@ -207,7 +204,7 @@ static void entry_of_term_zero_is_refused(void **)
 }
 
 /* tests/PITFALLS.md, 24: the term 0 never means "unknown". */
-static void append_after_an_unknown_term_is_refused(void **)
+TEST(append_after_an_unknown_term_is_refused)
 {
 	struct raft_msg msg = append_message(10, 10);
 
@@ -216,7 +213,7 @@ static void append_after_an_unknown_term_is_refused(void **)
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void noop_with_a_payload_is_refused(void **)
+TEST(noop_with_a_payload_is_refused)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_NOOP, 11, 6, "a");
@@ -224,7 +221,7 @@ static void noop_with_a_payload_is_refused(void **)
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void entry_of_an_unknown_kind_is_refused(void **)
+TEST(entry_of_an_unknown_kind_is_refused)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY((enum entry_kind)4, 11, 6, "a");
@@ -233,7 +230,7 @@ static void entry_of_an_unknown_kind_is_refused(void **)
 }
 
 /* nanopb hands such a field over as a copy on its own stack. */
-static void payload_of_another_wire_type_is_refused(void **)
+TEST(payload_of_another_wire_type_is_refused)
 {
 	static const uint8_t body[] = {0x08, 5, 0x12, 11, 0x08, ENTRY_COMMAND,
 				       0x21, 1, 2,    3,  4,	5,
@@ -246,7 +243,7 @@ static void payload_of_another_wire_type_is_refused(void **)
 	mem_free(out);
 }
 
-static void entries_in_a_vote_are_refused(void **)
+TEST(entries_in_a_vote_are_refused)
 {
 	struct raft_msg msg = append_message(10, 11);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 6, "a");
@@ -256,7 +253,7 @@ static void entries_in_a_vote_are_refused(void **)
 	assert_int_equal(through(&msg, &e, 1), STATUS_MALFORMED);
 }
 
-static void message_of_an_unknown_kind_is_refused(void **)
+TEST(message_of_an_unknown_kind_is_refused)
 {
 	struct raft_msg msg = append_message(10, 10);
 
@@ -266,7 +263,7 @@ static void message_of_an_unknown_kind_is_refused(void **)
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void an_unknown_refusal_is_still_a_refusal(void **)
+TEST(an_unknown_refusal_is_still_a_refusal)
 {
 	struct raft_msg msg = append_message(10, 10);
 
@@ -279,7 +276,7 @@ static void an_unknown_refusal_is_still_a_refusal(void **)
 	assert_int_equal(message.core.refusal, RAFT_REFUSAL_LEADER);
 }
 
-static void time_of_a_lease_comes_through_unless_absurd(void **)
+TEST(time_of_a_lease_comes_through_unless_absurd)
 {
 	struct raft_msg msg = append_message(10, 10);
 
@@ -292,7 +289,7 @@ static void time_of_a_lease_comes_through_unless_absurd(void **)
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void message_without_a_sender_is_refused(void **)
+TEST(message_without_a_sender_is_refused)
 {
 	struct raft_msg msg = append_message(10, 10);
 
@@ -301,7 +298,7 @@ static void message_without_a_sender_is_refused(void **)
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void number_that_could_overflow_is_refused(void **)
+TEST(number_that_could_overflow_is_refused)
 {
 	struct raft_msg msg = append_message(10, 10);
 
@@ -310,7 +307,7 @@ static void number_that_could_overflow_is_refused(void **)
 	assert_int_equal(through(&msg, nullptr, 0), STATUS_MALFORMED);
 }
 
-static void too_many_entries_are_refused(void **)
+TEST(too_many_entries_are_refused)
 {
 	static const uint8_t entry[] = {0x72, 4, 0x08, 3, 0x10, 1};
 	struct raft_msg msg = append_message(1, 2 + LIMIT_MESSAGE_ENTRIES);
@@ -327,7 +324,7 @@ static void too_many_entries_are_refused(void **)
 	buffer_deinit(&body);
 }
 
-static void proposals_come_through_without_term_and_time(void **)
+TEST(proposals_come_through_without_term_and_time)
 {
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 6, "do it");
 	struct buffer body = {};
@@ -347,7 +344,7 @@ static void proposals_come_through_without_term_and_time(void **)
 
 #define DIGEST "the thirty-two bytes of a digest"
 
-static void a_digest_replaces_the_data_only_in_an_append(void **)
+TEST(a_digest_replaces_the_data_only_in_an_append)
 {
 	struct raft_msg msg = append_message(10, 12);
 	struct entry *e = GIVEN_ENTRY(ENTRY_COMMAND, 11, 5, "one");
@@ -395,7 +392,7 @@ static bool accepts(enum wire_kind kind, const char *fields)
 }
 
 /* The tags are 0x08 for the kind, 0x22 for the data and 0x2a for the digest. */
-static void malformed_digests_are_refused(void **)
+TEST(malformed_digests_are_refused)
 {
 	assert_true(accepts(WIRE_CORE, "\x2a\x20" DIGEST));
 	assert_false(accepts(WIRE_CORE, ""));
@@ -412,7 +409,7 @@ static void malformed_digests_are_refused(void **)
 	assert_false(accepts(WIRE_PROPOSE, "\x2a\x20" DIGEST));
 }
 
-static void only_commands_may_be_proposed(void **)
+TEST(only_commands_may_be_proposed)
 {
 	struct entry *e = GIVEN_ENTRY(ENTRY_MEMBERS, 1, 1, "all mine");
 	struct buffer body = {};
@@ -426,7 +423,7 @@ static void only_commands_may_be_proposed(void **)
 	entry_unref(e);
 }
 
-static void refusal_comes_through(void **)
+TEST(refusal_comes_through)
 {
 	struct wire_refused refused = {STATUS_FULL, 4, 0xb2};
 	struct buffer body = {};
@@ -441,7 +438,7 @@ static void refusal_comes_through(void **)
 	buffer_deinit(&body);
 }
 
-static void refusal_for_no_reason_is_refused(void **)
+TEST(refusal_for_no_reason_is_refused)
 {
 	struct wire_refused refused = {STATUS_CORRUPT, 4, 0xb2};
 	struct buffer body = {};
@@ -454,7 +451,7 @@ static void refusal_for_no_reason_is_refused(void **)
 	buffer_deinit(&body);
 }
 
-static void empty_and_foreign_bodies_are_refused(void **)
+TEST(empty_and_foreign_bodies_are_refused)
 {
 	static const uint8_t noise[] = {0xff, 0xff, 0xff, 0xff, 0x7f};
 	struct bytes noisy = bytes_of(noise, sizeof noise);
@@ -476,7 +473,7 @@ static void empty_and_foreign_bodies_are_refused(void **)
 			 STATUS_MALFORMED);
 }
 
-static void opaque_bytes_are_bounded(void **)
+TEST(opaque_bytes_are_bounded)
 {
 	static const uint8_t zeros[WIRE_OPAQUE_BYTES_MAX + 1];
 
@@ -486,42 +483,4 @@ static void opaque_bytes_are_bounded(void **)
 	assert_int_equal(wire_decode(bytes_of(zeros, sizeof zeros), WIRE_OPAQUE,
 				     &message),
 			 STATUS_MALFORMED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(append_comes_through_whole),
-		cmocka_unit_test(every_field_of_a_reply_comes_through),
-		cmocka_unit_test(largest_message_comes_through),
-		cmocka_unit_test(largest_entry_comes_through_alone),
-		cmocka_unit_test(append_with_a_gap_is_refused),
-		cmocka_unit_test(append_that_ends_before_it_begins_is_refused),
-		cmocka_unit_test(falling_terms_are_refused),
-		cmocka_unit_test(entry_older_than_the_one_before_it_is_refused),
-		cmocka_unit_test(entry_newer_than_its_message_is_refused),
-		cmocka_unit_test(entry_of_term_zero_is_refused),
-		cmocka_unit_test(append_after_an_unknown_term_is_refused),
-		cmocka_unit_test(noop_with_a_payload_is_refused),
-		cmocka_unit_test(entry_of_an_unknown_kind_is_refused),
-		cmocka_unit_test(payload_of_another_wire_type_is_refused),
-		cmocka_unit_test(entries_in_a_vote_are_refused),
-		cmocka_unit_test(message_of_an_unknown_kind_is_refused),
-		cmocka_unit_test(an_unknown_refusal_is_still_a_refusal),
-		cmocka_unit_test(time_of_a_lease_comes_through_unless_absurd),
-		cmocka_unit_test(message_without_a_sender_is_refused),
-		cmocka_unit_test(number_that_could_overflow_is_refused),
-		cmocka_unit_test(too_many_entries_are_refused),
-		cmocka_unit_test(proposals_come_through_without_term_and_time),
-		cmocka_unit_test(a_digest_replaces_the_data_only_in_an_append),
-		cmocka_unit_test(malformed_digests_are_refused),
-		cmocka_unit_test(only_commands_may_be_proposed),
-		cmocka_unit_test(refusal_comes_through),
-		cmocka_unit_test(refusal_for_no_reason_is_refused),
-		cmocka_unit_test(empty_and_foreign_bodies_are_refused),
-		cmocka_unit_test(opaque_bytes_are_bounded),
-	};
-
-	return cmocka_run_group_tests_name("raft/transport/wire", tests,
-					   nullptr, nullptr);
 }

@@ -6,18 +6,16 @@
  * The commands run in this process, against the real control socket. */
 #include <inttypes.h>
 #include <pthread.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/cli/command_line.h"
 #include "fs/tree/history/revision_reader.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 enum { ARGS_MAX = 12, TEXT_BYTES = 1024 };
@@ -126,9 +124,11 @@ static int setup_rootless(void **state)
 	return 0;
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, server_fixture_teardown)
+
 /* --- Conditions ----------------------------------------------------------- */
 
-static void failed_condition_exits_with_4(void **)
+FIXTURE_TEST(failed_condition_exits_with_4)
 {
 	uint64_t version = version_of("/f");
 
@@ -146,7 +146,7 @@ static void failed_condition_exits_with_4(void **)
 	server_fixture_assert_content(w, "/f", "new\n");
 }
 
-static void status_directory_is_explained(void **)
+FIXTURE_TEST(status_directory_is_explained)
 {
 	static const char *const lines[] = {"get /.raftfs/name",
 					    "stat /.raftfs/local/f",
@@ -161,7 +161,7 @@ static void status_directory_is_explained(void **)
 	assert_one_line("No such file or directory\n");
 }
 
-static void missing_file_matches_no_version(void **)
+FIXTURE_TEST(missing_file_matches_no_version)
 {
 	assert_int_equal(ctl("set --if-version 0 /g x"), 4);
 	assert_int_equal(ctl("rm --if-version 1 /g"), 4);
@@ -172,7 +172,7 @@ static void missing_file_matches_no_version(void **)
 	assert_int_equal(ctl("rm /g"), 1);
 }
 
-static void directory_has_no_version(void **)
+FIXTURE_TEST(directory_has_no_version)
 {
 	assert_int_equal(ctl("mkdir /d"), 0);
 	assert_int_equal(ctl("rm --if-version 1 /d"), 1);
@@ -187,7 +187,7 @@ static void directory_has_no_version(void **)
 }
 
 /* An empty variable or jq's null must not mean "without a condition". */
-static void bad_version_is_a_wrong_command_line(void **)
+FIXTURE_TEST(bad_version_is_a_wrong_command_line)
 {
 	static const char *const bad[] = {
 		"", "null", "-1", "+1", "1x", "0x1", "18446744073709551616"};
@@ -203,7 +203,7 @@ static void bad_version_is_a_wrong_command_line(void **)
 	server_fixture_assert_content(w, "/f", "old\n");
 }
 
-static void what_follows_the_path_is_still_the_value(void **)
+FIXTURE_TEST(what_follows_the_path_is_still_the_value)
 {
 	assert_int_equal(ctl("set /f --if-absent"), 0);
 	assert_one_line("warning");
@@ -238,7 +238,7 @@ static int ctl_behind(const char *command, const char *path, const char *line)
 	return exit_code;
 }
 
-static void condition_is_judged_at_apply(void **)
+FIXTURE_TEST(condition_is_judged_at_apply)
 {
 	char *line = mem_printf("set --if-version %" PRIu64 " /f x",
 				version_of("/f"));
@@ -250,7 +250,7 @@ static void condition_is_judged_at_apply(void **)
 	mem_free(line);
 }
 
-static void unknown_outcome_exits_with_74(void **)
+FIXTURE_TEST(unknown_outcome_exits_with_74)
 {
 	fake_kv_refuse_proposals(w->kv, STATUS_UNKNOWN);
 	assert_int_equal(ctl("set --if-absent /g x"), 74);
@@ -273,7 +273,7 @@ static void *stop_daemon(void *unused)
 	return unused;
 }
 
-static void daemon_that_stops_leaves_the_outcome_unknown(void **)
+FIXTURE_TEST(daemon_that_stops_leaves_the_outcome_unknown)
 {
 	pthread_t thread;
 	int exit_code;
@@ -287,7 +287,7 @@ static void daemon_that_stops_leaves_the_outcome_unknown(void **)
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 }
 
-static void failed_restore_says_whether_it_changed_anything(void **)
+FIXTURE_TEST(failed_restore_says_whether_it_changed_anything)
 {
 	struct fs_revisions revisions;
 	pthread_t thread;
@@ -307,7 +307,7 @@ static void failed_restore_says_whether_it_changed_anything(void **)
 }
 
 /* The directory may exist, or be gone, without this node knowing it. */
-static void old_state_decides_no_condition(void **)
+FIXTURE_TEST(old_state_decides_no_condition)
 {
 	assert_int_equal(ctl("mkdir /d"), 0);
 	given_reads(KV_READS_LOCAL);
@@ -318,7 +318,7 @@ static void old_state_decides_no_condition(void **)
 	assert_int_equal(ctl("mkdir -p /d"), 1);
 }
 
-static void lower_level_is_named_with_its_release(void **)
+FIXTURE_TEST(lower_level_is_named_with_its_release)
 {
 	static const char *const lines[] = {"set --if-absent /g x",
 					    "set --if-version 1 /f x",
@@ -338,7 +338,7 @@ static void lower_level_is_named_with_its_release(void **)
 
 /* --- Reads ---------------------------------------------------------------- */
 
-static void default_is_printed_for_an_absent_file(void **)
+FIXTURE_TEST(default_is_printed_for_an_absent_file)
 {
 	assert_int_equal(ctl("get --default -1 /g"), 0);
 	assert_string_equal(out, "-1\n");
@@ -358,7 +358,7 @@ static void default_is_printed_for_an_absent_file(void **)
 	assert_string_equal(out, "x\n");
 }
 
-static void default_is_not_printed_without_a_quorum(void **)
+FIXTURE_TEST(default_is_not_printed_without_a_quorum)
 {
 	static const enum kv_reads modes[] = {KV_READS_FRESH, KV_READS_STRICT,
 					      KV_READS_LOCAL};
@@ -372,7 +372,8 @@ static void default_is_not_printed_without_a_quorum(void **)
 	}
 }
 
-static void default_is_not_printed_without_the_tree(void **)
+TEST_WITH(default_is_not_printed_without_the_tree, setup_rootless,
+	  server_fixture_teardown)
 {
 	assert_int_equal(ctl("get --default x /g"), 1);
 	assert_string_equal(out, "");
@@ -402,7 +403,7 @@ static void assert_reads_warn(bool warns)
 	assert_int_equal(strstr(err, "no quorum") != nullptr, warns);
 }
 
-static void reads_warn_only_without_a_quorum(void **)
+FIXTURE_TEST(reads_warn_only_without_a_quorum)
 {
 	assert_reads_warn(false);
 	given_reads(KV_READS_LOCAL);
@@ -415,7 +416,7 @@ static void reads_warn_only_without_a_quorum(void **)
 
 /* --- mkdir ---------------------------------------------------------------- */
 
-static void mkdir_answers_as_the_program_does(void **)
+FIXTURE_TEST(mkdir_answers_as_the_program_does)
 {
 	static const char *const refused[][2] = {
 		{"/a", "File exists"},
@@ -441,41 +442,10 @@ static void mkdir_answers_as_the_program_does(void **)
 	assert_string_equal(out, "a\nf\n");
 }
 
-static void mkdir_p_shares_a_parent_with_a_rival(void **)
+FIXTURE_TEST(mkdir_p_shares_a_parent_with_a_rival)
 {
 	assert_int_equal(ctl_behind("mkdir", "/a", "mkdir -p /a/b"), 0);
 	assert_int_equal(ctl("ls /a/b"), 0);
 	assert_int_equal(ctl_behind("mkdir", "/c", "mkdir /c"), 1);
 	assert_int_equal(ctl_behind("set", "/d", "mkdir -p /d"), 1);
-}
-
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, setup, server_fixture_teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(failed_condition_exits_with_4),
-		TEST(missing_file_matches_no_version),
-		TEST(status_directory_is_explained),
-		TEST(directory_has_no_version),
-		TEST(bad_version_is_a_wrong_command_line),
-		TEST(what_follows_the_path_is_still_the_value),
-		TEST(condition_is_judged_at_apply),
-		TEST(unknown_outcome_exits_with_74),
-		TEST(daemon_that_stops_leaves_the_outcome_unknown),
-		TEST(failed_restore_says_whether_it_changed_anything),
-		TEST(old_state_decides_no_condition),
-		TEST(lower_level_is_named_with_its_release),
-		TEST(default_is_printed_for_an_absent_file),
-		TEST(default_is_not_printed_without_a_quorum),
-		cmocka_unit_test_setup_teardown(
-			default_is_not_printed_without_the_tree, setup_rootless,
-			server_fixture_teardown),
-		TEST(reads_warn_only_without_a_quorum),
-		TEST(mkdir_answers_as_the_program_does),
-		TEST(mkdir_p_shares_a_parent_with_a_rival),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

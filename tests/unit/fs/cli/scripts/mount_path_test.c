@@ -2,18 +2,15 @@
 /* Promise: a path leads where the kernel would take it once its directories
  * exist, and one outside raftfs is refused before anything is made. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "fs/cli/scripts/mount_path.h"
+#include "tests/lib/unit.h"
 
 static char home[] = "/tmp/test_mount_path.XXXXXX";
 static struct mount_path p;
@@ -43,7 +40,7 @@ static const char *found(const char *typed)
 	return p.file + 1;
 }
 
-static void missing_directories_are_kept_and_not_made(void **)
+TEST(missing_directories_are_kept_and_not_made)
 {
 	assert_string_equal(found("./a//b/../c/job"), "/a/c/job");
 	assert_string_equal(p.directory, "./a/c");
@@ -51,7 +48,7 @@ static void missing_directories_are_kept_and_not_made(void **)
 	assert_int_equal(access("a", F_OK), -1);
 }
 
-static void links_are_followed_although_their_target_is_missing(void **)
+TEST(links_are_followed_although_their_target_is_missing)
 {
 	assert_string_equal(found("port"), "/nodes/n1/port");
 	assert_string_equal(found("status/local/../n2"), "/nodes/n2");
@@ -60,7 +57,7 @@ static void links_are_followed_although_their_target_is_missing(void **)
 	assert_string_equal(p.file, "/proc/x");
 }
 
-static void a_relative_path_follows_the_working_directory(void **)
+TEST(a_relative_path_follows_the_working_directory)
 {
 	assert_int_equal(mkdir("old", 0755) || mkdir("old/inner", 0755) ||
 				 chdir("old/inner"),
@@ -75,12 +72,12 @@ static void a_relative_path_follows_the_working_directory(void **)
 	assert_int_equal(access("old", F_OK), -1);
 }
 
-static void a_fifo_does_not_block(void **)
+TEST(a_fifo_does_not_block)
 {
 	assert_string_equal(found("fifo"), "/fifo");
 }
 
-static void a_path_that_cannot_name_a_file_gets_its_errno(void **)
+TEST(a_path_that_cannot_name_a_file_gets_its_errno)
 {
 	char name[300] = "a/";
 
@@ -96,7 +93,7 @@ static void a_path_that_cannot_name_a_file_gets_its_errno(void **)
 	assert_int_equal(mount_path_find(&p, "slash"), EISDIR);
 }
 
-static void the_directories_behind_a_link_are_made(void **)
+TEST(the_directories_behind_a_link_are_made)
 {
 	assert_string_equal(found("port"), "/nodes/n1/port");
 	assert_int_equal(mount_path_make_directories(&p), 0);
@@ -104,7 +101,7 @@ static void the_directories_behind_a_link_are_made(void **)
 	assert_int_equal(access("port", F_OK), -1);
 }
 
-static void nothing_is_made_once_the_mount_is_gone(void **)
+TEST(nothing_is_made_once_the_mount_is_gone)
 {
 	assert_string_equal(found("services/web/n1"), "/services/web/n1");
 	p.device++; /* the path led to another filesystem then */
@@ -114,17 +111,5 @@ static void nothing_is_made_once_the_mount_is_gone(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(missing_directories_are_kept_and_not_made),
-		cmocka_unit_test(
-			links_are_followed_although_their_target_is_missing),
-		cmocka_unit_test(a_relative_path_follows_the_working_directory),
-		cmocka_unit_test(a_fifo_does_not_block),
-		cmocka_unit_test(a_path_that_cannot_name_a_file_gets_its_errno),
-		cmocka_unit_test(the_directories_behind_a_link_are_made),
-		cmocka_unit_test(nothing_is_made_once_the_mount_is_gone),
-	};
-
-	return cmocka_run_group_tests_name("fs/cli/scripts/mount_path", tests,
-					   setup, teardown);
+	return unit_run(setup, teardown);
 }

@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: `run --wait` gives up even if no call fails for good, and a single late
  * answer costs no run. The test plays the supervisor, the lock file and the daemon. */
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "fs/cli/scripts/lock_file.h"
 #include "fs/cli/scripts/runner.h"
 #include "fs/cli/scripts/supervise/agent.h"
 #include "fs/cli/scripts/supervise/supervisor.h"
+#include "tests/lib/unit.h"
 
 static struct world {
 	uint64_t begin_ms, confirm_ms; /* how long these calls take */
@@ -134,33 +132,22 @@ static int run_with_wait(uint64_t wait_ms)
 	return exit_code;
 }
 
-static void slow_confirmations_end_with_the_wait(void **)
+TEST(slow_confirmations_end_with_the_wait)
 {
 	world = (struct world){.begin_ms = 4000, .confirm_ms = 4000};
 	assert_int_equal(run_with_wait(10000), 69);
 	assert_in_range(world.now_ms, 15000, 19100);
 }
 
-static void new_attempts_end_with_the_wait(void **)
+TEST(new_attempts_end_with_the_wait)
 {
 	world = (struct world){.is_always_replaced = true};
 	assert_int_equal(run_with_wait(10000), 69);
 	assert_in_range(world.now_ms, 15000, 15100);
 }
 
-static void a_late_begin_is_still_confirmed(void **)
+TEST(a_late_begin_is_still_confirmed)
 {
 	world = (struct world){.begin_ms = 5500};
 	assert_int_equal(run_with_wait(0), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(slow_confirmations_end_with_the_wait),
-		cmocka_unit_test(new_attempts_end_with_the_wait),
-		cmocka_unit_test(a_late_begin_is_still_confirmed),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

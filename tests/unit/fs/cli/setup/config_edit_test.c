@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: init and join change only their own lines of a configuration, however an
  * editor has saved it, and write no value that would be read differently. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "fs/cli/setup/config_edit.h"
+#include "tests/lib/unit.h"
 
 static struct buffer text;
 
@@ -20,7 +17,7 @@ static struct buffer *given(const char *content)
 	return &text;
 }
 
-static void other_lines_are_kept(void **)
+TEST(other_lines_are_kept)
 {
 	given("\xef\xbb\xbf# id = a\r\nID = b\r\rhard = on\n id=b # "
 	      "again\nreads=local");
@@ -32,7 +29,7 @@ static void other_lines_are_kept(void **)
 		"\xef\xbb\xbf# id = a\r\n\rhard = on\nreads=local\nid = c\n");
 }
 
-static void value_is_read_back_or_refused(void **)
+TEST(value_is_read_back_or_refused)
 {
 	assert_true(config_edit_set(given(""), "data", "/a #b"));
 	assert_string_equal(buffer_text(&text), "data = \"/a #b\"\n");
@@ -53,7 +50,7 @@ static int first_edit(const char *content)
 	return line;
 }
 
-static void only_a_changed_setting_is_an_edit(void **)
+TEST(only_a_changed_setting_is_an_edit)
 {
 	assert_int_equal(first_edit(""), 0);
 	assert_int_equal(first_edit("# mine\r\nmountpoint=/mnt/raftfs \r\n"),
@@ -62,7 +59,7 @@ static void only_a_changed_setting_is_an_edit(void **)
 	assert_int_equal(first_edit("mountpoint = /mnt/raftfs\nhard = no"), 2);
 }
 
-static void origin_is_replaced(void **)
+TEST(origin_is_replaced)
 {
 	char *origin;
 
@@ -78,13 +75,7 @@ static void origin_is_replaced(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(other_lines_are_kept),
-		cmocka_unit_test(value_is_read_back_or_refused),
-		cmocka_unit_test(only_a_changed_setting_is_an_edit),
-		cmocka_unit_test(origin_is_replaced),
-	};
-	int failed = cmocka_run_group_tests(tests, nullptr, nullptr);
+	int failed = unit_run(nullptr, nullptr);
 
 	buffer_deinit(&text);
 	return failed;

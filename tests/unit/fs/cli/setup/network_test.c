@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the address of init may lack its port, in IPv6 too. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "fs/cli/setup/network.h"
+#include "tests/lib/unit.h"
 
-static void missing_port_is_added(void **)
+TEST(missing_port_is_added)
 {
 	static const char *const cases[][2] = {
 		{"10.0.0.1", "10.0.0.1:7"},	{"host:1", "host:1"},
@@ -25,13 +22,4 @@ static void missing_port_is_added(void **)
 		assert_string_equal(buffer_text(&out), cases[i][1]);
 		buffer_deinit(&out);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(missing_port_is_added),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,17 +2,14 @@
 /* Promise: what the daemon counts arrives in the metrics, and from there in the
  * rates, latencies and bars of `raftfsctl top`. Its logs and events fit 80 by 24. */
 #include <locale.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "fs/cli/top/tables.h"
 #include "fs/status/metrics.h"
 #include "fs/status/node/status.h"
 #include "kv/status/status.h"
+#include "tests/lib/unit.h"
 
 enum { NOW_MS = 100000 };
 
@@ -87,7 +84,9 @@ static void assert_has(const char *text, const char *part)
 	}
 }
 
-static void a_bucket_includes_its_bound_and_all_below(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(a_bucket_includes_its_bound_and_all_below)
 {
 	metric_add(&counted.log_sync, 500000000);
 	metric_add(&counted.log_sync, 500000001);
@@ -103,7 +102,7 @@ static void a_bucket_includes_its_bound_and_all_below(void **)
 		   "raftfs_log_sync_seconds_count 3\n");
 }
 
-static void rates_and_times_are_those_of_the_last_interval(void **)
+FIXTURE_TEST(rates_and_times_are_those_of_the_last_interval)
 {
 	metric_add(&counted.commit, 3000000000);
 	two_seconds_pass();
@@ -115,7 +114,7 @@ static void rates_and_times_are_those_of_the_last_interval(void **)
 		   " 11          5       7.50       9.95\n");
 }
 
-static void a_new_daemon_gives_no_negative_rate(void **)
+FIXTURE_TEST(a_new_daemon_gives_no_negative_rate)
 {
 	counted.failures[0] = 50;
 	two_seconds_pass();
@@ -125,7 +124,7 @@ static void a_new_daemon_gives_no_negative_rate(void **)
 	assert_has(buffer_text(&frame), "failed            2          - ");
 }
 
-static void without_reports_only_the_leader_knows_the_lag(void **)
+FIXTURE_TEST(without_reports_only_the_leader_knows_the_lag)
 {
 	two_seconds_pass();
 	assert_has(buffer_text(&frame), "#.......    ]      -      7\n");
@@ -138,7 +137,7 @@ static void without_reports_only_the_leader_knows_the_lag(void **)
 		   "n2       follower  up             -  [ unknown ");
 }
 
-static void a_bar_follows_a_node_that_catches_up(void **)
+FIXTURE_TEST(a_bar_follows_a_node_that_catches_up)
 {
 	counted.leader_commit = 8100;
 	two_seconds_pass();
@@ -174,7 +173,7 @@ static json_t *report(const char *name, int commit, int last)
 			 "commit", commit, "applied", commit, "last", last);
 }
 
-static void bars_show_committed_uncommitted_and_missing_entries(void **)
+FIXTURE_TEST(bars_show_committed_uncommitted_and_missing_entries)
 {
 	two_seconds_pass();
 	now.overview = json_pack("{s[oo]}", "members", report("n1", 100, 102),
@@ -186,7 +185,7 @@ static void bars_show_committed_uncommitted_and_missing_entries(void **)
 		   "[#################+....    ]     95      5\n");
 }
 
-static void a_coarse_bar_hides_no_lag(void **)
+FIXTURE_TEST(a_coarse_bar_hides_no_lag)
 {
 	status.node.raft.commit = status.applied = 1000000000;
 	two_seconds_pass();
@@ -212,7 +211,7 @@ static json_t *renaming(const char *from, const char *to)
 			 "path", to, "index", 7);
 }
 
-static void no_flood_of_events_hides_the_last_election(void **)
+FIXTURE_TEST(no_flood_of_events_hides_the_last_election)
 {
 	json_t *events = json_pack("[oo]", event(2, "election", "n2 elected"),
 				   event(1, "election", "n1 elected"));
@@ -229,7 +228,7 @@ static void no_flood_of_events_hides_the_last_election(void **)
 	assert_null(strstr(buffer_text(&frame), "n1 elected"));
 }
 
-static void names_are_escaped_and_keep_to_one_line(void **)
+FIXTURE_TEST(names_are_escaped_and_keep_to_one_line)
 {
 	char path[300] = "";
 
@@ -242,7 +241,7 @@ static void names_are_escaped_and_keep_to_one_line(void **)
 	assert_has(buffer_text(&frame), "xxx -> ...xxx");
 }
 
-static void letters_are_wrapped_by_their_width(void **)
+FIXTURE_TEST(letters_are_wrapped_by_their_width)
 {
 	struct page page = {.columns = 9};
 
@@ -253,7 +252,7 @@ static void letters_are_wrapped_by_their_width(void **)
 			    "\u00e4e\u0301\u00fc \u65e5\u672c\na\n");
 }
 
-static void only_visible_letters_are_restored(void **)
+FIXTURE_TEST(only_visible_letters_are_restored)
 {
 	static const char text[] = "\\033\\302\\233\\342\\200\\256\\342\\200"
 				   "\\213\\377\\134303\\244\\303\\30\\";
@@ -265,7 +264,7 @@ static void only_visible_letters_are_restored(void **)
 	assert_has(buffer_text(&frame), text);
 }
 
-static void advice_wraps_under_its_column(void **)
+FIXTURE_TEST(advice_wraps_under_its_column)
 {
 	struct page page = {.columns = 15};
 
@@ -274,7 +273,7 @@ static void advice_wraps_under_its_column(void **)
 	assert_string_equal(buffer_text(&frame), "start raftfs\n  there\n");
 }
 
-static void the_table_of_health_has_the_notes(void **)
+FIXTURE_TEST(the_table_of_health_has_the_notes)
 {
 	struct page page = {.columns = 80};
 
@@ -289,7 +288,7 @@ static void the_table_of_health_has_the_notes(void **)
 	buffer_deinit(&page.text);
 }
 
-static void health_ends_with_the_worst_problem(void **)
+FIXTURE_TEST(health_ends_with_the_worst_problem)
 {
 	static const char end[] = "\n\nCHECK    STATE     DETAILS\n"
 				  "member   warning   c\n"
@@ -311,28 +310,4 @@ static void health_ends_with_the_worst_problem(void **)
 	assert_string_equal(buffer_text(&frame) + frame.size - strlen(end),
 			    end);
 	buffer_deinit(&page.text);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_bucket_includes_its_bound_and_all_below),
-		TEST(the_table_of_health_has_the_notes),
-		TEST(health_ends_with_the_worst_problem),
-		TEST(rates_and_times_are_those_of_the_last_interval),
-		TEST(a_new_daemon_gives_no_negative_rate),
-		TEST(without_reports_only_the_leader_knows_the_lag),
-		TEST(a_bar_follows_a_node_that_catches_up),
-		TEST(bars_show_committed_uncommitted_and_missing_entries),
-		TEST(a_coarse_bar_hides_no_lag),
-		TEST(no_flood_of_events_hides_the_last_election),
-		TEST(names_are_escaped_and_keep_to_one_line),
-		TEST(letters_are_wrapped_by_their_width),
-		TEST(only_visible_letters_are_restored),
-		TEST(advice_wraps_under_its_column),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

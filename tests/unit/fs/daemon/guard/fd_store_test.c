@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: however a daemon is started, the keeping of its mount is the row of the
  * table in fd_store.h that belongs to that start. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/daemon/guard/fd_store.h"
+#include "tests/lib/unit.h"
 
 /* A character for each of the facts, in their order: guard, systemd, --keep-mount,
  * inherited, holder. '?' matches both values. */
@@ -76,7 +73,7 @@ static void check(const char *facts)
 	}
 }
 
-static void every_start_has_its_row_of_the_table(void **)
+TEST(every_start_has_its_row_of_the_table)
 {
 	for (unsigned bits = 0; bits < 1U << FACT_COUNT; bits++) {
 		char facts[FACT_COUNT + 1] = "";
@@ -86,14 +83,4 @@ static void every_start_has_its_row_of_the_table(void **)
 		}
 		check(facts);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(every_start_has_its_row_of_the_table),
-	};
-
-	return cmocka_run_group_tests_name("fs/daemon/guard/fd_store", tests,
-					   nullptr, nullptr);
 }

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Threads can be started while another thread executes the next program. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -13,6 +10,7 @@
 
 #include "base/thread.h"
 #include "fs/daemon/guard/reexec.h"
+#include "tests/lib/unit.h"
 
 enum { THREADS = 1000 };
 
@@ -43,7 +41,7 @@ static void *do_nothing(void *context)
 	return context;
 }
 
-static void threads_start_during_an_execution(void **)
+TEST(threads_start_during_an_execution)
 {
 	pthread_t executor, thread;
 	int error = 0;
@@ -61,13 +59,4 @@ static void threads_start_during_an_execution(void **)
 	is_done = true;
 	pthread_join(executor, nullptr);
 	assert_int_equal(error, 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(threads_start_during_an_execution),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

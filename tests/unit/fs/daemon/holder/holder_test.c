@@ -7,8 +7,6 @@
 #include <linux/fuse.h>
 #include <poll.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,8 +15,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/daemon/holder/held_mount.h"
@@ -26,6 +22,7 @@
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/protocol.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 enum { CLOSED = 0 };
 
@@ -249,9 +246,11 @@ static void assert_request_is_unread(void)
 	assert_int_equal(poll(&wait, 1, 0), 1);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, begin, end)
+
 /* --- Tests ---------------------------------------------------------------- */
 
-static void it_answers_until_the_daemon_serves(void **)
+FIXTURE_TEST(it_answers_until_the_daemon_serves)
 {
 	struct running r;
 	int daemon;
@@ -273,7 +272,7 @@ static void it_answers_until_the_daemon_serves(void **)
 	assert_int_equal(removed_count, 1);
 }
 
-static void a_second_daemon_waits_for_the_first(void **)
+FIXTURE_TEST(a_second_daemon_waits_for_the_first)
 {
 	struct running r;
 	int first;
@@ -295,7 +294,7 @@ static void a_second_daemon_waits_for_the_first(void **)
 	assert_int_equal(made_count, 1);
 }
 
-static void bad_messages_end_no_claim(void **)
+FIXTURE_TEST(bad_messages_end_no_claim)
 {
 	static const char *const bad[] = {
 		"", "?", "C", "Cx", "C0", "C-1", "S99999999999999999999", "P"};
@@ -323,7 +322,7 @@ static void bad_messages_end_no_claim(void **)
 	mem_free(huge);
 }
 
-static void silent_clients_keep_no_daemon_out(void **)
+FIXTURE_TEST(silent_clients_keep_no_daemon_out)
 {
 	struct running r;
 	int silent[12];
@@ -339,7 +338,7 @@ static void silent_clients_keep_no_daemon_out(void **)
 	}
 }
 
-static void other_users_are_refused_both_ways(void **)
+FIXTURE_TEST(other_users_are_refused_both_ways)
 {
 	struct running r;
 	int fd;
@@ -356,7 +355,7 @@ static void other_users_are_refused_both_ways(void **)
 	stop_holder(&r);
 }
 
-static void a_second_holder_is_refused(void **)
+FIXTURE_TEST(a_second_holder_is_refused)
 {
 	struct holder *second;
 	struct running r;
@@ -371,7 +370,7 @@ static void a_second_holder_is_refused(void **)
 	assert_int_equal(made_count, 1);
 }
 
-static void a_stand_in_passes_its_mount_on(void **)
+FIXTURE_TEST(a_stand_in_passes_its_mount_on)
 {
 	struct running stand_in, r;
 
@@ -386,7 +385,7 @@ static void a_stand_in_passes_its_mount_on(void **)
 	stop_holder(&r);
 }
 
-static void a_stand_in_leaves_that_to_its_daemon(void **)
+FIXTURE_TEST(a_stand_in_leaves_that_to_its_daemon)
 {
 	struct running stand_in;
 	int daemon;
@@ -403,7 +402,7 @@ static void a_stand_in_leaves_that_to_its_daemon(void **)
 	close(daemon);
 }
 
-static void it_never_unmounts_under_a_daemon(void **)
+FIXTURE_TEST(it_never_unmounts_under_a_daemon)
 {
 	struct running r;
 	int daemon;
@@ -420,7 +419,7 @@ static void it_never_unmounts_under_a_daemon(void **)
 	close(daemon);
 }
 
-static void another_file_is_not_taken_for_its_socket(void **)
+FIXTURE_TEST(another_file_is_not_taken_for_its_socket)
 {
 	struct holder *h;
 
@@ -429,25 +428,4 @@ static void another_file_is_not_taken_for_its_socket(void **)
 			 STATUS_INVALID);
 	assert_int_equal(rmdir(options.holder), 0);
 	assert_int_equal(made_count, 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(it_answers_until_the_daemon_serves),
-		TEST(a_second_daemon_waits_for_the_first),
-		TEST(bad_messages_end_no_claim),
-		TEST(silent_clients_keep_no_daemon_out),
-		TEST(other_users_are_refused_both_ways),
-		TEST(a_second_holder_is_refused),
-		TEST(a_stand_in_passes_its_mount_on),
-		TEST(a_stand_in_leaves_that_to_its_daemon),
-		TEST(it_never_unmounts_under_a_daemon),
-		TEST(another_file_is_not_taken_for_its_socket),
-	};
-
-	return cmocka_run_group_tests_name("fs/daemon/holder/holder", tests,
-					   nullptr, nullptr);
 }

@@ -4,22 +4,19 @@
  * On a hard mount it waits for two minutes. A socket stands for /dev/fuse. */
 #include <errno.h>
 #include <linux/fuse.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fs/daemon/holder/waiting_calls.h"
 #include "fs/mount/saved/pending.h"
+#include "tests/lib/unit.h"
 
 enum { DEADLINE_MS = 5000, NO_REPLY = -1 };
 
-static struct takeover_state *state;
+static struct takeover_state *saved;
 static struct waiting_calls *calls;
 static int device, kernel;
 
@@ -37,15 +34,15 @@ static int begin(void **)
 			 0);
 	device = ends[0];
 	kernel = ends[1];
-	state = takeover_state_create();
-	calls = waiting_calls_new(state, device, DEADLINE_MS);
+	saved = takeover_state_create();
+	calls = waiting_calls_new(saved, device, DEADLINE_MS);
 	return 0;
 }
 
 static int end(void **)
 {
 	waiting_calls_free(calls);
-	takeover_state_close(state);
+	takeover_state_close(saved);
 	close(device);
 	close(kernel);
 	return 0;
@@ -93,14 +90,16 @@ static size_t recorded_count(void)
 	uint32_t slot = 0;
 	size_t count = 0;
 
-	while (takeover_state_next(state, TAKEOVER_STATE_REQUESTS, &slot) !=
+	while (takeover_state_next(saved, TAKEOVER_STATE_REQUESTS, &slot) !=
 	       nullptr) {
 		count++;
 	}
 	return count;
 }
 
-static void requests_wait_until_the_deadline(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, begin, end)
+
+FIXTURE_TEST(requests_wait_until_the_deadline)
 {
 	add(FUSE_LOOKUP, 2, 1000);
 	add(FUSE_MKDIR, 4, 4000);
@@ -113,7 +112,7 @@ static void requests_wait_until_the_deadline(void **)
 	assert_int_equal(recorded_count(), 0);
 }
 
-static void later_requests_fail_at_once(void **)
+FIXTURE_TEST(later_requests_fail_at_once)
 {
 	static const uint32_t opcodes[] = {FUSE_GETATTR, FUSE_STATFS,
 					   FUSE_WRITE,	 FUSE_FLUSH,
@@ -128,7 +127,7 @@ static void later_requests_fail_at_once(void **)
 	assert_int_equal(recorded_count(), 0);
 }
 
-static void what_waits_is_left_to_the_next_daemon(void **)
+FIXTURE_TEST(what_waits_is_left_to_the_next_daemon)
 {
 	add(FUSE_MKDIR, 2, 1000);
 
@@ -139,7 +138,7 @@ static void what_waits_is_left_to_the_next_daemon(void **)
 	assert_int_equal(recorded_count(), 1);
 }
 
-static void a_release_succeeds_at_once_and_is_kept(void **)
+FIXTURE_TEST(a_release_succeeds_at_once_and_is_kept)
 {
 	struct buffer kept = {};
 
@@ -148,11 +147,11 @@ static void a_release_succeeds_at_once_and_is_kept(void **)
 
 	assert_int_equal(reply_to(2), 0);
 	assert_int_equal(reply_to(4), 0);
-	assert_true(takeover_state_kept(state, 1, &kept));
+	assert_true(takeover_state_kept(saved, 1, &kept));
 	buffer_deinit(&kept);
 }
 
-static void some_requests_get_no_reply(void **)
+FIXTURE_TEST(some_requests_get_no_reply)
 {
 	add(FUSE_FORGET, 2, 9000);
 	add(FUSE_BATCH_FORGET, 4, 9000);
@@ -164,7 +163,7 @@ static void some_requests_get_no_reply(void **)
 	assert_int_equal(recorded_count(), 0);
 }
 
-static void a_signal_ends_a_wait_after_a_second(void **)
+FIXTURE_TEST(a_signal_ends_a_wait_after_a_second)
 {
 	add(FUSE_FLUSH, 2, 1000);
 	add(FUSE_MKDIR, 4, 1000);
@@ -177,7 +176,7 @@ static void a_signal_ends_a_wait_after_a_second(void **)
 	assert_int_equal(reply_to(2), NO_REPLY);
 }
 
-static void the_last_daemons_requests_fail_too(void **)
+FIXTURE_TEST(the_last_daemons_requests_fail_too)
 {
 	struct request left[] = {request_of(FUSE_MKDIR, 2),
 				 request_of(FUSE_RELEASE, 4),
@@ -185,9 +184,9 @@ static void the_last_daemons_requests_fail_too(void **)
 
 	waiting_calls_free(calls);
 	for (size_t i = 0; i < COUNT_OF(left); i++) {
-		(void)pending_begin(state, bytes_of(&left[i], sizeof left[i]));
+		(void)pending_begin(saved, bytes_of(&left[i], sizeof left[i]));
 	}
-	calls = waiting_calls_new(state, device, DEADLINE_MS);
+	calls = waiting_calls_new(saved, device, DEADLINE_MS);
 	interrupt(2, 1000);
 
 	assert_int_equal(waiting_calls_expire(calls, 1000), 2000);
@@ -198,7 +197,7 @@ static void the_last_daemons_requests_fail_too(void **)
 	assert_int_equal(reply_to(6), ENOMEM);
 }
 
-static void too_many_requests_cost_no_takeover(void **)
+FIXTURE_TEST(too_many_requests_cost_no_takeover)
 {
 	uint64_t unique = 2;
 
@@ -208,7 +207,7 @@ static void too_many_requests_cost_no_takeover(void **)
 	add(FUSE_GETATTR, unique, 1000);
 
 	assert_int_equal(reply_to(unique), ETIMEDOUT);
-	assert_int_equal(takeover_state_head(state)->unrecorded, 0);
+	assert_int_equal(takeover_state_head(saved)->unrecorded, 0);
 }
 
 /* --- A hard mount --------------------------------------------------------- */
@@ -217,12 +216,12 @@ static void add_hard(uint32_t opcode, uint64_t unique, pid_t caller)
 {
 	struct request r = request_of(opcode, unique);
 
-	takeover_state_head(state)->is_hard = true;
+	takeover_state_head(saved)->is_hard = true;
 	r.header.pid = (uint32_t)caller;
 	waiting_calls_add(calls, bytes_of(&r, sizeof r), 1000);
 }
 
-static void hard_calls_wait_for_two_minutes(void **)
+FIXTURE_TEST(hard_calls_wait_for_two_minutes)
 {
 	add_hard(FUSE_MKDIR, 2, getpid());
 	interrupt(2, 1000); /* the signal is not fatal */
@@ -233,20 +232,20 @@ static void hard_calls_wait_for_two_minutes(void **)
 	assert_int_equal(reply_to(2), ETIMEDOUT);
 }
 
-static void a_starting_daemon_prolongs_or_ends_the_wait(void **)
+FIXTURE_TEST(a_starting_daemon_prolongs_or_ends_the_wait)
 {
 	add_hard(FUSE_MKDIR, 2, getpid());
 
-	takeover_state_head(state)->unserved_ms = 100000;
+	takeover_state_head(saved)->unserved_ms = 100000;
 	(void)waiting_calls_expire(calls, 200000);
 	assert_int_equal(reply_to(2), NO_REPLY);
 
-	takeover_state_head(state)->is_hard = false;
+	takeover_state_head(saved)->is_hard = false;
 	(void)waiting_calls_expire(calls, 200100);
 	assert_int_equal(reply_to(2), ETIMEDOUT);
 }
 
-static void process_1_and_soft_callers_keep_the_deadline(void **)
+FIXTURE_TEST(process_1_and_soft_callers_keep_the_deadline)
 {
 	add_hard(FUSE_MKDIR, 2, 1);
 	prctl(PR_SET_NAME, "raftfsctl");
@@ -259,14 +258,14 @@ static void process_1_and_soft_callers_keep_the_deadline(void **)
 }
 
 /* The daemon's own drop of pages causes write-backs, in the name of raftfs-pages. */
-static void a_write_back_waits_whoever_has_caused_it(void **)
+FIXTURE_TEST(a_write_back_waits_whoever_has_caused_it)
 {
 	struct fuse_write_in in = {.write_flags = FUSE_WRITE_CACHE};
 	struct request r = request_of(FUSE_WRITE, 2);
 
 	memcpy(r.arguments, &in, sizeof in);
 	r.header.pid = (uint32_t)getpid();
-	takeover_state_head(state)->is_hard = true;
+	takeover_state_head(saved)->is_hard = true;
 	prctl(PR_SET_NAME, "raftfs-pages");
 	waiting_calls_add(calls, bytes_of(&r, sizeof r), 1000);
 	prctl(PR_SET_NAME, "test");
@@ -275,7 +274,7 @@ static void a_write_back_waits_whoever_has_caused_it(void **)
 	assert_int_equal(reply_to(2), NO_REPLY);
 }
 
-static void any_signal_ends_the_wait_of_a_hidden_caller(void **)
+FIXTURE_TEST(any_signal_ends_the_wait_of_a_hidden_caller)
 {
 	add_hard(FUSE_FLUSH, 2, 0);
 	interrupt(2, 9000);
@@ -284,30 +283,6 @@ static void any_signal_ends_the_wait_of_a_hidden_caller(void **)
 	assert_int_equal(reply_to(2), NO_REPLY);
 	(void)waiting_calls_expire(calls, 10000);
 	assert_int_equal(reply_to(2), EINTR);
-	assert_int_equal(takeover_state_head(state)->kept_count, 1);
-	assert_false(takeover_state_head(state)->must_end_session);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(requests_wait_until_the_deadline),
-		TEST(later_requests_fail_at_once),
-		TEST(what_waits_is_left_to_the_next_daemon),
-		TEST(a_release_succeeds_at_once_and_is_kept),
-		TEST(some_requests_get_no_reply),
-		TEST(a_signal_ends_a_wait_after_a_second),
-		TEST(the_last_daemons_requests_fail_too),
-		TEST(too_many_requests_cost_no_takeover),
-		TEST(hard_calls_wait_for_two_minutes),
-		TEST(a_starting_daemon_prolongs_or_ends_the_wait),
-		TEST(process_1_and_soft_callers_keep_the_deadline),
-		TEST(a_write_back_waits_whoever_has_caused_it),
-		TEST(any_signal_ends_the_wait_of_a_hidden_caller),
-	};
-
-	return cmocka_run_group_tests_name("fs/daemon/holder/waiting_calls",
-					   tests, nullptr, nullptr);
+	assert_int_equal(takeover_state_head(saved)->kept_count, 1);
+	assert_false(takeover_state_head(saved)->must_end_session);
 }

@@ -5,20 +5,17 @@
 /* slow */
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "fs/daemon/offline/extract.h"
 #include "fs/tree/records/dentry.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { DEPTH = 1500 }; /* above the usual limit of open files */
@@ -146,7 +143,9 @@ static uint64_t GIVEN_DEEP(void)
 	return dir;
 }
 
-static void a_deep_tree_is_copied_with_its_hard_links(void **)
+#define EXTRACT_TEST(name) TEST_WITH(name, setup, teardown)
+
+EXTRACT_TEST(a_deep_tree_is_copied_with_its_hard_links)
 {
 	uint64_t file = GIVEN_TEXT(&tree, GIVEN_DEEP(), "file", "text");
 	struct stat bottom;
@@ -167,7 +166,7 @@ static void a_deep_tree_is_copied_with_its_hard_links(void **)
 }
 
 /* ext4 has the same limit as the tree, and the copy needs one link itself. */
-static void a_file_with_the_most_links_is_copied(void **)
+EXTRACT_TEST(a_file_with_the_most_links_is_copied)
 {
 	uint64_t file = GIVEN_FILE(&tree, FS_ROOT, "file");
 	struct stat copy;
@@ -183,7 +182,7 @@ static void a_file_with_the_most_links_is_copied(void **)
 	assert_int_equal(copy.st_nlink, LIMIT_LINKS);
 }
 
-static void nothing_is_replaced_without_the_flag_of_rename(void **)
+EXTRACT_TEST(nothing_is_replaced_without_the_flag_of_rename)
 {
 	static const char *const paths[] = {"/", "/file"};
 	struct extract x = {.progress = on_progress, .omitted = on_omitted};
@@ -209,7 +208,7 @@ static void nothing_is_replaced_without_the_flag_of_rename(void **)
 	assert_int_equal(access("one", F_OK), 0);
 }
 
-static void a_name_that_is_not_plain_is_refused(void **)
+EXTRACT_TEST(a_name_that_is_not_plain_is_refused)
 {
 	static const char *const names[] = {"..", ".", "../../outside",
 					    "/proc/self/cwd/outside"};
@@ -223,7 +222,7 @@ static void a_name_that_is_not_plain_is_refused(void **)
 	assert_refused(STATUS_CORRUPT, "the backup is damaged");
 }
 
-static void a_name_that_comes_twice_follows_no_link(void **)
+EXTRACT_TEST(a_name_that_comes_twice_follows_no_link)
 {
 	uint64_t file = GIVEN_TEXT(&tree, FS_ROOT, "file", "text");
 
@@ -236,7 +235,7 @@ static void a_name_that_comes_twice_follows_no_link(void **)
 	assert_int_equal(access("outside", F_OK), -1);
 }
 
-static void a_file_that_is_too_long_is_left_out(void **)
+EXTRACT_TEST(a_file_that_is_too_long_is_left_out)
 {
 	uint64_t hole, data;
 	struct rlimit before;
@@ -264,7 +263,7 @@ static void a_file_that_is_too_long_is_left_out(void **)
 	assert_int_equal(directory_list("new", refuse_name, nullptr), 0);
 }
 
-static void refused_names_and_links_are_left_out(void **)
+EXTRACT_TEST(refused_names_and_links_are_left_out)
 {
 	uint64_t sub =
 		GIVEN_DIR(&tree, GIVEN_DIR(&tree, FS_ROOT, "a:b"), "sub");
@@ -285,29 +284,9 @@ static void refused_names_and_links_are_left_out(void **)
 	assert_int_equal(directory_list("new", refuse_name, nullptr), 0);
 }
 
-static void a_cycle_at_any_depth_is_refused(void **)
+EXTRACT_TEST(a_cycle_at_any_depth_is_refused)
 {
 	GIVEN_FORGED(GIVEN_DEEP(), bytes_of_text("up"), FS_ROOT);
 
 	assert_refused(STATUS_CORRUPT, "/deep/up cannot be read");
-}
-
-#define EXTRACT_TEST(name)                                                     \
-	cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		EXTRACT_TEST(a_deep_tree_is_copied_with_its_hard_links),
-		EXTRACT_TEST(a_file_with_the_most_links_is_copied),
-		EXTRACT_TEST(nothing_is_replaced_without_the_flag_of_rename),
-		EXTRACT_TEST(a_name_that_is_not_plain_is_refused),
-		EXTRACT_TEST(a_name_that_comes_twice_follows_no_link),
-		EXTRACT_TEST(a_file_that_is_too_long_is_left_out),
-		EXTRACT_TEST(refused_names_and_links_are_left_out),
-		EXTRACT_TEST(a_cycle_at_any_depth_is_refused),
-	};
-
-	return cmocka_run_group_tests_name("fs/extract", tests, nullptr,
-					   nullptr);
 }

@@ -4,18 +4,15 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <limits.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "fs/daemon/offline/scratch.h"
 #include "fs/daemon/offline/verify_backup.h"
 #include "fs/tree/records/dentry.h"
 #include "kv/apply/record.h"
 #include "raft/transport/wire.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture tree;
@@ -94,7 +91,9 @@ static void assert_refused(int status, const char *text)
 	}
 }
 
-static void a_sound_state_is_counted(void **)
+#define VERIFY_TEST(name) TEST_WITH(name, setup, teardown)
+
+VERIFY_TEST(a_sound_state_is_counted)
 {
 	GIVEN_CHECKPOINT();
 
@@ -105,7 +104,7 @@ static void a_sound_state_is_counted(void **)
 }
 
 /* Nothing but the scrub reads the results of a session. */
-static void a_rotten_block_is_found_wherever_it_is(void **)
+VERIFY_TEST(a_rotten_block_is_found_wherever_it_is)
 {
 	struct record_key result;
 	uint64_t noise[1024];
@@ -132,7 +131,7 @@ static void a_rotten_block_is_found_wherever_it_is(void **)
 		       "backup is damaged: a checksum of its database");
 }
 
-static void an_inconsistent_tree_is_found(void **)
+VERIFY_TEST(an_inconsistent_tree_is_found)
 {
 	struct dentry entry;
 
@@ -146,7 +145,7 @@ static void an_inconsistent_tree_is_found(void **)
 		       "backup is damaged: its tree is inconsistent: ");
 }
 
-static void a_state_must_match_its_header(void **)
+VERIFY_TEST(a_state_must_match_its_header)
 {
 	header.index = 10;
 	GIVEN_CHECKPOINT();
@@ -155,7 +154,7 @@ static void a_state_must_match_its_header(void **)
 		       "ends at index 10, but its state is at 9");
 }
 
-static void a_state_without_a_root_is_not_called_damaged(void **)
+VERIFY_TEST(a_state_without_a_root_is_not_called_damaged)
 {
 	struct record_key has_root = record_has_root();
 
@@ -165,7 +164,7 @@ static void a_state_without_a_root_is_not_called_damaged(void **)
 	assert_refused(STATUS_NOT_FOUND, "backup holds no tree");
 }
 
-static void a_newer_level_names_its_release(void **)
+VERIFY_TEST(a_newer_level_names_its_release)
 {
 	static const struct wire_config config = {
 		.cluster = {1},
@@ -185,21 +184,4 @@ static void a_newer_level_names_its_release(void **)
 	GIVEN_CHECKPOINT();
 
 	assert_refused(STATUS_VERSION, "it needs raftfs 9.0.0 or later");
-}
-
-#define VERIFY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		VERIFY_TEST(a_sound_state_is_counted),
-		VERIFY_TEST(a_rotten_block_is_found_wherever_it_is),
-		VERIFY_TEST(an_inconsistent_tree_is_found),
-		VERIFY_TEST(a_state_must_match_its_header),
-		VERIFY_TEST(a_state_without_a_root_is_not_called_damaged),
-		VERIFY_TEST(a_newer_level_names_its_release),
-	};
-
-	return cmocka_run_group_tests_name("fs/verify_backup", tests, nullptr,
-					   nullptr);
 }

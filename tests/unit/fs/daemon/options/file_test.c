@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a configuration file means what its author meant, however it was
  * saved, or is refused with file, line and cause. The command line wins. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -11,10 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "fs/daemon/options/file.h"
+#include "tests/lib/unit.h"
 
 #define PATH "/proc/self/fd/99"
 #define BASE "id = a\ndata = /nowhere/d\nmountpoint = /nowhere/m\n"
@@ -58,7 +55,7 @@ static const char *parse_bytes(struct bytes text, const char *args)
 #define assert_refused(text, cause)                                            \
 	assert_string_equal(parse_bytes(bytes_of_text(text), ""), PATH cause)
 
-static void keys_are_the_long_options(void **)
+TEST(keys_are_the_long_options)
 {
 	GIVEN(BASE "peers = a=h:1, b=h:2\npeers = \"c=h:3\", \"d=h:4\"\n"
 		   "insecure = Yes\nno-mount = no\nsession_timeout = 3 s\n",
@@ -72,7 +69,7 @@ static void keys_are_the_long_options(void **)
 	assert_true(o.insecure && o.makes_mountpoint);
 }
 
-static void the_way_of_saving_does_not_matter(void **)
+TEST(the_way_of_saving_does_not_matter)
 {
 	static const char *const texts[] = {
 		"\xef\xbb\xbfid = a\r\nmountpoint = /no where#1\r\n",
@@ -89,7 +86,7 @@ static void the_way_of_saving_does_not_matter(void **)
 	}
 }
 
-static void the_command_line_wins(void **)
+TEST(the_command_line_wins)
 {
 	const char *text = BASE "peers = a=h:1,b=h:2\ninsecure = yes\n"
 				"timeout = 9\noptions = ro,noexec\n";
@@ -109,7 +106,7 @@ static void the_command_line_wins(void **)
 		"this node's id 'z' is not in --peers; correct one of the two");
 }
 
-static void a_bad_line_is_named(void **)
+TEST(a_bad_line_is_named)
 {
 	assert_refused("\r\n# x\r\ninsecure\r\n[a]",
 		       ":3: expected KEY = VALUE");
@@ -144,7 +141,7 @@ static void a_bad_line_is_named(void **)
 			    PATH ":1: not plain text; save the file as UTF-8");
 }
 
-static void a_line_that_does_not_fit_the_others_is_named(void **)
+TEST(a_line_that_does_not_fit_the_others_is_named)
 {
 	assert_refused("", ": no mount point; add 'mountpoint = PATH' or "
 			   "'no-mount = yes'");
@@ -157,7 +154,7 @@ static void a_line_that_does_not_fit_the_others_is_named(void **)
 					  "expected HOST:PORT or [IPv6]:PORT");
 }
 
-static void a_long_line_is_never_split(void **)
+TEST(a_long_line_is_never_split)
 {
 	char text[10000];
 
@@ -180,7 +177,7 @@ static const char *warning_of(const char *lines)
 #define assert_swallows(lines, text)                                           \
 	assert_non_null(strstr(warning_of(lines), text))
 
-static void a_comment_that_swallows_something_is_reported(void **)
+TEST(a_comment_that_swallows_something_is_reported)
 {
 	assert_string_equal(warning_of("peers = a=h:1 ; b=h:2 ; c=h:3"),
 			    PATH ":5: ';' begins a comment, so 'b' and the "
@@ -197,7 +194,7 @@ static void a_comment_that_swallows_something_is_reported(void **)
 	assert_swallows("peers = a=h:1 ; listen=h:1", "one setting a line");
 }
 
-static void a_real_comment_is_not_reported(void **)
+TEST(a_real_comment_is_not_reported)
 {
 	static const char *const lines[] = {
 		"peers = a=h:1, b=h:2 # the founders; see http://wiki:80/?a=b",
@@ -216,7 +213,7 @@ static void a_real_comment_is_not_reported(void **)
 	assert_int_equal(o.warnings.size, 0);
 }
 
-static void an_invitation_that_others_can_read_is_reported(void **)
+TEST(an_invitation_that_others_can_read_is_reported)
 {
 	char *argv[] = {"raftfs", "--check-config", PATH, nullptr};
 
@@ -231,7 +228,7 @@ static void an_invitation_that_others_can_read_is_reported(void **)
 	assert_int_equal(o.warnings.size, 0);
 }
 
-static void a_holder_reads_only_the_keys_of_the_mount(void **)
+TEST(a_holder_reads_only_the_keys_of_the_mount)
 {
 	GIVEN(BASE "id = b\nsecret = /missing\npeers = bad\ntypo = 1\n"
 		   "timeout = 2\noptions = ro\nholder = /nowhere/s\n",
@@ -243,7 +240,7 @@ static void a_holder_reads_only_the_keys_of_the_mount(void **)
 	assert_int_equal(o.timeout_ms, 2000);
 }
 
-static void a_line_may_be_repeated_with_the_same_value(void **)
+TEST(a_line_may_be_repeated_with_the_same_value)
 {
 	GIVEN(BASE "keep-mount = yes\noptions = ro\npeers = a=127.0.0.1:1\n"
 		   "keep_mount=yes\noptions = ro\npeers = a=127.0.0.1:1\n",
@@ -254,7 +251,7 @@ static void a_line_may_be_repeated_with_the_same_value(void **)
 	assert_int_equal(o.peer_count, 1);
 }
 
-static void no_mistake_keeps_a_holder_from_mounting(void **)
+TEST(no_mistake_keeps_a_holder_from_mounting)
 {
 	static const char *const mistakes[] = {
 		"timeout = soon",
@@ -286,7 +283,7 @@ static void no_mistake_keeps_a_holder_from_mounting(void **)
 	}
 }
 
-static void a_holder_keeps_what_is_good_in_a_bad_file(void **)
+TEST(a_holder_keeps_what_is_good_in_a_bad_file)
 {
 	GIVEN(BASE "keep-mount yes\noptions = ro,uid=5,noexec\nmountpoint = "
 		   "/other\n",
@@ -309,7 +306,7 @@ static void a_holder_keeps_what_is_good_in_a_bad_file(void **)
 }
 
 /* Holders of this release must be found by later ones. */
-static void the_socket_follows_from_the_mount_point(void **)
+TEST(the_socket_follows_from_the_mount_point)
 {
 	GIVEN(BASE, "-o keep-mount");
 
@@ -317,7 +314,7 @@ static void the_socket_follows_from_the_mount_point(void **)
 	assert_string_equal(strrchr(o.holder, '/'), "/holder-ad42a061061ab730");
 }
 
-static void a_mount_that_cannot_be_kept_is_refused(void **)
+TEST(a_mount_that_cannot_be_kept_is_refused)
 {
 	assert_refused(BASE "keep-mount = yes\noptions = auto_unmount\n",
 		       ":4: a mount with auto_unmount cannot be kept; remove "
@@ -334,24 +331,5 @@ static void a_mount_that_cannot_be_kept_is_refused(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(keys_are_the_long_options),
-		cmocka_unit_test(a_holder_reads_only_the_keys_of_the_mount),
-		cmocka_unit_test(a_line_may_be_repeated_with_the_same_value),
-		cmocka_unit_test(no_mistake_keeps_a_holder_from_mounting),
-		cmocka_unit_test(a_holder_keeps_what_is_good_in_a_bad_file),
-		cmocka_unit_test(the_socket_follows_from_the_mount_point),
-		cmocka_unit_test(a_mount_that_cannot_be_kept_is_refused),
-		cmocka_unit_test(the_way_of_saving_does_not_matter),
-		cmocka_unit_test(the_command_line_wins),
-		cmocka_unit_test(a_bad_line_is_named),
-		cmocka_unit_test(a_line_that_does_not_fit_the_others_is_named),
-		cmocka_unit_test(a_long_line_is_never_split),
-		cmocka_unit_test(a_comment_that_swallows_something_is_reported),
-		cmocka_unit_test(a_real_comment_is_not_reported),
-		cmocka_unit_test(
-			an_invitation_that_others_can_read_is_reported),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, forget);
+	return unit_run(nullptr, forget);
 }

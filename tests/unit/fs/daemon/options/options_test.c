@@ -1,21 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the command line of raftfs is parsed as intended, or refused with
  * one clear line. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/address.h"
 #include "base/status.h"
 #include "fs/daemon/options/options.h"
 #include "fs/daemon/options/path.h"
 #include "fs/mount/request/mount_internal.h"
+#include "tests/lib/unit.h"
 
 #define ID_RULE                                                                \
 	"1 to 63 letters, digits, '.', '_' or '-', not beginning with '.' or " \
@@ -65,7 +62,7 @@ static void GIVEN_PARSED(struct options *o, const char *line)
 		options_deinit(&refused);                                      \
 	} while (0)
 
-static void a_mount_point_is_enough(void **)
+TEST(a_mount_point_is_enough)
 {
 	struct options o;
 
@@ -90,7 +87,7 @@ static void a_mount_point_is_enough(void **)
 	options_deinit(&o);
 }
 
-static void a_backup_is_restored_into_a_cluster_of_one(void **)
+TEST(a_backup_is_restored_into_a_cluster_of_one)
 {
 	struct options o;
 
@@ -109,7 +106,7 @@ static void a_backup_is_restored_into_a_cluster_of_one(void **)
 		"add)");
 }
 
-static void a_recovery_needs_no_mount_point(void **)
+TEST(a_recovery_needs_no_mount_point)
 {
 	struct options o;
 
@@ -144,7 +141,7 @@ static void a_recovery_needs_no_mount_point(void **)
 		       "neither --peers nor --join");
 }
 
-static void join_takes_the_address_of_a_member(void **)
+TEST(join_takes_the_address_of_a_member)
 {
 	struct options o;
 
@@ -171,7 +168,7 @@ static void join_takes_the_address_of_a_member(void **)
 		"join with that invitation here" ONLY_IF_TRUSTED);
 }
 
-static void peers_give_only_a_default_listen_address(void **)
+TEST(peers_give_only_a_default_listen_address)
 {
 	struct options o;
 
@@ -191,7 +188,7 @@ static void peers_give_only_a_default_listen_address(void **)
 }
 
 /* An fstab entry amounts to `mount -t fuse.raftfs none /m`. */
-static void fstab_says_all_of_it_with_mount_options(void **)
+TEST(fstab_says_all_of_it_with_mount_options)
 {
 	struct options o;
 
@@ -213,7 +210,7 @@ static void fstab_says_all_of_it_with_mount_options(void **)
 	options_deinit(&o);
 }
 
-static void debugging_stays_in_the_foreground(void **)
+TEST(debugging_stays_in_the_foreground)
 {
 	struct options o;
 
@@ -225,7 +222,7 @@ static void debugging_stays_in_the_foreground(void **)
 	options_deinit(&o);
 }
 
-static void help_and_version_need_nothing_else(void **)
+TEST(help_and_version_need_nothing_else)
 {
 	struct options o;
 
@@ -237,7 +234,7 @@ static void help_and_version_need_nothing_else(void **)
 	options_deinit(&o);
 }
 
-static void the_help_fits_80_columns(void **)
+TEST(the_help_fits_80_columns)
 {
 	struct buffer help = {};
 
@@ -258,7 +255,7 @@ static void the_help_fits_80_columns(void **)
 	buffer_deinit(&help);
 }
 
-static void the_later_of_two_opposite_options_counts(void **)
+TEST(the_later_of_two_opposite_options_counts)
 {
 	struct options o;
 
@@ -270,7 +267,7 @@ static void the_later_of_two_opposite_options_counts(void **)
 	options_deinit(&o);
 }
 
-static void unknown_options_are_named(void **)
+TEST(unknown_options_are_named)
 {
 	assert_refused("--foo /m", "unknown option '--foo'; see raftfs --help");
 	assert_refused("-x /m", "unknown option '-x'; see raftfs --help");
@@ -292,7 +289,7 @@ static void unknown_options_are_named(void **)
 	assert_refused("--no-mount=1", "option '--no-mount=1' takes no value");
 }
 
-static void a_bad_peer_is_named(void **)
+TEST(a_bad_peer_is_named)
 {
 	assert_refused("--peers n1 /m", "bad peer 'n1': expected ID=HOST:PORT");
 	assert_refused("--peers n1=127.0.0.1:1,,n2=127.0.0.1:2 /m",
@@ -352,7 +349,7 @@ static void assert_three_peers(char *const *args)
 }
 
 /* Each of these lists is unambiguous. */
-static void a_list_is_taken_as_people_type_and_paste_it(void **)
+TEST(a_list_is_taken_as_people_type_and_paste_it)
 {
 	static char *const lists[] = {
 		"a=h:1,b=[::1]:2,c=h:3",
@@ -396,7 +393,7 @@ static void a_list_is_taken_as_people_type_and_paste_it(void **)
 
 /* A wrong guess would silently create a different cluster than the user
  * meant. */
-static void a_list_that_may_be_meant_otherwise_is_refused(void **)
+TEST(a_list_that_may_be_meant_otherwise_is_refused)
 {
 	assert_refused("--id a --insecure --peers a=h:1 b=h:2 /m", STRAY);
 	assert_refused("--id a --insecure --peers a=h:1 b=h:2 c=h:3 /m", STRAY);
@@ -416,7 +413,7 @@ static void a_list_that_may_be_meant_otherwise_is_refused(void **)
 		       "unknown mount option 'b=h:2'; see raftfs --help");
 }
 
-static void a_value_may_come_from_a_file_of_lines(void **)
+TEST(a_value_may_come_from_a_file_of_lines)
 {
 	struct options o;
 	struct buffer problem = {};
@@ -442,7 +439,7 @@ static void a_value_may_come_from_a_file_of_lines(void **)
 	assert_refused("--id a\nb /m", "bad id 'a\\x0ab': " ID_RULE);
 }
 
-static void names_are_found_in_any_case(void **)
+TEST(names_are_found_in_any_case)
 {
 	struct options o;
 
@@ -457,7 +454,7 @@ static void names_are_found_in_any_case(void **)
 		       "the two");
 }
 
-static void a_bad_value_is_named(void **)
+TEST(a_bad_value_is_named)
 {
 	assert_refused("--reads soon /m",
 		       "bad reads 'soon': expected fresh, strict or local");
@@ -484,7 +481,7 @@ static void a_bad_value_is_named(void **)
 		       "[IPv6]:PORT");
 }
 
-static void listening_on_a_network_needs_insecure(void **)
+TEST(listening_on_a_network_needs_insecure)
 {
 	struct options o;
 
@@ -503,7 +500,7 @@ static void listening_on_a_network_needs_insecure(void **)
 	options_deinit(&o);
 }
 
-static void mount_point_and_data_directory_must_not_nest(void **)
+TEST(mount_point_and_data_directory_must_not_nest)
 {
 	assert_refused("--data /nowhere/d /nowhere/d/m",
 		       "mount point /nowhere/d/m is inside the data directory "
@@ -520,7 +517,7 @@ static void mount_point_and_data_directory_must_not_nest(void **)
 		       "--no-mount takes no mount point, but '/m' was given");
 }
 
-static void paths_with_a_common_prefix_are_not_nested(void **)
+TEST(paths_with_a_common_prefix_are_not_nested)
 {
 	struct options o;
 
@@ -531,7 +528,7 @@ static void paths_with_a_common_prefix_are_not_nested(void **)
 	assert_true(path_is_within("/a", "/"));
 }
 
-static void a_name_that_no_node_may_have_is_refused(void **)
+TEST(a_name_that_no_node_may_have_is_refused)
 {
 	assert_refused("--id=-a /m", "bad id '-a': " ID_RULE);
 	assert_refused("--id=.a /m", "bad id '.a': " ID_RULE);
@@ -539,7 +536,7 @@ static void a_name_that_no_node_may_have_is_refused(void **)
 
 /* The options are spelled as mount(8) passes them. The test calls libfuse as
  * the mount does. */
-static void libfuse_knows_whatever_is_passed_on(void **)
+TEST(libfuse_knows_whatever_is_passed_on)
 {
 	static const char *const words[] = {
 		"rw",	       "ro",	       "suid",
@@ -574,7 +571,7 @@ static void libfuse_knows_whatever_is_passed_on(void **)
 	}
 }
 
-static void the_source_is_named_in_either_way(void **)
+TEST(the_source_is_named_in_either_way)
 {
 	struct options o;
 
@@ -584,36 +581,4 @@ static void the_source_is_named_in_either_way(void **)
 	GIVEN_PARSED(&o, "-o fsname=tree none /m");
 	assert_string_equal(o.source, "tree");
 	options_deinit(&o);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_mount_point_is_enough),
-		cmocka_unit_test(a_backup_is_restored_into_a_cluster_of_one),
-		cmocka_unit_test(a_recovery_needs_no_mount_point),
-		cmocka_unit_test(join_takes_the_address_of_a_member),
-		cmocka_unit_test(peers_give_only_a_default_listen_address),
-		cmocka_unit_test(fstab_says_all_of_it_with_mount_options),
-		cmocka_unit_test(debugging_stays_in_the_foreground),
-		cmocka_unit_test(help_and_version_need_nothing_else),
-		cmocka_unit_test(the_help_fits_80_columns),
-		cmocka_unit_test(the_later_of_two_opposite_options_counts),
-		cmocka_unit_test(unknown_options_are_named),
-		cmocka_unit_test(a_bad_peer_is_named),
-		cmocka_unit_test(a_list_is_taken_as_people_type_and_paste_it),
-		cmocka_unit_test(a_list_that_may_be_meant_otherwise_is_refused),
-		cmocka_unit_test(a_value_may_come_from_a_file_of_lines),
-		cmocka_unit_test(names_are_found_in_any_case),
-		cmocka_unit_test(a_bad_value_is_named),
-		cmocka_unit_test(listening_on_a_network_needs_insecure),
-		cmocka_unit_test(mount_point_and_data_directory_must_not_nest),
-		cmocka_unit_test(paths_with_a_common_prefix_are_not_nested),
-		cmocka_unit_test(a_name_that_no_node_may_have_is_refused),
-		cmocka_unit_test(libfuse_knows_whatever_is_passed_on),
-		cmocka_unit_test(the_source_is_named_in_either_way),
-	};
-
-	return cmocka_run_group_tests_name("fs/daemon/options/options", tests,
-					   nullptr, nullptr);
 }

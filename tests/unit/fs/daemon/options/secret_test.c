@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a secret file and an invitation are read as users give them, or are
  * refused with a line that does not repeat the secret. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -10,10 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "fs/daemon/options/options.h"
+#include "tests/lib/unit.h"
 
 #define DIGITS "000102030405060708090a0b0c0d0eFF"
 
@@ -67,7 +64,7 @@ static const char *parse_file(const char *text, mode_t mode)
 
 #define assert_says(text, part) assert_non_null(strstr(text, part))
 
-static void editors_do_not_change_a_secret(void **)
+TEST_WITH(editors_do_not_change_a_secret, nullptr, forget)
 {
 	assert_string_equal(parse_file("\xef\xbb\xbf " DIGITS "\r\n\n", 0600),
 			    "");
@@ -75,7 +72,7 @@ static void editors_do_not_change_a_secret(void **)
 	assert_true(o.is_encrypted);
 }
 
-static void unfit_secret_file_is_refused(void **)
+TEST_WITH(unfit_secret_file_is_refused, nullptr, forget)
 {
 	static const uint16_t wide[] = u"\ufeff" DIGITS "\r\n";
 	char *padded = mem_printf("%1025s", DIGITS);
@@ -92,7 +89,7 @@ static void unfit_secret_file_is_refused(void **)
 	mem_free(padded);
 }
 
-static void invitation_gives_name_secret_and_address(void **)
+TEST_WITH(invitation_gives_name_secret_and_address, nullptr, forget)
 {
 	assert_string_equal(parse("--join", "web-1-" DIGITS "@[fd00::1]:7"),
 			    "");
@@ -103,7 +100,7 @@ static void invitation_gives_name_secret_and_address(void **)
 	assert_true(o.is_encrypted);
 }
 
-static void mistakes_are_refused_without_the_secret(void **)
+TEST_WITH(mistakes_are_refused_without_the_secret, nullptr, forget)
 {
 	static const char *const cases[][3] = {
 		{"--join", "a-" DIGITS "0@h:1", "bad invitation"},
@@ -120,22 +117,4 @@ static void mistakes_are_refused_without_the_secret(void **)
 		assert_says(line, cases[i][2]);
 		assert_null(strstr(line, "0405"));
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(editors_do_not_change_a_secret,
-						nullptr, forget),
-		cmocka_unit_test_setup_teardown(unfit_secret_file_is_refused,
-						nullptr, forget),
-		cmocka_unit_test_setup_teardown(
-			invitation_gives_name_secret_and_address, nullptr,
-			forget),
-		cmocka_unit_test_setup_teardown(
-			mistakes_are_refused_without_the_secret, nullptr,
-			forget),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: attributes are cached only within the read lease, and are revoked
  * before a change. The test is kv, its clock and the kernel. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/cache/attr_cache.h"
 #include "fs/tree/cache_key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { SINCE = 10 };
@@ -120,8 +117,10 @@ static bool has_revoked(void)
 	return callbacks->has_revoked(callbacks->context);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* AC1 */
-static void a_timeout_ends_before_the_lease(void **)
+FIXTURE_TEST(a_timeout_ends_before_the_lease)
 {
 	assert_int_equal(lookup(), 400 - ATTR_MARGIN_MS);
 	now_ms = 1399 - ATTR_MARGIN_MS;
@@ -130,7 +129,7 @@ static void a_timeout_ends_before_the_lease(void **)
 	assert_int_equal(lookup(), 0);
 }
 
-static void a_reply_that_was_written_late_is_revoked(void **)
+FIXTURE_TEST(a_reply_that_was_written_late_is_revoked)
 {
 	assert_true(lookup());
 	now_ms += ATTR_MARGIN_MS;
@@ -142,7 +141,7 @@ static void a_reply_that_was_written_late_is_revoked(void **)
 }
 
 /* AC6 */
-static void after_a_takeover_the_kernel_may_know_any_inode(void **)
+FIXTURE_TEST(after_a_takeover_the_kernel_may_know_any_inode)
 {
 	attr_cache_forget(cache, file.ino, 1);
 	attr_cache_inherit(cache);
@@ -156,7 +155,7 @@ static void after_a_takeover_the_kernel_may_know_any_inode(void **)
 }
 
 /* AC2 */
-static void the_inode_and_its_name_each_revoke_once(void **)
+FIXTURE_TEST(the_inode_and_its_name_each_revoke_once)
 {
 	assert_true(lookup());
 	assert_int_equal(append(FS_CACHE_KEY_ANY_NAMED), 0);
@@ -168,14 +167,14 @@ static void the_inode_and_its_name_each_revoke_once(void **)
 	assert_true(has_revoked());
 }
 
-static void attributes_are_revoked_shortly_after_expiry_too(void **)
+FIXTURE_TEST(attributes_are_revoked_shortly_after_expiry_too)
 {
 	assert_true(lookup());
 	now_ms = 2000;
 	assert_int_equal(append(name), file.ino);
 }
 
-static void a_pending_entry_prevents_a_timeout(void **)
+FIXTURE_TEST(a_pending_entry_prevents_a_timeout)
 {
 	pending = file.ino;
 	assert_false(lookup() || getattr(&file));
@@ -183,7 +182,7 @@ static void a_pending_entry_prevents_a_timeout(void **)
 	assert_false(lookup() || getattr(&file));
 }
 
-static void a_file_needs_exactly_one_name(void **)
+FIXTURE_TEST(a_file_needs_exactly_one_name)
 {
 	file.nlink = 2;
 	assert_false(lookup() || getattr(&file));
@@ -191,7 +190,7 @@ static void a_file_needs_exactly_one_name(void **)
 	assert_false(getattr(&file));
 }
 
-static void no_timeout_depends_on_a_former_name(void **)
+FIXTURE_TEST(no_timeout_depends_on_a_former_name)
 {
 	assert_int_equal(fixture_rename(&tree, FS_ROOT, "f", FS_ROOT, "g", 0),
 			 0);
@@ -203,7 +202,7 @@ static void no_timeout_depends_on_a_former_name(void **)
 	assert_true(getattr(&file));
 }
 
-static void two_timeouts_never_depend_on_one_name(void **)
+FIXTURE_TEST(two_timeouts_never_depend_on_one_name)
 {
 	assert_true(lookup());
 	file.ino++;
@@ -222,7 +221,7 @@ static void GIVEN_A_MISSED_REVOCATION(void)
 	assert_false(has_revoked());
 }
 
-static void a_revocation_is_repeated_until_the_inode_is_there(void **)
+FIXTURE_TEST(a_revocation_is_repeated_until_the_inode_is_there)
 {
 	GIVEN_A_MISSED_REVOCATION();
 	assert_false(lookup());
@@ -230,7 +229,7 @@ static void a_revocation_is_repeated_until_the_inode_is_there(void **)
 	assert_true(has_revoked());
 }
 
-static void a_revocation_is_repeated_until_the_last_forget(void **)
+FIXTURE_TEST(a_revocation_is_repeated_until_the_last_forget)
 {
 	learn();
 	GIVEN_A_MISSED_REVOCATION();
@@ -241,7 +240,7 @@ static void a_revocation_is_repeated_until_the_last_forget(void **)
 	assert_int_equal(append(name), 0);
 }
 
-static void a_revocation_is_repeated_until_the_lease_ends(void **)
+FIXTURE_TEST(a_revocation_is_repeated_until_the_lease_ends)
 {
 	GIVEN_A_MISSED_REVOCATION();
 	now_ms = 1399;
@@ -260,7 +259,7 @@ static void assert_settles(void)
 	assert_true(lookup());
 }
 
-static void changed_attributes_settle_first(void **)
+FIXTURE_TEST(changed_attributes_settle_first)
 {
 	file.mode ^= 1;
 	assert_settles();
@@ -273,7 +272,7 @@ static void changed_attributes_settle_first(void **)
 }
 
 /* AC8 */
-static void the_first_reply_under_another_name_has_no_timeout(void **)
+FIXTURE_TEST(the_first_reply_under_another_name_has_no_timeout)
 {
 	learn();
 	assert_true(lookup());
@@ -294,7 +293,7 @@ static void assert_needs_getattr(const struct fs_notification *notification)
 	assert_true(lookup());
 }
 
-static void a_possibly_stale_acl_needs_a_getattr(void **)
+FIXTURE_TEST(a_possibly_stale_acl_needs_a_getattr)
 {
 	assert_needs_getattr(&(struct fs_notification){
 		.kind = FS_NOTIFICATION_ATTR, .ino = file.ino});
@@ -307,7 +306,7 @@ static uint64_t sleeps(pid_t)
 }
 
 /* dentry_cache.h, NC4 */
-static void new_rights_revoke_the_directory_of_a_cached_name(void **)
+FIXTURE_TEST(new_rights_revoke_the_directory_of_a_cached_name)
 {
 	struct dentry_cache *names = dentry_cache_new(nullptr, sleeps);
 	struct dentry_reply reply = {.dir = FS_ROOT,
@@ -331,7 +330,7 @@ static void new_rights_revoke_the_directory_of_a_cached_name(void **)
 	dentry_cache_free(names);
 }
 
-static void no_timeout_outlives_the_cache(void **)
+FIXTURE_TEST(no_timeout_outlives_the_cache)
 {
 	assert_true(lookup());
 	attr_cache_free(cache);
@@ -340,7 +339,7 @@ static void no_timeout_outlives_the_cache(void **)
 }
 
 /* AC7 */
-static void the_end_of_a_session_revokes_what_it_can_change(void **)
+FIXTURE_TEST(the_end_of_a_session_revokes_what_it_can_change)
 {
 	struct fs_attr root = fixture_attr(&tree, FS_ROOT);
 
@@ -357,41 +356,11 @@ static void the_end_of_a_session_revokes_what_it_can_change(void **)
 	assert_int_equal(append(KV_CACHE_KEY_SESSION_END), FS_ROOT);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 /* The last reply may still be about to create its inode in the kernel. */
-static void a_stopping_daemon_repeats_a_missed_revocation(void **)
+FIXTURE_TEST(a_stopping_daemon_repeats_a_missed_revocation)
 {
 	assert_true(lookup());
 	misses = 3;
 	attr_cache_free(cache);
 	assert_int_equal(misses, 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_timeout_ends_before_the_lease),
-		TEST(the_end_of_a_session_revokes_what_it_can_change),
-		TEST(after_a_takeover_the_kernel_may_know_any_inode),
-		TEST(a_reply_that_was_written_late_is_revoked),
-		TEST(the_inode_and_its_name_each_revoke_once),
-		TEST(attributes_are_revoked_shortly_after_expiry_too),
-		TEST(a_pending_entry_prevents_a_timeout),
-		TEST(a_file_needs_exactly_one_name),
-		TEST(no_timeout_depends_on_a_former_name),
-		TEST(two_timeouts_never_depend_on_one_name),
-		TEST(a_revocation_is_repeated_until_the_inode_is_there),
-		TEST(a_revocation_is_repeated_until_the_last_forget),
-		TEST(a_revocation_is_repeated_until_the_lease_ends),
-		TEST(changed_attributes_settle_first),
-		TEST(the_first_reply_under_another_name_has_no_timeout),
-		TEST(a_possibly_stale_acl_needs_a_getattr),
-		TEST(new_rights_revoke_the_directory_of_a_cached_name),
-		TEST(no_timeout_outlives_the_cache),
-		TEST(a_stopping_daemon_repeats_a_missed_revocation),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/cache/attr_cache", tests,
-					   nullptr, nullptr);
 }

@@ -2,17 +2,14 @@
 /* Promise: only names in constant use are cached, and a directory is closed
  * while the kernel may have a stale name in it. The test is kv and its
  * clock. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include <sys/stat.h>
 
 #include "fs/mount/cache/dentry_cache.h"
 #include "fs/tree/cache_key.h"
+#include "tests/lib/unit.h"
 
 constexpr uint64_t SLEEPS = UINT64_MAX;
 
@@ -123,8 +120,10 @@ static uint64_t closed_ms(void)
 	return now_ms - began_ms;
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* NC3 */
-static void only_a_name_in_constant_use_is_cached(void **)
+FIXTURE_TEST(only_a_name_in_constant_use_is_cached)
 {
 	assert_int_equal(use(name, NAME_USES - 1), 0);
 	now_ms += NAME_GAP_MS;
@@ -133,7 +132,7 @@ static void only_a_name_in_constant_use_is_cached(void **)
 	assert_int_equal(use(name, 1), 0);
 }
 
-static void a_timeout_needs_the_lease_and_a_visible_caller(void **)
+FIXTURE_TEST(a_timeout_needs_the_lease_and_a_visible_caller)
 {
 	pending = name;
 	assert_false(use(name, NAME_USES));
@@ -144,7 +143,7 @@ static void a_timeout_needs_the_lease_and_a_visible_caller(void **)
 }
 
 /* NC1 */
-static void a_stale_name_closes_what_has_changed_since(void **)
+FIXTURE_TEST(a_stale_name_closes_what_has_changed_since)
 {
 	struct fs_attr file = {.ino = 9, .mode = S_IFREG, .version = CHANGE};
 
@@ -158,7 +157,7 @@ static void a_stale_name_closes_what_has_changed_since(void **)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void an_expired_name_closes_nothing(void **)
+FIXTURE_TEST(an_expired_name_closes_nothing)
 {
 	assert_true(use(name, NAME_USES));
 	now_ms += NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS;
@@ -166,7 +165,7 @@ static void an_expired_name_closes_nothing(void **)
 	assert_int_equal(closed_ms(), 0);
 }
 
-static void a_snapshot_closes_every_directory(void **)
+FIXTURE_TEST(a_snapshot_closes_every_directory)
 {
 	assert_true(use(name, NAME_USES));
 	dentry_cache_on_notification(cache, CHANGE, nullptr);
@@ -180,12 +179,12 @@ static void look_up_many_names(void)
 	}
 }
 
-static void a_plain_listing_caches_nothing(void **)
+FIXTURE_TEST(a_plain_listing_caches_nothing)
 {
 	assert_false(use(DIR_INO, 10 * NAME_USES));
 }
 
-static void a_listing_caches_every_name(void **)
+FIXTURE_TEST(a_listing_caches_every_name)
 {
 	look_up_many_names();
 	assert_int_equal(use(DIR_INO, 1), NAME_LISTING_MS);
@@ -194,7 +193,7 @@ static void a_listing_caches_every_name(void **)
 }
 
 /* NC2 */
-static void the_timeout_does_not_count_before_the_reply(void **)
+FIXTURE_TEST(the_timeout_does_not_count_before_the_reply)
 {
 	use(name, NAME_USES - 1);
 	assert_true(grant_timeout(name));
@@ -204,7 +203,7 @@ static void the_timeout_does_not_count_before_the_reply(void **)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void an_earlier_reply_is_not_taken_for_the_next(void **)
+FIXTURE_TEST(an_earlier_reply_is_not_taken_for_the_next)
 {
 	struct dentry_reply earlier;
 
@@ -217,7 +216,7 @@ static void an_earlier_reply_is_not_taken_for_the_next(void **)
 	assert_int_equal(closed_ms(), 5000);
 }
 
-static void a_caller_that_asks_for_another_name_has_run(void **)
+FIXTURE_TEST(a_caller_that_asks_for_another_name_has_run)
 {
 	progress = 70;
 	assert_true(use(name, NAME_USES));
@@ -227,7 +226,7 @@ static void a_caller_that_asks_for_another_name_has_run(void **)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS - 5);
 }
 
-static void the_timeout_counts_once_the_caller_has_run(void **)
+FIXTURE_TEST(the_timeout_counts_once_the_caller_has_run)
 {
 	progress = 70;
 	assert_true(use(name, NAME_USES));
@@ -239,7 +238,7 @@ static void the_timeout_counts_once_the_caller_has_run(void **)
 	assert_int_equal(closed_ms(), NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void a_caller_that_never_runs_is_given_up(void **)
+FIXTURE_TEST(a_caller_that_never_runs_is_given_up)
 {
 	progress = 70;
 	assert_true(use(name, NAME_USES));
@@ -248,7 +247,7 @@ static void a_caller_that_never_runs_is_given_up(void **)
 			 NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void every_caller_of_a_name_is_watched(void **)
+FIXTURE_TEST(every_caller_of_a_name_is_watched)
 {
 	progress = 70;
 	assert_true(use(name, NAME_USES));
@@ -259,7 +258,7 @@ static void every_caller_of_a_name_is_watched(void **)
 			 NAME_RUN_MS + NAME_TIMEOUT_MS + NAME_TICKS_MS);
 }
 
-static void a_caller_does_not_displace_another(void **)
+FIXTURE_TEST(a_caller_does_not_displace_another)
 {
 	progress = 70;
 	assert_true(use(name, NAME_USES));
@@ -269,7 +268,7 @@ static void a_caller_does_not_displace_another(void **)
 	assert_true(use(name, 1));
 }
 
-static void a_name_keeps_its_place_while_it_may_be_cached(void **)
+FIXTURE_TEST(a_name_keeps_its_place_while_it_may_be_cached)
 {
 	const uint64_t step = 1ULL << 40; /* keys with the same slots */
 	uint64_t rival = name;
@@ -284,7 +283,7 @@ static void a_name_keeps_its_place_while_it_may_be_cached(void **)
 	assert_true(use(rival, NAME_USES));
 }
 
-static void no_name_is_cached_for_a_while_after_a_wait(void **)
+FIXTURE_TEST(no_name_is_cached_for_a_while_after_a_wait)
 {
 	assert_true(use(name, NAME_USES));
 	change("f");
@@ -296,7 +295,7 @@ static void no_name_is_cached_for_a_while_after_a_wait(void **)
 }
 
 /* NC4 */
-static void new_rights_close_only_the_directory_of_the_name(void **)
+FIXTURE_TEST(new_rights_close_only_the_directory_of_the_name)
 {
 	assert_true(use(name, NAME_USES));
 	assert_false(
@@ -309,7 +308,7 @@ static void new_rights_close_only_the_directory_of_the_name(void **)
 	assert_true(is_closed(OTHER_INO, CHANGE));
 }
 
-static void new_rights_make_a_listing_stale(void **)
+FIXTURE_TEST(new_rights_make_a_listing_stale)
 {
 	look_up_many_names();
 	assert_true(use(DIR_INO, 1));
@@ -331,7 +330,7 @@ static uint32_t use_slowly(uint64_t duration_ms)
 }
 
 /* NC5 */
-static void the_timeout_of_a_directory_grows_with_its_use(void **)
+FIXTURE_TEST(the_timeout_of_a_directory_grows_with_its_use)
 {
 	is_directory = true;
 	assert_int_equal(use(name, NAME_USES - 1), 0);
@@ -344,7 +343,7 @@ static void the_timeout_of_a_directory_grows_with_its_use(void **)
 	assert_int_equal(closed_ms(), 50 + NAME_TICKS_MS);
 }
 
-static void a_directory_that_was_idle_begins_anew(void **)
+FIXTURE_TEST(a_directory_that_was_idle_begins_anew)
 {
 	is_directory = true;
 	use(name, NAME_USES);
@@ -355,7 +354,7 @@ static void a_directory_that_was_idle_begins_anew(void **)
 }
 
 /* Otherwise `rm -r` of a tree in constant use would wait long for each one. */
-static void a_wait_shortens_the_timeouts_of_all_directories(void **)
+FIXTURE_TEST(a_wait_shortens_the_timeouts_of_all_directories)
 {
 	uint64_t other = fs_cache_key_of_name(DIR_INO, bytes_of_text("g"));
 
@@ -372,42 +371,9 @@ static void a_wait_shortens_the_timeouts_of_all_directories(void **)
 }
 
 /* NC6 */
-static void a_takeover_closes_every_directory(void **)
+FIXTURE_TEST(a_takeover_closes_every_directory)
 {
 	dentry_cache_inherit(cache);
 	assert_true(is_closed(OTHER_INO, 1));
 	assert_int_equal(closed_ms(), NAME_DIRECTORY_MS + NAME_TICKS_MS);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(only_a_name_in_constant_use_is_cached),
-		TEST(a_timeout_needs_the_lease_and_a_visible_caller),
-		TEST(a_stale_name_closes_what_has_changed_since),
-		TEST(an_expired_name_closes_nothing),
-		TEST(a_snapshot_closes_every_directory),
-		TEST(a_plain_listing_caches_nothing),
-		TEST(a_listing_caches_every_name),
-		TEST(the_timeout_does_not_count_before_the_reply),
-		TEST(an_earlier_reply_is_not_taken_for_the_next),
-		TEST(a_caller_that_asks_for_another_name_has_run),
-		TEST(the_timeout_counts_once_the_caller_has_run),
-		TEST(a_caller_that_never_runs_is_given_up),
-		TEST(every_caller_of_a_name_is_watched),
-		TEST(a_caller_does_not_displace_another),
-		TEST(a_name_keeps_its_place_while_it_may_be_cached),
-		TEST(no_name_is_cached_for_a_while_after_a_wait),
-		TEST(new_rights_close_only_the_directory_of_the_name),
-		TEST(new_rights_make_a_listing_stale),
-		TEST(the_timeout_of_a_directory_grows_with_its_use),
-		TEST(a_directory_that_was_idle_begins_anew),
-		TEST(a_wait_shortens_the_timeouts_of_all_directories),
-		TEST(a_takeover_closes_every_directory),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/cache/dentry_cache", tests,
-					   nullptr, nullptr);
 }

@@ -3,20 +3,17 @@
  * Requests for the same inode share one drop. When the state is replaced, the
  * pages of every open file are dropped. */
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "fs/mount/cache/invalidate.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/request/mount_internal.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 /* Records the notifications to the kernel, in any order. A test can block
  * them. */
@@ -141,7 +138,9 @@ static void add_request(struct mount *m, uint64_t ino, uint64_t version,
 	invalidate_queue_add_waiter(&m->invalidations, ino, version, r);
 }
 
-static void a_request_goes_on_after_its_drop(void **state)
+#define NOTIFY_TEST(name) TEST_WITH(name, setup, teardown)
+
+NOTIFY_TEST(a_request_goes_on_after_its_drop)
 {
 	struct mount *m = *state;
 	struct drop_waiter *r = mem_zalloc(sizeof *r);
@@ -172,7 +171,7 @@ static void await_calls(size_t count)
 }
 
 /* Both threads are in the kernel, so that two drops wait behind them. */
-static void requests_share_a_drop_that_has_not_begun(void **state)
+NOTIFY_TEST(requests_share_a_drop_that_has_not_begun)
 {
 	struct mount *m = *state;
 	struct drop_waiter *r = mem_zalloc(5 * sizeof *r);
@@ -194,7 +193,7 @@ static void requests_share_a_drop_that_has_not_begun(void **state)
 }
 
 /* The stat of a refresh may wait for a drop of its file. */
-static void refreshes_leave_a_thread_for_drops(void **state)
+NOTIFY_TEST(refreshes_leave_a_thread_for_drops)
 {
 	struct mount *m = *state;
 	struct drop_waiter r[] = {{.refreshes = 100}, {.refreshes = 101}, {}};
@@ -213,7 +212,7 @@ static void refreshes_leave_a_thread_for_drops(void **state)
 	assert_int_equal(kernel.went_on, 3);
 }
 
-static void a_pause_lets_a_running_refresh_have_its_drop(void **state)
+NOTIFY_TEST(a_pause_lets_a_running_refresh_have_its_drop)
 {
 	struct mount *m = *state;
 	struct drop_waiter r[] = {{.refreshes = 100}, {}};
@@ -230,7 +229,7 @@ static void a_pause_lets_a_running_refresh_have_its_drop(void **state)
 	assert_int_equal(kernel.went_on, 2);
 }
 
-static void a_replaced_state_drops_every_open_file(void **state)
+NOTIFY_TEST(a_replaced_state_drops_every_open_file)
 {
 	struct mount *m = *state;
 
@@ -252,7 +251,7 @@ static void a_replaced_state_drops_every_open_file(void **state)
 	assert_int_equal(kernel.count, 2);
 }
 
-static void a_change_invalidates_only_open_files(void **state)
+NOTIFY_TEST(a_change_invalidates_only_open_files)
 {
 	struct mount *m = *state;
 	uint8_t notification[18] = {FS_NOTIFICATION_CONTENT, 7};
@@ -282,7 +281,7 @@ static bool any_file(void *, uint64_t)
 	return true;
 }
 
-static void pages_are_behind_even_while_their_file_is_written(void **state)
+NOTIFY_TEST(pages_are_behind_even_while_their_file_is_written)
 {
 	struct mount *m = *state;
 	struct invalidate_queue *q = &m->invalidations;
@@ -301,7 +300,7 @@ static void pages_are_behind_even_while_their_file_is_written(void **state)
 	assert_false(invalidate_queue_is_behind(q, 9, any_file, nullptr));
 }
 
-static void pages_expire_in_their_time(void **state)
+NOTIFY_TEST(pages_expire_in_their_time)
 {
 	struct mount *m = *state;
 
@@ -320,7 +319,7 @@ static void pages_expire_in_their_time(void **state)
 }
 
 /* The threads sleep until the first time that was given. */
-static void an_expiry_can_be_brought_forward(void **state)
+NOTIFY_TEST(an_expiry_can_be_brought_forward)
 {
 	enum { LATE_MS = 1000000000 };
 	struct mount *m = *state;
@@ -337,7 +336,7 @@ static void an_expiry_can_be_brought_forward(void **state)
 	stop_mount(m);
 }
 
-static void a_request_after_the_stop_goes_on_at_once(void **state)
+NOTIFY_TEST(a_request_after_the_stop_goes_on_at_once)
 {
 	struct drop_waiter r = {};
 
@@ -346,25 +345,4 @@ static void a_request_after_the_stop_goes_on_at_once(void **state)
 
 	assert_int_equal(kernel.count, 0);
 	assert_int_equal(kernel.went_on, 1);
-}
-
-#define NOTIFY_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		NOTIFY_TEST(a_request_goes_on_after_its_drop),
-		NOTIFY_TEST(requests_share_a_drop_that_has_not_begun),
-		NOTIFY_TEST(refreshes_leave_a_thread_for_drops),
-		NOTIFY_TEST(a_pause_lets_a_running_refresh_have_its_drop),
-		NOTIFY_TEST(a_replaced_state_drops_every_open_file),
-		NOTIFY_TEST(a_change_invalidates_only_open_files),
-		NOTIFY_TEST(pages_are_behind_even_while_their_file_is_written),
-		NOTIFY_TEST(pages_expire_in_their_time),
-		NOTIFY_TEST(an_expiry_can_be_brought_forward),
-		NOTIFY_TEST(a_request_after_the_stop_goes_on_at_once),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/cache/invalidate_queue",
-					   tests, nullptr, nullptr);
 }

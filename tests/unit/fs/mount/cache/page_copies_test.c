@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a page that is written back either names only the bytes that were
  * stored, or has a condition that any change by another node makes fail. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/cache/page_copies.h"
+#include "tests/lib/unit.h"
 
 enum { INO = 7, OPENED = 10, MASK_BYTES = PAGE_BYTES / 8 };
 
@@ -46,7 +43,9 @@ static struct page_patch compare(size_t count)
 				   bytes_of(pages, count * PAGE_BYTES), &data);
 }
 
-static void only_stored_bytes_are_written(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(only_stored_bytes_are_written)
 {
 	fill(0, 11, true);
 	assert_true(compare(1).is_empty);
@@ -61,7 +60,7 @@ static void only_stored_bytes_are_written(void **)
 	assert_int_equal(data.data[MASK_BYTES], 'L');
 }
 
-static void a_byte_can_get_its_old_value_back(void **)
+FIXTURE_TEST(a_byte_can_get_its_old_value_back)
 {
 	fill(0, 11, true);
 	pages[1] = 'L';
@@ -72,7 +71,7 @@ static void a_byte_can_get_its_old_value_back(void **)
 	assert_false(compare(1).is_empty);
 }
 
-static void after_an_unknown_outcome_the_whole_page_is_written(void **)
+FIXTURE_TEST(after_an_unknown_outcome_the_whole_page_is_written)
 {
 	fill(0, 11, true);
 	page_copies_written(c, INO, 0, bytes_of(pages, PAGE_BYTES), false);
@@ -81,7 +80,7 @@ static void after_an_unknown_outcome_the_whole_page_is_written(void **)
 	assert_int_equal(data.size, MASK_BYTES + PAGE_BYTES);
 }
 
-static void only_changes_through_this_mount_relax_a_condition(void **)
+FIXTURE_TEST(only_changes_through_this_mount_relax_a_condition)
 {
 	fill(0, 11, false);
 	page_copies_changed(c, INO, 12, true);
@@ -99,7 +98,7 @@ static void only_changes_through_this_mount_relax_a_condition(void **)
 	assert_int_equal(compare(1).version, 13);
 }
 
-static void pages_with_and_without_a_copy_are_separate_patches(void **)
+FIXTURE_TEST(pages_with_and_without_a_copy_are_separate_patches)
 {
 	fill(0, 11, true);
 	assert_int_equal(compare(2).size, PAGE_BYTES);
@@ -109,7 +108,7 @@ static void pages_with_and_without_a_copy_are_separate_patches(void **)
 	assert_int_equal(compare(2).version, OPENED);
 }
 
-static void the_oldest_copy_is_evicted(void **)
+FIXTURE_TEST(the_oldest_copy_is_evicted)
 {
 	for (uint64_t page = 0; page < PAGE_COPIES_BYTES / PAGE_BYTES; page++) {
 		fill(page, 11, true);
@@ -120,7 +119,7 @@ static void the_oldest_copy_is_evicted(void **)
 	assert_int_equal(compare(1).version, 11);
 }
 
-static void the_next_daemon_learns_of_pages_that_are_outdated(void **)
+FIXTURE_TEST(the_next_daemon_learns_of_pages_that_are_outdated)
 {
 	page_copies_changed(c, INO, 11, true);
 	assert_int_equal(page_copies_valid_index(c, INO), 11);
@@ -133,7 +132,7 @@ static void the_next_daemon_learns_of_pages_that_are_outdated(void **)
 	assert_int_equal(page_copies_valid_index(c, INO), 13);
 }
 
-static void a_large_file_leaves_space_for_the_pages_of_others(void **)
+FIXTURE_TEST(a_large_file_leaves_space_for_the_pages_of_others)
 {
 	page_copies_open(c, INO + 1, OPENED, 0);
 	page_copies_fill(c,
@@ -147,7 +146,7 @@ static void a_large_file_leaves_space_for_the_pages_of_others(void **)
 	assert_int_equal(compare(1).version, 0);
 }
 
-static void one_user_does_not_evict_the_copies_of_another(void **)
+FIXTURE_TEST(one_user_does_not_evict_the_copies_of_another)
 {
 	fill(0, 11, true);
 	page_copies_open(c, INO + 1, OPENED, 1000);
@@ -163,7 +162,7 @@ static void one_user_does_not_evict_the_copies_of_another(void **)
 	assert_int_equal(compare(1).version, 0);
 }
 
-static void an_inherited_page_omits_an_unanswered_write(void **)
+FIXTURE_TEST(an_inherited_page_omits_an_unanswered_write)
 {
 	page_copies_inherit(c, INO);
 	page_copies_bypass(c, INO, 1, 100, 7);
@@ -182,7 +181,7 @@ static void an_inherited_page_omits_an_unanswered_write(void **)
 	assert_int_equal(data.size, MASK_BYTES + PAGE_BYTES);
 }
 
-static void a_page_in_doubt_undoes_no_write_of_this_mount(void **)
+FIXTURE_TEST(a_page_in_doubt_undoes_no_write_of_this_mount)
 {
 	fill(0, 11, true);
 	pages[1] = 'L';
@@ -194,26 +193,4 @@ static void a_page_in_doubt_undoes_no_write_of_this_mount(void **)
 
 	fill(0, 12, true);
 	assert_int_equal(compare(1).version, 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(only_stored_bytes_are_written),
-		TEST(a_byte_can_get_its_old_value_back),
-		TEST(after_an_unknown_outcome_the_whole_page_is_written),
-		TEST(only_changes_through_this_mount_relax_a_condition),
-		TEST(pages_with_and_without_a_copy_are_separate_patches),
-		TEST(the_oldest_copy_is_evicted),
-		TEST(one_user_does_not_evict_the_copies_of_another),
-		TEST(the_next_daemon_learns_of_pages_that_are_outdated),
-		TEST(a_large_file_leaves_space_for_the_pages_of_others),
-		TEST(an_inherited_page_omits_an_unanswered_write),
-		TEST(a_page_in_doubt_undoes_no_write_of_this_mount),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/cache/page_copies", tests,
-					   nullptr, nullptr);
 }

@@ -6,19 +6,16 @@
  * of time. */
 #include <errno.h>
 #include <poll.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 
-#include <cmocka.h>
-
 #include "base/clock.h"
 #include "fs/mount/cache/read_ahead.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 static const size_t MIB = READ_AHEAD_PIECE_BYTES;
 
@@ -129,7 +126,7 @@ static unsigned loads_in_the_end(void)
 	return loads;
 }
 
-static void each_piece_after_the_first_two_is_loaded_once(void **)
+TEST(each_piece_after_the_first_two_is_loaded_once)
 {
 	const size_t sizes[] = {128 << 10, MIB};
 
@@ -145,7 +142,7 @@ static void each_piece_after_the_first_two_is_loaded_once(void **)
 	}
 }
 
-static void a_read_may_lie_in_two_pieces(void **)
+TEST(a_read_may_lie_in_two_pieces)
 {
 	struct reader r;
 
@@ -156,7 +153,7 @@ static void a_read_may_lie_in_two_pieces(void **)
 	read_ahead_free(ahead);
 }
 
-static void pieces_of_an_older_version_are_not_served(void **)
+TEST(pieces_of_an_older_version_are_not_served)
 {
 	struct reader r;
 
@@ -168,7 +165,7 @@ static void pieces_of_an_older_version_are_not_served(void **)
 	read_ahead_free(ahead);
 }
 
-static void pieces_of_a_newer_version_are_not_served(void **)
+TEST(pieces_of_a_newer_version_are_not_served)
 {
 	struct reader r;
 
@@ -179,7 +176,7 @@ static void pieces_of_a_newer_version_are_not_served(void **)
 	assert_int_equal(loads_in_the_end(), 1);
 }
 
-static void a_failed_load_is_left_to_the_reader(void **)
+TEST(a_failed_load_is_left_to_the_reader)
 {
 	struct reader r;
 
@@ -190,7 +187,7 @@ static void a_failed_load_is_left_to_the_reader(void **)
 	read_ahead_free(ahead);
 }
 
-static void random_reads_and_changing_files_load_nothing(void **)
+TEST(random_reads_and_changing_files_load_nothing)
 {
 	struct reader jumping, changing;
 
@@ -216,7 +213,7 @@ static void fill_all_pieces(struct reader *readers)
 	}
 }
 
-static void pieces_are_taken_only_from_readers_that_have_stopped(void **)
+TEST(pieces_are_taken_only_from_readers_that_have_stopped)
 {
 	struct reader readers[READ_AHEAD_PIECES], late;
 
@@ -256,7 +253,7 @@ static unsigned loads_after_many_reads(uint64_t ino)
 	return loads_to_read(ino);
 }
 
-static void a_file_that_is_read_seldom_is_not_kept(void **)
+TEST(a_file_that_is_read_seldom_is_not_kept)
 {
 	GIVEN_KEPT_FILES_OF(6 * MIB, 6 * MIB);
 	for (int i = 0; i < 3; i++) {
@@ -267,7 +264,7 @@ static void a_file_that_is_read_seldom_is_not_kept(void **)
 	read_ahead_free(ahead);
 }
 
-static void each_further_read_of_a_version_keeps_a_quarter(void **)
+TEST(each_further_read_of_a_version_keeps_a_quarter)
 {
 	const unsigned load_counts[] = {8, 8, 6, 4, 2, 0, 0};
 
@@ -280,14 +277,14 @@ static void each_further_read_of_a_version_keeps_a_quarter(void **)
 	read_ahead_free(ahead);
 }
 
-static void a_file_that_does_not_fit_is_not_kept(void **)
+TEST(a_file_that_does_not_fit_is_not_kept)
 {
 	GIVEN_KEPT_FILES_OF(6 * MIB + 1, 6 * MIB);
 	assert_int_equal(loads_after_many_reads(2), 5);
 	read_ahead_free(ahead);
 }
 
-static void only_idle_pieces_are_displaced(void **)
+TEST(only_idle_pieces_are_displaced)
 {
 	GIVEN_KEPT_FILES_OF(4 * MIB, 4 * MIB);
 	for (uint64_t ino = 2; ino <= 5; ino++) {
@@ -309,7 +306,7 @@ static bool is_mapped(void *memory)
 	return msync(memory, MIB, MS_ASYNC) == 0;
 }
 
-static void memory_stays_only_while_it_is_lent_or_wanted(void **)
+TEST(memory_stays_only_while_it_is_lent_or_wanted)
 {
 	struct read_loan loan;
 	struct reader r;
@@ -329,7 +326,7 @@ static void memory_stays_only_while_it_is_lent_or_wanted(void **)
 	read_ahead_free(ahead);
 }
 
-static void memory_is_returned_without_a_further_call(void **)
+TEST(memory_is_returned_without_a_further_call)
 {
 	struct reader r;
 
@@ -343,27 +340,4 @@ static void memory_is_returned_without_a_further_call(void **)
 	}
 	assert_false(is_mapped(last_loaded));
 	read_ahead_free(ahead);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_piece_after_the_first_two_is_loaded_once),
-		cmocka_unit_test(a_read_may_lie_in_two_pieces),
-		cmocka_unit_test(pieces_of_an_older_version_are_not_served),
-		cmocka_unit_test(pieces_of_a_newer_version_are_not_served),
-		cmocka_unit_test(a_failed_load_is_left_to_the_reader),
-		cmocka_unit_test(random_reads_and_changing_files_load_nothing),
-		cmocka_unit_test(
-			pieces_are_taken_only_from_readers_that_have_stopped),
-		cmocka_unit_test(a_file_that_is_read_seldom_is_not_kept),
-		cmocka_unit_test(
-			each_further_read_of_a_version_keeps_a_quarter),
-		cmocka_unit_test(a_file_that_does_not_fit_is_not_kept),
-		cmocka_unit_test(only_idle_pieces_are_displaced),
-		cmocka_unit_test(memory_stays_only_while_it_is_lent_or_wanted),
-		cmocka_unit_test(memory_is_returned_without_a_further_call),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

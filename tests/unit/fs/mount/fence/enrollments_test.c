@@ -5,9 +5,7 @@
  * The processes are real. The test itself is a subreaper, as a keeper is. */
 #undef _FORTIFY_SOURCE /* pread() is replaced */
 #include <errno.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -15,12 +13,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/fence/ancestry.h"
 #include "fs/mount/fence/enrollments.h"
 #include "fs/status/local/holdings.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 #define OK(call) assert_int_equal(call, 0)
 
@@ -143,7 +140,9 @@ static uint64_t locks_of(pid_t process)
 	return locks_as(process, USER);
 }
 
-static void a_lock_covers_descendants_that_are_not_enrolled(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(a_lock_covers_descendants_that_are_not_enrolled)
 {
 	start_chain(6);
 	OK(enroll(chain[1], 1));
@@ -161,7 +160,7 @@ static void a_lock_covers_descendants_that_are_not_enrolled(void **)
 	assert_int_equal(locks_of(chain[5]), 2);
 }
 
-static void an_ancestor_may_exit_at_any_read(void **)
+FIXTURE_TEST(an_ancestor_may_exit_at_any_read)
 {
 	/* The caller has another user, so EN3 cannot hide a search that fails. */
 	OK(enrollments_add(table, (struct fs_run_lock){9, 1}, getpid(), 0));
@@ -176,7 +175,7 @@ static void an_ancestor_may_exit_at_any_read(void **)
 	}
 }
 
-static void a_caller_that_cannot_be_traced_has_its_users_locks(void **)
+FIXTURE_TEST(a_caller_that_cannot_be_traced_has_its_users_locks)
 {
 	pid_t gone;
 
@@ -191,7 +190,7 @@ static void a_caller_that_cannot_be_traced_has_its_users_locks(void **)
 	assert_int_equal(enroll(0, 2), ESRCH);
 }
 
-static void a_search_without_descriptors_fails_safe(void **)
+FIXTURE_TEST(a_search_without_descriptors_fails_safe)
 {
 	struct rlimit limit;
 	uint64_t locks;
@@ -212,7 +211,7 @@ static unsigned reads_for(pid_t process)
 	return reads;
 }
 
-static void the_reads_of_proc_are_few(void **)
+FIXTURE_TEST(the_reads_of_proc_are_few)
 {
 	start_chain(23);
 	assert_int_equal(reads_for(chain[20]), 0);
@@ -230,7 +229,7 @@ static void the_reads_of_proc_are_few(void **)
 	assert_int_equal(reads_for(chain[20]), 0);
 }
 
-static void runs_nest_eight_deep(void **)
+FIXTURE_TEST(runs_nest_eight_deep)
 {
 	start_chain(10);
 	for (size_t i = 0; i < 8; i++) {
@@ -241,7 +240,7 @@ static void runs_nest_eight_deep(void **)
 	assert_int_equal(locks_of(chain[9]), 87654321);
 }
 
-static void a_user_cannot_take_all_enrollments(void **)
+FIXTURE_TEST(a_user_cannot_take_all_enrollments)
 {
 	holding_set_limits(HOLDING_ENROLLMENTS,
 			   (struct holding_limits){2, 2, 1});
@@ -256,7 +255,7 @@ static void a_user_cannot_take_all_enrollments(void **)
 	OK(enroll(chain[0], 3));
 }
 
-static void a_daemon_with_few_descriptors_takes_fewer(void **)
+FIXTURE_TEST(a_daemon_with_few_descriptors_takes_fewer)
 {
 	struct rlimit limit;
 
@@ -267,7 +266,7 @@ static void a_daemon_with_few_descriptors_takes_fewer(void **)
 	assert_int_equal(holding_use(HOLDING_ENROLLMENTS).limits.user_max, 64);
 }
 
-static void the_next_daemon_has_the_enrollments_that_have_not_ended(void **)
+FIXTURE_TEST(the_next_daemon_has_the_enrollments_that_have_not_ended)
 {
 	start_chain(4);
 	for (size_t i = 0; i < 3; i++) {
@@ -281,7 +280,7 @@ static void the_next_daemon_has_the_enrollments_that_have_not_ended(void **)
 }
 
 /* The enrollment takes the last descriptor, so none is left to identify its process. */
-static void a_process_that_cannot_be_identified_stays_enrolled(void **)
+FIXTURE_TEST(a_process_that_cannot_be_identified_stays_enrolled)
 {
 	struct rlimit limit;
 	int last;
@@ -299,7 +298,7 @@ static void a_process_that_cannot_be_identified_stays_enrolled(void **)
 	assert_int_equal(locks_of(chain[1]), 1);
 }
 
-static void a_process_that_cannot_be_opened_stays_enrolled(void **)
+FIXTURE_TEST(a_process_that_cannot_be_opened_stays_enrolled)
 {
 	struct rlimit limit;
 
@@ -316,7 +315,7 @@ static void a_process_that_cannot_be_opened_stays_enrolled(void **)
 	assert_int_equal(locks_of(chain[1]), 0);
 }
 
-static void a_process_that_cannot_be_read_stays_enrolled(void **)
+FIXTURE_TEST(a_process_that_cannot_be_read_stays_enrolled)
 {
 	start_chain(2);
 	OK(enroll(chain[0], 1));
@@ -325,7 +324,7 @@ static void a_process_that_cannot_be_read_stays_enrolled(void **)
 	assert_int_equal(locks_of(chain[1]), 1);
 }
 
-static void another_process_with_the_same_number_is_not_enrolled(void **)
+FIXTURE_TEST(another_process_with_the_same_number_is_not_enrolled)
 {
 	uint32_t slot = 0;
 	struct {
@@ -343,7 +342,7 @@ static void another_process_with_the_same_number_is_not_enrolled(void **)
 	assert_int_equal(locks_of(chain[1]), 0);
 }
 
-static void a_caller_that_exits_during_its_enrollment_holds_nothing(void **)
+FIXTURE_TEST(a_caller_that_exits_during_its_enrollment_holds_nothing)
 {
 	int error = ESRCH;
 
@@ -364,7 +363,7 @@ static void enroll_too(void)
 	OK(enroll(chain[0], 1));
 }
 
-static void two_threads_enroll_their_process_once(void **)
+FIXTURE_TEST(two_threads_enroll_their_process_once)
 {
 	start_chain(1);
 	meanwhile = enroll_too;
@@ -382,7 +381,7 @@ static void search_and_end_the_inner_run(void)
 	assert_true(enrollments_end(table, 2));
 }
 
-static void a_slow_read_holds_nobody_up(void **)
+FIXTURE_TEST(a_slow_read_holds_nobody_up)
 {
 	start_chain(4);
 	OK(enroll(chain[0], 1));
@@ -395,30 +394,4 @@ static void a_slow_read_holds_nobody_up(void **)
 		locks = locks_of(chain[3]);
 		assert_true(locks == 21 || locks == 1);
 	}
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_lock_covers_descendants_that_are_not_enrolled),
-		TEST(an_ancestor_may_exit_at_any_read),
-		TEST(a_caller_that_cannot_be_traced_has_its_users_locks),
-		TEST(a_search_without_descriptors_fails_safe),
-		TEST(the_reads_of_proc_are_few),
-		TEST(runs_nest_eight_deep),
-		TEST(a_user_cannot_take_all_enrollments),
-		TEST(a_daemon_with_few_descriptors_takes_fewer),
-		TEST(the_next_daemon_has_the_enrollments_that_have_not_ended),
-		TEST(a_process_that_cannot_be_identified_stays_enrolled),
-		TEST(a_process_that_cannot_be_opened_stays_enrolled),
-		TEST(a_process_that_cannot_be_read_stays_enrolled),
-		TEST(another_process_with_the_same_number_is_not_enrolled),
-		TEST(a_caller_that_exits_during_its_enrollment_holds_nothing),
-		TEST(two_threads_enroll_their_process_once),
-		TEST(a_slow_read_holds_nobody_up),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

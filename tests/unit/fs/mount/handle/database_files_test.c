@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the files of embedded databases are recognized by their names, and
  * no others are. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/database_files.h"
+#include "tests/lib/unit.h"
 
-static void names_tell_the_kind(void **)
+TEST(names_tell_the_kind)
 {
 	static const struct {
 		const char *name;
@@ -35,7 +32,7 @@ static void names_tell_the_kind(void **)
 	}
 }
 
-static void a_journal_names_its_database(void **)
+TEST(a_journal_names_its_database)
 {
 	assert_true(
 		bytes_equal(database_file_sqlite_name(bytes_of_text("a-b-wal")),
@@ -44,7 +41,7 @@ static void a_journal_names_its_database(void **)
 				bytes_of_text("a-b")));
 }
 
-static void lock_mdb_fences_only_data_mdb(void **)
+TEST(lock_mdb_fences_only_data_mdb)
 {
 	struct buffer source = {};
 
@@ -56,16 +53,4 @@ static void lock_mdb_fences_only_data_mdb(void **)
 	assert_false(
 		database_file_fence_source(bytes_of_text("a"), 2, &source));
 	buffer_deinit(&source);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(names_tell_the_kind),
-		cmocka_unit_test(a_journal_names_its_database),
-		cmocka_unit_test(lock_mdb_fences_only_data_mdb),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/handle/database_files",
-					   tests, nullptr, nullptr);
 }

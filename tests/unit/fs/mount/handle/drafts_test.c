@@ -2,15 +2,12 @@
 /* Promise: a permit is valid only for a moment, only real tokens are reserved, and
  * no draft stays counted after its end. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/drafts.h"
 #include "fs/status/local/holdings.h"
+#include "tests/lib/unit.h"
 
 static const struct draft_caller caller = {.handle = 7, .uid = 1000};
 
@@ -48,13 +45,15 @@ static int use_permit_at(struct drafts *d, uint64_t now_ms)
 	return error;
 }
 
-static void a_permit_expires(void **state)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(a_permit_expires)
 {
 	assert_int_equal(use_permit_at(*state, 12000), 0);
 	assert_int_equal(use_permit_at(*state, 12001), ENODATA);
 }
 
-static void a_new_draft_has_a_new_token(void **state)
+FIXTURE_TEST(a_new_draft_has_a_new_token)
 {
 	struct draft_permit permit = {.dir = 5, .uid = 1000};
 	char first[RAFTFS_TOKEN_BYTES], second[RAFTFS_TOKEN_BYTES];
@@ -65,7 +64,7 @@ static void a_new_draft_has_a_new_token(void **state)
 	assert_int_equal(drafts_permit(*state, second, &permit), 0);
 }
 
-static void similar_names_are_no_tokens(void **state)
+FIXTURE_TEST(similar_names_are_no_tokens)
 {
 	char token[RAFTFS_TOKEN_BYTES];
 
@@ -79,7 +78,7 @@ static void similar_names_are_no_tokens(void **state)
 	assert_false(drafts_is_token(""));
 }
 
-static void an_empty_draft_counts_too(void **state)
+FIXTURE_TEST(an_empty_draft_counts_too)
 {
 	char token[RAFTFS_TOKEN_BYTES];
 
@@ -89,18 +88,4 @@ static void an_empty_draft_counts_too(void **state)
 	assert_int_equal(drafts_add(*state, caller, 1, bytes_of("", 0), token),
 			 ENODATA);
 	assert_int_equal(holding_use(HOLDING_DRAFT_BYTES).total, 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_permit_expires),
-		TEST(a_new_draft_has_a_new_token),
-		TEST(similar_names_are_no_tokens),
-		TEST(an_empty_draft_counts_too),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

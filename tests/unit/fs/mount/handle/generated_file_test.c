@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a generated file does not change while it is in use. Unused files
  * take a bounded amount of memory. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/generated_file.h"
 #include "fs/status/local/holdings.h"
+#include "tests/lib/unit.h"
 
 /* In the place of libc's, as on some kernels for arm64. */
 int getpagesize(void)
@@ -31,7 +28,7 @@ static struct generated_file *GIVEN_FILE(struct generated_files *t,
 	return text;
 }
 
-static void a_node_keeps_its_content(void **)
+TEST(a_node_keeps_its_content)
 {
 	struct generated_files t;
 	struct generated_file *old;
@@ -46,7 +43,7 @@ static void a_node_keeps_its_content(void **)
 	generated_files_deinit(&t);
 }
 
-static void one_that_is_too_old_is_not_used(void **)
+TEST(one_that_is_too_old_is_not_used)
 {
 	struct generated_files t;
 	struct generated_file *text;
@@ -59,7 +56,7 @@ static void one_that_is_too_old_is_not_used(void **)
 	generated_files_deinit(&t);
 }
 
-static void the_unused_are_bounded_and_the_used_stay(void **)
+TEST(the_unused_are_bounded_and_the_used_stay)
 {
 	struct generated_files t;
 	struct generated_file *used;
@@ -77,7 +74,7 @@ static void the_unused_are_bounded_and_the_used_stay(void **)
 	generated_files_deinit(&t);
 }
 
-static void an_open_file_counts_as_a_page_of_any_size(void **)
+TEST(an_open_file_counts_as_a_page_of_any_size)
 {
 	struct generated_files t;
 
@@ -88,17 +85,4 @@ static void an_open_file_counts_as_a_page_of_any_size(void **)
 	assert_int_equal(holding_use(HOLDING_STATUS_BYTES).total, 65536);
 	generated_files_close(&t, 1);
 	generated_files_deinit(&t);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_node_keeps_its_content),
-		cmocka_unit_test(one_that_is_too_old_is_not_used),
-		cmocka_unit_test(the_unused_are_bounded_and_the_used_stay),
-		cmocka_unit_test(an_open_file_counts_as_a_page_of_any_size),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/handle/generated_file",
-					   tests, nullptr, nullptr);
 }

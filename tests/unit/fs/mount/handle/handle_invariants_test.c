@@ -3,14 +3,12 @@
  * (fs/mount/handle/handle_invariants.h). The test plants one in a sound table, and is
  * check_failed() too. */
 #include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/handle_invariants.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
 enum { INO = 7, VERSION = 5 };
@@ -71,50 +69,52 @@ static int set_up(void **)
 	return 0;
 }
 
-static void a_miscounted_handle_is_found(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, nullptr)
+
+FIXTURE_TEST(a_miscounted_handle_is_found)
 {
 	inode->opens++;
 	THEN_IS_BROKEN(the_table, "opens == inode->opens");
 }
 
-static void a_version_of_pages_that_falls_is_found(void **)
+FIXTURE_TEST(a_version_of_pages_that_falls_is_found)
 {
 	inode->pages_version--;
 	THEN_IS_BROKEN(the_table, "checked_version");
 }
 
-static void a_drop_of_fills_that_are_yet_to_come_is_found(void **)
+FIXTURE_TEST(a_drop_of_fills_that_are_yet_to_come_is_found)
 {
 	inode->dropped = 1;
 	THEN_IS_BROKEN(the_table, "h->fills");
 }
 
-static void a_truncation_outside_its_list_is_found(void **)
+FIXTURE_TEST(a_truncation_outside_its_list_is_found)
 {
 	truncate_state_open(&plain->trunc);
 	THEN_IS_BROKEN(the_table, "count == 0");
 }
 
-static void an_illegal_transition_is_found(void **)
+FIXTURE_TEST(an_illegal_transition_is_found)
 {
 	truncating->trunc.state = TRUNC_AGAIN;
 	THEN_IS_BROKEN(the_table, "next_states");
 }
 
-static void a_truncation_that_would_wait_for_ever_is_found(void **)
+FIXTURE_TEST(a_truncation_that_would_wait_for_ever_is_found)
 {
 	handles_timer_remove(&m->handles, truncating);
 	THEN_IS_BROKEN(the_table, "timer.is_set");
 }
 
-static void a_truncation_that_no_write_serves_is_found(void **)
+FIXTURE_TEST(a_truncation_that_no_write_serves_is_found)
 {
 	truncate_state_serve(&truncating->trunc);
 	truncating->deferred.served_by = plain;
 	THEN_IS_BROKEN(the_table, "served_by");
 }
 
-static void two_writes_that_carry_at_once_are_found(void **)
+FIXTURE_TEST(two_writes_that_carry_at_once_are_found)
 {
 	truncate_order_open(m, plain);
 	assert_true(truncate_state_carry(&plain->trunc));
@@ -122,30 +122,30 @@ static void two_writes_that_carry_at_once_are_found(void **)
 	THEN_IS_BROKEN(the_table, "carried <= 1");
 }
 
-static void a_request_that_nobody_will_wake_is_found(void **)
+FIXTURE_TEST(a_request_that_nobody_will_wake_is_found)
 {
 	STAILQ_INSERT_TAIL(&inode->waiters, &waiter, queue);
 	THEN_IS_BROKEN(the_table, "waiters");
 }
 
-static void a_change_beside_a_truncation_in_flight_is_found(void **)
+FIXTURE_TEST(a_change_beside_a_truncation_in_flight_is_found)
 {
 	truncate_state_send(&truncating->trunc);
 	THEN_IS_BROKEN(a_change, "is_busy");
 }
 
-static void a_change_before_an_owed_truncation_is_found(void **)
+FIXTURE_TEST(a_change_before_an_owed_truncation_is_found)
 {
 	THEN_IS_BROKEN(a_change, "TRUNC_PENDING");
 }
 
-static void a_change_that_could_be_erased_later_is_found(void **)
+FIXTURE_TEST(a_change_that_could_be_erased_later_is_found)
 {
 	truncating->trunc.state = TRUNC_REFUSED;
 	THEN_IS_BROKEN(a_change, "t == own");
 }
 
-static void only_sanitized_builds_check_at_each_unlock(void **)
+FIXTURE_TEST(only_sanitized_builds_check_at_each_unlock)
 {
 	inode->opens++;
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
@@ -154,27 +154,4 @@ static void only_sanitized_builds_check_at_each_unlock(void **)
 #else
 	an_unlock();
 #endif
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_miscounted_handle_is_found),
-		TEST(a_version_of_pages_that_falls_is_found),
-		TEST(a_drop_of_fills_that_are_yet_to_come_is_found),
-		TEST(a_truncation_outside_its_list_is_found),
-		TEST(an_illegal_transition_is_found),
-		TEST(a_truncation_that_would_wait_for_ever_is_found),
-		TEST(a_truncation_that_no_write_serves_is_found),
-		TEST(two_writes_that_carry_at_once_are_found),
-		TEST(a_request_that_nobody_will_wake_is_found),
-		TEST(a_change_beside_a_truncation_in_flight_is_found),
-		TEST(a_change_before_an_owed_truncation_is_found),
-		TEST(a_change_that_could_be_erased_later_is_found),
-		TEST(only_sanitized_builds_check_at_each_unlock),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,17 +2,14 @@
 /* Promise: each field of a handle is saved, or is restored to its most cautious value
  * (fs/mount/handle/handle_record.c). */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/handle_sharers.h"
 #include "fs/status/local/holdings.h"
 #include "tests/lib/fields.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
 enum { INO = 7, ID = 20, GONE = 1 << 23 /* no process has such an id */ };
@@ -141,7 +138,7 @@ static const struct handle *take_over(struct handle *handle)
 	return LIST_FIRST(&h->all);
 }
 
-static void each_field_has_a_fate(void **)
+TEST(each_field_has_a_fate)
 {
 	struct handle handle;
 
@@ -150,7 +147,7 @@ static void each_field_has_a_fate(void **)
 			       sizeof handle);
 }
 
-static void the_fields_of_a_directory_meet_their_fates(void **state)
+TEST(the_fields_of_a_directory_meet_their_fates)
 {
 	struct handle *d = GIVEN_A_HANDLE(true);
 
@@ -161,7 +158,7 @@ static void the_fields_of_a_directory_meet_their_fates(void **state)
 			       take_over(d));
 }
 
-static void a_file_stays_open_only_for_writing(void **)
+TEST(a_file_stays_open_only_for_writing)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 
@@ -171,7 +168,7 @@ static void a_file_stays_open_only_for_writing(void **)
 			       take_over(f));
 }
 
-static void the_fields_of_a_file_meet_their_fates(void **state)
+TEST(the_fields_of_a_file_meet_their_fates)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 
@@ -201,7 +198,7 @@ static void the_fields_of_a_file_meet_their_fates(void **state)
 			       take_over(f));
 }
 
-static void all_sharers_are_saved_unless_they_are_gone(void **)
+TEST(all_sharers_are_saved_unless_they_are_gone)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 	const struct handle *after;
@@ -218,7 +215,7 @@ static void all_sharers_are_saved_unless_they_are_gone(void **)
 }
 
 /* As release 0.5.0 leaves it. */
-static void a_shared_handle_without_a_list_may_be_anybodys(void **)
+TEST(a_shared_handle_without_a_list_may_be_anybodys)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 	const struct handle *after;
@@ -232,7 +229,7 @@ static void a_shared_handle_without_a_list_may_be_anybodys(void **)
 }
 
 /* As release 0.4.0 leaves a file that was created. */
-static void a_handle_without_an_opener_belongs_to_its_process(void **)
+TEST(a_handle_without_an_opener_belongs_to_its_process)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
 	const struct handle *after;
@@ -242,21 +239,4 @@ static void a_handle_without_an_opener_belongs_to_its_process(void **)
 	after = take_over(f);
 	assert_null(after->sharers);
 	assert_true(handle_has_sharer(after, getpid()));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_field_has_a_fate),
-		cmocka_unit_test(the_fields_of_a_directory_meet_their_fates),
-		cmocka_unit_test(a_file_stays_open_only_for_writing),
-		cmocka_unit_test(the_fields_of_a_file_meet_their_fates),
-		cmocka_unit_test(all_sharers_are_saved_unless_they_are_gone),
-		cmocka_unit_test(
-			a_shared_handle_without_a_list_may_be_anybodys),
-		cmocka_unit_test(
-			a_handle_without_an_opener_belongs_to_its_process),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

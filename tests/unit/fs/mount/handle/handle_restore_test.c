@@ -4,19 +4,16 @@
  * The next daemon also finds the memory of databases as it was. */
 #include <errno.h>
 #include <linux/fuse.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/status.h"
 #include "fs/mount/handle/database_memory.h"
 #include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/kernel/kernel_format.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
 enum { INO = 7, ID = 20, OTHER_ID = 22, OPENER = 100 };
@@ -93,7 +90,9 @@ static void write_until(enum kv_outcome outcome)
 	pending_new_saved_result(&request.pending, 0)->outcome = outcome;
 }
 
-static void a_deferred_truncation_goes_on_waiting_for_its_write(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, nullptr)
+
+FIXTURE_TEST(a_deferred_truncation_goes_on_waiting_for_its_write)
 {
 	WHEN_TAKEN_OVER();
 	write_until(KV_APPLIED);
@@ -102,7 +101,7 @@ static void a_deferred_truncation_goes_on_waiting_for_its_write(void **)
 			 DATABASE_SQLITE_JOURNAL);
 }
 
-static void an_applied_write_has_done_all_truncations(void **)
+FIXTURE_TEST(an_applied_write_has_done_all_truncations)
 {
 	open_truncating(OTHER_ID);
 	write_until(KV_APPLIED);
@@ -113,7 +112,7 @@ static void an_applied_write_has_done_all_truncations(void **)
 			 TRUNC_NONE);
 }
 
-static void a_write_that_was_not_applied_leaves_them_owed(void **)
+FIXTURE_TEST(a_write_that_was_not_applied_leaves_them_owed)
 {
 	open_truncating(OTHER_ID);
 	write_until(KV_NOT_APPLIED);
@@ -121,14 +120,14 @@ static void a_write_that_was_not_applied_leaves_them_owed(void **)
 	THEN_TRUNCATIONS_FOLLOW(2);
 }
 
-static void a_write_with_an_unknown_outcome_is_not_erased(void **)
+FIXTURE_TEST(a_write_with_an_unknown_outcome_is_not_erased)
 {
 	write_until(KV_UNKNOWN);
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(0);
 }
 
-static void the_lost_truncation_of_a_closed_file_is_sent_again(void **)
+FIXTURE_TEST(the_lost_truncation_of_a_closed_file_is_sent_again)
 {
 	truncate_order_close(m, handles_get(&m->handles, ID));
 	WHEN_TAKEN_OVER();
@@ -136,7 +135,7 @@ static void the_lost_truncation_of_a_closed_file_is_sent_again(void **)
 	assert_null(handles_get(&m->handles, ID));
 }
 
-static void an_applied_truncation_is_not_sent_again(void **)
+FIXTURE_TEST(an_applied_truncation_is_not_sent_again)
 {
 	truncate_order_close(m, handles_get(&m->handles, ID));
 	proposed[proposed_count - 1].saved_result->outcome = KV_APPLIED;
@@ -145,7 +144,7 @@ static void an_applied_truncation_is_not_sent_again(void **)
 	assert_null(handles_find(&m->handles, INO));
 }
 
-static void an_unanswered_open_leaves_no_handle(void **)
+FIXTURE_TEST(an_unanswered_open_leaves_no_handle)
 {
 	(void)arrive(FUSE_CREATE, ID);
 	WHEN_TAKEN_OVER();
@@ -153,7 +152,7 @@ static void an_unanswered_open_leaves_no_handle(void **)
 	assert_null(handles_find(&m->handles, INO));
 }
 
-static void an_unanswered_setattr_is_recognised_again(void **)
+FIXTURE_TEST(an_unanswered_setattr_is_recognised_again)
 {
 	arrive(FUSE_SETATTR, 30)->pending.record->opens = ID;
 	WHEN_TAKEN_OVER();
@@ -161,7 +160,7 @@ static void an_unanswered_setattr_is_recognised_again(void **)
 	assert_true(handles_is_opening(&m->handles, INO, OPENER));
 }
 
-static void a_replayed_flush_counts_once(void **)
+FIXTURE_TEST(a_replayed_flush_counts_once)
 {
 	assert_false(truncate_order_count_flush(arrive(FUSE_FLUSH, 30)));
 	WHEN_TAKEN_OVER();
@@ -169,7 +168,7 @@ static void a_replayed_flush_counts_once(void **)
 	assert_true(truncate_order_count_flush(arrive(FUSE_FLUSH, 32)));
 }
 
-static void the_next_daemon_knows_what_the_open_saw(void **)
+FIXTURE_TEST(the_next_daemon_knows_what_the_open_saw)
 {
 	WHEN_TAKEN_OVER();
 	THEN_TRUNCATIONS_FOLLOW(1);
@@ -177,7 +176,7 @@ static void the_next_daemon_knows_what_the_open_saw(void **)
 	assert_int_equal(proposed[proposed_count - 1].op.size, SEEN_SIZE);
 }
 
-static void a_truncation_with_an_unknown_outcome_is_sent_again(void **)
+FIXTURE_TEST(a_truncation_with_an_unknown_outcome_is_sent_again)
 {
 	truncate_order_close(m, handles_get(&m->handles, ID));
 	proposed[proposed_count - 1].saved_result->outcome = KV_UNKNOWN;
@@ -185,7 +184,7 @@ static void a_truncation_with_an_unknown_outcome_is_sent_again(void **)
 	THEN_TRUNCATIONS_FOLLOW(1);
 }
 
-static void a_write_that_the_holder_failed_leaves_the_content(void **)
+FIXTURE_TEST(a_write_that_the_holder_failed_leaves_the_content)
 {
 	restore();
 	handles_refuse_write(&m->handles, ID, 3);
@@ -196,7 +195,7 @@ static void a_write_that_the_holder_failed_leaves_the_content(void **)
 	THEN_TRUNCATIONS_FOLLOW(0);
 }
 
-static void a_daemon_that_has_left_sends_no_truncation(void **)
+FIXTURE_TEST(a_daemon_that_has_left_sends_no_truncation)
 {
 	proposed_before = proposed_count;
 	takeover_state_freeze(m->config.takeover_state);
@@ -218,7 +217,7 @@ static void THEN_THE_FLAGS_ARE(struct handle *handle, uint8_t expected)
 }
 
 /* Daemons and holders of other releases read them. */
-static void the_stored_flags_keep_their_bits(void **)
+FIXTURE_TEST(the_stored_flags_keep_their_bits)
 {
 	struct handle *handle = handles_get(&m->handles, ID);
 
@@ -236,7 +235,7 @@ static void the_stored_flags_keep_their_bits(void **)
 	THEN_THE_FLAGS_ARE(handles_get(&m->handles, ID), 0x7a);
 }
 
-static void a_refused_write_leaves_the_truncation_owed(void **)
+FIXTURE_TEST(a_refused_write_leaves_the_truncation_owed)
 {
 	struct kv_saved_result *saved;
 	struct buffer result = {};
@@ -276,7 +275,7 @@ static void THEN_DEPENDENT_RECORDS_EXIST(bool expected)
 	}
 }
 
-static void a_crash_while_a_handle_is_freed_leaves_no_record(void **)
+FIXTURE_TEST(a_crash_while_a_handle_is_freed_leaves_no_record)
 {
 	struct handle *handle = handles_get(&m->handles, ID);
 	struct fs_caller_fence fence = {.count = 1, .locks = {{9, 1}}};
@@ -327,7 +326,7 @@ static void THEN_THE_PAGES_ARE(const char expected[6])
 	buffer_deinit(&content);
 }
 
-static void a_write_changes_only_the_kept_pages_of_a_memory(void **)
+FIXTURE_TEST(a_write_changes_only_the_kept_pages_of_a_memory)
 {
 	struct database_memory *d = GIVEN_MEMORY();
 
@@ -337,7 +336,7 @@ static void a_write_changes_only_the_kept_pages_of_a_memory(void **)
 	THEN_THE_PAGES_ARE("..23..");
 }
 
-static void truncated_memory_does_not_come_back(void **)
+FIXTURE_TEST(truncated_memory_does_not_come_back)
 {
 	struct database_memory *d = GIVEN_MEMORY();
 
@@ -347,32 +346,4 @@ static void truncated_memory_does_not_come_back(void **)
 	write_back(d, 0, 'b', 3);
 	write_back(d, 2, 'c', PAGE_BYTES);
 	THEN_THE_PAGES_ARE("b\0..cc");
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, set_up)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_deferred_truncation_goes_on_waiting_for_its_write),
-		TEST(an_applied_write_has_done_all_truncations),
-		TEST(a_write_that_was_not_applied_leaves_them_owed),
-		TEST(a_write_with_an_unknown_outcome_is_not_erased),
-		TEST(the_lost_truncation_of_a_closed_file_is_sent_again),
-		TEST(an_applied_truncation_is_not_sent_again),
-		TEST(an_unanswered_open_leaves_no_handle),
-		TEST(an_unanswered_setattr_is_recognised_again),
-		TEST(a_replayed_flush_counts_once),
-		TEST(the_next_daemon_knows_what_the_open_saw),
-		TEST(a_truncation_with_an_unknown_outcome_is_sent_again),
-		TEST(a_write_that_the_holder_failed_leaves_the_content),
-		TEST(a_daemon_that_has_left_sends_no_truncation),
-		TEST(the_stored_flags_keep_their_bits),
-		TEST(a_refused_write_leaves_the_truncation_owed),
-		TEST(a_crash_while_a_handle_is_freed_leaves_no_record),
-		TEST(a_write_changes_only_the_kept_pages_of_a_memory),
-		TEST(truncated_memory_does_not_come_back),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

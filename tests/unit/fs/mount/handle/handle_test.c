@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an inode is held while it is open. Cached pages that are older than
  * the content a request found are dropped once. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/handle.h"
 #include "fs/mount/request/write_pieces.h"
+#include "tests/lib/unit.h"
 
 static int holds;
 
@@ -29,7 +26,7 @@ static void GIVEN_HANDLES(struct handles *h)
 	handles_init(h, nullptr, nullptr);
 }
 
-static void an_inode_is_held_from_first_open_to_last_close(void **)
+TEST(an_inode_is_held_from_first_open_to_last_close)
 {
 	struct handles h;
 	struct handle *a;
@@ -47,7 +44,7 @@ static void an_inode_is_held_from_first_open_to_last_close(void **)
 	handles_deinit(&h);
 }
 
-static void what_is_open_at_the_end_is_released(void **)
+TEST(what_is_open_at_the_end_is_released)
 {
 	struct handles h;
 
@@ -74,7 +71,7 @@ static void drop(struct handles *h, uint64_t version)
 	handles_dropped(h, 7, version, fills, 0);
 }
 
-static void without_pages_nothing_is_dropped(void **)
+TEST(without_pages_nothing_is_dropped)
 {
 	struct handles h;
 	uint64_t fills;
@@ -88,7 +85,7 @@ static void without_pages_nothing_is_dropped(void **)
 	handles_deinit(&h);
 }
 
-static void a_newer_version_needs_a_drop_until_it_was_made(void **)
+TEST(a_newer_version_needs_a_drop_until_it_was_made)
 {
 	struct handles h;
 
@@ -107,7 +104,7 @@ static void a_newer_version_needs_a_drop_until_it_was_made(void **)
 }
 
 /* The read may have filled its pages after the drop had passed them. */
-static void a_read_beside_a_drop_needs_another(void **)
+TEST(a_read_beside_a_drop_needs_another)
 {
 	struct handles h;
 	uint64_t fills;
@@ -123,7 +120,7 @@ static void a_read_beside_a_drop_needs_another(void **)
 	handles_deinit(&h);
 }
 
-static void a_drop_of_an_earlier_open_counts_for_no_later_page(void **)
+TEST(a_drop_of_an_earlier_open_counts_for_no_later_page)
 {
 	struct handles h;
 	struct handle *handle;
@@ -142,7 +139,7 @@ static void a_drop_of_an_earlier_open_counts_for_no_later_page(void **)
 	handles_deinit(&h);
 }
 
-static void distrusted_pages_are_dropped_at_the_same_version(void **)
+TEST(distrusted_pages_are_dropped_at_the_same_version)
 {
 	struct handles h;
 
@@ -157,7 +154,7 @@ static void distrusted_pages_are_dropped_at_the_same_version(void **)
 	handles_deinit(&h);
 }
 
-static void an_inode_that_is_not_open_needs_no_drop(void **)
+TEST(an_inode_that_is_not_open_needs_no_drop)
 {
 	struct handles h;
 
@@ -168,7 +165,7 @@ static void an_inode_that_is_not_open_needs_no_drop(void **)
 	handles_deinit(&h);
 }
 
-static void a_local_write_needs_no_invalidation(void **)
+TEST(a_local_write_needs_no_invalidation)
 {
 	struct handles h;
 	struct handle *writer;
@@ -185,7 +182,7 @@ static void a_local_write_needs_no_invalidation(void **)
 
 /* The kernel appends at the size that it has cached. If other nodes have
  * extended the file, that is not the size which the writer has seen. */
-static void an_offset_below_the_last_write_is_no_append(void **)
+TEST(an_offset_below_the_last_write_is_no_append)
 {
 	struct handles h;
 	struct handle *writer;
@@ -203,7 +200,7 @@ static void an_offset_below_the_last_write_is_no_append(void **)
 	handles_deinit(&h);
 }
 
-static void pieces_begin_one_by_one_in_the_order_of_the_file(void **)
+TEST(pieces_begin_one_by_one_in_the_order_of_the_file)
 {
 	struct handles h;
 	struct handle *writer;
@@ -229,7 +226,7 @@ static void pieces_begin_one_by_one_in_the_order_of_the_file(void **)
 }
 
 /* Several threads take requests, so the third piece may be postponed first. */
-static void a_piece_waits_for_one_that_has_not_arrived(void **)
+TEST(a_piece_waits_for_one_that_has_not_arrived)
 {
 	struct handles h;
 	struct handle *writer;
@@ -252,7 +249,7 @@ static void a_piece_waits_for_one_that_has_not_arrived(void **)
 
 /* Another node has shortened the file, and the kernel still has the old
  * size. */
-static void a_piece_does_not_wait_for_ever(void **)
+TEST(a_piece_does_not_wait_for_ever)
 {
 	struct handles h;
 	struct request first = {.offset = 20};
@@ -270,7 +267,7 @@ static void a_piece_does_not_wait_for_ever(void **)
 	handles_deinit(&h);
 }
 
-static void a_concurrent_remote_write_is_invalidated(void **)
+TEST(a_concurrent_remote_write_is_invalidated)
 {
 	struct handles h;
 	struct handle *writer;
@@ -290,7 +287,7 @@ static void a_concurrent_remote_write_is_invalidated(void **)
 	handles_deinit(&h);
 }
 
-static void a_writer_waits_for_pages_but_those_it_writes(void **)
+TEST(a_writer_waits_for_pages_but_those_it_writes)
 {
 	struct handles h;
 	struct handle *writer;
@@ -308,7 +305,7 @@ static void a_writer_waits_for_pages_but_those_it_writes(void **)
 	handles_deinit(&h);
 }
 
-static void an_open_under_way_is_known_by_its_thread(void **)
+TEST(an_open_under_way_is_known_by_its_thread)
 {
 	struct handles h;
 	struct handle *a;
@@ -324,7 +321,7 @@ static void an_open_under_way_is_known_by_its_thread(void **)
 }
 
 /* open(), then truncate(2) by name: that is no O_TRUNC. */
-static void a_walk_by_the_same_thread_ends_the_open(void **)
+TEST(a_walk_by_the_same_thread_ends_the_open)
 {
 	struct handles h;
 
@@ -337,7 +334,7 @@ static void a_walk_by_the_same_thread_ends_the_open(void **)
 	handles_deinit(&h);
 }
 
-static void a_walk_by_another_thread_does_not(void **)
+TEST(a_walk_by_another_thread_does_not)
 {
 	struct handles h;
 
@@ -350,7 +347,7 @@ static void a_walk_by_another_thread_does_not(void **)
 	handles_deinit(&h);
 }
 
-static void a_refused_write_back_does_not_refuse_a_piece(void **)
+TEST(a_refused_write_back_does_not_refuse_a_piece)
 {
 	struct handles h;
 	struct request piece = {.offset = 10};
@@ -366,7 +363,7 @@ static void a_refused_write_back_does_not_refuse_a_piece(void **)
 	handles_deinit(&h);
 }
 
-static void a_look_up_does_not_visit_the_handles_that_were_used(void **)
+TEST(a_look_up_does_not_visit_the_handles_that_were_used)
 {
 	struct handles h;
 	struct handle *used;
@@ -380,39 +377,4 @@ static void a_look_up_does_not_visit_the_handles_that_were_used(void **)
 	handle_make_fresh_locked(used);
 	assert_true(handles_is_opening(&h, 7, 1));
 	handles_deinit(&h);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_look_up_does_not_visit_the_handles_that_were_used),
-		cmocka_unit_test(
-			an_inode_is_held_from_first_open_to_last_close),
-		cmocka_unit_test(what_is_open_at_the_end_is_released),
-		cmocka_unit_test(without_pages_nothing_is_dropped),
-		cmocka_unit_test(
-			a_newer_version_needs_a_drop_until_it_was_made),
-		cmocka_unit_test(a_read_beside_a_drop_needs_another),
-		cmocka_unit_test(
-			a_drop_of_an_earlier_open_counts_for_no_later_page),
-		cmocka_unit_test(a_local_write_needs_no_invalidation),
-		cmocka_unit_test(an_offset_below_the_last_write_is_no_append),
-		cmocka_unit_test(
-			pieces_begin_one_by_one_in_the_order_of_the_file),
-		cmocka_unit_test(a_piece_waits_for_one_that_has_not_arrived),
-		cmocka_unit_test(a_piece_does_not_wait_for_ever),
-		cmocka_unit_test(a_concurrent_remote_write_is_invalidated),
-		cmocka_unit_test(a_writer_waits_for_pages_but_those_it_writes),
-		cmocka_unit_test(
-			distrusted_pages_are_dropped_at_the_same_version),
-		cmocka_unit_test(an_inode_that_is_not_open_needs_no_drop),
-		cmocka_unit_test(an_open_under_way_is_known_by_its_thread),
-		cmocka_unit_test(a_walk_by_the_same_thread_ends_the_open),
-		cmocka_unit_test(a_walk_by_another_thread_does_not),
-		cmocka_unit_test(a_refused_write_back_does_not_refuse_a_piece),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/handle/handle", tests,
-					   nullptr, nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the table lists what the kernel may have, under each name that it
  * may have cached, and never takes the kernel's size for larger than it is. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/kernel_inodes.h"
+#include "tests/lib/unit.h"
 
 static struct kernel_inodes k;
 
@@ -38,7 +35,9 @@ static uint64_t at(const char *name)
 	return kernel_inodes_at(&k, FS_ROOT, bytes_of_text(name)).ino;
 }
 
-static void an_inode_stays_until_all_references_are_forgotten(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(an_inode_stays_until_all_references_are_forgotten)
 {
 	learn(7, S_IFREG, "a", 0);
 	learn(7, S_IFREG, "b", 0);
@@ -53,7 +52,7 @@ static void an_inode_stays_until_all_references_are_forgotten(void **)
 	assert_int_equal(at("a"), 0);
 }
 
-static void a_directory_has_only_its_last_name(void **)
+FIXTURE_TEST(a_directory_has_only_its_last_name)
 {
 	learn(7, S_IFDIR, "a", 0);
 	learn(7, S_IFDIR, "b", 0);
@@ -62,7 +61,7 @@ static void a_directory_has_only_its_last_name(void **)
 	assert_int_equal(at("b"), 7);
 }
 
-static void a_name_has_only_its_last_inode(void **)
+FIXTURE_TEST(a_name_has_only_its_last_inode)
 {
 	struct kernel_name name;
 
@@ -74,7 +73,7 @@ static void a_name_has_only_its_last_inode(void **)
 	assert_true(kernel_inodes_has(&k, 7));
 }
 
-static void renames_move_and_exchange_names(void **)
+FIXTURE_TEST(renames_move_and_exchange_names)
 {
 	struct fs_op op = {.dir = FS_ROOT,
 			   .name = bytes_of_text("a"),
@@ -94,7 +93,7 @@ static void renames_move_and_exchange_names(void **)
 	assert_int_equal(at("b"), 8);
 }
 
-static void the_names_of_an_inode_are_bounded(void **)
+FIXTURE_TEST(the_names_of_an_inode_are_bounded)
 {
 	char text[16];
 
@@ -107,7 +106,7 @@ static void the_names_of_an_inode_are_bounded(void **)
 	assert_int_equal(at("1"), 7);
 }
 
-static void a_later_reply_does_not_raise_the_size(void **)
+FIXTURE_TEST(a_later_reply_does_not_raise_the_size)
 {
 	learn(7, S_IFREG, "a", 10);
 	assert_false(kernel_inodes_lags(&k, 7, 10));
@@ -116,7 +115,7 @@ static void a_later_reply_does_not_raise_the_size(void **)
 	assert_true(kernel_inodes_lags(&k, 7, 20));
 }
 
-static void the_size_lags_until_the_kernel_has_been_told(void **)
+FIXTURE_TEST(the_size_lags_until_the_kernel_has_been_told)
 {
 	learn(7, S_IFREG, "a", 10);
 
@@ -130,15 +129,13 @@ static void the_size_lags_until_the_kernel_has_been_told(void **)
 	assert_true(kernel_inodes_lags(&k, 7, 5));
 }
 
-static void after_a_takeover_no_size_is_known(void **)
+FIXTURE_TEST(after_a_takeover_no_size_is_known)
 {
 	k.is_incomplete = true;
 	learn(7, S_IFREG, "a", 10);
 
 	assert_true(kernel_inodes_lags(&k, 7, 1));
 }
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 /* A kernel that uses its first 5,000 inodes, and forgets any other when asked. */
 static void prune(void *context)
@@ -153,7 +150,7 @@ static void prune(void *context)
 	}
 }
 
-static void inodes_in_use_do_not_keep_others_from_being_pruned(void **)
+TEST(inodes_in_use_do_not_keep_others_from_being_pruned)
 {
 	struct kernel_inodes many;
 	unsigned count = 0;
@@ -171,23 +168,4 @@ static void inodes_in_use_do_not_keep_others_from_being_pruned(void **)
 	assert_in_range(count, 32768 - 512, 32768 + 512);
 	assert_true(kernel_inodes_has(&many, 50000));
 	kernel_inodes_deinit(&many);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			inodes_in_use_do_not_keep_others_from_being_pruned),
-		TEST(an_inode_stays_until_all_references_are_forgotten),
-		TEST(a_directory_has_only_its_last_name),
-		TEST(a_name_has_only_its_last_inode),
-		TEST(renames_move_and_exchange_names),
-		TEST(the_names_of_an_inode_are_bounded),
-		TEST(a_later_reply_does_not_raise_the_size),
-		TEST(the_size_lags_until_the_kernel_has_been_told),
-		TEST(after_a_takeover_no_size_is_known),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/handle/kernel_inodes",
-					   tests, nullptr, nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a file opened with O_TRUNC is truncated once, either with the first
  * write or separately. If that write is refused, the file is not truncated. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/handle/truncate_state.h"
+#include "tests/lib/unit.h"
 
 static struct truncation GIVEN_OPENED(void) {
 	struct truncation t = {};
@@ -17,8 +14,7 @@ static struct truncation GIVEN_OPENED(void) {
 	return t;
 }
 
-static void
-only_the_first_write_carries_it(void **)
+TEST(only_the_first_write_carries_it)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -30,7 +26,7 @@ only_the_first_write_carries_it(void **)
 	assert_int_equal(t.state, TRUNC_NONE);
 }
 
-static void the_handle_sees_an_empty_file_until_then(void **)
+TEST(the_handle_sees_an_empty_file_until_then)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -43,7 +39,7 @@ static void the_handle_sees_an_empty_file_until_then(void **)
 }
 
 /* bash: OPEN, FLUSH, WRITE, FLUSH, RELEASE (and no WRITE for `: > f`). */
-static void the_second_flush_waits_and_the_first_does_not(void **)
+TEST(the_second_flush_waits_and_the_first_does_not)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -51,7 +47,7 @@ static void the_second_flush_waits_and_the_first_does_not(void **)
 	assert_true(truncate_state_flush(&t));
 }
 
-static void a_flush_after_the_write_has_nothing_to_wait_for(void **)
+TEST(a_flush_after_the_write_has_nothing_to_wait_for)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -63,7 +59,7 @@ static void a_flush_after_the_write_has_nothing_to_wait_for(void **)
 }
 
 /* `echo v > f` without a quorum: the old content stays. */
-static void a_refused_write_is_not_followed_by_an_empty_file(void **)
+TEST(a_refused_write_is_not_followed_by_an_empty_file)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -75,7 +71,7 @@ static void a_refused_write_is_not_followed_by_an_empty_file(void **)
 	assert_false(truncate_state_is_undecided(&t));
 }
 
-static void a_write_after_a_refused_one_carries_it_again(void **)
+TEST(a_write_after_a_refused_one_carries_it_again)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -85,7 +81,7 @@ static void a_write_after_a_refused_one_carries_it_again(void **)
 	assert_true(truncate_state_carry(&t));
 }
 
-static void sent_alone_and_refused_it_is_only_reported(void **)
+TEST(sent_alone_and_refused_it_is_only_reported)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -96,7 +92,7 @@ static void sent_alone_and_refused_it_is_only_reported(void **)
 	assert_true(truncate_state_flush(&t));
 }
 
-static void an_abandoned_open_owes_nothing(void **)
+TEST(an_abandoned_open_owes_nothing)
 {
 	struct truncation t = GIVEN_OPENED();
 
@@ -104,23 +100,4 @@ static void an_abandoned_open_owes_nothing(void **)
 
 	assert_false(truncate_state_is_undecided(&t));
 	assert_false(truncate_state_carry(&t));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(only_the_first_write_carries_it),
-		cmocka_unit_test(the_handle_sees_an_empty_file_until_then),
-		cmocka_unit_test(the_second_flush_waits_and_the_first_does_not),
-		cmocka_unit_test(
-			a_flush_after_the_write_has_nothing_to_wait_for),
-		cmocka_unit_test(
-			a_refused_write_is_not_followed_by_an_empty_file),
-		cmocka_unit_test(a_write_after_a_refused_one_carries_it_again),
-		cmocka_unit_test(sent_alone_and_refused_it_is_only_reported),
-		cmocka_unit_test(an_abandoned_open_owes_nothing),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/handle/truncate_state",
-					   tests, nullptr, nullptr);
 }

@@ -4,21 +4,18 @@
  * /dev/null, so the kernel seems to wait for every request. */
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "fs/mount/handle/database_memory.h"
 #include "fs/mount/hard/absence.h"
 #include "fs/mount/kernel/kernel_format.h"
 #include "fs/mount/saved/kernel_request.h"
+#include "tests/lib/unit.h"
 
 struct request {
 	struct fuse_in_header header;
@@ -113,7 +110,9 @@ static size_t record_count(void)
 	return count;
 }
 
-static void more_releases_than_records_are_kept(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(more_releases_than_records_are_kept)
 {
 	enum { COUNT = TAKEOVER_STATE_REQUESTS_MAX + 1 };
 	struct buffer kept = {};
@@ -134,7 +133,7 @@ static void more_releases_than_records_are_kept(void **)
 	buffer_deinit(&kept);
 }
 
-static void one_failed_write_of_each_handle_is_kept(void **)
+FIXTURE_TEST(one_failed_write_of_each_handle_is_kept)
 {
 	WHEN_THE_DAEMON_IS_GONE();
 	WHEN_ANSWERED(request_of(FUSE_WRITE, 1), ETIMEDOUT);
@@ -150,7 +149,7 @@ static void one_failed_write_of_each_handle_is_kept(void **)
 	assert_false(head->must_end_session);
 }
 
-static void a_request_of_the_daemon_fails_once_and_stays(void **)
+FIXTURE_TEST(a_request_of_the_daemon_fails_once_and_stays)
 {
 	struct pending open = GIVEN_UNANSWERED(request_of(FUSE_OPEN, 0));
 
@@ -166,7 +165,7 @@ static void a_request_of_the_daemon_fails_once_and_stays(void **)
 	assert_int_equal(open.record->replays, PENDING_FAILED);
 }
 
-static void a_request_in_an_inbox_is_answered(void **)
+FIXTURE_TEST(a_request_in_an_inbox_is_answered)
 {
 	struct request r = request_of(FUSE_GETATTR, 0);
 
@@ -175,7 +174,7 @@ static void a_request_in_an_inbox_is_answered(void **)
 	assert_int_equal(WHEN_THE_UNANSWERED_FAIL(), 1);
 }
 
-static void only_some_failures_cost_the_session(void **)
+FIXTURE_TEST(only_some_failures_cost_the_session)
 {
 	struct request write_back = request_of(FUSE_WRITE, 3);
 
@@ -197,7 +196,7 @@ static void only_some_failures_cost_the_session(void **)
 	assert_int_equal(head->kept_count, 1);
 }
 
-static void a_lost_write_back_costs_a_hard_mount_no_locks(void **)
+FIXTURE_TEST(a_lost_write_back_costs_a_hard_mount_no_locks)
 {
 	struct request write_back = request_of(FUSE_WRITE, 3);
 
@@ -209,7 +208,7 @@ static void a_lost_write_back_costs_a_hard_mount_no_locks(void **)
 	assert_int_equal(head->kept_count, 1);
 }
 
-static void a_daemon_that_has_left_changes_no_record(void **)
+FIXTURE_TEST(a_daemon_that_has_left_changes_no_record)
 {
 	struct pending read = GIVEN_UNANSWERED(request_of(FUSE_READ, 1));
 
@@ -257,7 +256,7 @@ static int WHEN_WRITTEN_BACK(uint64_t ino, uint64_t offset)
 	return -replies->header.error;
 }
 
-static void the_next_daemon_finds_the_memory_that_was_written_back(void **)
+FIXTURE_TEST(the_next_daemon_finds_the_memory_that_was_written_back)
 {
 	struct database_memory *old = database_memory_new(daemons, INO, 0),
 			       *next;
@@ -284,7 +283,7 @@ static void the_next_daemon_finds_the_memory_that_was_written_back(void **)
 }
 
 /* The limit lies below all that is written into the takeover state with pwrite(2). */
-static void a_loss_that_cannot_be_recorded_costs_the_session(void **)
+FIXTURE_TEST(a_loss_that_cannot_be_recorded_costs_the_session)
 {
 	struct database_memory *memory = database_memory_new(daemons, INO, 0);
 	struct rlimit limit;
@@ -302,24 +301,4 @@ static void a_loss_that_cannot_be_recorded_costs_the_session(void **)
 	assert_int_equal(error, ETIMEDOUT);
 	assert_true(head->must_end_session);
 	database_memory_free(memory);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(more_releases_than_records_are_kept),
-		TEST(one_failed_write_of_each_handle_is_kept),
-		TEST(a_request_of_the_daemon_fails_once_and_stays),
-		TEST(a_request_in_an_inbox_is_answered),
-		TEST(only_some_failures_cost_the_session),
-		TEST(a_lost_write_back_costs_a_hard_mount_no_locks),
-		TEST(a_daemon_that_has_left_changes_no_record),
-		TEST(the_next_daemon_finds_the_memory_that_was_written_back),
-		TEST(a_loss_that_cannot_be_recorded_costs_the_session),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/hard/absence", tests,
-					   nullptr, nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a worker examines process 1, and if that is stuck, the calls that wait at that
  * time fail (hard.h, HM2). The test is the clock, the worker, kv and /proc. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "base/status.h"
 #include "fs/mount/hard/hard.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/lock/locker.h"
+#include "tests/lib/unit.h"
 
 static uint64_t now_ms;
 static bool is_init_stuck;
@@ -66,7 +63,7 @@ static void run_worker(void)
 	work->run(work);
 }
 
-static void a_stuck_process_1_fails_only_the_calls_that_wait(void **)
+TEST(a_stuck_process_1_fails_only_the_calls_that_wait)
 {
 	struct mount_config config = {.timeout_ms = 5000};
 	struct mount_common common = {.config = &config,
@@ -91,14 +88,4 @@ static void a_stuck_process_1_fails_only_the_calls_that_wait(void **)
 	hard_wait_end(&h, &early);
 	hard_wait_end(&h, &late);
 	hard_deinit(&h);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_stuck_process_1_fails_only_the_calls_that_wait),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -6,9 +6,7 @@
 #include <grp.h>
 #include <limits.h>
 #include <pthread.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/prctl.h>
@@ -17,9 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/kernel/caller.h"
+#include "tests/lib/unit.h"
 
 static void on_signal(int)
 {
@@ -47,7 +44,7 @@ static void end(pid_t pid)
 	waitpid(pid, nullptr, 0);
 }
 
-static void a_signal_that_ends_it_is_seen(void **)
+TEST(a_signal_that_ends_it_is_seen)
 {
 	pid_t pid = GIVEN_STOPPED(SIG_DFL);
 
@@ -59,7 +56,7 @@ static void a_signal_that_ends_it_is_seen(void **)
 	end(pid);
 }
 
-static void a_signal_that_it_handles_does_not_end_it(void **)
+TEST(a_signal_that_it_handles_does_not_end_it)
 {
 	pid_t pid = GIVEN_STOPPED(on_signal);
 
@@ -70,7 +67,7 @@ static void a_signal_that_it_handles_does_not_end_it(void **)
 }
 
 /* The groups precede the memory and the signals in /proc/PID/status. */
-static void any_number_of_groups_hides_nothing(void **)
+TEST(any_number_of_groups_hides_nothing)
 {
 	static gid_t own[NGROUPS_MAX], many[NGROUPS_MAX];
 	int own_count = getgroups(NGROUPS_MAX, own);
@@ -94,7 +91,7 @@ static void any_number_of_groups_hides_nothing(void **)
 }
 
 /* The parent polls until it sees the child blocked in splice(2). */
-static void a_splice_is_seen(void **)
+TEST(a_splice_is_seen)
 {
 	int from[2], to[2];
 	pid_t pid;
@@ -115,7 +112,7 @@ static void a_splice_is_seen(void **)
 }
 
 /* The child blocks in pwritev2(2) on a full pipe. */
-static void an_append_is_seen(void **)
+TEST(an_append_is_seen)
 {
 	struct iovec v = {.iov_base = (char[]){"x"}, .iov_len = 1};
 	int full[2];
@@ -138,7 +135,7 @@ static void an_append_is_seen(void **)
 	end(pid);
 }
 
-static void a_new_name_is_seen(void **)
+TEST(a_new_name_is_seen)
 {
 	char name[16];
 
@@ -151,7 +148,7 @@ static void a_new_name_is_seen(void **)
 }
 
 /* The caller is in another PID namespace, or may not be inspected. */
-static void a_hidden_caller_is_taken_for_what_does_least_harm(void **)
+TEST(a_hidden_caller_is_taken_for_what_does_least_harm)
 {
 	assert_true(caller_splices(0));
 	assert_false(caller_writes_synchronously(0));
@@ -168,7 +165,7 @@ static void *find_own_process(void *process)
 }
 
 /* Without a free descriptor, /proc is as closed as with hidepid. */
-static void the_process_of_a_thread_is_found_without_proc(void **)
+TEST(the_process_of_a_thread_is_found_without_proc)
 {
 	pid_t processes[2] = {};
 	struct rlimit before;
@@ -190,22 +187,4 @@ static void the_process_of_a_thread_is_found_without_proc(void **)
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
 	assert_int_equal(processes[0], getpid());
 	assert_int_equal(processes[1], getpid());
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_signal_that_ends_it_is_seen),
-		cmocka_unit_test(a_signal_that_it_handles_does_not_end_it),
-		cmocka_unit_test(any_number_of_groups_hides_nothing),
-		cmocka_unit_test(a_splice_is_seen),
-		cmocka_unit_test(an_append_is_seen),
-		cmocka_unit_test(a_new_name_is_seen),
-		cmocka_unit_test(the_process_of_a_thread_is_found_without_proc),
-		cmocka_unit_test(
-			a_hidden_caller_is_taken_for_what_does_least_harm),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/kernel/caller", tests,
-					   nullptr, nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: each field of a holder is saved, or is restored to its most cautious value
  * (fs/mount/lock/holder_record.h). */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#include <cmocka.h>
 
 #include "base/check.h"
 #include "fs/mount/lock/holder_record.h"
 #include "tests/lib/fields.h"
+#include "tests/lib/unit.h"
 
 #define FIELD(name, fate) FIELD_OF(struct holder, name, fate)
 
@@ -50,7 +47,7 @@ static struct holder take_over(const struct holder *h)
 	return holder_record_restore(&record);
 }
 
-static void each_field_has_a_fate(void **)
+TEST(each_field_has_a_fate)
 {
 	struct holder h;
 
@@ -58,7 +55,7 @@ static void each_field_has_a_fate(void **)
 	fields_assert_complete(fields, COUNT_OF(fields), &h, sizeof h);
 }
 
-static void each_field_meets_its_fate(void **)
+TEST(each_field_meets_its_fate)
 {
 	const struct holder before = {.ino = 1,
 				      .handle = 2,
@@ -82,7 +79,7 @@ static void each_field_meets_its_fate(void **)
 			       &after);
 }
 
-static void an_open_handle_keeps_when_it_freed_a_lock(void **)
+TEST(an_open_handle_keeps_when_it_freed_a_lock)
 {
 	const struct holder after =
 		take_over(&(struct holder){.state = HOLDER_HELD,
@@ -96,7 +93,7 @@ static void an_open_handle_keeps_when_it_freed_a_lock(void **)
 	assert_int_equal(after.closed_ms, 0);
 }
 
-static void each_state_is_saved_unless_a_command_may_have_locked(void **)
+TEST(each_state_is_saved_unless_a_command_may_have_locked)
 {
 	for (enum holder_state s = HOLDER_IDLE; s < HOLDER_STATES; s++) {
 		struct holder h = {.state = s,
@@ -109,17 +106,4 @@ static void each_state_is_saved_unless_a_command_may_have_locked(void **)
 		assert_true(holder_may_hold(&after));
 		assert_int_equal(holder_is_lost(&after), holder_is_lost(&h));
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(each_field_has_a_fate),
-		cmocka_unit_test(each_field_meets_its_fate),
-		cmocka_unit_test(an_open_handle_keeps_when_it_freed_a_lock),
-		cmocka_unit_test(
-			each_state_is_saved_unless_a_command_may_have_locked),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

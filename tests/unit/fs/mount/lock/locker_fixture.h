@@ -74,6 +74,6 @@ int tear_down(void **state);
 /* The proposal in progress is lost. The old locker is never freed. */
 void take_over(void);
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define LOCKER_TEST(name) TEST_WITH(name, set_up, tear_down)
 
 #endif

@@ -4,14 +4,11 @@
  * LC8 to LC10, LC13 and LC14). */
 #include <errno.h>
 #include <limits.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "kv/apply/record.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/lock/locker_fixture.h"
 
 static struct {
@@ -150,7 +147,7 @@ static void GIVEN_NODE_LOCK(uint32_t pid)
 	assert_int_equal(a.answer, 0);
 }
 
-static void a_dormant_local_lock_is_not_granted_again(void **)
+LOCKER_TEST(a_dormant_local_lock_is_not_granted_again)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	GIVEN_NODE_LOCK(1);
@@ -166,7 +163,7 @@ static void a_dormant_local_lock_is_not_granted_again(void **)
 	assert_int_equal(a.answer, EAGAIN);
 }
 
-static void a_lock_comes_back_before_the_change_that_waits(void **)
+LOCKER_TEST(a_lock_comes_back_before_the_change_that_waits)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
@@ -182,7 +179,7 @@ static void a_lock_comes_back_before_the_change_that_waits(void **)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void a_reclaim_is_repeated_after_another_outage(void **)
+LOCKER_TEST(a_reclaim_is_repeated_after_another_outage)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -194,7 +191,7 @@ static void a_reclaim_is_repeated_after_another_outage(void **)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void closing_a_lost_lock_frees_only_later_changes(void **)
+LOCKER_TEST(closing_a_lost_lock_frees_only_later_changes)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
@@ -210,7 +207,7 @@ static void closing_a_lost_lock_frees_only_later_changes(void **)
 	assert_false(locker_has_losses(node.locker));
 }
 
-static void a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **)
+LOCKER_TEST(a_change_that_overtakes_the_release_of_a_lost_lock_lands)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -226,7 +223,7 @@ static void a_change_that_overtakes_the_release_of_a_lost_lock_lands(void **)
 	assert_int_equal(proposed_kind(), FS_OP_MKDIR);
 }
 
-static void a_daemon_that_has_left_reclaims_nothing(void **)
+LOCKER_TEST(a_daemon_that_has_left_reclaims_nothing)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -235,7 +232,7 @@ static void a_daemon_that_has_left_reclaims_nothing(void **)
 	assert_true(node.done == nullptr);
 }
 
-static void a_daemon_that_has_left_unlocks_nothing(void **)
+LOCKER_TEST(a_daemon_that_has_left_unlocks_nothing)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	takeover_state_freeze(node.takeover_state);
@@ -243,7 +240,7 @@ static void a_daemon_that_has_left_unlocks_nothing(void **)
 	assert_true(node.done == nullptr);
 }
 
-static void an_unlock_in_an_outage_follows_the_reclaim(void **)
+LOCKER_TEST(an_unlock_in_an_outage_follows_the_reclaim)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	set(&a, FS_UNLOCKED, false);
@@ -255,7 +252,7 @@ static void an_unlock_in_an_outage_follows_the_reclaim(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_lock_that_was_soft_for_a_moment_stays_lost(void **)
+LOCKER_TEST(a_lock_that_was_soft_for_a_moment_stays_lost)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -267,7 +264,7 @@ static void a_lock_that_was_soft_for_a_moment_stays_lost(void **)
 	assert_true(locker_has_lost(node.locker, INO, 1));
 }
 
-static void a_lock_that_is_given_up_is_freed_and_stays_lost(void **)
+LOCKER_TEST(a_lock_that_is_given_up_is_freed_and_stays_lost)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
@@ -277,7 +274,7 @@ static void a_lock_that_is_given_up_is_freed_and_stays_lost(void **)
 	assert_int_equal(change.answer, STATUS_IO);
 }
 
-static void a_change_fails_when_its_patience_ends(void **)
+LOCKER_TEST(a_change_fails_when_its_patience_ends)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
@@ -293,7 +290,7 @@ static void a_change_fails_when_its_patience_ends(void **)
 	assert_int_equal(change.answer, STATUS_INTERRUPTED);
 }
 
-static void the_next_daemon_reclaims_a_dormant_lock(void **)
+LOCKER_TEST(the_next_daemon_reclaims_a_dormant_lock)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -303,7 +300,7 @@ static void the_next_daemon_reclaims_a_dormant_lock(void **)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
 }
 
-static void an_inherited_change_is_repeated_only_if_it_had_no_effect(void **)
+LOCKER_TEST(an_inherited_change_is_repeated_only_if_it_had_no_effect)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	change.saved_result.number = KV_APPLIED;
@@ -352,7 +349,7 @@ static int change_after_outage(void)
 	return change.answer;
 }
 
-static void a_lock_that_was_unlocked_fences_nothing_later(void **)
+LOCKER_TEST(a_lock_that_was_unlocked_fences_nothing_later)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	GIVEN_BYTES(FS_SHARED, 0, 9);
@@ -368,7 +365,7 @@ static void a_lock_that_was_unlocked_fences_nothing_later(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void an_unlock_does_not_excuse_an_earlier_change(void **)
+LOCKER_TEST(an_unlock_does_not_excuse_an_earlier_change)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
@@ -385,7 +382,7 @@ static void an_unlock_does_not_excuse_an_earlier_change(void **)
 	assert_int_equal(change.answer, STATUS_IO);
 }
 
-static void the_rest_of_a_partly_unlocked_range_comes_back(void **)
+LOCKER_TEST(the_rest_of_a_partly_unlocked_range_comes_back)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
@@ -398,7 +395,7 @@ static void the_rest_of_a_partly_unlocked_range_comes_back(void **)
 	assert_int_equal(other_node_uses(FS_SHARED, 7, 7), EAGAIN);
 }
 
-static void one_lost_byte_that_was_not_unlocked_fences(void **)
+LOCKER_TEST(one_lost_byte_that_was_not_unlocked_fences)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
@@ -410,7 +407,7 @@ static void one_lost_byte_that_was_not_unlocked_fences(void **)
 }
 
 /* The node has planned the reclaim when the other node comes. */
-static void a_grant_that_overtakes_the_reclaim_is_judged(void **)
+LOCKER_TEST(a_grant_that_overtakes_the_reclaim_is_judged)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
@@ -425,7 +422,7 @@ static void a_grant_that_overtakes_the_reclaim_is_judged(void **)
 	assert_int_equal(change_after_outage(), STATUS_IO);
 }
 
-static void a_downgrade_lets_readers_in_but_no_writer(void **)
+LOCKER_TEST(a_downgrade_lets_readers_in_but_no_writer)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	for (enum fs_lock_type type = FS_SHARED; type <= FS_EXCLUSIVE; type++) {
@@ -460,13 +457,13 @@ static void THEN_A_TIMEOUT_LOSES_THE_LOCK(void)
 	assert_true(locker_process_has_lost(node.locker, 1, node.now_ms));
 }
 
-static void a_downgrade_that_fails_after_all_loses_the_lock(void **)
+LOCKER_TEST(a_downgrade_that_fails_after_all_loses_the_lock)
 {
 	GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK();
 	THEN_A_TIMEOUT_LOSES_THE_LOCK();
 }
 
-static void a_downgrade_that_fails_after_a_takeover_loses_it_too(void **)
+LOCKER_TEST(a_downgrade_that_fails_after_a_takeover_loses_it_too)
 {
 	GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK();
 	take_over();
@@ -476,7 +473,7 @@ static void a_downgrade_that_fails_after_a_takeover_loses_it_too(void **)
 	THEN_A_TIMEOUT_LOSES_THE_LOCK();
 }
 
-static void a_grant_that_was_never_reported_fences_nothing(void **)
+LOCKER_TEST(a_grant_that_was_never_reported_fences_nothing)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_BYTES(FS_EXCLUSIVE, 20, 20);
@@ -492,7 +489,7 @@ static void a_grant_that_was_never_reported_fences_nothing(void **)
 	assert_int_equal(other_node_uses(FS_SHARED, 20, 20), EAGAIN);
 }
 
-static void a_lost_lock_takes_no_later_one_with_it(void **)
+LOCKER_TEST(a_lost_lock_takes_no_later_one_with_it)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
@@ -506,7 +503,7 @@ static void a_lost_lock_takes_no_later_one_with_it(void **)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void a_fence_that_is_set_during_the_reclaim_comes_back(void **)
+LOCKER_TEST(a_fence_that_is_set_during_the_reclaim_comes_back)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -533,7 +530,7 @@ static void unlink_on(const char *mount)
 	node.on_notification(node.locker, 0, bytes_of(entry, sizeof entry));
 }
 
-static void the_lock_of_a_file_removed_earlier_comes_back(void **)
+LOCKER_TEST(the_lock_of_a_file_removed_earlier_comes_back)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_A_HOLDS();
@@ -545,7 +542,7 @@ static void the_lock_of_a_file_removed_earlier_comes_back(void **)
 	assert_int_equal(other_node(FS_EXCLUSIVE), EAGAIN);
 }
 
-static void a_lock_that_is_taken_after_the_removal_comes_back(void **)
+LOCKER_TEST(a_lock_that_is_taken_after_the_removal_comes_back)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	unlink_on("n1");
@@ -554,7 +551,7 @@ static void a_lock_that_is_taken_after_the_removal_comes_back(void **)
 	assert_int_equal(change_after_outage(), 0);
 }
 
-static void a_removal_in_flight_at_the_outage_is_the_nodes_own(void **)
+LOCKER_TEST(a_removal_in_flight_at_the_outage_is_the_nodes_own)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_A_HOLDS();
@@ -566,7 +563,7 @@ static void a_removal_in_flight_at_the_outage_is_the_nodes_own(void **)
 }
 
 /* The session has not even ended yet. */
-static void a_removal_by_another_node_in_the_outage_is_a_loss(void **)
+LOCKER_TEST(a_removal_by_another_node_in_the_outage_is_a_loss)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	GIVEN_A_HOLDS();
@@ -591,25 +588,25 @@ static int change_after_removal(enum fs_lock_type type, bool is_read_only)
 	return change_after_outage();
 }
 
-static void the_shared_lock_of_a_reader_needs_no_name(void **)
+LOCKER_TEST(the_shared_lock_of_a_reader_needs_no_name)
 {
 	assert_int_equal(change_after_removal(FS_SHARED, true), 0);
 	assert_false(locker_has_losses(node.locker));
 }
 
-static void the_exclusive_lock_of_a_reader_needs_a_name(void **)
+LOCKER_TEST(the_exclusive_lock_of_a_reader_needs_a_name)
 {
 	assert_int_equal(change_after_removal(FS_EXCLUSIVE, true), STATUS_IO);
 }
 
-static void the_shared_lock_of_a_writer_needs_a_name(void **)
+LOCKER_TEST(the_shared_lock_of_a_writer_needs_a_name)
 {
 	assert_int_equal(change_after_removal(FS_SHARED, false), STATUS_IO);
 }
 
 /* --- Takeovers ------------------------------------------------------------ */
 
-static void a_crash_during_a_reclaim_loses_no_lock(void **)
+LOCKER_TEST(a_crash_during_a_reclaim_loses_no_lock)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	for (int i = 0; i < 4; i++) {
@@ -632,7 +629,7 @@ static void a_crash_during_a_reclaim_loses_no_lock(void **)
 }
 
 /* A second reclaim from the first session would find nothing, and succeed. */
-static void a_crash_during_a_reclaim_hides_no_later_loss(void **)
+LOCKER_TEST(a_crash_during_a_reclaim_hides_no_later_loss)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -647,7 +644,7 @@ static void a_crash_during_a_reclaim_hides_no_later_loss(void **)
 	assert_int_equal(node.lost_pid, 1);
 }
 
-static void the_next_daemon_knows_when_a_lock_was_freed(void **)
+LOCKER_TEST(the_next_daemon_knows_when_a_lock_was_freed)
 {
 	uint64_t before_ms;
 
@@ -691,7 +688,7 @@ static uint64_t GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED(void)
 	return before_ms;
 }
 
-static void a_takeover_keeps_a_loss_for_a_change_that_waits(void **)
+LOCKER_TEST(a_takeover_keeps_a_loss_for_a_change_that_waits)
 {
 	uint64_t before_ms = GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED();
 
@@ -705,7 +702,7 @@ static void a_takeover_keeps_a_loss_for_a_change_that_waits(void **)
 	assert_false(locker_has_losses(node.locker));
 }
 
-static void a_takeover_keeps_a_loss_for_a_deferred_change(void **)
+LOCKER_TEST(a_takeover_keeps_a_loss_for_a_deferred_change)
 {
 	uint64_t before_ms = GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED();
 
@@ -718,7 +715,7 @@ static void a_takeover_keeps_a_loss_for_a_deferred_change(void **)
 }
 
 /* The daemon may be killed before it has looked the outcome up. */
-static void the_session_of_an_inherited_change_stays_kept(void **)
+LOCKER_TEST(the_session_of_an_inherited_change_stays_kept)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	assert_int_equal(locker_sound_session(node.locker), 10);
@@ -733,7 +730,7 @@ static void the_session_of_an_inherited_change_stays_kept(void **)
 	assert_int_equal(node.first_kept, 10);
 }
 
-static void a_change_that_is_left_behind_ends_its_session(void **)
+LOCKER_TEST(a_change_that_is_left_behind_ends_its_session)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	propose_change(false);
@@ -744,7 +741,7 @@ static void a_change_that_is_left_behind_ends_its_session(void **)
 
 /* --- Local locks ---------------------------------------------------------- */
 
-static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **)
+LOCKER_TEST(a_local_grant_defeats_the_dormant_lock_of_another_node)
 {
 	struct fs_lock lock = {FS_EXCLUSIVE, FS_LOCK_LOCAL_RANGE, 120, 120,
 			       .ticket = 1};
@@ -776,7 +773,7 @@ static void a_local_grant_defeats_the_dormant_lock_of_another_node(void **)
 	assert_true(a.call.is_local);
 }
 
-static void a_test_finds_a_lock_that_is_coming_back(void **)
+LOCKER_TEST(a_test_finds_a_lock_that_is_coming_back)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -791,7 +788,7 @@ static void a_test_finds_a_lock_that_is_coming_back(void **)
 }
 
 /* A link that flaps can deliver the opening and the end of a session together. */
-static void locks_survive_a_session_that_ends_before_the_node_knows(void **)
+LOCKER_TEST(locks_survive_a_session_that_ends_before_the_node_knows)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -819,7 +816,7 @@ static void forget_session(uint64_t session)
 	fixture_commit(&node.fixture);
 }
 
-static void a_forgotten_session_fences_unless_all_was_unlocked(void **)
+LOCKER_TEST(a_forgotten_session_fences_unless_all_was_unlocked)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
 	for (int is_part = 0; is_part <= 1; is_part++) {
@@ -849,7 +846,7 @@ static bool reclaim_with_failing_read(unsigned nth, bool is_defeated)
 	return node.views.calls >= node.views.nth;
 }
 
-static void a_failed_read_lets_no_change_land_without_its_lock(void **state)
+LOCKER_TEST(a_failed_read_lets_no_change_land_without_its_lock)
 {
 	for (int is_defeated = 0; is_defeated <= 1; is_defeated++) {
 		bool has_failed = true;
@@ -864,7 +861,7 @@ static void a_failed_read_lets_no_change_land_without_its_lock(void **state)
 	}
 }
 
-static void a_failed_read_allows_no_local_grant(void **)
+LOCKER_TEST(a_failed_read_allows_no_local_grant)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	GIVEN_NODE_LOCK(1);
@@ -875,7 +872,7 @@ static void a_failed_read_allows_no_local_grant(void **)
 	assert_int_equal(a.answer, 0);
 }
 
-static void a_refused_reclaim_is_not_repeated_unchanged(void **)
+LOCKER_TEST(a_refused_reclaim_is_not_repeated_unchanged)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -888,7 +885,7 @@ static void a_refused_reclaim_is_not_repeated_unchanged(void **)
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
 }
 
-static void a_lock_that_is_lost_during_its_reclaim_is_freed(void **)
+LOCKER_TEST(a_lock_that_is_lost_during_its_reclaim_is_freed)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	begin_outage();
@@ -900,7 +897,7 @@ static void a_lock_that_is_lost_during_its_reclaim_is_freed(void **)
 	assert_int_equal(other_node(FS_EXCLUSIVE), 0);
 }
 
-static void a_mount_that_has_become_soft_reclaims_nothing(void **)
+LOCKER_TEST(a_mount_that_has_become_soft_reclaims_nothing)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	propose_change(false);
@@ -911,7 +908,7 @@ static void a_mount_that_has_become_soft_reclaims_nothing(void **)
 	assert_int_equal(change.answer, STATUS_IO);
 }
 
-static void a_fence_is_lost_with_any_lock_of_its_process(void **)
+LOCKER_TEST(a_fence_is_lost_with_any_lock_of_its_process)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
@@ -934,7 +931,7 @@ static void close_the_file(void)
 	commit_all();
 }
 
-static void a_close_during_the_judgement_hides_no_loss(void **)
+LOCKER_TEST(a_close_during_the_judgement_hides_no_loss)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	locker_lose(node.locker, INO);
@@ -952,7 +949,7 @@ static void stop_the_locker(void)
 	locker_stop(node.locker);
 }
 
-static void a_stop_leaves_no_change_unanswered(void **)
+LOCKER_TEST(a_stop_leaves_no_change_unanswered)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	change.meanwhile = stop_the_locker;
@@ -962,7 +959,7 @@ static void a_stop_leaves_no_change_unanswered(void **)
 	assert_int_equal(change.answer, STATUS_ENDED);
 }
 
-static void an_inherited_change_waits_until_its_outcome_is_known(void **)
+LOCKER_TEST(an_inherited_change_waits_until_its_outcome_is_known)
 {
 	GIVEN_A_HOLDS_ON_A_HARD_MOUNT();
 	change.saved_result = (struct kv_saved_result){.number = KV_APPLIED,
@@ -977,7 +974,7 @@ static void an_inherited_change_waits_until_its_outcome_is_known(void **)
 	assert_true(node.done == nullptr);
 }
 
-static void a_change_that_waited_at_a_rollback_is_never_proposed(void **)
+LOCKER_TEST(a_change_that_waited_at_a_rollback_is_never_proposed)
 {
 	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
 	begin_outage();
@@ -990,64 +987,4 @@ static void a_change_that_waited_at_a_rollback_is_never_proposed(void **)
 	propose_change(false);
 	commit();
 	assert_int_equal(change.answer, 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_change_that_waited_at_a_rollback_is_never_proposed),
-		TEST(a_dormant_local_lock_is_not_granted_again),
-		TEST(a_lock_comes_back_before_the_change_that_waits),
-		TEST(a_reclaim_is_repeated_after_another_outage),
-		TEST(closing_a_lost_lock_frees_only_later_changes),
-		TEST(a_change_that_overtakes_the_release_of_a_lost_lock_lands),
-		TEST(a_daemon_that_has_left_reclaims_nothing),
-		TEST(a_daemon_that_has_left_unlocks_nothing),
-		TEST(an_unlock_in_an_outage_follows_the_reclaim),
-		TEST(a_lock_that_was_soft_for_a_moment_stays_lost),
-		TEST(a_lock_that_is_given_up_is_freed_and_stays_lost),
-		TEST(a_change_fails_when_its_patience_ends),
-		TEST(the_next_daemon_reclaims_a_dormant_lock),
-		TEST(an_inherited_change_is_repeated_only_if_it_had_no_effect),
-		TEST(a_lock_that_was_unlocked_fences_nothing_later),
-		TEST(an_unlock_does_not_excuse_an_earlier_change),
-		TEST(the_rest_of_a_partly_unlocked_range_comes_back),
-		TEST(one_lost_byte_that_was_not_unlocked_fences),
-		TEST(a_grant_that_overtakes_the_reclaim_is_judged),
-		TEST(a_downgrade_lets_readers_in_but_no_writer),
-		TEST(a_downgrade_that_fails_after_all_loses_the_lock),
-		TEST(a_downgrade_that_fails_after_a_takeover_loses_it_too),
-		TEST(a_grant_that_was_never_reported_fences_nothing),
-		TEST(a_lost_lock_takes_no_later_one_with_it),
-		TEST(a_fence_that_is_set_during_the_reclaim_comes_back),
-		TEST(the_lock_of_a_file_removed_earlier_comes_back),
-		TEST(a_lock_that_is_taken_after_the_removal_comes_back),
-		TEST(a_removal_in_flight_at_the_outage_is_the_nodes_own),
-		TEST(a_removal_by_another_node_in_the_outage_is_a_loss),
-		TEST(the_shared_lock_of_a_reader_needs_no_name),
-		TEST(the_exclusive_lock_of_a_reader_needs_a_name),
-		TEST(the_shared_lock_of_a_writer_needs_a_name),
-		TEST(a_crash_during_a_reclaim_loses_no_lock),
-		TEST(a_crash_during_a_reclaim_hides_no_later_loss),
-		TEST(the_next_daemon_knows_when_a_lock_was_freed),
-		TEST(a_takeover_keeps_a_loss_for_a_change_that_waits),
-		TEST(a_takeover_keeps_a_loss_for_a_deferred_change),
-		TEST(the_session_of_an_inherited_change_stays_kept),
-		TEST(a_change_that_is_left_behind_ends_its_session),
-		TEST(a_local_grant_defeats_the_dormant_lock_of_another_node),
-		TEST(a_test_finds_a_lock_that_is_coming_back),
-		TEST(locks_survive_a_session_that_ends_before_the_node_knows),
-		TEST(a_forgotten_session_fences_unless_all_was_unlocked),
-		TEST(a_failed_read_lets_no_change_land_without_its_lock),
-		TEST(a_failed_read_allows_no_local_grant),
-		TEST(a_refused_reclaim_is_not_repeated_unchanged),
-		TEST(a_lock_that_is_lost_during_its_reclaim_is_freed),
-		TEST(a_mount_that_has_become_soft_reclaims_nothing),
-		TEST(a_fence_is_lost_with_any_lock_of_its_process),
-		TEST(a_close_during_the_judgement_hides_no_loss),
-		TEST(a_stop_leaves_no_change_unanswered),
-		TEST(an_inherited_change_waits_until_its_outcome_is_known),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

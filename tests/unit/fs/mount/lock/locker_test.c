@@ -2,16 +2,13 @@
 /* Promise: whatever becomes of a proposal, the locks in the state end up as the
  * callers were told (fs/mount/lock/locker.h). */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/lock/locker_fixture.h"
 
-static void a_lock_and_its_unlock_cost_one_proposal_each(void **)
+LOCKER_TEST(a_lock_and_its_unlock_cost_one_proposal_each)
 {
 	GIVEN_A_HOLDS();
 	set(&a, FS_UNLOCKED, false);
@@ -21,7 +18,7 @@ static void a_lock_and_its_unlock_cost_one_proposal_each(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void an_unlock_is_repeated_and_later_calls_keep_their_deadline(void **)
+LOCKER_TEST(an_unlock_is_repeated_and_later_calls_keep_their_deadline)
 {
 	GIVEN_A_HOLDS();
 	set(&a, FS_UNLOCKED, false);
@@ -34,7 +31,7 @@ static void an_unlock_is_repeated_and_later_calls_keep_their_deadline(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_lock_with_an_unknown_outcome_is_withdrawn(void **)
+LOCKER_TEST(a_lock_with_an_unknown_outcome_is_withdrawn)
 {
 	set(&a, FS_EXCLUSIVE, false);
 	apply_proposal();
@@ -45,7 +42,7 @@ static void a_lock_with_an_unknown_outcome_is_withdrawn(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_grant_that_races_a_signal_is_given_back(void **)
+LOCKER_TEST(a_grant_that_races_a_signal_is_given_back)
 {
 	GIVEN_A_WAITS();
 	locker_interrupt(node.locker, &a.call);
@@ -56,7 +53,7 @@ static void a_grant_that_races_a_signal_is_given_back(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_signal_ends_a_wait_without_a_quorum(void **)
+LOCKER_TEST(a_signal_ends_a_wait_without_a_quorum)
 {
 	GIVEN_A_WAITS();
 	locker_interrupt(node.locker, &a.call);
@@ -64,7 +61,7 @@ static void a_signal_ends_a_wait_without_a_quorum(void **)
 	assert_int_equal(a.answer, EINTR);
 }
 
-static void a_downgrade_that_may_still_land_does_not_get_eintr(void **)
+LOCKER_TEST(a_downgrade_that_may_still_land_does_not_get_eintr)
 {
 	GIVEN_A_HOLDS();
 	set(&a, FS_SHARED, true);
@@ -79,7 +76,7 @@ static bool delays_for_ever(struct locker_call *call)
 	return true;
 }
 
-static void a_signal_takes_a_delayed_grant_back_after_a_second(void **)
+LOCKER_TEST(a_signal_takes_a_delayed_grant_back_after_a_second)
 {
 	set(&a, FS_EXCLUSIVE, false);
 	a.call.delays_grant = delays_for_ever;
@@ -93,7 +90,7 @@ static void a_signal_takes_a_delayed_grant_back_after_a_second(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_downgrade_of_a_database_is_not_delayed(void **)
+LOCKER_TEST(the_downgrade_of_a_database_is_not_delayed)
 {
 	GIVEN_A_HOLDS();
 	set(&a, FS_SHARED, false);
@@ -102,7 +99,7 @@ static void the_downgrade_of_a_database_is_not_delayed(void **)
 	assert_int_equal(a.answer, 0);
 }
 
-static void a_delayed_grant_is_not_reported_once_it_is_lost(void **)
+LOCKER_TEST(a_delayed_grant_is_not_reported_once_it_is_lost)
 {
 	set(&a, FS_EXCLUSIVE, true);
 	a.call.delays_grant = delays_for_ever;
@@ -128,7 +125,7 @@ static void GIVEN_A_REFUSED_FLOCK_UPGRADE(void)
 	set(&a, FS_EXCLUSIVE, false);
 }
 
-static void a_refused_flock_upgrade_unlocks_even_in_an_outage(void **)
+LOCKER_TEST(a_refused_flock_upgrade_unlocks_even_in_an_outage)
 {
 	GIVEN_A_REFUSED_FLOCK_UPGRADE();
 	commit();
@@ -142,7 +139,7 @@ static void a_refused_flock_upgrade_unlocks_even_in_an_outage(void **)
 	assert_int_equal(b.answer, 0);
 }
 
-static void a_refused_flock_upgrade_spares_a_later_grant(void **)
+LOCKER_TEST(a_refused_flock_upgrade_spares_a_later_grant)
 {
 	struct call thread;
 
@@ -160,7 +157,7 @@ static void a_refused_flock_upgrade_spares_a_later_grant(void **)
 	assert_int_equal(b.answer, EAGAIN);
 }
 
-static void a_wait_outlives_its_session_and_a_lost_quorum(void **)
+LOCKER_TEST(a_wait_outlives_its_session_and_a_lost_quorum)
 {
 	GIVEN_A_WAITS();
 	lose_session();
@@ -173,7 +170,7 @@ static void a_wait_outlives_its_session_and_a_lost_quorum(void **)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
 }
 
-static void a_lost_lock_fences_its_handle_until_the_release(void **)
+LOCKER_TEST(a_lost_lock_fences_its_handle_until_the_release)
 {
 	GIVEN_A_HOLDS();
 	lose_session();
@@ -188,7 +185,7 @@ static void a_lost_lock_fences_its_handle_until_the_release(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_request_that_overtakes_a_release_is_granted(void **)
+LOCKER_TEST(a_request_that_overtakes_a_release_is_granted)
 {
 	GIVEN_A_HOLDS();
 	assert_false(locker_closing(node.locker, INO, 1, 99));
@@ -200,7 +197,7 @@ static void a_request_that_overtakes_a_release_is_granted(void **)
 	assert_int_equal(b.answer, 0);
 }
 
-static void a_request_is_refused_if_no_release_follows_the_close(void **)
+LOCKER_TEST(a_request_is_refused_if_no_release_follows_the_close)
 {
 	GIVEN_A_HOLDS();
 	assert_false(locker_closing(node.locker, INO, 1, 99));
@@ -210,7 +207,7 @@ static void a_request_is_refused_if_no_release_follows_the_close(void **)
 	assert_int_equal(b.answer, EAGAIN);
 }
 
-static void an_unlock_waits_for_a_change_that_is_held_back(void **)
+LOCKER_TEST(an_unlock_waits_for_a_change_that_is_held_back)
 {
 	GIVEN_A_HOLDS();
 	node.holds_back = true;
@@ -222,7 +219,7 @@ static void an_unlock_waits_for_a_change_that_is_held_back(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_grant_that_is_learnt_too_late_is_not_reported(void **)
+LOCKER_TEST(a_grant_that_is_learnt_too_late_is_not_reported)
 {
 	GIVEN_A_WAITS();
 	node.is_unconfirmed = true;
@@ -237,7 +234,7 @@ static void a_grant_that_is_learnt_too_late_is_not_reported(void **)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 11);
 }
 
-static void without_a_quorum_calls_fail_soon_and_do_not_pile_up(void **)
+LOCKER_TEST(without_a_quorum_calls_fail_soon_and_do_not_pile_up)
 {
 	GIVEN_A_HOLDS();
 	for (int i = 0; i < 3; i++) {
@@ -254,7 +251,7 @@ static void without_a_quorum_calls_fail_soon_and_do_not_pile_up(void **)
 
 /* --- Takeovers ------------------------------------------------------------ */
 
-static void the_next_daemon_keeps_a_lock_and_its_fence(void **)
+LOCKER_TEST(the_next_daemon_keeps_a_lock_and_its_fence)
 {
 	GIVEN_A_HOLDS();
 	take_over();
@@ -265,7 +262,7 @@ static void the_next_daemon_keeps_a_lock_and_its_fence(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_repeats_an_answered_unlock(void **)
+LOCKER_TEST(the_next_daemon_repeats_an_answered_unlock)
 {
 	GIVEN_A_HOLDS();
 	set(&a, FS_UNLOCKED, false);
@@ -275,7 +272,7 @@ static void the_next_daemon_repeats_an_answered_unlock(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_withdraws_a_failed_request(void **)
+LOCKER_TEST(the_next_daemon_withdraws_a_failed_request)
 {
 	set(&a, FS_EXCLUSIVE, false);
 	apply_proposal();
@@ -285,7 +282,7 @@ static void the_next_daemon_withdraws_a_failed_request(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_frees_the_locks_of_a_closed_file(void **)
+LOCKER_TEST(the_next_daemon_frees_the_locks_of_a_closed_file)
 {
 	GIVEN_A_HOLDS();
 	locker_release(node.locker, INO, 1);
@@ -318,7 +315,7 @@ static void end_run(void)
 	locker_set(node.locker, &b.call);
 }
 
-static void the_end_of_a_run_frees_what_an_unlock_has_left(void **)
+LOCKER_TEST(the_end_of_a_run_frees_what_an_unlock_has_left)
 {
 	GIVEN_A_RUNS();
 	set(&a, FS_UNLOCKED, false);
@@ -330,7 +327,7 @@ static void the_end_of_a_run_frees_what_an_unlock_has_left(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void the_next_daemon_ends_a_run_of_a_lost_session(void **)
+LOCKER_TEST(the_next_daemon_ends_a_run_of_a_lost_session)
 {
 	GIVEN_A_RUNS();
 	end_run();
@@ -368,7 +365,7 @@ static void GIVEN_A_HAS_LOST_A_DATABASE_LOCK(void)
 	lose_session();
 }
 
-static void a_lost_database_lock_ends_with_an_unlock_of_all(void **)
+LOCKER_TEST(a_lost_database_lock_ends_with_an_unlock_of_all)
 {
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	set_range(FS_UNLOCKED, 1, 1);
@@ -386,7 +383,7 @@ static void a_lost_database_lock_ends_with_an_unlock_of_all(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void an_unlock_in_an_outage_ends_the_loss_afterwards(void **)
+LOCKER_TEST(an_unlock_in_an_outage_ends_the_loss_afterwards)
 {
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	set_range(FS_UNLOCKED, 1, FS_LOCK_END);
@@ -397,7 +394,7 @@ static void an_unlock_in_an_outage_ends_the_loss_afterwards(void **)
 	THEN_NO_LOCK_IS_LEFT();
 }
 
-static void a_close_of_another_descriptor_ends_no_loss(void **)
+LOCKER_TEST(a_close_of_another_descriptor_ends_no_loss)
 {
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	assert_true(locker_closing(node.locker, INO, 2, 1));
@@ -406,7 +403,7 @@ static void a_close_of_another_descriptor_ends_no_loss(void **)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
 }
 
-static void a_second_connection_gets_no_lock_after_a_loss(void **)
+LOCKER_TEST(a_second_connection_gets_no_lock_after_a_loss)
 {
 	GIVEN_A_HAS_LOST_A_DATABASE_LOCK();
 	set_range(FS_EXCLUSIVE, 2, 9);
@@ -417,7 +414,7 @@ static void a_second_connection_gets_no_lock_after_a_loss(void **)
 	assert_int_equal(b.answer, 0);
 }
 
-static void an_unlock_ends_no_loss_of_other_programs(void **)
+LOCKER_TEST(an_unlock_ends_no_loss_of_other_programs)
 {
 	node.is_no_database = true;
 	GIVEN_A_HOLDS();
@@ -428,7 +425,7 @@ static void an_unlock_ends_no_loss_of_other_programs(void **)
 	assert_int_equal(locker_fence(node.locker, INO, 1), 10);
 }
 
-static void a_request_with_an_unreadable_result_is_withdrawn(void **)
+LOCKER_TEST(a_request_with_an_unreadable_result_is_withdrawn)
 {
 	set(&a, FS_EXCLUSIVE, false);
 	apply_proposal();
@@ -439,42 +436,4 @@ static void a_request_with_an_unreadable_result_is_withdrawn(void **)
 	pass(20);
 	commit();
 	THEN_NO_LOCK_IS_LEFT();
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_grant_that_is_learnt_too_late_is_not_reported),
-		TEST(without_a_quorum_calls_fail_soon_and_do_not_pile_up),
-		TEST(a_lock_and_its_unlock_cost_one_proposal_each),
-		TEST(an_unlock_is_repeated_and_later_calls_keep_their_deadline),
-		TEST(a_lock_with_an_unknown_outcome_is_withdrawn),
-		TEST(a_grant_that_races_a_signal_is_given_back),
-		TEST(a_signal_ends_a_wait_without_a_quorum),
-		TEST(a_signal_takes_a_delayed_grant_back_after_a_second),
-		TEST(the_downgrade_of_a_database_is_not_delayed),
-		TEST(a_delayed_grant_is_not_reported_once_it_is_lost),
-		TEST(a_downgrade_that_may_still_land_does_not_get_eintr),
-		TEST(a_refused_flock_upgrade_unlocks_even_in_an_outage),
-		TEST(a_refused_flock_upgrade_spares_a_later_grant),
-		TEST(a_wait_outlives_its_session_and_a_lost_quorum),
-		TEST(a_lost_lock_fences_its_handle_until_the_release),
-		TEST(a_lost_database_lock_ends_with_an_unlock_of_all),
-		TEST(an_unlock_in_an_outage_ends_the_loss_afterwards),
-		TEST(a_close_of_another_descriptor_ends_no_loss),
-		TEST(a_second_connection_gets_no_lock_after_a_loss),
-		TEST(an_unlock_ends_no_loss_of_other_programs),
-		TEST(a_request_that_overtakes_a_release_is_granted),
-		TEST(a_request_is_refused_if_no_release_follows_the_close),
-		TEST(an_unlock_waits_for_a_change_that_is_held_back),
-		TEST(the_end_of_a_run_frees_what_an_unlock_has_left),
-		TEST(the_next_daemon_ends_a_run_of_a_lost_session),
-		TEST(the_next_daemon_keeps_a_lock_and_its_fence),
-		TEST(the_next_daemon_repeats_an_answered_unlock),
-		TEST(the_next_daemon_withdraws_a_failed_request),
-		TEST(the_next_daemon_frees_the_locks_of_a_closed_file),
-		TEST(a_request_with_an_unreadable_result_is_withdrawn),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

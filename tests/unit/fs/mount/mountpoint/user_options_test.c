@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a missing permission is reported before the mount is attempted. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -9,10 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/status.h"
 #include "fs/mount/mountpoint/user_options.h"
+#include "tests/lib/unit.h"
 
 static char conf[] = "/tmp/raftfs-test.XXXXXX";
 
@@ -36,7 +33,7 @@ static void assert_judged(bool is_root, const char *options, int expected,
 	buffer_deinit(&said);
 }
 
-static void root_may_all_that_the_machine_has(void **)
+TEST(root_may_all_that_the_machine_has)
 {
 	GIVEN_CONF("");
 
@@ -47,7 +44,7 @@ static void root_may_all_that_the_machine_has(void **)
 		      "machine does not run");
 }
 
-static void devices_and_ids_are_for_root(void **)
+TEST(devices_and_ids_are_for_root)
 {
 	GIVEN_CONF("user_allow_other\n");
 
@@ -58,7 +55,7 @@ static void devices_and_ids_are_for_root(void **)
 		      "mount option 'suid' needs root");
 }
 
-static void others_are_let_in_by_a_line_of_its_own(void **)
+TEST(others_are_let_in_by_a_line_of_its_own)
 {
 	static const char *const without[] = {
 		"", "#user_allow_other\n", "user_allow_others\n",
@@ -81,7 +78,7 @@ static void others_are_let_in_by_a_line_of_its_own(void **)
 	assert_judged(false, "allow_root", 0, "");
 }
 
-static void without_a_file_nobody_is(void **)
+TEST(without_a_file_nobody_is)
 {
 	struct mount_user user = {.fuse_conf = "/nowhere/fuse.conf"};
 	struct buffer said = {};
@@ -97,18 +94,12 @@ static void without_a_file_nobody_is(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(root_may_all_that_the_machine_has),
-		cmocka_unit_test(devices_and_ids_are_for_root),
-		cmocka_unit_test(others_are_let_in_by_a_line_of_its_own),
-		cmocka_unit_test(without_a_file_nobody_is),
-	};
 	int fd = mkstemp(conf);
 	int rc;
 
 	assert_true(fd >= 0);
 	close(fd);
-	rc = cmocka_run_group_tests_name("mount/user", tests, nullptr, nullptr);
+	rc = unit_run(nullptr, nullptr);
 	unlink(conf);
 	return rc;
 }

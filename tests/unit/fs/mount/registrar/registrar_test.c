@@ -3,16 +3,13 @@
  * proposals and of the daemon, and no others do. A wait ends when its file has
  * lost its path. The test is the kv below the registrar. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/registrar/registrar.h"
 #include "tests/lib/fakes/failing_batch.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { SESSION = 40, HANDLES = 200, IN_FLIGHT_MAX = 64, UNANSWERED = -1 };
@@ -212,9 +209,11 @@ static int tear_down(void **)
 	return 0;
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* --- Removals ------------------------------------------------------------- */
 
-static void a_removal_is_repeated_until_it_is_committed(void **)
+FIXTURE_TEST(a_removal_is_repeated_until_it_is_committed)
 {
 	uint64_t file = GIVEN_REGISTERED(1);
 
@@ -240,7 +239,7 @@ static void a_removal_is_repeated_until_it_is_committed(void **)
 	assert_idle();
 }
 
-static void a_registration_after_the_close_is_ended(void **)
+FIXTURE_TEST(a_registration_after_the_close_is_ended)
 {
 	release(1);
 	release(2);
@@ -255,7 +254,7 @@ static void a_registration_after_the_close_is_ended(void **)
 	assert_idle();
 }
 
-static void handles_of_other_nodes_are_left_alone(void **)
+FIXTURE_TEST(handles_of_other_nodes_are_left_alone)
 {
 	k->session = SESSION + 1;
 
@@ -266,7 +265,7 @@ static void handles_of_other_nodes_are_left_alone(void **)
 	assert_idle();
 }
 
-static void the_next_daemon_ends_what_the_last_has_left(void **)
+FIXTURE_TEST(the_next_daemon_ends_what_the_last_has_left)
 {
 	for (uint64_t handle = 1; handle < HANDLES; handle++) {
 		GIVEN_REGISTERED(handle);
@@ -286,7 +285,7 @@ static void the_next_daemon_ends_what_the_last_has_left(void **)
 	assert_int_equal(file_count(), 0);
 }
 
-static void the_end_of_the_session_ends_the_attempts(void **)
+FIXTURE_TEST(the_end_of_the_session_ends_the_attempts)
 {
 	GIVEN_REGISTERED(1);
 	release(1);
@@ -300,7 +299,7 @@ static void the_end_of_the_session_ends_the_attempts(void **)
 
 /* --- Waits ---------------------------------------------------------------- */
 
-static void other_changes_cost_a_wait_nothing(void **)
+FIXTURE_TEST(other_changes_cost_a_wait_nothing)
 {
 	uint64_t file = GIVEN_REGISTERED(1);
 
@@ -314,7 +313,7 @@ static void other_changes_cost_a_wait_nothing(void **)
 	assert_int_equal(node.answer, UNANSWERED);
 }
 
-static void a_wait_ends_when_the_file_loses_its_path(void **)
+FIXTURE_TEST(a_wait_ends_when_the_file_loses_its_path)
 {
 	assert_int_equal(wait_for(1), 0);
 	for (uint64_t handle = 1; handle <= 3; handle++) {
@@ -340,7 +339,7 @@ static void a_wait_ends_when_the_file_loses_its_path(void **)
 	assert_idle();
 }
 
-static void a_signal_or_a_stop_ends_a_wait(void **)
+FIXTURE_TEST(a_signal_or_a_stop_ends_a_wait)
 {
 	GIVEN_REGISTERED(1);
 
@@ -389,7 +388,7 @@ static void close_two_registrants(void)
 	assert_int_equal(file_count(), 0);
 }
 
-static void a_failed_read_leaves_no_file_behind(void **)
+FIXTURE_TEST(a_failed_read_leaves_no_file_behind)
 {
 	fail_each_read_of(close_two_registrants);
 }
@@ -407,28 +406,7 @@ static void move_an_ancestor_during_a_wait(void)
 	assert_true(node.answer == 0 || node.answer == EIO);
 }
 
-static void a_failed_read_hides_no_move_from_a_wait(void **)
+FIXTURE_TEST(a_failed_read_hides_no_move_from_a_wait)
 {
 	fail_each_read_of(move_an_ancestor_during_a_wait);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_removal_is_repeated_until_it_is_committed),
-		TEST(a_registration_after_the_close_is_ended),
-		TEST(handles_of_other_nodes_are_left_alone),
-		TEST(the_next_daemon_ends_what_the_last_has_left),
-		TEST(the_end_of_the_session_ends_the_attempts),
-		TEST(other_changes_cost_a_wait_nothing),
-		TEST(a_wait_ends_when_the_file_loses_its_path),
-		TEST(a_signal_or_a_stop_ends_a_wait),
-		TEST(a_failed_read_leaves_no_file_behind),
-		TEST(a_failed_read_hides_no_move_from_a_wait),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/registrar/registrar",
-					   tests, nullptr, nullptr);
 }

@@ -3,9 +3,7 @@
  * wherever its writer was killed. */
 #include <errno.h>
 #include <sched.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -14,10 +12,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/saved/takeover_state.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 static struct takeover_state *takeover_state;
 
@@ -51,7 +48,9 @@ static uint32_t add(const char *letter, struct bytes attachment)
 	return slot;
 }
 
-static void the_next_process_finds_records_and_free_slots(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(the_next_process_finds_records_and_free_slots)
 {
 	uint32_t a = add("a", bytes_of_text(""));
 	uint32_t b = add("b", bytes_of_text(""));
@@ -70,7 +69,7 @@ static void the_next_process_finds_records_and_free_slots(void **)
 	assert_int_equal(add("d", bytes_of_text("")), a);
 }
 
-static void attachments_come_back_and_their_memory_is_freed(void **)
+FIXTURE_TEST(attachments_come_back_and_their_memory_is_freed)
 {
 	static const size_t sizes[] = {1, 8, 9, TAKEOVER_STATE_INBOX_BYTES, 8};
 	static uint8_t content[TAKEOVER_STATE_INBOX_BYTES];
@@ -98,7 +97,7 @@ static void attachments_come_back_and_their_memory_is_freed(void **)
 	buffer_deinit(&read);
 }
 
-static void a_record_without_a_slot_is_counted_until_removal(void **)
+FIXTURE_TEST(a_record_without_a_slot_is_counted_until_removal)
 {
 	uint32_t slot;
 
@@ -114,7 +113,7 @@ static void a_record_without_a_slot_is_counted_until_removal(void **)
 	assert_int_equal(takeover_state_head(takeover_state)->unrecorded, 0);
 }
 
-static void another_format_is_refused(void **)
+FIXTURE_TEST(another_format_is_refused)
 {
 	takeover_state_head(takeover_state)->format++;
 	assert_null(takeover_state_open(takeover_state_fd(takeover_state)));
@@ -122,7 +121,7 @@ static void another_format_is_refused(void **)
 }
 
 /* These are the numbers of release 0.2.0. */
-static void a_released_state_gets_the_later_tables(void **)
+FIXTURE_TEST(a_released_state_gets_the_later_tables)
 {
 	const off_t released_bytes = 487165952;
 	const off_t text_pos = released_bytes + (1 * 7 + 2) * (off_t)(2 << 20);
@@ -166,7 +165,7 @@ enum { RECORD_BYTES = 640 };
 	}
 }
 
-static void a_killed_writer_leaves_a_whole_record(void **)
+FIXTURE_TEST(a_killed_writer_leaves_a_whole_record)
 {
 	for (int round = 0; round < 100; round++) {
 		const uint8_t *record;
@@ -190,7 +189,7 @@ static void a_killed_writer_leaves_a_whole_record(void **)
 	}
 }
 
-static void an_optional_record_waits_for_a_slot_uncounted(void **)
+FIXTURE_TEST(an_optional_record_waits_for_a_slot_uncounted)
 {
 	uint32_t slot = 0;
 
@@ -206,7 +205,7 @@ static void an_optional_record_waits_for_a_slot_uncounted(void **)
 	assert_int_equal(slot, 5);
 }
 
-static void a_record_is_not_stored_without_its_attachment(void **)
+FIXTURE_TEST(a_record_is_not_stored_without_its_attachment)
 {
 	static uint8_t too_large[2 * LIMIT_WRITE_BYTES + 1];
 	uint32_t slot = 0;
@@ -232,27 +231,8 @@ static int error_under_limit(unsigned resource)
 	return error;
 }
 
-static void resource_limits_refuse_a_new_state(void **)
+FIXTURE_TEST(resource_limits_refuse_a_new_state)
 {
 	assert_int_equal(error_under_limit(RLIMIT_FSIZE), EFBIG);
 	assert_int_equal(error_under_limit(RLIMIT_AS), ENOMEM);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(the_next_process_finds_records_and_free_slots),
-		TEST(attachments_come_back_and_their_memory_is_freed),
-		TEST(a_record_without_a_slot_is_counted_until_removal),
-		TEST(another_format_is_refused),
-		TEST(a_released_state_gets_the_later_tables),
-		TEST(a_killed_writer_leaves_a_whole_record),
-		TEST(an_optional_record_waits_for_a_slot_uncounted),
-		TEST(a_record_is_not_stored_without_its_attachment),
-		TEST(resource_limits_refuse_a_new_state),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

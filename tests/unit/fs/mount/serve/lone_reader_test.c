@@ -2,13 +2,10 @@
 /* Promise: one thread serves a program that reads alone, and nothing else waits for that thread. */
 #include <fcntl.h>
 #include <linux/fuse.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/serve/lone_reader.h"
+#include "tests/lib/unit.h"
 
 enum { THREAD = 2, OTHER_THREAD = 0, READER = 100 };
 
@@ -46,63 +43,46 @@ static int tear_down(void **)
 	return 0;
 }
 
-static void a_streak_lasts_over_many_files(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, begin_streak, tear_down)
+
+FIXTURE_TEST(a_streak_lasts_over_many_files)
 {
 	assert_true(take(1, FUSE_RELEASE, 0));
 	assert_true(take(1, FUSE_OPEN, READER));
 }
 
-static void another_caller_gets_all_threads(void **)
+FIXTURE_TEST(another_caller_gets_all_threads)
 {
 	assert_false(take(1, FUSE_READ, READER + 1));
 	assert_false(take(100, FUSE_READ, 0));
 }
 
-static void a_writer_gets_all_threads(void **)
+FIXTURE_TEST(a_writer_gets_all_threads)
 {
 	assert_false(take(100, FUSE_WRITE, READER));
 }
 
-static void direct_reads_get_all_threads(void **)
+FIXTURE_TEST(direct_reads_get_all_threads)
 {
 	open_flags = O_DIRECT;
 	assert_false(take(100, FUSE_READ, READER));
 }
 
-static void slow_requests_get_all_threads(void **)
+FIXTURE_TEST(slow_requests_get_all_threads)
 {
 	now_ns += 1000000;
 	assert_false(take(1, FUSE_READ, READER));
 }
 
-static void a_stuck_thread_is_relieved(void **)
+FIXTURE_TEST(a_stuck_thread_is_relieved)
 {
 	lone_reader_await_turn(lone, OTHER_THREAD, -1);
 	assert_false(lone_reader_has_chosen(lone, THREAD));
 	assert_true(take(32, FUSE_READ, READER));
 }
 
-static void no_thread_is_chosen_after_the_stop(void **)
+FIXTURE_TEST(no_thread_is_chosen_after_the_stop)
 {
 	lone_reader_stop(lone);
 	assert_false(take(100, FUSE_READ, READER));
-}
-
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, begin_streak, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_streak_lasts_over_many_files),
-		TEST(another_caller_gets_all_threads),
-		TEST(a_writer_gets_all_threads),
-		TEST(direct_reads_get_all_threads),
-		TEST(slow_requests_get_all_threads),
-		TEST(a_stuck_thread_is_relieved),
-		TEST(no_thread_is_chosen_after_the_stop),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/serve/lone_reader", tests,
-					   nullptr, nullptr);
 }

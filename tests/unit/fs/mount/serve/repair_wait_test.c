@@ -3,14 +3,11 @@
  * or answered from a result of the wrong state. The rest of repair_wait.h is
  * tested by tests/cluster/replicas/repair_mount.sh. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "fs/mount/request/mount_internal.h"
 #include "fs/mount/serve/repair_wait.h"
+#include "tests/lib/unit.h"
 
 static enum kv_outcome outcome_after_repair(enum kv_outcome before, int error)
 {
@@ -36,25 +33,14 @@ static enum kv_outcome outcome_after_repair(enum kv_outcome before, int error)
 	return after;
 }
 
-static void a_success_and_a_refusal_become_unknown(void **)
+TEST(a_success_and_a_refusal_become_unknown)
 {
 	assert_int_equal(outcome_after_repair(KV_APPLIED, 0), KV_UNKNOWN);
 	assert_int_equal(outcome_after_repair(KV_APPLIED, ESTALE), KV_UNKNOWN);
 }
 
-static void what_was_not_proposed_may_still_be(void **)
+TEST(what_was_not_proposed_may_still_be)
 {
 	assert_int_equal(outcome_after_repair(KV_NOT_APPLIED, 0),
 			 KV_NOT_APPLIED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_success_and_a_refusal_become_unknown),
-		cmocka_unit_test(what_was_not_proposed_may_still_be),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/serve/repair_wait", tests,
-					   nullptr, nullptr);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the truncation of a caller outside the daemon's PID namespace goes
  * with the first write of its user, whichever handle it was given to. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
 /* Two hidden callers of one user have opened the file. The truncation of the
@@ -26,7 +23,7 @@ static struct handle *GIVEN_MISTAKEN(struct mount *m, struct handle **other)
 	return writer;
 }
 
-static void a_hidden_writer_adopts_the_truncation_of_its_user(void **)
+TEST(a_hidden_writer_adopts_the_truncation_of_its_user)
 {
 	struct mount m;
 	struct request r;
@@ -43,7 +40,7 @@ static void a_hidden_writer_adopts_the_truncation_of_its_user(void **)
 	handles_deinit(&m.handles);
 }
 
-static void an_adopted_truncation_outlives_a_refused_write(void **)
+TEST(an_adopted_truncation_outlives_a_refused_write)
 {
 	struct mount m;
 	struct request r;
@@ -59,7 +56,7 @@ static void an_adopted_truncation_outlives_a_refused_write(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_hidden_open_expects_its_truncation_only_briefly(void **)
+TEST(a_hidden_open_expects_its_truncation_only_briefly)
 {
 	struct mount m;
 
@@ -74,7 +71,7 @@ static void a_hidden_open_expects_its_truncation_only_briefly(void **)
 	handles_deinit(&m.handles);
 }
 
-static void an_open_that_fails_does_not_lose_the_truncation_of_another(void **)
+TEST(an_open_that_fails_does_not_lose_the_truncation_of_another)
 {
 	struct mount m;
 	struct handle *other;
@@ -87,22 +84,4 @@ static void an_open_that_fails_does_not_lose_the_truncation_of_another(void **)
 	assert_int_equal(proposed[0].op.kind, FS_OP_EMPTY);
 	answer(0, 0);
 	handles_deinit(&m.handles);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_hidden_writer_adopts_the_truncation_of_its_user),
-		cmocka_unit_test(
-			an_adopted_truncation_outlives_a_refused_write),
-		cmocka_unit_test(
-			a_hidden_open_expects_its_truncation_only_briefly),
-		cmocka_unit_test(
-			an_open_that_fails_does_not_lose_the_truncation_of_another),
-	};
-
-	return cmocka_run_group_tests_name(
-		"fs/mount/truncate/truncate_order_hidden", tests, nullptr,
-		nullptr);
 }

@@ -2,19 +2,16 @@
 /* Promise: a change that this node makes after an open(O_TRUNC) takes effect
  * after the truncation. If no truncation is pending, no change waits. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "base/status.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
-static void without_o_trunc_everything_passes(void **)
+TEST(without_o_trunc_everything_passes)
 {
 	struct mount m;
 	struct request r;
@@ -34,7 +31,7 @@ static void without_o_trunc_everything_passes(void **)
 	handles_deinit(&m.handles);
 }
 
-static void the_first_write_passes_with_the_truncation(void **)
+TEST(the_first_write_passes_with_the_truncation)
 {
 	struct mount m;
 	struct request r;
@@ -55,7 +52,7 @@ static void the_first_write_passes_with_the_truncation(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_second_write_waits_for_the_first_and_keeps_its_data(void **)
+TEST(a_second_write_waits_for_the_first_and_keeps_its_data)
 {
 	struct mount m;
 	struct request first;
@@ -85,7 +82,7 @@ static void a_second_write_waits_for_the_first_and_keeps_its_data(void **)
 }
 
 /* exec 3>f; echo x >>f: x must not be cut off by the descriptor's O_TRUNC. */
-static void a_change_through_another_handle_comes_after_it(void **)
+TEST(a_change_through_another_handle_comes_after_it)
 {
 	struct mount m;
 	struct request r;
@@ -110,7 +107,7 @@ static void a_change_through_another_handle_comes_after_it(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_refused_truncation_of_another_handle_is_not_its_error(void **)
+TEST(a_refused_truncation_of_another_handle_is_not_its_error)
 {
 	struct mount m;
 	struct request r;
@@ -125,7 +122,7 @@ static void a_refused_truncation_of_another_handle_is_not_its_error(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_sync_sends_it_and_has_its_error(void **)
+TEST(a_sync_sends_it_and_has_its_error)
 {
 	struct mount m;
 	struct request r;
@@ -146,7 +143,7 @@ static void a_sync_sends_it_and_has_its_error(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_sync_waits_although_a_rollback_has_marked_it(void **)
+TEST(a_sync_waits_although_a_rollback_has_marked_it)
 {
 	struct pending_record record = {.saved_result.outcome = KV_UNKNOWN};
 	struct mount m;
@@ -163,7 +160,7 @@ static void a_sync_waits_although_a_rollback_has_marked_it(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_sync_does_not_wait_for_another_handle(void **)
+TEST(a_sync_does_not_wait_for_another_handle)
 {
 	struct mount m;
 	struct request r;
@@ -180,7 +177,7 @@ static void a_sync_does_not_wait_for_another_handle(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_close_sends_what_is_owed_and_keeps_the_inode_till_then(void **)
+TEST(a_close_sends_what_is_owed_and_keeps_the_inode_till_then)
 {
 	struct mount m;
 
@@ -195,7 +192,7 @@ static void a_close_sends_what_is_owed_and_keeps_the_inode_till_then(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_close_after_a_refused_write_leaves_the_old_content(void **)
+TEST(a_close_after_a_refused_write_leaves_the_old_content)
 {
 	struct mount m;
 	struct request r;
@@ -213,7 +210,7 @@ static void a_close_after_a_refused_write_leaves_the_old_content(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_refused_truncation_does_not_undo_an_allocation(void **)
+TEST(a_refused_truncation_does_not_undo_an_allocation)
 {
 	struct mount m;
 	struct request r;
@@ -235,7 +232,7 @@ static void a_refused_truncation_does_not_undo_an_allocation(void **)
 }
 
 /* Two `echo v > f` run concurrently. Each replaces the whole content. */
-static void a_write_with_a_truncation_serves_the_other_handles(void **)
+TEST(a_write_with_a_truncation_serves_the_other_handles)
 {
 	struct handle *first, *second;
 	struct request r, later;
@@ -264,7 +261,7 @@ static void a_write_with_a_truncation_serves_the_other_handles(void **)
 }
 
 /* `exec 3> f; echo v > f; exec 3>&-` leaves v. */
-static void a_served_handle_does_not_empty_the_file_at_its_close(void **)
+TEST(a_served_handle_does_not_empty_the_file_at_its_close)
 {
 	struct handle *held, *writer;
 	struct request r;
@@ -284,7 +281,7 @@ static void a_served_handle_does_not_empty_the_file_at_its_close(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_truncation_is_repeated_until_it_is_decided(void **)
+TEST(a_truncation_is_repeated_until_it_is_decided)
 {
 	static const int statuses[] = {STATUS_UNKNOWN, STATUS_TIMED_OUT,
 				       STATUS_ENDED, STATUS_FULL};
@@ -320,7 +317,7 @@ static void THEN_A_TRUNCATION_IS_LOST(struct mount *m, int status, int error)
 	handles_deinit(&m->handles);
 }
 
-static void a_truncation_that_cannot_be_repeated_is_reported(void **)
+TEST(a_truncation_that_cannot_be_repeated_is_reported)
 {
 	struct mount m;
 
@@ -341,7 +338,7 @@ static void a_truncation_that_cannot_be_repeated_is_reported(void **)
 	handles_deinit(&m.handles);
 }
 
-static void no_change_overtakes_a_truncation_that_is_repeated(void **)
+TEST(no_change_overtakes_a_truncation_that_is_repeated)
 {
 	struct request r;
 	struct mount m;
@@ -361,7 +358,7 @@ static void no_change_overtakes_a_truncation_that_is_repeated(void **)
 	handles_deinit(&m.handles);
 }
 
-static void a_refused_truncation_is_reported_and_not_sent_again(void **)
+TEST(a_refused_truncation_is_reported_and_not_sent_again)
 {
 	struct handle *failed;
 	struct request r;
@@ -384,7 +381,7 @@ static void a_refused_truncation_is_reported_and_not_sent_again(void **)
 	handles_deinit(&m.handles);
 }
 
-static void below_level_7_the_version_is_the_condition(void **)
+TEST(below_level_7_the_version_is_the_condition)
 {
 	struct mount m;
 
@@ -406,7 +403,7 @@ static void below_level_7_the_version_is_the_condition(void **)
 }
 
 /* `exec 3>f; echo v >f; echo x >>f; echo y >&3` keeps x. */
-static void a_served_truncation_is_not_repeated_over_an_append(void **)
+TEST(a_served_truncation_is_not_repeated_over_an_append)
 {
 	struct handle *served, *writer, *appender;
 	struct request r;
@@ -435,7 +432,7 @@ static void a_served_truncation_is_not_repeated_over_an_append(void **)
 
 /* The SETATTR of another thread was attributed to an open whose handle has been
  * closed since. */
-static void an_open_that_was_closed_meanwhile_defers_nothing(void **)
+TEST(an_open_that_was_closed_meanwhile_defers_nothing)
 {
 	struct handle *handle;
 	struct mount m;
@@ -452,7 +449,7 @@ static void an_open_that_was_closed_meanwhile_defers_nothing(void **)
 	handles_deinit(&m.handles);
 }
 
-static void what_a_refused_write_served_is_sent_alone(void **)
+TEST(what_a_refused_write_served_is_sent_alone)
 {
 	struct handle *closed, *writer;
 	struct request r;
@@ -475,7 +472,7 @@ static void what_a_refused_write_served_is_sent_alone(void **)
 	handles_deinit(&m.handles);
 }
 
-static void the_end_of_the_mount_sends_everything(void **)
+TEST(the_end_of_the_mount_sends_everything)
 {
 	struct mount m;
 
@@ -492,7 +489,7 @@ static void the_end_of_the_mount_sends_everything(void **)
 	handles_deinit(&m.handles);
 }
 
-static void an_abandoned_open_sends_nothing(void **)
+TEST(an_abandoned_open_sends_nothing)
 {
 	struct mount m;
 
@@ -504,50 +501,4 @@ static void an_abandoned_open_sends_nothing(void **)
 	assert_int_equal(proposed_count, 0);
 	assert_null(handles_find(&m.handles, 7));
 	handles_deinit(&m.handles);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_refused_truncation_does_not_undo_an_allocation),
-		cmocka_unit_test(without_o_trunc_everything_passes),
-		cmocka_unit_test(the_first_write_passes_with_the_truncation),
-		cmocka_unit_test(
-			a_second_write_waits_for_the_first_and_keeps_its_data),
-		cmocka_unit_test(
-			a_change_through_another_handle_comes_after_it),
-		cmocka_unit_test(
-			a_refused_truncation_of_another_handle_is_not_its_error),
-		cmocka_unit_test(a_sync_sends_it_and_has_its_error),
-		cmocka_unit_test(
-			a_sync_waits_although_a_rollback_has_marked_it),
-		cmocka_unit_test(a_sync_does_not_wait_for_another_handle),
-		cmocka_unit_test(
-			a_close_sends_what_is_owed_and_keeps_the_inode_till_then),
-		cmocka_unit_test(
-			a_close_after_a_refused_write_leaves_the_old_content),
-		cmocka_unit_test(
-			a_write_with_a_truncation_serves_the_other_handles),
-		cmocka_unit_test(
-			a_served_handle_does_not_empty_the_file_at_its_close),
-		cmocka_unit_test(a_truncation_is_repeated_until_it_is_decided),
-		cmocka_unit_test(
-			no_change_overtakes_a_truncation_that_is_repeated),
-		cmocka_unit_test(
-			a_refused_truncation_is_reported_and_not_sent_again),
-		cmocka_unit_test(below_level_7_the_version_is_the_condition),
-		cmocka_unit_test(
-			a_served_truncation_is_not_repeated_over_an_append),
-		cmocka_unit_test(
-			an_open_that_was_closed_meanwhile_defers_nothing),
-		cmocka_unit_test(what_a_refused_write_served_is_sent_alone),
-		cmocka_unit_test(
-			a_truncation_that_cannot_be_repeated_is_reported),
-		cmocka_unit_test(the_end_of_the_mount_sends_everything),
-		cmocka_unit_test(an_abandoned_open_sends_nothing),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/truncate/truncate_order",
-					   tests, nullptr, nullptr);
 }

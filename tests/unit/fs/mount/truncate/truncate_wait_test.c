@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the last close of a truncating handle is recognized beside any number of
  * other descriptors of the file, and the cost does not grow with that number. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/param.h>
 
-#include <cmocka.h>
-
 #include "fs/mount/kernel/descriptors.h"
 #include "fs/mount/truncate/truncate_wait.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/mount/truncate/truncate_order_fixture.h"
 
 static int descriptor_count, examined_count;
@@ -57,33 +54,21 @@ static bool close_waits(int before_count, int after_count)
 	return waits;
 }
 
-static void the_last_close_waits(void **)
+TEST(the_last_close_waits)
 {
 	for (int count = 0; count < 100; count++) {
 		assert_true(close_waits(count, count));
 	}
 }
 
-static void the_close_after_a_redirection_does_not_wait(void **)
+TEST(the_close_after_a_redirection_does_not_wait)
 {
 	assert_false(close_waits(0, 1));
 	assert_false(close_waits(31, 32));
 }
 
-static void few_of_many_descriptors_are_examined(void **)
+TEST(few_of_many_descriptors_are_examined)
 {
 	assert_true(close_waits(1000, 1000));
 	assert_int_equal(examined_count, 64);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(the_last_close_waits),
-		cmocka_unit_test(the_close_after_a_redirection_does_not_wait),
-		cmocka_unit_test(few_of_many_descriptors_are_examined),
-	};
-
-	return cmocka_run_group_tests_name("fs/mount/truncate/truncate_wait",
-					   tests, nullptr, nullptr);
 }

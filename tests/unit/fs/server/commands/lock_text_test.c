@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a lock is one line or one valid JSON object, whatever its file and
  * its process are called. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/server/commands/lock_text.h"
+#include "tests/lib/unit.h"
 
 static const struct lock_row row = {
 	.ino = 7,
@@ -22,7 +19,7 @@ static const struct lock_row row = {
 	.is_waiting = true,
 };
 
-static void a_line_escapes_odd_names(void **)
+TEST(a_line_escapes_odd_names)
 {
 	struct buffer out = {};
 
@@ -34,7 +31,7 @@ static void a_line_escapes_odd_names(void **)
 	buffer_deinit(&out);
 }
 
-static void json_escapes_only_what_is_not_utf8(void **)
+TEST(json_escapes_only_what_is_not_utf8)
 {
 	struct buffer out = {};
 
@@ -51,7 +48,7 @@ static void json_escapes_only_what_is_not_utf8(void **)
 	buffer_deinit(&out);
 }
 
-static void a_file_without_a_known_path_need_not_be_deleted(void **)
+TEST(a_file_without_a_known_path_need_not_be_deleted)
 {
 	struct lock_row deleted = row;
 	struct buffer out = {};
@@ -64,7 +61,7 @@ static void a_file_without_a_known_path_need_not_be_deleted(void **)
 	buffer_deinit(&out);
 }
 
-static void a_run_shows_its_command_and_its_delay(void **)
+TEST(a_run_shows_its_command_and_its_delay)
 {
 	struct fs_run run = {.fence = 9, .delay_ms = 8000, .command = "a b\n"};
 	struct lock_row armed = {.lock = {.flags = FS_LOCK_RUN, .session = 1},
@@ -85,18 +82,4 @@ static void a_run_shows_its_command_and_its_delay(void **)
 			       "\"command\": \"a b\\n\", \"fence\": 9, "
 			       "\"delay_ms\": 9601}"));
 	buffer_deinit(&out);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_line_escapes_odd_names),
-		cmocka_unit_test(a_run_shows_its_command_and_its_delay),
-		cmocka_unit_test(json_escapes_only_what_is_not_utf8),
-		cmocka_unit_test(
-			a_file_without_a_known_path_need_not_be_deleted),
-	};
-
-	return cmocka_run_group_tests_name("fs/server/commands/lock_text",
-					   tests, nullptr, nullptr);
 }

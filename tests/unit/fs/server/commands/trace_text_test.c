@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a trace is printed as a table for each node that has reported. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "fs/server/commands/trace_text.h"
 #include "kv/status/trace.h"
+#include "tests/lib/unit.h"
 
-static void only_points_that_were_passed_have_a_row(void **)
+TEST(only_points_that_were_passed_have_a_row)
 {
 	static struct kv_trace trace = {
 		.node_count = 2,
@@ -39,14 +36,4 @@ static void only_points_that_were_passed_have_a_row(void **)
 		"                  ==|\n"
 		"\nn2 (leader): does not answer\n");
 	buffer_deinit(&text);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(only_points_that_were_passed_have_a_row),
-	};
-
-	return cmocka_run_group_tests_name("fs/server/commands/trace_text",
-					   tests, nullptr, nullptr);
 }

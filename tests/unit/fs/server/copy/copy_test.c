@@ -3,20 +3,17 @@
  * that is out of order or beyond a limit is refused. A locked file keeps its inode
  * if it is unchanged, and is named in a warning otherwise. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/server/copy/copy.h"
 #include "fs/server/copy/revision_walk.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/ops/staging.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 static const struct copy_step begin = {
@@ -42,7 +39,10 @@ static struct client *connect_at(const struct server_fixture *w,
 	return server_fixture_connect(w);
 }
 
-static void nothing_changes_before_the_commit(void **state)
+#define FIXTURE_TEST(name)                                                     \
+	TEST_WITH(name, server_fixture_setup, server_fixture_teardown)
+
+FIXTURE_TEST(nothing_changes_before_the_commit)
 {
 	struct client *client = connect_at(*state, "4");
 
@@ -62,7 +62,7 @@ static void change(const struct server_fixture *w, struct fs_op op)
 	assert_int_equal(server_fixture_apply(w, &op), 0);
 }
 
-static void a_directory_that_was_moved_away_keeps_its_content(void **state)
+FIXTURE_TEST(a_directory_that_was_moved_away_keeps_its_content)
 {
 	const struct fs_op make_app = {.kind = FS_OP_MKDIR,
 				       .dir = FS_ROOT,
@@ -85,7 +85,7 @@ static void a_directory_that_was_moved_away_keeps_its_content(void **state)
 	client_close(client);
 }
 
-static void a_lower_level_refuses(void **state)
+FIXTURE_TEST(a_lower_level_refuses)
 {
 	struct client *client = connect_at(*state, "3");
 
@@ -93,7 +93,7 @@ static void a_lower_level_refuses(void **state)
 	client_close(client);
 }
 
-static void nothing_is_committed_after_a_wrong_step(void **state)
+FIXTURE_TEST(nothing_is_committed_after_a_wrong_step)
 {
 	const struct copy_step wrong[] = {
 		begin,
@@ -115,7 +115,7 @@ static void nothing_is_committed_after_a_wrong_step(void **state)
 	client_close(client);
 }
 
-static void one_name_too_many_is_refused_at_once(void **state)
+FIXTURE_TEST(one_name_too_many_is_refused_at_once)
 {
 	struct kv_reader *r = kv_newest(((struct server_fixture *)*state)->kv);
 	struct copy copy = {};
@@ -129,7 +129,7 @@ static void one_name_too_many_is_refused_at_once(void **state)
 	copy_deinit(&copy);
 }
 
-static void a_missing_directory_may_have_more_names(void **state)
+FIXTURE_TEST(a_missing_directory_may_have_more_names)
 {
 	struct kv_reader *r = kv_newest(((struct server_fixture *)*state)->kv);
 	struct copy_step begin_missing = begin;
@@ -231,7 +231,7 @@ static const char *warning_of_commit(struct client *client)
 	return response.reason;
 }
 
-static void a_file_that_is_locked_during_the_copy_is_kept(void **state)
+FIXTURE_TEST(a_file_that_is_locked_during_the_copy_is_kept)
 {
 	struct client *client = begin_at(*state, "5");
 	uint64_t locked = given_file(*state, "/locked");
@@ -245,7 +245,7 @@ static void a_file_that_is_locked_during_the_copy_is_kept(void **state)
 	assert_int_not_equal(ino_of(*state, "/plain"), plain);
 }
 
-static void all_data_is_compared_but_no_hole(void **state)
+FIXTURE_TEST(all_data_is_compared_but_no_hole)
 {
 	const uint64_t far = 1ULL << 60;
 	struct client *client = begin_at(*state, "5");
@@ -268,7 +268,7 @@ static void all_data_is_compared_but_no_hole(void **state)
 	assert_int_equal(ino_of(*state, "/same"), same);
 }
 
-static void a_file_with_other_attributes_is_not_kept(void **state)
+FIXTURE_TEST(a_file_with_other_attributes_is_not_kept)
 {
 	struct client *client = begin_at(*state, "5");
 	uint64_t ino = given_lock(*state, given_file(*state, "/lock"));
@@ -281,7 +281,7 @@ static void a_file_with_other_attributes_is_not_kept(void **state)
 	assert_int_not_equal(ino_of(*state, "/lock"), ino);
 }
 
-static void level_4_only_warns(void **state)
+FIXTURE_TEST(level_4_only_warns)
 {
 	struct client *client = begin_at(*state, "4");
 	uint64_t ino = given_lock(*state, given_file(*state, "/lock"));
@@ -293,7 +293,7 @@ static void level_4_only_warns(void **state)
 	assert_int_not_equal(ino_of(*state, "/lock"), ino);
 }
 
-static void the_warning_counts_all_files_and_fits(void **state)
+FIXTURE_TEST(the_warning_counts_all_files_and_fits)
 {
 	struct client *client = begin_at(*state, "4");
 	const char *warning;
@@ -309,7 +309,7 @@ static void the_warning_counts_all_files_and_fits(void **state)
 	assert_non_null(strstr(warning, "(release 0.3.0) on"));
 }
 
-static void files_beyond_the_limit_are_replaced_and_named(void **state)
+FIXTURE_TEST(files_beyond_the_limit_are_replaced_and_named)
 {
 	struct client *client = begin_at(*state, "5");
 	uint64_t ino = given_lock(*state, given_file(*state, "/lock"));
@@ -372,7 +372,7 @@ static void stage(const struct server_fixture *w, struct revision_walk *walk,
 	}
 }
 
-static void a_restore_names_linked_files_that_change_meanwhile(void **state)
+FIXTURE_TEST(a_restore_names_linked_files_that_change_meanwhile)
 {
 	const char *const paths[] = {"/same", "/written", "/removed"};
 	const struct server_fixture *w = *state;
@@ -451,7 +451,7 @@ static struct client *begin_in(const struct server_fixture *w, const char *path)
 	return client;
 }
 
-static void a_locked_file_is_kept_in_a_full_directory(void **state)
+FIXTURE_TEST(a_locked_file_is_kept_in_a_full_directory)
 {
 	uint64_t file = given_lock(*state, given_full_directory(*state));
 	struct client *client = begin_in(*state, "/top/app");
@@ -461,7 +461,7 @@ static void a_locked_file_is_kept_in_a_full_directory(void **state)
 	assert_int_equal(ino_of(*state, "/top/app/f"), file);
 }
 
-static void a_file_that_gets_a_name_elsewhere_makes_no_room(void **state)
+FIXTURE_TEST(a_file_that_gets_a_name_elsewhere_makes_no_room)
 {
 	struct fs_op link = {FS_OP_LINK, .ino = given_full_directory(*state),
 			     .name = bytes_of_text("saved"),
@@ -476,7 +476,7 @@ static void a_file_that_gets_a_name_elsewhere_makes_no_room(void **state)
 	client_close(client);
 }
 
-static void above_a_limit_content_may_shrink_but_not_grow(void **state)
+FIXTURE_TEST(above_a_limit_content_may_shrink_but_not_grow)
 {
 	struct fs_op limit = {.kind = FS_OP_QUOTA};
 	struct client *client;
@@ -497,7 +497,7 @@ static void above_a_limit_content_may_shrink_but_not_grow(void **state)
 	client_close(client);
 }
 
-static void limits_that_are_set_meanwhile_are_not_lost(void **state)
+FIXTURE_TEST(limits_that_are_set_meanwhile_are_not_lost)
 {
 	struct fs_op limit = {FS_OP_QUOTA, .limits = {0, 3}};
 	struct client *above, *itself;
@@ -511,33 +511,4 @@ static void limits_that_are_set_meanwhile_are_not_lost(void **state)
 	assert_int_equal(ask(itself, &commit), EXDEV);
 	client_close(above);
 	client_close(itself);
-}
-
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, server_fixture_setup,            \
-					server_fixture_teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(nothing_changes_before_the_commit),
-		TEST(a_directory_that_was_moved_away_keeps_its_content),
-		TEST(a_lower_level_refuses),
-		TEST(nothing_is_committed_after_a_wrong_step),
-		TEST(one_name_too_many_is_refused_at_once),
-		TEST(a_missing_directory_may_have_more_names),
-		TEST(a_file_that_is_locked_during_the_copy_is_kept),
-		TEST(all_data_is_compared_but_no_hole),
-		TEST(a_file_with_other_attributes_is_not_kept),
-		TEST(level_4_only_warns),
-		TEST(files_beyond_the_limit_are_replaced_and_named),
-		TEST(the_warning_counts_all_files_and_fits),
-		TEST(a_restore_names_linked_files_that_change_meanwhile),
-		TEST(a_locked_file_is_kept_in_a_full_directory),
-		TEST(a_file_that_gets_a_name_elsewhere_makes_no_room),
-		TEST(above_a_limit_content_may_shrink_but_not_grow),
-		TEST(limits_that_are_set_meanwhile_are_not_lost),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

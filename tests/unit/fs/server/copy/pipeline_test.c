@@ -4,20 +4,17 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #include "base/status.h"
 #include "fs/control/copy_step.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/ops/staging.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/server/server_fixture.h"
 
 static const struct copy_step commit = {.kind = COPY_COMMIT};
@@ -148,9 +145,12 @@ static enum staging_state staging_state(const struct server_fixture *w)
 	return record.state;
 }
 
+#define FIXTURE_TEST(name)                                                     \
+	TEST_WITH(name, server_fixture_setup, server_fixture_teardown)
+
 /* --- Round trips and bounds ----------------------------------------------- */
 
-static void an_apply_of_600_files_waits_five_times(void **state)
+FIXTURE_TEST(an_apply_of_600_files_waits_five_times)
 {
 	struct upload u;
 
@@ -167,7 +167,7 @@ static void an_apply_of_600_files_waits_five_times(void **state)
 	end(*state, &u);
 }
 
-static void a_restore_does_not_wait_for_each_file(void **state)
+FIXTURE_TEST(a_restore_does_not_wait_for_each_file)
 {
 	const struct server_fixture *w = *state;
 	struct message_request request = {.command = "restore"};
@@ -208,7 +208,7 @@ static void lock_file(const struct server_fixture *w, int number)
 	buffer_deinit(&data);
 }
 
-static void locked_files_are_linked_together(void **state)
+FIXTURE_TEST(locked_files_are_linked_together)
 {
 	const struct server_fixture *w = *state;
 	struct upload u;
@@ -237,7 +237,7 @@ static void locked_files_are_linked_together(void **state)
 	end(w, &u);
 }
 
-static void the_data_in_flight_is_that_of_one_write(void **state)
+FIXTURE_TEST(the_data_in_flight_is_that_of_one_write)
 {
 	const struct server_fixture *w = *state;
 	struct upload u;
@@ -247,7 +247,7 @@ static void the_data_in_flight_is_that_of_one_write(void **state)
 	end(w, &u);
 }
 
-static void a_full_queue_stops_the_client_and_reports_progress(void **state)
+FIXTURE_TEST(a_full_queue_stops_the_client_and_reports_progress)
 {
 	const struct copy_step last = {
 		.kind = COPY_WRITE, .depth = 1, .data = {zeros, sizeof zeros}};
@@ -264,7 +264,7 @@ static void a_full_queue_stops_the_client_and_reports_progress(void **state)
 	end(*state, &u);
 }
 
-static void two_commands_divide_what_is_in_flight(void **state)
+FIXTURE_TEST(two_commands_divide_what_is_in_flight)
 {
 	const struct server_fixture *w = *state;
 	struct upload first, second;
@@ -279,7 +279,7 @@ static void two_commands_divide_what_is_in_flight(void **state)
 
 /* --- Failures ------------------------------------------------------------- */
 
-static void the_first_error_is_reported_with_its_file(void **state)
+FIXTURE_TEST(the_first_error_is_reported_with_its_file)
 {
 	const struct server_fixture *w = *state;
 	struct upload u;
@@ -295,7 +295,7 @@ static void the_first_error_is_reported_with_its_file(void **state)
 	end(w, &u);
 }
 
-static void a_step_in_doubt_prevents_the_commit(void **state)
+FIXTURE_TEST(a_step_in_doubt_prevents_the_commit)
 {
 	const struct server_fixture *w = *state;
 	struct upload u;
@@ -315,7 +315,7 @@ static void a_step_in_doubt_prevents_the_commit(void **state)
 }
 
 /* The response to the second request shows that the first call has ended. */
-static void the_cleanup_waits_for_what_is_in_flight(void **state)
+FIXTURE_TEST(the_cleanup_waits_for_what_is_in_flight)
 {
 	const struct server_fixture *w = *state;
 	struct upload u;
@@ -332,7 +332,7 @@ static void the_cleanup_waits_for_what_is_in_flight(void **state)
 	end(w, &u);
 }
 
-static void a_killed_client_leaves_nothing(void **state)
+FIXTURE_TEST(a_killed_client_leaves_nothing)
 {
 	const struct server_fixture *w = *state;
 	struct upload u;
@@ -345,7 +345,7 @@ static void a_killed_client_leaves_nothing(void **state)
 	server_fixture_await_holding(HOLDING_COMMANDS, 0);
 }
 
-static void a_stop_interrupts_what_is_in_flight(void **state)
+FIXTURE_TEST(a_stop_interrupts_what_is_in_flight)
 {
 	struct server_fixture *w = *state;
 	struct upload u;
@@ -355,27 +355,4 @@ static void a_stop_interrupts_what_is_in_flight(void **state)
 	w->control = nullptr;
 	assert_int_equal(fake_kv_held_count(w->kv), 1); /* the DISCARD */
 	end(w, &u);
-}
-
-#define TEST(name)                                                             \
-	cmocka_unit_test_setup_teardown(name, server_fixture_setup,            \
-					server_fixture_teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(an_apply_of_600_files_waits_five_times),
-		TEST(a_restore_does_not_wait_for_each_file),
-		TEST(locked_files_are_linked_together),
-		TEST(the_data_in_flight_is_that_of_one_write),
-		TEST(a_full_queue_stops_the_client_and_reports_progress),
-		TEST(two_commands_divide_what_is_in_flight),
-		TEST(the_first_error_is_reported_with_its_file),
-		TEST(a_step_in_doubt_prevents_the_commit),
-		TEST(the_cleanup_waits_for_what_is_in_flight),
-		TEST(a_killed_client_leaves_nothing),
-		TEST(a_stop_interrupts_what_is_in_flight),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -5,16 +5,13 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/server/copy/revision_walk.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture fixture;
@@ -51,7 +48,7 @@ static bool is_linked(const char *path, uint64_t revision)
 	return step.linked != 0;
 }
 
-static void a_new_ctime_alone_causes_no_copy(void **)
+TEST(a_new_ctime_alone_causes_no_copy)
 {
 	struct fs_revisions revisions;
 	uint64_t ino;
@@ -95,7 +92,7 @@ static void assert_content_steps(const char *path, uint64_t revision,
 	buffer_deinit(&text);
 }
 
-static void holes_stay_holes(void **)
+TEST(holes_stay_holes)
 {
 	struct fs_revisions revisions;
 	uint64_t large, small;
@@ -147,7 +144,7 @@ static uint64_t given_large(uint64_t dir, const char *name)
 	return ino;
 }
 
-static void lost_files_are_named(void **)
+TEST(lost_files_are_named)
 {
 	struct fs_revisions revisions;
 	uint64_t app, sub, changed;
@@ -175,7 +172,7 @@ static void lost_files_are_named(void **)
 	fixture_close(k);
 }
 
-static void the_list_of_lost_files_is_bounded(void **)
+TEST(the_list_of_lost_files_is_bounded)
 {
 	struct fs_revisions revisions;
 	char names[9][32];
@@ -251,7 +248,7 @@ static void assert_kept_rights(const char *expected)
 	buffer_deinit(&text);
 }
 
-static void directories_stay_closed_only_for_a_newer_file(void **)
+TEST(directories_stay_closed_only_for_a_newer_file)
 {
 	given_an_open_revision();
 	set_mode(given.app, 0700);
@@ -307,7 +304,7 @@ static int check_after_write(void)
 					   .data = bytes_of_text("new")});
 }
 
-static void a_change_during_the_restore_opens_nothing(void **)
+TEST(a_change_during_the_restore_opens_nothing)
 {
 	given_an_open_revision();
 	assert_int_equal(check_after_chmod(given.sub, 0775), 0);
@@ -319,7 +316,7 @@ static void a_change_during_the_restore_opens_nothing(void **)
 	fixture_close(k);
 }
 
-static void a_lost_file_is_kept_only_within_its_boundary(void **)
+TEST(a_lost_file_is_kept_only_within_its_boundary)
 {
 	struct fs_op limit = {FS_OP_QUOTA, .limits.inodes = 5};
 	struct fs_revisions revisions;
@@ -421,7 +418,7 @@ static const char *outcome_of(const char *path)
 	return warns ? "warning" : "restored";
 }
 
-static void a_database_never_gets_two_states(void **)
+TEST(a_database_never_gets_two_states)
 {
 	static const struct {
 		const char *then, *now, *path, *outcome;
@@ -488,7 +485,7 @@ static void a_database_never_gets_two_states(void **)
 	assert_int_equal(wrong_count, 0);
 }
 
-static void a_wal_with_too_many_versions_is_lost(void **)
+TEST(a_wal_with_too_many_versions_is_lost)
 {
 	given_an_old_database("aa-");
 	given.file = (uint64_t)fixture_lookup(k, given.sub, "db-wal");
@@ -502,7 +499,7 @@ static void a_wal_with_too_many_versions_is_lost(void **)
 	fixture_close(k);
 }
 
-static void a_database_that_was_opened_often_is_restored(void **)
+TEST(a_database_that_was_opened_often_is_restored)
 {
 	given_an_old_database("a--");
 	for (int minute = 0; minute < 102; minute++) {
@@ -514,22 +511,4 @@ static void a_database_that_was_opened_often_is_restored(void **)
 	given_database(given.sub, "=b-");
 	assert_string_equal(outcome_of("/app"), "refused");
 	fixture_close(k);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_new_ctime_alone_causes_no_copy),
-		cmocka_unit_test(holes_stay_holes),
-		cmocka_unit_test(lost_files_are_named),
-		cmocka_unit_test(the_list_of_lost_files_is_bounded),
-		cmocka_unit_test(directories_stay_closed_only_for_a_newer_file),
-		cmocka_unit_test(a_change_during_the_restore_opens_nothing),
-		cmocka_unit_test(a_lost_file_is_kept_only_within_its_boundary),
-		cmocka_unit_test(a_database_never_gets_two_states),
-		cmocka_unit_test(a_wal_with_too_many_versions_is_lost),
-		cmocka_unit_test(a_database_that_was_opened_often_is_restored),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,8 +2,6 @@
 /* Promise: a copy waits for the depth of its tree and not for its directories, and
  * gives the same files in whatever order its operations in flight are applied. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -11,10 +9,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/server/copy/step_queue.h"
 #include "fs/server/proposal_set.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture fixture;
@@ -132,7 +129,9 @@ static unsigned round_trips_of_1000_files(uint32_t depth, int group)
 	return round_trips;
 }
 
-static void directories_do_not_wait_for_each_other(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(directories_do_not_wait_for_each_other)
 {
 	assert_int_equal(round_trips_of_1000_files(0, 1), 4);
 	assert_in_range(round_trips_of_1000_files(3, 10), 6, 8);
@@ -281,7 +280,7 @@ static void assert_equal_trees(struct pair top)
 	buffer_deinit(&b);
 }
 
-static void any_order_gives_the_same_files(void **)
+FIXTURE_TEST(any_order_gives_the_same_files)
 {
 	for (unsigned tree = 1; tree <= 10; tree++) {
 		uint64_t serial;
@@ -304,7 +303,7 @@ static void assert_blamed(uint64_t number, const char *expected)
 	buffer_deinit(&path);
 }
 
-static void a_failed_step_has_the_path_of_its_own_file(void **)
+FIXTURE_TEST(a_failed_step_has_the_path_of_its_own_file)
 {
 	const char *const paths[] = {"/a/b/c", "/a/b", "/a/d", "/"};
 
@@ -322,7 +321,7 @@ static void a_failed_step_has_the_path_of_its_own_file(void **)
 	}
 }
 
-static void a_name_that_comes_twice_fails(void **)
+FIXTURE_TEST(a_name_that_comes_twice_fails)
 {
 	const uint32_t types[] = {S_IFREG, S_IFDIR};
 
@@ -336,7 +335,7 @@ static void a_name_that_comes_twice_fails(void **)
 	}
 }
 
-static void a_discarded_directory_cancels_the_copy(void **)
+FIXTURE_TEST(a_discarded_directory_cancels_the_copy)
 {
 	const struct fs_op discard = {.kind = FS_OP_DISCARD,
 				      .staging_dir = queue.staging};
@@ -345,19 +344,4 @@ static void a_discarded_directory_cancels_the_copy(void **)
 	propose();
 	assert_int_equal(fixture_apply(k, &discard), 0);
 	assert_int_equal(apply_one(0), -ECANCELED);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(directories_do_not_wait_for_each_other),
-		TEST(any_order_gives_the_same_files),
-		TEST(a_failed_step_has_the_path_of_its_own_file),
-		TEST(a_name_that_comes_twice_fails),
-		TEST(a_discarded_directory_cancels_the_copy),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,16 +2,13 @@
 /* Promise: `raftfsctl health` names each problem and its remedy. The exit code
  * gives the severity, as that of a monitoring plugin does. */
 #include <jansson.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/check.h"
 #include "base/mem.h"
 #include "fs/status/health/health_check.h"
 #include "kv/status/status.h"
+#include "tests/lib/unit.h"
 
 enum { NOW_MS = 100000 };
 
@@ -127,7 +124,9 @@ static void GIVEN_NO_QUORUM(void)
 	}
 }
 
-static void all_is_well_in_one_line(void **)
+#define HEALTH_TEST(name) TEST_WITH(name, setup, teardown)
+
+HEALTH_TEST(all_is_well_in_one_line)
 {
 	THEN_IT_SAYS(HEALTH_OK, "OK: n1 follows n2; members: 3, all there; "
 				"tolerates 1 failure\n");
@@ -146,7 +145,7 @@ static void all_is_well_in_one_line(void **)
 		"tolerates 1 failure\n");
 }
 
-static void voters_that_are_not_ready_are_named(void **)
+HEALTH_TEST(voters_that_are_not_ready_are_named)
 {
 	status.tolerated_failures = 0;
 	THEN_IT_SAYS(HEALTH_OK, "; tolerates 0 failures\n");
@@ -157,7 +156,7 @@ static void voters_that_are_not_ready_are_named(void **)
 	assert_int_equal(health.note_count, 0);
 }
 
-static void a_stalled_member_is_named_until_it_is_down(void **)
+HEALTH_TEST(a_stalled_member_is_named_until_it_is_down)
 {
 	n3->progress = NODE_STALLED_DISK;
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -169,7 +168,7 @@ static void a_stalled_member_is_named_until_it_is_down(void **)
 	THEN_IT_SAYS(HEALTH_WARNING, "n2 leads, but large packets do not");
 }
 
-static void a_member_that_awaits_its_repair_has_no_stalled_disk(void **)
+HEALTH_TEST(a_member_that_awaits_its_repair_has_no_stalled_disk)
 {
 	n3->progress = NODE_STALLED_DISK;
 	status.awaits_repair_turn[2] = true;
@@ -177,7 +176,7 @@ static void a_member_that_awaits_its_repair_has_no_stalled_disk(void **)
 	THEN_IT_LACKS("stalled");
 }
 
-static void a_wrong_mtu_is_not_taken_for_a_firewall(void **)
+HEALTH_TEST(a_wrong_mtu_is_not_taken_for_a_firewall)
 {
 	GIVEN_NO_QUORUM();
 	GIVEN_ONLY_CALLS_TO_IT_WORK(n2);
@@ -191,7 +190,7 @@ static void a_wrong_mtu_is_not_taken_for_a_firewall(void **)
 	THEN_IT_SAYS(HEALTH_CRITICAL, "(last heard 60 s ago): start raftfs");
 }
 
-static void slow_members_are_only_noted(void **)
+HEALTH_TEST(slow_members_are_only_noted)
 {
 	status.node.members[0].progress = NODE_SLOW_DISK;
 	n3->progress = NODE_SLOW_LINE;
@@ -200,7 +199,7 @@ static void slow_members_are_only_noted(void **)
 		"; behind, but advancing: n1 (busy disk), n3 (slow line)\n");
 }
 
-static void an_unfinished_upgrade_is_named(void **)
+HEALTH_TEST(an_unfinished_upgrade_is_named)
 {
 	status.node.level = 1;
 	status.node.level_newest = 2;
@@ -217,7 +216,7 @@ static void an_unfinished_upgrade_is_named(void **)
 	THEN_IT_SAYS(HEALTH_OK, "OK");
 }
 
-static void a_lost_quorum_is_critical_and_comes_first(void **)
+HEALTH_TEST(a_lost_quorum_is_critical_and_comes_first)
 {
 	status.quorum = false;
 	status.leader[0] = '\0';
@@ -234,7 +233,7 @@ static void a_lost_quorum_is_critical_and_comes_first(void **)
 			 buffer_text(&text));
 }
 
-static void a_member_that_is_down_is_a_warning(void **)
+HEALTH_TEST(a_member_that_is_down_is_a_warning)
 {
 	status.node.members[2].heard =
 		NOW_MS - 2500; /* frozen, but connected */
@@ -256,7 +255,7 @@ static void a_member_that_is_down_is_a_warning(void **)
 				"come yet: n3; tolerates");
 }
 
-static void a_member_that_joins_is_a_problem_once_it_cannot(void **)
+HEALTH_TEST(a_member_that_joins_is_a_problem_once_it_cannot)
 {
 	n3->standing = WIRE_LEARNER;
 	n3->becomes = "learner";
@@ -269,7 +268,7 @@ static void a_member_that_joins_is_a_problem_once_it_cannot(void **)
 		     "n3 has not joined, and its invitation has expired");
 }
 
-static void an_erasure_is_a_problem_once_it_needs_a_person(void **)
+HEALTH_TEST(an_erasure_is_a_problem_once_it_needs_a_person)
 {
 	status.erasure.has_damaged = true;
 	THEN_IT_SAYS(HEALTH_OK, "may be left until \"damaged\" is removed");
@@ -281,7 +280,7 @@ static void an_erasure_is_a_problem_once_it_needs_a_person(void **)
 	THEN_IT_SAYS(HEALTH_WARNING, "cannot rewrite its database");
 }
 
-static void a_refused_lease_is_noted_with_its_reason(void **)
+HEALTH_TEST(a_refused_lease_is_noted_with_its_reason)
 {
 	status.node.raft.read_lease_refusal = RAFT_REFUSAL_DELAY;
 	THEN_IT_SAYS(HEALTH_OK, "no read lease: it has delayed");
@@ -290,7 +289,7 @@ static void a_refused_lease_is_noted_with_its_reason(void **)
 }
 
 /* No cluster exists yet that could replace a node. */
-static void before_the_founding_nodes_are_to_be_started(void **)
+HEALTH_TEST(before_the_founding_nodes_are_to_be_started)
 {
 	status.quorum = false;
 	status.node.founded = false;
@@ -311,7 +310,7 @@ static void before_the_founding_nodes_are_to_be_started(void **)
 
 /* To recover this node too, or to start another node of the old cluster, would
  * create a second cluster. */
-static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **)
+HEALTH_TEST(a_node_left_behind_by_a_recovery_is_told_to_join_it)
 {
 	status.quorum = false;
 	status.leader[0] = '\0';
@@ -337,7 +336,7 @@ static void a_node_left_behind_by_a_recovery_is_told_to_join_it(void **)
 }
 
 /* The leader is alive, so a recovery would create a second cluster. */
-static void a_node_cut_off_from_its_leader_is_not_told_to_recover(void **)
+HEALTH_TEST(a_node_cut_off_from_its_leader_is_not_told_to_recover)
 {
 	status.quorum = false;
 	strcpy(status.why, "no quorum: n2 leads and is heard");
@@ -352,7 +351,7 @@ static void a_node_cut_off_from_its_leader_is_not_told_to_recover(void **)
 	THEN_IT_LACKS("recover");
 }
 
-static void a_member_that_is_heard_is_not_started_or_replaced(void **)
+HEALTH_TEST(a_member_that_is_heard_is_not_started_or_replaced)
 {
 	GIVEN_ONLY_ITS_CALLS_WORK(n3);
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -363,7 +362,7 @@ static void a_member_that_is_heard_is_not_started_or_replaced(void **)
 	THEN_IT_LACKS("replace");
 }
 
-static void a_node_that_nobody_can_call_names_its_own_firewall(void **)
+HEALTH_TEST(a_node_that_nobody_can_call_names_its_own_firewall)
 {
 	GIVEN_NO_QUORUM();
 	GIVEN_ONLY_CALLS_TO_IT_WORK(n2);
@@ -379,7 +378,7 @@ static void a_node_that_nobody_can_call_names_its_own_firewall(void **)
 }
 
 /* The firewall was closed while the link was up, or the member is frozen. */
-static void a_member_that_keeps_its_connection_is_not_replaced(void **)
+HEALTH_TEST(a_member_that_keeps_its_connection_is_not_replaced)
 {
 	GIVEN_SILENT(n3);
 	n3->answered = n3->heard - 60000;
@@ -389,7 +388,7 @@ static void a_member_that_keeps_its_connection_is_not_replaced(void **)
 	THEN_IT_LACKS("replace");
 }
 
-static void silence_may_be_a_stop_or_a_firewall(void **)
+HEALTH_TEST(silence_may_be_a_stop_or_a_firewall)
 {
 	GIVEN_SILENT(n3);
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -406,7 +405,7 @@ static void silence_may_be_a_stop_or_a_firewall(void **)
 	THEN_IT_SAYS(HEALTH_CRITICAL, "while it runs; only if a majority");
 }
 
-static void an_election_is_waited_for(void **)
+HEALTH_TEST(an_election_is_waited_for)
 {
 	GIVEN_NO_QUORUM();
 	THEN_IT_SAYS(HEALTH_CRITICAL, ": wait, because all voters answer");
@@ -417,7 +416,7 @@ static void an_election_is_waited_for(void **)
 	THEN_IT_LACKS("recover");
 }
 
-static void a_host_name_on_loopback_is_named(void **)
+HEALTH_TEST(a_host_name_on_loopback_is_named)
 {
 	strcpy(status.node.listens, "n1:7000");
 	status.node.listens_on_loopback = true;
@@ -439,7 +438,7 @@ static void a_host_name_on_loopback_is_named(void **)
 	THEN_IT_SAYS(HEALTH_WARNING, "/etc/hosts");
 }
 
-static void a_failed_call_is_explained(void **)
+HEALTH_TEST(a_failed_call_is_explained)
 {
 	GIVEN_SILENT(n3);
 	n3->dial = NODE_DIAL_UNRESOLVED;
@@ -458,7 +457,7 @@ static void a_failed_call_is_explained(void **)
 	THEN_IT_SAYS(HEALTH_WARNING, "only if its data is lost");
 }
 
-static void founders_that_disagree_are_not_told_to_start(void **)
+HEALTH_TEST(founders_that_disagree_are_not_told_to_start)
 {
 	GIVEN_NO_QUORUM();
 	status.node.founded = false;
@@ -469,7 +468,7 @@ static void founders_that_disagree_are_not_told_to_start(void **)
 		"n3 (founding, 10.0.0.3:7000) runs, but was given other peers");
 }
 
-static void a_node_that_is_called_and_listens_nowhere_is_named(void **)
+HEALTH_TEST(a_node_that_is_called_and_listens_nowhere_is_named)
 {
 	status.node.listens[0] = '\0';
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -481,7 +480,7 @@ static void a_node_that_is_called_and_listens_nowhere_is_named(void **)
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 }
 
-static void a_full_disk_is_critical(void **)
+HEALTH_TEST(a_full_disk_is_critical)
 {
 	status.disk_low = true;
 	THEN_IT_SAYS(HEALTH_CRITICAL, "CRITICAL: writes are refused here: the "
@@ -494,7 +493,7 @@ static void a_full_disk_is_critical(void **)
 		     "members are nearly full: free up space");
 }
 
-static void little_free_space_is_a_warning(void **)
+HEALTH_TEST(little_free_space_is_a_warning)
 {
 	status.disk_bytes = 2000ULL << 20;
 	status.disk_free = 199 << 20;
@@ -508,7 +507,7 @@ static void little_free_space_is_a_warning(void **)
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
 }
 
-static void a_diverged_member_is_named(void **)
+HEALTH_TEST(a_diverged_member_is_named)
 {
 	status.node.members[2].has_diverged = true;
 	status.node.members[2].connected = false;
@@ -517,7 +516,7 @@ static void a_diverged_member_is_named(void **)
 	THEN_IT_SAYS(HEALTH_CRITICAL, "CRITICAL: this node has diverged");
 }
 
-static void repairs_are_warnings(void **)
+HEALTH_TEST(repairs_are_warnings)
 {
 	status.node.members[2].repairing = true;
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: n3 is being repaired");
@@ -526,7 +525,7 @@ static void repairs_are_warnings(void **)
 	THEN_IT_SAYS(HEALTH_WARNING, "WARNING: this node is being repaired");
 }
 
-static void lag_and_waiting_are_warnings(void **)
+HEALTH_TEST(lag_and_waiting_are_warnings)
 {
 	status.behind_ms = 900; /* normal under load */
 	THEN_IT_SAYS(HEALTH_OK, "OK: ");
@@ -547,7 +546,7 @@ static void lag_and_waiting_are_warnings(void **)
 				     "10.0.0.9:7000, ");
 }
 
-static void a_wrong_clock_is_a_warning(void **)
+HEALTH_TEST(a_wrong_clock_is_a_warning)
 {
 	status.clock_ahead_ms[1] = 86400000;
 	THEN_IT_SAYS(HEALTH_WARNING,
@@ -555,7 +554,7 @@ static void a_wrong_clock_is_a_warning(void **)
 		     "files: n2 is 86400 s ahead: set the wrong one right");
 }
 
-static void programs_read_it_as_json(void **)
+HEALTH_TEST(programs_read_it_as_json)
 {
 	json_error_t error;
 	json_t *object;
@@ -592,7 +591,7 @@ static void programs_read_it_as_json(void **)
 	json_decref(object);
 }
 
-static void a_note_is_no_problem(void **)
+HEALTH_TEST(a_note_is_no_problem)
 {
 	health.summary = mem_strdup("n1 leads");
 	health_note(&health, "a", "one");
@@ -617,7 +616,7 @@ static void a_note_is_no_problem(void **)
 	assert_string_equal(buffer_text(&text), "WARNING: slow: wait\n");
 }
 
-static void changes_that_time_out_are_critical_despite_a_quorum(void **)
+HEALTH_TEST(changes_that_time_out_are_critical_despite_a_quorum)
 {
 	status.is_stalled = true;
 	n3->progress = NODE_STALLED_DISK;
@@ -628,60 +627,11 @@ static void changes_that_time_out_are_critical_despite_a_quorum(void **)
 	THEN_IT_LACKS("a leader answers");
 }
 
-static void the_wait_for_missing_voters_needs_no_action(void **)
+HEALTH_TEST(the_wait_for_missing_voters_needs_no_action)
 {
 	GIVEN_NO_QUORUM();
 	GIVEN_SILENT(n3);
 	strcpy(status.why, "no quorum: " NODE_AWAITS_VOTERS_TEXT);
 	THEN_IT_SAYS(HEALTH_CRITICAL, "60 s for the missing voters: wait, "
 				      "because writes resume by themselves");
-}
-
-#define HEALTH_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		HEALTH_TEST(all_is_well_in_one_line),
-		HEALTH_TEST(voters_that_are_not_ready_are_named),
-		HEALTH_TEST(an_unfinished_upgrade_is_named),
-		HEALTH_TEST(a_lost_quorum_is_critical_and_comes_first),
-		HEALTH_TEST(a_member_that_is_down_is_a_warning),
-		HEALTH_TEST(a_member_that_joins_is_a_problem_once_it_cannot),
-		HEALTH_TEST(an_erasure_is_a_problem_once_it_needs_a_person),
-		HEALTH_TEST(a_refused_lease_is_noted_with_its_reason),
-		HEALTH_TEST(before_the_founding_nodes_are_to_be_started),
-		HEALTH_TEST(
-			a_node_left_behind_by_a_recovery_is_told_to_join_it),
-		HEALTH_TEST(
-			a_node_cut_off_from_its_leader_is_not_told_to_recover),
-		HEALTH_TEST(a_node_that_is_called_and_listens_nowhere_is_named),
-		HEALTH_TEST(a_member_that_is_heard_is_not_started_or_replaced),
-		HEALTH_TEST(a_node_that_nobody_can_call_names_its_own_firewall),
-		HEALTH_TEST(a_member_that_keeps_its_connection_is_not_replaced),
-		HEALTH_TEST(silence_may_be_a_stop_or_a_firewall),
-		HEALTH_TEST(the_wait_for_missing_voters_needs_no_action),
-		HEALTH_TEST(an_election_is_waited_for),
-		HEALTH_TEST(a_host_name_on_loopback_is_named),
-		HEALTH_TEST(a_failed_call_is_explained),
-		HEALTH_TEST(founders_that_disagree_are_not_told_to_start),
-		HEALTH_TEST(a_stalled_member_is_named_until_it_is_down),
-		HEALTH_TEST(
-			a_member_that_awaits_its_repair_has_no_stalled_disk),
-		HEALTH_TEST(a_wrong_mtu_is_not_taken_for_a_firewall),
-		HEALTH_TEST(slow_members_are_only_noted),
-		HEALTH_TEST(
-			changes_that_time_out_are_critical_despite_a_quorum),
-		HEALTH_TEST(a_full_disk_is_critical),
-		HEALTH_TEST(little_free_space_is_a_warning),
-		HEALTH_TEST(a_diverged_member_is_named),
-		HEALTH_TEST(repairs_are_warnings),
-		HEALTH_TEST(lag_and_waiting_are_warnings),
-		HEALTH_TEST(a_wrong_clock_is_a_warning),
-		HEALTH_TEST(programs_read_it_as_json),
-		HEALTH_TEST(a_note_is_no_problem),
-	};
-
-	return cmocka_run_group_tests_name("fs/status/health/health_check",
-					   tests, nullptr, nullptr);
 }

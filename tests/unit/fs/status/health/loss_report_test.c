@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: each damaged file is logged once, within the share of its owner, and
  * `health` warns until the files are deleted. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fs/status/health/loss_report.h"
+#include "tests/lib/unit.h"
 
 enum { FILES_PER_OWNER = 10000 };
 
@@ -67,13 +64,15 @@ static size_t warning_count(void)
 	return count;
 }
 
-static void each_file_is_logged_once(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, nullptr)
+
+FIXTURE_TEST(each_file_is_logged_once)
 {
 	assert_int_equal(damage(1, 40), 40);
 	assert_int_equal(damage(1, 41), 1);
 }
 
-static void each_owner_has_a_share_of_the_log(void **)
+FIXTURE_TEST(each_owner_has_a_share_of_the_log)
 {
 	for (uint64_t owner = 1; owner <= 4; owner++) {
 		assert_int_equal(damage(owner, 1001), 1000);
@@ -82,7 +81,7 @@ static void each_owner_has_a_share_of_the_log(void **)
 	assert_int_equal(damage(0, 1001), 1000);
 }
 
-static void deleted_files_are_forgotten(void **)
+FIXTURE_TEST(deleted_files_are_forgotten)
 {
 	damage(0, 40);
 	assert_int_equal(warning_count(), 17);
@@ -94,26 +93,11 @@ static void deleted_files_are_forgotten(void **)
 	assert_int_equal(warning_count(), 0);
 }
 
-static void the_next_daemon_warns_of_files_that_it_cannot_name(void **)
+FIXTURE_TEST(the_next_daemon_warns_of_files_that_it_cannot_name)
 {
 	damage(0, 40);
 	first_deleted = 2;
 	assert_int_equal(warning_count(), 1);
 	loss_report_keep_in(&saved);
 	assert_int_equal(warning_count(), 1);
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, setup)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(each_file_is_logged_once),
-		TEST(each_owner_has_a_share_of_the_log),
-		TEST(deleted_files_are_forgotten),
-		TEST(the_next_daemon_warns_of_files_that_it_cannot_name),
-	};
-
-	return cmocka_run_group_tests_name("fs/status/health/loss_report",
-					   tests, nullptr, nullptr);
 }

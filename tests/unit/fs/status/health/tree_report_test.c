@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: health names a shared resource that is nearly used up, and who has
  * most of it. A full history is no problem. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/status/health/tree_report.h"
+#include "tests/lib/unit.h"
 
 static void assert_report(const struct fs_resources *all, const char *what)
 {
@@ -29,7 +26,7 @@ static void assert_note(const struct fs_resources *all, const char *what)
 	health_deinit(&h);
 }
 
-static void locks_are_reported_above_90_percent(void **)
+TEST(locks_are_reported_above_90_percent)
 {
 	assert_report(&(struct fs_resources){.locks = {90, 100, 7, 80}}, "");
 	assert_report(&(struct fs_resources){.locks = {91, 100, 7, 80}},
@@ -41,7 +38,7 @@ static void locks_are_reported_above_90_percent(void **)
 		"and further requests may fail");
 }
 
-static void registered_files_are_reported_above_90_percent(void **)
+TEST(registered_files_are_reported_above_90_percent)
 {
 	assert_report(&(struct fs_resources){.registrations = {90, 100, 7, 80}},
 		      "");
@@ -51,7 +48,7 @@ static void registered_files_are_reported_above_90_percent(void **)
 		"may fail; 80 of them belong to uid 7");
 }
 
-static void deleted_files_are_named_in_a_full_tree(void **)
+TEST(deleted_files_are_named_in_a_full_tree)
 {
 	assert_report(&(struct fs_resources){.usage.inodes_used = 16,
 					     .deleted_inodes = {9, 16, 7, 8}},
@@ -60,7 +57,7 @@ static void deleted_files_are_named_in_a_full_tree(void **)
 		      "these belong to uid 7");
 }
 
-static void a_full_history_is_noted_only_for_a_user(void **)
+TEST(a_full_history_is_noted_only_for_a_user)
 {
 	struct fs_resources all = {.history_bytes = {99, 100, 7, 60},
 				   .history_owner_count = 2};
@@ -76,25 +73,9 @@ static void a_full_history_is_noted_only_for_a_user(void **)
 	assert_note(&all, "");
 }
 
-static void the_only_owner_of_versions_may_fill_the_history(void **)
+TEST(the_only_owner_of_versions_may_fill_the_history)
 {
 	assert_note(&(struct fs_resources){.history_bytes = {99, 100, 7, 98},
 					   .history_owner_count = 1},
 		    "");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(locks_are_reported_above_90_percent),
-		cmocka_unit_test(
-			registered_files_are_reported_above_90_percent),
-		cmocka_unit_test(deleted_files_are_named_in_a_full_tree),
-		cmocka_unit_test(a_full_history_is_noted_only_for_a_user),
-		cmocka_unit_test(
-			the_only_owner_of_versions_may_fill_the_history),
-	};
-
-	return cmocka_run_group_tests_name("fs/status/health/tree_report",
-					   tests, nullptr, nullptr);
 }

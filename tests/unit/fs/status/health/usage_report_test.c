@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: health names the limited directories that are nearly full, and who has most
  * of a full tree. A large tree is counted in bounded steps. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "fs/status/health/tree_report.h"
 #include "fs/status/health/usage_report.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static uint64_t given_limited(struct tree_fixture *k, const char *name,
@@ -48,7 +45,7 @@ static void assert_health(struct tree_fixture *k, const char *problem,
 	fs_census_reset(&census);
 }
 
-static void a_directory_is_noted_above_90_percent(void **state)
+TREE_TEST(a_directory_is_noted_above_90_percent)
 {
 	struct tree_fixture *k = *state;
 
@@ -60,7 +57,7 @@ static void a_directory_is_noted_above_90_percent(void **state)
 		      "10000 bytes");
 }
 
-static void the_note_is_bounded(void **state)
+TREE_TEST(the_note_is_bounded)
 {
 	struct tree_fixture *k = *state;
 
@@ -75,7 +72,7 @@ static void the_note_is_bounded(void **state)
 		      "nearly reached");
 }
 
-static void a_full_tree_names_who_has_most(void **state)
+TREE_TEST(a_full_tree_names_who_has_most)
 {
 	struct tree_fixture *k = *state;
 
@@ -105,7 +102,7 @@ static void assert_step(struct tree_fixture *k, struct fs_census *c,
 	assert_int_equal(c->bytes.top_used, bytes);
 }
 
-static void a_count_stands_until_the_next_is_complete(void **state)
+TREE_TEST(a_count_stands_until_the_next_is_complete)
 {
 	struct tree_fixture *k = *state;
 	struct fs_census c = {};
@@ -118,16 +115,4 @@ static void a_count_stands_until_the_next_is_complete(void **state)
 	assert_step(k, &c, true, 2, 20);
 	assert_step(k, &c, true, 1, 10);
 	fs_census_reset(&c);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(a_directory_is_noted_above_90_percent),
-		TREE_TEST(the_note_is_bounded),
-		TREE_TEST(a_full_tree_names_who_has_most),
-		TREE_TEST(a_count_stands_until_the_next_is_complete),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

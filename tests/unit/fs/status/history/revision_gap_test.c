@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a time gets a warning exactly if its version lacks an earlier change of
  * the path. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/status/history/revision_gap.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture fixture;
@@ -56,7 +53,9 @@ static int teardown(void **)
 	return 0;
 }
 
-static void a_change_before_the_time_is_named(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(a_change_before_the_time_is_named)
 {
 	const char *expected = "the last version before that time is 2 of "
 			       "2033-05-18T03:34:01Z, which lacks a change "
@@ -75,7 +74,7 @@ static void a_change_before_the_time_is_named(void **)
 	assert_string_equal(warning("/c", 76), "");
 }
 
-static void an_interval_may_begin_within_a_second(void **)
+FIXTURE_TEST(an_interval_may_begin_within_a_second)
 {
 	struct fs_op replace = {
 		.kind = FS_OP_REPLACE, .dir = FS_ROOT, .flags = FS_MERGE};
@@ -93,16 +92,4 @@ static void an_interval_may_begin_within_a_second(void **)
 
 	assert_string_not_equal(warning("/c", 3), "");
 	assert_string_equal(warning("/other", 3), "");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_change_before_the_time_is_named),
-		TEST(an_interval_may_begin_within_a_second),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

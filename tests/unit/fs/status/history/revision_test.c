@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Times are read as raftfsctl-history(8) says, and nothing else is a time. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "base/text/format.h"
 #include "fs/status/history/revision.h"
+#include "tests/lib/unit.h"
 
 static const char *in_utc(const char *text)
 {
@@ -23,7 +20,7 @@ static const char *in_utc(const char *text)
 	return result;
 }
 
-static void a_date_is_local_unless_it_names_a_zone(void **)
+TEST(a_date_is_local_unless_it_names_a_zone)
 {
 	assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
 	assert_string_equal(in_utc("2026-03-01"), "2026-02-28T23:00:00Z");
@@ -36,14 +33,14 @@ static void a_date_is_local_unless_it_names_a_zone(void **)
 			    "2026-07-02T01:35:00Z");
 }
 
-static void an_age_counts_back_from_now(void **)
+TEST(an_age_counts_back_from_now)
 {
 	assert_string_equal(in_utc("40s"), "2001-09-09T01:46:00Z");
 	assert_string_equal(in_utc("2h"), "2001-09-08T23:46:40Z");
 	assert_string_equal(in_utc("yesterday"), "2001-09-08T01:46:40Z");
 }
 
-static void anything_else_is_refused(void **)
+TEST(anything_else_is_refused)
 {
 	static const char *const texts[] = {"",
 					    "h",
@@ -59,16 +56,4 @@ static void anything_else_is_refused(void **)
 	for (size_t i = 0; texts[i] != nullptr; i++) {
 		assert_string_equal(in_utc(texts[i]), "refused");
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_date_is_local_unless_it_names_a_zone),
-		cmocka_unit_test(an_age_counts_back_from_now),
-		cmocka_unit_test(anything_else_is_refused),
-	};
-
-	return cmocka_run_group_tests_name("fs/status/history/revision", tests,
-					   nullptr, nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: users who reach a bound take nothing from root, nor from users who hold
  * little, and `health` names who holds most. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/status/local/holdings_report.h"
+#include "tests/lib/unit.h"
 
 #define KIND HOLDING_LOCK_WAITS
 
@@ -43,7 +40,9 @@ static void assert_health(const char *beginning)
 	health_deinit(&h);
 }
 
-static void one_user_leaves_the_rest_to_others(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(one_user_leaves_the_rest_to_others)
 {
 	assert_true(holding_take(KIND, 70001, 44));
 	assert_health(nullptr);
@@ -56,7 +55,7 @@ static void one_user_leaves_the_rest_to_others(void **)
 	assert_health(nullptr);
 }
 
-static void many_users_are_bounded_and_leave_root_its_share(void **)
+FIXTURE_TEST(many_users_are_bounded_and_leave_root_its_share)
 {
 	uint32_t uid = 70003;
 
@@ -72,16 +71,4 @@ static void many_users_are_bounded_and_leave_root_its_share(void **)
 		      "70001 holds 50");
 	assert_true(holding_take(KIND, 0, 50));
 	assert_false(holding_take(KIND, 0, 1));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(one_user_leaves_the_rest_to_others),
-		TEST(many_users_are_bounded_and_leave_root_its_share),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

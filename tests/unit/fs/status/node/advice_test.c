@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: if --peers names nodes that a single-node cluster lacks, the advice
  * lists them with the commands that add them. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "fs/status/node/advice.h"
 #include "kv/status/status.h"
+#include "tests/lib/unit.h"
 
 static const struct kv_peer three[] = {
 	{"n1", "10.0.0.1:7000"},
@@ -38,7 +35,7 @@ static void assert_advice(const struct kv_status *status, const char *expected)
 }
 
 /* The commands are those that tests/cluster/startup/single_node.sh runs. */
-static void a_cluster_of_one_says_how_to_add_the_others(void **)
+TEST(a_cluster_of_one_says_how_to_add_the_others)
 {
 	advice_set_peers(three, COUNT_OF(three));
 	assert_advice(&alone,
@@ -53,7 +50,7 @@ static void a_cluster_of_one_says_how_to_add_the_others(void **)
 		      "directory away and start it again");
 }
 
-static void missing_nodes_are_named_until_another_has_joined(void **)
+TEST(missing_nodes_are_named_until_another_has_joined)
 {
 	struct kv_status status = {
 		.quorum = true,
@@ -73,7 +70,7 @@ static void missing_nodes_are_named_until_another_has_joined(void **)
 }
 
 /* A cluster that has shrunk to one node is as its owner wants it. */
-static void a_node_that_began_alone_is_warned(void **)
+TEST(a_node_that_began_alone_is_warned)
 {
 	struct kv_status status = alone;
 	struct health health = {};
@@ -89,7 +86,7 @@ static void a_node_that_began_alone_is_warned(void **)
 }
 
 /* --peers is unchanged after `member remove n3` or `member replace n3 n4`. */
-static void a_removed_node_is_not_named(void **)
+TEST(a_removed_node_is_not_named)
 {
 	struct kv_status status = {
 		.quorum = true,
@@ -108,7 +105,7 @@ static void a_removed_node_is_not_named(void **)
 	assert_advice(&status, "");
 }
 
-static void nothing_is_said_of_a_cluster_as_it_was_asked_for(void **)
+TEST(nothing_is_said_of_a_cluster_as_it_was_asked_for)
 {
 	struct kv_status status = alone;
 
@@ -121,7 +118,7 @@ static void nothing_is_said_of_a_cluster_as_it_was_asked_for(void **)
 	assert_advice(&status, "");
 }
 
-static void a_listener_without_an_address_gets_advice(void **)
+TEST(a_listener_without_an_address_gets_advice)
 {
 	struct kv_status status = alone;
 
@@ -133,21 +130,4 @@ static void a_listener_without_an_address_gets_advice(void **)
 		      "n1 HOST:PORT");
 	strcpy(status.node.members[0].address, "10.0.0.1:7000");
 	assert_advice(&status, "");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_cluster_of_one_says_how_to_add_the_others),
-		cmocka_unit_test(
-			missing_nodes_are_named_until_another_has_joined),
-		cmocka_unit_test(a_node_that_began_alone_is_warned),
-		cmocka_unit_test(a_removed_node_is_not_named),
-		cmocka_unit_test(
-			nothing_is_said_of_a_cluster_as_it_was_asked_for),
-		cmocka_unit_test(a_listener_without_an_address_gets_advice),
-	};
-
-	return cmocka_run_group_tests_name("fs/status/node/advice", tests,
-					   nullptr, nullptr);
 }

@@ -2,15 +2,12 @@
 /* Promise: the status reports the state of the node, as text and as JSON. If
  * there is no quorum, it gives the reason. */
 #include <jansson.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/check.h"
 #include "fs/status/node/status.h"
 #include "kv/status/status.h"
+#include "tests/lib/unit.h"
 
 enum { NOW_MS = 100000 };
 
@@ -67,7 +64,7 @@ static const struct kv_status healthy = {
 			  .standing = WIRE_LEARNER}},
 };
 
-static void a_healthy_leader_reads_line_by_line(void **)
+TEST(a_healthy_leader_reads_line_by_line)
 {
 	struct buffer text = {};
 
@@ -123,7 +120,7 @@ static void a_healthy_leader_reads_line_by_line(void **)
 	buffer_deinit(&text);
 }
 
-static void without_a_quorum_it_says_why(void **)
+TEST(without_a_quorum_it_says_why)
 {
 	struct kv_status status = {.node.founded = true,
 				   .node.raft.role = RAFT_CANDIDATE,
@@ -144,7 +141,7 @@ static void without_a_quorum_it_says_why(void **)
 	buffer_deinit(&text);
 }
 
-static void a_member_whose_clock_is_off_is_named(void **)
+TEST(a_member_whose_clock_is_off_is_named)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
@@ -167,7 +164,7 @@ static void a_member_whose_clock_is_off_is_named(void **)
 	buffer_deinit(&text);
 }
 
-static void a_refused_lease_is_explained(void **)
+TEST(a_refused_lease_is_explained)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
@@ -181,7 +178,7 @@ static void a_refused_lease_is_explained(void **)
 	buffer_deinit(&text);
 }
 
-static void another_advertised_address_is_shown(void **)
+TEST(another_advertised_address_is_shown)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
@@ -195,7 +192,7 @@ static void another_advertised_address_is_shown(void **)
 	buffer_deinit(&text);
 }
 
-static void an_invited_member_shows_what_it_becomes(void **)
+TEST(an_invited_member_shows_what_it_becomes)
 {
 	struct kv_status status = {
 		.quorum = true,
@@ -244,7 +241,7 @@ static void an_invited_member_shows_what_it_becomes(void **)
 }
 
 /* A cluster that is not founded yet has no members. */
-static void before_founding_members_are_founding(void **)
+TEST(before_founding_members_are_founding)
 {
 	struct kv_status status = {
 		.node.founded = false,
@@ -265,7 +262,7 @@ static void before_founding_members_are_founding(void **)
 	buffer_deinit(&text);
 }
 
-static void an_unknown_reason_still_names_the_quorum(void **)
+TEST(an_unknown_reason_still_names_the_quorum)
 {
 	struct kv_status status = {.node.founded = true,
 				   .node.raft.role = RAFT_FOLLOWER};
@@ -277,7 +274,7 @@ static void an_unknown_reason_still_names_the_quorum(void **)
 	buffer_deinit(&text);
 }
 
-static void a_repair_shows_its_cause_and_its_goal(void **)
+TEST(a_repair_shows_its_cause_and_its_goal)
 {
 	struct kv_status status = {
 		.node.founded = true,
@@ -323,14 +320,14 @@ static void a_repair_shows_its_cause_and_its_goal(void **)
 }
 
 /* After a restart the known commit index may be below the applied index. */
-static void lag_is_never_below_zero(void **)
+TEST(lag_is_never_below_zero)
 {
 	struct kv_status status = {.node.raft.commit = 5, .applied = 7};
 
 	assert_int_equal(status_lag(&status), 0);
 }
 
-static void json_holds_numbers_as_numbers(void **)
+TEST(json_holds_numbers_as_numbers)
 {
 	struct buffer text = {};
 	json_t *root;
@@ -355,7 +352,7 @@ static void json_holds_numbers_as_numbers(void **)
 	buffer_deinit(&text);
 }
 
-static void changes_in_progress_are_shown(void **)
+TEST(changes_in_progress_are_shown)
 {
 	struct kv_status status = {.node.raft.joint = true,
 				   .node.transfer = "n2"};
@@ -376,7 +373,7 @@ static void changes_in_progress_are_shown(void **)
 	buffer_deinit(&text);
 }
 
-static void a_hold_is_shown_at_every_level(void **)
+TEST(a_hold_is_shown_at_every_level)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
@@ -387,7 +384,7 @@ static void a_hold_is_shown_at_every_level(void **)
 	buffer_deinit(&text);
 }
 
-static void a_node_without_a_listener_shows_its_advertised_address(void **)
+TEST(a_node_without_a_listener_shows_its_advertised_address)
 {
 	struct kv_status status = healthy;
 	struct buffer text = {};
@@ -407,7 +404,7 @@ static void a_node_without_a_listener_shows_its_advertised_address(void **)
 /* The cluster is at level 1 and the node knows level 2. Like the text, the JSON
  * says which members lack that level, when the level rises, and whether it is
  * held. */
-static void json_tells_what_the_level_waits_for(void **)
+TEST(json_tells_what_the_level_waits_for)
 {
 	struct kv_status status = {.node.level = 1,
 				   .node.level_newest = 2,
@@ -434,7 +431,7 @@ static void json_tells_what_the_level_waits_for(void **)
 	buffer_deinit(&text);
 }
 
-static void json_survives_a_name_that_is_not_utf8(void **)
+TEST(json_survives_a_name_that_is_not_utf8)
 {
 	struct kv_status status = {.name = "\xff\xfe", .why = "no quorum"};
 	struct buffer text = {};
@@ -449,29 +446,4 @@ static void json_survives_a_name_that_is_not_utf8(void **)
 			    "no quorum");
 	json_decref(root);
 	buffer_deinit(&text);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_healthy_leader_reads_line_by_line),
-		cmocka_unit_test(without_a_quorum_it_says_why),
-		cmocka_unit_test(a_member_whose_clock_is_off_is_named),
-		cmocka_unit_test(a_refused_lease_is_explained),
-		cmocka_unit_test(another_advertised_address_is_shown),
-		cmocka_unit_test(an_invited_member_shows_what_it_becomes),
-		cmocka_unit_test(before_founding_members_are_founding),
-		cmocka_unit_test(an_unknown_reason_still_names_the_quorum),
-		cmocka_unit_test(a_repair_shows_its_cause_and_its_goal),
-		cmocka_unit_test(lag_is_never_below_zero),
-		cmocka_unit_test(json_holds_numbers_as_numbers),
-		cmocka_unit_test(changes_in_progress_are_shown),
-		cmocka_unit_test(json_tells_what_the_level_waits_for),
-		cmocka_unit_test(a_hold_is_shown_at_every_level),
-		cmocka_unit_test(
-			a_node_without_a_listener_shows_its_advertised_address),
-		cmocka_unit_test(json_survives_a_name_that_is_not_utf8),
-	};
-	return cmocka_run_group_tests_name("fs/status/node/status", tests,
-					   nullptr, nullptr);
 }

@@ -2,19 +2,16 @@
 /* Promise: a read returns what was written, and zeros for holes. Truncated data
  * never reappears. The usage counters are exact. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/content/block.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 constexpr uint64_t MIB = 1ULL << 20;
 
-static void a_line_overwritten_costs_one_get_and_one_put(void **state)
+TREE_TEST(a_line_overwritten_costs_one_get_and_one_put)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -30,7 +27,7 @@ static void a_line_overwritten_costs_one_get_and_one_put(void **state)
 	assert_content(k, ino, "new\n");
 }
 
-static void replacing_leaves_no_old_tail(void **state)
+TREE_TEST(replacing_leaves_no_old_tail)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -45,7 +42,7 @@ static void replacing_leaves_no_old_tail(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 }
 
-static void append_goes_to_the_end_as_it_is_then(void **state)
+TREE_TEST(append_goes_to_the_end_as_it_is_then)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -60,7 +57,7 @@ static void append_goes_to_the_end_as_it_is_then(void **state)
 	assert_content(k, ino, "a\nb\nc\n");
 }
 
-static void appending_grows_from_inline_into_blocks(void **state)
+TREE_TEST(appending_grows_from_inline_into_blocks)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -95,7 +92,7 @@ static uint32_t mode_after_write(struct tree_fixture *k, uint64_t ino,
 	return k->result.attr.mode & 07777;
 }
 
-static void a_write_by_others_ends_setuid_and_setgid(void **)
+TEST(a_write_by_others_ends_setuid_and_setgid)
 {
 	struct tree_fixture k = {};
 	uint64_t ino;
@@ -113,7 +110,7 @@ static void a_write_by_others_ends_setuid_and_setgid(void **)
 	fixture_close(&k);
 }
 
-static void a_write_in_the_middle_keeps_both_sides(void **state)
+TREE_TEST(a_write_in_the_middle_keeps_both_sides)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -129,7 +126,7 @@ static void a_write_in_the_middle_keeps_both_sides(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 200000);
 }
 
-static void a_full_write_touches_no_more_than_33_blocks(void **state)
+TREE_TEST(a_full_write_touches_no_more_than_33_blocks)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -146,7 +143,7 @@ static void a_full_write_touches_no_more_than_33_blocks(void **state)
 	assert_filled(k, ino, CHUNK_BYTES - 1000, MIB, 'a');
 }
 
-static void holes_read_as_zero_and_cost_nothing(void **state)
+TREE_TEST(holes_read_as_zero_and_cost_nothing)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -164,7 +161,7 @@ static void holes_read_as_zero_and_cost_nothing(void **state)
 	assert_filled(k, ino, 499 * MIB, MIB, 0);
 }
 
-static void nothing_cut_off_comes_back(void **state)
+TREE_TEST(nothing_cut_off_comes_back)
 {
 	struct tree_fixture *k = *state;
 	static const uint64_t cuts[] = {0,
@@ -197,7 +194,7 @@ static void nothing_cut_off_comes_back(void **state)
 	}
 }
 
-static void cutting_a_large_file_touches_few_keys(void **state)
+TREE_TEST(cutting_a_large_file_touches_few_keys)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -217,7 +214,7 @@ static void cutting_a_large_file_touches_few_keys(void **state)
 	assert_true(fixture_keys(k, 'g') > 0);
 }
 
-static void replacing_a_file_of_blocks_frees_the_old_ones(void **state)
+TREE_TEST(replacing_a_file_of_blocks_frees_the_old_ones)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -237,7 +234,7 @@ static void replacing_a_file_of_blocks_frees_the_old_ones(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 20);
 }
 
-static void a_sparse_file_may_be_long(void **state)
+TREE_TEST(a_sparse_file_may_be_long)
 {
 	struct tree_fixture *k = *state;
 	const uint64_t far = 3ULL << 40;
@@ -259,7 +256,7 @@ static void a_sparse_file_may_be_long(void **state)
 	assert_int_equal(fixture_keys(k, 'e'), 0);
 }
 
-static void what_a_file_stores_is_bounded(void **state)
+TREE_TEST(what_a_file_stores_is_bounded)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -276,7 +273,7 @@ static void what_a_file_stores_is_bounded(void **state)
 }
 
 /* A truncation touches one key for each chunk. */
-static void a_file_is_in_no_more_chunks_than_one_cut_may_touch(void **state)
+TREE_TEST(a_file_is_in_no_more_chunks_than_one_cut_may_touch)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -298,7 +295,7 @@ static void a_file_is_in_no_more_chunks_than_one_cut_may_touch(void **state)
 }
 
 /* At level 1 the limit applies to the length of the file. */
-static void too_large_is_refused_and_nothing_changes(void **state)
+TREE_TEST(too_large_is_refused_and_nothing_changes)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -318,7 +315,7 @@ static void too_large_is_refused_and_nothing_changes(void **state)
 			 0);
 }
 
-static void full_is_refused_and_rm_always_works(void **state)
+TREE_TEST(full_is_refused_and_rm_always_works)
 {
 	struct tree_fixture *k = *state;
 	uint64_t a;
@@ -343,7 +340,7 @@ static void full_is_refused_and_rm_always_works(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 4);
 }
 
-static void only_files_have_content(void **state)
+TREE_TEST(only_files_have_content)
 {
 	struct tree_fixture *k = *state;
 	struct buffer out = {};
@@ -367,7 +364,7 @@ static void only_files_have_content(void **state)
 			 -ESTALE);
 }
 
-static void writing_nothing_changes_nothing(void **state)
+TREE_TEST(writing_nothing_changes_nothing)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -380,7 +377,7 @@ static void writing_nothing_changes_nothing(void **state)
 	assert_content(k, ino, "v");
 }
 
-static void a_read_ends_at_the_end(void **state)
+TREE_TEST(a_read_ends_at_the_end)
 {
 	struct tree_fixture *k = *state;
 	struct buffer out = {};
@@ -403,7 +400,7 @@ static void a_read_ends_at_the_end(void **state)
 	buffer_deinit(&out);
 }
 
-static void setattr_sets_what_is_named(void **state)
+TREE_TEST(setattr_sets_what_is_named)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_SETATTR,
@@ -432,7 +429,7 @@ static void setattr_sets_what_is_named(void **state)
 	assert_int_equal(after.version, before.version);
 }
 
-static void utime_now_is_the_time_of_the_entry(void **state)
+TREE_TEST(utime_now_is_the_time_of_the_entry)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_SETATTR,
@@ -450,7 +447,7 @@ static void utime_now_is_the_time_of_the_entry(void **state)
 	assert_true(k->result.attr.mtime_ns == now);
 }
 
-static void a_truncation_is_a_change_of_content(void **state)
+TREE_TEST(a_truncation_is_a_change_of_content)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_SETATTR,
@@ -469,35 +466,4 @@ static void a_truncation_is_a_change_of_content(void **state)
 
 	assert_int_equal(k->result.attr.mtime_ns, 42);
 	assert_content(k, ino, "a");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(a_line_overwritten_costs_one_get_and_one_put),
-		TREE_TEST(replacing_leaves_no_old_tail),
-		TREE_TEST(append_goes_to_the_end_as_it_is_then),
-		TREE_TEST(appending_grows_from_inline_into_blocks),
-		cmocka_unit_test(a_write_by_others_ends_setuid_and_setgid),
-		TREE_TEST(a_write_in_the_middle_keeps_both_sides),
-		TREE_TEST(a_full_write_touches_no_more_than_33_blocks),
-		TREE_TEST(holes_read_as_zero_and_cost_nothing),
-		TREE_TEST(nothing_cut_off_comes_back),
-		TREE_TEST(cutting_a_large_file_touches_few_keys),
-		TREE_TEST(replacing_a_file_of_blocks_frees_the_old_ones),
-		TREE_TEST(a_sparse_file_may_be_long),
-		TREE_TEST(what_a_file_stores_is_bounded),
-		TREE_TEST(a_file_is_in_no_more_chunks_than_one_cut_may_touch),
-		TREE_TEST(too_large_is_refused_and_nothing_changes),
-		TREE_TEST(full_is_refused_and_rm_always_works),
-		TREE_TEST(only_files_have_content),
-		TREE_TEST(writing_nothing_changes_nothing),
-		TREE_TEST(a_read_ends_at_the_end),
-		TREE_TEST(setattr_sets_what_is_named),
-		TREE_TEST(utime_now_is_the_time_of_the_entry),
-		TREE_TEST(a_truncation_is_a_change_of_content),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/content/block", tests,
-					   nullptr, nullptr);
 }

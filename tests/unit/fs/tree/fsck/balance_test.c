@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a balance is even exactly if both sides agree, and otherwise tells a
  * number about which they do not. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/fsck/balance.h"
+#include "tests/lib/unit.h"
 
-static void sides_may_differ_in_order_and_in_portions(void **)
+TEST(sides_may_differ_in_order_and_in_portions)
 {
 	struct balance b = {};
 
@@ -22,7 +19,7 @@ static void sides_may_differ_in_order_and_in_portions(void **)
 	assert_true(balance_is_even(&b));
 }
 
-static void a_wrong_detail_or_amount_tells_its_number(void **)
+TEST(a_wrong_detail_or_amount_tells_its_number)
 {
 	for (uint64_t n = 1; n < 4000000000; n += n / 16 + 1) {
 		struct balance detail = {}, amount = {};
@@ -40,7 +37,7 @@ static void a_wrong_detail_or_amount_tells_its_number(void **)
 	}
 }
 
-static void one_of_many_wrong_numbers_is_found(void **)
+TEST(one_of_many_wrong_numbers_is_found)
 {
 	struct balance b = {};
 	uint64_t found;
@@ -53,16 +50,4 @@ static void one_of_many_wrong_numbers_is_found(void **)
 			assert_int_equal(found % 10, 0);
 		}
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(sides_may_differ_in_order_and_in_portions),
-		cmocka_unit_test(a_wrong_detail_or_amount_tells_its_number),
-		cmocka_unit_test(one_of_many_wrong_numbers_is_found),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/fsck/balance", tests,
-					   nullptr, nullptr);
 }

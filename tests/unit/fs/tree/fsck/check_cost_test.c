@@ -4,19 +4,16 @@
  * shape. Its memory does not grow, and it reads the content once. */
 #include <errno.h>
 #include <malloc.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "fs/tree/records/dentry.h"
 #include "fs/tree/records/inode.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 /* The walk remembers its place in fewer directories (cycle_check.c). */
@@ -109,7 +106,7 @@ static void GIVEN_FILES(struct tree_fixture *k, unsigned from, unsigned to)
 	}
 }
 
-static void more_files_take_no_more_memory(void **state)
+TREE_TEST(more_files_take_no_more_memory)
 {
 	struct fs_op backfill = {.kind = FS_OP_BACKFILL};
 	struct tree_fixture *k = *state;
@@ -161,7 +158,7 @@ static void GIVEN_CYCLE(struct kv_batch *b, uint64_t dir)
 	inode_deinit(&moved);
 }
 
-static void nested_directories_and_their_cycle_take_linear_time(void **)
+TEST(nested_directories_and_their_cycle_take_linear_time)
 {
 	char path[] = "/tmp/check_cost_test.XXXXXX";
 	struct tree_fixture k;
@@ -197,16 +194,4 @@ static void nested_directories_and_their_cycle_take_linear_time(void **)
 	k.store->ops->abort(k.store, b);
 	fixture_close(&k);
 	assert_int_equal(directory_remove(path), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(more_files_take_no_more_memory),
-		cmocka_unit_test(
-			nested_directories_and_their_cycle_take_linear_time),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/fsck/check_cost", tests,
-					   nullptr, nullptr);
 }

@@ -5,19 +5,16 @@
  *
  * FAULTS=N draws so many sets of faults in each tree. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/fsck/subject.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/key.h"
 #include "tests/lib/fakes/failing_batch.h"
+#include "tests/lib/unit.h"
 #include "tests/tools/mutation.h"
 #include "tests/unit/fs/tree/tree_random.h"
 
@@ -34,7 +31,7 @@ static void GIVEN_TREE(struct tree_fixture *k, uint32_t level, uint64_t seed)
 	replay_ops_deinit(&g);
 }
 
-static void every_level_is_accepted(void **state)
+TREE_TEST(every_level_is_accepted)
 {
 	struct tree_fixture *k = *state;
 	struct replay_ops g;
@@ -54,7 +51,7 @@ static void every_level_is_accepted(void **state)
 
 /* Each file has a name in the first half of the entries, and one in the
  * second. A rename continues the backfill, too. */
-static void a_backfill_in_progress_is_accepted(void **state)
+TREE_TEST(a_backfill_in_progress_is_accepted)
 {
 	struct fs_op backfill = {.kind = FS_OP_BACKFILL};
 	struct tree_fixture *k = *state;
@@ -118,7 +115,7 @@ static bool check_faults(struct tree_fixture *k, uint64_t seed)
 }
 
 /* Some faults, such as other content or another time, violate nothing. */
-static void random_faults_get_an_answer(void **)
+TEST(random_faults_get_an_answer)
 {
 	const char *wanted = getenv("FAULTS");
 	uint64_t count =
@@ -139,7 +136,7 @@ static void random_faults_get_an_answer(void **)
 
 /* --- A reader that fails -------------------------------------------------- */
 
-static void a_failure_of_the_reader_is_no_violation(void **)
+TEST(a_failure_of_the_reader_is_no_violation)
 {
 	static const int statuses[] = {STATUS_ENDED, STATUS_CORRUPT, STATUS_IO};
 	struct buffer problem = {};
@@ -161,17 +158,4 @@ static void a_failure_of_the_reader_is_no_violation(void **)
 		assert_int_equal(f.calls, f.nth);
 	}
 	fixture_close(&k);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(every_level_is_accepted),
-		TREE_TEST(a_backfill_in_progress_is_accepted),
-		cmocka_unit_test(random_faults_get_an_answer),
-		cmocka_unit_test(a_failure_of_the_reader_is_no_violation),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/fsck/check_random", tests,
-					   nullptr, nullptr);
 }

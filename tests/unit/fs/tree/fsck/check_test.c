@@ -2,13 +2,9 @@
 /* Promise: fs_check() reports every kind of inconsistency. The tests plant each
  * kind in a consistent tree. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/content/chunk.h"
 #include "fs/tree/lock/lock_record.h"
@@ -18,6 +14,7 @@
 #include "fs/tree/records/inode.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/orphan.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 /* /d (a directory), /d/f (in blocks), /g (inline), an orphan. */
@@ -71,7 +68,7 @@ static void assert_breach(struct planted *p, const char *violation)
 	fixture_close(&p->k);
 }
 
-static void wrong_link_counts_are_found(void **)
+TEST(wrong_link_counts_are_found)
 {
 	struct planted p;
 
@@ -87,7 +84,7 @@ static void wrong_link_counts_are_found(void **)
 	assert_breach(&p, "T1: ");
 }
 
-static void wrong_sums_are_found(void **)
+TEST(wrong_sums_are_found)
 {
 	struct counters counters;
 	struct planted p;
@@ -115,7 +112,7 @@ static void wrong_sums_are_found(void **)
 	assert_breach(&p, "T12: ");
 }
 
-static void blocks_out_of_place_are_found(void **)
+TEST(blocks_out_of_place_are_found)
 {
 	struct planted p;
 	struct key key;
@@ -172,7 +169,7 @@ static void GIVEN_CHUNK(struct planted *p, uint64_t ino, struct chunk chunk)
 	inode_put(p->b, inode);
 }
 
-static void chunks_with_two_owners_are_found(void **)
+TEST(chunks_with_two_owners_are_found)
 {
 	struct counters counters;
 	struct planted p;
@@ -200,7 +197,7 @@ static void chunks_with_two_owners_are_found(void **)
 	assert_breach(&p, "T10: a bad id of a chunk: /g");
 }
 
-static void names_of_nothing_are_found(void **)
+TEST(names_of_nothing_are_found)
 {
 	struct dentry entry = {.ino = 999, .type = S_IFREG, .cookie = 3};
 	struct planted p;
@@ -223,7 +220,7 @@ static void names_of_nothing_are_found(void **)
 	assert_breach(&p, "T7: ");
 }
 
-static void a_cycle_is_found(void **)
+TEST(a_cycle_is_found)
 {
 	struct planted p;
 	struct dentry entry;
@@ -248,7 +245,7 @@ static void a_cycle_is_found(void **)
 	assert_breach(&p, "T8: no way");
 }
 
-static void a_wrong_parent_is_found(void **)
+TEST(a_wrong_parent_is_found)
 {
 	struct planted p;
 	GIVEN_TREE(&p);
@@ -259,7 +256,7 @@ static void a_wrong_parent_is_found(void **)
 	assert_breach(&p, "T8: ");
 }
 
-static void orphans_without_a_record_are_found(void **)
+TEST(orphans_without_a_record_are_found)
 {
 	struct kv_at at = {.index = 1};
 	struct planted p;
@@ -274,7 +271,7 @@ static void orphans_without_a_record_are_found(void **)
 	assert_breach(&p, "T9: ");
 }
 
-static void stray_records_of_staging_are_found(void **)
+TEST(stray_records_of_staging_are_found)
 {
 	struct planted p;
 
@@ -288,7 +285,7 @@ static void stray_records_of_staging_are_found(void **)
 	assert_breach(&p, "SD3: a boundary fits no directory: inode 2");
 }
 
-static void numbers_out_of_range_are_found(void **)
+TEST(numbers_out_of_range_are_found)
 {
 	struct counters counters;
 	struct planted p;
@@ -301,7 +298,7 @@ static void numbers_out_of_range_are_found(void **)
 	assert_breach(&p, "T10: ");
 }
 
-static void unknown_keys_are_found(void **)
+TEST(unknown_keys_are_found)
 {
 	static const char *const keys[] = {"",	"A", "f1",  "|",
 					   "`", "{", "\377"};
@@ -314,7 +311,7 @@ static void unknown_keys_are_found(void **)
 	}
 }
 
-static void a_damaged_record_is_not_a_result(void **)
+TEST(a_damaged_record_is_not_a_result)
 {
 	struct kv_at at = {.index = 99, .time_ns = 1};
 	struct fs_op op = {.kind = FS_OP_WRITE, .data = bytes_of_text("x")};
@@ -339,7 +336,7 @@ static void a_damaged_record_is_not_a_result(void **)
 	assert_breach(&p, "a bad record of an inode: /g");
 }
 
-static void records_that_are_too_short_are_found(void **)
+TEST(records_that_are_too_short_are_found)
 {
 	const struct bytes cut = bytes_of_text("\1");
 	struct counters counters;
@@ -361,7 +358,7 @@ static void records_that_are_too_short_are_found(void **)
 	assert_breach(&p, "QU3: a bad record of a quota");
 }
 
-static void a_block_that_is_too_long_is_not_read(void **)
+TEST(a_block_that_is_too_long_is_not_read)
 {
 	static const char block[LIMIT_BLOCK_BYTES + 1];
 	struct buffer out = {};
@@ -379,7 +376,7 @@ static void a_block_that_is_too_long_is_not_read(void **)
 	assert_breach(&p, "T5: ");
 }
 
-static void impossible_attributes_are_found(void **)
+TEST(impossible_attributes_are_found)
 {
 	struct planted p;
 
@@ -394,7 +391,7 @@ static void impossible_attributes_are_found(void **)
 	assert_breach(&p, "QU1: an inode cannot have its quota");
 }
 
-static void conflicting_locks_are_found(void **)
+TEST(conflicting_locks_are_found)
 {
 	struct lock_summary summary = {};
 	struct lock_table table = {};
@@ -411,29 +408,4 @@ static void conflicting_locks_are_found(void **)
 	lock_summary_deinit(&summary);
 
 	assert_breach(&p, "LK1: held locks conflict: /d/f");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(wrong_link_counts_are_found),
-		cmocka_unit_test(wrong_sums_are_found),
-		cmocka_unit_test(blocks_out_of_place_are_found),
-		cmocka_unit_test(chunks_with_two_owners_are_found),
-		cmocka_unit_test(names_of_nothing_are_found),
-		cmocka_unit_test(a_cycle_is_found),
-		cmocka_unit_test(a_wrong_parent_is_found),
-		cmocka_unit_test(orphans_without_a_record_are_found),
-		cmocka_unit_test(stray_records_of_staging_are_found),
-		cmocka_unit_test(numbers_out_of_range_are_found),
-		cmocka_unit_test(unknown_keys_are_found),
-		cmocka_unit_test(a_damaged_record_is_not_a_result),
-		cmocka_unit_test(records_that_are_too_short_are_found),
-		cmocka_unit_test(a_block_that_is_too_long_is_not_read),
-		cmocka_unit_test(impossible_attributes_are_found),
-		cmocka_unit_test(conflicting_locks_are_found),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/fsck/check", tests, nullptr,
-					   nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: each key has a subject, and the text of that names the file, also in
  * a state that is wrong. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/content/block.h"
 #include "fs/tree/fsck/subject.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 struct listing {
@@ -79,7 +76,7 @@ static void assert_policy_is_named(struct tree_fixture *k)
 	assert_table(k, "f", "the counters of the tree\n");
 }
 
-static void the_keys_of_a_file_name_it(void **state)
+TREE_TEST(the_keys_of_a_file_name_it)
 {
 	GIVEN_POLICY(*state, FS_LEVEL_CONDITIONS);
 
@@ -87,14 +84,14 @@ static void the_keys_of_a_file_name_it(void **state)
 	assert_table(*state, "j", "the journal\n");
 }
 
-static void files_are_named_without_backlinks(void **state)
+TREE_TEST(files_are_named_without_backlinks)
 {
 	GIVEN_POLICY(*state, 1);
 
 	assert_policy_is_named(*state);
 }
 
-static void an_orphan_has_no_name(void **state)
+TREE_TEST(an_orphan_has_no_name)
 {
 	GIVEN_POLICY(*state, 1);
 
@@ -104,7 +101,7 @@ static void an_orphan_has_no_name(void **state)
 	assert_table(*state, "b", "inode 4, which has no name\n");
 }
 
-static void old_versions_name_their_file(void **state)
+TREE_TEST(old_versions_name_their_file)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -138,7 +135,7 @@ static void assert_despite(struct tree_fixture *k, struct bytes key,
 	k->store->ops->abort(k->store, b);
 }
 
-static void one_wrong_record_does_not_hide_the_path(void **state)
+TREE_TEST(one_wrong_record_does_not_hide_the_path)
 {
 	static const char other_name[] = "\1\0\0\0\0\3\0\0\0\0\0\0\0other";
 	static const char in_itself[] = "\1\0\0\0\0\3\0\0\0\0\0\0\0ssl";
@@ -163,7 +160,7 @@ static void one_wrong_record_does_not_hide_the_path(void **state)
 		       "inode 4, which has no path\n");
 }
 
-static void any_bytes_have_a_subject_and_a_text(void **state)
+TREE_TEST(any_bytes_have_a_subject_and_a_text)
 {
 	uint8_t data[24];
 
@@ -182,19 +179,4 @@ static void any_bytes_have_a_subject_and_a_text(void **state)
 		assert_true(text.size > 0);
 		buffer_deinit(&text);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(the_keys_of_a_file_name_it),
-		TREE_TEST(files_are_named_without_backlinks),
-		TREE_TEST(an_orphan_has_no_name),
-		TREE_TEST(old_versions_name_their_file),
-		TREE_TEST(one_wrong_record_does_not_hide_the_path),
-		TREE_TEST(any_bytes_have_a_subject_and_a_text),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/fsck/subject", tests,
-					   nullptr, nullptr);
 }

@@ -3,15 +3,12 @@
  * change that carries it and outside the journal. The end of a session closes
  * what it has written and not closed. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/history/closes.h"
 #include "fs/tree/history/journal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { SESSION = 40, OTHER_SESSION = 41 };
@@ -66,7 +63,9 @@ static uint64_t journal_end(void)
 	return span.next;
 }
 
-static void a_close_names_each_name_and_is_no_event(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(a_close_names_each_name_and_is_no_event)
 {
 	uint64_t end;
 
@@ -81,7 +80,7 @@ static void a_close_names_each_name_and_is_no_event(void **)
 	assert_int_equal(journal_end(), end);
 }
 
-static void a_close_precedes_the_change_that_carries_it(void **)
+FIXTURE_TEST(a_close_precedes_the_change_that_carries_it)
 {
 	assert_int_equal(closing((struct fs_op){.kind = FS_OP_UNLINK,
 						.dir = FS_ROOT,
@@ -91,7 +90,7 @@ static void a_close_precedes_the_change_that_carries_it(void **)
 	assert_closes("f ");
 }
 
-static void a_refused_change_still_closes(void **)
+FIXTURE_TEST(a_refused_change_still_closes)
 {
 	assert_int_equal(closing((struct fs_op){.kind = FS_OP_RMDIR,
 						.dir = FS_ROOT,
@@ -105,7 +104,7 @@ static void a_refused_change_still_closes(void **)
 	assert_closes("f f ");
 }
 
-static void the_end_of_a_session_closes_what_it_has_left_open(void **)
+FIXTURE_TEST(the_end_of_a_session_closes_what_it_has_left_open)
 {
 	assert_int_equal(fixture_write(&k, file, 0, "x", FS_UNCLOSED), 0);
 	assert_int_equal(fixture_create(&k, FS_ROOT, "new", FS_UNCLOSED), 0);
@@ -120,7 +119,7 @@ static void the_end_of_a_session_closes_what_it_has_left_open(void **)
 	assert_int_equal(fixture_keys(&k, KEY_UNCLOSED), 0);
 }
 
-static void closes_need_their_level(void **)
+FIXTURE_TEST(closes_need_their_level)
 {
 	assert_int_equal(fs_op_level(&(struct fs_op){.kind = FS_OP_MKDIR,
 						     .closed_count = 1}),
@@ -133,7 +132,7 @@ static void closes_need_their_level(void **)
 			 0);
 }
 
-static void each_of_many_open_files_is_closed_once(void **)
+FIXTURE_TEST(each_of_many_open_files_is_closed_once)
 {
 	struct buffer expected = {};
 	uint64_t files[60];
@@ -159,7 +158,7 @@ static void each_of_many_open_files_is_closed_once(void **)
 	buffer_deinit(&expected);
 }
 
-static void below_their_level_the_results_are_those_of_0_2_0(void **)
+FIXTURE_TEST(below_their_level_the_results_are_those_of_0_2_0)
 {
 	k.level = FS_LEVEL_HISTORY;
 
@@ -173,22 +172,4 @@ static void below_their_level_the_results_are_those_of_0_2_0(void **)
 			 0);
 
 	assert_closes("");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_close_names_each_name_and_is_no_event),
-		TEST(a_close_precedes_the_change_that_carries_it),
-		TEST(a_refused_change_still_closes),
-		TEST(the_end_of_a_session_closes_what_it_has_left_open),
-		TEST(closes_need_their_level),
-		TEST(each_of_many_open_files_is_closed_once),
-		TEST(below_their_level_the_results_are_those_of_0_2_0),
-	};
-
-	return cmocka_run_group_tests_name("tree/closes", tests, nullptr,
-					   nullptr);
 }

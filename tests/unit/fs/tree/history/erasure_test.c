@@ -2,13 +2,10 @@
 /* Promise: a request of FORGET counts as freed only when no orphan and no
  * detached chunk can have its content. A file that is in use does not hold it up,
  * and makes a new request when it is purged. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/history/erasure.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { PROPOSALS_MAX = 16, LARGE_BYTES = 1 << 20 };
@@ -89,7 +86,7 @@ static uint64_t GIVEN_DELETED(struct tree_fixture *k, size_t mib)
 	return ino;
 }
 
-static void nothing_is_recorded_below_level_5(void **state)
+TREE_TEST(nothing_is_recorded_below_level_5)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_DELETED(k, 0);
@@ -102,7 +99,7 @@ static void nothing_is_recorded_below_level_5(void **state)
 	assert_int_equal(fixture_keys(k, 'z'), 0);
 }
 
-static void a_request_waits_for_the_orphan_and_its_chunks(void **state)
+TREE_TEST(a_request_waits_for_the_orphan_and_its_chunks)
 {
 	struct tree_fixture *k = *state;
 	uint64_t index = forget(k, GIVEN_DELETED(k, 3));
@@ -120,7 +117,7 @@ static void a_request_waits_for_the_orphan_and_its_chunks(void **state)
 	assert_int_equal(forgotten(k).kept_count, 0);
 }
 
-static void a_request_waits_for_an_orphan_that_it_does_not_name(void **state)
+TREE_TEST(a_request_waits_for_an_orphan_that_it_does_not_name)
 {
 	struct tree_fixture *k = *state;
 	uint64_t index;
@@ -132,7 +129,7 @@ static void a_request_waits_for_an_orphan_that_it_does_not_name(void **state)
 	assert_int_equal(gc(k, later(k)), index);
 }
 
-static void an_open_file_makes_a_new_request_at_its_purge(void **state)
+TREE_TEST(an_open_file_makes_a_new_request_at_its_purge)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_DELETED(k, 0);
@@ -151,7 +148,7 @@ static void an_open_file_makes_a_new_request_at_its_purge(void **state)
 	assert_true(gc(k, later(k)) > second);
 }
 
-static void an_open_file_of_another_path_costs_no_second_erasure(void **state)
+TREE_TEST(an_open_file_of_another_path_costs_no_second_erasure)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_DELETED(k, 0);
@@ -163,7 +160,7 @@ static void an_open_file_of_another_path_costs_no_second_erasure(void **state)
 	assert_int_equal(forgotten(k).requested, index);
 }
 
-static void the_oldest_request_is_freed_while_newer_ones_wait(void **state)
+TREE_TEST(the_oldest_request_is_freed_while_newer_ones_wait)
 {
 	struct tree_fixture *k = *state;
 	uint64_t first = forget(k, GIVEN_DELETED(k, 0));
@@ -180,7 +177,7 @@ static void the_oldest_request_is_freed_while_newer_ones_wait(void **state)
 }
 
 /* The leader has found the file in use, and a purge has overtaken its entry. */
-static void chunks_that_were_detached_meanwhile_void_the_entry(void **state)
+TREE_TEST(chunks_that_were_detached_meanwhile_void_the_entry)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_DELETED(k, 3);
@@ -193,7 +190,7 @@ static void chunks_that_were_detached_meanwhile_void_the_entry(void **state)
 }
 
 /* The purge relies on reports of sessions that the state does not have. */
-static void a_purge_that_is_skipped_leaves_the_file_counted(void **state)
+TREE_TEST(a_purge_that_is_skipped_leaves_the_file_counted)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_DELETED(k, 0);
@@ -208,7 +205,7 @@ static void a_purge_that_is_skipped_leaves_the_file_counted(void **state)
 	assert_int_equal(forgotten(k).kept_count, 1);
 }
 
-static void a_forgotten_file_counts_as_kept_until_it_is_purged(void **state)
+TREE_TEST(a_forgotten_file_counts_as_kept_until_it_is_purged)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_DELETED(k, 0);
@@ -218,22 +215,4 @@ static void a_forgotten_file_counts_as_kept_until_it_is_purged(void **state)
 	assert_true(erasure_is_kept(fixture_reader(k), ino));
 	assert_int_equal(fixture_purge(k, ino), 0);
 	assert_false(erasure_is_kept(fixture_reader(k), ino));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(nothing_is_recorded_below_level_5),
-		TREE_TEST(a_request_waits_for_the_orphan_and_its_chunks),
-		TREE_TEST(a_request_waits_for_an_orphan_that_it_does_not_name),
-		TREE_TEST(an_open_file_makes_a_new_request_at_its_purge),
-		TREE_TEST(an_open_file_of_another_path_costs_no_second_erasure),
-		TREE_TEST(the_oldest_request_is_freed_while_newer_ones_wait),
-		TREE_TEST(chunks_that_were_detached_meanwhile_void_the_entry),
-		TREE_TEST(a_purge_that_is_skipped_leaves_the_file_counted),
-		TREE_TEST(a_forgotten_file_counts_as_kept_until_it_is_purged),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/history/erasure", tests,
-					   nullptr, nullptr);
 }

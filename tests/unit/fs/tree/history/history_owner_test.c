@@ -2,21 +2,19 @@
 /* Promise: from level 5 on, a full history takes from the owner who has most. An
  * old tree then shows nothing that it did not have, and says what it lacks. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
 #include <xxhash.h>
 
 #include "fs/tree/capacity.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/resources.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
 constexpr uint64_t MINUTE_NS = 60000000000;
@@ -116,7 +114,7 @@ static void when_rewritten(struct tree_fixture *k, uint32_t uid,
 	}
 }
 
-static void rewrites_push_out_only_their_own_versions(void **state)
+TREE_TEST(rewrites_push_out_only_their_own_versions)
 {
 	struct tree_fixture *k = *state;
 	uint64_t revision = given_version_of_root(k);
@@ -131,7 +129,7 @@ static void rewrites_push_out_only_their_own_versions(void **state)
 	assert_in_range(all.history_bytes.used, 90000, LIMIT);
 }
 
-static void at_level_4_they_push_out_all(void **state)
+TREE_TEST(at_level_4_they_push_out_all)
 {
 	struct tree_fixture *k = *state;
 	uint64_t revision;
@@ -142,7 +140,7 @@ static void at_level_4_they_push_out_all(void **state)
 	assert_int_equal(shown(k, "/etc/f", revision), EXPIRED);
 }
 
-static void versions_from_level_4_go_with_the_later_ones(void **state)
+TREE_TEST(versions_from_level_4_go_with_the_later_ones)
 {
 	struct tree_fixture *k = *state;
 
@@ -155,7 +153,7 @@ static void versions_from_level_4_go_with_the_later_ones(void **state)
 	assert_int_equal(shown(k, "/big", revisions(k).present - 3), 30007);
 }
 
-static void a_tree_of_one_owner_has_no_gaps(void **state)
+TREE_TEST(a_tree_of_one_owner_has_no_gaps)
 {
 	struct tree_fixture *k = *state;
 
@@ -165,7 +163,7 @@ static void a_tree_of_one_owner_has_no_gaps(void **state)
 	assert_int_equal(shown(k, "/big", revisions(k).oldest), 30007);
 }
 
-static void names_and_directories_push_out_only_their_own(void **state)
+TREE_TEST(names_and_directories_push_out_only_their_own)
 {
 	struct tree_fixture *k = *state;
 	uint64_t revision = given_version_of_root(k);
@@ -193,7 +191,7 @@ static void names_and_directories_push_out_only_their_own(void **state)
 
 /* A name has too many versions, and the directories that the oldest ones named have
  * been purged. */
-static void former_names_push_out_only_their_own(void **state)
+TREE_TEST(former_names_push_out_only_their_own)
 {
 	struct tree_fixture *k = *state;
 	uint64_t revision = given_version_of_root(k);
@@ -224,7 +222,7 @@ static void former_names_push_out_only_their_own(void **state)
 	assert_int_equal(shown(k, "/etc/f", revision), 11);
 }
 
-static void a_full_minute_keeps_the_versions_of_others(void **state)
+TREE_TEST(a_full_minute_keeps_the_versions_of_others)
 {
 	struct tree_fixture *k = *state;
 	uint64_t revision;
@@ -364,7 +362,7 @@ static void run_at_random(struct tree_fixture *k, uint64_t seed,
 	treegen_deinit(&g);
 }
 
-static void no_revision_of_a_random_run_is_wrong_in_silence(void **)
+TREE_TEST(no_revision_of_a_random_run_is_wrong_in_silence)
 {
 	unsigned gap_count = 0;
 
@@ -384,7 +382,7 @@ static void no_revision_of_a_random_run_is_wrong_in_silence(void **)
 }
 
 /* Each name is made anew in every interval, so that it has had many cookies. */
-static void a_name_with_too_many_versions_is_listed_as_lost_once(void **state)
+TREE_TEST(a_name_with_too_many_versions_is_listed_as_lost_once)
 {
 	static const char *const names[] = {"a", "b"};
 	struct tree_fixture *k = *state;
@@ -410,22 +408,4 @@ static void a_name_with_too_many_versions_is_listed_as_lost_once(void **state)
 	assert_int_equal(lost.size, 4);
 	assert_memory_equal(lost.data, "a\0b", 4);
 	buffer_deinit(&lost);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(rewrites_push_out_only_their_own_versions),
-		TREE_TEST(at_level_4_they_push_out_all),
-		TREE_TEST(versions_from_level_4_go_with_the_later_ones),
-		TREE_TEST(a_tree_of_one_owner_has_no_gaps),
-		TREE_TEST(names_and_directories_push_out_only_their_own),
-		TREE_TEST(former_names_push_out_only_their_own),
-		TREE_TEST(a_full_minute_keeps_the_versions_of_others),
-		TREE_TEST(no_revision_of_a_random_run_is_wrong_in_silence),
-		TREE_TEST(a_name_with_too_many_versions_is_listed_as_lost_once),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/history/history_owner",
-					   tests, nullptr, nullptr);
 }

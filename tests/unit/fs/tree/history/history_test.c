@@ -2,16 +2,13 @@
 /* slow */
 /* Promise: the same operations give the same bytes and results on every
  * replica, regardless of batching, restarts and the kind of store. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum { OPERATIONS = 20000 };
@@ -139,7 +136,7 @@ static void history_deinit(struct history *h)
 	buffer_deinit(&h->results);
 }
 
-static void batches_and_restarts_make_no_difference(void **)
+TEST(batches_and_restarts_make_no_difference)
 {
 	struct history h;
 	struct tree_fixture a;
@@ -163,7 +160,7 @@ static void batches_and_restarts_make_no_difference(void **)
 	fixture_close(&b);
 }
 
-static void memory_and_rocksdb_make_no_difference(void **)
+TEST(memory_and_rocksdb_make_no_difference)
 {
 	char path[] = "/tmp/raftfs-test-XXXXXX";
 	char *store;
@@ -188,15 +185,4 @@ static void memory_and_rocksdb_make_no_difference(void **)
 	assert_int_equal(system(command), 0);
 	mem_free(store);
 	mem_free(command);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(batches_and_restarts_make_no_difference),
-		cmocka_unit_test(memory_and_rocksdb_make_no_difference),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/history/history", tests,
-					   nullptr, nullptr);
 }

@@ -2,19 +2,16 @@
 /* Promise: the journal has each change once, with its path, within its
  * bounds. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/history/journal.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/key.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture k;
@@ -70,7 +67,9 @@ static int64_t find(uint64_t index, uint32_t part)
 	return rc != 0 ? rc : (int64_t)number;
 }
 
-static void events_have_the_paths_of_their_time(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, open_tree, close_tree)
+
+FIXTURE_TEST(events_have_the_paths_of_their_time)
 {
 	uint64_t dir = GIVEN_DIR(&k, FS_ROOT, "d");
 	uint64_t file = GIVEN_FILE(&k, dir, "f");
@@ -89,7 +88,7 @@ static void events_have_the_paths_of_their_time(void **)
 	assert_new_events("C/d C/d/f W/d/f R/d/e W/e/f C/g X/e/f/g W/g D/g A/");
 }
 
-static void what_changes_nothing_visible_is_no_event(void **)
+FIXTURE_TEST(what_changes_nothing_visible_is_no_event)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "f");
 
@@ -103,7 +102,7 @@ static void what_changes_nothing_visible_is_no_event(void **)
 	assert_new_events("C/f D/f");
 }
 
-static void each_name_has_an_event_and_a_position(void **)
+FIXTURE_TEST(each_name_has_an_event_and_a_position)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "a");
 
@@ -132,7 +131,7 @@ static void gc(void)
 				    .propose = apply_now});
 }
 
-static void files_of_a_lower_level_get_their_paths(void **)
+FIXTURE_TEST(files_of_a_lower_level_get_their_paths)
 {
 	uint64_t file = 0;
 	char name[16];
@@ -157,7 +156,7 @@ static void files_of_a_lower_level_get_their_paths(void **)
 	assert_new_events("W/3999");
 }
 
-static void backlinks_follow_random_operations(void **)
+FIXTURE_TEST(backlinks_follow_random_operations)
 {
 	struct treegen g;
 
@@ -175,7 +174,7 @@ static void backlinks_follow_random_operations(void **)
 	treegen_deinit(&g);
 }
 
-static void the_oldest_events_are_dropped(void **)
+FIXTURE_TEST(the_oldest_events_are_dropped)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "f");
 	uint64_t first = k.index;
@@ -191,7 +190,7 @@ static void the_oldest_events_are_dropped(void **)
 	assert_sound(&k);
 }
 
-static void long_paths_stay_within_the_bytes(void **)
+FIXTURE_TEST(long_paths_stay_within_the_bytes)
 {
 	char name[LIMIT_NAME_BYTES + 1] = "";
 	uint64_t dir = FS_ROOT;
@@ -225,7 +224,7 @@ static void assert_missed(enum key_prefix prefix, uint64_t number,
 	buffer_deinit(&problem);
 }
 
-static void the_check_finds_missing_records(void **)
+FIXTURE_TEST(the_check_finds_missing_records)
 {
 	uint64_t file = GIVEN_FILE(&k, FS_ROOT, "f");
 
@@ -234,22 +233,4 @@ static void the_check_finds_missing_records(void **)
 	assert_missed(KEY_BACKLINK, file, "BL3");
 	fixture_link(&k, file, FS_ROOT, "g");
 	assert_missed(KEY_BACKLINK, file, "BL2");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_tree, close_tree)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(events_have_the_paths_of_their_time),
-		TEST(what_changes_nothing_visible_is_no_event),
-		TEST(each_name_has_an_event_and_a_position),
-		TEST(files_of_a_lower_level_get_their_paths),
-		TEST(backlinks_follow_random_operations),
-		TEST(the_oldest_events_are_dropped),
-		TEST(long_paths_stay_within_the_bytes),
-		TEST(the_check_finds_missing_records),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,15 +2,12 @@
 /* Promise: the tree of each revision comes back as it was, within the limits of
  * the history, and what is beyond them leaves the state. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
 #include <xxhash.h>
 
 #include "fs/tree/capacity.h"
@@ -18,6 +15,7 @@
 #include "fs/tree/history/versioned_files.h"
 #include "fs/tree/records/key.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 constexpr uint64_t SECOND_NS = 1000000000;
@@ -296,19 +294,21 @@ static void run_at_random(uint64_t seed, uint64_t bytes_max, bool is_whole)
 	treegen_deinit(&g);
 }
 
-static void every_revision_of_a_random_run_comes_back(void **)
+#define FIXTURE_TEST(f) TEST_WITH(f, set_up, tear_down)
+
+FIXTURE_TEST(every_revision_of_a_random_run_comes_back)
 {
 	run_at_random(1, 1 << 30, true);
 	assert_int_equal(revisions().oldest, 1);
 }
 
-static void late_truncations_change_no_revision(void **)
+FIXTURE_TEST(late_truncations_change_no_revision)
 {
 	k->level = FS_LEVEL_EMPTYING;
 	run_at_random(4, 1 << 30, true);
 }
 
-static void the_oldest_revisions_make_space(void **)
+FIXTURE_TEST(the_oldest_revisions_make_space)
 {
 	uint64_t with_history;
 
@@ -320,7 +320,7 @@ static void the_oldest_revisions_make_space(void **)
 	assert_in_range(with_history - state_bytes(), MIB / 2, MIB);
 }
 
-static void a_dropped_version_is_never_mistaken_for_another(void **)
+FIXTURE_TEST(a_dropped_version_is_never_mistaken_for_another)
 {
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
 	run_at_random(3, 1 << 30, false);
@@ -331,7 +331,7 @@ static void a_dropped_version_is_never_mistaken_for_another(void **)
 
 /* --- Single promises ------------------------------------------------------ */
 
-static void changes_within_a_minute_make_one_version(void **)
+FIXTURE_TEST(changes_within_a_minute_make_one_version)
 {
 	uint64_t before;
 	uint64_t bytes;
@@ -350,7 +350,7 @@ static void changes_within_a_minute_make_one_version(void **)
 	assert_string_equal(shown("/f", before + 1), "ddd");
 }
 
-static void a_time_shows_no_later_change(void **)
+FIXTURE_TEST(a_time_shows_no_later_change)
 {
 	const int64_t start_s = (int64_t)(k->time_ns / SECOND_NS);
 	static const int64_t expected[][2] = {{0, 1}, {1, 2}, {61, 2}, {62, 3}};
@@ -373,7 +373,7 @@ static void a_time_shows_no_later_change(void **)
 	}
 }
 
-static void a_large_file_is_shown_until_its_content_changes(void **)
+FIXTURE_TEST(a_large_file_is_shown_until_its_content_changes)
 {
 	uint64_t large = given_filled("large", MIB, 'l');
 	uint64_t small = given_filled("small", MIB, 's');
@@ -390,7 +390,7 @@ static void a_large_file_is_shown_until_its_content_changes(void **)
 	assert_string_equal(shown("/small", before), "sss");
 }
 
-static void replacing_by_rename_counts_as_versions(void **)
+FIXTURE_TEST(replacing_by_rename_counts_as_versions)
 {
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
 	for (const char *fill = "abcdef"; *fill != '\0'; fill++) {
@@ -403,7 +403,7 @@ static void replacing_by_rename_counts_as_versions(void **)
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 3);
 }
 
-static void versions_expire_only_by_a_right_clock(void **)
+FIXTURE_TEST(versions_expire_only_by_a_right_clock)
 {
 	replace("f", 'a');
 	k->time_ns += 400 * DAY_NS; /* a leader with a wrong clock */
@@ -422,7 +422,7 @@ static void versions_expire_only_by_a_right_clock(void **)
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 1);
 }
 
-static void versions_expire_by_the_cluster_clock_alone(void **)
+FIXTURE_TEST(versions_expire_by_the_cluster_clock_alone)
 {
 	replace("f", 'a');
 	k->time_ns += 400 * DAY_NS;
@@ -466,7 +466,7 @@ static const char *shown_on_day(int64_t day, int64_t today)
 	return text;
 }
 
-static void a_date_is_searched_in_the_newest_stretch_first(void **)
+FIXTURE_TEST(a_date_is_searched_in_the_newest_stretch_first)
 {
 	k->level = FS_LEVEL_EMPTYING;
 	k->clock_ns = AGE_CLOCK_START_NS;
@@ -488,7 +488,7 @@ static void a_date_is_searched_in_the_newest_stretch_first(void **)
 	assert_string_equal(shown_on_day(20, 20), "end?");
 }
 
-static void a_clock_that_was_behind_hides_no_version(void **)
+FIXTURE_TEST(a_clock_that_was_behind_hides_no_version)
 {
 	k->level = FS_LEVEL_EMPTYING;
 	k->clock_ns = AGE_CLOCK_START_NS;
@@ -502,7 +502,7 @@ static void a_clock_that_was_behind_hides_no_version(void **)
 	assert_string_equal(shown_on_day(10, 20), "ten");
 }
 
-static void a_date_that_was_ahead_is_not_selected_when_it_comes(void **)
+FIXTURE_TEST(a_date_that_was_ahead_is_not_selected_when_it_comes)
 {
 	k->level = FS_LEVEL_EMPTYING;
 	k->clock_ns = AGE_CLOCK_START_NS;
@@ -529,7 +529,7 @@ static uint64_t make_and_remove(void)
 	return before;
 }
 
-static void removing_frees_a_full_tree_and_a_full_disk(void **)
+FIXTURE_TEST(removing_frees_a_full_tree_and_a_full_disk)
 {
 	uint64_t before = make_and_remove();
 
@@ -541,7 +541,7 @@ static void removing_frees_a_full_tree_and_a_full_disk(void **)
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 0);
 }
 
-static void a_removal_beyond_the_limit_keeps_what_fits(void **)
+FIXTURE_TEST(a_removal_beyond_the_limit_keeps_what_fits)
 {
 	uint64_t before;
 
@@ -551,7 +551,7 @@ static void a_removal_beyond_the_limit_keeps_what_fits(void **)
 	assert_string_equal(shown("/d", before), "(lost)");
 }
 
-static void copies_for_one_batch_are_bounded(void **)
+FIXTURE_TEST(copies_for_one_batch_are_bounded)
 {
 	uint64_t ino = given_filled("f", MIB, 'a');
 
@@ -575,7 +575,7 @@ static bool lacks_secret(void *, struct bytes, struct bytes value)
 	return true;
 }
 
-static void what_is_forgotten_leaves_the_state(void **)
+FIXTURE_TEST(what_is_forgotten_leaves_the_state)
 {
 	struct fs_op op = {.kind = FS_OP_FORGET};
 	struct bytes all = bytes_of("", 0);
@@ -607,7 +607,7 @@ static void what_is_forgotten_leaves_the_state(void **)
 	buffer_deinit(&inos);
 }
 
-static void a_file_is_found_after_its_name_was_dropped(void **)
+FIXTURE_TEST(a_file_is_found_after_its_name_was_dropped)
 {
 	uint64_t ino = given_filled("key", 100, 'S');
 	struct buffer inos = {};
@@ -627,7 +627,7 @@ static void a_file_is_found_after_its_name_was_dropped(void **)
 	buffer_deinit(&inos);
 }
 
-static void no_revision_spans_a_time_without_history(void **)
+FIXTURE_TEST(no_revision_spans_a_time_without_history)
 {
 	given_filled("f", 5000, 'a');
 	next_minute();
@@ -641,7 +641,7 @@ static void no_revision_spans_a_time_without_history(void **)
 	assert_int_equal(limit(FS_HISTORY_INTERVAL, 0), EINVAL);
 }
 
-static void level_3_has_no_history(void **)
+FIXTURE_TEST(level_3_has_no_history)
 {
 	k->level = 3;
 	replace("f", 'a');
@@ -650,35 +650,4 @@ static void level_3_has_no_history(void **)
 	assert_int_equal(limit(FS_HISTORY_DAYS, 1), EINVAL);
 	gc(true, true);
 	assert_int_equal(fixture_keys(k, KEY_HISTORY), 0);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(every_revision_of_a_random_run_comes_back),
-		TEST(late_truncations_change_no_revision),
-		TEST(the_oldest_revisions_make_space),
-		TEST(a_dropped_version_is_never_mistaken_for_another),
-		TEST(changes_within_a_minute_make_one_version),
-		TEST(a_time_shows_no_later_change),
-		TEST(a_large_file_is_shown_until_its_content_changes),
-		TEST(replacing_by_rename_counts_as_versions),
-		TEST(versions_expire_only_by_a_right_clock),
-		TEST(versions_expire_by_the_cluster_clock_alone),
-		TEST(a_date_is_searched_in_the_newest_stretch_first),
-		TEST(a_clock_that_was_behind_hides_no_version),
-		TEST(a_date_that_was_ahead_is_not_selected_when_it_comes),
-		TEST(removing_frees_a_full_tree_and_a_full_disk),
-		TEST(a_removal_beyond_the_limit_keeps_what_fits),
-		TEST(copies_for_one_batch_are_bounded),
-		TEST(what_is_forgotten_leaves_the_state),
-		TEST(a_file_is_found_after_its_name_was_dropped),
-		TEST(no_revision_spans_a_time_without_history),
-		TEST(level_3_has_no_history),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/history/revision_reader",
-					   tests, nullptr, nullptr);
 }

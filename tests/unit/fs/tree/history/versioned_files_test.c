@@ -2,15 +2,11 @@
 /* Promise: `raftfsctl forget` finds a file by any name that it had, and reads no more
  * of a large tree than of a small one. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/history/history_record.h"
 #include "fs/tree/history/revision_reader.h"
@@ -19,6 +15,7 @@
 #include "fs/tree/ops/staging.h"
 #include "tests/lib/fakes/counting_reader.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture fixture;
@@ -30,7 +27,7 @@ static int find(const char *path, struct buffer *inos)
 				  &(bool){false});
 }
 
-static void a_file_is_found_by_a_name_that_no_revision_has(void **)
+TEST(a_file_is_found_by_a_name_that_no_revision_has)
 {
 	struct buffer inos = {};
 	uint64_t ino;
@@ -186,7 +183,9 @@ static uint64_t cost_of_history(const char *path)
 	return c.read_count;
 }
 
-static void the_cost_does_not_depend_on_the_tree(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(the_cost_does_not_depend_on_the_tree)
 {
 	static const char *const paths[] = {"/kept", "/deleted", "/old", "/new",
 					    "/brief"};
@@ -217,7 +216,7 @@ static void the_cost_does_not_depend_on_the_tree(void **)
 	assert_int_equal(cost_of_history("/deleted"), history_cost);
 }
 
-static void a_path_through_a_brief_directory_is_found(void **)
+FIXTURE_TEST(a_path_through_a_brief_directory_is_found)
 {
 	uint64_t ino = GIVEN_TEXT(k, FS_ROOT, "old", "secret");
 	uint64_t outer, inner;
@@ -240,7 +239,7 @@ static void a_path_through_a_brief_directory_is_found(void **)
 	assert_false(finds("/other0", ino));
 }
 
-static void an_orphan_without_versions_is_found(void **)
+FIXTURE_TEST(an_orphan_without_versions_is_found)
 {
 	uint64_t ino = GIVEN_TEXT(k, FS_ROOT, "key", "secret");
 
@@ -268,7 +267,7 @@ static uint64_t given_dropped_name(void)
 	return ino;
 }
 
-static void a_name_that_was_dropped_by_number_is_found(void **)
+FIXTURE_TEST(a_name_that_was_dropped_by_number_is_found)
 {
 	uint64_t ino = given_dropped_name();
 
@@ -278,7 +277,7 @@ static void a_name_that_was_dropped_by_number_is_found(void **)
 	assert_false(finds("/other", ino));
 }
 
-static void versions_of_level_4_are_found_without_former_names(void **)
+FIXTURE_TEST(versions_of_level_4_are_found_without_former_names)
 {
 	uint64_t ino;
 
@@ -290,7 +289,7 @@ static void versions_of_level_4_are_found_without_former_names(void **)
 	assert_true(finds("/other0", ino)); /* it may have had that path */
 }
 
-static void a_history_with_gaps_is_searched_whole(void **)
+FIXTURE_TEST(a_history_with_gaps_is_searched_whole)
 {
 	uint64_t ino = given((struct fs_op){.kind = FS_OP_SET,
 					    .dir = FS_ROOT,
@@ -321,7 +320,7 @@ static void a_history_with_gaps_is_searched_whole(void **)
 
 /* --- Staging directories -------------------------------------------------- */
 
-static void a_failed_apply_leaves_no_versions(void **)
+FIXTURE_TEST(a_failed_apply_leaves_no_versions)
 {
 	uint64_t staging = given((struct fs_op){.kind = FS_OP_STAGE});
 	uint64_t ino = GIVEN_TEXT(k, staging, "key", "secret");
@@ -332,7 +331,7 @@ static void a_failed_apply_leaves_no_versions(void **)
 	assert_int_equal(version_count(ino), 0);
 }
 
-static void only_the_copy_of_a_kept_file_leaves_no_versions(void **)
+FIXTURE_TEST(only_the_copy_of_a_kept_file_leaves_no_versions)
 {
 	uint64_t app = GIVEN_DIR(k, FS_ROOT, "app");
 	uint64_t file = GIVEN_TEXT(k, app, "key", "same");
@@ -367,7 +366,7 @@ static void only_the_copy_of_a_kept_file_leaves_no_versions(void **)
 	assert_int_equal(version_count(copy), 0);
 }
 
-static void old_content_is_found_after_its_name_has_expired(void **)
+FIXTURE_TEST(old_content_is_found_after_its_name_has_expired)
 {
 	uint64_t app = GIVEN_DIR(k, FS_ROOT, "app");
 	uint64_t ino = GIVEN_TEXT(k, app, "key", "secret");
@@ -404,7 +403,7 @@ static bool assert_found(void *, struct bytes key, struct bytes value)
 	return true;
 }
 
-static void every_version_is_found_below_the_root(void **)
+FIXTURE_TEST(every_version_is_found_below_the_root)
 {
 	struct bytes versions = bytes_of_text("hvi");
 	struct treegen g;
@@ -440,7 +439,7 @@ static bool is_retired(void)
 	return has_retired;
 }
 
-static void old_content_is_recognized_at_any_depth(void **)
+TEST(old_content_is_recognized_at_any_depth)
 {
 	struct fs_op replace = {FS_OP_REPLACE, .dir = FS_ROOT};
 	uint64_t dir = FS_ROOT;
@@ -462,27 +461,4 @@ static void old_content_is_recognized_at_any_depth(void **)
 	assert_true(is_retired());
 	assert_int_equal(find("/d/..", &(struct buffer){}), -EINVAL);
 	fixture_close(k);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			a_file_is_found_by_a_name_that_no_revision_has),
-		TEST(the_cost_does_not_depend_on_the_tree),
-		TEST(a_path_through_a_brief_directory_is_found),
-		TEST(an_orphan_without_versions_is_found),
-		TEST(a_name_that_was_dropped_by_number_is_found),
-		TEST(versions_of_level_4_are_found_without_former_names),
-		TEST(a_history_with_gaps_is_searched_whole),
-		TEST(a_failed_apply_leaves_no_versions),
-		TEST(only_the_copy_of_a_kept_file_leaves_no_versions),
-		TEST(old_content_is_found_after_its_name_has_expired),
-		TEST(every_version_is_found_below_the_root),
-		cmocka_unit_test(old_content_is_recognized_at_any_depth),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

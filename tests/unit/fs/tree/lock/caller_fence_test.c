@@ -2,13 +2,10 @@
 /* Promise: an operation with a caller fence is applied only while the session of its
  * entry holds each lock of the fence, however the lock has ended. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/lock/lock.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 #define OK(call) assert_int_equal(call, 0)
@@ -81,26 +78,28 @@ static void THEN_IT_IS_FENCED(void)
 	assert_content(&fixture, file, "a");
 }
 
-static void a_change_fails_in_the_next_session(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(a_change_fails_in_the_next_session)
 {
 	fixture_end_session(&fixture, SESSION);
 	fixture.session = SESSION + 1;
 	THEN_IT_IS_FENCED();
 }
 
-static void a_change_that_arrives_after_the_end_of_its_run_fails(void **)
+FIXTURE_TEST(a_change_that_arrives_after_the_end_of_its_run_fails)
 {
 	apply_to_run(FS_OP_RUN_END);
 	THEN_IT_IS_FENCED();
 }
 
-static void a_change_fails_after_an_unlock(void **)
+FIXTURE_TEST(a_change_fails_after_an_unlock)
 {
 	set_lock(lock_file, FS_LOCK_FLOCK, FS_UNLOCKED);
 	THEN_IT_IS_FENCED();
 }
 
-static void only_an_exclusive_flock_lock_counts(void **)
+FIXTURE_TEST(only_an_exclusive_flock_lock_counts)
 {
 	apply_to_run(FS_OP_RUN_END);
 	set_lock(lock_file, FS_LOCK_FLOCK, FS_SHARED);
@@ -108,13 +107,13 @@ static void only_an_exclusive_flock_lock_counts(void **)
 	THEN_IT_IS_FENCED();
 }
 
-static void the_lock_of_another_handle_does_not_count(void **)
+FIXTURE_TEST(the_lock_of_another_handle_does_not_count)
 {
 	append.caller_fence.locks[0].handle = HANDLE + 2;
 	THEN_IT_IS_FENCED();
 }
 
-static void a_lock_file_may_be_renamed_but_not_deleted(void **)
+FIXTURE_TEST(a_lock_file_may_be_renamed_but_not_deleted)
 {
 	struct fs_op rename = {.kind = FS_OP_RENAME,
 			       .dir = FS_ROOT,
@@ -131,7 +130,7 @@ static void a_lock_file_may_be_renamed_but_not_deleted(void **)
 	THEN_IT_IS_FENCED();
 }
 
-static void each_lock_of_a_full_fence_is_needed(void **)
+FIXTURE_TEST(each_lock_of_a_full_fence_is_needed)
 {
 	uint64_t last = 0;
 
@@ -145,7 +144,7 @@ static void each_lock_of_a_full_fence_is_needed(void **)
 	assert_content(&fixture, file, "aa");
 }
 
-static void a_fence_with_too_many_locks_is_never_passed(void **)
+FIXTURE_TEST(a_fence_with_too_many_locks_is_never_passed)
 {
 	for (char name[] = "1"; name[0] <= '8'; name[0]++) {
 		lock_and_require(GIVEN_FILE(&fixture, FS_ROOT, name));
@@ -153,26 +152,7 @@ static void a_fence_with_too_many_locks_is_never_passed(void **)
 	THEN_IT_IS_FENCED();
 }
 
-static void the_fence_needs_level_5(void **)
+FIXTURE_TEST(the_fence_needs_level_5)
 {
 	assert_int_equal(fs_op_level(&append), 5);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_change_fails_in_the_next_session),
-		TEST(a_change_that_arrives_after_the_end_of_its_run_fails),
-		TEST(a_change_fails_after_an_unlock),
-		TEST(only_an_exclusive_flock_lock_counts),
-		TEST(the_lock_of_another_handle_does_not_count),
-		TEST(a_lock_file_may_be_renamed_but_not_deleted),
-		TEST(each_lock_of_a_full_fence_is_needed),
-		TEST(a_fence_with_too_many_locks_is_never_passed),
-		TEST(the_fence_needs_level_5),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -3,19 +3,15 @@
  * unless somebody has wanted one of them (fs/tree/lock/dormant.h).
  *
  * Sessions are letters. a, b and c are those of one node, x and y of another. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/lock/dormant.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 #define OK(call) assert_int_equal(call, 0)
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 enum { ONE = 1, TWO = 2, USER = 1000 }; /* two owners, and a uid */
 
@@ -126,9 +122,11 @@ static void assert_locks(const char *expected)
 	assert_string_equal(buffer_text(&text), expected);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* --- Coming back ---------------------------------------------------------- */
 
-static void the_locks_of_the_named_owners_come_back(void **)
+FIXTURE_TEST(the_locks_of_the_named_owners_come_back)
 {
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('a', f, byte(TWO, FS_EXCLUSIVE, 3));
@@ -153,7 +151,7 @@ static void the_locks_of_the_named_owners_come_back(void **)
 	assert_locks("f:b1@1 g:b1@0 ");
 }
 
-static void only_the_session_of_a_lock_changes(void **)
+FIXTURE_TEST(only_the_session_of_a_lock_changes)
 {
 	struct lock_table before = {}, after = {};
 	struct buffer expected = {};
@@ -173,7 +171,7 @@ static void only_the_session_of_a_lock_changes(void **)
 	lock_table_deinit(&after);
 }
 
-static void owners_of_other_sessions_are_not_meant(void **)
+FIXTURE_TEST(owners_of_other_sessions_are_not_meant)
 {
 	take('x', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('x', f, byte(ONE, FS_EXCLUSIVE, 3));
@@ -185,7 +183,7 @@ static void owners_of_other_sessions_are_not_meant(void **)
 	assert_locks("f:b1@1 ");
 }
 
-static void a_lock_shares_an_account_if_the_ledger_is_full(void **)
+FIXTURE_TEST(a_lock_shares_an_account_if_the_ledger_is_full)
 {
 	struct lock_summary summary = {};
 
@@ -205,7 +203,7 @@ static void a_lock_shares_an_account_if_the_ledger_is_full(void **)
 	lock_summary_deinit(&summary);
 }
 
-static void a_waiting_request_is_not_kept(void **)
+FIXTURE_TEST(a_waiting_request_is_not_kept)
 {
 	take('x', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
@@ -214,7 +212,7 @@ static void a_waiting_request_is_not_kept(void **)
 	assert_int_equal(fixture_keys(&fixture, KEY_DORMANT), 0);
 }
 
-static void below_level_6_no_lock_is_dormant(void **)
+FIXTURE_TEST(below_level_6_no_lock_is_dormant)
 {
 	struct fs_op op = {FS_OP_RECLAIM, .closed = {2}, .closed_count = 1};
 
@@ -227,7 +225,7 @@ static void below_level_6_no_lock_is_dormant(void **)
 }
 
 /* The clock stands still, so all grants have the same time. */
-static void processes_of_one_node_come_back_one_after_the_other(void **)
+FIXTURE_TEST(processes_of_one_node_come_back_one_after_the_other)
 {
 	struct fs_lock lock = byte(ONE, FS_SHARED, 128);
 	uint64_t now_ns = fixture.time_ns;
@@ -252,7 +250,7 @@ static void processes_of_one_node_come_back_one_after_the_other(void **)
 
 /* --- Defeats -------------------------------------------------------------- */
 
-static void one_defeated_lock_keeps_all_away(void **)
+FIXTURE_TEST(one_defeated_lock_keeps_all_away)
 {
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	take('a', f, byte(TWO, FS_SHARED, 1));
@@ -271,7 +269,7 @@ static void one_defeated_lock_keeps_all_away(void **)
 	assert_locks("f:b2@1 ");
 }
 
-static void what_does_not_conflict_defeats_nothing(void **)
+FIXTURE_TEST(what_does_not_conflict_defeats_nothing)
 {
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	take('x', f, byte(TWO, FS_SHARED, 1));
@@ -289,7 +287,7 @@ static void what_does_not_conflict_defeats_nothing(void **)
 	OK(reclaim_one());
 }
 
-static void a_grant_at_the_end_of_the_session_defeats(void **)
+FIXTURE_TEST(a_grant_at_the_end_of_the_session_defeats)
 {
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	take('x', f, byte(ONE, FS_SHARED, 1));
@@ -299,7 +297,7 @@ static void a_grant_at_the_end_of_the_session_defeats(void **)
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void a_grant_after_yielding_defeats(void **)
+FIXTURE_TEST(a_grant_after_yielding_defeats)
 {
 	struct fs_lock both = {FS_EXCLUSIVE, .first = 1, .last = 2,
 			       .owner = ONE};
@@ -318,7 +316,7 @@ static void a_grant_after_yielding_defeats(void **)
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void a_grant_at_the_end_of_a_run_defeats(void **)
+FIXTURE_TEST(a_grant_at_the_end_of_a_run_defeats)
 {
 	struct fs_lock shared = whole(ONE);
 
@@ -335,7 +333,7 @@ static void a_grant_at_the_end_of_a_run_defeats(void **)
 	assert_int_equal(reclaim('b', 'a'), ECANCELED);
 }
 
-static void an_armed_lock_never_comes_back(void **)
+FIXTURE_TEST(an_armed_lock_never_comes_back)
 {
 	take('a', f, whole(ONE));
 	OK(apply('a',
@@ -360,7 +358,7 @@ static void GIVEN_A_PARTLY_DEFEATED_LOCK(void)
 	take('x', f, byte(ONE, FS_SHARED, 9));
 }
 
-static void a_waiver_brings_back_what_no_grant_has_touched(void **)
+FIXTURE_TEST(a_waiver_brings_back_what_no_grant_has_touched)
 {
 	fixture.level = FS_LEVEL_WAIVERS;
 	GIVEN_A_PARTLY_DEFEATED_LOCK();
@@ -375,7 +373,7 @@ static void a_waiver_brings_back_what_no_grant_has_touched(void **)
 	assert_locks("f:x1@9 f:b1@0 f:b1@9 f:b1@3 ");
 }
 
-static void below_level_7_a_waiver_changes_nothing(void **)
+FIXTURE_TEST(below_level_7_a_waiver_changes_nothing)
 {
 	GIVEN_A_PARTLY_DEFEATED_LOCK();
 
@@ -383,7 +381,7 @@ static void below_level_7_a_waiver_changes_nothing(void **)
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void a_waiver_brings_back_the_lock_of_a_purged_file(void **)
+FIXTURE_TEST(a_waiver_brings_back_the_lock_of_a_purged_file)
 {
 	fixture.level = FS_LEVEL_WAIVERS;
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
@@ -398,7 +396,7 @@ static void a_waiver_brings_back_the_lock_of_a_purged_file(void **)
 	assert_locks("f:b1@1 ");
 }
 
-static void grants_cannot_split_a_lock_without_end(void **)
+FIXTURE_TEST(grants_cannot_split_a_lock_without_end)
 {
 	struct kv_batch *b;
 	struct dormant d = {};
@@ -425,7 +423,7 @@ static void grants_cannot_split_a_lock_without_end(void **)
 
 /* --- Other refusals ------------------------------------------------------- */
 
-static void only_a_kept_session_of_the_node_can_be_claimed(void **)
+FIXTURE_TEST(only_a_kept_session_of_the_node_can_be_claimed)
 {
 	take('a', f, byte(ONE, FS_EXCLUSIVE, 1));
 	assert_int_equal(reclaim_one(), ECANCELED); /* it is live */
@@ -439,7 +437,7 @@ static void only_a_kept_session_of_the_node_can_be_claimed(void **)
 	OK(reclaim_one());
 }
 
-static void the_file_of_a_lock_must_have_a_name(void **)
+FIXTURE_TEST(the_file_of_a_lock_must_have_a_name)
 {
 	uint64_t dir = GIVEN_DIR(&fixture, FS_ROOT, "d");
 	uint64_t retired = GIVEN_FILE(&fixture, dir, "r");
@@ -464,7 +462,7 @@ static void the_file_of_a_lock_must_have_a_name(void **)
 	assert_int_equal(reclaim('b', 'a'), ECANCELED);
 }
 
-static void an_owner_that_has_locked_again_gets_nothing_back(void **)
+FIXTURE_TEST(an_owner_that_has_locked_again_gets_nothing_back)
 {
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	end('a');
@@ -497,7 +495,7 @@ static void GIVEN_HELD(uint64_t ino, uint64_t count)
 	lock_summary_deinit(&summary);
 }
 
-static void a_held_lock_is_never_contradicted(void **)
+FIXTURE_TEST(a_held_lock_is_never_contradicted)
 {
 	take('a', f, byte(ONE, FS_SHARED, 1));
 	end('a');
@@ -506,7 +504,7 @@ static void a_held_lock_is_never_contradicted(void **)
 	assert_int_equal(reclaim_one(), ECANCELED);
 }
 
-static void locks_come_back_only_within_the_reserves(void **)
+FIXTURE_TEST(locks_come_back_only_within_the_reserves)
 {
 	enum {
 		OF_FILE = LIMIT_FILE_LOCKS + 2 * LIMIT_FILE_LOCKS_RESERVE,
@@ -533,7 +531,7 @@ static void locks_come_back_only_within_the_reserves(void **)
 	GIVEN_HELD(FS_ROOT, 0);
 }
 
-static void a_failed_read_is_no_refusal(void **)
+FIXTURE_TEST(a_failed_read_is_no_refusal)
 {
 	struct fs_op op;
 	unsigned nth = 1;
@@ -553,7 +551,7 @@ static void a_failed_read_is_no_refusal(void **)
 
 /* --- The records ---------------------------------------------------------- */
 
-static void a_forgotten_session_leaves_the_locks_of_others(void **)
+FIXTURE_TEST(a_forgotten_session_leaves_the_locks_of_others)
 {
 	struct kv_at at = {.level = FS_LEVEL_HARD_MOUNTS, .session = 'x'};
 	struct kv_batch *b;
@@ -586,7 +584,7 @@ static void assert_violation(struct bytes record, const char *expected)
 	fixture.store->ops->abort(fixture.store, b);
 }
 
-static void the_record_has_these_bytes_and_is_checked(void **)
+FIXTURE_TEST(the_record_has_these_bytes_and_is_checked)
 {
 	enum { FLAGS = 8 + 1, SESSION = 8 + 24 };
 	char record[] = "\1\0\0\0\1\0\0\0"   /* one intact lock */
@@ -624,7 +622,7 @@ static void the_record_has_these_bytes_and_is_checked(void **)
 }
 
 /* The node may have granted that byte by itself. */
-static void a_local_byte_waits_for_the_node_lock_and_defeats_it(void **)
+FIXTURE_TEST(a_local_byte_waits_for_the_node_lock_and_defeats_it)
 {
 	struct fs_lock node_lock = byte(ONE, FS_SHARED, 128);
 	struct fs_lock wanted = byte(TWO, FS_SHARED, 123);
@@ -642,39 +640,4 @@ static void a_local_byte_waits_for_the_node_lock_and_defeats_it(void **)
 	end('a');
 	assert_locks("f:x2@123 ");
 	assert_int_equal(reclaim_one(), ECANCELED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_local_byte_waits_for_the_node_lock_and_defeats_it),
-		TEST(the_locks_of_the_named_owners_come_back),
-		TEST(only_the_session_of_a_lock_changes),
-		TEST(owners_of_other_sessions_are_not_meant),
-		TEST(a_lock_shares_an_account_if_the_ledger_is_full),
-		TEST(a_waiting_request_is_not_kept),
-		TEST(below_level_6_no_lock_is_dormant),
-		TEST(processes_of_one_node_come_back_one_after_the_other),
-		TEST(one_defeated_lock_keeps_all_away),
-		TEST(what_does_not_conflict_defeats_nothing),
-		TEST(a_grant_at_the_end_of_the_session_defeats),
-		TEST(a_grant_after_yielding_defeats),
-		TEST(a_grant_at_the_end_of_a_run_defeats),
-		TEST(an_armed_lock_never_comes_back),
-		TEST(a_waiver_brings_back_what_no_grant_has_touched),
-		TEST(below_level_7_a_waiver_changes_nothing),
-		TEST(a_waiver_brings_back_the_lock_of_a_purged_file),
-		TEST(grants_cannot_split_a_lock_without_end),
-		TEST(only_a_kept_session_of_the_node_can_be_claimed),
-		TEST(the_file_of_a_lock_must_have_a_name),
-		TEST(an_owner_that_has_locked_again_gets_nothing_back),
-		TEST(a_held_lock_is_never_contradicted),
-		TEST(locks_come_back_only_within_the_reserves),
-		TEST(a_failed_read_is_no_refusal),
-		TEST(a_forgotten_session_leaves_the_locks_of_others),
-		TEST(the_record_has_these_bytes_and_is_checked),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/lock/dormant", tests,
-					   nullptr, nullptr);
 }

@@ -2,14 +2,11 @@
 /* Promise: from level 5 on, a user who reaches a limit of the locks leaves room
  * for root and for users who have few, and that room is bounded. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/lock/lock_record.h"
 #include "fs/tree/resources.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 enum {
@@ -90,7 +87,7 @@ static unsigned take_all(struct tree_fixture *k, uint32_t uid, uint64_t ino,
 	return count;
 }
 
-static void the_tree_has_reserves(void **state)
+TREE_TEST(the_tree_has_reserves)
 {
 	struct tree_fixture *k = *state;
 	struct fs_resources all;
@@ -111,7 +108,7 @@ static void the_tree_has_reserves(void **state)
 	assert_int_equal(fixture_keys(k, 'p'), 0);
 }
 
-static void root_alone_leaves_the_reserves_to_others(void **state)
+TREE_TEST(root_alone_leaves_the_reserves_to_others)
 {
 	struct tree_fixture *k = *state;
 
@@ -120,7 +117,7 @@ static void root_alone_leaves_the_reserves_to_others(void **state)
 	assert_int_equal(request(k, MODEST, FREE_FILE, FS_SHARED), 0);
 }
 
-static void a_file_has_reserves(void **state)
+TREE_TEST(a_file_has_reserves)
 {
 	struct tree_fixture *k = *state;
 
@@ -131,7 +128,7 @@ static void a_file_has_reserves(void **state)
 	assert_true(k->result.waits);
 }
 
-static void waiting_has_reserves(void **state)
+TREE_TEST(waiting_has_reserves)
 {
 	struct tree_fixture *k = *state;
 
@@ -145,7 +142,7 @@ static void waiting_has_reserves(void **state)
 	}
 }
 
-static void level_4_has_no_reserves(void **state)
+TREE_TEST(level_4_has_no_reserves)
 {
 	struct tree_fixture *k = *state;
 
@@ -154,7 +151,7 @@ static void level_4_has_no_reserves(void **state)
 	assert_int_equal(request(k, ROOT, FILE_OF_ALL, FS_SHARED), ENOLCK);
 }
 
-static void further_users_share_one_account(void **state)
+TREE_TEST(further_users_share_one_account)
 {
 	struct tree_fixture *k = *state;
 	struct fs_resources all;
@@ -167,19 +164,4 @@ static void further_users_share_one_account(void **state)
 	assert_int_equal(fs_resources(fixture_reader(k), &all), 0);
 	assert_int_equal(all.locks.top_uid, FS_UID_UNKNOWN);
 	assert_int_equal(all.locks.top_used, 3);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(the_tree_has_reserves),
-		TREE_TEST(root_alone_leaves_the_reserves_to_others),
-		TREE_TEST(a_file_has_reserves),
-		TREE_TEST(waiting_has_reserves),
-		TREE_TEST(level_4_has_no_reserves),
-		TREE_TEST(further_users_share_one_account),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/lock/lock_limits", tests,
-					   nullptr, nullptr);
 }

@@ -5,14 +5,11 @@
  *
  * Owners are letters, and each has a session and a handle of its own. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/lock/lock.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 constexpr uint64_t SECOND = 1000000000;
@@ -114,7 +111,9 @@ static void WHEN_SECONDS_PASS(uint64_t seconds)
 	fixture.machine.gc(fixture.machine.context, &gc);
 }
 
-static void ranges_of_one_owner_are_joined_and_split(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(ranges_of_one_owner_are_joined_and_split)
 {
 	OK(TRY('a', WRITE, 0, 4));
 	OK(TRY('a', WRITE, 5, 9));
@@ -127,7 +126,7 @@ static void ranges_of_one_owner_are_joined_and_split(void **)
 		fixture_keys(&fixture, 'l') + fixture_keys(&fixture, 'k'), 0);
 }
 
-static void flock_and_record_locks_ignore_each_other(void **)
+FIXTURE_TEST(flock_and_record_locks_ignore_each_other)
 {
 	OK(TRY('a', WRITE, 0, 9));
 	flags = FS_LOCK_FLOCK;
@@ -135,7 +134,7 @@ static void flock_and_record_locks_ignore_each_other(void **)
 	assert_int_equal(TRY('a', READ, 0, 9), EAGAIN);
 }
 
-static void waiting_requests_are_granted_in_order(void **)
+FIXTURE_TEST(waiting_requests_are_granted_in_order)
 {
 	OK(TRY('a', WRITE, 0, 9));
 	OK(WAIT('b', READ, 0, 9));
@@ -148,7 +147,7 @@ static void waiting_requests_are_granted_in_order(void **)
 	THEN("c:w0-9 d?r0-9 ");
 }
 
-static void a_reader_yields_for_as_long_as_the_writer_had_waited(void **)
+FIXTURE_TEST(a_reader_yields_for_as_long_as_the_writer_had_waited)
 {
 	OK(TRY('a', READ, 0, 9));
 	OK(WAIT('b', WRITE, 0, 9));
@@ -160,7 +159,7 @@ static void a_reader_yields_for_as_long_as_the_writer_had_waited(void **)
 	THEN("a:r0-9 c:r0-9 b?w0-9 ");
 }
 
-static void a_step_of_the_wall_clock_does_not_count_as_waiting(void **)
+FIXTURE_TEST(a_step_of_the_wall_clock_does_not_count_as_waiting)
 {
 	fixture.level = FS_LEVEL_WAIVERS;
 	OK(TRY('a', READ, 0, 9));
@@ -175,7 +174,7 @@ static void a_step_of_the_wall_clock_does_not_count_as_waiting(void **)
 	THEN("a:r0-9 c:r0-9 b?w0-9 ");
 }
 
-static void a_holder_does_not_yield_to_a_request_that_waits_for_it(void **)
+FIXTURE_TEST(a_holder_does_not_yield_to_a_request_that_waits_for_it)
 {
 	OK(TRY('a', READ, 0, 9));
 	OK(WAIT('b', WRITE, 0, 9));
@@ -183,7 +182,7 @@ static void a_holder_does_not_yield_to_a_request_that_waits_for_it(void **)
 	THEN("a:w0-9 b?w0-9 ");
 }
 
-static void a_granted_downgrade_lets_an_older_reader_in(void **)
+FIXTURE_TEST(a_granted_downgrade_lets_an_older_reader_in)
 {
 	OK(TRY('a', WRITE, 0, 4));
 	OK(TRY('b', WRITE, 5, 9));
@@ -193,7 +192,7 @@ static void a_granted_downgrade_lets_an_older_reader_in(void **)
 	THEN("a:r0-9 c:r0-0 ");
 }
 
-static void two_flock_upgrades_do_not_wait_for_each_other(void **)
+FIXTURE_TEST(two_flock_upgrades_do_not_wait_for_each_other)
 {
 	flags = FS_LOCK_FLOCK;
 	OK(TRY('a', READ, 0, 9));
@@ -203,7 +202,7 @@ static void two_flock_upgrades_do_not_wait_for_each_other(void **)
 	THEN("b:w0-9 a?w0-9 ");
 }
 
-static void a_withdrawn_grant_leaves_the_owner_what_it_had(void **)
+FIXTURE_TEST(a_withdrawn_grant_leaves_the_owner_what_it_had)
 {
 	OK(TRY('a', READ, 2, 3));
 	OK(TRY('a', WRITE, 0, 9));
@@ -212,7 +211,7 @@ static void a_withdrawn_grant_leaves_the_owner_what_it_had(void **)
 	THEN("a:r2-3 ");
 }
 
-static void only_a_cycle_of_processes_is_a_deadlock(void **)
+FIXTURE_TEST(only_a_cycle_of_processes_is_a_deadlock)
 {
 	for (unsigned i = 0; i < 20; i++) {
 		file = 100 + i;
@@ -229,7 +228,7 @@ static void only_a_cycle_of_processes_is_a_deadlock(void **)
 	OK(WAIT('a' + 19, WRITE, 0, 0));
 }
 
-static void the_end_of_a_session_frees_its_locks_and_fences_its_writes(void **)
+FIXTURE_TEST(the_end_of_a_session_frees_its_locks_and_fences_its_writes)
 {
 	struct fs_op late = {.kind = FS_OP_WRITE,
 			     .ino = file,
@@ -249,7 +248,7 @@ static void the_end_of_a_session_frees_its_locks_and_fences_its_writes(void **)
 	assert_content(&fixture, file, "a");
 }
 
-static void a_lock_for_one_node_is_exclusive_to_the_others(void **)
+FIXTURE_TEST(a_lock_for_one_node_is_exclusive_to_the_others)
 {
 	struct fs_lock found;
 
@@ -263,7 +262,7 @@ static void a_lock_for_one_node_is_exclusive_to_the_others(void **)
 	assert_int_equal(found.type, WRITE);
 }
 
-static void the_locks_of_a_file_are_limited_but_can_be_freed(void **)
+FIXTURE_TEST(the_locks_of_a_file_are_limited_but_can_be_freed)
 {
 	OK(TRY('a', WRITE, 0, FS_LOCK_END));
 	for (uint64_t i = 1; i < LIMIT_FILE_LOCKS; i++) {
@@ -274,7 +273,7 @@ static void the_locks_of_a_file_are_limited_but_can_be_freed(void **)
 	OK(TRY('a', FS_UNLOCKED, 0, FS_LOCK_END));
 }
 
-static void a_bad_request_and_one_at_level_1_change_nothing(void **)
+FIXTURE_TEST(a_bad_request_and_one_at_level_1_change_nothing)
 {
 	assert_int_equal(TRY('a', WRITE, 9, 0), EINVAL);
 	assert_int_equal(TRY('a', WRITE, 0, UINT64_MAX), EINVAL);
@@ -319,7 +318,7 @@ static unsigned below(unsigned *seed, unsigned end)
 	return (unsigned)rand_r(seed) % end;
 }
 
-static void random_requests_agree_with_the_model(void **)
+FIXTURE_TEST(random_requests_agree_with_the_model)
 {
 	struct model model = {};
 	unsigned seed = 1;
@@ -343,7 +342,7 @@ static void random_requests_agree_with_the_model(void **)
 }
 
 /* Three threads of a wait. */
-static void a_cycle_through_any_request_of_an_owner_is_a_deadlock(void **)
+FIXTURE_TEST(a_cycle_through_any_request_of_an_owner_is_a_deadlock)
 {
 	OK(TRY('a', WRITE, 0, 0));
 	for (unsigned i = 1; i <= 3; i++) {
@@ -354,30 +353,4 @@ static void a_cycle_through_any_request_of_an_owner_is_a_deadlock(void **)
 		assert_int_equal(WAIT('a' + i, WRITE, 0, 0), EDEADLK);
 	}
 	OK(WAIT('e', WRITE, 0, 0));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(ranges_of_one_owner_are_joined_and_split),
-		TEST(flock_and_record_locks_ignore_each_other),
-		TEST(waiting_requests_are_granted_in_order),
-		TEST(a_reader_yields_for_as_long_as_the_writer_had_waited),
-		TEST(a_step_of_the_wall_clock_does_not_count_as_waiting),
-		TEST(a_holder_does_not_yield_to_a_request_that_waits_for_it),
-		TEST(a_granted_downgrade_lets_an_older_reader_in),
-		TEST(two_flock_upgrades_do_not_wait_for_each_other),
-		TEST(a_withdrawn_grant_leaves_the_owner_what_it_had),
-		TEST(only_a_cycle_of_processes_is_a_deadlock),
-		TEST(the_end_of_a_session_frees_its_locks_and_fences_its_writes),
-		TEST(a_lock_for_one_node_is_exclusive_to_the_others),
-		TEST(the_locks_of_a_file_are_limited_but_can_be_freed),
-		TEST(a_bad_request_and_one_at_level_1_change_nothing),
-		TEST(random_requests_agree_with_the_model),
-		TEST(a_cycle_through_any_request_of_an_owner_is_a_deadlock),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -4,15 +4,12 @@
  *
  * Sessions are letters. Each has one handle, and all have the same number for it. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/lock/run_record.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 constexpr uint64_t SECOND = 1000000000;
@@ -159,9 +156,11 @@ static void THEN(const char *expected)
 	buffer_deinit(&text);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* --- Delays --------------------------------------------------------------- */
 
-static void the_end_of_a_run_frees_the_lock_at_once(void **)
+FIXTURE_TEST(the_end_of_a_run_frees_the_lock_at_once)
 {
 	(void)GIVEN_RUN('a');
 	OK(set('b', FS_EXCLUSIVE, FS_WAIT));
@@ -191,7 +190,7 @@ static void THEN_THE_DELAY_KEEPS_B_OUT(void)
 	end('b', 0);
 }
 
-static void every_other_end_keeps_the_lock_for_the_delay(void **)
+FIXTURE_TEST(every_other_end_keeps_the_lock_for_the_delay)
 {
 	(void)GIVEN_RUN('a');
 	fixture_end_session(&fixture, 'a');
@@ -207,7 +206,7 @@ static void every_other_end_keeps_the_lock_for_the_delay(void **)
 	THEN_THE_DELAY_KEEPS_B_OUT();
 }
 
-static void a_conversion_waits_for_its_own_delay(void **)
+FIXTURE_TEST(a_conversion_waits_for_its_own_delay)
 {
 	(void)GIVEN_RUN('a');
 	assert_int_equal(set('a', FS_SHARED, 0), EAGAIN);
@@ -219,7 +218,7 @@ static void a_conversion_waits_for_its_own_delay(void **)
 	assert_int_equal(begin('a', DELAY_MS, 0), ENOLCK);
 }
 
-static void other_requests_of_the_holder_leave_the_lock_armed(void **)
+FIXTURE_TEST(other_requests_of_the_holder_leave_the_lock_armed)
 {
 	struct fs_lock first = {
 		.type = FS_EXCLUSIVE, .flags = FS_LOCK_FLOCK, .ticket = 999};
@@ -237,7 +236,7 @@ static void other_requests_of_the_holder_leave_the_lock_armed(void **)
 	THEN("a! ");
 }
 
-static void only_its_own_handle_ends_a_run(void **)
+FIXTURE_TEST(only_its_own_handle_ends_a_run)
 {
 	(void)GIVEN_RUN('a');
 	end('b', 0);
@@ -251,7 +250,7 @@ static void only_its_own_handle_ends_a_run(void **)
 	THEN("");
 }
 
-static void a_late_expiry_does_not_end_the_next_delay(void **)
+FIXTURE_TEST(a_late_expiry_does_not_end_the_next_delay)
 {
 	(void)GIVEN_RUN('a');
 	fixture_end_session(&fixture, 'a');
@@ -266,7 +265,7 @@ static void a_late_expiry_does_not_end_the_next_delay(void **)
 	THEN("lost ");
 }
 
-static void a_second_begin_continues_the_run(void **)
+FIXTURE_TEST(a_second_begin_continues_the_run)
 {
 	uint64_t fence = GIVEN_RUN('a');
 	struct fs_run run;
@@ -280,7 +279,7 @@ static void a_second_begin_continues_the_run(void **)
 	THEN("a! ");
 }
 
-static void a_begin_needs_the_lock_a_name_and_level_5(void **)
+FIXTURE_TEST(a_begin_needs_the_lock_a_name_and_level_5)
 {
 	static const char command[LIMIT_RUN_COMMAND_BYTES + 1];
 	struct fs_op op = {.kind = FS_OP_RUN_BEGIN,
@@ -304,7 +303,7 @@ static void a_begin_needs_the_lock_a_name_and_level_5(void **)
 	assert_int_equal(begin('a', DELAY_MS, 0), ESTALE);
 }
 
-static void nothing_of_a_run_outlives_its_file_and_its_delay(void **)
+FIXTURE_TEST(nothing_of_a_run_outlives_its_file_and_its_delay)
 {
 	(void)GIVEN_RUN('a');
 	fixture_end_session(&fixture, 'a');
@@ -319,7 +318,7 @@ static void nothing_of_a_run_outlives_its_file_and_its_delay(void **)
 
 /* --- Cooldowns and fences ------------------------------------------------- */
 
-static void a_cooldown_counts_from_the_last_begin(void **)
+FIXTURE_TEST(a_cooldown_counts_from_the_last_begin)
 {
 	OK(check('b', 60000, 0));
 	(void)GIVEN_RUN('a');
@@ -343,7 +342,7 @@ static void GIVEN_RUN_OF_A_READER(void)
 	end('r', 0);
 }
 
-static void a_reader_holds_back_only_readers(void **)
+FIXTURE_TEST(a_reader_holds_back_only_readers)
 {
 	fixture.level = FS_LEVEL_HARD_MOUNTS;
 	GIVEN_RUN_OF_A_READER();
@@ -363,7 +362,7 @@ static void a_reader_holds_back_only_readers(void **)
 	OK(check('b', 60000, 0));
 }
 
-static void a_wrong_clock_does_not_prevent_runs_for_years(void **)
+FIXTURE_TEST(a_wrong_clock_does_not_prevent_runs_for_years)
 {
 	(void)GIVEN_RUN('a');
 	now_ns -= 59 * SECOND;
@@ -372,7 +371,7 @@ static void a_wrong_clock_does_not_prevent_runs_for_years(void **)
 	OK(check('b', 60000, 0));
 }
 
-static void the_wall_clock_can_only_shorten_a_cooldown(void **)
+FIXTURE_TEST(the_wall_clock_can_only_shorten_a_cooldown)
 {
 	fixture.level = FS_LEVEL_WAIVERS;
 	fixture.clock_ns = AGE_CLOCK_START_NS + YEAR;
@@ -386,7 +385,7 @@ static void the_wall_clock_can_only_shorten_a_cooldown(void **)
 	OK(check('b', 60000, 0));
 }
 
-static void only_a_fresh_grant_to_another_counts_as_a_run(void **)
+FIXTURE_TEST(only_a_fresh_grant_to_another_counts_as_a_run)
 {
 	OK(set('a', FS_EXCLUSIVE, 0));
 	OK(check('b', 60000, 0));
@@ -396,7 +395,7 @@ static void only_a_fresh_grant_to_another_counts_as_a_run(void **)
 	OK(check('b', 60000, FS_OR_GRANT));
 }
 
-static void fences_rise_whatever_the_clock_does(void **)
+FIXTURE_TEST(fences_rise_whatever_the_clock_does)
 {
 	const uint64_t times_ns[] = {50 * YEAR, 50 * YEAR, YEAR,
 				     INT64_MAX, INT64_MAX, 51 * YEAR};
@@ -414,7 +413,7 @@ static void fences_rise_whatever_the_clock_does(void **)
 	}
 }
 
-static void fences_rise_in_a_tree_from_an_older_backup(void **state)
+FIXTURE_TEST(fences_rise_in_a_tree_from_an_older_backup)
 {
 	uint64_t last;
 
@@ -445,7 +444,7 @@ static struct kv_batch *damage(void)
 	return fixture.store->ops->begin(fixture.store, nullptr, nullptr);
 }
 
-static void the_check_names_the_file_of_a_wrong_record(void **)
+FIXTURE_TEST(the_check_names_the_file_of_a_wrong_record)
 {
 	struct fs_run run = {.session = 'a', .fence = GIVEN_RUN('a')};
 	struct kv_batch *b = damage();
@@ -461,32 +460,4 @@ static void the_check_names_the_file_of_a_wrong_record(void **)
 	run.lost_index = 1;
 	run_put(b = damage(), file, &run);
 	THEN_THE_CHECK_FINDS(b, "RU1: a run disagrees with its lock: /f");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(the_end_of_a_run_frees_the_lock_at_once),
-		TEST(every_other_end_keeps_the_lock_for_the_delay),
-		TEST(a_conversion_waits_for_its_own_delay),
-		TEST(other_requests_of_the_holder_leave_the_lock_armed),
-		TEST(only_its_own_handle_ends_a_run),
-		TEST(a_late_expiry_does_not_end_the_next_delay),
-		TEST(a_second_begin_continues_the_run),
-		TEST(a_begin_needs_the_lock_a_name_and_level_5),
-		TEST(nothing_of_a_run_outlives_its_file_and_its_delay),
-		TEST(a_cooldown_counts_from_the_last_begin),
-		TEST(a_reader_holds_back_only_readers),
-		TEST(a_wrong_clock_does_not_prevent_runs_for_years),
-		TEST(the_wall_clock_can_only_shorten_a_cooldown),
-		TEST(only_a_fresh_grant_to_another_counts_as_a_run),
-		TEST(fences_rise_whatever_the_clock_does),
-		TEST(fences_rise_in_a_tree_from_an_older_backup),
-		TEST(the_check_names_the_file_of_a_wrong_record),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/lock/run", tests, nullptr,
-					   nullptr);
 }

@@ -2,15 +2,12 @@
 /* Promise: the version of a file changes with every change of it, and an
  * operation with a condition changes nothing unless the condition holds. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 /* /app/file contains "old". */
@@ -119,9 +116,11 @@ static void retire_everything(void)
 	assert_int_equal(fixture_apply(&k, &op), 0);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* --- Versions ------------------------------------------------------------- */
 
-static void every_change_gives_a_new_version(void **)
+FIXTURE_TEST(every_change_gives_a_new_version)
 {
 	const struct bytes a = bytes_of_text("a"), b = bytes_of_text("b");
 	const struct bytes name = bytes_of_text("file");
@@ -166,7 +165,7 @@ static void every_change_gives_a_new_version(void **)
 	}
 }
 
-static void only_changes_of_the_file_count(void **)
+FIXTURE_TEST(only_changes_of_the_file_count)
 {
 	uint64_t version;
 
@@ -181,7 +180,7 @@ static void only_changes_of_the_file_count(void **)
 }
 
 /* Page caches and the history rely on the version of the content. */
-static void attributes_show_nothing_of_the_new_index(void **)
+FIXTURE_TEST(attributes_show_nothing_of_the_new_index)
 {
 	uint64_t content_version = fixture_attr(&k, file).version;
 	uint64_t version;
@@ -196,14 +195,14 @@ static void attributes_show_nothing_of_the_new_index(void **)
 	assert_int_equal(fixture_attr(&k, file).rdev, 0);
 }
 
-static void version_stays_below_2_to_the_53(void **)
+FIXTURE_TEST(version_stays_below_2_to_the_53)
 {
 	k.index = 1ULL << 45;
 	chmod_at_once();
 	assert_int_equal(set_if("file", version_of(file)), 0);
 }
 
-static void file_that_is_made_again_has_a_new_version(void **)
+FIXTURE_TEST(file_that_is_made_again_has_a_new_version)
 {
 	uint64_t version = version_of(file);
 	uint64_t time_ns = (uint64_t)fixture_attr(&k, file).ctime_ns;
@@ -216,7 +215,7 @@ static void file_that_is_made_again_has_a_new_version(void **)
 }
 
 /* The second tree is the first one as it is restored a day later. */
-static void restored_cluster_does_not_repeat_a_version(void **)
+FIXTURE_TEST(restored_cluster_does_not_repeat_a_version)
 {
 	uint64_t lost_version, lost_index;
 
@@ -231,7 +230,7 @@ static void restored_cluster_does_not_repeat_a_version(void **)
 	assert_int_equal(set_if("file", lost_version), ECANCELED);
 }
 
-static void lower_levels_store_the_old_bytes(void **)
+FIXTURE_TEST(lower_levels_store_the_old_bytes)
 {
 	static const uint8_t mode[] = {0x80, 0x81, 0, 0}, rdev[4] = {};
 	struct buffer record = {};
@@ -255,7 +254,7 @@ static void lower_levels_store_the_old_bytes(void **)
 
 /* --- Conditions ----------------------------------------------------------- */
 
-static void conditions_need_level_5(void **)
+FIXTURE_TEST(conditions_need_level_5)
 {
 	const struct fs_op ops[] = {
 		{.kind = FS_OP_SET, .flags = FS_EXCL},
@@ -269,7 +268,7 @@ static void conditions_need_level_5(void **)
 	}
 }
 
-static void change_needs_exactly_the_version(void **)
+FIXTURE_TEST(change_needs_exactly_the_version)
 {
 	const uint64_t version = version_of(file);
 	const uint64_t wrong[] = {0, version - 1, version + 1,
@@ -289,7 +288,7 @@ static void change_needs_exactly_the_version(void **)
 	assert_int_equal(fixture_lookup(&k, app, "file"), -ENOENT);
 }
 
-static void missing_file_has_no_version(void **)
+FIXTURE_TEST(missing_file_has_no_version)
 {
 	uint64_t version = version_of(file);
 
@@ -305,7 +304,7 @@ static void missing_file_has_no_version(void **)
 	assert_int_equal(set_if_absent("file"), ENOENT);
 }
 
-static void only_regular_files_have_versions(void **)
+FIXTURE_TEST(only_regular_files_have_versions)
 {
 	GIVEN_DIR(&k, app, "dir");
 	assert_int_equal(fixture_symlink(&k, app, "link", "file"), 0);
@@ -317,7 +316,7 @@ static void only_regular_files_have_versions(void **)
 	assert_int_equal(unlink_if("null", 1), EINVAL);
 }
 
-static void absent_means_no_inode_of_any_type(void **)
+FIXTURE_TEST(absent_means_no_inode_of_any_type)
 {
 	GIVEN_DIR(&k, app, "dir");
 	assert_int_equal(fixture_symlink(&k, app, "link", "nowhere"), 0);
@@ -332,7 +331,7 @@ static void absent_means_no_inode_of_any_type(void **)
 	assert_content(&k, k.result.attr.ino, "new");
 }
 
-static void retired_content_takes_no_conditional_change(void **)
+FIXTURE_TEST(retired_content_takes_no_conditional_change)
 {
 	uint64_t version = version_of(file);
 
@@ -344,7 +343,7 @@ static void retired_content_takes_no_conditional_change(void **)
 	assert_int_equal(set_if_absent("new"), ENOENT);
 }
 
-static void one_name_in_the_tree_is_enough(void **)
+FIXTURE_TEST(one_name_in_the_tree_is_enough)
 {
 	retire_everything();
 	assert_int_equal(fixture_link(&k, file, FS_ROOT, "kept"), 0);
@@ -352,7 +351,7 @@ static void one_name_in_the_tree_is_enough(void **)
 }
 
 /* The directories are made without a journal, which would look for the path of each. */
-static void a_condition_works_at_any_depth(void **)
+FIXTURE_TEST(a_condition_works_at_any_depth)
 {
 	fixture_close(&k);
 	fixture_open(&k);
@@ -367,29 +366,4 @@ static void a_condition_works_at_any_depth(void **)
 	assert_int_equal(set_if("file", version_of(file) + 1), ECANCELED);
 	assert_int_equal(set_if("file", version_of(file)), 0);
 	assert_content(&k, file, "new");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(every_change_gives_a_new_version),
-		TEST(only_changes_of_the_file_count),
-		TEST(attributes_show_nothing_of_the_new_index),
-		TEST(version_stays_below_2_to_the_53),
-		TEST(file_that_is_made_again_has_a_new_version),
-		TEST(restored_cluster_does_not_repeat_a_version),
-		TEST(lower_levels_store_the_old_bytes),
-		TEST(conditions_need_level_5),
-		TEST(change_needs_exactly_the_version),
-		TEST(missing_file_has_no_version),
-		TEST(only_regular_files_have_versions),
-		TEST(absent_means_no_inode_of_any_type),
-		TEST(retired_content_takes_no_conditional_change),
-		TEST(one_name_in_the_tree_is_enough),
-		TEST(a_condition_works_at_any_depth),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,15 +2,12 @@
 /* Promise: a late truncation removes what its open saw and nothing else, or else
  * fails and changes nothing. It can be repeated, and needs no room. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/content/block.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture k;
@@ -92,7 +89,9 @@ static size_t record_size(void)
 	return size;
 }
 
-static void an_unchanged_file_is_emptied_even_if_it_is_empty(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(an_unchanged_file_is_emptied_even_if_it_is_empty)
 {
 	for (int i = 0; i < 2; i++) {
 		struct fs_op op = open_file();
@@ -105,7 +104,7 @@ static void an_unchanged_file_is_emptied_even_if_it_is_empty(void **)
 	}
 }
 
-static void later_appends_stay_however_often_it_is_repeated(void **)
+FIXTURE_TEST(later_appends_stay_however_often_it_is_repeated)
 {
 	struct fs_op op = open_file();
 
@@ -122,7 +121,7 @@ static void later_appends_stay_however_often_it_is_repeated(void **)
 	assert_content(&k, file, "Abc");
 }
 
-static void later_positional_writes_stay_in_place_after_a_hole(void **)
+FIXTURE_TEST(later_positional_writes_stay_in_place_after_a_hole)
 {
 	struct fs_op op = open_file();
 
@@ -138,7 +137,7 @@ static void later_positional_writes_stay_in_place_after_a_hole(void **)
 	assert_content(&k, file, "againabc");
 }
 
-static void a_hole_frees_room_and_may_precede_any_amount(void **)
+FIXTURE_TEST(a_hole_frees_room_and_may_precede_any_amount)
 {
 	struct fs_op op;
 
@@ -157,7 +156,7 @@ static void a_hole_frees_room_and_may_precede_any_amount(void **)
 	assert_int_equal(fixture_usage(&k).bytes_used, (1 << 20) + 1);
 }
 
-static void a_write_before_the_end_prevents_the_hole(void **)
+FIXTURE_TEST(a_write_before_the_end_prevents_the_hole)
 {
 	struct fs_op op = open_file();
 
@@ -168,7 +167,7 @@ static void a_write_before_the_end_prevents_the_hole(void **)
 	assert_int_equal(fixture_apply(&k, &op), ECANCELED);
 }
 
-static void each_overlapping_truncation_goes_by_its_next_write(void **)
+FIXTURE_TEST(each_overlapping_truncation_goes_by_its_next_write)
 {
 	struct fs_op first = open_file(), second, third, fourth, fifth;
 
@@ -190,7 +189,7 @@ static void each_overlapping_truncation_goes_by_its_next_write(void **)
 	assert_leaves(&fifth, "");
 }
 
-static void too_many_changes_between_kinds_of_writes_cancel_it(void **)
+FIXTURE_TEST(too_many_changes_between_kinds_of_writes_cancel_it)
 {
 	struct fs_op first = open_file(), second;
 
@@ -206,7 +205,7 @@ static void too_many_changes_between_kinds_of_writes_cancel_it(void **)
 	assert_leaves_hole(&second, 5, "abababababababab");
 }
 
-static void appended_zeros_need_no_room_to_move_after_a_hole(void **)
+FIXTURE_TEST(appended_zeros_need_no_room_to_move_after_a_hole)
 {
 	static const size_t sizes[] = {100, 20000};
 
@@ -225,7 +224,7 @@ static void appended_zeros_need_no_room_to_move_after_a_hole(void **)
 	}
 }
 
-static void nothing_happens_after_any_replacement(void **)
+FIXTURE_TEST(nothing_happens_after_any_replacement)
 {
 	struct fs_op ops[] = {
 		{FS_OP_WRITE, FS_TRUNCATE, .ino = file,
@@ -253,7 +252,7 @@ static void nothing_happens_after_any_replacement(void **)
 	}
 }
 
-static void an_open_that_saw_an_empty_file_has_nothing_to_remove(void **)
+FIXTURE_TEST(an_open_that_saw_an_empty_file_has_nothing_to_remove)
 {
 	struct fs_op op;
 
@@ -264,7 +263,7 @@ static void an_open_that_saw_an_empty_file_has_nothing_to_remove(void **)
 	assert_does_nothing(&op);
 }
 
-static void any_other_change_cancels_it(void **)
+FIXTURE_TEST(any_other_change_cancels_it)
 {
 	struct fs_op ops[] = {
 		{FS_OP_WRITE, .ino = file, .offset = 4,
@@ -290,7 +289,7 @@ static void any_other_change_cancels_it(void **)
 	}
 }
 
-static void a_change_of_attributes_does_not_matter(void **)
+FIXTURE_TEST(a_change_of_attributes_does_not_matter)
 {
 	struct fs_op op = open_file();
 	struct fs_op chmod = {FS_OP_SETATTR, .ino = file, .valid = FS_SET_MODE,
@@ -305,7 +304,7 @@ static void a_change_of_attributes_does_not_matter(void **)
 	assert_int_equal(k.result.attr.mode, S_IFREG | 0755);
 }
 
-static void at_most_one_entry_of_appends_is_moved(void **)
+FIXTURE_TEST(at_most_one_entry_of_appends_is_moved)
 {
 	struct fs_op op;
 
@@ -347,7 +346,7 @@ static void overlap(const unsigned order[3])
 	buffer_deinit(&expected);
 }
 
-static void overlapping_truncations_succeed_in_every_order(void **)
+FIXTURE_TEST(overlapping_truncations_succeed_in_every_order)
 {
 	static const unsigned orders[][3] = {{0, 1, 2}, {0, 2, 1}, {1, 0, 2},
 					     {1, 2, 0}, {2, 0, 1}, {2, 1, 0}};
@@ -357,7 +356,7 @@ static void overlapping_truncations_succeed_in_every_order(void **)
 	}
 }
 
-static void an_open_between_two_truncations_counts_only_the_second(void **)
+FIXTURE_TEST(an_open_between_two_truncations_counts_only_the_second)
 {
 	struct fs_op first = open_file(), second, third;
 
@@ -372,7 +371,7 @@ static void an_open_between_two_truncations_counts_only_the_second(void **)
 	assert_leaves(&third, "c");
 }
 
-static void a_truncation_that_leaves_nothing_ends_all_earlier_opens(void **)
+FIXTURE_TEST(a_truncation_that_leaves_nothing_ends_all_earlier_opens)
 {
 	struct fs_op first = open_file(), second, third;
 
@@ -386,7 +385,7 @@ static void a_truncation_that_leaves_nothing_ends_all_earlier_opens(void **)
 	assert_does_nothing(&third);
 }
 
-static void too_many_overlapping_truncations_cancel_the_last(void **)
+FIXTURE_TEST(too_many_overlapping_truncations_cancel_the_last)
 {
 	struct fs_op ops[LINEAGE_TRIMS_MAX + 2];
 
@@ -403,7 +402,7 @@ static void too_many_overlapping_truncations_cancel_the_last(void **)
 	assert_content(&k, file, "xx");
 }
 
-static void changes_at_a_lower_level_cancel_it(void **)
+FIXTURE_TEST(changes_at_a_lower_level_cancel_it)
 {
 	struct fs_op before_append = open_file(), before_set, after;
 
@@ -422,7 +421,7 @@ static void changes_at_a_lower_level_cancel_it(void **)
 	assert_leaves(&after, "c");
 }
 
-static void only_a_file_that_needs_a_lineage_stores_one(void **)
+FIXTURE_TEST(only_a_file_that_needs_a_lineage_stores_one)
 {
 	assert_int_equal(fixture_write(&k, file, 2, "der", 0), 0);
 	assert_int_equal(record_size(), 96 + 5);
@@ -437,7 +436,7 @@ static void only_a_file_that_needs_a_lineage_stores_one(void **)
 	assert_int_equal(record_size(), 96 + 1);
 }
 
-static void it_needs_no_room_above_lowered_limits(void **)
+FIXTURE_TEST(it_needs_no_room_above_lowered_limits)
 {
 	uint64_t dir = GIVEN_DIR(&k, FS_ROOT, "d");
 	struct fs_op limit = {FS_OP_QUOTA, .ino = dir, .limits.bytes = 1 << 20};
@@ -457,7 +456,7 @@ static void it_needs_no_room_above_lowered_limits(void **)
 	assert_filled(&k, file, 0, 4097, 'a');
 }
 
-static void a_deleted_file_is_emptied_too(void **)
+FIXTURE_TEST(a_deleted_file_is_emptied_too)
 {
 	struct fs_op op = open_file();
 
@@ -469,7 +468,7 @@ static void a_deleted_file_is_emptied_too(void **)
 	assert_leaves(&op, "ab");
 }
 
-static void a_full_disk_does_not_refuse_it(void **)
+FIXTURE_TEST(a_full_disk_does_not_refuse_it)
 {
 	struct fs_op op = open_file();
 	struct buffer encoded = {};
@@ -479,7 +478,7 @@ static void a_full_disk_does_not_refuse_it(void **)
 	buffer_deinit(&encoded);
 }
 
-static void wrong_arguments_and_lost_locks_are_refused(void **)
+FIXTURE_TEST(wrong_arguments_and_lost_locks_are_refused)
 {
 	struct fs_op op = open_file();
 
@@ -500,7 +499,7 @@ static void wrong_arguments_and_lost_locks_are_refused(void **)
 }
 
 /* The file was made by entry 2. */
-static void the_stored_lineage_has_these_bytes(void **)
+FIXTURE_TEST(the_stored_lineage_has_these_bytes)
 {
 	static const char expected[] = "\x11"
 				       "\3\0\0\0\0\0\0\0"
@@ -527,7 +526,7 @@ static void the_stored_lineage_has_these_bytes(void **)
 	buffer_deinit(&record);
 }
 
-static void a_damaged_lineage_is_found(void **)
+FIXTURE_TEST(a_damaged_lineage_is_found)
 {
 	static const size_t places[] = {96, 96 + 8, 96 + 16, 96 + 24, 96 + 32};
 	struct buffer record = {}, problem = {};
@@ -549,40 +548,4 @@ static void a_damaged_lineage_is_found(void **)
 	}
 	buffer_deinit(&record);
 	buffer_deinit(&problem);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(an_unchanged_file_is_emptied_even_if_it_is_empty),
-		TEST(later_appends_stay_however_often_it_is_repeated),
-		TEST(later_positional_writes_stay_in_place_after_a_hole),
-		TEST(a_hole_frees_room_and_may_precede_any_amount),
-		TEST(a_write_before_the_end_prevents_the_hole),
-		TEST(each_overlapping_truncation_goes_by_its_next_write),
-		TEST(too_many_changes_between_kinds_of_writes_cancel_it),
-		TEST(appended_zeros_need_no_room_to_move_after_a_hole),
-		TEST(nothing_happens_after_any_replacement),
-		TEST(an_open_that_saw_an_empty_file_has_nothing_to_remove),
-		TEST(any_other_change_cancels_it),
-		TEST(a_change_of_attributes_does_not_matter),
-		TEST(at_most_one_entry_of_appends_is_moved),
-		TEST(overlapping_truncations_succeed_in_every_order),
-		TEST(an_open_between_two_truncations_counts_only_the_second),
-		TEST(a_truncation_that_leaves_nothing_ends_all_earlier_opens),
-		TEST(too_many_overlapping_truncations_cancel_the_last),
-		TEST(changes_at_a_lower_level_cancel_it),
-		TEST(only_a_file_that_needs_a_lineage_stores_one),
-		TEST(it_needs_no_room_above_lowered_limits),
-		TEST(a_deleted_file_is_emptied_too),
-		TEST(a_full_disk_does_not_refuse_it),
-		TEST(the_stored_lineage_has_these_bytes),
-		TEST(a_damaged_lineage_is_found),
-		TEST(wrong_arguments_and_lost_locks_are_refused),
-	};
-
-	return cmocka_run_group_tests_name("tree/op_empty", tests, nullptr,
-					   nullptr);
 }

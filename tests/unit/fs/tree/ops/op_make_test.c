@@ -2,18 +2,15 @@
 /* Promise: an operation that creates a name creates exactly one inode for it,
  * or fails with the errno of a local filesystem. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/records/inode.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
-static void the_root_is_made_once(void **state)
+TREE_TEST(the_root_is_made_once)
 {
 	struct tree_fixture *k = *state;
 	struct buffer init_root = {};
@@ -27,7 +24,7 @@ static void the_root_is_made_once(void **state)
 	buffer_deinit(&init_root);
 }
 
-static void the_root_gets_its_owner(void **)
+TEST(the_root_gets_its_owner)
 {
 	struct kv_machine machine;
 	struct buffer init_root = {};
@@ -42,7 +39,7 @@ static void the_root_gets_its_owner(void **)
 	buffer_deinit(&init_root);
 }
 
-static void create_makes_an_empty_file(void **state)
+TREE_TEST(create_makes_an_empty_file)
 {
 	struct tree_fixture *k = *state;
 	struct fs_attr attr;
@@ -60,7 +57,7 @@ static void create_makes_an_empty_file(void **state)
 	assert_int_equal(fixture_lookup(k, FS_ROOT, "f"), attr.ino);
 }
 
-static void create_opens_what_is_there(void **state)
+TREE_TEST(create_opens_what_is_there)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -80,7 +77,7 @@ static void create_opens_what_is_there(void **state)
 	assert_int_equal(fixture_create(k, FS_ROOT, "f", FS_EXCL), EEXIST);
 }
 
-static void create_refuses_what_is_no_file(void **state)
+TREE_TEST(create_refuses_what_is_no_file)
 {
 	struct tree_fixture *k = *state;
 
@@ -96,7 +93,7 @@ static void create_refuses_what_is_no_file(void **state)
 	assert_int_equal(fixture_create(k, FS_ROOT, "..", FS_EXCL), EEXIST);
 }
 
-static void a_name_needs_a_directory_that_exists(void **state)
+TREE_TEST(a_name_needs_a_directory_that_exists)
 {
 	struct tree_fixture *k = *state;
 	uint64_t file;
@@ -117,7 +114,7 @@ static void a_name_needs_a_directory_that_exists(void **state)
 	assert_int_equal(fixture_create(k, 999, "x", 0), ESTALE);
 }
 
-static void mkdir_counts_in_its_parent(void **state)
+TREE_TEST(mkdir_counts_in_its_parent)
 {
 	struct tree_fixture *k = *state;
 	uint64_t dir;
@@ -136,7 +133,7 @@ static void mkdir_counts_in_its_parent(void **state)
 	assert_int_equal(fixture_mkdir(k, FS_ROOT, "."), EEXIST);
 }
 
-static void setgid_directories_hand_their_group_on(void **state)
+TREE_TEST(setgid_directories_hand_their_group_on)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_SETATTR,
@@ -157,7 +154,7 @@ static void setgid_directories_hand_their_group_on(void **state)
 	assert_int_equal(k->result.attr.mode, S_IFDIR | 02755);
 }
 
-static void a_link_keeps_its_text(void **state)
+TREE_TEST(a_link_keeps_its_text)
 {
 	struct tree_fixture *k = *state;
 	char longest[LIMIT_LINK_BYTES + 2] = {};
@@ -182,7 +179,7 @@ static void a_link_keeps_its_text(void **state)
 	buffer_deinit(&text);
 }
 
-static void mknod_makes_what_is_no_directory(void **state)
+TREE_TEST(mknod_makes_what_is_no_directory)
 {
 	struct tree_fixture *k = *state;
 
@@ -203,7 +200,7 @@ static void mknod_makes_what_is_no_directory(void **state)
 			 EEXIST);
 }
 
-static void a_second_name_is_the_same_inode(void **state)
+TREE_TEST(a_second_name_is_the_same_inode)
 {
 	struct tree_fixture *k = *state;
 	uint64_t dir;
@@ -225,7 +222,7 @@ static void a_second_name_is_the_same_inode(void **state)
 	assert_int_equal(fixture_link(k, 999, FS_ROOT, "e"), ESTALE);
 }
 
-static void an_orphan_gets_no_name_again(void **state)
+TREE_TEST(an_orphan_gets_no_name_again)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -236,7 +233,7 @@ static void an_orphan_gets_no_name_again(void **state)
 	assert_int_equal(fixture_link(k, ino, FS_ROOT, "g"), ENOENT);
 }
 
-static void links_are_bounded(void **state)
+TREE_TEST(links_are_bounded)
 {
 	struct tree_fixture *k = *state;
 	char name[16];
@@ -252,7 +249,7 @@ static void links_are_bounded(void **state)
 	assert_int_equal(fixture_link(k, ino, FS_ROOT, "more"), EMLINK);
 }
 
-static void set_makes_or_replaces_the_whole(void **state)
+TREE_TEST(set_makes_or_replaces_the_whole)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -269,7 +266,7 @@ static void set_makes_or_replaces_the_whole(void **state)
 	assert_content(k, ino, "v2");
 }
 
-static void set_takes_regular_files_only(void **state)
+TREE_TEST(set_takes_regular_files_only)
 {
 	struct tree_fixture *k = *state;
 
@@ -283,7 +280,7 @@ static void set_takes_regular_files_only(void **state)
 	assert_int_equal(fixture_set(k, FS_ROOT, ".", "v"), EISDIR);
 }
 
-static void the_reserved_name_is_untouchable(void **state)
+TREE_TEST(the_reserved_name_is_untouchable)
 {
 	struct tree_fixture *k = *state;
 	uint64_t dir;
@@ -308,7 +305,7 @@ static void the_reserved_name_is_untouchable(void **state)
 	assert_int_equal(fixture_mkdir(k, dir, ".raftfs"), 0);
 }
 
-static void no_inode_is_made_beyond_the_limit(void **state)
+TREE_TEST(no_inode_is_made_beyond_the_limit)
 {
 	struct tree_fixture *k = *state;
 
@@ -324,7 +321,7 @@ static void no_inode_is_made_beyond_the_limit(void **state)
 	assert_int_equal(fixture_create(k, FS_ROOT, "c", 0), 0);
 }
 
-static void inode_numbers_are_not_used_twice(void **state)
+TREE_TEST(inode_numbers_are_not_used_twice)
 {
 	struct tree_fixture *k = *state;
 	uint64_t first;
@@ -338,7 +335,7 @@ static void inode_numbers_are_not_used_twice(void **state)
 	assert_true(GIVEN_FILE(k, FS_ROOT, "f") > first);
 }
 
-static void nonsense_changes_nothing(void **state)
+TREE_TEST(nonsense_changes_nothing)
 {
 	struct tree_fixture *k = *state;
 
@@ -347,7 +344,7 @@ static void nonsense_changes_nothing(void **state)
 	assert_int_equal(fixture_apply_bytes(k, bytes_of(nullptr, 0)), EINVAL);
 }
 
-static void each_change_has_a_notification(void **state)
+TREE_TEST(each_change_has_a_notification)
 {
 	struct tree_fixture *k = *state;
 	struct fs_notification notification;
@@ -391,7 +388,7 @@ static void set_link_count(struct tree_fixture *k, uint64_t dir, uint32_t count)
 }
 
 /* The link count is forged, because so many directories take long to make. */
-static void no_operation_exceeds_the_limit_of_subdirectories(void **state)
+TREE_TEST(no_operation_exceeds_the_limit_of_subdirectories)
 {
 	struct tree_fixture *k = *state;
 	uint64_t full = GIVEN_DIR(k, FS_ROOT, "full");
@@ -424,42 +421,11 @@ static void no_operation_exceeds_the_limit_of_subdirectories(void **state)
 	set_link_count(k, full, 3);
 }
 
-static void the_target_of_a_link_cannot_contain_a_nul(void **state)
+TREE_TEST(the_target_of_a_link_cannot_contain_a_nul)
 {
 	struct fs_op op = {FS_OP_SYMLINK, .dir = FS_ROOT,
 			   .name = bytes_of_text("l"),
 			   .data = bytes_of("a\0b", 3)};
 
 	assert_int_equal(fixture_apply(*state, &op), EINVAL);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(the_root_is_made_once),
-		cmocka_unit_test(the_root_gets_its_owner),
-		TREE_TEST(create_makes_an_empty_file),
-		TREE_TEST(create_opens_what_is_there),
-		TREE_TEST(create_refuses_what_is_no_file),
-		TREE_TEST(a_name_needs_a_directory_that_exists),
-		TREE_TEST(mkdir_counts_in_its_parent),
-		TREE_TEST(setgid_directories_hand_their_group_on),
-		TREE_TEST(a_link_keeps_its_text),
-		TREE_TEST(mknod_makes_what_is_no_directory),
-		TREE_TEST(a_second_name_is_the_same_inode),
-		TREE_TEST(an_orphan_gets_no_name_again),
-		TREE_TEST(links_are_bounded),
-		TREE_TEST(set_makes_or_replaces_the_whole),
-		TREE_TEST(set_takes_regular_files_only),
-		TREE_TEST(the_reserved_name_is_untouchable),
-		TREE_TEST(no_inode_is_made_beyond_the_limit),
-		TREE_TEST(inode_numbers_are_not_used_twice),
-		TREE_TEST(nonsense_changes_nothing),
-		TREE_TEST(each_change_has_a_notification),
-		TREE_TEST(no_operation_exceeds_the_limit_of_subdirectories),
-		TREE_TEST(the_target_of_a_link_cannot_contain_a_nul),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/ops/op_make", tests,
-					   nullptr, nullptr);
 }

@@ -3,18 +3,15 @@
  * would change an array of bytes, with bounded work. A seek never takes data
  * for a hole. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/param.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "fs/tree/content/block.h"
 #include "fs/tree/records/key.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 constexpr uint64_t MIB = 1ULL << 20;
@@ -96,7 +93,9 @@ static int64_t seek(enum fs_seek what, uint64_t offset)
 	return rc != 0 ? rc : (int64_t)offset;
 }
 
-static void allocation_refuses_what_would_not_fit(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(allocation_refuses_what_would_not_fit)
 {
 	fixture_limits(&k, 20000, 10000, 10);
 	assert_int_equal(fixture_fill(&k, file, 0, 8000, 'a', 0), 0);
@@ -112,7 +111,7 @@ static void allocation_refuses_what_would_not_fit(void **)
 	assert_int_equal(fixture_usage(&k).bytes_used, 8000);
 }
 
-static void a_reserved_range_can_be_written_in_a_full_tree(void **)
+FIXTURE_TEST(a_reserved_range_can_be_written_in_a_full_tree)
 {
 	uint64_t other = GIVEN_FILE(&k, FS_ROOT, "other");
 	fixture_limits(&k, 8 * MIB, 3 * MIB + 100, 10);
@@ -131,7 +130,7 @@ static void a_reserved_range_can_be_written_in_a_full_tree(void **)
 	assert_int_equal(fixture_fill(&k, file, 2 * MIB, MIB, 'a', 0), 0);
 }
 
-static void filling_holes_is_no_change_of_the_content(void **)
+FIXTURE_TEST(filling_holes_is_no_change_of_the_content)
 {
 	struct fs_attr before;
 	assert_int_equal(fixture_truncate(&k, file, 2 * MIB), 0);
@@ -147,7 +146,7 @@ static void filling_holes_is_no_change_of_the_content(void **)
 	assert_int_equal(fixture_attr(&k, file).mtime_ns, before.mtime_ns);
 }
 
-static void only_holes_count_for_the_bound_and_for_the_work(void **)
+FIXTURE_TEST(only_holes_count_for_the_bound_and_for_the_work)
 {
 	assert_int_equal(reserve(FS_OP_ALLOCATE, 0, 64 * MIB, 0), 0);
 	assert_int_equal(entry_count, 64);
@@ -161,7 +160,7 @@ static void only_holes_count_for_the_bound_and_for_the_work(void **)
 	assert_int_equal(fixture_usage(&k).bytes_used, 65 * MIB);
 }
 
-static void zeroing_keeps_the_room_and_fills_holes(void **)
+FIXTURE_TEST(zeroing_keeps_the_room_and_fills_holes)
 {
 	assert_int_equal(fixture_fill(&k, file, 0, MIB, 'a', 0), 0);
 
@@ -175,7 +174,7 @@ static void zeroing_keeps_the_room_and_fills_holes(void **)
 	assert_filled(&k, file, 1, MIB, 0);
 }
 
-static void zeroing_skips_large_holes(void **)
+FIXTURE_TEST(zeroing_skips_large_holes)
 {
 	assert_int_equal(fixture_fill(&k, file, 300 * MIB, MIB, 'a', 0), 0);
 
@@ -187,7 +186,7 @@ static void zeroing_skips_large_holes(void **)
 	assert_filled(&k, file, 300 * MIB, MIB, 0);
 }
 
-static void a_long_punch_leaves_whole_chunks_to_the_purge(void **)
+FIXTURE_TEST(a_long_punch_leaves_whole_chunks_to_the_purge)
 {
 	for (uint64_t i = 0; i < 3 * (uint64_t)CHUNK_BLOCKS; i++) {
 		assert_int_equal(fixture_write(&k, file, i * BLOCK, "x", 0), 0);
@@ -203,7 +202,7 @@ static void a_long_punch_leaves_whole_chunks_to_the_purge(void **)
 	assert_int_equal(seek(FS_SEEK_DATA, CHUNK), 2 * CHUNK + BLOCK);
 }
 
-static void small_punches_free_a_block_and_its_chunk(void **)
+FIXTURE_TEST(small_punches_free_a_block_and_its_chunk)
 {
 	assert_int_equal(fixture_fill(&k, file, CHUNK, BLOCK, 'a', 0), 0);
 
@@ -216,7 +215,7 @@ static void small_punches_free_a_block_and_its_chunk(void **)
 	assert_int_equal(seek(FS_SEEK_DATA, 0), -ENXIO);
 }
 
-static void a_seek_crosses_full_chunks_and_long_holes(void **)
+FIXTURE_TEST(a_seek_crosses_full_chunks_and_long_holes)
 {
 	const uint64_t far = 1ULL << 60;
 	for (uint64_t at = 0; at < CHUNK; at += MIB) {
@@ -231,7 +230,7 @@ static void a_seek_crosses_full_chunks_and_long_holes(void **)
 	assert_int_equal(seek(FS_SEEK_HOLE, far + 3), -ENXIO);
 }
 
-static void a_copy_replaces_the_content_or_changes_nothing(void **)
+FIXTURE_TEST(a_copy_replaces_the_content_or_changes_nothing)
 {
 	uint64_t source = GIVEN_TEXT(&k, FS_ROOT, "s", "new");
 	fixture_limits(&k, MIB, 100, 10);
@@ -247,7 +246,7 @@ static void a_copy_replaces_the_content_or_changes_nothing(void **)
 	assert_content(&k, file, "new");
 }
 
-static void one_entry_copies_no_more_than_a_write(void **)
+FIXTURE_TEST(one_entry_copies_no_more_than_a_write)
 {
 	uint64_t source = GIVEN_FILE(&k, FS_ROOT, "s");
 	struct buffer op = {};
@@ -266,7 +265,7 @@ static void one_entry_copies_no_more_than_a_write(void **)
 	buffer_deinit(&op);
 }
 
-static void each_operation_clears_setuid(void **)
+FIXTURE_TEST(each_operation_clears_setuid)
 {
 	struct fs_op chmod = {.kind = FS_OP_SETATTR,
 			      .ino = file,
@@ -286,7 +285,7 @@ static void each_operation_clears_setuid(void **)
 	}
 }
 
-static void a_stranger_clears_setgid_even_if_no_byte_changes(void **)
+FIXTURE_TEST(a_stranger_clears_setgid_even_if_no_byte_changes)
 {
 	struct fs_op chmod = {.kind = FS_OP_SETATTR,
 			      .ino = file,
@@ -418,7 +417,7 @@ static bool file_equals(const struct model *m)
 	return is_equal;
 }
 
-static void random_changes_agree_with_the_model(void **)
+FIXTURE_TEST(random_changes_agree_with_the_model)
 {
 	static const struct model places[] = {
 		{.span = LIMIT_INLINE_BYTES + 1000},
@@ -447,7 +446,7 @@ static void random_changes_agree_with_the_model(void **)
 	}
 }
 
-static void the_end_of_the_longest_file_can_be_changed(void **)
+FIXTURE_TEST(the_end_of_the_longest_file_can_be_changed)
 {
 	const uint64_t end = INT64_MAX;
 	struct fs_op copy = {.kind = FS_OP_COPY,
@@ -469,7 +468,7 @@ static void the_end_of_the_longest_file_can_be_changed(void **)
 	assert_filled(&k, file, end - 3, 3, 'c');
 }
 
-static void no_file_grows_beyond_the_largest_offset(void **)
+FIXTURE_TEST(no_file_grows_beyond_the_largest_offset)
 {
 	k.level = FS_LEVEL_LARGEST_OFFSET;
 	assert_int_equal(fixture_truncate(&k, file, INT64_MAX - 1), 0);
@@ -482,7 +481,7 @@ static void no_file_grows_beyond_the_largest_offset(void **)
 	assert_true(fixture_attr(&k, file).size == INT64_MAX);
 }
 
-static void level_6_keeps_its_results_near_the_largest_offset(void **)
+FIXTURE_TEST(level_6_keeps_its_results_near_the_largest_offset)
 {
 	k.level = 6;
 	assert_int_equal(fixture_write(&k, file, INT64_MAX - MIB, "x", 0), 0);
@@ -490,32 +489,4 @@ static void level_6_keeps_its_results_near_the_largest_offset(void **)
 			 EINVAL);
 	assert_int_equal(fixture_truncate(&k, file, INT64_MAX), 0);
 	assert_int_equal(fixture_write(&k, file, 0, "x", FS_APPEND), 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(allocation_refuses_what_would_not_fit),
-		TEST(a_reserved_range_can_be_written_in_a_full_tree),
-		TEST(filling_holes_is_no_change_of_the_content),
-		TEST(only_holes_count_for_the_bound_and_for_the_work),
-		TEST(zeroing_keeps_the_room_and_fills_holes),
-		TEST(zeroing_skips_large_holes),
-		TEST(a_long_punch_leaves_whole_chunks_to_the_purge),
-		TEST(small_punches_free_a_block_and_its_chunk),
-		TEST(a_seek_crosses_full_chunks_and_long_holes),
-		TEST(a_copy_replaces_the_content_or_changes_nothing),
-		TEST(one_entry_copies_no_more_than_a_write),
-		TEST(the_end_of_the_longest_file_can_be_changed),
-		TEST(no_file_grows_beyond_the_largest_offset),
-		TEST(level_6_keeps_its_results_near_the_largest_offset),
-		TEST(each_operation_clears_setuid),
-		TEST(a_stranger_clears_setgid_even_if_no_byte_changes),
-		TEST(random_changes_agree_with_the_model),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/ops/op_range", tests,
-					   nullptr, nullptr);
 }

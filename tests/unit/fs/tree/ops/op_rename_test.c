@@ -3,13 +3,10 @@
  * the order of rename(2). An inode that loses its last name to rename or a
  * related operation becomes an orphan. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 struct row {
@@ -73,7 +70,7 @@ static uint64_t GIVEN_ROW(struct tree_fixture *k, uint64_t dir)
 	return file;
 }
 
-static void refusals_are_those_of_rename_2(void **state)
+TREE_TEST(refusals_are_those_of_rename_2)
 {
 	struct tree_fixture *k = *state;
 	uint64_t a;
@@ -96,7 +93,7 @@ static void refusals_are_those_of_rename_2(void **state)
 	}
 }
 
-static void what_is_allowed_leaves_a_sound_tree(void **)
+TEST(what_is_allowed_leaves_a_sound_tree)
 {
 	for (size_t i = 0; i < 2 * COUNT_OF(allowed_rows); i++) {
 		const struct row *r = &allowed_rows[i / 2];
@@ -123,7 +120,7 @@ static void what_is_allowed_leaves_a_sound_tree(void **)
 	}
 }
 
-static void one_inode_by_two_names_is_left_alone(void **state)
+TREE_TEST(one_inode_by_two_names_is_left_alone)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -138,7 +135,7 @@ static void one_inode_by_two_names_is_left_alone(void **state)
 	assert_int_equal(fixture_attr(k, ino).nlink, 2);
 }
 
-static void a_directory_never_goes_below_itself(void **state)
+TREE_TEST(a_directory_never_goes_below_itself)
 {
 	struct tree_fixture *k = *state;
 	uint64_t a;
@@ -162,7 +159,7 @@ static void a_directory_never_goes_below_itself(void **state)
 }
 
 /* A chain of directories deeper than any path. */
-static void the_loop_check_is_bounded(void **state)
+TREE_TEST(the_loop_check_is_bounded)
 {
 	struct tree_fixture *k = *state;
 	uint64_t dir = FS_ROOT;
@@ -179,7 +176,7 @@ static void the_loop_check_is_bounded(void **state)
 	assert_int_equal(fixture_rename(k, FS_ROOT, "f", dir, "f", 0), 0);
 }
 
-static void moving_a_directory_moves_its_link_counts(void **state)
+TREE_TEST(moving_a_directory_moves_its_link_counts)
 {
 	struct tree_fixture *k = *state;
 	uint64_t a;
@@ -203,7 +200,7 @@ static void moving_a_directory_moves_its_link_counts(void **state)
 	assert_int_equal(parent, b);
 }
 
-static void a_replaced_file_becomes_an_orphan(void **state)
+TREE_TEST(a_replaced_file_becomes_an_orphan)
 {
 	struct tree_fixture *k = *state;
 	uint64_t old;
@@ -222,7 +219,7 @@ static void a_replaced_file_becomes_an_orphan(void **state)
 	assert_int_equal(fixture_usage(k).inodes_used, 2);
 }
 
-static void replacing_one_of_two_names_keeps_the_other(void **state)
+TREE_TEST(replacing_one_of_two_names_keeps_the_other)
 {
 	struct tree_fixture *k = *state;
 	uint64_t old;
@@ -237,7 +234,7 @@ static void replacing_one_of_two_names_keeps_the_other(void **state)
 	assert_int_equal(fixture_keys(k, 'o'), 0);
 }
 
-static void unlink_takes_names_not_directories(void **state)
+TREE_TEST(unlink_takes_names_not_directories)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -256,7 +253,7 @@ static void unlink_takes_names_not_directories(void **state)
 	assert_int_equal(k->result.attr.nlink, 0);
 }
 
-static void rmdir_takes_empty_directories(void **state)
+TREE_TEST(rmdir_takes_empty_directories)
 {
 	struct tree_fixture *k = *state;
 	uint64_t d;
@@ -278,7 +275,7 @@ static void rmdir_takes_empty_directories(void **state)
 	assert_int_equal(fixture_lookup(k, d, ".."), -ENOENT);
 }
 
-static void removing_changes_the_times_of_both(void **state)
+TREE_TEST(removing_changes_the_times_of_both)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -293,24 +290,4 @@ static void removing_changes_the_times_of_both(void **state)
 	assert_true(fixture_attr(k, ino).mtime_ns <
 		    fixture_attr(k, ino).ctime_ns);
 	assert_int_equal(fixture_attr(k, FS_ROOT).version, k->index);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(refusals_are_those_of_rename_2),
-		cmocka_unit_test(what_is_allowed_leaves_a_sound_tree),
-		TREE_TEST(one_inode_by_two_names_is_left_alone),
-		TREE_TEST(a_directory_never_goes_below_itself),
-		TREE_TEST(the_loop_check_is_bounded),
-		TREE_TEST(moving_a_directory_moves_its_link_counts),
-		TREE_TEST(a_replaced_file_becomes_an_orphan),
-		TREE_TEST(replacing_one_of_two_names_keeps_the_other),
-		TREE_TEST(unlink_takes_names_not_directories),
-		TREE_TEST(rmdir_takes_empty_directories),
-		TREE_TEST(removing_changes_the_times_of_both),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/ops/op_rename", tests,
-					   nullptr, nullptr);
 }

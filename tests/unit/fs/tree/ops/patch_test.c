@@ -2,13 +2,10 @@
 /* Promise: a patch changes the bytes that it names and no others, never extends
  * its file, and changes nothing if its condition fails. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/ops/patch.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture k;
@@ -54,7 +51,9 @@ static int patch(uint64_t offset, const char *before, const char *now,
 	return error;
 }
 
-static void bytes_that_were_not_stored_keep_later_writes(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(bytes_that_were_not_stored_keep_later_writes)
 {
 	assert_int_equal(fixture_write(&k, file, 0, "0123456789", 0), 0);
 
@@ -64,7 +63,7 @@ static void bytes_that_were_not_stored_keep_later_writes(void **)
 	assert_int_equal(k.result.written, 10);
 }
 
-static void bytes_beyond_the_end_are_dropped(void **)
+FIXTURE_TEST(bytes_beyond_the_end_are_dropped)
 {
 	assert_int_equal(fixture_truncate(&k, file, 3), 0);
 
@@ -74,7 +73,7 @@ static void bytes_beyond_the_end_are_dropped(void **)
 	assert_content(&k, file, "aBc");
 }
 
-static void a_hole_in_a_large_file_can_be_patched(void **)
+FIXTURE_TEST(a_hole_in_a_large_file_can_be_patched)
 {
 	const uint64_t at = 3 * (uint64_t)LIMIT_BLOCK_BYTES - 1;
 
@@ -87,7 +86,7 @@ static void a_hole_in_a_large_file_can_be_patched(void **)
 	assert_filled(&k, file, at + 2, 1, 0);
 }
 
-static void a_later_change_fails_the_condition(void **)
+FIXTURE_TEST(a_later_change_fails_the_condition)
 {
 	uint64_t version = fixture_attr(&k, file).version;
 	struct fs_op cut = {.kind = FS_OP_SETATTR,
@@ -102,7 +101,7 @@ static void a_later_change_fails_the_condition(void **)
 	assert_content(&k, file, "Abcdefghij");
 }
 
-static void a_mask_that_does_not_fit_the_values_is_refused(void **)
+FIXTURE_TEST(a_mask_that_does_not_fit_the_values_is_refused)
 {
 	struct fs_op op = {.kind = FS_OP_PATCH, .ino = file, .length = 8};
 
@@ -154,7 +153,7 @@ static void assert_only_holes_need_room(bool is_large)
 	}
 }
 
-static void a_patch_that_fills_no_hole_needs_no_room(void **)
+FIXTURE_TEST(a_patch_that_fills_no_hole_needs_no_room)
 {
 	k.level = FS_LEVEL_QUOTAS;
 	for (int is_large = 0; is_large <= 1; is_large++) {
@@ -174,21 +173,4 @@ static void a_patch_that_fills_no_hole_needs_no_room(void **)
 		assert_int_equal(fixture_apply(&k, &count), 0);
 		assert_only_holes_need_room(is_large);
 	}
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(bytes_that_were_not_stored_keep_later_writes),
-		TEST(bytes_beyond_the_end_are_dropped),
-		TEST(a_hole_in_a_large_file_can_be_patched),
-		TEST(a_patch_that_fills_no_hole_needs_no_room),
-		TEST(a_later_change_fails_the_condition),
-		TEST(a_mask_that_does_not_fit_the_values_is_refused),
-	};
-
-	return cmocka_run_group_tests_name("tree/patch", tests, nullptr,
-					   nullptr);
 }

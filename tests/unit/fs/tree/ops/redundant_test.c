@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: an operation counts as redundant only if applying it succeeds and changes
  * nothing but the ctime. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
 #include <linux/posix_acl.h>
 
 #include "fs/tree/ops/redundant.h"
 #include "raft/random.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static const char *const names[] = {FS_ACL_ACCESS, FS_ACL_DEFAULT,
@@ -92,7 +90,7 @@ static void describe(struct tree_fixture *k, uint64_t ino, struct buffer *out)
 	}
 }
 
-static void applying_a_redundant_operation_changes_nothing(void **state)
+TREE_TEST(applying_a_redundant_operation_changes_nothing)
 {
 	struct tree_fixture *k = *state;
 	const uint64_t inos[] = {GIVEN_FILE(k, FS_ROOT, "f"),
@@ -124,14 +122,4 @@ static void applying_a_redundant_operation_changes_nothing(void **state)
 	assert_true(attribute_count > 1000 && acl_count > 100);
 	buffer_deinit(&before);
 	buffer_deinit(&after);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(applying_a_redundant_operation_changes_nothing),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/redundant", tests, nullptr,
-					   nullptr);
 }

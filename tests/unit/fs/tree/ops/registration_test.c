@@ -2,18 +2,15 @@
 /* Promise: a registered file goes with its registration, wherever it is by then, and
  * no other file goes with it. No old tree has it. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/ops/registration.h"
 #include "fs/tree/records/inode.h"
 #include "fs/tree/records/ledger.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 constexpr uint64_t MINUTE_NS = 60000000000;
@@ -106,9 +103,11 @@ static void assert_deleted(const char *expected)
 	buffer_deinit(&memory);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
 /* --- Registering and ending ----------------------------------------------- */
 
-static void the_file_lasts_as_long_as_its_registration(void **)
+FIXTURE_TEST(the_file_lasts_as_long_as_its_registration)
 {
 	struct fs_usage before = fixture_usage(&k);
 	uint64_t file = GIVEN_REGISTERED(1, "a");
@@ -127,7 +126,7 @@ static void the_file_lasts_as_long_as_its_registration(void **)
 	assert_deleted("");
 }
 
-static void no_name_is_taken_over(void **)
+FIXTURE_TEST(no_name_is_taken_over)
 {
 	uint64_t file = GIVEN_REGISTERED(1, "a");
 
@@ -141,7 +140,7 @@ static void no_name_is_taken_over(void **)
 	assert_int_equal(try_register(1, "a"), EBUSY);
 }
 
-static void a_session_ends_with_its_own_files_only(void **)
+FIXTURE_TEST(a_session_ends_with_its_own_files_only)
 {
 	GIVEN_REGISTERED(1, "a");
 	GIVEN_REGISTERED(2, "b");
@@ -163,7 +162,7 @@ static void a_session_ends_with_its_own_files_only(void **)
 	assert_int_equal(fixture_keys(&k, KEY_REGISTRATION), 1);
 }
 
-static void an_outdated_end_removes_nothing(void **)
+FIXTURE_TEST(an_outdated_end_removes_nothing)
 {
 	struct fs_registration unknown = registration_of(1);
 	uint64_t file = GIVEN_REGISTERED(1, "a");
@@ -183,7 +182,7 @@ static void an_outdated_end_removes_nothing(void **)
 	assert_int_equal(end(before_rename), EAGAIN);
 }
 
-static void a_file_is_in_place_while_it_has_its_path(void **)
+FIXTURE_TEST(a_file_is_in_place_while_it_has_its_path)
 {
 	uint64_t file = GIVEN_REGISTERED(1, "a");
 
@@ -200,7 +199,7 @@ static void a_file_is_in_place_while_it_has_its_path(void **)
 	assert_int_equal(try_register(2, "b"), ENOENT);
 }
 
-static void a_retired_file_still_goes_with_its_session(void **)
+FIXTURE_TEST(a_retired_file_still_goes_with_its_session)
 {
 	uint64_t staging;
 
@@ -216,7 +215,7 @@ static void a_retired_file_still_goes_with_its_session(void **)
 }
 
 /* A search for the path of each of many deep files would stall all nodes. */
-static void no_deep_path_is_followed(void **)
+FIXTURE_TEST(no_deep_path_is_followed)
 {
 	uint64_t web = dir;
 
@@ -239,7 +238,7 @@ static void no_deep_path_is_followed(void **)
 	assert_deleted(" /web/b ");
 }
 
-static void a_full_tree_does_not_prevent_the_end(void **)
+FIXTURE_TEST(a_full_tree_does_not_prevent_the_end)
 {
 	struct fs_registration first;
 	struct buffer encoded = {};
@@ -274,7 +273,7 @@ static void set_account(uint32_t of, uint64_t amount)
 	ledger_deinit(&l);
 }
 
-static void one_user_cannot_take_all_registrations(void **)
+FIXTURE_TEST(one_user_cannot_take_all_registrations)
 {
 	set_account(1000, 16383);
 
@@ -325,7 +324,7 @@ static void assert_old_names(uint64_t revision, const char *expected)
 	buffer_deinit(&names);
 }
 
-static void registering_adds_nothing_to_the_history(void **)
+FIXTURE_TEST(registering_adds_nothing_to_the_history)
 {
 	uint64_t revision = next_minute();
 	size_t keys = fixture_keys(&k, KEY_HISTORY);
@@ -340,7 +339,7 @@ static void registering_adds_nothing_to_the_history(void **)
 	assert_int_equal(fixture_keys(&k, KEY_HISTORY), keys);
 }
 
-static void old_trees_have_exactly_the_ordinary_files(void **)
+FIXTURE_TEST(old_trees_have_exactly_the_ordinary_files)
 {
 	uint64_t file, first, second, third;
 	struct fs_version version;
@@ -394,7 +393,7 @@ static void assert_found(struct bytes key, uint64_t ino, const char *violation)
 	buffer_deinit(&problem);
 }
 
-static void a_missing_record_or_mark_is_found(void **)
+FIXTURE_TEST(a_missing_record_or_mark_is_found)
 {
 	uint64_t file = GIVEN_REGISTERED(1, "a");
 	struct key key;
@@ -406,7 +405,7 @@ static void a_missing_record_or_mark_is_found(void **)
 }
 
 /* The directory is older than the backlinks, and the backfill has not reached it. */
-static void a_directory_whose_path_is_not_known_takes_registrations(void **)
+FIXTURE_TEST(a_directory_whose_path_is_not_known_takes_registrations)
 {
 	uint64_t many;
 	char name[16];
@@ -428,28 +427,4 @@ static void a_directory_whose_path_is_not_known_takes_registrations(void **)
 	retire_everything();
 	assert_false(registration_of(1).is_in_place);
 	assert_int_equal(try_register(2, "b"), ENOENT);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(the_file_lasts_as_long_as_its_registration),
-		TEST(no_name_is_taken_over),
-		TEST(a_session_ends_with_its_own_files_only),
-		TEST(an_outdated_end_removes_nothing),
-		TEST(a_file_is_in_place_while_it_has_its_path),
-		TEST(a_retired_file_still_goes_with_its_session),
-		TEST(no_deep_path_is_followed),
-		TEST(a_full_tree_does_not_prevent_the_end),
-		TEST(one_user_cannot_take_all_registrations),
-		TEST(registering_adds_nothing_to_the_history),
-		TEST(old_trees_have_exactly_the_ordinary_files),
-		TEST(a_missing_record_or_mark_is_found),
-		TEST(a_directory_whose_path_is_not_known_takes_registrations),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/registration", tests,
-					   nullptr, nullptr);
 }

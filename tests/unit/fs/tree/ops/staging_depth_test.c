@@ -2,15 +2,12 @@
 /* Promise: from level 5 on, a discarded staging directory is freed however deep
  * it is, in steps whose cost does not grow with the depth. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/ops/staging.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
 static uint64_t given_staging(struct tree_fixture *k)
@@ -47,7 +44,7 @@ static void when_all_is_collected(struct tree_fixture *k, struct tree_gc *gc)
 	fail_msg("the garbage collection does not end");
 }
 
-static void a_directory_of_any_depth_is_freed(void **state)
+TREE_TEST(a_directory_of_any_depth_is_freed)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_staging(k);
@@ -57,7 +54,7 @@ static void a_directory_of_any_depth_is_freed(void **state)
 	assert_int_equal(fixture_keys(k, 'i'), 1);
 }
 
-static void a_deep_directory_that_is_open_stays_whole(void **state)
+TREE_TEST(a_deep_directory_that_is_open_stays_whole)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_staging(k);
@@ -71,7 +68,7 @@ static void a_deep_directory_that_is_open_stays_whole(void **state)
 	assert_int_equal(fixture_keys(k, 'i'), 1);
 }
 
-static void a_name_in_the_way_only_delays_it(void **state)
+TREE_TEST(a_name_in_the_way_only_delays_it)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_staging(k);
@@ -84,7 +81,7 @@ static void a_name_in_the_way_only_delays_it(void **state)
 	assert_int_equal(fixture_keys(k, 'i'), 1);
 }
 
-static void nothing_is_lifted_out_of_the_tree(void **state)
+TREE_TEST(nothing_is_lifted_out_of_the_tree)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_staging(k);
@@ -95,7 +92,7 @@ static void nothing_is_lifted_out_of_the_tree(void **state)
 			 ECANCELED);
 }
 
-static void too_deep_to_tell_is_not_taken_for_elsewhere(void **state)
+TREE_TEST(too_deep_to_tell_is_not_taken_for_elsewhere)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_staging(k);
@@ -107,18 +104,4 @@ static void too_deep_to_tell_is_not_taken_for_elsewhere(void **state)
 				      (struct fs_dir_pair){top, FS_ROOT}, dir,
 				      bytes_of_text("f"), &path, &twin),
 			 -ELOOP);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(a_directory_of_any_depth_is_freed),
-		TREE_TEST(a_deep_directory_that_is_open_stays_whole),
-		TREE_TEST(a_name_in_the_way_only_delays_it),
-		TREE_TEST(nothing_is_lifted_out_of_the_tree),
-		TREE_TEST(too_deep_to_tell_is_not_taken_for_elsewhere),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/ops/staging_depth", tests,
-					   nullptr, nullptr);
 }

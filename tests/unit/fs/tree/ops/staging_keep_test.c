@@ -2,17 +2,14 @@
 /* Promise: a claimed file keeps its inode over a REPLACE exactly if it is still
  * as it was claimed. Otherwise its copy takes its place. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/lock/lock.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 /* /app and the staging directory both have top and sub/deep. Both are
@@ -92,7 +89,9 @@ static void assert_only_top_is_kept(void)
 	assert_content(&k, new_deep, "same");
 }
 
-static void unchanged_files_stay_at_any_depth(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(unchanged_files_stay_at_any_depth)
 {
 	assert_int_equal(replace(), 0);
 	assert_int_equal(fixture_lookup(&k, app, "top"), top);
@@ -103,7 +102,7 @@ static void unchanged_files_stay_at_any_depth(void **)
 	assert_int_equal(fixture_attr(&k, deep).nlink, 2);
 }
 
-static void a_merge_keeps_the_file_too(void **)
+FIXTURE_TEST(a_merge_keeps_the_file_too)
 {
 	assert_int_equal(fixture_unlink(&k, new_sub, "deep"), 0);
 	assert_int_equal(fixture_rmdir(&k, staging, "sub"), 0);
@@ -112,7 +111,7 @@ static void a_merge_keeps_the_file_too(void **)
 	assert_int_equal(fixture_lookup(&k, app, "sub"), sub);
 }
 
-static void a_kept_file_has_no_event_and_stays_in_the_history(void **)
+FIXTURE_TEST(a_kept_file_has_no_event_and_stays_in_the_history)
 {
 	struct kv_reader *r = fixture_reader(&k);
 	struct fs_journal_span before, after;
@@ -132,7 +131,7 @@ static void a_kept_file_has_no_event_and_stays_in_the_history(void **)
 	assert_int_equal(version.attr.ino, deep);
 }
 
-static void a_write_has_its_event_after_many_replacements(void **)
+FIXTURE_TEST(a_write_has_its_event_after_many_replacements)
 {
 	struct fs_journal_span before, after;
 
@@ -150,13 +149,13 @@ static void a_write_has_its_event_after_many_replacements(void **)
 	assert_int_equal(after.next - before.next, 1);
 }
 
-static void a_file_that_was_written_is_replaced(void **)
+FIXTURE_TEST(a_file_that_was_written_is_replaced)
 {
 	assert_int_equal(fixture_write(&k, deep, 0, "else", 0), 0);
 	assert_only_top_is_kept();
 }
 
-static void a_file_with_another_mode_is_replaced(void **)
+FIXTURE_TEST(a_file_with_another_mode_is_replaced)
 {
 	given((struct fs_op){.kind = FS_OP_SETATTR,
 			     .ino = deep,
@@ -165,7 +164,7 @@ static void a_file_with_another_mode_is_replaced(void **)
 	assert_only_top_is_kept();
 }
 
-static void a_file_with_another_owner_is_replaced(void **)
+FIXTURE_TEST(a_file_with_another_owner_is_replaced)
 {
 	given((struct fs_op){.kind = FS_OP_SETATTR,
 			     .ino = deep,
@@ -174,7 +173,7 @@ static void a_file_with_another_owner_is_replaced(void **)
 	assert_only_top_is_kept();
 }
 
-static void a_file_with_another_attribute_is_replaced(void **)
+FIXTURE_TEST(a_file_with_another_attribute_is_replaced)
 {
 	given((struct fs_op){.kind = FS_OP_SETXATTR,
 			     .ino = deep,
@@ -182,20 +181,20 @@ static void a_file_with_another_attribute_is_replaced(void **)
 	assert_only_top_is_kept();
 }
 
-static void a_file_that_was_removed_is_replaced(void **)
+FIXTURE_TEST(a_file_that_was_removed_is_replaced)
 {
 	assert_int_equal(fixture_unlink(&k, sub, "deep"), 0);
 	GIVEN_TEXT(&k, sub, "deep", "same");
 	assert_only_top_is_kept();
 }
 
-static void a_file_whose_directory_has_left_is_replaced(void **)
+FIXTURE_TEST(a_file_whose_directory_has_left_is_replaced)
 {
 	assert_int_equal(fixture_rename(&k, app, "sub", FS_ROOT, "sub", 0), 0);
 	assert_only_top_is_kept();
 }
 
-static void claims_that_mean_nothing_are_ignored(void **)
+FIXTURE_TEST(claims_that_mean_nothing_are_ignored)
 {
 	const uint64_t copies[] = {0, FS_ROOT, top, sub, new_top, UINT64_MAX};
 
@@ -208,7 +207,7 @@ static void claims_that_mean_nothing_are_ignored(void **)
 	assert_only_top_is_kept();
 }
 
-static void malformed_claims_are_refused(void **)
+FIXTURE_TEST(malformed_claims_are_refused)
 {
 	const size_t too_many = 1025 * (size_t)FS_CLAIM_BYTES;
 	struct fs_op op = replacement(0);
@@ -228,7 +227,7 @@ static void malformed_claims_are_refused(void **)
 	assert_int_equal(replace(), EINVAL);
 }
 
-static void a_failed_read_is_never_taken_for_a_change(void **)
+FIXTURE_TEST(a_failed_read_is_never_taken_for_a_change)
 {
 	struct fs_op op = replacement(0);
 	unsigned nth = 1;
@@ -238,27 +237,4 @@ static void a_failed_read_is_never_taken_for_a_change(void **)
 	}
 	assert_int_equal(replace(), 0);
 	assert_true(nth > k.gets);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(unchanged_files_stay_at_any_depth),
-		TEST(a_merge_keeps_the_file_too),
-		TEST(a_kept_file_has_no_event_and_stays_in_the_history),
-		TEST(a_write_has_its_event_after_many_replacements),
-		TEST(a_file_that_was_written_is_replaced),
-		TEST(a_file_with_another_mode_is_replaced),
-		TEST(a_file_with_another_owner_is_replaced),
-		TEST(a_file_with_another_attribute_is_replaced),
-		TEST(a_file_that_was_removed_is_replaced),
-		TEST(a_file_whose_directory_has_left_is_replaced),
-		TEST(claims_that_mean_nothing_are_ignored),
-		TEST(malformed_claims_are_refused),
-		TEST(a_failed_read_is_never_taken_for_a_change),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,19 +2,16 @@
 /* Promise: a staging directory replaces the content of a directory whole or not
  * at all, and is removed once nobody uses it. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/cache_key.h"
 #include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 /* /app has both, gone and sub/deep. The staging directory has both and
@@ -168,7 +165,9 @@ static void assert_listing(uint64_t end, const char *expected)
 	buffer_deinit(&names);
 }
 
-static void the_target_keeps_its_inode_and_gets_all_names(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(the_target_keeps_its_inode_and_gets_all_names)
 {
 	uint32_t mode = fixture_attr(&k, app).mode;
 
@@ -182,7 +181,7 @@ static void the_target_keeps_its_inode_and_gets_all_names(void **)
 	assert_int_equal(replace(app, staging, 0), ECANCELED);
 }
 
-static void rights_are_exchanged_on_request(void **)
+FIXTURE_TEST(rights_are_exchanged_on_request)
 {
 	struct fs_op op = {.kind = FS_OP_SETXATTR,
 			   .ino = staging,
@@ -196,7 +195,7 @@ static void rights_are_exchanged_on_request(void **)
 			 0);
 }
 
-static void a_listing_ends_with_the_content_that_it_began_with(void **)
+FIXTURE_TEST(a_listing_ends_with_the_content_that_it_began_with)
 {
 	uint64_t first = end_of_app();
 	uint64_t second;
@@ -216,7 +215,7 @@ static void a_listing_ends_with_the_content_that_it_began_with(void **)
 	assert_int_equal(fixture_keys(&k, KEY_BOUNDARY), 0);
 }
 
-static void a_merge_leaves_other_names_and_directories_alone(void **)
+FIXTURE_TEST(a_merge_leaves_other_names_and_directories_alone)
 {
 	uint64_t other = given_staging();
 
@@ -249,7 +248,7 @@ static void replace_and_sweep(void)
 	assert_int_equal(fixture_purge(&k, old_both), 0);
 }
 
-static void the_journal_has_only_the_exchange(void **)
+FIXTURE_TEST(the_journal_has_only_the_exchange)
 {
 	struct fs_journal_span span;
 
@@ -264,7 +263,7 @@ static void the_journal_has_only_the_exchange(void **)
 	assert_int_equal(span.next, 10);
 }
 
-static void the_history_has_the_tree_just_before_it(void **)
+FIXTURE_TEST(the_history_has_the_tree_just_before_it)
 {
 	struct fs_revisions before;
 	struct fs_revision_reader old_tree;
@@ -283,7 +282,7 @@ static void the_history_has_the_tree_just_before_it(void **)
 			 -ENOENT);
 }
 
-static void an_unfit_pair_is_refused(void **)
+FIXTURE_TEST(an_unfit_pair_is_refused)
 {
 	assert_int_equal(replace(app, sub, 0), ECANCELED);
 	assert_int_equal(replace(staging, staging, 0), ENOENT);
@@ -294,7 +293,7 @@ static void an_unfit_pair_is_refused(void **)
 	assert_int_equal(replace(sub, given_staging(), 0), ENOENT);
 }
 
-static void entries_and_gc_are_bounded(void **)
+FIXTURE_TEST(entries_and_gc_are_bounded)
 {
 	given_files(app, 1022);
 	assert_int_equal(replace(app, staging, 0), E2BIG);
@@ -304,7 +303,7 @@ static void entries_and_gc_are_bounded(void **)
 	assert_int_equal(gc_after(0), 1024);
 }
 
-static void an_abandoned_directory_replaces_nothing_and_is_removed(void **)
+FIXTURE_TEST(an_abandoned_directory_replaces_nothing_and_is_removed)
 {
 	assert_int_equal(gc_after(0), 0);
 	held_ino = staging;
@@ -318,7 +317,7 @@ static void an_abandoned_directory_replaces_nothing_and_is_removed(void **)
 	assert_int_equal(fixture_usage(&k).bytes_used, 9);
 }
 
-static void an_open_subdirectory_stays_whole(void **)
+FIXTURE_TEST(an_open_subdirectory_stays_whole)
 {
 	assert_int_equal(replace(app, staging, 0), 0);
 	assert_int_equal(discard(0), ECANCELED);
@@ -332,7 +331,7 @@ static void an_open_subdirectory_stays_whole(void **)
 	assert_int_equal(fixture_usage(&k).inodes_used, 4);
 }
 
-static void a_subdirectory_waits_for_the_reports_of_all_nodes(void **)
+FIXTURE_TEST(a_subdirectory_waits_for_the_reports_of_all_nodes)
 {
 	assert_int_equal(replace(app, staging, 0), 0);
 	reported = k.index - 1;
@@ -343,7 +342,7 @@ static void a_subdirectory_waits_for_the_reports_of_all_nodes(void **)
 	assert_int_equal(gc_after(0), 3);
 }
 
-static void what_was_moved_back_into_the_tree_is_spared(void **)
+FIXTURE_TEST(what_was_moved_back_into_the_tree_is_spared)
 {
 	uint64_t inner = GIVEN_DIR(&k, sub, "inner");
 	uint64_t file = GIVEN_FILE(&k, inner, "file");
@@ -357,7 +356,7 @@ static void what_was_moved_back_into_the_tree_is_spared(void **)
 	assert_int_equal(fixture_lookup(&k, inner, "file"), file);
 }
 
-static void a_replacement_revokes_all_names_of_the_target(void **)
+FIXTURE_TEST(a_replacement_revokes_all_names_of_the_target)
 {
 	struct fs_op op = {
 		.kind = FS_OP_REPLACE, .dir = app, .flags = FS_RIGHTS};
@@ -369,7 +368,7 @@ static void a_replacement_revokes_all_names_of_the_target(void **)
 	assert_int_equal(s.at[3], fs_cache_key_of_rights(app));
 }
 
-static void the_check_finds_a_directory_without_its_record(void **)
+FIXTURE_TEST(the_check_finds_a_directory_without_its_record)
 {
 	struct buffer problem = {};
 	struct staging h;
@@ -381,28 +380,4 @@ static void the_check_finds_a_directory_without_its_record(void **)
 	assert_int_equal(fs_check(&k.batch->reader, &problem), -EUCLEAN);
 	staging_put(k.batch, &h);
 	buffer_deinit(&problem);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(the_target_keeps_its_inode_and_gets_all_names),
-		TEST(rights_are_exchanged_on_request),
-		TEST(a_listing_ends_with_the_content_that_it_began_with),
-		TEST(a_merge_leaves_other_names_and_directories_alone),
-		TEST(the_journal_has_only_the_exchange),
-		TEST(the_history_has_the_tree_just_before_it),
-		TEST(an_unfit_pair_is_refused),
-		TEST(entries_and_gc_are_bounded),
-		TEST(an_abandoned_directory_replaces_nothing_and_is_removed),
-		TEST(an_open_subdirectory_stays_whole),
-		TEST(what_was_moved_back_into_the_tree_is_spared),
-		TEST(a_replacement_revokes_all_names_of_the_target),
-		TEST(the_check_finds_a_directory_without_its_record),
-		TEST(a_subdirectory_waits_for_the_reports_of_all_nodes),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

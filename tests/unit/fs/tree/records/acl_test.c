@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: rights admit more than others exactly if some user passes the first and
  * not the second. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/records/acl.h"
+#include "tests/lib/unit.h"
 
 enum { OWNER = 1, USER = 2, OWN_GROUP = 4, GROUP = 8, MASK = 16, OTHERS = 32 };
 
@@ -71,7 +68,7 @@ static bool admits_more(struct directory a, struct directory b)
 #define NAMED(mode, tag, permissions, id, count)                               \
 	((struct directory){mode, 0, 0, tag, permissions, id, count})
 
-static void modes_are_compared_by_the_wanted_permission(void **)
+TEST(modes_are_compared_by_the_wanted_permission)
 {
 	assert_true(admits_more(PLAIN(0711, 0, 0), PLAIN(0750, 0, 0)));
 	assert_true(admits_more(PLAIN(0710, 0, 0), PLAIN(0705, 0, 0)));
@@ -79,7 +76,7 @@ static void modes_are_compared_by_the_wanted_permission(void **)
 	assert_false(admits_more(PLAIN(0766, 0, 0), PLAIN(0700, 0, 0)));
 }
 
-static void owners_and_groups_count(void **)
+TEST(owners_and_groups_count)
 {
 	assert_true(admits_more(PLAIN(0, 7, 0), PLAIN(0700, 0, 0)));
 	assert_true(admits_more(PLAIN(0750, 0, 7), PLAIN(0750, 0, 8)));
@@ -89,7 +86,7 @@ static void owners_and_groups_count(void **)
 	assert_false(admits_more(PLAIN(0750, 7, 7), PLAIN(0755, 8, 8)));
 }
 
-static void named_entries_admit_and_keep_out(void **)
+TEST(named_entries_admit_and_keep_out)
 {
 	assert_true(admits_more(NAMED(0750, USER, 1, 7, 1), PLAIN(0750, 0, 0)));
 	assert_true(admits_more(NAMED(0750, GROUP, 1, 7, 2),
@@ -104,7 +101,7 @@ static void named_entries_admit_and_keep_out(void **)
 		admits_more(NAMED(0750, GROUP, 1, 7, 1), PLAIN(0750, 0, 7)));
 }
 
-static void the_mask_limits_entries_unless_it_is_empty(void **)
+TEST(the_mask_limits_entries_unless_it_is_empty)
 {
 	assert_false(
 		admits_more(NAMED(0740, USER, 7, 7, 1), PLAIN(0700, 0, 0)));
@@ -112,23 +109,10 @@ static void the_mask_limits_entries_unless_it_is_empty(void **)
 				NAMED(0755, USER, 0, 7, 1)));
 }
 
-static void long_lists_admit_more_unless_they_are_equal(void **)
+TEST(long_lists_admit_more_unless_they_are_equal)
 {
 	assert_false(admits_more(NAMED(0750, USER, 1, 7, 100),
 				 NAMED(0750, USER, 1, 7, 100)));
 	assert_true(admits_more(NAMED(0750, USER, 1, 7, 101),
 				NAMED(0750, USER, 1, 7, 100)));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(modes_are_compared_by_the_wanted_permission),
-		cmocka_unit_test(owners_and_groups_count),
-		cmocka_unit_test(named_entries_admit_and_keep_out),
-		cmocka_unit_test(the_mask_limits_entries_unless_it_is_empty),
-		cmocka_unit_test(long_lists_admit_more_unless_they_are_equal),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,14 +2,11 @@
 /* Promise: a file that has a name in the tree has a path to display, once the
  * backfill has reached it. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/records/backlink.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 static struct tree_fixture k;
@@ -43,7 +40,9 @@ static void assert_path(uint64_t ino, int rc, const char *expected)
 	buffer_deinit(&path);
 }
 
-static void moved_linked_and_deleted_files_are_told_apart(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(moved_linked_and_deleted_files_are_told_apart)
 {
 	uint64_t old = GIVEN_DIR(&k, FS_ROOT, "old");
 	uint64_t new = GIVEN_DIR(&k, FS_ROOT, "new");
@@ -62,7 +61,7 @@ static void moved_linked_and_deleted_files_are_told_apart(void **)
 	assert_path(FS_ROOT, 0, "/");
 }
 
-static void a_name_in_a_staging_directory_is_skipped(void **)
+FIXTURE_TEST(a_name_in_a_staging_directory_is_skipped)
 {
 	uint64_t file;
 
@@ -76,7 +75,7 @@ static void a_name_in_a_staging_directory_is_skipped(void **)
 	assert_path(file, 0, "/visible");
 }
 
-static void a_name_from_a_lower_level_waits_for_the_backfill(void **)
+FIXTURE_TEST(a_name_from_a_lower_level_waits_for_the_backfill)
 {
 	uint64_t file;
 
@@ -89,7 +88,7 @@ static void a_name_from_a_lower_level_waits_for_the_backfill(void **)
 	assert_path(file, 0, "/early");
 }
 
-static void a_path_that_is_too_long_loses_its_first_names(void **)
+FIXTURE_TEST(a_path_that_is_too_long_loses_its_first_names)
 {
 	struct buffer expected = {};
 	char name[256] = "";
@@ -105,19 +104,4 @@ static void a_path_that_is_too_long_loses_its_first_names(void **)
 	}
 	assert_path(ino, 0, buffer_text(&expected));
 	buffer_deinit(&expected);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(moved_linked_and_deleted_files_are_told_apart),
-		TEST(a_name_in_a_staging_directory_is_skipped),
-		TEST(a_name_from_a_lower_level_waits_for_the_backfill),
-		TEST(a_path_that_is_too_long_loses_its_first_names),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/backlink", tests, nullptr,
-					   nullptr);
 }

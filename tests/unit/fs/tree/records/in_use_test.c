@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: the usage scan names each inode about which the leader's gc() asks,
  * and only for as long as it is deleted or staged. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/records/in_use.h"
 #include "tests/lib/fakes/failing_batch.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 /* The inodes are /app (2), /app/sub (3), /app/sub/deep (4) and /app/file (5).
@@ -86,14 +83,16 @@ static void apply(enum fs_op_kind kind, uint64_t dir, uint64_t source)
 	assert_int_equal(fixture_apply(&k, &op), 0);
 }
 
-static void an_orphan_is_named_with_the_index_of_its_deletion(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(an_orphan_is_named_with_the_index_of_its_deletion)
 {
 	assert_string_equal(usage_scan(), "");
 	assert_int_equal(fixture_unlink(&k, APP, "file"), 0);
 	assert_string_equal(usage_scan(), "deleted5 ");
 }
 
-static void a_staging_directory_is_named_with_what_depends_on_it(void **)
+FIXTURE_TEST(a_staging_directory_is_named_with_what_depends_on_it)
 {
 	apply(FS_OP_STAGE, 0, 0);
 	assert_string_equal(usage_scan(), "staged6 ");
@@ -106,7 +105,7 @@ static void a_staging_directory_is_named_with_what_depends_on_it(void **)
 }
 
 /* The leader would free whatever an incomplete report leaves out. */
-static void a_scan_that_cannot_read_gives_no_report(void **)
+FIXTURE_TEST(a_scan_that_cannot_read_gives_no_report)
 {
 	struct failing_batch f;
 	struct kv_usage_scan c = {&f.batch.reader, on_deleted, on_staged,
@@ -120,18 +119,4 @@ static void a_scan_that_cannot_read_gives_no_report(void **)
 		f.calls = 0;
 		assert_false(k.machine.usage_scan(k.machine.context, &c));
 	}
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(an_orphan_is_named_with_the_index_of_its_deletion),
-		TEST(a_staging_directory_is_named_with_what_depends_on_it),
-		TEST(a_scan_that_cannot_read_gives_no_report),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/records/in_use", tests,
-					   nullptr, nullptr);
 }

@@ -2,13 +2,10 @@
 /* Promise: from level 5 on, a deleted file counts against the limits for as long
  * as a node reports it as in use, and not otherwise. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/resources.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
 enum { MIB = 1 << 20 };
@@ -34,7 +31,7 @@ static int set_attribute(struct tree_fixture *k, uint64_t ino)
 						.data = bytes_of_text("v")});
 }
 
-static void a_deleted_file_counts_while_it_is_in_use(void **state)
+TREE_TEST(a_deleted_file_counts_while_it_is_in_use)
 {
 	struct tree_fixture *k = *state;
 	struct tree_gc gc = given_deleted(k, FS_LEVEL_CONDITIONS);
@@ -58,7 +55,7 @@ static void a_deleted_file_counts_while_it_is_in_use(void **state)
 	assert_int_equal(fixture_set(k, FS_ROOT, "g", "x"), 0);
 }
 
-static void changes_of_a_counted_file_count(void **state)
+TREE_TEST(changes_of_a_counted_file_count)
 {
 	struct tree_fixture *k = *state;
 	struct tree_gc gc = given_deleted(k, FS_LEVEL_CONDITIONS);
@@ -80,7 +77,7 @@ static void changes_of_a_counted_file_count(void **state)
 	assert_int_equal(fixture_usage(k).inodes_used, 1);
 }
 
-static void only_orphans_are_counted_and_only_once(void **state)
+TREE_TEST(only_orphans_are_counted_and_only_once)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = given_deleted(k, FS_LEVEL_CONDITIONS).held_ino;
@@ -95,7 +92,7 @@ static void only_orphans_are_counted_and_only_once(void **state)
 	assert_int_equal(fixture_usage(k).inodes_used, 1);
 }
 
-static void a_deleted_file_is_free_at_level_4(void **state)
+TREE_TEST(a_deleted_file_is_free_at_level_4)
 {
 	struct tree_fixture *k = *state;
 	struct tree_gc gc = given_deleted(k, FS_LEVEL_HISTORY);
@@ -104,7 +101,7 @@ static void a_deleted_file_is_free_at_level_4(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 }
 
-static void more_files_than_one_entry_names_stop_counting_at_once(void **state)
+TREE_TEST(more_files_than_one_entry_names_stop_counting_at_once)
 {
 	struct tree_fixture *k = *state;
 	struct tree_gc gc = {.now_ns = k->time_ns};
@@ -125,19 +122,4 @@ static void more_files_than_one_entry_names_stop_counting_at_once(void **state)
 
 	assert_int_equal(fixture_keys(k, 'o'), FS_PURGE_MAX + 1);
 	assert_int_equal(fixture_usage(k).inodes_used, 1);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(a_deleted_file_counts_while_it_is_in_use),
-		TREE_TEST(changes_of_a_counted_file_count),
-		TREE_TEST(only_orphans_are_counted_and_only_once),
-		TREE_TEST(a_deleted_file_is_free_at_level_4),
-		TREE_TEST(
-			more_files_than_one_entry_names_stop_counting_at_once),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/records/orphan_count",
-					   tests, nullptr, nullptr);
 }

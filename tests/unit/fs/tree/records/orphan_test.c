@@ -3,13 +3,9 @@
  * purged. It stops counting towards the usage at once, and is removed in
  * bounded steps. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 #include "base/mem.h"
 #include "fs/tree/content/block.h"
@@ -17,6 +13,7 @@
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/orphan.h"
 #include "kv/apply/record.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
 constexpr uint64_t MIB = 1ULL << 20;
@@ -90,7 +87,7 @@ static size_t gc(struct tree_fixture *k, struct leader *l, uint64_t now_ns,
 	return l->numbers;
 }
 
-static void an_orphan_can_be_used_until_it_is_purged(void **state)
+TREE_TEST(an_orphan_can_be_used_until_it_is_purged)
 {
 	struct tree_fixture *k = *state;
 	struct fs_attr attr;
@@ -112,7 +109,7 @@ static void an_orphan_can_be_used_until_it_is_purged(void **state)
 	assert_int_equal(fixture_keys(k, 'o'), 0);
 }
 
-static void the_last_name_gives_the_space_back(void **state)
+TREE_TEST(the_last_name_gives_the_space_back)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino;
@@ -135,7 +132,7 @@ static void the_last_name_gives_the_space_back(void **state)
 	assert_int_equal(fixture_keys(k, 'b'), 0);
 }
 
-static void purge_ignores_what_is_no_orphan(void **state)
+TREE_TEST(purge_ignores_what_is_no_orphan)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_PURGE, .ino_count = 5};
@@ -158,7 +155,7 @@ static void purge_ignores_what_is_no_orphan(void **state)
 	assert_int_equal(k->puts, 0);
 }
 
-static void a_removed_directory_lives_on_as_an_orphan(void **state)
+TREE_TEST(a_removed_directory_lives_on_as_an_orphan)
 {
 	struct tree_fixture *k = *state;
 	uint64_t dir;
@@ -174,7 +171,7 @@ static void a_removed_directory_lives_on_as_an_orphan(void **state)
 	assert_int_equal(fixture_keys(k, 'i'), 1);
 }
 
-static void a_large_orphan_goes_in_slices(void **state)
+TREE_TEST(a_large_orphan_goes_in_slices)
 {
 	struct tree_fixture *k = *state;
 	struct leader l = {};
@@ -200,7 +197,7 @@ static void a_large_orphan_goes_in_slices(void **state)
 	buffer_deinit(&l.operations);
 }
 
-static void chunks_cut_off_are_purged_without_a_grace_period(void **state)
+TREE_TEST(chunks_cut_off_are_purged_without_a_grace_period)
 {
 	struct tree_fixture *k = *state;
 	struct leader l = {};
@@ -221,7 +218,7 @@ static void chunks_cut_off_are_purged_without_a_grace_period(void **state)
 	buffer_deinit(&l.operations);
 }
 
-static void gc_spares_new_unreported_and_open_orphans(void **state)
+TREE_TEST(gc_spares_new_unreported_and_open_orphans)
 {
 	struct tree_fixture *k = *state;
 	struct leader l = {};
@@ -245,7 +242,7 @@ static void gc_spares_new_unreported_and_open_orphans(void **state)
 	buffer_deinit(&l.operations);
 }
 
-static void gc_proposes_in_groups(void **state)
+TREE_TEST(gc_proposes_in_groups)
 {
 	struct tree_fixture *k = *state;
 	struct leader l = {};
@@ -264,7 +261,7 @@ static void gc_proposes_in_groups(void **state)
 	buffer_deinit(&l.operations);
 }
 
-static void gc_is_bounded(void **state)
+TREE_TEST(gc_is_bounded)
 {
 	struct tree_fixture *k = *state;
 	struct leader l = {};
@@ -281,7 +278,7 @@ static void gc_is_bounded(void **state)
 	buffer_deinit(&l.operations);
 }
 
-static void orphans_in_use_do_not_hide_later_ones(void **state)
+TREE_TEST(orphans_in_use_do_not_hide_later_ones)
 {
 	struct tree_fixture *k = *state;
 	struct leader l = {};
@@ -297,7 +294,7 @@ static void orphans_in_use_do_not_hide_later_ones(void **state)
 }
 
 /* A leader whose state is wrong may propose either of the first two. */
-static void purge_needs_the_reports_of_all_sessions(void **state)
+TREE_TEST(purge_needs_the_reports_of_all_sessions)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_PURGE, .ino_count = 1};
@@ -326,7 +323,7 @@ static void purge_needs_the_reports_of_all_sessions(void **state)
 }
 
 /* Each file has one byte in each of 200 blocks. */
-static void a_purge_that_names_too_much_leaves_the_rest(void **state)
+TREE_TEST(a_purge_that_names_too_much_leaves_the_rest)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {.kind = FS_OP_PURGE};
@@ -354,25 +351,4 @@ static void a_purge_that_names_too_much_leaves_the_rest(void **state)
 	assert_sound(k);
 	assert_int_equal(fixture_apply(k, &op), 0);
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(an_orphan_can_be_used_until_it_is_purged),
-		TREE_TEST(the_last_name_gives_the_space_back),
-		TREE_TEST(purge_ignores_what_is_no_orphan),
-		TREE_TEST(a_removed_directory_lives_on_as_an_orphan),
-		TREE_TEST(a_large_orphan_goes_in_slices),
-		TREE_TEST(chunks_cut_off_are_purged_without_a_grace_period),
-		TREE_TEST(gc_spares_new_unreported_and_open_orphans),
-		TREE_TEST(gc_proposes_in_groups),
-		TREE_TEST(gc_is_bounded),
-		TREE_TEST(orphans_in_use_do_not_hide_later_ones),
-		TREE_TEST(purge_needs_the_reports_of_all_sessions),
-		TREE_TEST(a_purge_that_names_too_much_leaves_the_rest),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/records/orphan", tests,
-					   nullptr, nullptr);
 }

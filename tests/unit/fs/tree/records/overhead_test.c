@@ -2,14 +2,11 @@
 /* Promise: from level 5 on, further hard links and the keys of sparse files
  * count against the limits. An upgraded tree keeps the room that it had. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/records/counters.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
 constexpr uint64_t MIB = 1ULL << 20;
@@ -29,7 +26,7 @@ static int link_as(struct tree_fixture *k, uint64_t ino, unsigned number)
 	return fixture_link(k, ino, FS_ROOT, name);
 }
 
-static void each_further_link_counts_as_an_inode(void **state)
+TREE_TEST(each_further_link_counts_as_an_inode)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_FILE(k, FS_ROOT, "f");
@@ -48,7 +45,7 @@ static void each_further_link_counts_as_an_inode(void **state)
 	assert_int_equal(fixture_usage(k).inodes_used, 3);
 }
 
-static void links_are_free_at_level_4(void **state)
+TREE_TEST(links_are_free_at_level_4)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_FILE(k, FS_ROOT, "f");
@@ -61,7 +58,7 @@ static void links_are_free_at_level_4(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 1);
 }
 
-static void a_chunk_counts_as_at_least_4_kib(void **state)
+TREE_TEST(a_chunk_counts_as_at_least_4_kib)
 {
 	struct tree_fixture *k = *state;
 	uint64_t ino = GIVEN_FILE(k, FS_ROOT, "f");
@@ -101,7 +98,7 @@ static uint64_t given_old_links(struct tree_fixture *k)
 	return ino;
 }
 
-static void an_upgrade_counts_in_steps_and_keeps_the_room(void **state)
+TREE_TEST(an_upgrade_counts_in_steps_and_keeps_the_room)
 {
 	struct tree_fixture *k = *state;
 	uint64_t last = given_old_links(k);
@@ -124,7 +121,7 @@ static void an_upgrade_counts_in_steps_and_keeps_the_room(void **state)
 	assert_int_equal(fixture_usage(k).inodes_max, 2510 + 2498);
 }
 
-static void an_upgrade_leaves_a_limit_that_suffices(void **state)
+TREE_TEST(an_upgrade_leaves_a_limit_that_suffices)
 {
 	struct tree_fixture *k = *state;
 
@@ -149,17 +146,17 @@ static uint64_t limit_after_19_of_20(struct tree_fixture *k, uint32_t level)
 	return fixture_usage(k).inodes_max;
 }
 
-static void level_5_leaves_a_limit_that_is_nearly_full(void **state)
+TREE_TEST(level_5_leaves_a_limit_that_is_nearly_full)
 {
 	assert_int_equal(limit_after_19_of_20(*state, 5), 20);
 }
 
-static void level_6_raises_a_limit_that_is_nearly_full(void **state)
+TREE_TEST(level_6_raises_a_limit_that_is_nearly_full)
 {
 	assert_int_equal(limit_after_19_of_20(*state, 6), 37);
 }
 
-static void the_check_finds_a_wrong_overhead(void **state)
+TREE_TEST(the_check_finds_a_wrong_overhead)
 {
 	struct tree_fixture *k = *state;
 	struct buffer problem = {};
@@ -175,21 +172,4 @@ static void the_check_finds_a_wrong_overhead(void **state)
 	counters.overhead.inodes++;
 	counters_put(k->batch, &counters);
 	buffer_deinit(&problem);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(each_further_link_counts_as_an_inode),
-		TREE_TEST(links_are_free_at_level_4),
-		TREE_TEST(a_chunk_counts_as_at_least_4_kib),
-		TREE_TEST(an_upgrade_counts_in_steps_and_keeps_the_room),
-		TREE_TEST(an_upgrade_leaves_a_limit_that_suffices),
-		TREE_TEST(level_5_leaves_a_limit_that_is_nearly_full),
-		TREE_TEST(level_6_raises_a_limit_that_is_nearly_full),
-		TREE_TEST(the_check_finds_a_wrong_overhead),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/records/overhead", tests,
-					   nullptr, nullptr);
 }

@@ -2,17 +2,14 @@
 /* Promise: from level 6 on, all that is below a limited directory counts against its
  * limits, exactly. Nothing crosses its boundary, and other files pay nothing. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
-
-#include <cmocka.h>
 
 #include "fs/tree/content/block.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/orphan_count.h"
 #include "fs/tree/records/quota.h"
 #include "tests/lib/models/treegen.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
 static int limit(struct tree_fixture *k, uint64_t dir, uint64_t bytes,
@@ -69,7 +66,7 @@ static void when_all_is_collected(struct tree_fixture *k, struct tree_gc *gc)
 
 /* --- Setting limits ------------------------------------------------------- */
 
-static void only_an_empty_directory_outside_others_gets_limits(void **state)
+TREE_TEST(only_an_empty_directory_outside_others_gets_limits)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 4096, 0);
@@ -86,7 +83,7 @@ static void only_an_empty_directory_outside_others_gets_limits(void **state)
 	assert_int_equal(limit(k, empty, 0, 1), ENOENT);
 }
 
-static void limits_change_and_the_boundary_stays(void **state)
+TREE_TEST(limits_change_and_the_boundary_stays)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 8192, 1);
@@ -106,7 +103,7 @@ static void limits_change_and_the_boundary_stays(void **state)
 	assert_used(k, top, 9004, 2);
 }
 
-static void a_lower_level_knows_no_limits(void **state)
+TREE_TEST(a_lower_level_knows_no_limits)
 {
 	struct tree_fixture *k = *state;
 	struct fs_op op = {FS_OP_QUOTA, .ino = GIVEN_DIR(k, FS_ROOT, "d")};
@@ -123,7 +120,7 @@ static void a_lower_level_knows_no_limits(void **state)
 
 /* --- What counts ---------------------------------------------------------- */
 
-static void the_last_byte_fits_and_the_next_does_not(void **state)
+TREE_TEST(the_last_byte_fits_and_the_next_does_not)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 10000, 0);
@@ -142,7 +139,7 @@ static void the_last_byte_fits_and_the_next_does_not(void **state)
 	assert_used(k, top, 10000, 2);
 }
 
-static void each_name_counts_as_an_inode(void **state)
+TREE_TEST(each_name_counts_as_an_inode)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 0, 3);
@@ -158,7 +155,7 @@ static void each_name_counts_as_an_inode(void **state)
 	assert_used(k, top, 4, 2);
 }
 
-static void scattered_bytes_count_with_their_padding(void **state)
+TREE_TEST(scattered_bytes_count_with_their_padding)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 3 * 4096UL + 100, 0);
@@ -175,7 +172,7 @@ static void scattered_bytes_count_with_their_padding(void **state)
 	assert_used(k, top, 3 * 4096UL + 100, 1);
 }
 
-static void above_a_lowered_limit_removing_works(void **state)
+TREE_TEST(above_a_lowered_limit_removing_works)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 0, 0);
@@ -195,7 +192,7 @@ static void above_a_lowered_limit_removing_works(void **state)
 	assert_used(k, top, 0, 0);
 }
 
-static void an_open_file_stays_bound_after_its_directory_is_gone(void **state)
+TREE_TEST(an_open_file_stays_bound_after_its_directory_is_gone)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 10000, 0);
@@ -237,8 +234,7 @@ static struct usage_part keep_three_files(struct tree_fixture *k, uint64_t top)
 		fixture_usage(k).inodes_used - before.inodes_used};
 }
 
-static void
-deleted_files_beyond_a_limit_take_no_room_from_the_tree(void **state)
+TREE_TEST(deleted_files_beyond_a_limit_take_no_room_from_the_tree)
 {
 	struct tree_fixture *k = *state;
 	uint64_t old = given_limited(k, FS_ROOT, "old", 10000, 2);
@@ -260,7 +256,7 @@ deleted_files_beyond_a_limit_take_no_room_from_the_tree(void **state)
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 }
 
-static void the_end_of_a_session_frees_its_registered_files(void **state)
+TREE_TEST(the_end_of_a_session_frees_its_registered_files)
 {
 	struct tree_fixture *k = *state;
 	const uint64_t tops[] = {given_limited(k, FS_ROOT, "a", 0, 1),
@@ -283,7 +279,7 @@ static void the_end_of_a_session_frees_its_registered_files(void **state)
 
 /* --- The boundary --------------------------------------------------------- */
 
-static void only_the_directory_itself_moves(void **state)
+TREE_TEST(only_the_directory_itself_moves)
 {
 	struct tree_fixture *k = *state;
 	uint64_t a = given_limited(k, FS_ROOT, "a", 0, 9);
@@ -304,7 +300,7 @@ static void only_the_directory_itself_moves(void **state)
 	assert_used(k, a, 0, 1);
 }
 
-static void files_outside_pay_nothing(void **state)
+TREE_TEST(files_outside_pay_nothing)
 {
 	struct tree_fixture *k = *state;
 	struct buffer record = {};
@@ -338,7 +334,7 @@ static uint64_t given_staging(struct tree_fixture *k, uint64_t target)
 	return k->result.attr.ino;
 }
 
-static void staging_exceeds_the_limit_only_by_its_allowance(void **state)
+TREE_TEST(staging_exceeds_the_limit_only_by_its_allowance)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 0, 2);
@@ -363,7 +359,7 @@ static void staging_exceeds_the_limit_only_by_its_allowance(void **state)
 	assert_int_equal(quota_of(k, top).max.inodes, 7);
 }
 
-static void a_limited_staging_directory_hands_its_quota_over(void **state)
+TREE_TEST(a_limited_staging_directory_hands_its_quota_over)
 {
 	struct tree_fixture *k = *state;
 	uint64_t other = given_limited(k, FS_ROOT, "other", 0, 2);
@@ -391,7 +387,7 @@ static uint64_t given_nested(struct tree_fixture *k, uint64_t dir,
 	return dir;
 }
 
-static void deep_directories_are_swept_within_their_boundary(void **state)
+TREE_TEST(deep_directories_are_swept_within_their_boundary)
 {
 	struct tree_fixture *k = *state;
 	struct tree_gc gc = {};
@@ -428,7 +424,7 @@ static void assert_record_ends(struct tree_fixture *k, enum key_prefix prefix,
 	buffer_deinit(&value);
 }
 
-static void the_records_have_their_format(void **state)
+TREE_TEST(the_records_have_their_format)
 {
 	static const uint8_t of_top[24] = {3, [9] = 16, [16] = 9};
 	static const uint8_t of_file[10] = {3, [8] = 'h', 'i'};
@@ -461,7 +457,7 @@ static void assert_found(struct tree_fixture *k, enum key_prefix prefix,
 	buffer_deinit(&problem);
 }
 
-static void the_check_finds_each_wrong_field(void **state)
+TREE_TEST(the_check_finds_each_wrong_field)
 {
 	static const char top[] =
 		"QU4: a limited directory and its quota disagree: /top";
@@ -480,7 +476,7 @@ static void the_check_finds_each_wrong_field(void **state)
 	assert_found(k, KEY_QUOTA, 3, 48, sums);
 }
 
-static void a_failed_read_of_the_quota_is_no_result(void **state)
+TREE_TEST(a_failed_read_of_the_quota_is_no_result)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 4096, 9);
@@ -564,7 +560,7 @@ static bool apply_within_limits(struct tree_fixture *k, const struct fs_op *op)
 	return error == ENOSPC;
 }
 
-static void no_random_operation_overruns_a_limit(void **state)
+TREE_TEST(no_random_operation_overruns_a_limit)
 {
 	struct tree_fixture *k = *state;
 	unsigned refused_count = 0;
@@ -591,7 +587,7 @@ static void no_random_operation_overruns_a_limit(void **state)
 	treegen_deinit(&g);
 }
 
-static void only_existing_limited_directories_are_found_below(void **state)
+TREE_TEST(only_existing_limited_directories_are_found_below)
 {
 	struct tree_fixture *k = *state;
 	uint64_t outer = GIVEN_DIR(k, FS_ROOT, "outer");
@@ -612,7 +608,7 @@ static void only_existing_limited_directories_are_found_below(void **state)
 }
 
 /* The staging directory adds one inode. */
-static void replacing_one_name_frees_only_its_file(void **state)
+TREE_TEST(replacing_one_name_frees_only_its_file)
 {
 	struct tree_fixture *k = *state;
 	uint64_t top = given_limited(k, FS_ROOT, "top", 0, 5);
@@ -629,35 +625,4 @@ static void replacing_one_name_frees_only_its_file(void **state)
 					bytes_of_text("c"), 0, &freed),
 			 0);
 	assert_true(freed.bytes == 0 && freed.inodes == 1);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TREE_TEST(only_an_empty_directory_outside_others_gets_limits),
-		TREE_TEST(limits_change_and_the_boundary_stays),
-		TREE_TEST(a_lower_level_knows_no_limits),
-		TREE_TEST(the_last_byte_fits_and_the_next_does_not),
-		TREE_TEST(each_name_counts_as_an_inode),
-		TREE_TEST(scattered_bytes_count_with_their_padding),
-		TREE_TEST(above_a_lowered_limit_removing_works),
-		TREE_TEST(an_open_file_stays_bound_after_its_directory_is_gone),
-		TREE_TEST(
-			deleted_files_beyond_a_limit_take_no_room_from_the_tree),
-		TREE_TEST(the_end_of_a_session_frees_its_registered_files),
-		TREE_TEST(only_the_directory_itself_moves),
-		TREE_TEST(files_outside_pay_nothing),
-		TREE_TEST(staging_exceeds_the_limit_only_by_its_allowance),
-		TREE_TEST(a_limited_staging_directory_hands_its_quota_over),
-		TREE_TEST(deep_directories_are_swept_within_their_boundary),
-		TREE_TEST(the_records_have_their_format),
-		TREE_TEST(the_check_finds_each_wrong_field),
-		TREE_TEST(a_failed_read_of_the_quota_is_no_result),
-		TREE_TEST(no_random_operation_overruns_a_limit),
-		TREE_TEST(only_existing_limited_directories_are_found_below),
-		TREE_TEST(replacing_one_name_frees_only_its_file),
-	};
-
-	return cmocka_run_group_tests_name("fs/tree/quota", tests, nullptr,
-					   nullptr);
 }

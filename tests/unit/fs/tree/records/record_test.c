@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a record that is too short or of an unknown version is damaged. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/records/record.h"
+#include "tests/lib/unit.h"
 
 static uint8_t stored[2];
 
@@ -29,14 +26,14 @@ static int read_record(size_t size_min)
 	return rc;
 }
 
-static void a_record_of_this_version_is_read(void **)
+TEST(a_record_of_this_version_is_read)
 {
 	stored[0] = RECORD_VERSION;
 
 	assert_int_equal(read_record(2), 0);
 }
 
-static void one_of_no_version_or_too_short_is_damaged(void **)
+TEST(one_of_no_version_or_too_short_is_damaged)
 {
 	stored[0] = 0;
 	assert_int_equal(read_record(2), -EUCLEAN);
@@ -45,20 +42,9 @@ static void one_of_no_version_or_too_short_is_damaged(void **)
 	assert_int_equal(read_record(3), -EUCLEAN);
 }
 
-static void so_is_one_of_a_higher_version(void **)
+TEST(so_is_one_of_a_higher_version)
 {
 	stored[0] = RECORD_VERSION + 1;
 
 	assert_int_equal(read_record(2), -EUCLEAN);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_record_of_this_version_is_read),
-		cmocka_unit_test(one_of_no_version_or_too_short_is_damaged),
-		cmocka_unit_test(so_is_one_of_a_higher_version),
-	};
-	return cmocka_run_group_tests_name("fs/tree/records/record", tests,
-					   nullptr, nullptr);
 }

@@ -3,14 +3,11 @@
  * the mode and are inherited. Changes of content or owner remove file
  * capabilities. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "fs/tree/records/key.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/acl_bytes.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 
@@ -95,7 +92,9 @@ static uint64_t make_with_umask_077(enum fs_op_kind kind, const char *name,
 	return k.result.attr.ino;
 }
 
-static void attributes_are_created_replaced_and_removed(void **)
+#define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+FIXTURE_TEST(attributes_are_created_replaced_and_removed)
 {
 	assert_int_equal(set(file, "user.a/b", ARRAY("1"), FS_MUST_EXIST),
 			 ENODATA);
@@ -111,7 +110,7 @@ static void attributes_are_created_replaced_and_removed(void **)
 	assert_int_equal(fixture_keys(&k, KEY_XATTRS), 0);
 }
 
-static void bad_names_and_acls_are_refused(void **)
+FIXTURE_TEST(bad_names_and_acls_are_refused)
 {
 	/* Version, unknown tag, rights, second owner, order, no mask. */
 	static const uint8_t damage[][2] = {{0, 1},  {12, 3}, {6, 8},
@@ -134,7 +133,7 @@ static void bad_names_and_acls_are_refused(void **)
 	}
 }
 
-static void attributes_are_limited_charged_and_purged(void **)
+FIXTURE_TEST(attributes_are_limited_charged_and_purged)
 {
 	static const uint8_t zeros[4087];
 
@@ -150,7 +149,7 @@ static void attributes_are_limited_charged_and_purged(void **)
 	assert_int_equal(fixture_keys(&k, KEY_XATTRS), 0);
 }
 
-static void the_acl_and_the_mode_follow_each_other(void **)
+FIXTURE_TEST(the_acl_and_the_mode_follow_each_other)
 {
 	static const uint8_t masked[] = ACL_WITH_NOBODY(6, 7, 5, 4, 1);
 	static const uint8_t plain[] = ACL_PLAIN(6, 4, 0);
@@ -166,7 +165,7 @@ static void the_acl_and_the_mode_follow_each_other(void **)
 	assert_int_equal(fixture_keys(&k, KEY_XATTRS), 0);
 }
 
-static void a_default_acl_replaces_the_umask(void **)
+FIXTURE_TEST(a_default_acl_replaces_the_umask)
 {
 	static const uint8_t inherited[] = ACL_WITH_NOBODY(6, 7, 5, 6, 0);
 	uint64_t ino;
@@ -187,7 +186,7 @@ static void a_default_acl_replaces_the_umask(void **)
 	assert_int_equal(fixture_create(&k, FS_ROOT, "e", 0), ENOSPC);
 }
 
-static void changes_remove_privileges(void **)
+FIXTURE_TEST(changes_remove_privileges)
 {
 	const struct bytes f = bytes_of_text("f");
 	const uint64_t source = GIVEN_TEXT(&k, FS_ROOT, "source", "x");
@@ -215,14 +214,14 @@ static void changes_remove_privileges(void **)
 	assert_true(has(file, "user.a", f));
 }
 
-static void a_write_without_attributes_reads_only_the_inode(void **)
+FIXTURE_TEST(a_write_without_attributes_reads_only_the_inode)
 {
 	assert_int_equal(fixture_write(&k, file, 0, "1", 0), 0);
 	assert_int_equal(fixture_write(&k, file, 0, "2", FS_KILLPRIV), 0);
 	assert_int_equal(k.gets, 1);
 }
 
-static void level_1_knows_none_of_this(void **)
+FIXTURE_TEST(level_1_knows_none_of_this)
 {
 	struct fs_op op = {FS_OP_SETATTR, FS_KILLPRIV, .ino = file};
 
@@ -246,7 +245,7 @@ static void assert_record_is_damage(uint64_t ino, struct bytes record)
 	buffer_deinit(&problem);
 }
 
-static void the_check_finds_bad_records(void **)
+FIXTURE_TEST(the_check_finds_bad_records)
 {
 	assert_int_equal(set(file, "user.a", ARRAY(""), 0), 0);
 	assert_int_equal(set(file, "user.b", ARRAY(""), 0), 0);
@@ -254,23 +253,4 @@ static void the_check_finds_bad_records(void **)
 	assert_record_is_damage(file, ARRAY("\1\6\1\0user.a"));
 	assert_record_is_damage(file, ARRAY("\1\6\1\0user.a\0\6\1\0user.a"));
 	assert_record_is_damage(file, ARRAY("\1\6\1\0user.a\0\6\2\0user.b"));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(attributes_are_created_replaced_and_removed),
-		TEST(bad_names_and_acls_are_refused),
-		TEST(attributes_are_limited_charged_and_purged),
-		TEST(the_acl_and_the_mode_follow_each_other),
-		TEST(a_default_acl_replaces_the_umask),
-		TEST(changes_remove_privileges),
-		TEST(a_write_without_attributes_reads_only_the_inode),
-		TEST(level_1_knows_none_of_this),
-		TEST(the_check_finds_bad_records),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

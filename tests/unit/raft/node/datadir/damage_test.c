@@ -3,21 +3,18 @@
 /* Promise: a member with a damaged log or state starts empty and is repaired
  * from its peers automatically. It does not vote until the repair is complete.
  * A node that has no peers, or has lost its term and vote, begins no repair. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/frame.h"
 #include "base/mem.h"
 #include "raft/log/segment.h"
 #include "raft/node/datadir/damage.h"
 #include "tests/lib/fakes/faultdisk.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 #include "tests/unit/raft/node/later_frame.h"
 
@@ -95,7 +92,9 @@ static void assert_repaired(struct fixture *fixture, struct fixture_node *k)
 			     "exit 1"));
 }
 
-static void a_damaged_log_is_repaired(void **state)
+#define THREE(name) NODES_TEST(name, GIVEN_THREE)
+
+THREE(a_damaged_log_is_repaired)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -113,7 +112,7 @@ static void a_damaged_log_is_repaired(void **state)
 	assert_all_have(fixture, NUMBERS + 10);
 }
 
-static void a_log_that_is_gone_is_repaired(void **state)
+THREE(a_log_that_is_gone_is_repaired)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -128,7 +127,7 @@ static void a_log_that_is_gone_is_repaired(void **state)
 	assert_repaired(fixture, k);
 }
 
-static void a_rolled_back_log_is_repaired(void **state)
+THREE(a_rolled_back_log_is_repaired)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k;
@@ -147,7 +146,7 @@ static void a_rolled_back_log_is_repaired(void **state)
 	assert_true(shell(k, "test -e $D/damaged/log"));
 }
 
-static void a_damaged_state_is_repaired_by_a_snapshot(void **state)
+THREE(a_damaged_state_is_repaired_by_a_snapshot)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k;
@@ -196,7 +195,7 @@ static struct fixture_node *stop_leader(struct fixture *fixture,
 
 /* Two nodes had an entry, and one of them has lost it. That one must not help
  * to elect the third node. */
-static void damaged_nodes_do_not_vote(void **state)
+THREE(damaged_nodes_do_not_vote)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k, *other;
@@ -224,7 +223,7 @@ static void damaged_nodes_do_not_vote(void **state)
 	assert_repaired(fixture, k);
 }
 
-static void too_many_damaged_stay_without_a_leader(void **state)
+THREE(too_many_damaged_stay_without_a_leader)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -240,8 +239,7 @@ static void too_many_damaged_stay_without_a_leader(void **state)
 	}
 }
 
-static void
-a_crash_before_the_directory_is_cleared_restarts_repair(void **state)
+THREE(a_crash_before_the_directory_is_cleared_restarts_repair)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -266,7 +264,7 @@ a_crash_before_the_directory_is_cleared_restarts_repair(void **state)
 	buffer_deinit(&problem);
 }
 
-static void only_one_set_of_damaged_files_is_kept(void **state)
+THREE(only_one_set_of_damaged_files_is_kept)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -284,7 +282,7 @@ static void only_one_set_of_damaged_files_is_kept(void **state)
 
 /* n1 founded the cluster alone, so its identity names no peers. The other
  * members connect to it. */
-static void the_founder_of_a_cluster_that_grew_is_repaired(void **state)
+THREE(the_founder_of_a_cluster_that_grew_is_repaired)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -322,7 +320,7 @@ static void refuses(struct fixture_node *k, const char *line)
 	refuses_for(k, STATUS_CORRUPT, line);
 }
 
-static void a_damaged_single_node_does_not_start(void **state)
+THREE(a_damaged_single_node_does_not_start)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = GIVEN_FOUNDER(fixture);
@@ -335,7 +333,7 @@ static void a_damaged_single_node_does_not_start(void **state)
 }
 
 /* The cluster once had three nodes. */
-static void a_damaged_last_member_does_not_start(void **state)
+THREE(a_damaged_last_member_does_not_start)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_CLUSTER(fixture);
@@ -358,7 +356,7 @@ static void a_damaged_last_member_does_not_start(void **state)
 	refuses(leader, "damaged at offset");
 }
 
-static void a_lost_term_and_vote_are_not_guessed(void **state)
+THREE(a_lost_term_and_vote_are_not_guessed)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -395,7 +393,7 @@ static void write_newer(uint8_t *bytes, size_t size)
 }
 
 /* This is not damage. The node ends, although its peers could repair it. */
-static void what_a_newer_release_wrote_is_left_alone(void **state)
+THREE(what_a_newer_release_wrote_is_left_alone)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -422,7 +420,7 @@ static void what_a_newer_release_wrote_is_left_alone(void **state)
 }
 
 /* Log and state stay where they are. */
-static void a_repair_that_a_newer_release_began_is_left_to_it(void **state)
+THREE(a_repair_that_a_newer_release_began_is_left_to_it)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k = GIVEN_STOPPED(fixture, &leader);
@@ -442,7 +440,7 @@ static void a_repair_that_a_newer_release_began_is_left_to_it(void **state)
 
 /* --- The file ------------------------------------------------------------- */
 
-static void the_file_says_what_was_saved(void **)
+TEST(the_file_says_what_was_saved)
 {
 	struct faultdisk *f = faultdisk_new();
 	struct disk *disk = faultdisk_disk(f);
@@ -470,7 +468,7 @@ static void the_file_says_what_was_saved(void **)
 }
 
 /* The frame has the current version, but an unknown kind or content. */
-static void a_file_that_checks_and_is_not_understood_is_newer(void **)
+TEST(a_file_that_checks_and_is_not_understood_is_newer)
 {
 	static const uint8_t content[1000] = {1 << 3 |
 					      5}; /* `begun` as 4 bytes */
@@ -494,7 +492,7 @@ static void a_file_that_checks_and_is_not_understood_is_newer(void **)
 	faultdisk_free(f);
 }
 
-static void a_file_that_names_nothing_is_damaged(void **)
+TEST(a_file_that_names_nothing_is_damaged)
 {
 	static const uint8_t not_begun[] = {1 << 3, 0};
 	struct faultdisk *f = faultdisk_new();
@@ -514,32 +512,4 @@ static void a_file_that_names_nothing_is_damaged(void **)
 	assert_int_equal(damage_save(disk, &got), 0);
 	buffer_deinit(&data);
 	faultdisk_free(f);
-}
-
-int main(void)
-{
-#define THREE(name) FIXTURE_TEST(GIVEN_THREE, name)
-	const struct CMUnitTest tests[] = {
-		THREE(a_damaged_log_is_repaired),
-		THREE(a_log_that_is_gone_is_repaired),
-		THREE(a_rolled_back_log_is_repaired),
-		THREE(a_damaged_state_is_repaired_by_a_snapshot),
-		THREE(damaged_nodes_do_not_vote),
-		THREE(too_many_damaged_stay_without_a_leader),
-		THREE(a_crash_before_the_directory_is_cleared_restarts_repair),
-		THREE(only_one_set_of_damaged_files_is_kept),
-		THREE(the_founder_of_a_cluster_that_grew_is_repaired),
-		THREE(a_damaged_single_node_does_not_start),
-		THREE(a_damaged_last_member_does_not_start),
-		THREE(a_lost_term_and_vote_are_not_guessed),
-		THREE(what_a_newer_release_wrote_is_left_alone),
-		THREE(a_repair_that_a_newer_release_began_is_left_to_it),
-		cmocka_unit_test(the_file_says_what_was_saved),
-		cmocka_unit_test(
-			a_file_that_checks_and_is_not_understood_is_newer),
-		cmocka_unit_test(a_file_that_names_nothing_is_damaged),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/datadir/damage", tests,
-					   nullptr, nullptr);
 }

@@ -2,20 +2,17 @@
 /* Promise: a data directory belongs to exactly one node. A node that never
  * became a member leaves nothing in it. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/mem.h"
 #include "base/status.h"
 #include "raft/node/datadir/data_directory.h"
+#include "tests/lib/unit.h"
 
 struct fixture {
 	char top[32];
@@ -104,7 +101,9 @@ static void WHEN_OPENED(const struct fixture *f, struct data_directory *home)
 	buffer_deinit(&said);
 }
 
-static void a_missing_directory_is_created_and_removed_again(void **state)
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
+FIXTURE_TEST(a_missing_directory_is_created_and_removed_again)
 {
 	const struct fixture *f = *state;
 	struct data_directory home;
@@ -121,7 +120,7 @@ static void a_missing_directory_is_created_and_removed_again(void **state)
 	assert_int_not_equal(access(f->data, F_OK), 0);
 }
 
-static void an_empty_one_is_empty_again(void **state)
+FIXTURE_TEST(an_empty_one_is_empty_again)
 {
 	const struct fixture *f = *state;
 	struct data_directory home;
@@ -141,7 +140,7 @@ static void an_empty_one_is_empty_again(void **state)
 }
 
 /* The text log may be the only record of why the node ended. */
-static void the_text_log_stays(void **state)
+FIXTURE_TEST(the_text_log_stays)
 {
 	const struct fixture *f = *state;
 	struct data_directory home;
@@ -158,7 +157,7 @@ static void the_text_log_stays(void **state)
 }
 
 /* A node checks for space before it has an identity. */
-static void the_directory_of_an_interrupted_first_start_is_fresh(void **state)
+FIXTURE_TEST(the_directory_of_an_interrupted_first_start_is_fresh)
 {
 	const struct fixture *f = *state;
 	struct data_directory home;
@@ -172,7 +171,7 @@ static void the_directory_of_an_interrupted_first_start_is_fresh(void **state)
 	assert_holds(f, "");
 }
 
-static void one_with_an_identity_is_not_fresh(void **state)
+FIXTURE_TEST(one_with_an_identity_is_not_fresh)
 {
 	const struct fixture *f = *state;
 	struct data_directory home;
@@ -185,7 +184,7 @@ static void one_with_an_identity_is_not_fresh(void **state)
 }
 
 /* A restoration creates the state before the node exists. */
-static void one_with_a_state_is_not_fresh(void **state)
+FIXTURE_TEST(one_with_a_state_is_not_fresh)
 {
 	const struct fixture *f = *state;
 	struct data_directory home;
@@ -197,7 +196,7 @@ static void one_with_a_state_is_not_fresh(void **state)
 	assert_false(home.fresh);
 }
 
-static void what_is_not_ours_is_left_alone(void **state)
+FIXTURE_TEST(what_is_not_ours_is_left_alone)
 {
 	const struct fixture *f = *state;
 
@@ -209,7 +208,7 @@ static void what_is_not_ours_is_left_alone(void **state)
 	assert_int_equal(mode_of(f), 0755);
 }
 
-static void a_directory_writable_by_others_is_refused(void **state)
+FIXTURE_TEST(a_directory_writable_by_others_is_refused)
 {
 	const struct fixture *f = *state;
 
@@ -220,7 +219,7 @@ static void a_directory_writable_by_others_is_refused(void **state)
 	assert_int_equal(mode_of(f), 0770);
 }
 
-static void a_directory_readable_by_others_is_made_private(void **state)
+FIXTURE_TEST(a_directory_readable_by_others_is_made_private)
 {
 	const struct fixture *f = *state;
 	struct data_directory home;
@@ -230,7 +229,7 @@ static void a_directory_readable_by_others_is_made_private(void **state)
 	assert_int_equal(mode_of(f), 0700);
 }
 
-static void a_file_is_no_directory(void **state)
+FIXTURE_TEST(a_file_is_no_directory)
 {
 	const struct fixture *f = *state;
 	int fd = open(f->data, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -259,7 +258,7 @@ static void read_removed(int watch, struct buffer *names)
 
 /* A power cut may interrupt the removal at any point, and a log without an
  * identity is refused. */
-static void the_identity_goes_after_the_log(void **state)
+FIXTURE_TEST(the_identity_goes_after_the_log)
 {
 	static const char *const names[] = {"log",	 "identity", "promise",
 					    "committed", "notes",    "state-1",
@@ -282,25 +281,4 @@ static void the_identity_goes_after_the_log(void **state)
 			    "identity ");
 	buffer_deinit(&removed);
 	close(watch);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-	const struct CMUnitTest tests[] = {
-		TEST(a_missing_directory_is_created_and_removed_again),
-		TEST(an_empty_one_is_empty_again),
-		TEST(the_text_log_stays),
-		TEST(the_identity_goes_after_the_log),
-		TEST(the_directory_of_an_interrupted_first_start_is_fresh),
-		TEST(one_with_an_identity_is_not_fresh),
-		TEST(one_with_a_state_is_not_fresh),
-		TEST(what_is_not_ours_is_left_alone),
-		TEST(a_directory_writable_by_others_is_refused),
-		TEST(a_directory_readable_by_others_is_made_private),
-		TEST(a_file_is_no_directory),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/datadir/data_directory",
-					   tests, nullptr, nullptr);
 }

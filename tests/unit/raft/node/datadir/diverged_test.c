@@ -2,13 +2,10 @@
 /* slow */
 /* Promise: the node that alone has acknowledged entries finds out that it has
  * diverged, and stays so with its data. The others know it and go on. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 static void copy(const char *from, const char *to)
@@ -114,13 +111,13 @@ static void THEN_ONLY_N1_DIVERGES(struct fixture *fixture, uint32_t lost,
 	assert_int_equal(fixture_applied(&k[0]), lost);
 }
 
-static void a_node_with_the_shorter_history_diverges(void **state)
+NODES_TEST(a_node_with_the_shorter_history_diverges, GIVEN_THREE)
 {
 	GIVEN_TWO_HISTORIES(*state, 3, 20);
 	THEN_ONLY_N1_DIVERGES(*state, 3, 20);
 }
 
-static void a_diverged_node_stays_so_and_is_not_repaired(void **state)
+NODES_TEST(a_diverged_node_stays_so_and_is_not_repaired, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = fixture->nodes;
@@ -141,7 +138,7 @@ static void a_diverged_node_stays_so_and_is_not_repaired(void **state)
 	buffer_deinit(&problem);
 }
 
-static void a_restored_leader_keeps_the_history_of_the_majority(void **state)
+NODES_TEST(a_restored_leader_keeps_the_history_of_the_majority, GIVEN_THREE)
 {
 	GIVEN_A_RESTORED_LEADER(*state, (struct history){20, 8, true});
 	THEN_ONLY_N1_DIVERGES(*state, 20, 4);
@@ -153,7 +150,7 @@ static bool has_diverged(const struct node_status *status, uint64_t)
 }
 
 /* n2 cannot tell, and loads the snapshot. */
-static void a_restored_leader_keeps_its_writes_from_a_snapshot(void **state)
+NODES_TEST(a_restored_leader_keeps_its_writes_from_a_snapshot, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = fixture->nodes;
@@ -168,23 +165,4 @@ static void a_restored_leader_keeps_its_writes_from_a_snapshot(void **state)
 	assert_true(fixture_await_status(&k[2], has_diverged, 0));
 	assert_true(fixture_await(&k[1], FIXTURE_BEYOND_SHORT_LOG));
 	assert_int_equal(fixture_applied(&k[2]), 4);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_node_with_the_shorter_history_diverges),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_diverged_node_stays_so_and_is_not_repaired),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_restored_leader_keeps_the_history_of_the_majority),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_restored_leader_keeps_its_writes_from_a_snapshot),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/datadir/diverged", tests,
-					   nullptr, nullptr);
 }

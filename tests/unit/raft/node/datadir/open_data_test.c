@@ -4,8 +4,6 @@
  * never takes the commit index of one log for that of another. */
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,13 +12,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "raft/log/segment.h"
 #include "raft/node/node_internal.h"
+#include "tests/lib/unit.h"
 
 #define DATA "data"
 #define FIRST_SEGMENT DATA "/log/log-0000000000000001"
@@ -270,13 +267,13 @@ static bool is_whole_or_has_begun_repair(void)
 	return (has_its_vote() && has_its_entry()) || has_begun_repair();
 }
 
-static void a_failed_first_start_can_be_repeated(void **)
+TEST(a_failed_first_start_can_be_repeated)
 {
 	play_with_each_fault(
 		(struct story){GIVEN_NOTHING, reopen, has_its_entry});
 }
 
-static void the_key_of_an_encrypted_node_survives_as_well(void **state)
+TEST(the_key_of_an_encrypted_node_survives_as_well)
 {
 	secret = bytes_of_text("the secret of the founders, long enough");
 	a_failed_first_start_can_be_repeated(state);
@@ -285,7 +282,7 @@ static void the_key_of_an_encrypted_node_survives_as_well(void **state)
 	secret.size = 0;
 }
 
-static void a_failed_restart_loses_nothing_silently(void **)
+TEST(a_failed_restart_loses_nothing_silently)
 {
 	play_with_each_fault((struct story){GIVEN_VOTER, reopen_and_clear,
 					    is_whole_or_has_begun_repair});
@@ -293,7 +290,7 @@ static void a_failed_restart_loses_nothing_silently(void **)
 
 /* The old commit index must go, because the old log may have contradicted the
  * cluster's (restored_machine.h, RS5). */
-static void a_repair_keeps_the_vote_but_not_the_commit_index(void **)
+TEST(a_repair_keeps_the_vote_but_not_the_commit_index)
 {
 	play_with_each_fault((struct story){GIVEN_DAMAGED_LOG, reopen_and_clear,
 					    has_begun_repair});
@@ -318,7 +315,7 @@ static bool is_old_or_fully_recovered(void)
 		node->files.committed_file.index == 0);
 }
 
-static void a_new_cluster_inherits_no_commit_index(void **)
+TEST(a_new_cluster_inherits_no_commit_index)
 {
 	play_with_each_fault((struct story){GIVEN_VOTER, recover,
 					    is_old_or_fully_recovered});
@@ -326,7 +323,7 @@ static void a_new_cluster_inherits_no_commit_index(void **)
 
 /* --- Lasting damage ------------------------------------------------------- */
 
-static void a_requested_repair_does_not_begin_without_the_vote(void **)
+TEST(a_requested_repair_does_not_begin_without_the_vote)
 {
 	GIVEN_REQUESTED_REPAIR();
 	corrupt(DATA "/promise", 3);
@@ -337,7 +334,7 @@ static void a_requested_repair_does_not_begin_without_the_vote(void **)
 	assert_false(directory_has(DATA, "damaged"));
 }
 
-static void a_bad_sector_below_the_commit_index_prevents_no_repair(void **)
+TEST(a_bad_sector_below_the_commit_index_prevents_no_repair)
 {
 	struct stat st;
 	int rc;
@@ -356,7 +353,7 @@ static void a_bad_sector_below_the_commit_index_prevents_no_repair(void **)
 	assert_true(has_begun_repair());
 }
 
-static void a_diverged_node_keeps_its_log_despite_a_request(void **)
+TEST(a_diverged_node_keeps_its_log_despite_a_request)
 {
 	GIVEN_REQUESTED_REPAIR();
 	assert_int_equal(close(creat(DATA "/diverged", 0600)), 0);
@@ -366,7 +363,7 @@ static void a_diverged_node_keeps_its_log_despite_a_request(void **)
 	assert_true(has_its_entry());
 }
 
-static void an_empty_log_is_not_taken_for_a_new_one(void **)
+TEST(an_empty_log_is_not_taken_for_a_new_one)
 {
 	GIVEN_NOTHING();
 	assert_int_equal(reopen(), 0);
@@ -377,7 +374,7 @@ static void an_empty_log_is_not_taken_for_a_new_one(void **)
 	assert_non_null(strstr(buffer_text(&problem), "is gone"));
 }
 
-static void an_entry_that_rots_later_ends_the_node_for_a_repair(void **)
+TEST(an_entry_that_rots_later_ends_the_node_for_a_repair)
 {
 	pid_t child;
 	int status;
@@ -411,7 +408,7 @@ static int teardown(void **)
 }
 
 /* The configurations are read again after the log has been verified. */
-static void damage_in_any_read_of_the_log_begins_a_repair(void **)
+TEST(damage_in_any_read_of_the_log_begins_a_repair)
 {
 	unsigned nth = 0, repairs = 0;
 	struct stat segment;
@@ -436,25 +433,5 @@ static void damage_in_any_read_of_the_log_begins_a_repair(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_failed_first_start_can_be_repeated),
-		cmocka_unit_test(the_key_of_an_encrypted_node_survives_as_well),
-		cmocka_unit_test(a_failed_restart_loses_nothing_silently),
-		cmocka_unit_test(
-			a_repair_keeps_the_vote_but_not_the_commit_index),
-		cmocka_unit_test(a_new_cluster_inherits_no_commit_index),
-		cmocka_unit_test(
-			a_requested_repair_does_not_begin_without_the_vote),
-		cmocka_unit_test(
-			a_diverged_node_keeps_its_log_despite_a_request),
-		cmocka_unit_test(
-			a_bad_sector_below_the_commit_index_prevents_no_repair),
-		cmocka_unit_test(an_empty_log_is_not_taken_for_a_new_one),
-		cmocka_unit_test(
-			an_entry_that_rots_later_ends_the_node_for_a_repair),
-		cmocka_unit_test(damage_in_any_read_of_the_log_begins_a_repair),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/datadir/open_data", tests,
-					   setup, teardown);
+	return unit_run(setup, teardown);
 }

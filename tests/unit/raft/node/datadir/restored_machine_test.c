@@ -2,19 +2,16 @@
 /* Promise: if a node and a copy of its machine both run, exactly one takes
  * part. The order in which the other members meet them does not matter.
  * An old disk counts as old for as long as its node waits for other voters. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "raft/log/acked_index_file.h"
 #include "raft/node/node_internal.h"
 #include "tests/lib/fakes/scaled_clock.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 #include "tests/unit/raft/single_core.h"
 
@@ -67,7 +64,7 @@ static bool has_ended(void *context)
 
 /* Some members meet the original first, and others the copy. That must not end
  * both. */
-static void one_of_two_copies_goes_on(void **state)
+NODES_TEST(one_of_two_copies_goes_on, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct pair p = {.original = &fixture->nodes[3],
@@ -98,7 +95,7 @@ static void ignore_failure(void *, const char *)
 }
 
 /* The other process may have ended since the last refusal. */
-static void only_a_late_refusal_ends_a_copy(void **)
+TEST(only_a_late_refusal_ends_a_copy)
 {
 	static const struct node_client client = {.failed = ignore_failure};
 	static char path[] = "data";
@@ -118,7 +115,7 @@ static void only_a_late_refusal_ends_a_copy(void **)
 }
 
 /* Node 2 has followed this leader, and has then gone on with its clone. */
-static void a_suspect_sends_no_leader_into_a_repair(void **)
+TEST(a_suspect_sends_no_leader_into_a_repair)
 {
 	static struct single_core s;
 	static struct node n;
@@ -140,7 +137,7 @@ static void a_suspect_sends_no_leader_into_a_repair(void **)
 }
 
 /* RS8. RESTORED_LEADS makes the node exit for a repair if that member names a loss. */
-static void a_resigned_leader_gives_up_its_own_entries(void **)
+TEST(a_resigned_leader_gives_up_its_own_entries)
 {
 	static struct single_core s;
 	static struct node n;
@@ -212,7 +209,7 @@ static bool is_stamped_after_a_jump(void *context)
 }
 
 /* n4 follows a leader, but never meets n5. */
-static void a_disk_stays_old_while_its_node_waits(void **state)
+NODES_TEST(a_disk_stays_old_while_its_node_waits, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *old = &fixture->nodes[3];
@@ -239,7 +236,7 @@ static bool may_stand(const struct node_status *status, uint64_t)
 }
 
 /* They connect while it has no log, and so knows no members. */
-static void a_repaired_node_has_met_the_connected_voters(void **state)
+NODES_TEST(a_repaired_node_has_met_the_connected_voters, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *old = other_than(fixture, GIVEN_CLUSTER(fixture));
@@ -277,7 +274,7 @@ static void GIVEN_ALL_STOPPED(struct fixture *fixture)
 	}
 }
 
-static void a_node_says_that_it_waits_for_voters(void **state)
+NODES_TEST(a_node_says_that_it_waits_for_voters, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 
@@ -307,7 +304,7 @@ static void GIVEN_OLD_WITHOUT_A_DATE(const struct fixture_node *k)
 	disk->ops->free(disk);
 }
 
-static void a_disk_without_a_date_is_as_old_as_its_last_start(void **state)
+NODES_TEST(a_disk_without_a_date_is_as_old_as_its_last_start, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *old = &fixture->nodes[2];
@@ -329,7 +326,7 @@ static bool is_stamp_recent(void *context)
 	return stamp_of(context, 0) + 100 > clock_wall_ns() / 1000000000;
 }
 
-static void a_disk_does_not_grow_old_in_an_outage(void **state)
+NODES_TEST(a_disk_does_not_grow_old_in_an_outage, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *alone = &fixture->nodes[0];
@@ -338,24 +335,4 @@ static void a_disk_does_not_grow_old_in_an_outage(void **state)
 	(void)stamp_of(alone, clock_wall_ns() / 1000000000 - 160);
 	fixture_start(alone);
 	assert_true(fixture_await_until(is_stamp_recent, alone));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_FIVE, one_of_two_copies_goes_on),
-		cmocka_unit_test(only_a_late_refusal_ends_a_copy),
-		cmocka_unit_test(a_suspect_sends_no_leader_into_a_repair),
-		cmocka_unit_test(a_resigned_leader_gives_up_its_own_entries),
-		FIXTURE_TEST(GIVEN_FIVE, a_disk_stays_old_while_its_node_waits),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_repaired_node_has_met_the_connected_voters),
-		FIXTURE_TEST(GIVEN_FIVE, a_node_says_that_it_waits_for_voters),
-		FIXTURE_TEST(GIVEN_FIVE,
-			     a_disk_without_a_date_is_as_old_as_its_last_start),
-		FIXTURE_TEST(GIVEN_FIVE, a_disk_does_not_grow_old_in_an_outage),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/datadir/restored_machine",
-					   tests, nullptr, nullptr);
 }

@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node joins a cluster that it was added to, even if it is restarted
  * while it does; any other node is refused and told what to do. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/transport/local_address.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
-static void a_removed_node_that_is_added_again_comes_back(void **state)
+NODES_TEST(a_removed_node_that_is_added_again_comes_back, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -42,7 +39,7 @@ static bool has_entries(const struct node_status *status, uint64_t count)
 
 /* The log begins long before the node was a member. So the first configurations
  * that the node sees do not include it. */
-static void a_newcomer_may_be_restarted_at_any_time(void **state)
+NODES_TEST(a_newcomer_may_be_restarted_at_any_time, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -64,7 +61,7 @@ static void a_newcomer_may_be_restarted_at_any_time(void **state)
 	assert_all_have(fixture, 50000);
 }
 
-static void an_uninvited_node_is_told_the_command_to_add_it(void **state)
+NODES_TEST(an_uninvited_node_is_told_the_command_to_add_it, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -78,7 +75,7 @@ static void an_uninvited_node_is_told_the_command_to_add_it(void **state)
 	assert_true(fixture_await_members(k, "n1:voter n2:voter"));
 }
 
-static void a_node_that_cannot_bind_its_address_does_not_join(void **state)
+NODES_TEST(a_node_that_cannot_bind_its_address_does_not_join, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -101,7 +98,7 @@ static void a_node_that_cannot_bind_its_address_does_not_join(void **state)
 	assert_true(fixture_await_members(k, "n1:voter n2:voter"));
 }
 
-static void a_member_of_another_cluster_does_not_join(void **state)
+NODES_TEST(a_member_of_another_cluster_does_not_join, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -119,23 +116,4 @@ static void a_member_of_another_cluster_does_not_join(void **state)
 	assert_true(fixture_await_failed(k, "holds a cluster of one"));
 	fixture_propose(first, 0, 10, 100);
 	assert_true(fixture_await(first, 10));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_removed_node_that_is_added_again_comes_back),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_newcomer_may_be_restarted_at_any_time),
-		FIXTURE_TEST(GIVEN_TWO,
-			     an_uninvited_node_is_told_the_command_to_add_it),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_node_that_cannot_bind_its_address_does_not_join),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_member_of_another_cluster_does_not_join),
-	};
-
-	return cmocka_run_group_tests_name("raft/node: joining", tests, nullptr,
-					   nullptr);
 }

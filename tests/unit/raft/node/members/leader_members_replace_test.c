@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a running node cannot be replaced under its own name, but one that
  * has just ended can. Withdrawing an invitation does not remove the member. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "tests/lib/fakes/caller.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* --- Given ---------------------------------------------------------------- */
@@ -63,7 +60,7 @@ static struct fixture_node *GIVEN_INVITED_AND_RUNNING(struct fixture *fixture)
 
 /* --- Replacing ------------------------------------------------------------ */
 
-static void a_running_node_is_not_replaced_under_its_name(void **state)
+NODES_TEST(a_running_node_is_not_replaced_under_its_name, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -78,7 +75,7 @@ static void a_running_node_is_not_replaced_under_its_name(void **state)
 	assert_true(fixture_await_members(other, THREE));
 }
 
-static void a_learner_that_runs_is_not_replaced_either(void **state)
+NODES_TEST(a_learner_that_runs_is_not_replaced_either, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_LEARNER(fixture);
@@ -95,7 +92,7 @@ static void a_learner_that_runs_is_not_replaced_either(void **state)
 
 /* The node was heard a moment ago, as after a kill. The leader's connection to
  * it looks open, as after a power cut. */
-static void a_node_that_just_stopped_can_be_replaced(void **state)
+NODES_TEST(a_node_that_just_stopped_can_be_replaced, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -118,7 +115,7 @@ static void a_node_that_just_stopped_can_be_replaced(void **state)
 
 /* The old node leaves only when the new one has joined, so no vote is missing
  * in between. */
-static void a_running_node_can_be_replaced_under_another_name(void **state)
+NODES_TEST(a_running_node_can_be_replaced_under_another_name, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -138,7 +135,7 @@ static void a_running_node_can_be_replaced_under_another_name(void **state)
 
 /* --- Invitations ---------------------------------------------------------- */
 
-static void an_invitation_is_taken_back_without_the_member(void **state)
+NODES_TEST(an_invitation_is_taken_back_without_the_member, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = GIVEN_INVITED_AND_RUNNING(fixture);
@@ -156,23 +153,4 @@ static void an_invitation_is_taken_back_without_the_member(void **state)
 	assert_int_equal(take_away(&fixture->nodes[0], "n3"), 0);
 	assert_string_equal(fixture->nodes[0].change_text, "n3 is removed");
 	assert_true(fixture_await_failed(k, "was removed"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_running_node_is_not_replaced_under_its_name),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_learner_that_runs_is_not_replaced_either),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_node_that_just_stopped_can_be_replaced),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_running_node_can_be_replaced_under_another_name),
-		FIXTURE_TEST(GIVEN_THREE,
-			     an_invitation_is_taken_back_without_the_member),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/members/leader_members",
-					   tests, nullptr, nullptr);
 }

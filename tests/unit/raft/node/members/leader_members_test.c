@@ -2,19 +2,16 @@
 /* slow */
 /* Promise: a leader refuses an impossible membership change as soon as it can
  * tell, and gives the requester the reason. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/clock.h"
 #include "raft/transport/wire.h"
 #include "tests/lib/fakes/caller.h"
 #include "tests/lib/fakes/scaled_clock.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* --- Learners ------------------------------------------------------------- */
@@ -25,7 +22,7 @@ static bool is_silent(const struct node_status *status, uint64_t member)
 }
 
 /* The refusal has no effect: the learner is not promoted when it returns. */
-static void a_learner_that_is_down_is_not_promoted(void **state)
+NODES_TEST(a_learner_that_is_down_is_not_promoted, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_LEARNER(fixture);
@@ -53,7 +50,7 @@ static void a_learner_that_is_down_is_not_promoted(void **state)
 
 /* The node's machine has vanished, but its connection to the leader looks
  * open. */
-static void a_name_is_not_bound_to_a_disconnected_node(void **state)
+NODES_TEST(a_name_is_not_bound_to_a_disconnected_node, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -103,7 +100,7 @@ static void assert_transfer_is_refused(struct fixture_node *leader,
 }
 
 /* The leader would accept no proposals during the futile transfer. */
-static void leadership_does_not_go_to_a_silent_voter(void **state)
+NODES_TEST(leadership_does_not_go_to_a_silent_voter, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -122,7 +119,7 @@ static void leadership_does_not_go_to_a_silent_voter(void **state)
 }
 
 /* The target was heard a moment ago, so the transfer begins and then fails. */
-static void a_failed_transfer_is_reported_to_the_requester(void **state)
+NODES_TEST(a_failed_transfer_is_reported_to_the_requester, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -148,7 +145,7 @@ static void a_failed_transfer_is_reported_to_the_requester(void **state)
 
 /* If only n1 and a silent n2 remained, nothing could be committed. n2 gets two
  * election timeouts to answer, because a new leader has heard from no node. */
-static void a_removal_that_leaves_a_silent_majority_is_refused(void **state)
+NODES_TEST(a_removal_that_leaves_a_silent_majority_is_refused, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -248,7 +245,7 @@ static const struct wire_changed *hear_answer(struct caller_ear *ear)
 
 /* member_request.c, MR1: otherwise one copy of the request could be refused,
  * and the other carried out a moment later. */
-static void a_repeated_request_is_answered_once(void **state)
+NODES_TEST(a_repeated_request_is_answered_once, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_N3_BY_HAND(fixture);
@@ -271,7 +268,7 @@ static void a_repeated_request_is_answered_once(void **state)
 }
 
 /* Two runs of a node may use the same tickets. */
-static void requests_from_before_a_restart_are_forgotten(void **state)
+NODES_TEST(requests_from_before_a_restart_are_forgotten, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_N3_BY_HAND(fixture);
@@ -301,7 +298,7 @@ static uint64_t GIVEN_ASKED(struct fixture_node *k)
 	return ticket;
 }
 
-static void an_answer_to_an_earlier_question_is_not_taken(void **state)
+NODES_TEST(an_answer_to_an_earlier_question_is_not_taken, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_N3_BY_HAND(fixture);
@@ -323,7 +320,7 @@ static void an_answer_to_an_earlier_question_is_not_taken(void **state)
 
 /* member_request.c, MR1: a lagging node may have an outdated configuration in
  * which the change appears to be done. */
-static void an_earlier_configuration_does_not_complete_a_change(void **state)
+NODES_TEST(an_earlier_configuration_does_not_complete_a_change, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_N3_BY_HAND(fixture);
@@ -419,8 +416,7 @@ static struct stalled GIVEN_NEW_LEADER(struct fixture *fixture) {
 /* member_request.c, MR1: an earlier leader may have put the change into other
  * logs, where it can still be committed. The new leader cannot rule that out
  * until it has committed an entry. */
-static void
-a_new_leader_refuses_nothing_before_its_first_commit(void **state)
+NODES_TEST(a_new_leader_refuses_nothing_before_its_first_commit, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct stalled n3 = GIVEN_NEW_LEADER(fixture);
@@ -443,34 +439,4 @@ a_new_leader_refuses_nothing_before_its_first_commit(void **state)
 	assert_int_equal(message.changed.status, 0);
 	caller_ends(&n3.ear);
 	close(n3.fd);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_TWO, a_learner_that_is_down_is_not_promoted),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_name_is_not_bound_to_a_disconnected_node),
-		FIXTURE_TEST(GIVEN_THREE,
-			     leadership_does_not_go_to_a_silent_voter),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_failed_transfer_is_reported_to_the_requester),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_removal_that_leaves_a_silent_majority_is_refused),
-		FIXTURE_TEST(GIVEN_THREE, a_repeated_request_is_answered_once),
-		FIXTURE_TEST(GIVEN_THREE,
-			     requests_from_before_a_restart_are_forgotten),
-		FIXTURE_TEST(GIVEN_THREE,
-			     an_answer_to_an_earlier_question_is_not_taken),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_new_leader_refuses_nothing_before_its_first_commit),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			an_earlier_configuration_does_not_complete_a_change),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/members/leader_members",
-					   tests, nullptr, nullptr);
 }

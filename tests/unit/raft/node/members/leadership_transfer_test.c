@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a leader transfers its leadership to another voter when it stops or
  * is told to, and keeps it if that voter is down. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/node/node_internal.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
-static void leadership_goes_where_it_is_wanted(void **state)
+NODES_TEST(leadership_goes_where_it_is_wanted, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -38,7 +35,7 @@ static bool has_another(const struct node_status *status, uint64_t not_this)
 }
 
 /* The others get a new leader without waiting for an election timeout. */
-static void a_leader_hands_over_before_it_ends(void **state)
+NODES_TEST(a_leader_hands_over_before_it_ends, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -73,7 +70,7 @@ static bool hands_over(const struct node_status *status, uint64_t argument)
 }
 
 /* kv requests this when the leader's disk is nearly full. */
-static void a_leader_hands_over_when_it_is_told_to(void **state)
+NODES_TEST(a_leader_hands_over_when_it_is_told_to, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -89,7 +86,7 @@ static void a_leader_hands_over_when_it_is_told_to(void **state)
 }
 
 /* The leader would accept no proposals during the attempt. */
-static void a_leader_does_not_hand_over_to_an_absent_voter(void **state)
+NODES_TEST(a_leader_does_not_hand_over_to_an_absent_voter, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -107,19 +104,4 @@ static void a_leader_does_not_hand_over_to_an_absent_voter(void **state)
 
 	node_status(leader->node, &status);
 	assert_string_equal(status.transfer, "");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_THREE, leadership_goes_where_it_is_wanted),
-		FIXTURE_TEST(GIVEN_THREE, a_leader_hands_over_before_it_ends),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_leader_hands_over_when_it_is_told_to),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_leader_does_not_hand_over_to_an_absent_voter),
-	};
-
-	return cmocka_run_group_tests_name("raft/node: leadership transfer",
-					   tests, nullptr, nullptr);
 }

@@ -2,15 +2,12 @@
 /* Promise: a cluster can be upgraded and downgraded node by node until every
  * node knows the next level. Then the level rises, and older programs are
  * refused. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/configuration/level.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 enum { SOON_MS = 300, NEVER_MS = 3600000 };
@@ -66,7 +63,7 @@ static int change_level(struct fixture *fixture, enum member_change_kind kind)
 			      nullptr, false);
 }
 
-static void a_cluster_begins_at_the_newest_level_all_founders_know(void **state)
+NODES_TEST(a_cluster_begins_at_the_newest_level_all_founders_know, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -76,7 +73,7 @@ static void a_cluster_begins_at_the_newest_level_all_founders_know(void **state)
 		fixture_await_status(&fixture->nodes[2], is_at, LEVEL_NEWEST));
 }
 
-static void one_old_founder_keeps_it_at_the_first(void **state)
+NODES_TEST(one_old_founder_keeps_it_at_the_first, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -89,7 +86,7 @@ static void one_old_founder_keeps_it_at_the_first(void **state)
 	assert_true(fixture_await_status(&fixture->nodes[2], is_at, 1));
 }
 
-static void the_level_rises_once_every_member_has_known_the_next(void **state)
+NODES_TEST(the_level_rises_once_every_member_has_known_the_next, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -109,7 +106,7 @@ static void the_level_rises_once_every_member_has_known_the_next(void **state)
 	assert_all_have(fixture, 200);
 }
 
-static void until_it_rises_a_node_may_go_back(void **state)
+NODES_TEST(until_it_rises_a_node_may_go_back, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -128,7 +125,7 @@ static void until_it_rises_a_node_may_go_back(void **state)
 	assert_true(fixture_await_status(&fixture->nodes[0], names_missing, 0));
 }
 
-static void level_now_skips_the_waiting_period(void **state)
+NODES_TEST(level_now_skips_the_waiting_period, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -149,7 +146,7 @@ static void level_now_skips_the_waiting_period(void **state)
 	assert_true(fixture_await_status(&fixture->nodes[2], is_at, 2));
 }
 
-static void a_held_level_does_not_rise(void **state)
+NODES_TEST(a_held_level_does_not_rise, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -172,7 +169,7 @@ static void a_held_level_does_not_rise(void **state)
 	assert_true(fixture_await_status(&fixture->nodes[2], is_at, 2));
 }
 
-static void an_old_program_refuses_the_directory_of_a_higher_level(void **state)
+NODES_TEST(an_old_program_refuses_the_directory_of_a_higher_level, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct buffer problem = {};
@@ -193,7 +190,7 @@ static void an_old_program_refuses_the_directory_of_a_higher_level(void **state)
 
 /* The node was down when the level rose. It knew the new level when it was last
  * heard. */
-static void a_member_that_returns_with_an_old_release_is_refused(void **state)
+NODES_TEST(a_member_that_returns_with_an_old_release_is_refused, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -216,29 +213,4 @@ static void a_member_that_returns_with_an_old_release_is_refused(void **state)
 	start_as(&fixture->nodes[2], 2);
 	fixture_propose(&fixture->nodes[2], 100, 100, 100);
 	assert_all_have(fixture, 200);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_cluster_begins_at_the_newest_level_all_founders_know),
-		FIXTURE_TEST(GIVEN_THREE,
-			     one_old_founder_keeps_it_at_the_first),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			the_level_rises_once_every_member_has_known_the_next),
-		FIXTURE_TEST(GIVEN_THREE, until_it_rises_a_node_may_go_back),
-		FIXTURE_TEST(GIVEN_THREE, level_now_skips_the_waiting_period),
-		FIXTURE_TEST(GIVEN_THREE, a_held_level_does_not_rise),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			an_old_program_refuses_the_directory_of_a_higher_level),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_member_that_returns_with_an_old_release_is_refused),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -2,21 +2,18 @@
 /* slow */
 /* Promise: one command adds or removes a node while the cluster is in use. No
  * proposal is lost. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
 #include "tests/lib/fakes/scaled_clock.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* --- Growing and shrinking ------------------------------------------------ */
 
-static void a_cluster_grows_from_one_to_three_to_five(void **state)
+NODES_TEST(a_cluster_grows_from_one_to_three_to_five, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -50,7 +47,7 @@ static void a_cluster_grows_from_one_to_three_to_five(void **state)
 	assert_true(fixture_await(&fixture->nodes[3], 5010));
 }
 
-static void a_cluster_shrinks_from_five_to_three_to_one(void **state)
+NODES_TEST(a_cluster_shrinks_from_five_to_three_to_one, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *last;
@@ -83,7 +80,7 @@ static void a_cluster_shrinks_from_five_to_three_to_one(void **state)
 	assert_true(fixture_await(last, 2410));
 }
 
-static void a_leader_may_be_removed_and_ends(void **state)
+NODES_TEST(a_leader_may_be_removed_and_ends, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_CLUSTER(fixture);
@@ -107,7 +104,7 @@ static void a_leader_may_be_removed_and_ends(void **state)
 }
 
 /* The node may never receive the entry that removes it. */
-static void a_node_that_requests_its_own_removal_is_answered(void **state)
+NODES_TEST(a_node_that_requests_its_own_removal_is_answered, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_CLUSTER(fixture);
@@ -130,8 +127,7 @@ static bool has_all(const struct node_status *status, uint64_t index)
 	return status->members[1].match >= index;
 }
 
-static void
-a_learner_reads_and_writes_and_stays_one_until_promoted(void **state)
+NODES_TEST(a_learner_reads_and_writes_and_stays_one_until_promoted, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first, *k = &fixture->nodes[1];
@@ -165,7 +161,7 @@ a_learner_reads_and_writes_and_stays_one_until_promoted(void **state)
 
 /* --- Replacing ------------------------------------------------------------ */
 
-static void a_wiped_node_is_replaced_under_its_name(void **state)
+NODES_TEST(a_wiped_node_is_replaced_under_its_name, GIVEN_THREE)
 {
 	struct node_status status;
 	struct fixture *fixture = *state;
@@ -199,7 +195,7 @@ static void a_wiped_node_is_replaced_under_its_name(void **state)
 	assert_true(fixture_await(k, 510));
 }
 
-static void a_dead_node_is_replaced_by_another_name(void **state)
+NODES_TEST(a_dead_node_is_replaced_by_another_name, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -227,7 +223,7 @@ static void a_dead_node_is_replaced_by_another_name(void **state)
 
 /* --- Addresses ------------------------------------------------------------ */
 
-static void a_member_that_moved_is_called_there(void **state)
+NODES_TEST(a_member_that_moved_is_called_there, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -257,7 +253,7 @@ static bool is_joint(const struct node_status *status, uint64_t argument)
 }
 
 /* Both halves are counted after a restart too (tests/PITFALLS.md, 37). */
-static void a_joint_configuration_outlives_restarts(void **state)
+NODES_TEST(a_joint_configuration_outlives_restarts, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *other;
@@ -287,7 +283,7 @@ static void a_joint_configuration_outlives_restarts(void **state)
 	assert_true(fixture_await_failed(other, "was removed"));
 }
 
-static void a_change_outlives_the_leader_it_was_asked_of(void **state)
+NODES_TEST(a_change_outlives_the_leader_it_was_asked_of, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_CLUSTER(fixture);
@@ -307,7 +303,7 @@ static void a_change_outlives_the_leader_it_was_asked_of(void **state)
 		other, "n1:voter n2:voter n3:voter n9:invited"));
 }
 
-static void without_a_leader_a_change_is_given_up(void **state)
+NODES_TEST(without_a_leader_a_change_is_given_up, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader = GIVEN_STEADY(fixture);
@@ -338,7 +334,7 @@ static void without_a_leader_a_change_is_given_up(void **state)
 
 /* The promotion applies whenever the node joins. The requester does not
  * wait. */
-static void an_invited_one_is_promoted_beforehand(void **state)
+NODES_TEST(an_invited_one_is_promoted_beforehand, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -354,34 +350,4 @@ static void an_invited_one_is_promoted_beforehand(void **state)
 	scaled_clock_set_speed(1);
 	fixture_join(&fixture->nodes[1], first);
 	assert_true(fixture_await_members(first, "n1:voter n2:voter"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_FIVE,
-			     a_cluster_grows_from_one_to_three_to_five),
-		FIXTURE_TEST(GIVEN_FIVE,
-			     a_cluster_shrinks_from_five_to_three_to_one),
-		FIXTURE_TEST(GIVEN_THREE, a_leader_may_be_removed_and_ends),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_node_that_requests_its_own_removal_is_answered),
-		FIXTURE_TEST(
-			GIVEN_TWO,
-			a_learner_reads_and_writes_and_stays_one_until_promoted),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_wiped_node_is_replaced_under_its_name),
-		FIXTURE_TEST(GIVEN_FIVE,
-			     a_dead_node_is_replaced_by_another_name),
-		FIXTURE_TEST(GIVEN_THREE, a_member_that_moved_is_called_there),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_joint_configuration_outlives_restarts),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_change_outlives_the_leader_it_was_asked_of),
-		FIXTURE_TEST(GIVEN_TWO, without_a_leader_a_change_is_given_up),
-		FIXTURE_TEST(GIVEN_TWO, an_invited_one_is_promoted_beforehand),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/members/member_request",
-					   tests, nullptr, nullptr);
 }

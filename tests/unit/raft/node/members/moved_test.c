@@ -2,12 +2,9 @@
 /* Promise: a member that was down while the others changed their addresses
  * finds them again, through --join or because they connect to it. A node that
  * hears a leader but cannot reach it does not report that all is well. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 static void move(struct fixture *fixture, struct fixture_node *k,
@@ -45,7 +42,7 @@ static void THEN_IT_IS_BACK(struct fixture *fixture, struct fixture_node *k)
 	assert_string_equal(status_of(k).waiting, "");
 }
 
-static void a_returning_node_finds_moved_members_by_join(void **state)
+NODES_TEST(a_returning_node_finds_moved_members_by_join, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *away = GIVEN_OTHERS_MOVED(fixture);
@@ -57,7 +54,7 @@ static void a_returning_node_finds_moved_members_by_join(void **state)
 }
 
 /* The node needs no option, as documented, because the others connect to it. */
-static void a_returning_node_finds_moved_members_when_they_connect(void **state)
+NODES_TEST(a_returning_node_finds_moved_members_when_they_connect, GIVEN_FIVE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *away = GIVEN_OTHERS_MOVED(fixture);
@@ -69,7 +66,7 @@ static void a_returning_node_finds_moved_members_when_they_connect(void **state)
 }
 
 /* The configuration has an address for the leader at which no node listens. */
-static void a_leader_that_is_only_heard_is_no_quorum(void **state)
+NODES_TEST(a_leader_that_is_only_heard_is_no_quorum, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *k;
@@ -94,8 +91,7 @@ static void a_leader_that_is_only_heard_is_no_quorum(void **state)
 }
 
 /* The others still dial the node's old address. */
-static void
-an_unannounced_move_is_reported_with_the_command_to_run(void **state)
+NODES_TEST(an_unannounced_move_is_reported_with_the_command_to_run, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -113,23 +109,4 @@ an_unannounced_move_is_reported_with_the_command_to_run(void **state)
 					"n3", nullptr, k->listen, false),
 			 0);
 	assert_true(fixture_await_status(k, has_links, 3));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_FIVE,
-			     a_returning_node_finds_moved_members_by_join),
-		FIXTURE_TEST(
-			GIVEN_FIVE,
-			a_returning_node_finds_moved_members_when_they_connect),
-		FIXTURE_TEST(
-			GIVEN_FOUR,
-			an_unannounced_move_is_reported_with_the_command_to_run),
-		FIXTURE_TEST(GIVEN_FOUR,
-			     a_leader_that_is_only_heard_is_no_quorum),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/moved", tests, nullptr,
-					   nullptr);
 }

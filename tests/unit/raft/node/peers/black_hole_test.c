@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a path that drops large packets is recognized, and an outage or a lossy
  * line is not taken for one. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/node/peers/black_hole.h"
+#include "tests/lib/unit.h"
 
 static struct black_hole path;
 static struct black_hole_sample now;
@@ -40,7 +37,7 @@ static int setup(void **)
 	return 0;
 }
 
-static void stuck_connections_are_found_and_forgotten(void **)
+TEST_WITH(stuck_connections_are_found_and_forgotten, setup, nullptr)
 {
 	use_connections(5);
 	assert_false(black_hole_is_found(&path));
@@ -53,7 +50,7 @@ static void stuck_connections_are_found_and_forgotten(void **)
 	assert_false(black_hole_is_found(&path));
 }
 
-static void small_packets_must_pass(void **)
+TEST_WITH(small_packets_must_pass, setup, nullptr)
 {
 	is_heard = false;
 	use_connections(20);
@@ -63,33 +60,18 @@ static void small_packets_must_pass(void **)
 	assert_true(black_hole_is_found(&path));
 }
 
-static void lost_pings_prove_nothing(void **)
+TEST_WITH(lost_pings_prove_nothing, setup, nullptr)
 {
 	now.flight_bytes = 200;
 	use_connections(20);
 	assert_false(black_hole_is_found(&path));
 }
 
-static void a_line_that_often_pauses_is_no_black_hole(void **)
+TEST_WITH(a_line_that_often_pauses_is_no_black_hole, setup, nullptr)
 {
 	for (unsigned i = 0; i < 40; i++) {
 		now.acked_bytes += 8000;
 		sweep(5);
 		assert_false(black_hole_is_found(&path));
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(
-			stuck_connections_are_found_and_forgotten, setup),
-		cmocka_unit_test_setup(small_packets_must_pass, setup),
-		cmocka_unit_test_setup(lost_pings_prove_nothing, setup),
-		cmocka_unit_test_setup(
-			a_line_that_often_pauses_is_no_black_hole, setup),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/peers/black_hole", tests,
-					   nullptr, nullptr);
 }

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: if OpenSSL offers no Ed25519, a node that has to encrypt says so,
  * and one that does not have to runs. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <string.h>
 
-#include <cmocka.h>
 #include <openssl/evp.h>
 
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 static const char SECRET[] = "thirty-two bytes that nobody has";
@@ -56,7 +54,7 @@ static void assert_opens(struct fixture *fixture, const char *secret)
 	}
 }
 
-static void a_key_is_neither_made_nor_loaded_without_ed25519(void **state)
+NODES_TEST(a_key_is_neither_made_nor_loaded_without_ed25519, GIVEN_TWO)
 {
 	assert_refused(*state, SECRET);
 	set_fips_mode(false);
@@ -64,21 +62,8 @@ static void a_key_is_neither_made_nor_loaded_without_ed25519(void **state)
 	assert_refused(*state, SECRET);
 }
 
-static void a_node_without_a_secret_needs_no_ed25519(void **state)
+NODES_TEST(a_node_without_a_secret_needs_no_ed25519, GIVEN_TWO)
 {
 	set_fips_mode(true);
 	assert_opens(*state, "");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_key_is_neither_made_nor_loaded_without_ed25519),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_node_without_a_secret_needs_no_ed25519),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/peers/encryption", tests,
-					   nullptr, nullptr);
 }

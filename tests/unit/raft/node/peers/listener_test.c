@@ -3,13 +3,10 @@
 /* Promise: a member listens at its address in the configuration, regardless of
  * --peers, and its peers connect there. If it does not listen there, it reports
  * that. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* Start n1, n2 and n3; the address of the fourth node is free. Then stop n2 and
@@ -33,7 +30,7 @@ static bool is_elsewhere(const struct node_status *status, uint64_t)
 	return status->advertised_address[0] != 0;
 }
 
-static void a_member_listens_where_its_cluster_calls_it(void **state)
+NODES_TEST(a_member_listens_where_its_cluster_calls_it, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	const char *to = fixture->nodes[3].address;
@@ -54,7 +51,7 @@ static void a_member_listens_where_its_cluster_calls_it(void **state)
 }
 
 /* Their --peers still has the address that n2 had at the founding. */
-static void peers_that_were_given_the_old_address_call_the_new_one(void **state)
+NODES_TEST(peers_that_were_given_the_old_address_call_the_new_one, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k =
@@ -72,7 +69,7 @@ static void peers_that_were_given_the_old_address_call_the_new_one(void **state)
 	assert_true(fixture_await(k, 10));
 }
 
-static void an_explicit_listen_address_wins_and_is_logged(void **state)
+NODES_TEST(an_explicit_listen_address_wins_and_is_logged, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k =
@@ -92,7 +89,7 @@ static void an_explicit_listen_address_wins_and_is_logged(void **state)
 }
 
 /* The machine has a new address, which so far is only in --peers. */
-static void a_non_local_address_falls_back_to_the_peer_list(void **state)
+NODES_TEST(a_non_local_address_falls_back_to_the_peer_list, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = GIVEN_MOVED_N2(fixture, "[100::1]:7420");
@@ -109,7 +106,7 @@ static void a_non_local_address_falls_back_to_the_peer_list(void **state)
 
 /* An address that was set on another node must not expose this one to the
  * network. */
-static void a_move_to_a_network_address_requires_insecure(void **state)
+NODES_TEST(a_move_to_a_network_address_requires_insecure, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = GIVEN_MOVED_N2(fixture, "255.255.255.255:7");
@@ -127,7 +124,7 @@ static void a_move_to_a_network_address_requires_insecure(void **state)
 }
 
 /* The instructions in the invitation must work. */
-static void an_invitation_says_how_to_start_it(void **state)
+NODES_TEST(an_invitation_says_how_to_start_it, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	const struct fixture_node *first = &fixture->nodes[0];
@@ -158,25 +155,4 @@ static void an_invitation_says_how_to_start_it(void **state)
 			 0);
 	assert_string_equal(k->invited_text, buffer_text(&line));
 	buffer_deinit(&line);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_FOUR,
-			     a_member_listens_where_its_cluster_calls_it),
-		FIXTURE_TEST(GIVEN_FOUR,
-			     a_move_to_a_network_address_requires_insecure),
-		FIXTURE_TEST(
-			GIVEN_FOUR,
-			peers_that_were_given_the_old_address_call_the_new_one),
-		FIXTURE_TEST(GIVEN_FOUR,
-			     an_explicit_listen_address_wins_and_is_logged),
-		FIXTURE_TEST(GIVEN_FOUR,
-			     a_non_local_address_falls_back_to_the_peer_list),
-		FIXTURE_TEST(GIVEN_FOUR, an_invitation_says_how_to_start_it),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/peers/listener", tests,
-					   nullptr, nullptr);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node knows after 20 s that it is stalled, and where. One that advances,
  * however slowly, is not stalled. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/node/peers/own_progress.h"
+#include "tests/lib/unit.h"
 
 static struct own_progress progress;
 static struct own_progress_sample now;
@@ -35,7 +32,7 @@ static int setup(void **)
 	return 0;
 }
 
-static void an_idle_node_and_a_busy_one_keep_up(void **)
+TEST_WITH(an_idle_node_and_a_busy_one_keep_up, setup, nullptr)
 {
 	sweep(100);
 	assert_int_equal(verdict, NODE_KEEPS_UP);
@@ -47,7 +44,7 @@ static void an_idle_node_and_a_busy_one_keep_up(void **)
 	assert_int_equal(verdict, NODE_KEEPS_UP);
 }
 
-static void a_stall_begins_after_20_s_and_ends_at_once(void **)
+TEST_WITH(a_stall_begins_after_20_s_and_ends_at_once, setup, nullptr)
 {
 	now.leader_commit = 1000;
 	sweep(39);
@@ -59,7 +56,7 @@ static void a_stall_begins_after_20_s_and_ends_at_once(void **)
 	assert_int_equal(verdict, NODE_KEEPS_UP);
 }
 
-static void arriving_entries_do_not_hide_a_stalled_log(void **)
+TEST_WITH(arriving_entries_do_not_hide_a_stalled_log, setup, nullptr)
 {
 	for (unsigned i = 0; i < 100; i++) {
 		now.applied = now.commit = ++now.last;
@@ -68,7 +65,7 @@ static void arriving_entries_do_not_hide_a_stalled_log(void **)
 	assert_int_equal(verdict, NODE_STALLED_DISK);
 }
 
-static void saved_entries_do_not_hide_a_stalled_database(void **)
+TEST_WITH(saved_entries_do_not_hide_a_stalled_database, setup, nullptr)
 {
 	for (unsigned i = 0; i < 100; i++) {
 		now.saved = now.commit = ++now.last;
@@ -77,7 +74,7 @@ static void saved_entries_do_not_hide_a_stalled_database(void **)
 	assert_int_equal(verdict, NODE_STALLED_DISK);
 }
 
-static void one_entry_may_take_any_time(void **)
+TEST_WITH(one_entry_may_take_any_time, setup, nullptr)
 {
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
@@ -87,7 +84,7 @@ static void one_entry_may_take_any_time(void **)
 	assert_int_equal(verdict, NODE_SLOW_LINE);
 }
 
-static void an_entry_that_keeps_restarting_is_no_progress(void **)
+TEST_WITH(an_entry_that_keeps_restarting_is_no_progress, setup, nullptr)
 {
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
@@ -97,7 +94,7 @@ static void an_entry_that_keeps_restarting_is_no_progress(void **)
 	assert_int_equal(verdict, NODE_STALLED_UNKNOWN);
 }
 
-static void a_slow_disk_is_not_a_slow_line(void **)
+TEST_WITH(a_slow_disk_is_not_a_slow_line, setup, nullptr)
 {
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
@@ -108,7 +105,7 @@ static void a_slow_disk_is_not_a_slow_line(void **)
 	assert_int_equal(verdict, NODE_SLOW_DISK);
 }
 
-static void a_snapshot_may_take_any_time(void **)
+TEST_WITH(a_snapshot_may_take_any_time, setup, nullptr)
 {
 	now.leader_commit = 1000;
 	now.transfer = 1;
@@ -122,7 +119,7 @@ static void a_snapshot_may_take_any_time(void **)
 	assert_int_equal(verdict, NODE_SLOW_SNAPSHOT);
 }
 
-static void a_snapshot_that_keeps_restarting_is_no_progress(void **)
+TEST_WITH(a_snapshot_that_keeps_restarting_is_no_progress, setup, nullptr)
 {
 	now.leader_commit = 1000;
 	for (unsigned i = 0; i < 100; i++) {
@@ -131,28 +128,4 @@ static void a_snapshot_that_keeps_restarting_is_no_progress(void **)
 		sweep(1);
 	}
 	assert_int_equal(verdict, NODE_STALLED_UNKNOWN);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(an_idle_node_and_a_busy_one_keep_up,
-				       setup),
-		cmocka_unit_test_setup(
-			a_stall_begins_after_20_s_and_ends_at_once, setup),
-		cmocka_unit_test_setup(
-			arriving_entries_do_not_hide_a_stalled_log, setup),
-		cmocka_unit_test_setup(
-			saved_entries_do_not_hide_a_stalled_database, setup),
-		cmocka_unit_test_setup(one_entry_may_take_any_time, setup),
-		cmocka_unit_test_setup(
-			an_entry_that_keeps_restarting_is_no_progress, setup),
-		cmocka_unit_test_setup(a_slow_disk_is_not_a_slow_line, setup),
-		cmocka_unit_test_setup(a_snapshot_may_take_any_time, setup),
-		cmocka_unit_test_setup(
-			a_snapshot_that_keeps_restarting_is_no_progress, setup),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/peers/own_progress",
-					   tests, nullptr, nullptr);
 }

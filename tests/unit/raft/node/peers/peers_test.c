@@ -2,17 +2,14 @@
 /* Promise: the core is told once when a link comes up and once when it goes
  * down. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/log.h"
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* Captures the stderr of a fixture's nodes, which includes their traces. */
@@ -62,7 +59,7 @@ static unsigned count(const struct ear *ear, const char *state)
 }
 
 /* Three nodes have three links, each with two ends. */
-static void the_core_is_told_of_each_link_once(void **state)
+NODES_TEST(the_core_is_told_of_each_link_once, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct ear ear;
@@ -86,14 +83,4 @@ static void the_core_is_told_of_each_link_once(void **state)
 
 	assert_int_equal(down, 0);
 	assert_int_equal(up, 6);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(GIVEN_THREE, the_core_is_told_of_each_link_once),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/peers/peers", tests,
-					   nullptr, nullptr);
 }

@@ -2,15 +2,11 @@
 /* slow */
 /* Promise: a node that does not belong to the cluster is told so. The cluster
  * keeps working whatever arrives at its ports. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/clock.h"
 #include "base/frame.h"
@@ -18,12 +14,13 @@
 #include "raft/node/node_internal.h"
 #include "raft/transport/wire.h"
 #include "tests/lib/fakes/caller.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 /* --- Nodes that do not belong --------------------------------------------- */
 
 /* tests/PITFALLS.md, 31: a wiped disk is a new incarnation. */
-static void a_member_that_lost_its_data_is_told_to_be_replaced(void **state)
+NODES_TEST(a_member_that_lost_its_data_is_told_to_be_replaced, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -44,7 +41,7 @@ static void a_member_that_lost_its_data_is_told_to_be_replaced(void **state)
 }
 
 /* The other nodes only know the leader, which is not in this node's --peers. */
-static void a_wiped_node_is_told_by_a_member_that_joined_later(void **state)
+NODES_TEST(a_wiped_node_is_told_by_a_member_that_joined_later, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *lost = &fixture->nodes[1],
@@ -69,7 +66,7 @@ static void a_wiped_node_is_told_by_a_member_that_joined_later(void **state)
 }
 
 /* The node has never run a core, so no other node relies on its data. */
-static void a_node_denied_before_joining_leaves_no_data(void **state)
+NODES_TEST(a_node_denied_before_joining_leaves_no_data, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -115,8 +112,7 @@ static bool is_denied_when_called(struct fixture_node *k,
 
 /* The leader still dials the lost node when its successor is already
  * running. */
-static void
-an_invited_node_is_admitted_at_the_lost_members_address(void **state)
+NODES_TEST(an_invited_node_is_admitted_at_the_lost_members_address, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -144,7 +140,7 @@ static void GIVEN_N3_AWAY(struct fixture *fixture, struct fixture_node **leader,
 	caller_hello_of(&fixture->nodes[2], *leader, 1, 1000, hello);
 }
 
-static void a_removed_member_is_told_whatever_its_log_ends_with(void **state)
+NODES_TEST(a_removed_member_is_told_whatever_its_log_ends_with, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct buffer hello = {};
@@ -163,7 +159,7 @@ static void a_removed_member_is_told_whatever_its_log_ends_with(void **state)
 	buffer_deinit(&hello);
 }
 
-static void a_removed_member_is_told_whatever_its_hello_said(void **state)
+NODES_TEST(a_removed_member_is_told_whatever_its_hello_said, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -186,7 +182,7 @@ static void a_removed_member_is_told_whatever_its_hello_said(void **state)
 	close(fd);
 }
 
-static void a_name_the_cluster_does_not_know_is_told_so(void **state)
+NODES_TEST(a_name_the_cluster_does_not_know_is_told_so, GIVEN_FOUR)
 {
 	struct fixture *fixture = *state;
 
@@ -204,7 +200,7 @@ static void a_name_the_cluster_does_not_know_is_told_so(void **state)
 	assert_true(fixture_await(&fixture->nodes[1], 10));
 }
 
-static void a_member_of_another_cluster_is_left_out(void **state)
+NODES_TEST(a_member_of_another_cluster_is_left_out, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -232,7 +228,7 @@ static void a_member_of_another_cluster_is_left_out(void **state)
 
 /* Two of the three peers are in another cluster, so the node can never have a
  * quorum. */
-static void the_data_of_another_cluster_is_refused_by_its_node(void **state)
+NODES_TEST(the_data_of_another_cluster_is_refused_by_its_node, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -277,7 +273,7 @@ static void GIVEN_N2_ENDS_A_CALL_OF_N1(struct fixture *fixture)
 	close(ear.fd);
 }
 
-static void reconnects_back_off_if_a_peer_refuses_after_hello(void **state)
+NODES_TEST(reconnects_back_off_if_a_peer_refuses_after_hello, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	raft_ms began;
@@ -295,7 +291,7 @@ static void reconnects_back_off_if_a_peer_refuses_after_hello(void **state)
 	assert_true(clock_ms() - began >= 2000);
 }
 
-static void different_peer_lists_wait_and_say_so(void **state)
+NODES_TEST(different_peer_lists_wait_and_say_so, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
@@ -311,7 +307,7 @@ static void different_peer_lists_wait_and_say_so(void **state)
 }
 
 /* It was started once without --join, with the right secret or with none. */
-static void a_lone_node_does_not_pretend_to_join_with_encryption(void **state)
+NODES_TEST(a_lone_node_does_not_pretend_to_join_with_encryption, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = &fixture->nodes[0];
@@ -363,7 +359,7 @@ static void assert_goes_on(struct fixture *fixture)
 	}
 }
 
-static void noise_is_closed_and_counted(void **state)
+NODES_TEST(noise_is_closed_and_counted, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct buffer noise = {};
@@ -385,7 +381,7 @@ static void noise_is_closed_and_counted(void **state)
 	assert_goes_on(fixture);
 }
 
-static void a_length_beyond_the_bound_is_closed_at_once(void **state)
+NODES_TEST(a_length_beyond_the_bound_is_closed_at_once, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	uint8_t header[FRAME_HEADER_BYTES] = {};
@@ -408,7 +404,7 @@ static void a_length_beyond_the_bound_is_closed_at_once(void **state)
 	assert_goes_on(fixture);
 }
 
-static void another_protocol_version_is_closed(void **state)
+NODES_TEST(another_protocol_version_is_closed, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct buffer hello = {};
@@ -424,7 +420,7 @@ static void another_protocol_version_is_closed(void **state)
 	buffer_deinit(&hello);
 }
 
-static void a_truncated_frame_is_waited_for_only_so_long(void **state)
+NODES_TEST(a_truncated_frame_is_waited_for_only_so_long, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct buffer hello = {};
@@ -439,7 +435,7 @@ static void a_truncated_frame_is_waited_for_only_so_long(void **state)
 	assert_goes_on(fixture);
 }
 
-static void a_replayed_frame_is_closed_and_counted(void **state)
+NODES_TEST(a_replayed_frame_is_closed_and_counted, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct buffer hello = {};
@@ -456,7 +452,7 @@ static void a_replayed_frame_is_closed_and_counted(void **state)
 	assert_goes_on(fixture);
 }
 
-static void a_hello_of_an_earlier_start_is_refused(void **state)
+NODES_TEST(a_hello_of_an_earlier_start_is_refused, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct buffer hello = {};
@@ -475,7 +471,7 @@ static void a_hello_of_an_earlier_start_is_refused(void **state)
 	assert_goes_on(fixture);
 }
 
-static void a_message_in_the_name_of_another_is_refused(void **state)
+NODES_TEST(a_message_in_the_name_of_another_is_refused, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 	struct buffer out = {};
@@ -505,7 +501,7 @@ static void a_message_in_the_name_of_another_is_refused(void **state)
 	assert_goes_on(fixture);
 }
 
-static void many_silent_callers_do_not_keep_members_out(void **state)
+NODES_TEST(many_silent_callers_do_not_keep_members_out, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	int fds[100];
@@ -610,8 +606,7 @@ static raft_index takes(struct fixture_node *k, uint32_t level, size_t count)
 	return status_of(k).raft.last - before.last;
 }
 
-static void
-configurations_that_cannot_be_taken_stay_out_of_the_log(void **state)
+NODES_TEST(configurations_that_cannot_be_taken_stay_out_of_the_log, GIVEN_TWO)
 {
 	struct fixture_node *k = GIVEN_N1_ALONE(*state);
 	char *obstacle = mem_printf("%s/identity.new", k->directory);
@@ -635,7 +630,7 @@ static void assert_refused(struct fixture_node *k, int fd, uint64_t bad)
 	assert_true(caller_is_closed(fd));
 }
 
-static void invalid_frames_of_a_member_are_closed_and_counted(void **state)
+NODES_TEST(invalid_frames_of_a_member_are_closed_and_counted, GIVEN_TWO)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = GIVEN_N1_ALONE(fixture);
@@ -661,60 +656,4 @@ static void invalid_frames_of_a_member_are_closed_and_counted(void **state)
 
 	assert_string_equal(k->failed, "");
 	assert_true(status_of(k).raft.term < 1000);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		FIXTURE_TEST(
-			GIVEN_FOUR,
-			a_wiped_node_is_told_by_a_member_that_joined_later),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_member_that_lost_its_data_is_told_to_be_replaced),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_node_denied_before_joining_leaves_no_data),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			an_invited_node_is_admitted_at_the_lost_members_address),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_removed_member_is_told_whatever_its_log_ends_with),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_removed_member_is_told_whatever_its_hello_said),
-		FIXTURE_TEST(GIVEN_FOUR,
-			     a_name_the_cluster_does_not_know_is_told_so),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_member_of_another_cluster_is_left_out),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			the_data_of_another_cluster_is_refused_by_its_node),
-		FIXTURE_TEST(GIVEN_TWO,
-			     reconnects_back_off_if_a_peer_refuses_after_hello),
-		FIXTURE_TEST(GIVEN_THREE, different_peer_lists_wait_and_say_so),
-		FIXTURE_TEST(GIVEN_THREE, noise_is_closed_and_counted),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_length_beyond_the_bound_is_closed_at_once),
-		FIXTURE_TEST(GIVEN_TWO, another_protocol_version_is_closed),
-		FIXTURE_TEST(GIVEN_TWO,
-			     a_truncated_frame_is_waited_for_only_so_long),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_replayed_frame_is_closed_and_counted),
-		FIXTURE_TEST(GIVEN_TWO, a_hello_of_an_earlier_start_is_refused),
-		FIXTURE_TEST(GIVEN_THREE,
-			     a_message_in_the_name_of_another_is_refused),
-		FIXTURE_TEST(GIVEN_TWO,
-			     many_silent_callers_do_not_keep_members_out),
-		FIXTURE_TEST(
-			GIVEN_TWO,
-			configurations_that_cannot_be_taken_stay_out_of_the_log),
-		FIXTURE_TEST(GIVEN_TWO,
-			     invalid_frames_of_a_member_are_closed_and_counted),
-		FIXTURE_TEST(
-			GIVEN_THREE,
-			a_lone_node_does_not_pretend_to_join_with_encryption),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/refuse", tests, nullptr,
-					   nullptr);
 }

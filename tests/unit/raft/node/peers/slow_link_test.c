@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a node waits longer for a peer only if its line is slow, or may be. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include <cmocka.h>
-
 #include "raft/node/node_internal.h"
 #include "raft/node/peers/slow_link.h"
+#include "tests/lib/unit.h"
 
 static struct conn in, out;
 static struct peer peer;
@@ -36,7 +33,7 @@ static int setup(void **)
 	return 0;
 }
 
-static void a_slow_frame_is_remembered_for_a_minute(void **)
+TEST_WITH(a_slow_frame_is_remembered_for_a_minute, setup, nullptr)
 {
 	assert_false(slow_link_may_exist(&node));
 	in.slow_part_moved = node.now;
@@ -47,7 +44,7 @@ static void a_slow_frame_is_remembered_for_a_minute(void **)
 	assert_false(slow_link_may_exist(&node));
 }
 
-static void a_link_may_be_slow_until_a_frame_is_complete(void **)
+TEST_WITH(a_link_may_be_slow_until_a_frame_is_complete, setup, nullptr)
 {
 	in.whole.size = FLIGHT_FIRST_BYTES;
 	assert_true(slow_link_may_exist(&node));
@@ -57,7 +54,7 @@ static void a_link_may_be_slow_until_a_frame_is_complete(void **)
 }
 
 /* So the failover after a kill takes no longer. */
-static void a_closed_connection_ends_the_doubt(void **)
+TEST_WITH(a_closed_connection_ends_the_doubt, setup, nullptr)
 {
 	in.whole.size = FLIGHT_FIRST_BYTES;
 	in.slow_part_moved = node.now;
@@ -74,7 +71,7 @@ static bool gets_grace_after(raft_ms silence_ms)
 	return graces > 0;
 }
 
-static void a_slow_leader_may_be_silent_for_two_election_timeouts(void **)
+TEST_WITH(a_slow_leader_may_be_silent_for_two_election_timeouts, setup, nullptr)
 {
 	node.options.core.election_ms = 500;
 	node.raft.leader = peer.member.id = 2;
@@ -84,22 +81,4 @@ static void a_slow_leader_may_be_silent_for_two_election_timeouts(void **)
 	assert_true(gets_grace_after(400));
 	assert_true(gets_grace_after(1000));
 	assert_false(gets_grace_after(1001));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(a_slow_frame_is_remembered_for_a_minute,
-				       setup),
-		cmocka_unit_test_setup(
-			a_link_may_be_slow_until_a_frame_is_complete, setup),
-		cmocka_unit_test_setup(a_closed_connection_ends_the_doubt,
-				       setup),
-		cmocka_unit_test_setup(
-			a_slow_leader_may_be_silent_for_two_election_timeouts,
-			setup),
-	};
-
-	return cmocka_run_group_tests_name("node/slow_link", tests, nullptr,
-					   nullptr);
 }

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a host that floods the port uses up only its own share. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "raft/node/peers/unauthenticated.h"
+#include "tests/lib/unit.h"
 
-static void oldest_caller_of_the_busiest_host_is_evicted(void **)
+TEST(oldest_caller_of_the_busiest_host_is_evicted)
 {
 	static struct conn member = {.host_group = 2, .peer = &member};
 	static struct conn lone = {.host_group = 1, .arrival = 1};
@@ -33,7 +30,7 @@ static unsigned granted_of_100(struct unauthenticated *s, unsigned host_group)
 	return count;
 }
 
-static void handshakes_are_limited_for_each_host_and_in_all(void **)
+TEST(handshakes_are_limited_for_each_host_and_in_all)
 {
 	struct unauthenticated s = {};
 
@@ -43,15 +40,4 @@ static void handshakes_are_limited_for_each_host_and_in_all(void **)
 	assert_int_equal(granted_of_100(&s, 4), 0);
 	unauthenticated_sweep(&s);
 	assert_int_equal(granted_of_100(&s, 0), 16);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(oldest_caller_of_the_busiest_host_is_evicted),
-		cmocka_unit_test(
-			handshakes_are_limited_for_each_host_and_in_all),
-	};
-
-	return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

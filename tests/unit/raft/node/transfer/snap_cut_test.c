@@ -3,16 +3,13 @@
 /* Promise: a node that needs a snapshot catches up despite failures of itself,
  * its leader or their connection. It always reaches the same state as the
  * others. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #include "base/mem.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/transfer/transfer_fixture.h"
 
 static bool has_installed(const struct node_status *status, uint64_t count)
@@ -35,9 +32,11 @@ static bool has_kept(const struct node_status *status, uint64_t bytes)
 	return status->snapshots.bytes_kept >= bytes;
 }
 
+#define FIXTURE_TEST(name) NODES_TEST(name, GIVEN_THREE_WITH_BALLAST)
+
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void an_interrupted_transfer_is_resumed(void **state)
+FIXTURE_TEST(an_interrupted_transfer_is_resumed)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *away;
@@ -63,7 +62,7 @@ static void an_interrupted_transfer_is_resumed(void **state)
 }
 
 /* The other node's snapshot has most files in common with the first one's. */
-static void a_new_leader_resumes_the_old_leaders_transfer(void **state)
+FIXTURE_TEST(a_new_leader_resumes_the_old_leaders_transfer)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *away, *other;
@@ -88,7 +87,7 @@ static void a_new_leader_resumes_the_old_leaders_transfer(void **state)
 }
 
 /* The node neither votes nor follows until it has loaded the snapshot. */
-static void the_leader_may_change_while_it_is_loaded(void **state)
+FIXTURE_TEST(the_leader_may_change_while_it_is_loaded)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -112,7 +111,7 @@ static void the_leader_may_change_while_it_is_loaded(void **state)
 
 /* The node then has the state of the snapshot, but may still have the old
  * log. */
-static void a_node_recovers_from_a_stop_during_an_install(void **state)
+FIXTURE_TEST(a_node_recovers_from_a_stop_during_an_install)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -144,7 +143,7 @@ static void go_back_to(struct fixture_node *k, const char *copy)
 	mem_free(command);
 }
 
-static void a_node_recovers_from_a_crash_before_the_state_swap(void **state)
+FIXTURE_TEST(a_node_recovers_from_a_crash_before_the_state_swap)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -168,7 +167,7 @@ static void a_node_recovers_from_a_crash_before_the_state_swap(void **state)
 	assert_all_have(fixture, 110 + LONG);
 }
 
-static void a_node_recovers_from_a_crash_before_the_log_reset(void **state)
+FIXTURE_TEST(a_node_recovers_from_a_crash_before_the_log_reset)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -190,22 +189,4 @@ static void a_node_recovers_from_a_crash_before_the_log_reset(void **state)
 	fixture_propose(away, 1000, 10, 8);
 	assert_all_have(fixture, 110 + LONG);
 	assert_int_equal(away->loaded, 1);
-}
-
-#define TEST(name) FIXTURE_TEST(GIVEN_THREE_WITH_BALLAST, name)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(an_interrupted_transfer_is_resumed),
-		TEST(a_new_leader_resumes_the_old_leaders_transfer),
-		TEST(the_leader_may_change_while_it_is_loaded),
-		TEST(a_node_recovers_from_a_stop_during_an_install),
-		TEST(a_node_recovers_from_a_crash_before_the_state_swap),
-		TEST(a_node_recovers_from_a_crash_before_the_log_reset),
-	};
-
-	return cmocka_run_group_tests_name(
-		"raft/node/transfer/snap: interruptions", tests, nullptr,
-		nullptr);
 }

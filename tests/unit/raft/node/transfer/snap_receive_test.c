@@ -3,20 +3,18 @@
  * newest term, one at a time. Invalid input is refused. It is also counted if
  * only malice or a bug can explain it. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
 #include <xxhash.h>
 
 #include "base/mem.h"
 #include "raft/snapshot/snap_wire.h"
 #include "raft/transport/wire.h"
 #include "tests/lib/fakes/caller.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 enum { AHEAD = 1000 }; /* entries that the snapshot is ahead */
@@ -197,10 +195,11 @@ static struct talk GIVEN_OFFER(struct fixture *fixture, struct raft_pos pos) {
 	return t;
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* --- The normal case ------------------------------------------------------ */
 
-static void
-a_whole_snapshot_is_loaded_and_told(void **state)
+FIXTURE_TEST(a_whole_snapshot_is_loaded_and_told)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -220,7 +219,7 @@ a_whole_snapshot_is_loaded_and_told(void **state)
 	end(&t);
 }
 
-static void what_is_here_already_is_not_sent(void **state)
+FIXTURE_TEST(what_is_here_already_is_not_sent)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -237,7 +236,7 @@ static void what_is_here_already_is_not_sent(void **state)
 
 /* An earlier attempt has left so much data that hashing it takes longer than a
  * sweep. The sender must be told that the receiver is still working. */
-static void a_receiver_reports_that_it_is_busy_with_an_offer(void **state)
+FIXTURE_TEST(a_receiver_reports_that_it_is_busy_with_an_offer)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -272,7 +271,7 @@ static void a_receiver_reports_that_it_is_busy_with_an_offer(void **state)
 }
 
 /* The sender has noticed before the receiver that the connection is dead. */
-static void the_leaders_second_connection_takes_over(void **state)
+FIXTURE_TEST(the_leaders_second_connection_takes_over)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -298,7 +297,7 @@ static void the_leaders_second_connection_takes_over(void **state)
 
 /* --- Permitted senders ---------------------------------------------------- */
 
-static void a_second_one_is_not_taken_while_one_is_loaded(void **state)
+FIXTURE_TEST(a_second_one_is_not_taken_while_one_is_loaded)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -321,7 +320,7 @@ static void a_second_one_is_not_taken_while_one_is_loaded(void **state)
 	end(&second);
 }
 
-static void an_offer_of_an_old_term_is_refused(void **state)
+FIXTURE_TEST(an_offer_of_an_old_term_is_refused)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -337,7 +336,7 @@ static void an_offer_of_an_old_term_is_refused(void **state)
 
 /* --- Invalid input -------------------------------------------------------- */
 
-static void a_corrupt_chunk_ends_the_connection(void **state)
+FIXTURE_TEST(a_corrupt_chunk_ends_the_connection)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -357,7 +356,7 @@ static void a_corrupt_chunk_ends_the_connection(void **state)
 	end(&t);
 }
 
-static void a_file_with_the_wrong_checksum_is_refused(void **state)
+FIXTURE_TEST(a_file_with_the_wrong_checksum_is_refused)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -372,7 +371,7 @@ static void a_file_with_the_wrong_checksum_is_refused(void **state)
 	end(&t);
 }
 
-static void frames_out_of_place_end_the_connection(void **state)
+FIXTURE_TEST(frames_out_of_place_end_the_connection)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -403,7 +402,7 @@ static void frames_out_of_place_end_the_connection(void **state)
 	assert_int_equal(k->loaded, 0);
 }
 
-static void a_snapshot_that_has_lost_a_file_is_not_loaded(void **state)
+FIXTURE_TEST(a_snapshot_that_has_lost_a_file_is_not_loaded)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -425,7 +424,7 @@ static void a_snapshot_that_has_lost_a_file_is_not_loaded(void **state)
 	end(&t);
 }
 
-static void a_snapshot_that_has_rotted_on_its_sender_is_refused(void **state)
+FIXTURE_TEST(a_snapshot_that_has_rotted_on_its_sender_is_refused)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *k = &fixture->nodes[2];
@@ -437,26 +436,4 @@ static void a_snapshot_that_has_rotted_on_its_sender_is_refused(void **state)
 	assert_verdict(&t, STATUS_CORRUPT);
 	assert_int_equal(k->loaded, 0);
 	end(&t);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_whole_snapshot_is_loaded_and_told),
-		TEST(what_is_here_already_is_not_sent),
-		TEST(a_receiver_reports_that_it_is_busy_with_an_offer),
-		TEST(the_leaders_second_connection_takes_over),
-		TEST(a_second_one_is_not_taken_while_one_is_loaded),
-		TEST(an_offer_of_an_old_term_is_refused),
-		TEST(a_corrupt_chunk_ends_the_connection),
-		TEST(a_file_with_the_wrong_checksum_is_refused),
-		TEST(frames_out_of_place_end_the_connection),
-		TEST(a_snapshot_that_has_lost_a_file_is_not_loaded),
-		TEST(a_snapshot_that_has_rotted_on_its_sender_is_refused),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/transfer/snap_receive",
-					   tests, nullptr, nullptr);
 }

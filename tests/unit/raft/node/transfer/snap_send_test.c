@@ -4,15 +4,12 @@
  * omits data that the receiver has. It keeps working after any answer, valid or
  * not. */
 #include <glob.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
 #include <xxhash.h>
 
 #include "base/clock.h"
@@ -21,6 +18,7 @@
 #include "tests/lib/deadline.h"
 #include "tests/lib/fakes/caller.h"
 #include "tests/lib/fakes/scaled_clock.h"
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
 enum {
@@ -258,9 +256,11 @@ static void say_verdict(struct stand_in *s, int status, raft_index index)
 	caller_say_frame(s->snap.fd, &s->snap_number, SNAP_VERDICT, &body);
 }
 
+#define FIXTURE_TEST(name) TEST_WITH(name, setup, teardown)
+
 /* --- The normal case ------------------------------------------------------ */
 
-static void an_offer_describes_the_snapshot(void **)
+FIXTURE_TEST(an_offer_describes_the_snapshot)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 
@@ -281,7 +281,7 @@ static bool has_a_change_in_progress(const struct node_status *status, uint64_t)
 }
 
 /* The receiver could not undo an uncommitted configuration. */
-static void row_34_an_offer_has_the_committed_members(void **state)
+FIXTURE_TEST(row_34_an_offer_has_the_committed_members)
 {
 	struct fixture *fixture = *state;
 	struct stand_in *s = GIVEN_STAND_IN();
@@ -312,7 +312,7 @@ static void row_34_an_offer_has_the_committed_members(void **state)
 		fixture_await_status(s->leader, has_a_change_in_progress, 0));
 }
 
-static void chunks_wait_for_the_receiver(void **)
+FIXTURE_TEST(chunks_wait_for_the_receiver)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	uint64_t came = 0, number;
@@ -335,7 +335,7 @@ static void chunks_wait_for_the_receiver(void **)
 	assert_int_equal(came, FLIGHT_FIRST_BYTES);
 }
 
-static void data_that_the_receiver_has_is_skipped(void **)
+FIXTURE_TEST(data_that_the_receiver_has_is_skipped)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct snap_piece first = {};
@@ -385,7 +385,7 @@ static void say_ping(struct stand_in *s, enum snap_ping ping)
 }
 
 /* The receiver hashes its files, which may exceed the timeout for an answer. */
-static void the_sender_waits_for_a_busy_receiver(void **)
+FIXTURE_TEST(the_sender_waits_for_a_busy_receiver)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct bytes body;
@@ -408,7 +408,7 @@ static void the_sender_waits_for_a_busy_receiver(void **)
 }
 
 /* Making the copy reads the whole state. */
-static void a_copy_may_take_its_time(void **)
+FIXTURE_TEST(a_copy_may_take_its_time)
 {
 	struct stand_in *s = &stand_in;
 	struct fixture_node *leader;
@@ -429,7 +429,7 @@ static void a_copy_may_take_its_time(void **)
 
 /* --- What goes wrong ------------------------------------------------------ */
 
-static void a_refused_offer_is_repeated_later(void **)
+FIXTURE_TEST(a_refused_offer_is_repeated_later)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	double began;
@@ -444,7 +444,7 @@ static void a_refused_offer_is_repeated_later(void **)
 	assert_true(seconds() - began > (double)SNAP_AGAIN_MS / 1000.0 - 0.1);
 }
 
-static void nonsense_ends_the_transfer(void **)
+FIXTURE_TEST(nonsense_ends_the_transfer)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	struct buffer noise = {};
@@ -469,7 +469,7 @@ static void nonsense_ends_the_transfer(void **)
 }
 
 /* Otherwise each further attempt would fail in the same place. */
-static void a_copy_that_cannot_be_read_is_made_again(void **)
+FIXTURE_TEST(a_copy_that_cannot_be_read_is_made_again)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 	char *pattern =
@@ -499,7 +499,7 @@ static void refuse_offer(struct stand_in *s, int status, uint64_t failures)
 }
 
 /* A copy can rot without a read error. Only the receiver notices that. */
-static void only_a_copy_that_is_refused_as_damaged_is_made_again(void **)
+FIXTURE_TEST(only_a_copy_that_is_refused_as_damaged_is_made_again)
 {
 	struct stand_in *s = GIVEN_STAND_IN();
 
@@ -516,7 +516,7 @@ static void only_a_copy_that_is_refused_as_damaged_is_made_again(void **)
 	assert_int_equal(status_of(s->leader).snapshots.made, 2);
 }
 
-static void a_copy_that_cannot_be_made_is_tried_again(void **)
+FIXTURE_TEST(a_copy_that_cannot_be_made_is_tried_again)
 {
 	atomic_store(&stand_in.leader->next_copy_fails, true);
 
@@ -525,26 +525,4 @@ static void a_copy_that_cannot_be_made_is_tried_again(void **)
 	GIVEN_OFFER(&stand_in);
 
 	assert_false(atomic_load(&stand_in.leader->next_copy_fails));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(an_offer_describes_the_snapshot),
-		TEST(row_34_an_offer_has_the_committed_members),
-		TEST(chunks_wait_for_the_receiver),
-		TEST(data_that_the_receiver_has_is_skipped),
-		TEST(the_sender_waits_for_a_busy_receiver),
-		TEST(a_copy_may_take_its_time),
-		TEST(a_refused_offer_is_repeated_later),
-		TEST(nonsense_ends_the_transfer),
-		TEST(a_copy_that_cannot_be_read_is_made_again),
-		TEST(only_a_copy_that_is_refused_as_damaged_is_made_again),
-		TEST(a_copy_that_cannot_be_made_is_tried_again),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/transfer/snap_send",
-					   tests, nullptr, nullptr);
 }

@@ -3,16 +3,13 @@
 /* Promise: a follower that needs compacted entries catches up through a
  * snapshot, and a new node starts with one. snap_cut_test.c tests failures
  * during the transfer. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include <cmocka.h>
-
+#include "tests/lib/unit.h"
 #include "tests/unit/raft/node/transfer/transfer_fixture.h"
 
 static bool has_sent(const struct node_status *status, uint64_t count)
@@ -25,7 +22,9 @@ static bool has_taken(const struct node_status *status, uint64_t bytes)
 	return status->snapshots.bytes_taken >= bytes;
 }
 
-static void a_follower_behind_the_compacted_log_catches_up(void **state)
+#define FIXTURE_TEST(name) NODES_TEST(name, GIVEN_THREE_WITH_BALLAST)
+
+FIXTURE_TEST(a_follower_behind_the_compacted_log_catches_up)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -51,7 +50,7 @@ static void a_follower_behind_the_compacted_log_catches_up(void **state)
 	assert_int_equal(away->loaded, 1);
 }
 
-static void writes_go_on_while_it_is_sent(void **state)
+FIXTURE_TEST(writes_go_on_while_it_is_sent)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *away;
@@ -81,7 +80,7 @@ static void write_beyond_the_log(struct fixture_node *k, raft_index has)
 	assert_true(fixture_await_status(k, begins_after, has));
 }
 
-static void a_newcomer_gets_compacted_entries_by_snapshot(void **state)
+FIXTURE_TEST(a_newcomer_gets_compacted_entries_by_snapshot)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -105,7 +104,7 @@ static void a_newcomer_gets_compacted_entries_by_snapshot(void **state)
 
 /* tests/PITFALLS.md, 34 and 35: the configurations of the old log are gone
  * with it. */
-static void a_returning_node_takes_the_snapshots_configuration(void **state)
+FIXTURE_TEST(a_returning_node_takes_the_snapshots_configuration)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *first = GIVEN_FOUNDER(fixture);
@@ -142,7 +141,7 @@ static double seconds(void)
 	return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-static void the_rate_is_kept(void **state)
+FIXTURE_TEST(the_rate_is_kept)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader, *away;
@@ -157,7 +156,7 @@ static void the_rate_is_kept(void **state)
 	assert_true(seconds() - began > 0.9 * (double)BALLAST / 4);
 }
 
-static void a_suspect_leader_sends_none_and_keeps_its_quorum(void **state)
+FIXTURE_TEST(a_suspect_leader_sends_none_and_keeps_its_quorum)
 {
 	struct fixture *fixture = *state;
 	struct fixture_node *leader;
@@ -180,21 +179,4 @@ static void a_suspect_leader_sends_none_and_keeps_its_quorum(void **state)
 	assert_int_equal(fixture_change(leader, MEMBER_REMOVE, away->name,
 					nullptr, nullptr, false),
 			 0);
-}
-
-#define TEST(name) FIXTURE_TEST(GIVEN_THREE_WITH_BALLAST, name)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(a_follower_behind_the_compacted_log_catches_up),
-		TEST(writes_go_on_while_it_is_sent),
-		TEST(a_newcomer_gets_compacted_entries_by_snapshot),
-		TEST(a_returning_node_takes_the_snapshots_configuration),
-		TEST(the_rate_is_kept),
-		TEST(a_suspect_leader_sends_none_and_keeps_its_quorum),
-	};
-
-	return cmocka_run_group_tests_name("raft/node/transfer/snap", tests,
-					   nullptr, nullptr);
 }

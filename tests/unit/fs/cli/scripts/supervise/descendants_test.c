@@ -3,9 +3,7 @@
  * started, and no other process is. */
 #include <errno.h>
 #include <pthread.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -14,12 +12,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "base/check.h"
 #include "base/thread.h"
 #include "fs/cli/scripts/supervise/descendants.h"
 #include "tests/lib/deadline.h"
+#include "tests/lib/unit.h"
 
 enum { HOPS_MAX = 10000, DEATHS = 100 };
 
@@ -121,7 +118,7 @@ static int kill_all(void)
 	return count;
 }
 
-static void signal_reaches_other_sessions_and_children_of_threads(void **)
+TEST(signal_reaches_other_sessions_and_children_of_threads)
 {
 	struct pid_set all;
 	int status;
@@ -138,7 +135,7 @@ static void signal_reaches_other_sessions_and_children_of_threads(void **)
 	pid_set_deinit(&all);
 }
 
-static void spared_process_protects_its_descendants(void **)
+TEST(spared_process_protects_its_descendants)
 {
 	pid_set_add(&d.spared, start_family());
 	start_family();
@@ -149,7 +146,7 @@ static void spared_process_protects_its_descendants(void **)
 }
 
 /* The orphans move to the subreaper, whose children may have been listed already. */
-static void orphans_of_a_dying_process_are_listed(void **)
+TEST(orphans_of_a_dying_process_are_listed)
 {
 	for (int i = 0; i < DEATHS; i++) {
 		kill(start_family(), SIGKILL);
@@ -158,7 +155,7 @@ static void orphans_of_a_dying_process_are_listed(void **)
 	}
 }
 
-static void process_that_keeps_changing_its_id_is_caught(void **)
+TEST(process_that_keeps_changing_its_id_is_caught)
 {
 	char byte;
 
@@ -176,15 +173,6 @@ static void process_that_keeps_changing_its_id_is_caught(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(
-			signal_reaches_other_sessions_and_children_of_threads),
-		cmocka_unit_test(spared_process_protects_its_descendants),
-		cmocka_unit_test(orphans_of_a_dying_process_are_listed),
-		cmocka_unit_test(process_that_keeps_changing_its_id_is_caught),
-	};
-
-	return cmocka_run_group_tests(tests, setup, nullptr) +
-		       cmocka_run_group_tests(tests, setup_scan, nullptr) ||
+	return unit_run(setup, nullptr) + unit_run(setup_scan, nullptr) ||
 	       !has_missed_a_list;
 }
