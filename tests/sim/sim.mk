@@ -12,6 +12,7 @@ SIM_WRAPS = malloc calloc realloc free vasprintf abort exit _exit check_failed \
 	pthread_cond_timedwait pthread_cond_signal pthread_cond_broadcast setpriority \
 	clock_gettime getrandom open openat close read write pread pwrite fsync fdatasync flock \
 	fstat stat statx access mkdir rename renameat unlink unlinkat rmdir fdopendir readdir closedir opendir posix_fallocate fstatvfs statvfs syncfs \
+	__open_2 __openat_2 __read_chk __pread_chk __vasprintf_chk \
 	setsockopt options_listen raft_init raft_step wire_encode_core bulk_queue_fill \
 	applier_apply round_begin node_want_repair repair_turn_mark repair_turn_on_replaced \
 	node_hand_over snap_copy_get state_marks_save verdict_judge references_resolve \
