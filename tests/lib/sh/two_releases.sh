@@ -12,7 +12,7 @@
 # $RELEASE names the release, by default the last one. $old is its directory
 # (released.sh), and $OLD_LEVEL its newest level.
 
-RELEASE=${RELEASE:-0.6.0}
+RELEASE=${RELEASE:-1.0.0}
 old=$(tests/lib/sh/released.sh "$RELEASE") || { rc=$?; echo "$old"; exit "$rc"; }
 OLD_LEVEL=$(grep -oP 'LEVEL_NEWEST = \K\d+' -rh --include=level.h "$old/source/raft")
 
