@@ -33,7 +33,7 @@ fi
 declare -A sets=(
 	[build]='libc6-dev make pkg-config protobuf-compiler nanopb libncurses-dev
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev liblz4-dev libssl-dev
-		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libinih-dev libsystemd-dev
+		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libsystemd-dev
 		libmicrohttpd-dev'
 	[run]='fuse3 procps'
 	[deb]='build-essential clang-22 debhelper'
@@ -44,8 +44,9 @@ declare -A sets=(
 	[format]='clang-format-22'
 	[check]='libcmocka-dev gcc git patch spin'
 	[lint]='clang-tidy-22 shellcheck flake8 mypy libcmocka-dev'
+	# Earlier releases, which tests build, need inih.
 	[test]='python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
-		e2fsprogs'
+		e2fsprogs libinih-dev'
 	[more]='libclang-rt-22-dev vim ed rsync man-db python3-lmdb debootstrap iptables tmux
 		btrfs-progs xfsprogs haproxy nodejs rust-coreutils'
 	[long]='inotify-tools prometheus prometheus-node-exporter

@@ -1,34 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* inih parses the lines. It gets them from next_line(), which evens out what
- * editors do, because inih would take an indented line for a continuation and
- * silently split a long one. */
+/* No library of INI files reads this syntax. inih, for example, takes an indented line for a
+ * continuation, splits a long one, and knows neither quotes nor '#' after a value. */
 #include "fs/control/config_file.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <fnmatch.h>
-#include <ini.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/control/default_data.h"
 
-enum { LINE_BYTES = 8192 };
+#define BLANKS " \t\v\f"
 
-/* Only Debian's inih has this variable. Elsewhere lines are shorter. */
-extern int ini_max_line __attribute__((weak));
-
-struct parser {
-	struct config_file *file;
-	struct bytes rest;
-	int line;
-	char text
-		[LINE_BYTES]; /* of this line, because inih cuts its own copy */
-	const char *cause;    /* why this line is refused; nullptr: it is not */
-};
+constexpr size_t LINE_BYTES_MAX = 8192;
 
 /* --- Lines ---------------------------------------------------------------- */
 
@@ -43,52 +33,25 @@ static bool skip(struct bytes *text, const char *head)
 	return true;
 }
 
-/* Take the next byte of the line; -1 at its end. A non-breaking blank, which
- * pasted text may contain, becomes an ordinary one. */
-static int next_byte(struct bytes *text)
+/* Move the next line of the text to `line`, without its indentation and its end. Concatenated
+ * files may have a byte order mark in any line. A non-breaking blank, which pasted text may
+ * contain, becomes an ordinary one. */
+static void take_line(struct bytes *text, struct buffer *line)
 {
-	if (text->size == 0 || skip(text, "\r\n") || skip(text, "\n") ||
-	    skip(text, "\r")) {
-		return -1;
-	}
-	if (skip(text, "\xc2\xa0")) {
-		return ' ';
-	}
-	text->size--;
-	return *text->data++;
-}
+	buffer_reset(line);
+	while (text->size > 0 && !skip(text, "\r\n") && !skip(text, "\n") &&
+	       !skip(text, "\r")) {
+		uint8_t byte = ' ';
 
-static char *next_line(char *line, int space, void *context)
-{
-	struct parser *p = context;
-	int size = 0;
-	int byte;
-
-	if (p->cause != nullptr || p->rest.size == 0) {
-		return nullptr;
-	}
-	p->line++;
-	(void)skip(&p->rest, "\xef\xbb\xbf"); /* also of concatenated files */
-	while ((byte = next_byte(&p->rest)) >= 0) {
-		if (byte == '\0') {
-			p->cause = "not plain text; save the file as UTF-8";
-			return nullptr;
+		if (!skip(text, "\xc2\xa0") &&
+		    !(line->size == 0 && skip(text, "\xef\xbb\xbf"))) {
+			byte = *text->data++;
+			text->size--;
 		}
-		if (size + 3 >= space) {
-			p->cause = "the line is too long";
-			return nullptr;
-		}
-		if (size > 0 || !isspace(byte)) {
-			line[size++] = (char)byte;
+		if (line->size > 0 || !isspace(byte)) {
+			buffer_append(line, &byte, 1);
 		}
 	}
-	line[size] = '\0';
-	snprintf(p->text, sizeof p->text, "%s", line);
-	if (line[0] == '[') {
-		p->cause = "this file has no sections; remove the line";
-		return nullptr;
-	}
-	return line;
 }
 
 /* --- Keys and values ------------------------------------------------------ */
@@ -103,163 +66,138 @@ char *config_file_key(const char *name)
 	return key;
 }
 
-static void cut_comment(char *text)
+/* Return the first `mark` from `at` on that follows a blank, or else the end of the text. */
+static const char *find_mark(const char *at, char mark)
 {
-	char *end = text;
-
-	for (char *at = text; *at != '\0'; at++) {
-		if (*at == '#' && (at == text || at > end)) {
-			break;
-		}
-		if (!isspace((unsigned char)*at)) {
-			end = at + 1;
-		}
-	}
-	*end = '\0';
-}
-
-/* Remove the comment, and quotes around the whole value. A list whose items are
- * quoted one by one is left to its reader. False: a quote is not closed. */
-static bool unwrap(char *value)
-{
-	char *close;
-
-	if (*value != '"' && *value != '\'') {
-		cut_comment(value);
-		return true;
-	}
-	close = strchr(value + 1, *value);
-	if (close == nullptr) {
-		return false;
-	}
-	cut_comment(close + 1);
-	if (close[1] == '\0') {
-		*close = '\0';
-		memmove(value, value + 1, (size_t)(close - value));
-	}
-	return true;
-}
-
-/* Return what follows the unwrapped value in its line. */
-static const char *find_comment(const char *line, const char *value)
-{
-	const char *at = line + strcspn(line, "=:");
-
-	at += *at != '\0' ? 1 : 0;
-	while (isspace((unsigned char)*at)) {
+	while (*at != '\0' &&
+	       !(*at == mark && isspace((unsigned char)at[-1]))) {
 		at++;
 	}
-	at += strnlen(at, strlen(value) + (*at != *value ? 2 : 0));
-	return at + strcspn(at, "#;");
+	return at;
 }
 
-static int on_setting(void *context, const char *, const char *name,
-		      const char *value)
+/* Split what follows the '=' into the value and the comment. Quotes around the whole value are
+ * removed. A list whose items are quoted one by one is left to its reader. */
+static const char *parse_value(const char *text, struct config_setting *s)
 {
-	struct parser *p = context;
-	struct config_setting *s;
+	const char *start = text + strspn(text, BLANKS);
+	const char *semicolon = find_mark(start, ';');
+	const char *unquoted = start;
+	const char *comment, *end;
 
-	if (p->file->count == CONFIG_FILE_SETTINGS) {
-		p->cause = "too many settings";
-		return 1;
+	if (*start == '"' || *start == '\'') {
+		unquoted = strchr(start + 1, *start);
+		if (unquoted == nullptr) {
+			return "the closing quote is missing";
+		}
+		if (unquoted++ > semicolon) {
+			return "';' after a blank begins a comment, even "
+			       "within quotes";
+		}
 	}
-	s = &p->file->settings[p->file->count++];
-	*s = (struct config_setting){.key = config_file_key(name),
-				     .value = mem_strdup(value),
-				     .line = p->line};
-	if (strpbrk(name, " \t") != nullptr) { /* inih also splits at a colon */
-		p->cause = "expected KEY = VALUE";
-	} else if (!unwrap(s->value)) {
-		p->cause = strchr(find_comment(p->text, s->value),
-				  s->value[0]) != nullptr
-				   ? "';' after a blank begins a comment, even "
-				     "within quotes"
-				   : "the closing quote is missing";
-	} else if (s->value[0] == '\0') {
-		p->cause = "the value is missing; give one or remove the line";
+	comment = *unquoted == '#' ? unquoted : find_mark(unquoted, '#');
+	end = comment = MIN(comment, semicolon);
+	while (end > start && isspace((unsigned char)end[-1])) {
+		end--;
 	}
-	s->comment = mem_strdup(find_comment(p->text, s->value));
-	return 1; /* next_line() ends the parse if there is a cause */
+	if (end > start && end == unquoted) {
+		start++;
+		end--;
+	}
+	if (start == end) {
+		return "the value is missing; give one or remove the line";
+	}
+	s->value = mem_printf("%.*s", (int)(end - start), start);
+	s->comment = mem_strdup(comment);
+	return nullptr;
+}
+
+/* Return why the line is refused, or nullptr. Its first word always becomes the key, but only
+ * a setting gets a value. */
+static const char *parse_line(struct buffer *line, struct config_setting *s)
+{
+	const char *text = buffer_text(line);
+	const char *separator = text + strcspn(text, BLANKS "=:");
+
+	s->key = config_file_key(text);
+	s->key[strcspn(s->key, BLANKS "=:")] = '\0';
+	separator += strspn(separator, BLANKS);
+	if (strlen(text) < line->size) {
+		return "not plain text; save the file as UTF-8";
+	}
+	if (line->size > LINE_BYTES_MAX) {
+		return "the line is too long";
+	}
+	if (text[0] == '\0' || text[0] == '#' || text[0] == ';') {
+		return nullptr;
+	}
+	if (text[0] == '[') {
+		return "this file has no sections; remove the line";
+	}
+	return *separator == '=' || *separator == ':'
+		       ? parse_value(separator + 1, s)
+		       : "expected KEY = VALUE";
+}
+
+static void setting_deinit(struct config_setting *s)
+{
+	mem_free(s->key);
+	mem_free(s->value);
+	mem_free(s->comment);
 }
 
 /* --- The file ------------------------------------------------------------- */
 
-/* Add the settings of text, which follows `skipped` lines, to f. */
-static int parse_lines(struct config_file *f, struct bytes text, int skipped,
-		       struct buffer *problem)
-{
-	struct parser p = {.file = f, .rest = text, .line = skipped};
-	int bad_line;
-
-	if (&ini_max_line != nullptr) {
-		ini_max_line = LINE_BYTES;
-	}
-	bad_line = ini_parse_stream(next_line, &p, on_setting, &p);
-	if (bad_line != 0) {
-		p.line = skipped + bad_line;
-		p.cause = "expected KEY = VALUE";
-	}
-	if (p.cause != nullptr) {
-		return status_invalid(problem, "%s:%d: %s", f->path, p.line,
-				      p.cause);
-	}
-	return 0;
-}
-
 int config_file_parse(struct config_file *f, const char *path,
 		      struct bytes text, struct buffer *problem)
 {
+	struct buffer line = {};
+	const char *cause = nullptr;
+	int number = 0;
+
 	*f = (struct config_file){.path = path};
-	return parse_lines(f, text, 0, problem);
-}
+	while (cause == nullptr && text.size > 0) {
+		struct config_setting s = {.line = ++number};
 
-static char *first_word_as_key(struct bytes line)
-{
-	struct buffer text = {};
-	const char *word;
-	char *key;
-	int byte;
-
-	while ((byte = next_byte(&line)) >= 0) {
-		buffer_printf(&text, "%c", byte);
+		take_line(&text, &line);
+		cause = parse_line(&line, &s);
+		if (s.value != nullptr && f->count < CONFIG_FILE_SETTINGS) {
+			f->settings[f->count++] = s;
+		} else {
+			cause = s.value != nullptr ? "too many settings"
+						   : cause;
+			setting_deinit(&s);
+		}
 	}
-	word = buffer_text(&text) + strspn(buffer_text(&text), " \t");
-	key = config_file_key(word);
-	key[strcspn(key, " \t=:")] = '\0';
-	buffer_deinit(&text);
-	return key;
-}
-
-static void visit_line(const char *path, struct bytes line, int number,
-		       config_file_visitor visit, void *context)
-{
-	struct config_file f = {.path = path};
-	struct buffer problem = {};
-
-	if (parse_lines(&f, line, number - 1, &problem) != 0) {
-		struct config_setting s = {.key = first_word_as_key(line),
-					   .line = number};
-
-		visit(context, &s, buffer_text(&problem));
-		mem_free(s.key);
-	} else if (f.count > 0) {
-		visit(context, &f.settings[0], nullptr);
-	}
-	config_file_deinit(&f);
-	buffer_deinit(&problem);
+	buffer_deinit(&line);
+	return cause != nullptr ? status_invalid(problem, "%s:%d: %s", path,
+						 number, cause)
+				: 0;
 }
 
 void config_file_visit(const char *path, struct bytes text,
 		       config_file_visitor visit, void *context)
 {
-	for (int number = 1; text.size > 0; number++) {
-		struct bytes line = text;
+	struct buffer line = {};
 
-		while (next_byte(&text) >= 0) {
+	for (int number = 1; text.size > 0; number++) {
+		struct config_setting s = {.line = number};
+		const char *cause;
+
+		take_line(&text, &line);
+		cause = parse_line(&line, &s);
+		if (cause != nullptr) {
+			char *problem =
+				mem_printf("%s:%d: %s", path, number, cause);
+
+			visit(context, &s, problem);
+			mem_free(problem);
+		} else if (s.value != nullptr) {
+			visit(context, &s, nullptr);
 		}
-		line.size -= text.size;
-		visit_line(path, line, number, visit, context);
+		setting_deinit(&s);
 	}
+	buffer_deinit(&line);
 }
 
 /* Return 0 or an errno. */
@@ -308,9 +246,7 @@ int config_file_read(struct config_file *f, const char *path,
 void config_file_deinit(struct config_file *f)
 {
 	for (size_t i = 0; i < f->count; i++) {
-		mem_free(f->settings[i].key);
-		mem_free(f->settings[i].value);
-		mem_free(f->settings[i].comment);
+		setting_deinit(&f->settings[i]);
 	}
 	f->count = 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config_file.h - splits a configuration file into keys and values
  * (raftfs.conf(5)). file.h gives them their meaning; raftfsctl only
- * looks for the data directory. Not thread-safe.
+ * looks for the data directory. Any thread.
  *
  * Functions that return int return 0, or STATUS_INVALID with "FILE:LINE: cause"
  * or "FILE: cause" in problem. Call config_file_deinit() in either case. */

@@ -86,6 +86,30 @@ TEST(the_way_of_saving_does_not_matter)
 	}
 }
 
+TEST(a_value_ends_at_its_comment)
+{
+	static const struct {
+		const char *text, *value;
+	} cases[] = {
+		{"k = a;b#c ;d #e", "a;b#c"}, {"k =;a", ";a"},
+		{"k = 'a #b'#c", "a #b"},     {"k = \" a \" ; b", " a "},
+		{"k = 'a';b", "'a';b"},	      {"k = 'a', 'b' # c", "'a', 'b'"},
+		{"k : a=b:c", "a=b:c"},	      {"k = it's # it's", "it's"},
+	};
+
+	for (size_t i = 0; i < COUNT_OF(cases); i++) {
+		struct config_file file;
+
+		assert_int_equal(config_file_parse(&file, "f",
+						   bytes_of_text(cases[i].text),
+						   &problem),
+				 0);
+		assert_string_equal(config_file_value(&file, "k", ""),
+				    cases[i].value);
+		config_file_deinit(&file);
+	}
+}
+
 TEST(the_command_line_wins)
 {
 	const char *text = BASE "peers = a=h:1,b=h:2\ninsecure = yes\n"
