@@ -34,7 +34,7 @@ declare -A sets=(
 	[build]='libc6-dev make pkg-config protobuf-compiler nanopb libncurses-dev
 		libnanopb-dev python3-protobuf libfuse3-dev librocksdb-dev liblz4-dev libssl-dev
 		libuv1-dev libxxhash-dev uthash-dev libjansson-dev libsystemd-dev
-		libmicrohttpd-dev'
+		libmicrohttpd-dev libutf8proc-dev'
 	[run]='fuse3 procps'
 	[deb]='build-essential clang-22 debhelper'
 	[dist]='binutils g++ libbz2-dev libgflags-dev libsnappy-dev libzstd-dev zlib1g-dev'

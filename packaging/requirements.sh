@@ -7,7 +7,7 @@ set -u
 
 # libfuse 3.13 installs faulty headers, and the hashes of xxHash 0.7 differ from those in the
 # files of raftfs.
-LIBRARIES=('fuse3 >= 3.14' jansson liblz4 'libmicrohttpd >= 0.9.74' libsystemd
+LIBRARIES=('fuse3 >= 3.14' jansson liblz4 'libmicrohttpd >= 0.9.74' libsystemd libutf8proc
 	'libuv >= 1.44' 'libxxhash >= 0.8' ncursesw 'openssl >= 3.0' 'rocksdb >= 7.7')
 # These are unknown to pkg-config. The generated code checks the version of nanopb.
 HEADERS=(pb.h uthash.h)

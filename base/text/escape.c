@@ -3,42 +3,21 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <utf8proc.h>
 
 enum { ESCAPE_BYTES_MAX = 4 }; /* for one byte of the text */
 
-/* Decode the first character of a text that is not empty, and return its size.
- * Return 0 if it is not valid UTF-8 (RFC 3629, section 3). */
-static size_t decode(struct bytes text, uint32_t *code)
+size_t escape_decode(struct bytes text, int32_t *code)
 {
-	static const uint32_t code_min[] = {[2] = 0x80, 0x800, 0x10000};
-	uint8_t first = text.data[0];
-	size_t size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+	ssize_t size = utf8proc_iterate(text.data, (ssize_t)text.size, code);
 
-	if (first < 0x80) {
-		*code = first;
-		return 1;
-	}
-	if (first < 0xc0 || first >= 0xf8 || size > text.size) {
-		return 0;
-	}
-	*code = first & (0x7fU >> size);
-	for (size_t i = 1; i < size; i++) {
-		if ((text.data[i] & 0xc0) != 0x80) {
-			return 0;
-		}
-		*code = *code << 6 | (text.data[i] & 0x3fU);
-	}
-	if (*code < code_min[size] || *code > 0x10ffff ||
-	    (*code >= 0xd800 && *code <= 0xdfff)) {
-		return 0;
-	}
-	return size;
+	return size > 0 ? (size_t)size : 1;
 }
 
-static bool needs_escape(uint32_t code, unsigned flags)
+static bool needs_escape(int32_t code, unsigned flags)
 {
 	static const struct {
-		uint32_t first, last;
+		int32_t first, last;
 	} unsafe[] = {
 		{0x0000, 0x001f}, /* C0 controls */
 		{0x007f, 0x009f}, /* DEL and C1 controls */
@@ -83,13 +62,13 @@ size_t escape_copy(char *to, size_t size_max, struct bytes text, unsigned flags)
 
 	while (text.size > 0) {
 		char escaped[ESCAPE_BYTES_MAX + 1];
-		uint32_t code = 0;
-		size_t taken = decode(text, &code);
+		int32_t code;
+		size_t taken = escape_decode(text, &code);
 		struct bytes piece = bytes_of(text.data, taken);
 
 		/* The other bytes of an unsafe character are not valid UTF-8 on
 		 * their own, so they are escaped in the next rounds. */
-		if (taken == 0 || needs_escape(code, flags)) {
+		if (code < 0 || needs_escape(code, flags)) {
 			taken = 1;
 			piece = escape_byte(text.data[0], flags, escaped);
 		}

@@ -31,6 +31,10 @@ enum escape_flags {
 	ESCAPE_QUESTION_MARKS = 1 << 5,
 };
 
+/* Decode the first character of a text that is not empty, and return its size. If the text does
+ * not begin with valid UTF-8, the code is -1 and the size is 1. The locale does not matter. */
+size_t escape_decode(struct bytes text, int32_t *code);
+
 /* Append the escaped text. `flags` is 0 or a set of escape_flags. */
 void escape_append(struct buffer *out, struct bytes text, unsigned flags);
 

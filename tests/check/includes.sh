@@ -20,7 +20,7 @@ of_tree+=' ^fs/tree/history/(closes|erasure|journal|revision_reader|versioned_fi
 table='
 base ^base/
 	project ^base/
-	library xxhash
+	library xxhash utf8proc
 proto ^proto/
 	project ^proto/ ^base/(bytes|check)\.h$
 	library pb
@@ -155,6 +155,7 @@ name_library() {
 	fuse*.h) name=fuse ;;
 	jansson.h) name=jansson ;;
 	microhttpd.h) name=microhttpd ;;
+	utf8proc.h) name=utf8proc ;;
 	xxhash.h) name=xxhash ;;
 	uthash.h | utlist.h | utarray.h) name=uthash ;;
 	cmocka.h) name=cmocka ;;

@@ -28,7 +28,7 @@ archives=()
 for component in daemon server mount status cli volumes control tree kv node raft proto base; do
 	archives+=("$BUILD/lib/$component.a")
 done
-libraries=(-lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson
+libraries=(-lrocksdb -llz4 -luv -lssl -lcrypto -lprotobuf-nanopb -lxxhash -ljansson -lutf8proc
 	-lcmocka -pthread)
 
 mkdir -p "$BUILD"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/cli/top/letters.h"
 
-#include <langinfo.h>
 #include <locale.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,40 +9,26 @@
 
 #include "base/text/escape.h"
 
-static bool is_set(const char *variable)
-{
-	const char *value = getenv(variable);
-
-	return value != nullptr && value[0] != '\0';
-}
-
-/* `docker exec` passes no locale, and ssh may pass one that this machine lacks. Such
- * terminals get UTF-8, as they do from the other commands. */
+/* The user's locale is ignored, as in the other commands: `docker exec` passes none, and ssh may
+ * pass one that this machine lacks. */
 void letters_enable(void)
 {
-	if (!(is_set("LC_ALL") || is_set("LC_CTYPE") || is_set("LANG")) ||
-	    setlocale(LC_CTYPE, "") == nullptr) {
-		(void)setlocale(LC_CTYPE, "C.UTF-8");
-	}
-	if (!letters_are_enabled()) {
-		(void)setlocale(LC_CTYPE, "C");
-	}
+	(void)setlocale(LC_CTYPE, "C.UTF-8");
 }
 
 bool letters_are_enabled(void)
 {
-	return strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
+	return MB_CUR_MAX > 1;
 }
 
+/* The width must be that of wcwidth(3), because ncurses places characters by it. */
 struct letter letters_first(struct bytes text)
 {
-	mbstate_t state = {};
-	wchar_t code = 0;
-	size_t size =
-		mbrtowc(&code, (const char *)text.data, text.size, &state);
-	int width = wcwidth(code);
+	int32_t code;
+	size_t size = escape_decode(text, &code);
+	int width = code > 0 ? wcwidth(code) : -1;
 
-	if (size == 0 || size > text.size || width < 0) {
+	if (width < 0) {
 		return (struct letter){.size = 1, .columns = 1};
 	}
 	return (struct letter){

@@ -13,7 +13,7 @@ struct letter {
 	bool is_visible;
 };
 
-/* Enable UTF-8, unless the user's locale has another encoding. */
+/* Enable UTF-8. On a machine without the locale C.UTF-8, letters stay escaped. */
 void letters_enable(void);
 bool letters_are_enabled(void);
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # terminals.sh - top works on a terminal that terminfo lacks. top and health show letters
-# beyond ASCII on a terminal, while a pipe and the JSON get ASCII.
+# beyond ASCII on a terminal in any locale, while a pipe and the JSON get ASCII.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -35,13 +35,11 @@ must ctl 1 set "/$NAME$UNSAFE/f" "$(printf %9500s x)"
 must ctl 1 set "/$(printf '本%.0s' {1..60})" value
 
 note "health"
-for setting in LANG=C.UTF-8 LANG= LANG=absent.UTF-8; do
+for setting in LANG=C.UTF-8 LANG= LANG=absent.UTF-8 LC_ALL=C; do
 	typed "$setting" health
 	shows "/$NAME$ESCAPED"
 	shows /büro
 done
-typed LC_ALL=C health
-shows "/$OCTAL$ESCAPED"
 ctl 1 health --json | jq -r '.. | strings' >"$CLUSTER_DIR/shown"
 shows "/$OCTAL$ESCAPED"
 shows '/b\?\?ro'

@@ -88,7 +88,7 @@ has_all_libraries() {
 	replies 0 $'libc6-dev\nlibgcc-12-dev\nlibnanopb-dev' \
 		related "$(id_of ./usr/bin/raftfs)" STATIC_LINK .name
 	for name in ./usr/bin/raftfsctl-static 64/bin/raftfsctl-static; do
-		mentions 0 'libc6-dev*libjansson-dev*libncurses-dev*libxxhash-dev' \
+		mentions 0 'libc6-dev*libjansson-dev*libncurses-dev*libutf8proc-dev*libxxhash-dev' \
 			related "$(id_of "$name")" STATIC_LINK .name
 	done
 	mentions 0 "/librocksdb-dev@*arch=$arch" \
