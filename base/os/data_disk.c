@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/mount_table.h"
+#include "base/os/proc.h"
 
 /* Is the path at or below the directory? The root does not count, and neither does a
  * name like "none" for swap. */
@@ -50,7 +51,7 @@ static bool is_mounted(const char *place)
 	struct mount_table_mount mount;
 	char real[PATH_MAX];
 
-	return access("/proc/self/mountinfo", R_OK) != 0 ||
+	return access(proc_path(PROC_SELF, "mountinfo").text, R_OK) != 0 ||
 	       (realpath(place, real) != nullptr &&
 		mount_table_at(real, &mount));
 }

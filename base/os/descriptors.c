@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/os/descriptors.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include "base/os/proc.h"
 
 struct control {
 	alignas(struct cmsghdr) char bytes[CMSG_SPACE(DESCRIPTORS_MAX *
@@ -104,13 +105,13 @@ void descriptors_close_others(int first,
 			      bool (*is_kept)(int fd, const void *context),
 			      const void *context)
 {
-	DIR *all = opendir("/proc/self/fd");
-	const struct dirent *entry;
+	struct proc_list all;
 
-	while (all != nullptr && (entry = readdir(all)) != nullptr) {
-		int fd = atoi(entry->d_name);
+	proc_list_open(&all, PROC_SELF, "fd");
+	while (proc_list_next(&all)) {
+		int fd = all.number;
 
-		if (entry->d_name[0] == '.' || fd < first || fd == dirfd(all)) {
+		if (fd < first || fd == dirfd(all.directory)) {
 			continue;
 		}
 		if (is_kept(fd, context)) {
@@ -118,8 +119,5 @@ void descriptors_close_others(int first,
 		} else {
 			(void)close(fd);
 		}
-	}
-	if (all != nullptr) {
-		(void)closedir(all);
 	}
 }

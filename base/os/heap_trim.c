@@ -2,17 +2,16 @@
 #include "base/os/heap_trim.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 
 /* --- Trimming by size ----------------------------------------------------- */
 
@@ -28,18 +27,11 @@ static uint64_t smallest_bytes; /* resident; protected by measure_lock */
 /* Return 0 if it is unknown. */
 static uint64_t resident_bytes(void)
 {
-	int fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
-	char text[64] = "";
-	uint64_t pages = 0;
+	struct proc_memory memory;
 
-	if (fd < 0) {
-		return 0;
-	}
-	if (read(fd, text, sizeof text - 1) > 0) {
-		pages = strtoull(text + strcspn(text, " "), nullptr, 10);
-	}
-	close(fd);
-	return pages * (uint64_t)sysconf(_SC_PAGESIZE);
+	return proc_memory(PROC_SELF, &memory)
+		       ? memory.resident_pages * (uint64_t)sysconf(_SC_PAGESIZE)
+		       : 0;
 }
 
 static void trim_if_grown(void)

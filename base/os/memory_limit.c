@@ -9,15 +9,16 @@
 
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 
 static const struct limit_file {
 	const char *controller; /* as it stands in /proc/self/cgroup */
 	const char *directory;
 	const char *name;
 } limit_files[] = {
-	{"::", "/sys/fs/cgroup", "memory.max"},
-	{"::", "/sys/fs/cgroup", "memory.high"},
-	{":memory:", "/sys/fs/cgroup/memory", "memory.limit_in_bytes"},
+	{"::", "", "memory.max"},
+	{"::", "", "memory.high"},
+	{":memory:", "/memory", "memory.limit_in_bytes"},
 };
 
 /* A file that is missing or says "max" sets no limit. */
@@ -74,23 +75,29 @@ static uint64_t limit_of_line(const char *root, const char *line)
 	return bytes;
 }
 
-uint64_t memory_limit_bytes(const char *root)
+uint64_t memory_limit_of_groups(const char *groups, const char *root)
 {
 	uint64_t bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) *
 			 (uint64_t)sysconf(_SC_PAGESIZE);
-	char *path = mem_printf("%s/proc/self/cgroup", root);
-	FILE *groups = fopen(path, "re");
-	char line[PATH_MAX];
 
-	mem_free(path);
-	if (groups == nullptr) {
-		return bytes;
-	}
-	while (fgets(line, sizeof line, groups) != nullptr) {
+	for (const char *end; (end = strchr(groups, '\n')) != nullptr;
+	     groups = end + 1) {
+		char *line = mem_printf("%.*s\n", (int)(end - groups), groups);
 		uint64_t limit = limit_of_line(root, line);
 
 		bytes = MIN(bytes, limit);
+		mem_free(line);
 	}
-	fclose(groups);
+	return bytes;
+}
+
+uint64_t memory_limit_bytes(void)
+{
+	struct buffer groups = {};
+	uint64_t bytes;
+
+	proc_read_all(PROC_SELF, "cgroup", &groups);
+	bytes = memory_limit_of_groups(buffer_text(&groups), "/sys/fs/cgroup");
+	buffer_deinit(&groups);
 	return bytes;
 }

@@ -7,7 +7,9 @@
 
 /* Return the memory of the machine, or the lowest limit of this process's
  * cgroup and its visible ancestors if that is less. Both versions of cgroups
- * count. `root` is put before /proc and /sys; it is "" except in tests. */
-uint64_t memory_limit_bytes(const char *root);
+ * count. */
+uint64_t memory_limit_bytes(void);
+/* The same for this text of /proc/PID/cgroup, with the cgroups mounted at `root`. */
+uint64_t memory_limit_of_groups(const char *groups, const char *root);
 
 #endif

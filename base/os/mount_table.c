@@ -2,17 +2,13 @@
 #include "base/os/mount_table.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
 
-#include "base/mem.h"
 #include "base/os/descriptors.h"
 #include "base/status.h"
-
-static const char own_table[] = "/proc/self/mountinfo";
 
 /* --- Lines ---------------------------------------------------------------- */
 
@@ -67,15 +63,11 @@ static bool parse_line(char *text, struct mount_table_line *line)
 	return true;
 }
 
-int mount_table_open(struct mount_table *table, const char *pid)
+int mount_table_open(struct mount_table *table, pid_t pid)
 {
-	char *path = mem_printf("/proc/%s/mountinfo", pid);
-	int error;
-
-	*table = (struct mount_table){.file = fopen(path, "re")};
-	error = table->file != nullptr ? 0 : errno;
-	mem_free(path);
-	return error;
+	*table = (struct mount_table){
+		.file = proc_open_stream(pid, "mountinfo")};
+	return table->file != nullptr ? 0 : errno;
 }
 
 bool mount_table_next(struct mount_table *table, struct mount_table_line *line)
@@ -106,7 +98,7 @@ bool mount_table_find_only(struct buffer *place)
 	struct mount_table_line line;
 	size_t count = 0;
 
-	(void)mount_table_open(&table, "self");
+	(void)mount_table_open(&table, PROC_SELF);
 	while (mount_table_next(&table, &line)) {
 		if (line.mount.is_own && count++ == 0) {
 			buffer_printf(place, "%s", line.place);
@@ -123,7 +115,7 @@ bool mount_table_above(struct bytes path, struct buffer *place)
 	size_t longest = 0;
 	bool is_own = false;
 
-	(void)mount_table_open(&table, "self");
+	(void)mount_table_open(&table, PROC_SELF);
 	while (mount_table_next(&table, &line)) {
 		size_t size = strlen(line.place);
 
@@ -148,7 +140,7 @@ bool mount_table_has(dev_t device, const char *type)
 
 	(void)snprintf(text, sizeof text, "%u:%u", major(device),
 		       minor(device));
-	(void)mount_table_open(&table, "self");
+	(void)mount_table_open(&table, PROC_SELF);
 	while (!has && mount_table_next(&table, &line)) {
 		has = strcmp(line.mount.device, text) == 0 &&
 		      strcmp(line.type, type) == 0;
@@ -168,7 +160,7 @@ static int find(bool (*is_wanted)(const struct mount_table_mount *m,
 	struct mount_table_line line;
 	int rc = STATUS_NOT_FOUND;
 
-	if (mount_table_open(&table, "self") != 0) {
+	if (mount_table_open(&table, PROC_SELF) != 0) {
 		return STATUS_IO;
 	}
 	while (mount_table_next(&table, &line)) {
@@ -207,7 +199,7 @@ static bool is_same(const struct mount_table_mount *m, const char *,
 
 void mount_table_watch(struct mount_table_watch *watch, const char *place)
 {
-	watch->fd = open(own_table, O_RDONLY | O_CLOEXEC);
+	watch->fd = proc_open(PROC_SELF, "mountinfo");
 	if (watch->fd >= 0 &&
 	    (!mount_table_at(place, &watch->mount) || !watch->mount.is_own)) {
 		mount_table_unwatch(watch);
@@ -218,7 +210,7 @@ void mount_table_watch_again(struct mount_table_watch *watch,
 			     const struct mount_table_mount *mount)
 {
 	watch->mount = *mount;
-	watch->fd = mount->is_own ? open(own_table, O_RDONLY | O_CLOEXEC) : -1;
+	watch->fd = mount->is_own ? proc_open(PROC_SELF, "mountinfo") : -1;
 }
 
 bool mount_table_is_gone(const struct mount_table_watch *watch)

@@ -2,6 +2,10 @@
 /* mount_table.h - reads the kernel's table of mounts, proc_pid_mountinfo(5). No
  * filesystem gets a request.
  *
+ * No library serves here. getmntent(3) has neither the id, the parent, the device nor the root
+ * of a mount. libmount resolves paths, which may hang in a mount, and would add libblkid and
+ * libselinux to every program.
+ *
  * Another mount namespace (a container, a service) may hold a copy of a mount.
  * The kernel then keeps the connection of the mount open after it was unmounted
  * here. So the device alone does not tell a daemon that it was unmounted. */
@@ -13,6 +17,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/os/proc.h"
 
 #define MOUNT_TABLE_OWN_TYPE "fuse.raftfs"
 
@@ -41,9 +46,9 @@ struct mount_table {
 	char *text;
 	size_t capacity;
 };
-/* Open the table of the process with this pid, or of "self". Return 0 or an
+/* Open the table of the process with this pid, or of PROC_SELF. Return 0 or an
  * errno. After an error the table reads as empty, and need not be closed. */
-int mount_table_open(struct mount_table *table, const char *pid);
+int mount_table_open(struct mount_table *table, pid_t pid);
 /* Read the next mount. The texts in line are lent until the next call. False:
  * there are no more. */
 [[nodiscard]] bool mount_table_next(struct mount_table *table,

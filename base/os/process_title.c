@@ -2,15 +2,16 @@
 #include "base/os/process_title.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/os/proc.h"
+
 static size_t command_line_size(void)
 {
-	int fd = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
+	int fd = proc_open(PROC_SELF, "cmdline");
 	char piece[512];
 	size_t size = 0;
 	ssize_t got;

@@ -6,10 +6,11 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/proc.h"
 
 char *daemon_program(void)
 {
-	char *self = realpath("/proc/self/exe", nullptr);
+	char *self = realpath(proc_path(PROC_SELF, "exe").text, nullptr);
 	char *slash = self ? strrchr(self, '/') : nullptr;
 	char *beside = nullptr;
 

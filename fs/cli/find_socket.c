@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "base/os/proc.h"
 #include "fs/cli/client.h"
 #include "fs/control/default_data.h"
 #include "fs/control/hard_question.h"
@@ -210,7 +211,8 @@ const char *find_socket_holder_remedy(int error)
 static bool is_in_mount(const char *path)
 {
 	char *absolute = mem_printf(
-		"%s/%s", path[0] == '/' ? "" : "/proc/self/cwd", path);
+		"%s/%s", path[0] == '/' ? "" : proc_path(PROC_SELF, "cwd").text,
+		path);
 	bool is_in = path_walk_enters(absolute, MOUNT_TABLE_OWN_TYPE);
 
 	mem_free(absolute);
@@ -385,7 +387,7 @@ static bool find_mount(const char *socket, unsigned timeout_s,
 	struct mount_table table;
 	struct mount_table_line line;
 
-	(void)mount_table_open(&table, "self");
+	(void)mount_table_open(&table, PROC_SELF);
 	while (place->size == 0 && mount_table_next(&table, &line)) {
 		buffer_reset(&named);
 		if (line.mount.is_own && strcmp(line.root, "/") == 0 &&

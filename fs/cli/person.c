@@ -3,44 +3,16 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/os/proc.h"
 #include "fs/cli/countdown.h"
 
 #define QUESTION "Continue? [y/N] "
 
-/* The numbers that follow the state in /proc/PID/stat. */
-enum { PARENT, GROUP, SESSION, TERMINAL, FOREGROUND, NUMBERS };
 enum { LINE_BYTES = 256 };
-
-/* False: the process is not sudo, or cannot be examined. */
-static bool read_sudo(long pid, long numbers[NUMBERS])
-{
-	char line[LINE_BYTES];
-	char *at = nullptr;
-	FILE *file;
-
-	(void)snprintf(line, sizeof line, "/proc/%ld/stat", pid);
-	file = fopen(line, "re");
-	if (file == nullptr) {
-		return false;
-	}
-	if (fgets(line, sizeof line, file) != nullptr) {
-		at = strstr(line, " (sudo) ");
-	}
-	(void)fclose(file);
-	if (at == nullptr) {
-		return false;
-	}
-	at += strlen(" (sudo) S");
-	for (int i = 0; i < NUMBERS; i++) {
-		numbers[i] = strtol(at, &at, 10);
-	}
-	return true;
-}
 
 static enum person_presence presence_of(long pid, long foreground, long session)
 {
@@ -55,7 +27,7 @@ static enum person_presence presence_of(long pid, long foreground, long session)
 enum person_presence person_presence(void)
 {
 	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
-	long numbers[NUMBERS];
+	struct proc_stat above;
 	enum person_presence presence;
 
 	if (fd < 0) {
@@ -63,10 +35,10 @@ enum person_presence person_presence(void)
 	}
 	presence = presence_of(getpid(), tcgetpgrp(fd), getsid(0));
 	close(fd);
-	for (long pid = getppid(); read_sudo(pid, numbers);
-	     pid = numbers[PARENT]) {
-		presence =
-			presence_of(pid, numbers[FOREGROUND], numbers[SESSION]);
+	for (pid_t pid = getppid();
+	     proc_stat(pid, &above) && strcmp(above.name, "sudo") == 0;
+	     pid = above.parent) {
+		presence = presence_of(pid, above.foreground, above.session);
 	}
 	return presence;
 }

@@ -124,7 +124,7 @@ static void locate(struct buffer *path, struct buffer *in_tree,
 	bool is_own = mount_table_above(buffer_bytes(path), &place) &&
 		      mount_table_at(buffer_text(&place), &mount);
 
-	(void)mount_table_open(&table, "self");
+	(void)mount_table_open(&table, PROC_SELF);
 	while (is_own && mount_table_next(&table, &line)) {
 		if (line.mount.id == mount.id) {
 			tree_path_append(line.root, in_tree);

@@ -16,6 +16,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/os/descriptors.h"
+#include "base/os/proc.h"
 #include "fs/daemon/print.h"
 
 /* The report is READY or FAILED, followed by a line without a newline. Before
@@ -43,12 +44,12 @@ static int last_passed_fd(void)
 /* Return N of "/proc/PID/fd/N", which /dev/fd/N refers to. -1: another path. */
 static int number_in(const char *file)
 {
-	int pid = 0;
-	int fd = -1;
+	struct proc_path own = proc_path(getpid(), "fd/");
+	size_t size = strlen(own.text);
+	int fd;
 
-	return file != nullptr &&
-			       sscanf(file, "/proc/%d/fd/%d", &pid, &fd) == 2 &&
-			       pid == getpid()
+	return file != nullptr && strncmp(file, own.text, size) == 0 &&
+			       sscanf(file + size, "%d", &fd) == 1
 		       ? fd
 		       : -1;
 }

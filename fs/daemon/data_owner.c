@@ -11,6 +11,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "base/os/reclaim.h"
 #include "base/os/trusted_links.h"
 #include "fs/status/health/health_check.h"
@@ -22,14 +23,13 @@
 /* A mistyped --data must not cost a user a directory. */
 static bool will_be_used(int fd, const struct options *o)
 {
-	char *path = mem_printf("/proc/self/fd/%d", fd);
-	char *name = options_owner_of(path);
+	struct proc_path path = proc_fd_path(PROC_SELF, fd);
+	char *name = options_owner_of(path.text);
 	bool will = name != nullptr
 			    ? o->restore == nullptr && strcmp(name, o->id) == 0
-			    : data_directory_is_unused(path);
+			    : data_directory_is_unused(path.text);
 
 	mem_free(name);
-	mem_free(path);
 	return will;
 }
 

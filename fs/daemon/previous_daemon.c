@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "base/os/mount_table.h"
+#include "base/os/proc.h"
 #include "base/status.h"
 #include "base/text/shell_quote.h"
 #include "fs/control/config_file.h"
@@ -76,20 +77,6 @@ static int pid_of(const struct previous_daemon *p)
 	return who.pid;
 }
 
-static void read_proc_file(int pid, const char *name, struct buffer *out)
-{
-	enum { BYTES_MAX = 1 << 16 };
-	char *path = mem_printf("/proc/%d/%s", pid, name);
-	FILE *file = fopen(path, "re");
-
-	if (file != nullptr) {
-		buffer_grow(out, fread(buffer_reserve(out, BYTES_MAX), 1,
-				       BYTES_MAX, file));
-		(void)fclose(file);
-	}
-	mem_free(path);
-}
-
 /* systemd would start a killed daemon again. Units with other names are left out: the
  * daemon may just have been started from a shell in one. */
 static bool advise_systemctl(int pid, struct buffer *advice)
@@ -98,7 +85,7 @@ static bool advise_systemctl(int pid, struct buffer *advice)
 	const char *unit;
 	int size = 0;
 
-	read_proc_file(pid, "cgroup", &groups);
+	proc_read_all(pid, "cgroup", &groups);
 	unit = strrchr(buffer_text(&groups), '/');
 	if (unit != nullptr &&
 	    fnmatch("/raftfs?(@*).service\n", unit, FNM_EXTMATCH) == 0) {
@@ -154,8 +141,8 @@ static bool advise_umount(int pid, struct buffer *advice)
 	struct mount_table table;
 	bool is_found = false;
 
-	read_proc_file(pid, "cmdline", &command_line);
-	(void)mount_table_open(&table, "self");
+	proc_read_all(pid, "cmdline", &command_line);
+	(void)mount_table_open(&table, PROC_SELF);
 	while (!is_found && mount_table_next(&table, &line)) {
 		is_found = line.mount.is_own &&
 			   names_mountpoint(&command_line, line.place);
@@ -242,9 +229,9 @@ bool previous_daemon_is_restarted(const char *data)
 	int pid = pid_of(&p);
 	bool is;
 
-	read_proc_file(getpid(), "cmdline", &own);
-	read_proc_file(pid, "cmdline", &theirs);
-	read_proc_file(pid, "environ", &environment);
+	proc_read_all(getpid(), "cmdline", &own);
+	proc_read_all(pid, "cmdline", &theirs);
+	proc_read_all(pid, "environ", &environment);
 	is = reexec_is_restart(buffer_text(&environment)) &&
 	     bytes_equal(buffer_bytes(&own), buffer_bytes(&theirs));
 	buffer_deinit(&own);

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/descriptors.h"
+#include "base/os/proc.h"
 #include "fs/volumes/listing.h"
 
 enum { BOOT_ID_BYTES = 36, RECORD_BYTES = 96 };
@@ -123,8 +124,10 @@ struct uses *uses_open(int directory)
 {
 	struct uses *u = mem_zalloc(sizeof *u);
 	struct listing records = {};
-	int rc = read_text(AT_FDCWD, "/proc/sys/kernel/random/boot_id",
-			   u->boot_id, sizeof u->boot_id);
+	int rc = proc_sysctl("kernel/random/boot_id", u->boot_id,
+			     sizeof u->boot_id)
+			 ? 0
+			 : -errno;
 
 	u->directory = directory;
 	pthread_mutex_init(&u->lock, nullptr);

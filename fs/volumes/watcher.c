@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "base/thread.h"
 #include "fs/volumes/handle_store.h"
 #include "fs/volumes/known_names.h"
@@ -45,11 +46,9 @@ struct watcher {
 static void watch(const struct watcher *w, int directory, uint32_t events,
 		  int *current)
 {
-	char path[32];
-	int next;
+	int next = inotify_add_watch(
+		w->inotify, proc_fd_path(PROC_SELF, directory).text, events);
 
-	snprintf(path, sizeof path, "/proc/self/fd/%d", directory);
-	next = inotify_add_watch(w->inotify, path, events);
 	if (*current >= 0 && *current != next) {
 		(void)inotify_rm_watch(w->inotify, *current);
 	}
@@ -156,7 +155,7 @@ struct watcher *watcher_start(const struct plugin *plugin)
 
 	*w = (struct watcher){
 		.plugin = plugin, .volumes_watch = -1, .uses_watch = -1};
-	w->mounts = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
+	w->mounts = proc_open(PROC_SELF, "mountinfo");
 	w->wakes = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	w->inotify = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
 	if (w->inotify < 0) {

@@ -28,9 +28,10 @@
 #include <unistd.h>
 
 #include "base/os/disk_priority.h"
+#include "base/os/proc.h"
 #include "kv/store/store_internal.h"
 
-const char rocks_directory[] = "/proc/self/fd/";
+const char rocks_directory[] = PROC_OWN_FDS;
 
 /* Return the function that has this name in libc. */
 static void *next(void *_Atomic *found, const char *name)

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
+#include "base/os/proc.h"
 #include "fs/cli/run.h"
 #include "fs/cli/top/metrics_read.h"
 
@@ -139,9 +140,9 @@ static bool has_file_named_stdout(void)
 
 static bool is_stdout_in_tree(void)
 {
-	char path[PATH_MAX] = "";
+	char path[PATH_MAX];
 
-	return readlink("/proc/self/fd/1", path, sizeof path - 1) > 0 &&
+	return proc_read_link(PROC_SELF, "fd/1", path, sizeof path) &&
 	       path[0] == '/' && path_walk_enters(path, MOUNT_TABLE_OWN_TYPE);
 }
 

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/os/descriptors.h"
+#include "base/os/proc.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/supervise/descendants.h"
 #include "fs/cli/scripts/supervise/program.h"
@@ -99,7 +100,7 @@ static void signal_all(const struct child *c, int number)
 	if (c->pid == 0) {
 		return;
 	}
-	if (descendants_self() == getpid()) {
+	if (proc_own_id() == getpid()) {
 		descendants_list(&(struct descendants){.root = c->pid}, &below);
 	}
 	(void)kill(c->pid, number);

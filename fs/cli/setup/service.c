@@ -16,13 +16,14 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "base/status.h"
 #include "fs/cli/arguments.h"
 #include "fs/cli/client.h"
 #include "fs/cli/daemon_program.h"
 #include "fs/control/config_file.h"
 
-#define INPUT_PATH "/proc/self/fd/0"
+#define INPUT_PATH PROC_OWN_FDS "0"
 #define DAEMON_PREFIX "raftfs: "
 
 enum { OUTPUT_BYTES = 16384, POLL_MS = 50, STOP_MS = 30000 };

@@ -1,35 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/daemon/guard/activity.h"
 
-#include <stdio.h>
 #include <string.h>
-#include <unistd.h>
+
+#include "base/os/proc.h"
 
 enum { TEXT_BYTES = 2048 };
 
-static const char *read_text(pid_t process, const char *name, char *text)
-{
-	FILE *file;
-
-	snprintf(text, TEXT_BYTES, "/proc/%d/%s", process, name);
-	file = fopen(text, "re");
-	text[0] = '\0';
-	if (file != nullptr) {
-		text[fread(text, 1, TEXT_BYTES - 1, file)] = '\0';
-		(void)fclose(file);
-	}
-	return text;
-}
-
 enum activity activity_of(pid_t process)
 {
-	char text[TEXT_BYTES];
-	const char *end = strrchr(read_text(process, "stat", text), ')');
+	struct proc_stat stat;
 
-	if (end == nullptr || strchr("RDTt", end[2]) == nullptr) {
+	if (!proc_stat(process, &stat) ||
+	    strchr("RDTt", stat.state) == nullptr) {
 		return ACTIVITY_IDLE;
 	}
-	return end[2] == 'T' ? ACTIVITY_STOPPED : ACTIVITY_BUSY;
+	return stat.state == 'T' ? ACTIVITY_STOPPED : ACTIVITY_BUSY;
 }
 
 bool activity_in_tree(pid_t process)
@@ -39,29 +25,26 @@ bool activity_in_tree(pid_t process)
 
 static bool counts(pid_t process)
 {
-	char own[TEXT_BYTES], text[TEXT_BYTES];
+	char name[32], group[TEXT_BYTES], own_group[TEXT_BYTES];
 
-	return strstr(read_text(process, "comm", text), "raftfs-") == nullptr &&
-	       strcmp(read_text(process, "cgroup", text),
-		      read_text(getpid(), "cgroup", own)) == 0;
+	proc_read(process, "comm", name, sizeof name);
+	proc_read(process, "cgroup", group, sizeof group);
+	proc_read(PROC_SELF, "cgroup", own_group, sizeof own_group);
+	return strstr(name, "raftfs-") == nullptr &&
+	       strcmp(group, own_group) == 0;
 }
 
 bool activity_below(pid_t process)
 {
+	struct buffer list = {};
+	const pid_t *children;
 	bool is_found = false;
-	char path[64];
-	FILE *children;
-	pid_t child;
 
-	snprintf(path, sizeof path, "/proc/%d/task/%d/children", process,
-		 process);
-	children = fopen(path, "re");
-	if (children == nullptr) {
-		return false;
+	proc_children(process, process, &list);
+	children = (const void *)list.data;
+	for (size_t i = 0; !is_found && i < list.size / sizeof *children; i++) {
+		is_found = counts(children[i]) && activity_in_tree(children[i]);
 	}
-	while (!is_found && fscanf(children, "%d", &child) == 1) {
-		is_found = counts(child) && activity_in_tree(child);
-	}
-	(void)fclose(children);
+	buffer_deinit(&list);
 	return is_found;
 }

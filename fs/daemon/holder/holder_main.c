@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "base/os/process_title.h"
 #include "base/status.h"
 #include "fs/daemon/daemonize.h"
@@ -131,8 +132,8 @@ static int spawn(char **argv, int output, pid_t *pid)
 	add_text(&environment, nullptr);
 	posix_spawn_file_actions_init(&actions);
 	posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
-	error = posix_spawn(pid, "/proc/self/exe", &actions, nullptr, argv,
-			    (void *)environment.data);
+	error = posix_spawn(pid, proc_path(PROC_SELF, "exe").text, &actions,
+			    nullptr, argv, (void *)environment.data);
 	posix_spawn_file_actions_destroy(&actions);
 	buffer_deinit(&environment);
 	return error;

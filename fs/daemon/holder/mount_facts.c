@@ -5,13 +5,16 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/os/proc.h"
+
 /* The mount keeps its namespace alive, so no other one gets the same number. 0:
  * it is unknown. */
 static uint64_t own_pid_namespace(void)
 {
 	struct stat st;
 
-	return stat("/proc/self/ns/pid", &st) == 0 ? st.st_ino : 0;
+	return stat(proc_path(PROC_SELF, "ns/pid").text, &st) == 0 ? st.st_ino
+								   : 0;
 }
 
 static void describe(const struct options *o, char *text, size_t size)
@@ -20,23 +23,12 @@ static void describe(const struct options *o, char *text, size_t size)
 		 o->fuse_options != nullptr ? o->fuse_options : "defaults");
 }
 
-static bool is_set(const char *sysctl)
-{
-	FILE *file = fopen(sysctl, "re");
-	bool is = file != nullptr && fgetc(file) > '0';
-
-	if (file != nullptr) {
-		(void)fclose(file);
-	}
-	return is;
-}
-
 bool mount_facts_have_request_timeout(const struct takeover_state *state)
 {
 	return (state != nullptr &&
 		takeover_state_head(state)->has_request_timeout) ||
-	       is_set("/proc/sys/fs/fuse/default_request_timeout") ||
-	       is_set("/proc/sys/fs/fuse/max_request_timeout");
+	       proc_sysctl_is_set("fs/fuse/default_request_timeout") ||
+	       proc_sysctl_is_set("fs/fuse/max_request_timeout");
 }
 
 void mount_facts_record(struct takeover_state_head *head,

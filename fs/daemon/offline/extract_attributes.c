@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "fs/daemon/offline/extract_internal.h"
 
 enum { NS_PER_S = 1000000000 };
@@ -62,7 +63,7 @@ static int set_xattr(struct extract *x, const struct tree_walk_entry *entry,
 	if (rc != 0) {
 		return tree_walk_explain(-EUCLEAN, entry->path, x->problem);
 	}
-	path = mem_printf("/proc/self/fd/%d/%s", x->directory,
+	path = mem_printf(PROC_OWN_FDS "%d/%s", x->directory,
 			  extract_name(entry));
 	if (lsetxattr(path, key, x->data.data, x->data.size, 0) != 0) {
 		extract_omit(x, entry, key);

@@ -13,6 +13,7 @@
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "base/text/format.h"
 #include "fs/control/backup_args.h"
 #include "fs/control/names.h"
@@ -139,7 +140,7 @@ static int with_contents(struct reading *r, reading_work work)
 		buffer_printf(&r->problem, "; " TMPDIR_ADVICE);
 		return rc;
 	}
-	directory = mem_printf("/proc/self/fd/%d", scratch.fd);
+	directory = mem_printf(PROC_OWN_FDS "%d", scratch.fd);
 	rc = unpack(r, parent, directory);
 	if (rc == 0) {
 		rc = work(r);

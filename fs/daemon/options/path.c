@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "base/status.h"
 
 static const char *first_directory; /* nullptr: the working directory */
@@ -65,18 +66,17 @@ char *path_reachable(const char *path)
 static bool resolve(const char *path, char real[PATH_MAX])
 {
 	int fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	ssize_t size = -1;
-	char link[32];
+	char link[16];
+	bool is_known = false;
 
 	if (fd >= 0) {
-		snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-		size = readlink(link, real, PATH_MAX - 1);
+		snprintf(link, sizeof link, "fd/%d", fd);
+		is_known = proc_read_link(PROC_SELF, link, real, PATH_MAX);
 		close(fd);
 	}
-	if (size <= 0) {
+	if (!is_known) {
 		return realpath(path, real) != nullptr;
 	}
-	real[size] = '\0';
 	return true;
 }
 

@@ -8,7 +8,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -19,6 +18,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/os/descriptors.h"
+#include "base/os/proc.h"
 #include "base/os/subprocess.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 
@@ -100,24 +100,20 @@ static int refresh_through(DIR *fds, const char *link, struct order order)
 
 static int refresh(struct order order)
 {
-	const struct dirent *entry;
+	struct proc_list fds;
 	struct statx st;
-	char path[32];
 	int rc = -EBADF;
-	DIR *fds;
 
-	snprintf(path, sizeof path, "/proc/%d/fd", order.thread);
-	fds = opendir(path);
-	if (fds == nullptr) {
+	if (!proc_list_open(&fds, order.thread, "fd")) {
 		return -errno;
 	}
-	while (rc == -EBADF && (entry = readdir(fds)) != nullptr) {
-		if (stat_file(fds, entry->d_name, AT_STATX_DONT_SYNC, order,
-			      &st)) {
-			rc = refresh_through(fds, entry->d_name, order);
+	while (rc == -EBADF && proc_list_next(&fds)) {
+		if (stat_file(fds.directory, fds.name, AT_STATX_DONT_SYNC,
+			      order, &st)) {
+			rc = refresh_through(fds.directory, fds.name, order);
 		}
 	}
-	(void)closedir(fds);
+	proc_list_close(&fds);
 	return rc;
 }
 

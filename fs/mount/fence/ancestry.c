@@ -1,17 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/fence/ancestry.h"
 
-#include <fcntl.h>
-#include <linux/capability.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "fs/mount/kernel/proc_status.h"
 
 /* A walk begins again when an ancestor exits, which shortens the lineage. */
 enum { WALKS_MAX = ANCESTRY_DEPTH_MAX };
@@ -20,42 +15,12 @@ enum { KEPT_FILES_MAX = 8 };
 
 /* --- One process ---------------------------------------------------------- */
 
-int process_open(pid_t thread)
-{
-	char path[32];
-
-	snprintf(path, sizeof path, "/proc/%d/status", (int)thread);
-	return open(path, O_RDONLY | O_CLOEXEC);
-}
-
-static bool read_once(int fd, struct process_status *status)
-{
-	struct buffer memory = {};
-	const char *text = proc_status_read(fd, &memory);
-
-	if (text != nullptr) {
-		*status = (struct process_status){
-			.process =
-				(pid_t)proc_status_number(text, "\nTgid:", 10),
-			.parent =
-				(pid_t)proc_status_number(text, "\nPPid:", 10),
-			.uid = (uint32_t)proc_status_number(text, "\nUid:", 10),
-			.may_kill_all =
-				(proc_status_number(text, "\nCapEff:", 16) &
-				 CAP_TO_MASK(CAP_KILL)) != 0,
-		};
-	}
-	buffer_deinit(&memory);
-	return text != nullptr && status->process != 0;
-}
-
 /* A process that is reaped during the read shows no parent. */
-bool process_read(int fd, struct process_status *status)
+bool process_read(int fd, struct proc_status *status)
 {
-	struct process_status again;
-
-	return read_once(fd, status) &&
-	       (status->parent != 0 || read_once(fd, &again));
+	*status = proc_status_of_file(fd);
+	return status->process != 0 &&
+	       (status->parent != 0 || proc_status_of_file(fd).process != 0);
 }
 
 uint64_t process_identity(pid_t process)
@@ -73,17 +38,7 @@ uint64_t process_identity(pid_t process)
 /* With hidepid, the first process is hidden like those of all other users. */
 bool process_all_are_visible(void)
 {
-	char self[16] = "";
-	struct process_status status;
-	int fd = process_open(1);
-	bool are = fd >= 0 && process_read(fd, &status) &&
-		   readlink("/proc/self", self, sizeof self - 1) > 0 &&
-		   strtol(self, nullptr, 10) == getpid();
-
-	if (fd >= 0) {
-		close(fd);
-	}
-	return are;
+	return proc_status_head(1).process != 0 && proc_own_id() == getpid();
 }
 
 /* --- The cache ------------------------------------------------------------ */
@@ -124,7 +79,7 @@ static bool find_cached(struct ancestry *a, pid_t thread, uint64_t number,
 	struct ancestry_entry *e = exchange(a, thread, nullptr);
 	bool is_found = e != nullptr && e->thread == thread &&
 			e->cached_number < number;
-	struct process_status status;
+	struct proc_status status;
 
 	if (e == nullptr || e->walk_number < a->forgotten_number ||
 	    (is_found && !process_read(e->fd, &status))) {
@@ -169,8 +124,8 @@ static enum walk_end append(struct lineage *lineage, const struct lineage *rest)
 static enum walk_end open_parent(struct walk *w, pid_t parent)
 {
 	int child_fd = w->fds[w->fd_count - 1];
-	int fd = process_open(parent);
-	struct process_status child;
+	int fd = proc_open(parent, "status");
+	struct proc_status child;
 
 	if (fd >= 0) {
 		w->fds[w->fd_count++] = fd;
@@ -190,7 +145,7 @@ static enum walk_end open_parent(struct walk *w, pid_t parent)
 static enum walk_end climb(struct ancestry *a, struct walk *w)
 {
 	struct lineage *lineage = w->lineage;
-	struct process_status status;
+	struct proc_status status;
 	struct lineage rest;
 
 	if (!process_read(w->fds[w->fd_count - 1], &status)) {
@@ -230,8 +185,11 @@ static void remember(struct ancestry *a, const struct walk *w, size_t i)
 static enum walk_end walk(struct ancestry *a, pid_t thread,
 			  struct lineage *lineage)
 {
-	struct walk w = {
-		thread, lineage, ++a->last_number, {process_open(thread)}, 1};
+	struct walk w = {thread,
+			 lineage,
+			 ++a->last_number,
+			 {proc_open(thread, "status")},
+			 1};
 	enum walk_end end = WALK_GOES_ON;
 
 	if (w.fds[0] < 0) {

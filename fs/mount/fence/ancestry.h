@@ -22,20 +22,12 @@
 #include <sys/types.h>
 
 #include "base/check.h"
+#include "base/os/proc.h"
 
 enum { ANCESTRY_DEPTH_MAX = 96, ANCESTRY_CACHED = 64 };
 
-struct process_status {
-	pid_t process;	   /* to which the thread belongs */
-	pid_t parent;	   /* 0: it has none in this PID namespace */
-	uint32_t uid;	   /* the real one */
-	bool may_kill_all; /* it has CAP_KILL in its user namespace */
-};
-
-/* Return a descriptor of the thread's status file, or -1. */
-int process_open(pid_t thread);
-/* False: the thread is gone, or the read has failed (errno). */
-[[nodiscard]] bool process_read(int fd, struct process_status *status);
+/* Read an open status file. False: the thread is gone, or the read has failed (errno). */
+[[nodiscard]] bool process_read(int fd, struct proc_status *status);
 /* Return a number that no other process gets until the next boot. Before Linux
  * 6.9, it is the same for all. 0: it is unknown. */
 uint64_t process_identity(pid_t process);

@@ -2,6 +2,7 @@
 #include "fs/mount/fence/enrollments.h"
 
 #include <errno.h>
+#include <linux/capability.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -36,7 +37,7 @@ static_assert(sizeof(struct enrollment_record) == 40, "takeover_state.h, LE3");
 
 struct enrollment {
 	struct enrollment_record record;
-	int fd;		     /* process_open(), or -1 */
+	int fd;		     /* its status file, or -1 */
 	atomic_bool is_gone; /* its process */
 	atomic_uint users;   /* the table, and each selection */
 	uint32_t slot;	     /* in the takeover state */
@@ -163,7 +164,7 @@ static bool may_exist(const struct enrollment_record *record)
 /* Is n of the process that has its number now? In doubt, it is (EN5). */
 static bool is_current(struct enrollment *n)
 {
-	struct process_status status;
+	struct proc_status status;
 
 	errno = 0;
 	if (!n->is_gone && (n->fd < 0 || !process_read(n->fd, &status)) &&
@@ -251,15 +252,17 @@ static int enroll(struct enrollments *e, struct fs_run_lock lock, pid_t process,
 						   process_identity(process),
 					   .process = process,
 					   .uid = uid};
-	struct process_status status;
-	int fd = process_open(process);
+	struct proc_status status;
+	int fd = proc_open(process, "status");
 	int error = 0;
 
 	if (fd < 0) {
 		return ESRCH;
 	}
 	record.covers_all_users =
-		uid == 0 || (process_read(fd, &status) && status.may_kill_all);
+		uid == 0 ||
+		(process_read(fd, &status) &&
+		 (status.capabilities & CAP_TO_MASK(CAP_KILL)) != 0);
 	pthread_mutex_lock(&e->lock);
 	if (e->insertions[(size_t)process % BUCKETS] != insertions) {
 		error = EAGAIN;
@@ -377,7 +380,8 @@ void enrollments_fence(struct enrollments *e, pid_t thread, uint32_t uid,
 static void restore(struct enrollments *e,
 		    const struct enrollment_record *record, uint32_t slot)
 {
-	struct enrollment *n = insert(e, record, process_open(record->process));
+	struct enrollment *n =
+		insert(e, record, proc_open(record->process, "status"));
 
 	n->slot = slot;
 	n->is_gone = !may_exist(record);

@@ -3,11 +3,11 @@
 
 #include <errno.h>
 #include <linux/fuse.h>
-#include <stdio.h>
 #include <uthash.h>
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/os/proc.h"
 #include "fs/mount/handle/database_memory.h"
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/kernel/kubelet.h"
@@ -41,14 +41,10 @@ int absence_error(uint32_t opcode, pid_t thread)
 
 static bool init_awaits_reply(void)
 {
-	FILE *file = fopen("/proc/1/wchan", "re");
-	char function[32] = "";
+	char function[32];
 
-	if (file != nullptr) {
-		(void)!fread(function, 1, sizeof function - 1, file);
-		fclose(file);
-	}
-	return strstr(function, "request_wait_answer") != nullptr;
+	return proc_read(1, "wchan", function, sizeof function) &&
+	       strstr(function, "request_wait_answer") != nullptr;
 }
 
 /* Only a holder can fail the call of process 1 and let the others wait. */

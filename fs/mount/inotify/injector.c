@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/os/proc.h"
 #include "base/os/subprocess.h"
 
 static char mount_path[PATH_MAX];
@@ -183,17 +184,17 @@ static int touch(const struct injector_order *o, int dir)
 		{0, o->call == INJECT_WRITE ? UTIME_OMIT : UTIME_NOW},
 		{0, UTIME_NOW}};
 	int file = open_verified(dir, o->place.name, o->token, o->ino);
-	char link[32];
+	struct proc_path link = proc_fd_path(PROC_SELF, file);
 	int fd;
 
 	if (file < 0) {
 		return -1;
 	}
-	snprintf(link, sizeof link, "/proc/self/fd/%d", file);
 	if (o->call != INJECT_CLOSE) {
-		return close_after(file, utimensat(AT_FDCWD, link, times, 0));
+		return close_after(file,
+				   utimensat(AT_FDCWD, link.text, times, 0));
 	}
-	fd = open(link, O_WRONLY | O_NONBLOCK);
+	fd = open(link.text, O_WRONLY | O_NONBLOCK);
 	return close_after(file, fd < 0 ? -1 : close_after(fd, 0));
 }
 

@@ -1,19 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/inotify/mount_search.h"
 
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <unistd.h>
 #include <xxhash.h>
 
 #include "base/clock.h"
 #include "base/os/mount_table.h"
+#include "base/os/proc.h"
 
 enum {
 	/* A complete search serves for this many times as long as it took. */
@@ -117,15 +113,12 @@ static uint64_t table_key(pid_t pid)
 	uint64_t key = 0;
 
 	for (size_t i = 0; i < COUNT_OF(links); i++) {
-		char path[32], target[PATH_MAX];
-		ssize_t size;
+		char target[PATH_MAX];
 
-		snprintf(path, sizeof path, "/proc/%d/%s", pid, links[i]);
-		size = readlink(path, target, sizeof target);
-		if (size < 0) {
+		if (!proc_read_link(pid, links[i], target, sizeof target)) {
 			return 0;
 		}
-		key = XXH3_64bits_withSeed(target, (size_t)size, key);
+		key = XXH3_64bits_withSeed(target, strlen(target), key);
 	}
 	return key;
 }
@@ -155,11 +148,8 @@ static int read_table(const struct search *s, struct known_table *t,
 		      bool *found)
 {
 	struct mount_table table;
-	char pid[16];
-	int error;
+	int error = mount_table_open(&table, t->pid);
 
-	snprintf(pid, sizeof pid, "%d", t->pid);
-	error = mount_table_open(&table, pid);
 	if (error == 0) {
 		*found = search_table(s, &table, &t->is_suspect);
 		mount_table_close(&table);
@@ -187,18 +177,14 @@ static bool search_process(const struct search *s, pid_t pid)
 
 static bool search_all(const struct search *s)
 {
-	DIR *processes = opendir("/proc");
-	const struct dirent *entry;
-	bool found = processes == nullptr;
+	struct proc_list processes;
+	bool found = !proc_list_processes(&processes);
 
 	buffer_reset(s->tables);
-	while (!found && (entry = readdir(processes)) != nullptr) {
-		found = isdigit((unsigned char)entry->d_name[0]) &&
-			search_process(s, atoi(entry->d_name));
+	while (!found && proc_list_next(&processes)) {
+		found = search_process(s, processes.number);
 	}
-	if (processes != nullptr) {
-		(void)closedir(processes);
-	}
+	proc_list_close(&processes);
 	return found;
 }
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/inotify/priority.h"
 
-#include <dirent.h>
-#include <stdlib.h>
 #include <sys/param.h>
 #include <sys/resource.h>
 
 #include "base/clock.h"
+#include "base/os/proc.h"
 
 enum {
 	NICE_STEP = 10, /* about nine times the share of a CPU */
@@ -23,17 +22,14 @@ static void renice(pid_t thread, int from, int to)
 
 static void renice_all(pid_t injector, int from, int to)
 {
-	DIR *threads = opendir("/proc/self/task");
-	const struct dirent *entry;
+	struct proc_list threads;
 
-	if (threads == nullptr) {
-		return;
+	if (proc_list_open(&threads, PROC_SELF, "task")) {
+		renice(injector, from, to);
 	}
-	renice(injector, from, to);
-	while ((entry = readdir(threads)) != nullptr) {
-		renice(atoi(entry->d_name), from, to);
+	while (proc_list_next(&threads)) {
+		renice(threads.number, from, to);
 	}
-	(void)closedir(threads);
 }
 
 void priority_raise(struct priority *p, pid_t injector)

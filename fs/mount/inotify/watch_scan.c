@@ -2,8 +2,6 @@
 #include "fs/mount/inotify/watch_scan.h"
 #include "base/check.h"
 
-#include <ctype.h>
-#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,34 +18,27 @@ static int by_number(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-/* Return the number after `key` in a line of fdinfo, or 0. */
-static uint64_t field_of(const char *line, const char *key)
-{
-	const char *found = strstr(line, key);
-
-	return found != nullptr ? strtoull(found + strlen(key), nullptr, 16)
-				: 0;
-}
-
 /* The major number of a FUSE mount is 0, so sdev is the minor. */
 static void read_marks(struct watch_scan *s, int fd)
 {
 	char text[512];
 	FILE *info;
 
-	snprintf(text, sizeof text, "/proc/%d/fdinfo/%d", s->pid, fd);
-	info = fopen(text, "re");
+	snprintf(text, sizeof text, "fdinfo/%d", fd);
+	info = proc_open_stream(s->processes.number, text);
 	if (info == nullptr) {
 		return;
 	}
 	while (fgets(text, sizeof text, info) != nullptr) {
-		uint64_t ino = field_of(text, " ino:");
+		uint64_t ino = proc_number(text, " ino:", 16);
 
-		if (ino == 0 && (field_of(text, " mask:") & FAN_CLOSE_WRITE)) {
+		if (ino == 0 &&
+		    (proc_number(text, " mask:", 16) & FAN_CLOSE_WRITE)) {
 			ino = EVERY_INODE;
 		}
-		if (ino != 0 && (field_of(text, " sdev:") == s->minor ||
-				 field_of(text, " mnt_id:") == s->mount_id)) {
+		if (ino != 0 &&
+		    (proc_number(text, " sdev:", 16) == s->minor ||
+		     proc_number(text, " mnt_id:", 16) == s->mount_id)) {
 			buffer_append(&s->found, &ino, sizeof ino);
 			s->has_met_fanotify |= strstr(text, "fanotify") == text;
 		}
@@ -55,53 +46,32 @@ static void read_marks(struct watch_scan *s, int fd)
 	(void)fclose(info);
 }
 
-static bool is_notifier(DIR *fds, const char *name)
+static bool is_notifier(const struct proc_list *fds)
 {
 	char target[32] = "";
 
-	return readlinkat(dirfd(fds), name, target, sizeof target - 1) > 0 &&
+	return readlinkat(dirfd(fds->directory), fds->name, target,
+			  sizeof target - 1) > 0 &&
 	       (strcmp(target, "anon_inode:inotify") == 0 ||
 		strcmp(target, "anon_inode:[fanotify]") == 0);
-}
-
-/* Return the next name that is a number, or close the directory and return
- * nullptr. */
-static const char *next_number(DIR **directory)
-{
-	const struct dirent *entry;
-
-	if (*directory == nullptr) {
-		return nullptr;
-	}
-	while ((entry = readdir(*directory)) != nullptr) {
-		if (isdigit((unsigned char)entry->d_name[0])) {
-			return entry->d_name;
-		}
-	}
-	(void)closedir(*directory);
-	*directory = nullptr;
-	return nullptr;
 }
 
 /* Examine one descriptor, or go to the next process. False: there is none. */
 static bool scan_next(struct watch_scan *s)
 {
-	const char *name = next_number(&s->descriptors);
-	char path[32];
-
-	if (name != nullptr) {
-		if (is_notifier(s->descriptors, name)) {
-			read_marks(s, atoi(name));
+	if (proc_list_next(&s->descriptors)) {
+		if (is_notifier(&s->descriptors)) {
+			read_marks(s, s->descriptors.number);
 		}
 		return true;
 	}
-	name = next_number(&s->processes);
-	if (name != nullptr && atoi(name) != getpid()) {
-		s->pid = atoi(name);
-		snprintf(path, sizeof path, "/proc/%d/fd", s->pid);
-		s->descriptors = opendir(path);
+	if (!proc_list_next(&s->processes)) {
+		return false;
 	}
-	return name != nullptr;
+	if (s->processes.number != getpid()) {
+		proc_list_open(&s->descriptors, s->processes.number, "fd");
+	}
+	return true;
 }
 
 static uint64_t processor_us(void)
@@ -121,7 +91,7 @@ void watch_scan_begin(struct watch_scan *s,
 	s->spent_us = 0;
 	s->minor = (uint32_t)atoi(mount->device + strlen("0:"));
 	s->mount_id = (uint32_t)mount->id;
-	s->processes = opendir("/proc");
+	proc_list_processes(&s->processes);
 	buffer_reset(&s->found);
 }
 
@@ -146,12 +116,8 @@ bool watch_scan_continue(struct watch_scan *s)
 
 void watch_scan_deinit(struct watch_scan *s)
 {
-	if (s->descriptors != nullptr) {
-		(void)closedir(s->descriptors);
-	}
-	if (s->processes != nullptr) {
-		(void)closedir(s->processes);
-	}
+	proc_list_close(&s->descriptors);
+	proc_list_close(&s->processes);
 	buffer_deinit(&s->found);
 	*s = (struct watch_scan){};
 }

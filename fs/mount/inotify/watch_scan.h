@@ -8,10 +8,9 @@
 #ifndef FS_MOUNT_INOTIFY_WATCH_SCAN_H
 #define FS_MOUNT_INOTIFY_WATCH_SCAN_H
 
-#include <dirent.h>
-
 #include "base/bytes.h"
 #include "base/os/mount_table.h"
+#include "base/os/proc.h"
 
 /* The time of a scan grows with the open files of all processes, so it is done
  * in steps. It begins as all zeros. One thread. */
@@ -24,8 +23,7 @@ struct watch_scan {
 	bool has_met_fanotify; /* any scan has found such a mark */
 	uint64_t spent_us;
 	uint32_t minor, mount_id;
-	int pid;
-	DIR *processes, *descriptors;
+	struct proc_list processes, descriptors;
 };
 
 void watch_scan_begin(struct watch_scan *s,

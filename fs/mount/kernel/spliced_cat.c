@@ -2,11 +2,10 @@
 #include "fs/mount/kernel/spliced_cat.h"
 
 #include <limits.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
-#include <unistd.h>
 
+#include "base/os/proc.h"
 #include "fs/mount/kernel/caller.h"
 
 enum { BUSYBOX_BYTES = 16 << 20 };
@@ -24,10 +23,9 @@ static bool is_cat(pid_t pid)
 
 static bool is_busybox(pid_t pid)
 {
-	char link[32], program[PATH_MAX] = "";
+	char program[PATH_MAX];
 
-	snprintf(link, sizeof link, "/proc/%d/exe", (int)pid);
-	return readlink(link, program, sizeof program - 1) > 0 &&
+	return proc_read_link(pid, "exe", program, sizeof program) &&
 	       strstr(basename(program), "busybox") != nullptr;
 }
 
@@ -36,7 +34,7 @@ static bool is_busybox(pid_t pid)
  * splice(in, nullptr, ...). */
 bool spliced_cat_falls_back(pid_t pid)
 {
-	struct system_call call = caller_system_call(pid);
+	struct proc_call call = caller_system_call(pid);
 
 	if (call.number == SYS_sendfile) {
 		return call.arguments[2] == 0 &&

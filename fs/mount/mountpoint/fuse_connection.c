@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/mountpoint/fuse_connection.h"
 
-#include <ctype.h>
-#include <dirent.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
 #include <linux/mount.h>
@@ -14,6 +12,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include <xxhash.h>
+
+#include "base/os/proc.h"
 
 enum { TEXT_BYTES = 512 };
 
@@ -90,62 +90,48 @@ void fuse_connection_clone(int device, uint32_t connection,
 	close(clone);
 }
 
-/* Return the beginning of a file of the process, or "". */
-static const char *read_text(const char *pid, const char *name,
-			     char text[TEXT_BYTES])
-{
-	ssize_t size = 0;
-	int fd;
-
-	snprintf(text, TEXT_BYTES, "/proc/%s/%s", pid, name);
-	fd = open(text, O_RDONLY | O_CLOEXEC);
-	if (fd >= 0) {
-		size = read(fd, text, TEXT_BYTES - 1);
-		close(fd);
-	}
-	text[size > 0 ? size : 0] = '\0';
-	return text;
-}
-
 /* Another user can give a setuid program any name and any descriptors. */
-static bool is_own_waiter(const char *pid)
+static bool is_own_waiter(pid_t pid)
 {
-	char text[TEXT_BYTES], program[TEXT_BYTES], user[32];
+	struct proc_status status;
+	char name[32];
 	struct stat st;
 
-	snprintf(user, sizeof user, "\nUid:\t%u\t", getuid());
-	snprintf(program, sizeof program, "/proc/%s/exe", pid);
-	return strcmp(read_text(pid, "comm", text),
-		      FUSE_CONNECTION_WAITER "\n") == 0 &&
-	       strstr(read_text(pid, "status", text), user) != nullptr &&
-	       stat(program, &st) == 0 && (st.st_mode & S_ISUID) == 0;
+	proc_read(pid, "comm", name, sizeof name);
+	if (strcmp(name, FUSE_CONNECTION_WAITER "\n") != 0) {
+		return false;
+	}
+	status = proc_status_head(pid);
+	return status.process != 0 && status.uid == getuid() &&
+	       stat(proc_path(pid, "exe").text, &st) == 0 &&
+	       (st.st_mode & S_ISUID) == 0;
 }
 
 /* Return the number of devices in the waiter's set. */
-static size_t read_set(const char *pid, uint64_t *label)
+static size_t read_set(pid_t pid, uint64_t *label)
 {
 	char text[TEXT_BYTES];
-	const char *at = read_text(pid, "fdinfo/0", text);
 	size_t count = 0;
 
-	for (*label = 0; (at = strstr(at, " data:")) != nullptr; count++) {
-		at += strlen(" data:");
-		*label |= strtoull(at, nullptr, 16);
+	proc_read(pid, "fdinfo/0", text, sizeof text);
+	*label = 0;
+	for (const char *at = text; (at = strstr(at, " data:")) != nullptr;
+	     at++) {
+		*label |= proc_number(at, " data:", 16);
+		count++;
 	}
 	return count;
 }
 
 /* While the waiter sleeps in its notification, no other mount can get the number.
  * So that is checked after the file has been opened. False: no abort is possible. */
-static bool try_abort(const char *pid, uint32_t connection)
+static bool try_abort(pid_t pid, uint32_t connection)
 {
 	int fd = fuse_connection_open_abort(connection);
-	char text[TEXT_BYTES];
 	bool is_possible = fd >= 0;
 
 	if (is_possible) {
-		if (is_own_waiter(pid) && strstr(read_text(pid, "status", text),
-						 "\nState:\tD") != nullptr) {
+		if (is_own_waiter(pid) && proc_status_head(pid).state == 'D') {
 			is_possible = write(fd, "1", 1) == 1;
 		}
 		close(fd);
@@ -157,25 +143,20 @@ bool fuse_connection_abort_abandoned(const char *mountpoint)
 {
 	struct mount_table_mount top;
 	bool is_mounted = mount_table_at(mountpoint, &top) && top.is_own;
-	DIR *all = opendir("/proc");
-	const struct dirent *entry;
+	struct proc_list all;
 	bool is_left = false;
 
-	while (all != nullptr && (entry = readdir(all)) != nullptr) {
-		const char *pid = entry->d_name;
+	proc_list_processes(&all);
+	while (proc_list_next(&all)) {
+		pid_t pid = all.number;
 		uint64_t label = 0;
-		size_t devices = isdigit(pid[0]) && is_own_waiter(pid)
-					 ? read_set(pid, &label)
-					 : 0;
+		size_t devices = is_own_waiter(pid) ? read_set(pid, &label) : 0;
 		uint32_t connection = (uint32_t)label;
 
 		if (label == label_of(connection, mountpoint) ||
 		    (is_mounted && connection == fuse_connection_of(&top))) {
 			is_left |= devices > 1 || try_abort(pid, connection);
 		}
-	}
-	if (all != nullptr) {
-		(void)closedir(all);
 	}
 	return is_left;
 }

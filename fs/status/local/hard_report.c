@@ -2,8 +2,8 @@
 #include "fs/status/local/hard_report.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
+#include "base/os/proc.h"
 #include "fs/tree/tree.h"
 
 enum { LONG_WAIT_MS = 1000 }; /* shorter waits are part of normal work */
@@ -42,24 +42,12 @@ bool hard_report_is_in_effect(const struct kv_status *s)
 	       hard_report_obstacle(s)[0] == '\0';
 }
 
-/* A kernel without the detector has no such files. */
-static bool is_set(const char *sysctl)
-{
-	FILE *file = fopen(sysctl, "re");
-	bool is = file != nullptr && fgetc(file) > '0';
-
-	if (file != nullptr) {
-		(void)fclose(file);
-	}
-	return is;
-}
-
 /* The kernel counts a call that waits for the lock of a file or a directory as a hung
  * task. The settings can change at any time. */
 static bool panics_over_hung_tasks(void)
 {
-	return is_set("/proc/sys/kernel/hung_task_panic") &&
-	       is_set("/proc/sys/kernel/hung_task_timeout_secs");
+	return proc_sysctl_is_set("kernel/hung_task_panic") &&
+	       proc_sysctl_is_set("kernel/hung_task_timeout_secs");
 }
 
 void hard_report_health(const struct kv_status *s, struct health *h)

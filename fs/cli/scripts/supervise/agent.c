@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/os/descriptors.h"
+#include "base/os/proc.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/supervise/descendants.h"
 #include "fs/cli/scripts/supervise/program.h"
@@ -208,7 +209,7 @@ void agent_run(struct supervision *shared, int socket)
 	struct agent a = {.shared = shared, .socket = socket};
 	int exit_code = EXIT_FAILURE;
 
-	shared->agent_in_proc = descendants_self();
+	shared->agent_in_proc = proc_own_id();
 	(void)prctl(PR_SET_NAME, "raftfs-agent");
 	(void)signal(SIGTERM, SIG_DFL);
 	(void)prctl(PR_SET_PDEATHSIG, SIGTERM);

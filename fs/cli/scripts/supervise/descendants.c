@@ -1,18 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/cli/scripts/supervise/descendants.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/os/proc.h"
 
 /* The passes of one call are bounded, because a command may keep forking. */
 enum { PASSES_MAX = 4 };
@@ -75,49 +72,13 @@ void pid_set_deinit(struct pid_set *set)
 
 /* --- One process ---------------------------------------------------------- */
 
-pid_t descendants_self(void)
-{
-	char text[16] = "";
-
-	return readlink("/proc/self", text, sizeof text - 1) > 0 ? atoi(text)
-								 : 0;
-}
-
-/* The descriptor keeps naming this process when its ID is used again. */
-static int open_process(pid_t pid)
-{
-	char path[32];
-
-	snprintf(path, sizeof path, "/proc/%d", (int)pid);
-	return open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-}
-
-/* Return 0 if the process is gone. The file `stat` is shorter, but reading it waits
- * for an execve(2), which may hang in a mount. */
-static pid_t parent_of(int process)
-{
-	static const char key[] = "\nPPid:";
-	int fd = openat(process, "status", O_RDONLY | O_CLOEXEC);
-	char text[512] = "";
-	const char *line = nullptr;
-
-	if (fd < 0) {
-		return 0;
-	}
-	if (read(fd, text, sizeof text - 1) > 0) {
-		line = strstr(text, key);
-	}
-	close(fd);
-	return line != nullptr ? atoi(line + strlen(key)) : 0;
-}
-
 /* Return 0 or an errno. Some container engines forbid pidfd_send_signal(2). */
 static int send_signal(int process, pid_t pid, int number)
 {
 	if (syscall(SYS_pidfd_send_signal, process, number, nullptr, 0) == 0) {
 		return 0;
 	}
-	if (errno != ESRCH && descendants_self() == getpid() &&
+	if (errno != ESRCH && proc_own_id() == getpid() &&
 	    kill(pid, number) == 0) {
 		return 0;
 	}
@@ -139,7 +100,7 @@ struct pass {
 /* A parent that the pass has not seen yet exists once the IDs have wrapped. */
 static bool is_member(const struct pass *p, int process, pid_t pid)
 {
-	pid_t parent = parent_of(process);
+	pid_t parent = proc_status_head_at(process).parent;
 
 	while (!contains(&p->d->spared, pid)) {
 		if (parent == p->d->root) {
@@ -149,11 +110,11 @@ static bool is_member(const struct pass *p, int process, pid_t pid)
 			return contains(&p->members, parent);
 		}
 		pid = parent;
-		process = open_process(pid);
+		process = proc_open(pid, "");
 		if (process < 0) {
 			break;
 		}
-		parent = parent_of(process);
+		parent = proc_status_head_at(process).parent;
 		close(process);
 	}
 	return false;
@@ -167,7 +128,7 @@ static void visit_hidden(struct pass *p, pid_t pid)
 	int error;
 
 	if (p->seen != INT_MAX || contains(&p->d->spared, pid) ||
-	    descendants_self() != getpid()) {
+	    proc_own_id() != getpid()) {
 		return;
 	}
 	error = kill(pid, p->number) == 0 ? 0 : errno;
@@ -181,7 +142,7 @@ static void visit_hidden(struct pass *p, pid_t pid)
 
 static void visit(struct pass *p, pid_t pid)
 {
-	int process = open_process(pid);
+	int process = proc_open(pid, "");
 
 	if (process < 0) {
 		visit_hidden(p, pid);
@@ -197,117 +158,65 @@ static void visit(struct pass *p, pid_t pid)
 	close(process);
 }
 
-/* /proc lists the processes in ascending order. The buffer holds only two of them,
- * so the pass catches up with a process that forks and exits again and again. */
-static void scan(struct pass *p)
+/* /proc lists the processes in ascending order. */
+static void visit_in_order(void *context, pid_t pid)
 {
-	int all = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	alignas(struct dirent64) char entries[64];
-	ssize_t size;
+	struct pass *p = context;
 
-	if (all < 0) {
-		return;
-	}
-	while ((size = getdents64(all, entries, sizeof entries)) > 0) {
-		unsigned short step;
-
-		for (const char *at = entries; at < entries + size;
-		     at += step) {
-			pid_t pid =
-				atoi(at + offsetof(struct dirent64, d_name));
-
-			memcpy(&step, at + offsetof(struct dirent64, d_reclen),
-			       sizeof step);
-			if (pid > 0) {
-				visit(p, pid);
-				p->seen = pid;
-			}
-		}
-	}
-	close(all);
+	visit(p, pid);
+	p->seen = pid;
 }
 
-/* The processes that a walk has found, parents first. */
-struct queue {
-	pid_t *at;
-	size_t count;
-	size_t capacity;
-};
-
-static void push(struct queue *q, pid_t pid)
+/* Add those that are members to the queue. */
+static void visit_children(struct pass *p, pid_t pid, pid_t thread,
+			   struct buffer *queue)
 {
-	q->at = mem_grow(q->at, &q->capacity, q->count + 1, sizeof pid);
-	q->at[q->count++] = pid;
-}
+	struct buffer list = {};
+	const pid_t *children;
 
-static FILE *open_children(pid_t pid, pid_t thread)
-{
-	char path[64];
-
-	snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid,
-		 (int)thread);
-	return fopen(path, "re");
-}
-
-static void visit_children(struct pass *p, FILE *children, struct queue *q)
-{
-	char text[16];
-
-	while (fscanf(children, "%15s", text) == 1) {
+	proc_children(pid, thread, &list);
+	children = (const void *)list.data;
+	for (size_t i = 0; i < list.size / sizeof *children; i++) {
 		size_t count = p->members.count;
 
-		visit(p, atoi(text));
+		visit(p, children[i]);
 		if (p->members.count > count) {
-			push(q, atoi(text));
+			buffer_append(queue, &children[i], sizeof children[i]);
 		}
 	}
-}
-
-static void visit_threads(struct pass *p, pid_t pid, struct queue *q)
-{
-	const struct dirent *entry;
-	char path[32];
-	DIR *threads;
-
-	snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
-	threads = opendir(path);
-	if (threads == nullptr) {
-		return;
-	}
-	while ((entry = readdir(threads)) != nullptr) {
-		FILE *children = open_children(pid, atoi(entry->d_name));
-
-		if (children != nullptr) {
-			visit_children(p, children, q);
-			(void)fclose(children);
-		}
-	}
-	closedir(threads);
+	buffer_deinit(&list);
 }
 
 static void walk(struct pass *p)
 {
-	struct queue q = {};
+	struct buffer queue = {}; /* of pid_t, parents first */
 
 	p->seen = INT_MAX;
-	push(&q, p->d->root);
-	for (size_t i = 0; i < q.count; i++) {
-		visit_threads(p, q.at[i], &q);
+	buffer_append(&queue, &p->d->root, sizeof(pid_t));
+	for (size_t pos = 0; pos < queue.size; pos += sizeof(pid_t)) {
+		struct proc_list threads;
+		pid_t pid;
+
+		memcpy(&pid, queue.data + pos, sizeof pid);
+		proc_list_open(&threads, pid, "task");
+		while (proc_list_next(&threads)) {
+			visit_children(p, pid, threads.number, &queue);
+		}
 	}
-	mem_free(q.at);
+	buffer_deinit(&queue);
 }
 
 /* A walk looks only at the descendants, but it needs CONFIG_PROC_CHILDREN. */
 static void visit_all(struct pass *p)
 {
-	FILE *children = open_children(p->d->root, p->d->root);
+	struct buffer children = {};
 
-	if (children != nullptr) {
-		(void)fclose(children);
+	if (proc_children(p->d->root, p->d->root, &children)) {
 		walk(p);
 	} else {
-		scan(p);
+		proc_chase_processes(visit_in_order, p);
 	}
+	buffer_deinit(&children);
 }
 
 /* Add what one pass finds. Return whether the set has grown. */
@@ -336,13 +245,13 @@ void descendants_list(const struct descendants *d, struct pid_set *set)
 static bool awaits_parent(const struct pid_set *set, const struct pid_set *done,
 			  pid_t pid)
 {
-	int process = open_process(pid);
+	int process = proc_open(pid, "");
 	pid_t parent;
 
 	if (process < 0) {
 		return false;
 	}
-	parent = parent_of(process);
+	parent = proc_status_head_at(process).parent;
 	close(process);
 	return contains(set, parent) && !contains(done, parent);
 }

@@ -31,8 +31,6 @@ struct descendants_found {
 	pid_t immune; /* one that this process may not signal; or 0 */
 };
 
-/* Return the ID of this process; 0: /proc does not show it. */
-pid_t descendants_self(void);
 /* Fill a new set with the descendants. */
 void descendants_list(const struct descendants *d, struct pid_set *set);
 /* Signal those of a set that descendants_list() has just filled, parents first. What

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/os/descriptors.h"
+#include "base/os/proc.h"
 #include "base/os/process_title.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/supervise/program.h"
@@ -266,8 +267,7 @@ void keeper_run(struct supervision *shared,
 {
 	struct keeper k = {.shared = shared,
 			   .fds = *fds,
-			   .stopper = {shared,
-				       .processes.root = descendants_self()},
+			   .stopper = {shared, .processes.root = proc_own_id()},
 			   .group = getpgrp()};
 	struct sigevent resume = {.sigev_notify = SIGEV_SIGNAL,
 				  .sigev_signo = SIGCONT};

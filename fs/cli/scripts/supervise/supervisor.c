@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/os/descriptors.h"
+#include "base/os/proc.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/exit_codes.h"
 #include "fs/cli/scripts/supervise/agent.h"
@@ -261,7 +262,7 @@ static void replace_keeper(struct supervisor *s)
 	if (s->agent.pid != 0) {
 		pid_set_add(&s->strangers, s->shared->agent_in_proc);
 	}
-	*processes = (struct descendants){.root = descendants_self(),
+	*processes = (struct descendants){.root = proc_own_id(),
 					  .spared = s->strangers};
 	descendants_list(processes, &left);
 	if (left.count == 0) {
@@ -428,9 +429,8 @@ static void list_strangers(struct supervisor *s)
 	siginfo_t info;
 
 	if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0) {
-		descendants_list(
-			&(struct descendants){.root = descendants_self()},
-			&s->strangers);
+		descendants_list(&(struct descendants){.root = proc_own_id()},
+				 &s->strangers);
 	}
 }
 
@@ -439,7 +439,7 @@ static int supervise(struct supervisor *s)
 	int held = -1;
 	int exit_code;
 
-	if (descendants_self() == 0) {
+	if (proc_own_id() == 0) {
 		return say(
 			s, "/proc is not mounted",
 			"; it is needed to find the processes of the command",

@@ -11,6 +11,7 @@
 #include "tests/lib/unit.h"
 
 static char root[64];
+static const char *groups;
 
 static int setup(void **)
 {
@@ -44,30 +45,29 @@ static void GIVEN_FILE(const char *name, const char *text)
 
 FIXTURE_TEST(without_a_limit_the_machine_counts)
 {
-	uint64_t machine = memory_limit_bytes(root);
+	uint64_t machine = memory_limit_of_groups("", root);
 
 	assert_in_range(machine, 1ULL << 26, 1ULL << 50);
-	GIVEN_FILE("/proc/self/cgroup", "\nnonsense\n4:memory:/\n0::/\n");
-	GIVEN_FILE("/sys/fs/cgroup/memory.max", "max\n");
-	GIVEN_FILE("/sys/fs/cgroup/memory/memory.limit_in_bytes",
-		   "9223372036854771712\n");
-	assert_int_equal(memory_limit_bytes(root), machine);
+	groups = "\nnonsense\n4:memory:/\n0::/\n";
+	GIVEN_FILE("/memory.max", "max\n");
+	GIVEN_FILE("/memory/memory.limit_in_bytes", "9223372036854771712\n");
+	assert_int_equal(memory_limit_of_groups(groups, root), machine);
 }
 
 FIXTURE_TEST(the_lowest_limit_of_all_ancestors_counts)
 {
-	GIVEN_FILE("/proc/self/cgroup", "0::/a.slice/b.service\n");
-	GIVEN_FILE("/sys/fs/cgroup/other/memory.max", "1000\n");
-	GIVEN_FILE("/sys/fs/cgroup/a.slice/b.service/memory.max", "4000\n");
-	assert_int_equal(memory_limit_bytes(root), 4000);
-	GIVEN_FILE("/sys/fs/cgroup/a.slice/memory.high", "3000\n");
-	assert_int_equal(memory_limit_bytes(root), 3000);
+	groups = "0::/a.slice/b.service\n";
+	GIVEN_FILE("/other/memory.max", "1000\n");
+	GIVEN_FILE("/a.slice/b.service/memory.max", "4000\n");
+	assert_int_equal(memory_limit_of_groups(groups, root), 4000);
+	GIVEN_FILE("/a.slice/memory.high", "3000\n");
+	assert_int_equal(memory_limit_of_groups(groups, root), 3000);
 }
 
 /* The container sees its own group as the root, under the host's name. */
 FIXTURE_TEST(a_container_with_version_1_finds_its_limit)
 {
-	GIVEN_FILE("/proc/self/cgroup", "5:cpu:/x\n4:memory:/docker/1f\n");
-	GIVEN_FILE("/sys/fs/cgroup/memory/memory.limit_in_bytes", "5000\n");
-	assert_int_equal(memory_limit_bytes(root), 5000);
+	groups = "5:cpu:/x\n4:memory:/docker/1f\n";
+	GIVEN_FILE("/memory/memory.limit_in_bytes", "5000\n");
+	assert_int_equal(memory_limit_of_groups(groups, root), 5000);
 }

@@ -69,7 +69,7 @@ TEST(the_table_lists_proc_with_its_type)
 	struct mount_table_line line;
 	bool found = false;
 
-	assert_int_equal(mount_table_open(&table, "self"), 0);
+	assert_int_equal(mount_table_open(&table, PROC_SELF), 0);
 	while (mount_table_next(&table, &line)) {
 		found = found ||
 			(strcmp(line.place, "/proc") == 0 &&
@@ -84,7 +84,7 @@ TEST(the_table_of_a_missing_process_is_empty)
 	struct mount_table table;
 	struct mount_table_line line;
 
-	assert_int_equal(mount_table_open(&table, "0"), ENOENT);
+	assert_int_equal(mount_table_open(&table, INT32_MAX), ENOENT);
 	assert_false(mount_table_next(&table, &line));
 	mount_table_close(&table);
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/os/proc.h"
 #include "base/thread.h"
 #include "fs/cli/scripts/supervise/descendants.h"
 #include "tests/lib/deadline.h"
@@ -42,7 +43,7 @@ FILE *__wrap_fopen(const char *path, const char *mode)
 
 static int setup(void **)
 {
-	d = (struct descendants){.root = descendants_self()};
+	d = (struct descendants){.root = proc_own_id()};
 	return prctl(PR_SET_CHILD_SUBREAPER, 1) | pipe(ready);
 }
 
