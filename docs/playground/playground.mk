@@ -9,10 +9,12 @@ WASM_SOURCES = $(SOURCES_raft) $(wildcard docs/playground/*.c) \
 	$(patsubst %,tests/lib/models/core_cluster%.c,_members _network _snap _step) \
 	tests/lib/models/core_cluster.c
 WASM_OBJECTS = $(WASM_SOURCES:%.c=$(PLAYGROUND)/%.o)
-WASM_CC = clang --target=wasm32-wasi -std=c23 -D_GNU_SOURCE -I. -Os -mbulk-memory \
-	-fno-strict-aliasing $(filter-out -Wconversion,$(WARNINGS)) $(LENIENT)
+# Debian 12's C library is found only under the deprecated name of the target.
+WASM_CLANG = clang-22 --target=wasm32-wasi -Wno-deprecated
+WASM_CC = $(WASM_CLANG) -std=c23 -D_GNU_SOURCE -I. -Os -mbulk-memory \
+	-fno-strict-aliasing $(filter-out -Wconversion,$(WARNINGS))
 # The C library supplies only malloc() and mem*(). Without -O0, clang looks for wasm-opt.
-WASM_LINK = clang --target=wasm32-wasi -O0 -nostdlib -o $@ \
+WASM_LINK = $(WASM_CLANG) -O0 -nostdlib -o $@ \
 	-Wl,--no-entry,--strip-all,--stack-first,-z,stack-size=1048576
 
 # With cores.js beside it, the page also runs from its sources, to which docs/learn-raft.md links.
@@ -27,9 +29,10 @@ picture: playground ## photograph the playground for the README, into docs/playg
 	$(Q)pngquant --force --nofs --strip --speed 1 --output docs/playground.png 128 $(PLAYGROUND)/picture.png
 .PHONY: playground picture
 
+$(WASM_OBJECTS): private FLAGS = $(strip $(WASM_CC))
 $(WASM_OBJECTS): $(PLAYGROUND)/%.o: %.c
-	@mkdir -p $(@D)
-	$(Q)$(WASM_CC) -MMD -MP -c -o $@ $<
+	@$(BEGIN)
+	$(Q)$(WASM_CC) $(LENIENT) -MMD -MP -c -o $@ $<
 $(PLAYGROUND)/correct.wasm: $(WASM_OBJECTS)
 	$(Q)$(WASM_LINK) $^ -lc
 
@@ -38,7 +41,7 @@ PATCHED = $(shell sed -n 's|^+++ b/||p' $<)
 $(PLAYGROUND)/%.wasm: tests/sim/mutants/%.patch $(WASM_OBJECTS)
 	$(if $(filter-out 1,$(words $(PATCHED))),$(error $< must change exactly one source))
 	$(Q)patch --quiet --force --output=$(@:.wasm=.c) $(PATCHED) $<
-	$(Q)$(WASM_CC) -c -o $(@:.wasm=.o) $(@:.wasm=.c)
+	$(Q)$(WASM_CC) $(LENIENT) -c -o $(@:.wasm=.o) $(@:.wasm=.c)
 	$(Q)$(WASM_LINK) $(@:.wasm=.o) $(filter-out $< $(PLAYGROUND)/$(PATCHED:.c=.o),$^) -lc
 
 $(PLAYGROUND)/guide.html: docs/learn-raft.md

@@ -16,7 +16,7 @@ must mkdir build
 must chown -R nobody .
 umask 022
 
-user_builds() { must as_nobody make BUILD="$1" VERSION=1 "$1/version/1"; } # DIRECTORY
+user_builds() { must as_nobody make BUILD="$1" "$1/deps"; } # DIRECTORY
 is_stopped_by() { # PATH [GOAL]
 	replies 2 "Makefile:*$1 belongs to root. *BUILD=build-nobody*-R nobody ${1%/*}'*Stop." \
 		as_nobody make "${@:2}"

@@ -9,11 +9,11 @@ CFLAGS = -Og
 $(call objects,$(call sources_in,base proto raft kv fs)): \
 	private CFLAGS = -O0 --coverage -fprofile-update=atomic -fdata-sections
 COUNTERS = $(call objects,tests/coverage/counters.c)
-$(COUNTERS): ALL_CPPFLAGS += -DCOVERAGE_DIRECTORY='"$(abspath $(BUILD))/counters"'
+$(COUNTERS): private ALL_CPPFLAGS += -DCOVERAGE_DIRECTORY='"$(abspath $(BUILD))/counters"'
 COUNTED = $(addprefix $(BUILD)/,raftfs raftfsctl raftfs-volumes) $(VARIANTS) $(UNITS) $(SIM) $(SCENARIO)
 $(COUNTED): $(COUNTERS) | $(BUILD)/counters
 $(COUNTED): private LDFLAGS += --coverage \
-	-Wl,--build-id,--wrap=__gcov_exit,--script=tests/coverage/counters.ld
+	-Wl,--wrap=__gcov_exit,--script=tests/coverage/counters.ld
 $(BUILD)/counters:
 	@mkdir -p $@
 counted: $(COUNTED)

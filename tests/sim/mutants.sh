@@ -140,7 +140,7 @@ build() { # TREE TARGET...
 prepare() {
 	local targets
 	mkdir "$work/clean"
-	cp -a Makefile base raft kv fs proto tests "$work/clean/" || exit 1
+	cp -a Makefile base raft kv fs packaging proto tests "$work/clean/" || exit 1
 	targets=$(for line in "${lines[@]}"; do
 		read -r _ kind arguments <<<"$line"
 		# shellcheck disable=SC2086 # arguments are words

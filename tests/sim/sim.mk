@@ -30,7 +30,8 @@ SIM_SOURCES = $(filter-out %_test.c,$(wildcard tests/sim/*.c)) tests/lib/models/
 	tests/tools/mutation.c tests/lib/fakes/faultdisk_file.c $(wildcard tests/lib/fakes/mem*.c)
 $(SIM): $(call objects,$(SIM_SOURCES)) $(BUILD)/tests/sim/html_report_html.o \
 		$(call archives,mount control) $(TREE)
-	$(call link,$(patsubst %,-Xlinker --wrap=%,$(SIM_WRAPS)) $(filter-out -luv,$(LIBS)))
+	$(call link,$(filter-out -luv,$(LIBS)))
+$(SIM): private LDFLAGS += $(SIM_WRAPS:%=-Xlinker --wrap=%)
 
 # SEED=n runs one seed and prints its events. HTML=file writes them as a chart
 # instead, and WINDOW=ms-ms limits the chart's messages to that time.

@@ -41,9 +41,9 @@ programs: $(TOOLS) $(VARIANTS)
 # A library that gives the disk of one unit test a quota.
 QUOTA = $(BUILD)/tests/tools/libquota.so
 $(QUOTA): tests/tools/quota.c tests/tools/quota.h
-	@mkdir -p $(@D)
+	@$(BEGIN)
 	@echo LD $@
-	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) $(LDFLAGS) -shared -fPIC -Xlinker -soname=$(@F) -o $@ $<
+	$(Q)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) $(ALL_LDFLAGS) -shared -fPIC -Xlinker -soname=$(@F) -o $@ $<
 $(BUILD)/tests/unit/kv/store/store_quota_test: $(QUOTA)
 $(BUILD)/tests/unit/kv/store/store_quota_test: \
 	private LDFLAGS += -Xlinker -rpath='$$ORIGIN/../../../tools'
