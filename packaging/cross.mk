@@ -5,8 +5,8 @@
 CROSS_ARCH = $(and $(GIVEN_ARCH),$(filter-out $(shell dpkg --print-architecture),\
 	$(subst aarch64,arm64,$(subst x86_64,amd64,$(GIVEN_ARCH)))))
 ARCH_BUILD = $(BUILD:/=)$(CROSS_ARCH:%=-%)
-# The variables with which a further make compiles for that architecture.
-FOR_ARCH = $(if $(CROSS_ARCH),BUILD=$(ARCH_BUILD) RAFTFS_SYSROOT=$(ARCH_BUILD)/sysroot/root)
+# With this variable, a further make compiles for that architecture.
+SYSROOT_OF_ARCH = $(if $(CROSS_ARCH),RAFTFS_SYSROOT=$(ARCH_BUILD)/sysroot/root)
 
 ifneq ($(CROSS_ARCH),)
 deb dist: sysroot
@@ -21,11 +21,9 @@ sysroot: $(if $(filter dist sbom,$(MAKECMDGOALS)),dist-platform)
 # The path is relative where it can be, because that of the sources may have a space.
 ifdef RAFTFS_SYSROOT
 TRIPLET = aarch64-linux-gnu
-SYSROOT_LIBDIRS := $(wildcard $(addprefix $(RAFTFS_SYSROOT),\
-	/usr/lib/$(TRIPLET) /lib/$(TRIPLET) /usr/lib/gcc/$(TRIPLET)/*))
 override AR = $(TRIPLET)-ar
-override CC = $(TRIPLET)-gcc --sysroot=$(RAFTFS_SYSROOT) -ffile-prefix-map=$(RAFTFS_SYSROOT)= \
-	-isystem $(RAFTFS_SYSROOT)/usr/include/nanopb \
-	$(foreach d,$(SYSROOT_LIBDIRS),-L$(d) -Wl,-rpath-link,$(d))
+override CC = $(DEBIAN_CLANG) --target=$(TRIPLET) --sysroot=$(RAFTFS_SYSROOT) \
+	-ffile-prefix-map=$(RAFTFS_SYSROOT)= -isystem $(RAFTFS_SYSROOT)/usr/include/nanopb
+ALL_LDFLAGS += $(foreach d,/usr/lib /lib,-Wl,-rpath-link,$(RAFTFS_SYSROOT)$(d)/$(TRIPLET))
 FUSE_CFLAGS = -isystem $(RAFTFS_SYSROOT)/usr/include/fuse3
 endif

@@ -5,7 +5,7 @@
 # usage: packaging/deb.sh BUILD VERSION [ARCH]
 #
 # It needs the packages of `deps.sh build deb`, but neither root nor a network. With ARCH, it
-# uses a cross compiler and the libraries in BUILD/sysroot (cross.mk).
+# cross-compiles with the libraries in BUILD/sysroot (cross.mk).
 #
 # Debian's tools want debian/ at the top of the sources and write beside them,
 # so they work on a copy in BUILD/deb. The package with the debug symbols stays

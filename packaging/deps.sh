@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# deps.sh - installs missing packages on Debian 12, Debian 13 and Ubuntu
-# 24.04. On other systems it prints their names and leaves it to the build
+# deps.sh - installs missing packages on Debian 12 and 13, or wherever apt has them.
+# On other systems it prints their names and leaves it to the build
 # to find what is missing. With --or-fail, it fails there instead.
 #
 # usage: packaging/deps.sh [--or-fail] SET... [--optional SET...]
@@ -37,8 +37,8 @@ declare -A sets=(
 		libmicrohttpd-dev libutf8proc-dev'
 	[run]='fuse3 procps'
 	[deb]='build-essential clang-22 debhelper'
-	[dist]='binutils g++ libbz2-dev libgflags-dev libsnappy-dev libzstd-dev zlib1g-dev'
-	[arm64]='clang-22 lld-22 binutils-aarch64-linux-gnu'
+	[dist]='binutils clang-22 libbz2-dev libgflags-dev libsnappy-dev libzstd-dev zlib1g-dev'
+	[arm64]='clang-22 binutils-aarch64-linux-gnu'
 	[playground]='make clang-22 lld-22 wasi-libc patch cmark'
 	[picture]='chromium fonts-dejavu-core pngquant python3'
 	[format]='clang-format-22'
@@ -57,7 +57,8 @@ declare -A sets=(
 		resource-agents psmisc openssh-client faketime locales gcovr nginx-light'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
-"$(dirname "$0")/compiler.sh" >/dev/null || sets[build]+=' clang-22'
+COMPILER=$(dirname "$0")/compiler.sh
+"$COMPILER" >/dev/null || CC='' "$COMPILER" >/dev/null || sets[build]+=' clang-22'
 sets[test]+=" ${sets[check]} ${sets[format]}"
 # Docker may be installed from another source, and Debian's packages
 # would conflict with it.

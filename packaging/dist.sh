@@ -47,7 +47,8 @@ package_of() { # FILE
 	local file
 	file=$(realpath "$1")
 	file=${file#"$root"}
-	{ query --search "$file" 2>/dev/null || query --search "${file#/usr}"; } | sed 's/: .*//'
+	{ query --search "$file" 2>/dev/null || query --search "${file#/usr}" 2>/dev/null; } |
+		sed 's/: .*//'
 }
 
 declare -A packages=([uthash-dev]=included) # it has only headers
@@ -73,7 +74,7 @@ add_library() { # SONAME USER
 }
 
 add_program() { # FILE
-	local library file
+	local library file package
 	check_versions "$1"
 	install "$1" "$top/bin"
 	for library in $(needs_of "$1"); do
@@ -82,8 +83,10 @@ add_program() { # FILE
 		add_library "$library" "$1"
 	done
 	while read -r file; do
-		packages[$(package_of "$file")]=included
-	done < <(sed -En 's#^((.*/sysroot/root)?(/usr)?/lib/.*\.a):$#\1#p' "$1.inputs" | sort -u)
+		package=$(package_of "$file") || fail "${1##*/} includes $file, which is in no Debian" \
+			"package, so its license is unknown. Leave CC unset."
+		packages[$package]=included
+	done < <(sed -En 's#^(.*\.[ao]):$#\1#p' "$1.inputs" | grep -vF "$build/dist/" | sort -u)
 }
 
 add_licenses() {

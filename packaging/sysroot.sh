@@ -15,8 +15,9 @@ arch=$1 directory=$(realpath --canonicalize-missing "$2")
 root=$directory/root database=$directory/root/var/lib/dpkg
 control=$(dirname "$0")/debian/control
 
-# Debian takes libc6-dev for granted, so the control file does not name it.
-libraries="libc6-dev $(sed -n '/^Build-Depends:/,/^[A-Z]/p' "$control" |
+# Debian takes libc and GCC's runtime for granted, so the control file does not name them.
+runtime=$(dpkg-query --show --showformat '${Depends}' clang-22 | grep -oE 'libgcc-[0-9]+-dev')
+libraries="libc6-dev $runtime $(sed -n '/^Build-Depends:/,/^[A-Z]/p' "$control" |
 	grep -oE '[a-z0-9.+-]+-dev\b' | xargs)"
 # The archive, which only Debian 12 builds, includes what RocksDB needs.
 ! grep -qs =bookworm /etc/os-release ||

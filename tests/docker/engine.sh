@@ -44,7 +44,7 @@ fill_repository() { # ROOT
 	apt-config dump Acquire::http::Proxy >"$1/etc/apt/apt.conf.d/90proxy"
 	echo 'APT::Get::Download-Only "true";' >"$1/etc/apt/apt.conf.d/90download"
 	cp --remove-destination /etc/resolv.conf "$1/etc/"
-	cp packaging/deps.sh "$1/"
+	cp packaging/{deps,compiler}.sh "$1/"
 	must chroot "$1" /deps.sh build run deb
 	must xargs chroot "$1" apt-get install --yes --no-install-recommends < <(further_packages)
 	must chroot "$1" apt-get autoclean

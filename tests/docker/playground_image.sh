@@ -7,7 +7,8 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/docker/engine.sh
 
-# The other tests need not download clang, so this one has its own repository.
+# The other tests need not download the linker and the C library for WebAssembly, so
+# this one has its own repository.
 REPOSITORY=$CACHE/playground-repository
 further_packages() {
 	sed -n "s/^\t\[playground\]='\(.*\)'$/\1/p" packaging/deps.sh

@@ -93,8 +93,8 @@ must grep -q 'version 2\.34\.$' <("$OLD/run" "$OLD/lib/libc.so.6")
 fails_with 'error while loading shared libraries' "$OLD/run" "$RAFTFS" --version
 
 note 'What the daemon adds for the C++ runtime works there'
-must g++ -o "$CLUSTER_DIR/runtime" -static-lib{stdc++,gcc} "$BUILD/packaging/old_glibc.o" \
-	-x c++ - <<-'END'
+must clang++-22 --no-default-config -o "$CLUSTER_DIR/runtime" -static-lib{stdc++,gcc} \
+	"$BUILD/dist/packaging/old_glibc.o" -x c++ - <<-'END'
 	#include <random>
 	#include <stdexcept>
 	int main() {

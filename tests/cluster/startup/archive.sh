@@ -41,6 +41,9 @@ must node_stop 1
 note 'The static raftfsctl needs no library'
 replies 0 "$("$RAFTFSCTL" --version)" chroot "$UNPACKED/bin" /raftfsctl-static --version
 
+note 'The programs are hardened'
+must tests/check/hardening.sh "$UNPACKED"/bin/raftfs{,ctl,-volumes}
+
 note 'Licenses and sources'
 for library in "$UNPACKED"/lib/raftfs/*; do
 	source=$(grep -F " lib/raftfs/${library##*/}" "$UNPACKED/licenses/README") ||
@@ -110,6 +113,10 @@ note 'Programs that need too much are not packed'
 PLANTED=$CLUSTER_DIR/build/dist/raftfs
 must install -D "$BUILD/raftfs" "$PLANTED"
 refuses 'which a system may lack' packaging/dist.sh "$CLUSTER_DIR/build" 1
-must gcc -x c -o "$PLANTED" - <<<'int arc4random(void); int main(void) { return arc4random(); }'
+plant() { must clang-22 -Wl,--dependency-file,"$PLANTED.inputs" -o "$PLANTED" "$@" -x c -; }
+plant <<<'int arc4random(void); int main(void) { return arc4random(); }'
 refuses 'raftfs needs GLIBC_2.36' packaging/dist.sh "$CLUSTER_DIR/build" 1
+must ar q "$CLUSTER_DIR/libforeign.a" 2>/dev/null
+plant --no-default-config "$CLUSTER_DIR/libforeign.a" <<<'int main(void) { return 0; }'
+refuses 'libforeign.a, which is in no Debian package' packaging/dist.sh "$CLUSTER_DIR/build" 1
 must test "$(ls "$CLUSTER_DIR/build")" = dist
