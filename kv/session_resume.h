@@ -38,14 +38,14 @@ struct kv_resume_point {
  * an older release does not continue the session either. */
 constexpr uint64_t KV_RESUME_WENT_BACK = UINT64_MAX;
 
-enum kv_outcome {
+enum kv_outcome : uint32_t {
 	KV_NOT_APPLIED, /* and it never will be */
 	KV_UNKNOWN,
 	KV_APPLIED, /* the proposal, or the void operation in its place */
 };
 
 struct kv_saved_result {
-	_Atomic uint32_t outcome; /* enum kv_outcome */
+	_Atomic enum kv_outcome outcome;
 	uint32_t result_size;
 	uint64_t session, number;
 	uint8_t result[LIMIT_RESULT_BYTES];

@@ -13,7 +13,7 @@
 #include "fs/tree/history/journal.h"
 
 /* The fields of variable size that an operation may have. */
-enum op_fields {
+enum op_fields : unsigned {
 	OP_HAS_NAME = 1 << 0,
 	OP_HAS_XATTR_NAME = 1 << 1, /* `name`, which may contain slashes */
 	OP_HAS_NEW_NAME = 1 << 2,
@@ -23,7 +23,7 @@ enum op_fields {
 };
 
 /* What an operation may change. cache_key.c turns this into cache keys. */
-enum op_changes {
+enum op_changes : unsigned {
 	OP_CHANGES_ROOT = 1 << 0,
 	OP_CHANGES_NAME = 1 << 1,      /* name in dir */
 	OP_CHANGES_NEW_NAME = 1 << 2,  /* new_name in new_dir */
@@ -45,10 +45,10 @@ enum op_adds { OP_ADDS_NOTHING, OP_ADDS_ALWAYS, OP_ADDS_ITS_DATA };
 
 struct op_row {
 	int (*apply)(struct change *c);
-	uint32_t level;	  /* from which it exists; 0: from the first */
-	unsigned fields;  /* enum op_fields */
-	uint32_t flags;	  /* those of enum fs_op_flags that it may have */
-	unsigned changes; /* enum op_changes */
+	uint32_t level; /* from which it exists; 0: from the first */
+	enum op_fields fields;
+	uint32_t flags; /* those of enum fs_op_flags that it may have */
+	enum op_changes changes;
 	/* For journal_operation(). 0: it has no event, or records its own. */
 	enum fs_event_kind event;
 	enum op_adds adds;

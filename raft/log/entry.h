@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 #include "raft/raft.h"
 
-enum entry_kind {
+enum entry_kind : uint32_t {
 	ENTRY_NOOP = 1,	   /* a new leader's first, or see stamper.h */
 	ENTRY_MEMBERS = 2, /* raft.proto Config; entry 1 is the first */
 	ENTRY_COMMAND = 3, /* an operation; opaque to raft/ */

@@ -138,7 +138,7 @@ void log_take(struct log *log, const struct record *r)
 			.segment = (uint32_t)s->number,
 			.at = at,
 			.size = size,
-			.kind = (uint32_t)e.kind,
+			.kind = e.kind,
 		};
 		at += size;
 	}

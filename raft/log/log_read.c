@@ -108,7 +108,7 @@ raft_index log_find(const struct log *log, enum entry_kind kind,
 		i = (size_t)(below - log->base.index - 1);
 	}
 	for (; i > 0 && found == 0; i--) {
-		if (log->places[i - 1].kind == (uint32_t)kind) {
+		if (log->places[i - 1].kind == kind) {
 			found = log->base.index + i;
 		}
 	}

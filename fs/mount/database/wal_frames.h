@@ -43,7 +43,7 @@ bool wal_frames_may_keep(struct mount *m, uint64_t ino);
 void wal_frames_written(struct request *r, int error);
 
 /* What a request is about to do with r->ino. */
-enum wal_access {
+enum wal_access : uint8_t {
 	WAL_READ,   /* up to r->offset + r->size */
 	WAL_LOOK,   /* at its size or its holes */
 	WAL_CLOSE,  /* a FLUSH */

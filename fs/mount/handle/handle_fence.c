@@ -11,7 +11,7 @@ static_assert(2 * LIMIT_FILE_FENCES + 2 * LIMIT_USER_FILE_FENCES <=
 struct handle_fence_record {
 	struct fs_run_lock lock;
 	uint64_t handle;
-	uint32_t use; /* enum handle_fence_use */
+	enum handle_fence_use use;
 	uint32_t uid;
 };
 static_assert(sizeof(struct handle_fence_record) == 32,

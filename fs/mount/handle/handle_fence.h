@@ -22,7 +22,10 @@
 #include "fs/mount/handle/handle.h"
 #include "fs/tree/tree.h"
 
-enum handle_fence_use { HANDLE_FENCE_TRUNCATION, HANDLE_FENCE_MAPS };
+enum handle_fence_use : uint32_t {
+	HANDLE_FENCE_TRUNCATION,
+	HANDLE_FENCE_MAPS,
+};
 
 /* Add to the fence of a handle, which has this id or is about to get it.
  * False: the user may hold no more (HF3), and only a part was added. */

@@ -120,7 +120,7 @@ enum kv_outcome pending_outcome(const struct pending_record *record,
 	    result.error != 0) {
 		return KV_NOT_APPLIED;
 	}
-	return (enum kv_outcome)saved_result->outcome;
+	return saved_result->outcome;
 }
 
 /* In this order the old saved result never counts for the new proposal. */
