@@ -2,6 +2,7 @@
 #include "base/bytes.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -128,13 +129,14 @@ void buffer_reset(struct buffer *b)
 
 uint8_t *buffer_reserve(struct buffer *b, size_t more)
 {
-	size_t need = b->size + (more > 0 ? more : 1); /* never nullptr */
 	size_t capacity = b->capacity > 0 ? b->capacity : BUFFER_FIRST_BYTES;
+	size_t need;
 
-	CHECK(need > b->size);
+	CHECK(!ckd_add(&need, b->size,
+		       more > 0 ? more : 1)); /* never nullptr */
 	if (need > b->capacity) {
 		while (capacity < need) {
-			capacity *= 2;
+			CHECK(!ckd_mul(&capacity, capacity, 2));
 		}
 		b->data = mem_realloc(b->data, capacity);
 		b->capacity = capacity;

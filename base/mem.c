@@ -2,6 +2,7 @@
 #include "base/mem.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,12 +53,14 @@ void *mem_realloc(void *block, size_t size)
 
 void *mem_grow(void *array, size_t *capacity, size_t count, size_t item_bytes)
 {
+	size_t size;
+
 	if (count <= *capacity) {
 		return array;
 	}
-	CHECK(count <= SIZE_MAX / 2 / item_bytes);
 	*capacity = count > 2 * *capacity ? count : 2 * *capacity;
-	return mem_realloc(array, *capacity * item_bytes);
+	CHECK(!ckd_mul(&size, *capacity, item_bytes));
+	return mem_realloc(array, size);
 }
 
 void *mem_copy(const void *from, size_t size)

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <search.h>
+#include <stdckdint.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -194,11 +195,10 @@ static int count(void *context, const struct tree_walk_entry *entry)
 		return 0;
 	}
 	if (S_ISREG(mode)) {
-		uint64_t left = UINT64_MAX - counts->bytes;
-
 		counts->files++;
-		counts->bytes +=
-			entry->attr.size < left ? entry->attr.size : left;
+		if (ckd_add(&counts->bytes, counts->bytes, entry->attr.size)) {
+			counts->bytes = UINT64_MAX;
+		}
 	} else if (S_ISDIR(mode)) {
 		counts->directories++;
 	} else if (S_ISLNK(mode)) {
