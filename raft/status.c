@@ -4,20 +4,15 @@
 
 #include <string.h>
 
-static raft_ms earlier(raft_ms a, raft_ms b)
-{
-	return a < b ? a : b;
-}
-
 raft_ms raft_deadline(const struct raft *r)
 {
-	raft_ms due = earlier(election_deadline(r), read_deadline(r));
+	raft_ms due = smaller(election_deadline(r), read_deadline(r));
 
-	due = earlier(due, commit_notice_deadline(r));
-	due = earlier(due, idle_learner_deadline(r));
-	due = earlier(due, read_lease_grant_deadline(r));
-	due = earlier(due, read_lease_hold_deadline(r));
-	return save_stalled(r) ? due : earlier(due, save_overdue_at(r));
+	due = smaller(due, commit_notice_deadline(r));
+	due = smaller(due, idle_learner_deadline(r));
+	due = smaller(due, read_lease_grant_deadline(r));
+	due = smaller(due, read_lease_hold_deadline(r));
+	return save_stalled(r) ? due : smaller(due, save_overdue_at(r));
 }
 
 static bool votes(const struct raft_progress *p)

@@ -2,13 +2,9 @@
 #include "base/text/typo.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 enum { WORD_MAX = 15 };
-
-static size_t smaller(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
 
 /* Typing errors between two words of at most WORD_MAX letters (optimal string
  * alignment). */
@@ -24,13 +20,13 @@ static size_t errors_between(const char *a, const char *b)
 				rows[i][k] = i + k;
 				continue;
 			}
-			rows[i][k] = smaller(
-				smaller(rows[i - 1][k], rows[i][k - 1]) + 1,
+			rows[i][k] = MIN(
+				MIN(rows[i - 1][k], rows[i][k - 1]) + 1,
 				rows[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
 			if (i > 1 && k > 1 && a[i - 1] == b[k - 2] &&
 			    a[i - 2] == b[k - 1]) {
-				rows[i][k] = smaller(rows[i][k],
-						     rows[i - 2][k - 2] + 1);
+				rows[i][k] =
+					MIN(rows[i][k], rows[i - 2][k - 2] + 1);
 			}
 		}
 	}

@@ -27,6 +27,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -150,16 +151,11 @@ static enum holding holding_of(const struct command_call *call)
 	return lane_of(call) == CALL_WATCH ? HOLDING_WATCHES : HOLDING_COMMANDS;
 }
 
-static size_t smaller(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
-
 static void divide_places(struct control *control, size_t descriptors)
 {
-	size_t spare = smaller(SPARE_CONNECTIONS, descriptors / 8);
-	size_t commands = smaller(LIMIT_COMMANDS, descriptors / 4);
-	size_t watches = smaller(LIMIT_WATCHES, descriptors - commands - spare);
+	size_t spare = MIN(SPARE_CONNECTIONS, descriptors / 8);
+	size_t commands = MIN(LIMIT_COMMANDS, descriptors / 4);
+	size_t watches = MIN(LIMIT_WATCHES, descriptors - commands - spare);
 
 	holding_set_limits(HOLDING_COMMANDS,
 			   (struct holding_limits){.max = commands});

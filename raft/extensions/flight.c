@@ -1,17 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "raft/extensions/flight.h"
 
+#include "raft/min_max.h"
+
 enum { SLOWEST_BYTES_PER_MS = 125 }; /* 1 Mbit/s */
-
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 void flight_init(struct flight *f, raft_ms now)
 {

@@ -9,11 +9,6 @@
  * recalled, because a silent holder would still need the wait. */
 #include "raft/raft_internal.h"
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 static bool holds(const struct raft *r, const struct read_lease_holder *h)
 {
 	return r->now < h->until;

@@ -1,15 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "raft/log/retention.h"
 
-static raft_index least(raft_index a, raft_index b)
-{
-	return a < b ? a : b;
-}
-
-static raft_index most(raft_index a, raft_index b)
-{
-	return a > b ? a : b;
-}
+#include <sys/param.h>
 
 static raft_index less(raft_index index, raft_index count)
 {
@@ -60,7 +52,7 @@ void retention_unpin(struct retention *r, unsigned pin)
 
 void retention_release(struct retention *r, raft_index index)
 {
-	r->released = most(r->released, index);
+	r->released = MAX(r->released, index);
 	r->looked_ms = 0;
 }
 
@@ -83,21 +75,21 @@ static raft_index below_pins(struct retention *r,
 			r->pins[i].number = 0;
 			continue;
 		}
-		to = least(to, r->pins[i].index);
+		to = MIN(to, r->pins[i].index);
 	}
 	return to;
 }
 
 raft_index retention_look(struct retention *r, const struct retention_view *v)
 {
-	raft_index safe = least(v->flushed, v->applied); /* RT1 */
-	raft_index tail = most(less(safe, v->tail), v->excess.tail);
-	raft_index settled = least(v->settled, tail); /* RT2 */
-	raft_index limit = most(v->excess.limit,
-				less(v->last, LIMIT_LOG_ENTRIES)); /* RT3 */
+	raft_index safe = MIN(v->flushed, v->applied); /* RT1 */
+	raft_index tail = MAX(less(safe, v->tail), v->excess.tail);
+	raft_index settled = MIN(v->settled, tail); /* RT2 */
+	raft_index limit = MAX(v->excess.limit,
+			       less(v->last, LIMIT_LOG_ENTRIES)); /* RT3 */
 
-	limit = most(limit, r->released); /* RT5 */
+	limit = MAX(limit, r->released); /* RT5 */
 	r->looked_at = v->applied;
 	r->looked_ms = v->now;
-	return below_pins(r, v, least(most(settled, limit), safe));
+	return below_pins(r, v, MIN(MAX(settled, limit), safe));
 }

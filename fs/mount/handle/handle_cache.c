@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/handle/handle_cache.h"
 
+#include <sys/param.h>
+
 #include "fs/mount/handle/handle_invariants.h"
 
 /* With the lock held. */
@@ -102,16 +104,6 @@ void handles_distrust_pages(struct handles *h, uint64_t ino)
 
 /* --- Size ----------------------------------------------------------------- */
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
-static uint64_t most(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 void handles_sized(struct handles *h, uint64_t ino, uint64_t size)
 {
 	struct open_inode *inode;
@@ -119,7 +111,7 @@ void handles_sized(struct handles *h, uint64_t ino, uint64_t size)
 	pthread_mutex_lock(&h->lock);
 	inode = handles_find(h, ino);
 	if (inode != nullptr) {
-		inode->kernel_size_min = least(inode->kernel_size_min, size);
+		inode->kernel_size_min = MIN(inode->kernel_size_min, size);
 	}
 	handles_unlock(h);
 }
@@ -182,7 +174,7 @@ bool handle_write_end(struct handles *h, struct handle *handle, bool applied,
 	handle->refused.count += applied || from_pages ? 0 : 1;
 	if (applied) {
 		inode->writes_applied++;
-		inode->kernel_size_min = most(inode->kernel_size_min, end);
+		inode->kernel_size_min = MAX(inode->kernel_size_min, end);
 	}
 	must = !from_pages && may_have_pages(inode);
 	if (inode->writes == 0) {

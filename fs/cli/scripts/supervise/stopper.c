@@ -2,17 +2,13 @@
 #include "fs/cli/scripts/supervise/stopper.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "base/clock.h"
 
 /* What a command leaves behind gets this long to finish by itself, as the reader in
  * `command > >(reader)` does. */
 enum { SETTLE_MS = 100 };
-
-static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
-{
-	return a_ms < b_ms ? a_ms : b_ms;
-}
 
 void stopper_begin(struct supervision *shared, enum supervision_cause cause)
 {
@@ -75,7 +71,7 @@ static uint64_t kill_all(struct stopper *s, uint64_t now_ms)
 	}
 	s->immune = found.immune;
 	return clock_ms() +
-	       earlier(1 + (now_ms - s->killed_ms) / 16, STOPPER_PATIENCE_MS);
+	       MIN(1 + (now_ms - s->killed_ms) / 16, STOPPER_PATIENCE_MS);
 }
 
 uint64_t stopper_step(struct stopper *s)
@@ -87,16 +83,15 @@ uint64_t stopper_step(struct stopper *s)
 	stopper_check_deadline(shared);
 	stop_ms = shared->stop_ms;
 	if (stop_ms == 0) {
-		return deadline_ms -
-		       earlier(shared->task.grace_ms, deadline_ms);
+		return deadline_ms - MIN(shared->task.grace_ms, deadline_ms);
 	}
 	now_ms = clock_ms();
-	kill_ms = earlier(stop_ms + shared->task.grace_ms, shared->deadline_ms);
+	kill_ms = MIN(stop_ms + shared->task.grace_ms, shared->deadline_ms);
 	if (now_ms >= kill_ms) {
 		return kill_all(s, now_ms);
 	}
 	if (now_ms < stop_ms) {
-		return earlier(stop_ms, kill_ms);
+		return MIN(stop_ms, kill_ms);
 	}
 	if (!atomic_exchange(&shared->is_terminated, true)) {
 		terminate(s, now_ms);
