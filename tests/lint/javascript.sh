@@ -33,7 +33,8 @@ check_types() { # DIRECTORY: its scripts share one page. cores.js is generated.
 
 status=0
 lint docs tests || status=1
-sed -n 's/^@INCLUDE //p' tests/sim/html_report.html | xargs cat >"$tools/html_report.mjs" || exit 1
+sed -n 's|^#embed "\(.*\.js\)".*|tests/sim/\1|p' tests/sim/html_report.c |
+	xargs cat >"$tools/html_report.mjs" || exit 1
 lint --stdin --stdin-filename tests/sim/html_report.mjs <"$tools/html_report.mjs" ||
 	{ echo "These lines are those of $tools/html_report.mjs." && status=1; }
 check_types docs/playground || status=1

@@ -35,9 +35,14 @@ static struct {
 	unsigned node_count;
 } page;
 
-/* The linker embeds html_report.html, with its scripts inserted. */
-extern const char _binary_tests_sim_html_report_html_start[];
-extern const char _binary_tests_sim_html_report_html_end[];
+/* The page ends within a script element, which these scripts fill. */
+static const uint8_t page_text[] = {
+#embed "html_report.html" suffix(, )
+#embed "html_report_data.js" suffix(, )
+#embed "html_report_view.js" suffix(, )
+#embed "html_report_chart.js" suffix(, )
+#embed "html_report_controls.js"
+};
 
 void html_report_begin(const struct html_report_window *window)
 {
@@ -228,10 +233,9 @@ bool html_report_write(const char *path, const struct sim_options *options,
 		       const struct sim_result *result)
 {
 	static const char mark[] = "@DATA@";
-	const char *start = _binary_tests_sim_html_report_html_start;
-	const char *end = _binary_tests_sim_html_report_html_end;
-	const char *at =
-		memmem(start, (size_t)(end - start), mark, sizeof mark - 1);
+	const char *start = (const char *)page_text;
+	const char *end = start + sizeof page_text;
+	const char *at = memmem(start, sizeof page_text, mark, sizeof mark - 1);
 	FILE *out = fopen(path, "w");
 	bool good;
 
@@ -245,6 +249,7 @@ bool html_report_write(const char *path, const struct sim_options *options,
 	write_data(out, options, result);
 	at += sizeof mark - 1;
 	fwrite(at, 1, (size_t)(end - at), out);
+	fputs("</script>\n</body>\n</html>\n", out);
 	free(page.events_text);
 	free(page.roles_text);
 	good = !ferror(out);

@@ -18,18 +18,10 @@ SIM_WRAPS = malloc calloc realloc free vasprintf abort exit _exit check_failed \
 	node_hand_over snap_copy_get state_marks_save verdict_judge references_resolve \
 	raft_has_lagging_member wire_encode_hello malloc_trim
 
-# Each line "@INCLUDE FILE" of the page is replaced by that file. The linker names its
-# symbols after the path of its input, so it runs in the build directory.
-$(BUILD)/tests/sim/html_report_html.o: tests/sim/html_report.html $(wildcard tests/sim/*.js)
-	@mkdir -p $(@D)
-	$(Q)awk '$$1 != "@INCLUDE" { print; next } system("cat " $$2) { exit 1 }' $< >$(BUILD)/$<
-	$(Q)cd $(BUILD) && $(LD) -z noexecstack --relocatable --format=binary --output=$(abspath $@) $<
-
 SIM = $(BUILD)/tests/sim/sim
 SIM_SOURCES = $(filter-out %_test.c,$(wildcard tests/sim/*.c)) tests/lib/models/raft_properties.c \
 	tests/tools/mutation.c tests/lib/fakes/faultdisk_file.c $(wildcard tests/lib/fakes/mem*.c)
-$(SIM): $(call objects,$(SIM_SOURCES)) $(BUILD)/tests/sim/html_report_html.o \
-		$(call archives,mount control) $(TREE)
+$(SIM): $(call objects,$(SIM_SOURCES)) $(call archives,mount control) $(TREE)
 	$(call link,$(filter-out -luv,$(LIBS)))
 $(SIM): private LDFLAGS += $(SIM_WRAPS:%=-Xlinker --wrap=%)
 
