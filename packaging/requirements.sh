@@ -20,17 +20,17 @@ fail() {
 	exit 1
 }
 advise() { ! command -v apt-get >/dev/null || echo ". $1"; } # SENTENCE: where deps.sh can install
-holds() { # CONDITION: of the preprocessor
-	printf '#include <features.h>\n#if !(%s)\n#error\n#endif\n' "$1" |
-		"${compiler[@]}" -E - >/dev/null 2>&1
+holds() { # CONDITION [HEADER]: for the preprocessor
+	printf '#if !(%s)\n#error\n#endif\n' "$1" |
+		"${compiler[@]}" ${2:+-include "$2"} -E - >/dev/null 2>&1
 }
 
 if ! CC=$1 "$(dirname "$0")/compiler.sh" >/dev/null; then
 	found=$("$1" -dumpversion 2>/dev/null) && found="has version $found" || found='is missing'
 	fail "GCC 16 or clang 22, but $1 $found$(advise 'Type "make deps", and leave CC unset')"
 fi
-holds '__GLIBC_PREREQ(2, 34)' || fail "glibc 2.34 or later, with its headers"
 holds '__SIZEOF_POINTER__ == 8' || fail "a 64-bit system, but $1 builds for 32 bits"
+holds '__GLIBC_PREREQ(2, 34)' features.h || fail "glibc 2.34 or later, with its headers"
 
 missing=()
 for program in "${PROGRAMS[@]}"; do

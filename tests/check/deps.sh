@@ -30,16 +30,19 @@ said=$(PATH=$scratch:$PATH "${MAKE:-make}" --no-print-directory check \
 [ ! -e "$scratch/called" ] || { echo "it does not end there: $said"; exit 1; }
 wanted=" $(sed -n 's/.*these are missing: //p' <<<"$said") "
 
-# This compiler finds all headers but one.
-stand_in compiler 'grep -x fuse_lowlevel.h'
-said=$("${MAKE:-make}" --no-print-directory all BUILD="$scratch/build" \
-	CC="$scratch/compiler" 2>&1 </dev/null) && { echo "it builds: $said"; exit 1; }
-[[ $said == "missing: fuse_lowlevel.h"$'\n'*"type: make deps"* && $said != *"CC "* ]] ||
+# This system has all libraries but one.
+mkdir "$scratch/no-fuse"
+stand_in no-fuse/pkg-config 'case $* in *fuse3*) exit 1 ;; esac'
+said=$(PATH=$scratch/no-fuse:$PATH "${MAKE:-make}" --no-print-directory all \
+	BUILD="$scratch/build" 2>&1 </dev/null) && { echo "it builds: $said"; exit 1; }
+[[ $said == 'raftfs needs fuse3 '*'Type "make deps"'* && $said != *"CC "* ]] ||
 	{ echo "it does not say what is missing: $said"; exit 1; }
 
 # A system with all programs of this one, but without apt.
 mkdir "$scratch/no-apt"
 ln -s /usr/bin/* "$scratch/no-apt"
+CC=$(command -v "$(packaging/compiler.sh)")
+export CC
 rm "$scratch"/no-apt/{apt,dpkg}*
 without_apt() { # ARGUMENT...: of make
 	said=$(PATH=$scratch/no-apt "${MAKE:-make}" --no-print-directory BUILD="$scratch/build" \
@@ -51,8 +54,8 @@ fails_with() { # PATTERN ARGUMENT...
 }
 compose='docker compose up --wait'
 fails_with "nothing was installed*libfuse3-dev*$compose" deps
-fails_with "missing: fuse_lowlevel.h*$compose" demo CC="$scratch/compiler"
-fails_with "too old*$compose" demo CC=true
+PKG_CONFIG_LIBDIR=/dev/null fails_with "raftfs needs fuse3*$compose" demo
+fails_with "needs GCC 16*$compose" demo CC=true
 fails_with "docker run *debian:12 *make dist" dist OS_RELEASE=/dev/null
 
 # If it has all libraries, nothing stands in the way.
