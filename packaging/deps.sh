@@ -43,7 +43,7 @@ declare -A sets=(
 	[picture]='chromium fonts-dejavu-core pngquant python3'
 	[format]='clang-format-22'
 	[check]='libcmocka-dev gcc git patch spin'
-	[lint]='clang-tidy-22 shellcheck flake8 mypy libcmocka-dev'
+	[lint]='clang-22 clang-tidy-22 shellcheck flake8 mypy libcmocka-dev'
 	# Earlier releases, which tests build, need inih.
 	[test]='python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
 		e2fsprogs libinih-dev'

@@ -10,7 +10,7 @@ CC=$(packaging/compiler.sh)
 
 read -ra fuse <<<"$(pkg-config --cflags fuse3 2>/dev/null)"
 alone() { # HEADER
-	"$CC" -std=c23 -Wall -Wextra -Werror -fsyntax-only -I. -I"$BUILD" \
+	$CC -std=c23 -Wall -Wextra -Werror -fsyntax-only -I. -I"$BUILD" \
 		-isystem /usr/include/nanopb -D_GNU_SOURCE -DPB_ENABLE_MALLOC \
 		${fuse[@]+"${fuse[@]}"} -include "$1" -x c /dev/null
 }

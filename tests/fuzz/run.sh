@@ -12,8 +12,8 @@ BUILD=${BUILD:-build}-fuzz
 SECONDS_EACH=${SECONDS_EACH:-600}
 SAN='-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all'
 
-if ! command -v clang >/dev/null; then
-	echo "clang is not installed"
+if ! command -v clang-22 >/dev/null; then
+	echo "clang-22 is not installed"
 	exit 77
 fi
 targets=()
@@ -40,13 +40,13 @@ rules=$(tests/lib/links.sh "$BUILD")
 fixtures_of() { sed -n "s|^$BUILD/tests/fuzz/$1:||p" <<<"$rules"; }
 mapfile -t -O "${#objects[@]}" objects < <(fixtures_of '[a-z_]*')
 "${MAKE:-make}" --no-print-directory -j"$(nproc)" BUILD="$BUILD" \
-	CC=clang CFLAGS="-O1 -g1" SANITIZE="$SAN" "${archives[@]}" "${objects[@]}" \
+	CC=clang-22 CFLAGS="-O1 -g1" SANITIZE="$SAN" "${archives[@]}" "${objects[@]}" \
 	>"$BUILD/build.log" 2>&1 || { tail -n 30 "$BUILD/build.log"; exit 1; }
 
 link() { # NAME FLAG
 	local fixtures
 	mapfile -t fixtures < <(fixtures_of "$1")
-	clang "$2" -fsanitize=address,undefined -o "$BUILD/$1" \
+	clang-22 "$2" -fsanitize=address,undefined -o "$BUILD/$1" \
 		"$BUILD/tests/fuzz/$1.o" "${fixtures[@]}" "${archives[@]}" "${libraries[@]}"
 }
 for name in "${seeds[@]}"; do

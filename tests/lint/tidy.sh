@@ -13,20 +13,20 @@ set -u
 cd "$(dirname "$0")/../.." || exit 1
 export BUILD=${BUILD:-build}
 
-command -v clang-tidy >/dev/null || { echo "clang-tidy is not installed"; exit 77; }
+command -v clang-tidy-22 >/dev/null || { echo "clang-tidy-22 is not installed"; exit 77; }
 FLAGS=$("${MAKE:-make}" --no-print-directory --silent BUILD="$BUILD" lint-flags) || exit 1
 BUDGET='-Xclang -analyzer-config -Xclang max-nodes=20000'
 [[ $# == 0 && -z ${LONG:-} ]] || BUDGET=''
-TOOL=$(clang-tidy --version | grep -i version; cat .clang-tidy; echo "$BUDGET")
+TOOL=$(clang-tidy-22 --version | grep -i version; cat .clang-tidy; echo "$BUDGET")
 export FLAGS BUDGET TOOL
 
 # shellcheck disable=SC2086 # FLAGS are words
 examine() { # SOURCE: prints the findings
 	local inputs passed found
-	inputs=$("${CC:-gcc}" $FLAGS -MM -MT '' "$1" | tr -d ':\\') || return 1
+	inputs=$(clang-22 $FLAGS -MM -MT '' "$1" | tr -d ':\\') || return 1
 	passed=$BUILD/lint/$({ echo "$TOOL $FLAGS $1"; cat $inputs; } | sha256sum | cut -c 1-32)
 	[ ! -e "$passed" ] || return 0
-	if ! found=$(clang-tidy --quiet "$1" -- $FLAGS $BUDGET 2>&1); then
+	if ! found=$(clang-tidy-22 --quiet "$1" -- $FLAGS $BUDGET 2>&1); then
 		grep -v ' generated\.$' <<<"$found"
 		return 1
 	fi

@@ -6,7 +6,7 @@
 # 2025-01-01, and their old versions are kept for only 30 days.
 node_start_on() { # DATE N [OPTION...]
 	local clock=$CLUSTER_DIR/clock.so
-	[ -e "$clock" ] || must "${CC:-gcc}" -shared -fPIC -o "$clock" tests/tools/wrongclock.c
+	[ -e "$clock" ] || build_preload wrongclock "$clock"
 	WRONGCLOCK=$(($(date -d "$1 UTC" +%s) - $(date +%s))) LD_PRELOAD=$clock \
 		node_launch "${@:2}"
 	wait_for node_is_up "$2" || fail "n$2 did not start"

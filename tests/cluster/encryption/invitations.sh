@@ -37,7 +37,7 @@ rm -r "${DATA[5]}"
 
 note "an hour later; the founder needs its secret no more"
 must node_stop 1
-must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongclock.c
+build_preload wrongclock "$CLUSTER_DIR/clock.so"
 WRONGCLOCK=3601 LD_PRELOAD=$CLUSTER_DIR/clock.so \
 	ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 node_start 1
 JOIN[2]=$first

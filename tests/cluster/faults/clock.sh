@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
 cluster_begin 3
-must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongclock.c
+build_preload wrongclock "$CLUSTER_DIR/clock.so"
 
 is_named() { # N: its status, its health and its log name n2
 	[ "$(status_of "$1" clock)" = "n2 is 86400 s ahead" ] &&

@@ -23,7 +23,7 @@ takes_writes() { ctl 3 set /again yes 2>/dev/null; }
 has_room() { [ "$(mib_free 3)" -ge 30 ]; }
 
 cluster_begin 3
-must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongclock.c
+build_preload wrongclock "$CLUSTER_DIR/clock.so"
 must mkdir "${DATA[3]}"
 cluster_state "mount ${DATA[3]}"
 must mount -t tmpfs -o size=300m,mode=0700 raftfs-test "${DATA[3]}"

@@ -105,8 +105,7 @@ CLUSTER_NET=netns
 cluster_begin 3
 REPORT=$CLUSTER_DIR/proc_reads
 NODE_OPTIONS="--timeout $DEADLINE"
-must "${CC:-gcc}" -shared -fPIC -D_GNU_SOURCE -o "$CLUSTER_DIR/proc_reads.so" \
-	tests/tools/proc_reads.c
+build_preload proc_reads "$CLUSTER_DIR/proc_reads.so"
 start --session-timeout 1h
 a_job
 calls_in_an_outage

@@ -267,7 +267,7 @@ part_large_state() {
 
 part_expiry() {
 	machine_boot n1 n2
-	must "${CC:-gcc}" -shared -fPIC -o /usr/local/clock.so tests/tools/wrongclock.c
+	build_preload wrongclock /usr/local/clock.so
 	type_on n1 'raftfsctl init'
 	invite n1 'invite n2'
 	type_on n1 "$STOP; WRONGCLOCK=3601 LD_PRELOAD=/usr/local/clock.so raftfs --config $CONF"

@@ -42,7 +42,7 @@ again() { # unmounting and mounting in one command line
 
 exiting() { # a daemon that still answers one request can be gone at the next
 	local said
-	must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/aborted_stat.so" tests/tools/aborted_stat.c
+	build_preload aborted_stat "$CLUSTER_DIR/aborted_stat.so"
 	said=$(ABORTED=${MNT[1]} LD_PRELOAD=$CLUSTER_DIR/aborted_stat.so \
 		in_time "$RAFTFS" --data "${DATA[1]}" "${MNT[1]}" 2>&1)
 	[[ $said == *"already mounted at ${MNT[1]}" ]] || fail "it said: $said"

@@ -209,8 +209,7 @@ the_mount_ends_if_systemd_starts_nobody() {
 
 guard_begin 1
 holder_begin
-must "${CC:-gcc}" -shared -fPIC -D_GNU_SOURCE -o "$CLUSTER_DIR/held_start.so" \
-	tests/tools/held_start.c
+build_preload held_start "$CLUSTER_DIR/held_start.so"
 run_parts slow_starts_keep_the_mount they_do_after_earlier_releases \
 	earlier_releases_continue_after_failed_calls a_stopped_successor_keeps_the_mount \
 	a_frozen_vacancy_holds_nobody_up a_hung_upgrade_is_undone a_hung_restart_ends_the_mount \

@@ -8,7 +8,7 @@
 #   pass_time 86400              a day passes on the monotonic clocks of all nodes
 
 clocks_begin() {
-	must "${CC:-gcc}" -shared -fPIC -o "$CLUSTER_DIR/clock.so" tests/tools/wrongclock.c
+	build_preload wrongclock "$CLUSTER_DIR/clock.so"
 }
 clocked() { # N COMMAND...
 	LD_PRELOAD=$CLUSTER_DIR/clock.so WRONGCLOCK_LINK=$CLUSTER_DIR/wall$1 \

@@ -68,6 +68,13 @@ must() { "$@" || fail "$*"; }
 as_user() { in_time setpriv --reuid 1234 --regid 1234 --clear-groups "$@"; }
 as_nobody() { in_time setpriv --reuid 65534 --regid 65534 --clear-groups "$@"; }
 
+# Compiles a source of tests/tools into a library for LD_PRELOAD.
+build_preload() { # NAME LIBRARY
+	# shellcheck disable=SC2046 # the compiler may have options
+	must $("$TOP/packaging/compiler.sh") -std=c23 -D_GNU_SOURCE -shared -fPIC -o "$2" \
+		"$TOP/tests/tools/$1.c"
+}
+
 # The command must exit with that code, and its whole output must match the pattern.
 replies() { # EXIT_CODE PATTERN COMMAND...
 	local output
