@@ -124,7 +124,7 @@ FNR == 1 {
 	kind = file ~ /\.([ch]|proto)$/ ? "c" : file ~ /\.(md|[0-9])$/ ? "text" : "script"
 }
 kind == "c" {
-	if (!inside && $0 ~ /^[A-Za-z_]/ && match($0, /[a-z0-9_]+\(/))
+	if (!inside && $0 ~ /^[[A-Za-z_]/ && match($0, /[a-z0-9_]+\(/))
 		parts[file, substr($0, RSTART, RLENGTH) ")"]
 	code = ""
 	if (inside && match($0, /^[ \t]*\*[ \t]+[A-Z][A-Z]?[0-9]+ /)) { # an invariant
