@@ -48,7 +48,7 @@ declare -A sets=(
 	[test]='python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
 		e2fsprogs libinih-dev'
 	[more]='libclang-rt-22-dev vim ed rsync man-db python3-lmdb debootstrap iptables tmux
-		btrfs-progs xfsprogs haproxy nodejs rust-coreutils'
+		btrfs-progs xfsprogs haproxy rust-coreutils'
 	[long]='inotify-tools prometheus prometheus-node-exporter
 		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
 		db5.3-util nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
@@ -65,6 +65,8 @@ sets[test]+=" ${sets[check]} ${sets[format]}"
 command -v dockerd >/dev/null || sets[more]+=' docker.io'
 command -v docker-compose >/dev/null || docker compose version >/dev/null 2>&1 ||
 	sets[more]+=' docker-compose'
+# So may Node.js. Tests run it as other users, so one in a home directory does not count.
+[[ -x /usr/local/bin/node || -x /usr/bin/node ]] || sets[more]+=' nodejs'
 command -v busybox >/dev/null || sets[test]+=' busybox-static'
 sets[more]+=" ${sets[playground]}"
 # Ubuntu has Chromium only as a snap.

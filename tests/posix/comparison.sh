@@ -19,7 +19,8 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/guard.sh
 . tests/lib/sh/holder.sh
 
-export PATH=/usr/sbin:/usr/bin:/sbin:/bin # Other users cannot run what root has in its home.
+# Other users cannot run what root has in its home. Debian lacks the current Node.js.
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 [ "$(id -u)" = 0 ] || skip "needs root, to mount"
 for program in busybox coreutils dash mkfs.ext4 node perl python3 rsync setfacl; do
 	command -v "$program" >/dev/null || skip "needs $program"
