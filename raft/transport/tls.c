@@ -38,14 +38,15 @@ struct tls {
 static X509 *certificate_of(EVP_PKEY *pair)
 {
 	X509 *certificate = X509_new();
-	X509_NAME *name;
+	X509_NAME *name = X509_NAME_new();
 
-	CHECK(certificate != nullptr);
-	name = X509_get_subject_name(certificate);
+	CHECK(certificate != nullptr && name != nullptr);
 	CHECK(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC,
 					 (const uint8_t *)"raftfs", -1, -1,
 					 0) == 1);
+	CHECK(X509_set_subject_name(certificate, name) == 1);
 	CHECK(X509_set_issuer_name(certificate, name) == 1);
+	X509_NAME_free(name);
 	CHECK(ASN1_TIME_set_string(X509_getm_notBefore(certificate),
 				   "700101000000Z") == 1);
 	CHECK(ASN1_TIME_set_string(X509_getm_notAfter(certificate),
