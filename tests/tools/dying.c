@@ -147,7 +147,7 @@ void __wrap_session_store(struct kv_batch *b, const struct kv_command *c,
 	step("session_store");
 }
 
-/* Replies to the kernel go this way. */
+/* Replies to the kernel go this way (device_order.c). */
 long __wrap_syscall(long number, long a, long b, long c, long d, long e, long f)
 {
 	long result = __real_syscall(number, a, b, c, d, e, f);

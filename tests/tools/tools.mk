@@ -33,6 +33,10 @@ $(VARIANT)-dying: $(call objects,tests/tools/dying.c)
 $(VARIANT)-dying: private LDFLAGS += $(DYING_WRAPS:%=-Xlinker --wrap=%)
 # It runs over a map without Raft, whose quorum is a file.
 $(VARIANT)-fake-kv: $(call objects,$(wildcard tests/lib/fakes/fake_kv*.c tests/lib/fakes/mem*.c))
+# Sanitizers and the dying variant need to see the messages to the kernel.
+ORDERED = $(if $(SANITIZE),$(BUILD)/raftfs $(VARIANTS),$(VARIANT)-dying)
+$(ORDERED): $(call objects,tests/tools/device_order.c)
+$(ORDERED): private LDFLAGS += -Xlinker --wrap=fuse_device_receive
 $(VARIANTS): $(call objects,fs/daemon/raftfs.c) $(DAEMON)
 	$(call link,$(LIBS))
 

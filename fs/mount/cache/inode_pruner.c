@@ -22,8 +22,7 @@ static void prune_run(struct work *work)
 					.count = KERNEL_PRUNE_BATCH};
 
 	if (kernel_inodes_to_prune(p->inodes, message.inos)) {
-		(void)!write(fuse_session_fd(p->common->session), &message,
-			     sizeof message);
+		(void)!write(p->common->device, &message, sizeof message);
 	}
 	if (--p->batch_count > 0) {
 		workers_submit(&p->common->workers, work);

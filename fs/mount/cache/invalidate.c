@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "fs/mount/cache/invalidate_process.h"
+#include "fs/mount/kernel/fuse_device.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 
 static void check(const struct invalidator *i, uint64_t ino, int rc)
@@ -54,9 +55,8 @@ static void grow(const struct invalidator *i, uint64_t ino, uint32_t connection)
 	}
 	if (size > 0) {
 		check(i, ino,
-		      invalidate_process_grow(
-			      fuse_session_fd(i->common->session), connection,
-			      ino, size));
+		      invalidate_process_grow(i->common->device, connection,
+					      ino, size));
 	}
 	kernel_inodes_end_growth(i->inodes, ino);
 }
@@ -70,9 +70,8 @@ void invalidate_inode(const struct invalidator *i, uint64_t ino,
 
 	if (handles_dropping(i->handles, ino, &fills)) {
 		check(i, ino,
-		      invalidate_process_drop(
-			      fuse_session_fd(i->common->session), connection,
-			      ino));
+		      invalidate_process_drop(i->common->device, connection,
+					      ino));
 	}
 	grow(i, ino, connection);
 	page_copies_dropped(i->copies, ino, index > version ? index : version);
@@ -96,7 +95,7 @@ void invalidate_refresh_size(const struct invalidator *i, uint64_t ino,
 	kernel_inodes_begin_refresh(i->inodes, ino);
 	check(i, ino,
 	      invalidate_process_refresh(
-		      fuse_session_fd(i->common->session),
+		      i->common->device,
 		      fuse_connection_of(&i->common->watch.mount), ino,
 		      thread));
 	kernel_inodes_end_refresh(i->inodes, ino);
@@ -115,6 +114,6 @@ bool invalidate_finds_inode(const struct invalidator *i, uint64_t ino)
 {
 	return kernel_inodes_has(i->inodes, ino) ||
 	       (i->inodes->is_incomplete &&
-		fuse_lowlevel_notify_inval_inode(i->common->session, ino, -1,
-						 0) != -ENOENT);
+		fuse_device_invalidate_attributes(i->common->device, ino) !=
+			-ENOENT);
 }

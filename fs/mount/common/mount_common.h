@@ -22,6 +22,7 @@ struct mount_common {
 	struct kv *kv;
 	char node_name[LIMIT_NODE_NAME_BYTES + 1];
 	struct fuse_session *session;
+	int device; /* /dev/fuse; libfuse has another descriptor (kernel_session.h) */
 	struct mount_table_watch watch; /* reports an unmount from outside */
 	/* For work that must not run on a thread of kv or FUSE. A callback of kv
 	 * must return soon, so a read continues here after its barrier.

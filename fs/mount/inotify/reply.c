@@ -368,8 +368,7 @@ static void send_reply(struct inotify *inotify, uint64_t unique,
 				      -r->error, unique};
 	struct iovec parts[] = {{&out, sizeof out}, {&r->entry, r->size}};
 
-	if (writev(fuse_session_fd(inotify->common->session), parts,
-		   COUNT_OF(parts)) < 0) {
+	if (writev(inotify->common->device, parts, COUNT_OF(parts)) < 0) {
 		return; /* the mount has ended */
 	}
 }

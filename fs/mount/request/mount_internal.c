@@ -15,7 +15,7 @@ void mount_stop(struct mount *m)
 
 int mount_device(const struct mount *m)
 {
-	return fuse_session_fd(m->common.session);
+	return m->common.device;
 }
 
 bool mount_has_root(struct mount *m)

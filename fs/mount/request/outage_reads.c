@@ -4,6 +4,8 @@
 #include <fcntl.h>
 #include <linux/fuse.h>
 
+#include "fs/mount/kernel/fuse_device.h"
+
 bool outage_reads_may_skip_drop(const struct request *r)
 {
 	return hard_is_on(r->mount) &&
@@ -30,12 +32,12 @@ static bool may_have_dirty_pages(struct mount *m, uint64_t ino)
 }
 
 /* After a revocation, the kernel gives the caller the attributes of a reply that is in
- * flight, but keeps its own (attr_cache.h, AC3). A negative offset does not block. */
+ * flight, but keeps its own (attr_cache.h, AC3). */
 void outage_reads_keep_pages(const struct request *r, uint64_t ino)
 {
 	if (outage_reads_skips_drop(r) && may_have_dirty_pages(r->mount, ino)) {
-		(void)fuse_lowlevel_notify_inval_inode(r->mount->common.session,
-						       ino, -1, 0);
+		(void)fuse_device_invalidate_attributes(r->mount->common.device,
+							ino);
 	}
 }
 

@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <pthread.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -66,10 +67,12 @@ struct cell {
 	uint8_t data[]; /* the copies, and then a small attachment */
 };
 
+enum phase : uint8_t { PHASE_LIVE, PHASE_FREEZING, PHASE_FROZEN };
+
 struct takeover_state {
 	int fd;
 	uint8_t *memory;
-	atomic_bool is_frozen;
+	_Atomic enum phase phase;
 	pthread_mutex_t lock;
 	struct buffer free[TAKEOVER_STATE_TABLES]; /* stacks; under lock */
 };
@@ -282,14 +285,25 @@ struct takeover_state *takeover_state_open(int fd)
 	return state;
 }
 
+void takeover_state_begin_freeze(struct takeover_state *state)
+{
+	state->phase = PHASE_FREEZING;
+}
+
 void takeover_state_freeze(struct takeover_state *state)
 {
-	state->is_frozen = true;
+	state->phase = PHASE_FROZEN;
 }
 
 bool takeover_state_is_frozen(const struct takeover_state *state)
 {
-	return state != nullptr && state->is_frozen;
+	if (state == nullptr || state->phase == PHASE_LIVE) {
+		return false;
+	}
+	while (state->phase == PHASE_FREEZING) {
+		(void)poll(nullptr, 0, 1);
+	}
+	return true;
 }
 
 void takeover_state_close(struct takeover_state *state)
@@ -340,7 +354,7 @@ void *takeover_state_add(struct takeover_state *state,
 			 enum takeover_state_table table, uint32_t *slot,
 			 struct bytes record, struct bytes attachment)
 {
-	if (state == nullptr || state->is_frozen) {
+	if (state == nullptr || takeover_state_is_frozen(state)) {
 		return nullptr;
 	}
 	*slot = take_slot(state, table);
@@ -363,7 +377,8 @@ void takeover_state_put(struct takeover_state *state,
 	if (*slot == 0) {
 		(void)takeover_state_add(state, table, slot, record,
 					 bytes_of(nullptr, 0));
-	} else if (*slot != SLOT_NOT_STORED && !state->is_frozen) {
+	} else if (*slot != SLOT_NOT_STORED &&
+		   !takeover_state_is_frozen(state)) {
 		(void)store(cell_at(state, table, *slot), table, record);
 	}
 }
@@ -384,7 +399,7 @@ void takeover_state_remove(struct takeover_state *state,
 {
 	struct cell *c;
 
-	if (slot == 0 || state->is_frozen) {
+	if (slot == 0 || takeover_state_is_frozen(state)) {
 		return;
 	}
 	if (slot == SLOT_NOT_STORED) {
@@ -447,7 +462,7 @@ bool takeover_state_put_content(struct takeover_state *state,
 {
 	CHECK(has_content(table) && pos + content.size <= LIMIT_WRITE_BYTES);
 	return state == nullptr ||
-	       (!state->is_frozen &&
+	       (!takeover_state_is_frozen(state) &&
 		pwrite(state->fd, content.data, content.size,
 		       outside_pos(table, slot) + (off_t)pos) ==
 			(ssize_t)content.size);

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "fs/mount/kernel/fuse_device.h"
 #include "fs/mount/serve/lone_reader.h"
 #include "fs/mount/serve/request_serve.h"
 
@@ -46,8 +47,10 @@ static void *serve(void *context)
 	pthread_sigmask(SIG_UNBLOCK, &wake_up, nullptr);
 	do {
 		lone_reader_await_turn(m->lone_reader, own, mount_device(m));
-		rc = fuse_session_receive_buf(m->common.session, &buf);
+		rc = (int)fuse_device_receive(mount_device(m), buf.mem,
+					      TAKEOVER_STATE_INBOX_BYTES);
 		if (rc > 0) {
+			buf.size = (size_t)rc;
 			m->serving_ms[own] = clock_ms();
 			lone_reader_count(m->lone_reader, own, buf.mem,
 					  clock_ns());

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/status.h"
+#include "fs/mount/kernel/fuse_device.h"
 #include "fs/mount/mountpoint/mount_point.h"
 #include "fs/mount/mountpoint/user_options.h"
 #include "fs/mount/ops/ops.h"
@@ -135,6 +136,45 @@ int mount_prepare(const struct mount_config *config, struct buffer *problem)
 		       : rc;
 }
 
+/* libfuse takes a path in /dev/fd as a device that is already mounted, and does not open it. */
+static int adopt_device(struct fuse_session *session, int device)
+{
+	int copy = fcntl(device, F_DUPFD_CLOEXEC, 3);
+	char path[32];
+
+	if (copy < 0) {
+		return -1;
+	}
+	snprintf(path, sizeof path, "/dev/fd/%d", copy);
+	if (fuse_session_mount(session, path) != 0) {
+		close(copy);
+		return -1;
+	}
+	return 0;
+}
+
+/* Return a descriptor that libfuse does not know, or -1 with errno set. */
+static int connect_device(struct fuse_session *session,
+			  const struct mount_config *config)
+{
+	int device = config->inherited_device;
+
+	if (device != 0) {
+		return adopt_device(session, device) == 0 ? device : -1;
+	}
+	if (fuse_session_mount(session, config->mountpoint) != 0) {
+		return -1;
+	}
+	device = fcntl(fuse_session_fd(session), F_DUPFD_CLOEXEC, 3);
+	if (device < 0) {
+		int error = errno;
+
+		fuse_session_unmount(session);
+		errno = error;
+	}
+	return device;
+}
+
 /* Create the session and mount it. problem: one line, from libfuse or errno. */
 static int mount_now(struct mount *m, struct buffer *problem)
 {
@@ -144,10 +184,11 @@ static int mount_now(struct mount *m, struct buffer *problem)
 	captured = &messages;
 	fuse_set_log_func(on_fuse_log);
 	m->common.session = session_new(m);
-	if (m->common.session == nullptr ||
-	    (m->config.inherited_device == 0 &&
-	     fuse_session_mount(m->common.session, m->config.mountpoint) !=
-		     0)) {
+	m->common.device =
+		m->common.session == nullptr
+			? -1
+			: connect_device(m->common.session, &m->config);
+	if (m->common.device < 0) {
 		int error = errno;
 
 		rc = error == EPERM || error == EACCES ? STATUS_DENIED
@@ -182,26 +223,42 @@ static void watch_mount_point(struct mount *m)
 
 int kernel_session_open(struct mount *m, struct buffer *problem)
 {
-	int inherited = m->config.inherited_device;
-	int rc = mount_now(m, problem);
+	int rc;
 
 	m->has_selinux = has_selinux();
-	if (rc == 0 &&
-	    init_attach_device(m, inherited != 0 ? inherited
-						 : mount_device(m)) != 0) {
-		rc = STATUS_IO;
-		buffer_printf(problem, "libfuse refused the device");
-		fuse_session_unmount(m->common.session);
+	m->null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	if (m->null_fd < 0) {
+		buffer_printf(problem, "opening /dev/null failed: %s",
+			      strerror(errno));
+		return STATUS_IO;
 	}
+	rc = mount_now(m, problem);
 	if (rc == 0) {
 		watch_mount_point(m);
-	} else if (m->common.session != nullptr) {
+		return 0;
+	}
+	if (m->common.session != nullptr) {
 		fuse_session_destroy(m->common.session);
 	}
+	close(m->null_fd);
 	return rc;
 }
 
 /* --- Closing -------------------------------------------------------------- */
+
+/* Other threads may be replying. A request whose reply was dropped must keep its record, and a
+ * reply whose effects were not recorded must not arrive. So no thread may see one step without
+ * the other. */
+void kernel_session_leave(struct mount *m)
+{
+	takeover_state_begin_freeze(m->config.takeover_state);
+	if (dup3(m->null_fd, fuse_session_fd(m->common.session), O_CLOEXEC) <
+	    0) {
+		log_fatal("leaving the mount to the next daemon failed: %s",
+			  strerror(errno));
+	}
+	takeover_state_freeze(m->config.takeover_state);
+}
 
 /* libfuse unmounts by path, whatever is mounted there by now, unless the device
  * reports that its mount is gone (POLLERR). The device does not report that
@@ -223,11 +280,13 @@ static void end_session(struct mount *m)
 {
 	fuse_session_unmount(m->common.session);
 	fuse_session_destroy(m->common.session);
+	close(m->null_fd);
 	mount_table_unwatch(&m->common.watch);
 }
 
 void kernel_session_close(struct mount *m)
 {
+	close(m->common.device);
 	if (mount_has_left(&m->common) ||
 	    mount_table_is_gone(&m->common.watch)) {
 		disconnect_device(m);
@@ -243,20 +302,24 @@ void kernel_session_close(struct mount *m)
 /* INIT is the first request, and the kernel has sent it during the mount. */
 static int answer_init(struct mount *m)
 {
-	struct fuse_buf buf = {.mem = mem_alloc(TAKEOVER_STATE_INBOX_BYTES)};
+	void *inbox = mem_alloc(TAKEOVER_STATE_INBOX_BYTES);
+	ssize_t size;
 	int rc;
 
 	do {
-		rc = fuse_session_receive_buf(m->common.session, &buf);
-	} while (rc == -EINTR);
-	if (rc > 0) {
-		(void)pending_begin(m->config.takeover_state,
-				    bytes_of(buf.mem, buf.size));
-		request_run_init(m, &buf);
+		size = fuse_device_receive(mount_device(m), inbox,
+					   TAKEOVER_STATE_INBOX_BYTES);
+	} while (size == -EINTR);
+	if (size > 0) {
+		struct bytes request = bytes_of(inbox, (size_t)size);
+
+		(void)pending_begin(m->config.takeover_state, request);
+		rc = init_answer(m, request);
+	} else {
+		rc = size == 0 ? -ENODEV : (int)size;
 	}
-	mem_free(buf.mem);
-	return rc > 0 && !fuse_session_exited(m->common.session) ? 0
-								 : STATUS_IO;
+	mem_free(inbox);
+	return rc;
 }
 
 int mount_hold(const struct mount_config *config, int *device,
@@ -276,15 +339,14 @@ int mount_hold(const struct mount_config *config, int *device,
 	if (rc != 0) {
 		return rc;
 	}
-	*device = answer_init(&m) == 0
-			  ? fcntl(mount_device(&m), F_DUPFD_CLOEXEC, 3)
-			  : -1;
-	if (*device < 0) {
+	rc = answer_init(&m);
+	if (rc != 0) {
 		buffer_printf(problem, "mounting at %s failed: %s",
-			      config->mountpoint, strerror(errno));
+			      config->mountpoint, strerror(-rc));
 		kernel_session_close(&m);
 		return STATUS_IO;
 	}
+	*device = mount_device(&m);
 	disconnect_device(&m);
 	end_session(&m);
 	return 0;

@@ -7,6 +7,7 @@
 #include "fs/mount/inotify/injector.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/serve/fuse_threads.h"
+#include "fs/mount/serve/kernel_session.h"
 #include "fs/mount/serve/takeover.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/truncate/truncate_timer.h"
@@ -90,7 +91,7 @@ void leave_mount(struct mount *m)
 	/* Without a quorum, kv_close() cannot end the session. */
 	head->was_stopped = hard_is_on(m);
 	head->must_end_session = !hard_is_on(m);
-	takeover_state_freeze(m->config.takeover_state);
+	kernel_session_leave(m);
 	if (hard_is_on(m)) {
 		invalidate_process_abandon();
 	}

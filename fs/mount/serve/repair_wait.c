@@ -49,7 +49,6 @@ static bool needs_tree(struct bytes request)
 	const char *name = (const char *)(in + 1);
 
 	switch (in->opcode) {
-	case FUSE_INIT:
 	case FUSE_DESTROY:
 	case FUSE_FORGET:
 	case FUSE_BATCH_FORGET:

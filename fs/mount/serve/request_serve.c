@@ -9,6 +9,7 @@
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/request/shares.h"
 #include "fs/mount/saved/kernel_request.h"
+#include "fs/mount/serve/init.h"
 #include "fs/mount/serve/repair_wait.h"
 #include "fs/status/local/mount_health.h"
 
@@ -29,8 +30,11 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	} else if (is_from_other_namespace(buf->mem)) {
 		mount_health_note_hidden(MOUNT_HEALTH_OTHER_NAMESPACE);
 	}
-	if (inotify_serve(m->inotify, request) ||
-	    repair_wait_takes(m->repair_wait, request, &pending)) {
+	if (kernel_request_header(request).opcode == FUSE_INIT) {
+		(void)init_answer(m, request);
+		pending_end(m->config.takeover_state, &pending);
+	} else if (inotify_serve(m->inotify, request) ||
+		   repair_wait_takes(m->repair_wait, request, &pending)) {
 		pending_end(m->config.takeover_state, &pending);
 	} else if (!shares_admit_open(request, &pending)) {
 		request_refuse(m, pending, request, EMFILE);

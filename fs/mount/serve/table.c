@@ -3,7 +3,6 @@
  * struct request. */
 #include "fs/mount/ioctl/dispatch.h"
 #include "fs/mount/ops/ops.h"
-#include "fs/mount/serve/init.h"
 #include "fs/mount/virtual/event_file.h"
 
 static void forget(struct mount *m, uint64_t ino, uint64_t count)
@@ -27,10 +26,9 @@ static void on_forget_multi(fuse_req_t req, size_t count,
 	fuse_reply_none(req);
 }
 
-/* Missing on purpose: access (default_permissions). libfuse 3.14 has
- * neither tmpfile nor statx. */
+/* Missing on purpose: init (init.h) and access (default_permissions). libfuse 3.14 has neither
+ * tmpfile nor statx. */
 const struct fuse_lowlevel_ops ops_table = {
-	.init = init_negotiate,
 	.lookup = ops_lookup,
 	.forget = on_forget,
 	.forget_multi = on_forget_multi,

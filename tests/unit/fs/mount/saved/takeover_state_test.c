@@ -2,10 +2,13 @@
 /* Promise: another process finds each record of the takeover state whole,
  * wherever its writer was killed. */
 #include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -235,4 +238,57 @@ FIXTURE_TEST(resource_limits_refuse_a_new_state)
 {
 	assert_int_equal(error_under_limit(RLIMIT_FSIZE), EFBIG);
 	assert_int_equal(error_under_limit(RLIMIT_AS), ENOMEM);
+}
+
+struct remover {
+	uint32_t slot;
+	_Atomic pid_t thread;
+	atomic_bool has_returned;
+};
+
+static void *remove_record(void *context)
+{
+	struct remover *r = context;
+
+	r->thread = gettid();
+	takeover_state_remove(takeover_state, TAKEOVER_STATE_TEXTS, r->slot);
+	r->has_returned = true;
+	return nullptr;
+}
+
+static bool sleeps(pid_t thread)
+{
+	char text[256];
+	ssize_t size;
+	int fd;
+
+	snprintf(text, sizeof text, "/proc/self/task/%d/stat", thread);
+	fd = open(text, O_RDONLY | O_CLOEXEC);
+	if (fd < 0) {
+		return false;
+	}
+	size = read(fd, text, sizeof text);
+	close(fd);
+	return size > 0 && memmem(text, (size_t)size, ") S ", 4) != nullptr;
+}
+
+FIXTURE_TEST(a_removal_waits_for_a_freeze_that_has_begun_and_has_no_effect)
+{
+	struct remover r = {.slot = add("a", bytes_of_text(""))};
+	uint32_t slot = 0;
+	pthread_t thread;
+	bool has_waited;
+
+	takeover_state_begin_freeze(takeover_state);
+	assert_int_equal(pthread_create(&thread, nullptr, remove_record, &r),
+			 0);
+	while (!r.has_returned && !sleeps(r.thread)) {
+		sched_yield();
+	}
+	has_waited = !r.has_returned;
+	takeover_state_freeze(takeover_state);
+	assert_int_equal(pthread_join(thread, nullptr), 0);
+	assert_true(has_waited);
+	assert_non_null(takeover_state_next(takeover_state,
+					    TAKEOVER_STATE_TEXTS, &slot));
 }
