@@ -111,7 +111,7 @@ void descriptors_close_others(int first,
 	while (proc_list_next(&all)) {
 		int fd = all.number;
 
-		if (fd < first || fd == dirfd(all.directory)) {
+		if (fd < first || fd == all.fd) {
 			continue;
 		}
 		if (is_kept(fd, context)) {

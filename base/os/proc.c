@@ -65,22 +65,17 @@ FILE *proc_open_stream(pid_t pid, const char *name)
 	return can_name(pid) ? fopen(proc_path(pid, name).text, "re") : nullptr;
 }
 
-static bool end_text(char *text, ssize_t count)
-{
-	text[count > 0 ? count : 0] = '\0';
-	return count > 0;
-}
-
 /* fd is -1 if the open has failed. */
 static bool read_and_close(int fd, char *text, size_t size)
 {
 	ssize_t count = 0;
 
+	memset(text, 0, size);
 	if (fd >= 0) {
 		count = read(fd, text, size - 1);
 		close_keeping_errno(fd);
 	}
-	return end_text(text, count);
+	return count > 0;
 }
 
 bool proc_read(pid_t pid, const char *name, char *text, size_t size)
@@ -90,10 +85,9 @@ bool proc_read(pid_t pid, const char *name, char *text, size_t size)
 
 bool proc_read_link(pid_t pid, const char *name, char *text, size_t size)
 {
-	return end_text(text, can_name(pid)
-				      ? readlink(proc_path(pid, name).text,
-						 text, size - 1)
-				      : 0);
+	memset(text, 0, size);
+	return can_name(pid) &&
+	       readlink(proc_path(pid, name).text, text, size - 1) > 0;
 }
 
 bool proc_read_all(pid_t pid, const char *name, struct buffer *text)
@@ -122,6 +116,11 @@ static const char *after(const char *text, const char *key)
 uint64_t proc_number(const char *text, const char *key, int base)
 {
 	return strtoull(after(text, key), nullptr, base);
+}
+
+static int int_of(const char *text)
+{
+	return (int)strtol(text, nullptr, 10);
 }
 
 /* Take the next of several numbers that stand between blanks. 0: there is none. */
@@ -154,8 +153,9 @@ bool proc_list_next(struct proc_list *list)
 	while (list->directory != nullptr &&
 	       (entry = readdir(list->directory)) != nullptr) {
 		if (isdigit((unsigned char)entry->d_name[0])) {
+			list->fd = dirfd(list->directory);
 			list->name = entry->d_name;
-			list->number = atoi(entry->d_name);
+			list->number = int_of(entry->d_name);
 			return true;
 		}
 	}
@@ -188,7 +188,7 @@ void proc_chase_processes(void (*visit)(void *context, pid_t pid),
 		for (const char *at = entries; at < entries + size;
 		     at += step) {
 			pid_t pid =
-				atoi(at + offsetof(struct dirent64, d_name));
+				int_of(at + offsetof(struct dirent64, d_name));
 
 			memcpy(&step, at + offsetof(struct dirent64, d_reclen),
 			       sizeof step);
@@ -202,16 +202,17 @@ void proc_chase_processes(void (*visit)(void *context, pid_t pid),
 
 bool proc_children(pid_t pid, pid_t thread, struct buffer *children)
 {
-	char name[32];
+	char name[32], number[16];
 	FILE *file;
-	pid_t child;
 
 	snprintf(name, sizeof name, "task/%d/children", thread);
 	file = proc_open_stream(pid, name);
 	if (file == nullptr) {
 		return false;
 	}
-	while (fscanf(file, "%d", &child) == 1) {
+	while (fscanf(file, "%15s", number) == 1) {
+		pid_t child = int_of(number);
+
 		buffer_append(children, &child, sizeof child);
 	}
 	(void)fclose(file);
@@ -220,10 +221,10 @@ bool proc_children(pid_t pid, pid_t thread, struct buffer *children)
 
 pid_t proc_own_id(void)
 {
-	char text[16];
+	char text[16] = "";
 
-	end_text(text, readlink("/proc/self", text, sizeof text - 1));
-	return atoi(text);
+	return readlink("/proc/self", text, sizeof text - 1) > 0 ? int_of(text)
+								 : 0;
 }
 
 /* --- The status of a thread ----------------------------------------------- */
@@ -313,17 +314,24 @@ struct proc_status proc_status_head_at(int directory)
 bool proc_stat(pid_t pid, struct proc_stat *out)
 {
 	char text[256];
-	const char *name, *end;
+	const char *name;
+	char *rest;
 
 	proc_read(pid, "stat", text, sizeof text);
 	name = after(text, "(");
-	end = strrchr(name, ')');
-	if (end == nullptr) {
+	rest = memrchr(text, ')', strlen(text));
+	if (rest == nullptr || strlen(rest) < strlen(") S")) {
 		return false;
 	}
-	snprintf(out->name, sizeof out->name, "%.*s", (int)(end - name), name);
-	return sscanf(end, ") %c %d %*d %d %*d %d", &out->state, &out->parent,
-		      &out->session, &out->foreground) == 4;
+	snprintf(out->name, sizeof out->name, "%.*s", (int)(rest - name), name);
+	out->state = rest[2];
+	rest += strlen(") S");
+	out->parent = (pid_t)take_number(&rest, 10);
+	take_number(&rest, 10); /* the process group */
+	out->session = (pid_t)take_number(&rest, 10);
+	take_number(&rest, 10); /* the terminal */
+	out->foreground = (pid_t)take_number(&rest, 10);
+	return true;
 }
 
 bool proc_memory(pid_t pid, struct proc_memory *out)
@@ -385,8 +393,7 @@ bool proc_maps_id(pid_t pid, const char *map, uint32_t id)
 
 bool proc_descriptor(const struct proc_list *list, struct proc_descriptor *out)
 {
-	int fd = openat(dirfd(list->directory), list->name,
-			O_RDONLY | O_CLOEXEC);
+	int fd = openat(list->fd, list->name, O_RDONLY | O_CLOEXEC);
 	char text[128];
 
 	if (!read_and_close(fd, text, sizeof text)) {

@@ -55,6 +55,7 @@ struct proc_list {
 	DIR *directory;
 	int number;	  /* of the current entry */
 	const char *name; /* the same as text; lent until the next call */
+	int fd;		  /* the directory of that name */
 };
 bool proc_list_processes(struct proc_list *list);
 /* `name` is "task", "fd" or "fdinfo". */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/daemon/daemonize.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -46,11 +47,10 @@ static int number_in(const char *file)
 {
 	struct proc_path own = proc_path(getpid(), "fd/");
 	size_t size = strlen(own.text);
-	int fd;
 
 	return file != nullptr && strncmp(file, own.text, size) == 0 &&
-			       sscanf(file + size, "%d", &fd) == 1
-		       ? fd
+			       isdigit((unsigned char)file[size])
+		       ? (int)strtol(file + size, nullptr, 10)
 		       : -1;
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/cache/invalidate_process.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
@@ -72,24 +71,24 @@ static int grow(int device, uint64_t ino, uint64_t size)
 	return drop(device, ino, store.offset, 1);
 }
 
-static bool stat_file(DIR *fds, const char *link, int sync, struct order order,
+static bool stat_file(const struct proc_list *fds, int sync, struct order order,
 		      struct statx *st)
 {
-	return statx(dirfd(fds), link, sync, STATX_INO | STATX_SIZE, st) == 0 &&
+	return statx(fds->fd, fds->name, sync, STATX_INO | STATX_SIZE, st) ==
+		       0 &&
 	       st->stx_ino == order.ino && st->stx_dev_major == 0 &&
 	       st->stx_dev_minor == order.connection;
 }
 
 /* The caller gets the size of the reply even if the kernel has discarded that. */
-static int refresh_through(DIR *fds, const char *link, struct order order)
+static int refresh_through(const struct proc_list *fds, struct order order)
 {
 	enum { ATTEMPTS = 16 };
 	struct statx told, kept;
 
-	for (int i = 0;
-	     i < ATTEMPTS &&
-	     stat_file(fds, link, AT_STATX_FORCE_SYNC, order, &told) &&
-	     stat_file(fds, link, AT_STATX_DONT_SYNC, order, &kept);
+	for (int i = 0; i < ATTEMPTS &&
+			stat_file(fds, AT_STATX_FORCE_SYNC, order, &told) &&
+			stat_file(fds, AT_STATX_DONT_SYNC, order, &kept);
 	     i++) {
 		if (kept.stx_size <= told.stx_size) {
 			return 0;
@@ -108,9 +107,8 @@ static int refresh(struct order order)
 		return -errno;
 	}
 	while (rc == -EBADF && proc_list_next(&fds)) {
-		if (stat_file(fds.directory, fds.name, AT_STATX_DONT_SYNC,
-			      order, &st)) {
-			rc = refresh_through(fds.directory, fds.name, order);
+		if (stat_file(&fds, AT_STATX_DONT_SYNC, order, &st)) {
+			rc = refresh_through(&fds, order);
 		}
 	}
 	proc_list_close(&fds);

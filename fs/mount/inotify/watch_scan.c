@@ -50,8 +50,7 @@ static bool is_notifier(const struct proc_list *fds)
 {
 	char target[32] = "";
 
-	return readlinkat(dirfd(fds->directory), fds->name, target,
-			  sizeof target - 1) > 0 &&
+	return readlinkat(fds->fd, fds->name, target, sizeof target - 1) > 0 &&
 	       (strcmp(target, "anon_inode:inotify") == 0 ||
 		strcmp(target, "anon_inode:[fanotify]") == 0);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/mount/kernel/descriptors.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/kcmp.h>
@@ -58,8 +57,7 @@ static int count_in(struct proc_list *fds, uint32_t connection, uint64_t ino,
 
 	while (count < count_max && examined < EXAMINED_MAX &&
 	       proc_list_next(fds)) {
-		int found = examine(dirfd(fds->directory), fds->name,
-				    connection, ino);
+		int found = examine(fds->fd, fds->name, connection, ino);
 
 		examined++;
 		refused += found == DESCRIPTORS_HIDDEN;

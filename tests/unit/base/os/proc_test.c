@@ -7,6 +7,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/os/proc.h"
 #include "tests/lib/unit.h"
 
@@ -35,12 +36,12 @@ TEST(the_status_shows_a_blocked_signal)
 	assert_int_equal(kill(getpid(), SIGHUP), 0);
 
 	status = proc_status(getpid());
+	assert_int_equal(sigwaitinfo(&set, nullptr), SIGHUP);
 	assert_int_equal(status.process, getpid());
 	assert_int_equal(status.uid, getuid());
 	assert_true(status.has_memory && status.code_kib > 0);
 	assert_int_equal(status.signals_pending, 1);
 	assert_int_equal(status.signals_diverted & 1, 1);
-	assert_int_equal(sigwaitinfo(&set, nullptr), SIGHUP);
 }
 
 TEST(a_list_has_each_descriptor_once)
@@ -50,6 +51,7 @@ TEST(a_list_has_each_descriptor_once)
 	struct proc_list fds;
 	int count = 0;
 
+	CHECK(fd >= 0);
 	assert_int_equal(dup2(fd, 0), 0);
 	assert_true(proc_list_open(&fds, PROC_SELF, "fdinfo"));
 	while (proc_list_next(&fds)) {
@@ -59,7 +61,7 @@ TEST(a_list_has_each_descriptor_once)
 		}
 	}
 	assert_int_equal(count, 1);
-	assert_int_equal(d.flags & (O_ACCMODE | O_APPEND), O_WRONLY | O_APPEND);
+	assert_int_equal(d.flags, fcntl(0, F_GETFL));
 	assert_null(fds.directory);
 	close(fd);
 }
