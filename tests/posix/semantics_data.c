@@ -101,7 +101,9 @@ static void random_writes_read_back(void)
 	size_t size = 0;
 	int fd = open("f", O_RDWR | O_CREAT, 0644);
 
-	TRUE(want != nullptr && got != nullptr);
+	if (want == nullptr || got == nullptr) {
+		abort();
+	}
 	for (int i = 0; i < 150; i++) {
 		size_t at = (size_t)rand_r(&seed) % (BIG_BYTES - 70000);
 		size_t n = 1 + (size_t)rand_r(&seed) % 70000;

@@ -255,6 +255,7 @@ bool caller_hears(struct caller_ear *ear, uint8_t kind, struct bytes *body)
 	size_t used;
 	int rc;
 
+	(void)buffer_reserve(&ear->in, 1); /* so its data is not nullptr */
 	do {
 		rc = frame_parse(bytes_of(ear->in.data + ear->at,
 					  ear->in.size - ear->at),
