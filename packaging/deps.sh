@@ -234,4 +234,6 @@ step_as_root 'Updating the package lists' "${APT[@]}" update ||
 	echo "deps.sh: no fresh package lists; trying the old ones" >&2
 install_sets "${all[@]}" && exit
 [ -z "$is_optional" ] || install_sets "${required[@]}"
+[[ $missing != *-22* ]] || apt-cache show clang-22 &>/dev/null ||
+	give_up 'the sources of apt lack clang 22, which Debian 12 has in bookworm-security'
 give_up 'apt-get has failed'
