@@ -13,7 +13,7 @@
  *        than the one that ended its barrier.
  *
  * There is no answer if the backlog opens or ends a session, or begins before the leader's last
- * start, or if the leader is older than release 0.6.0. Reads then wait for the entries.
+ * start. Reads then wait for the entries.
  *
  * The lock of kv is held. */
 #ifndef KV_BACKLOG_KEYS_H

@@ -240,40 +240,26 @@ static void on_propose(const struct kv_gc *t, struct bytes operation)
 	propose(CONTAINER_OF(t, const struct gc_run, gc)->kv, operation);
 }
 
-/* Tell the machine what the members have last reported of their disks. Their wall
- * clocks matter only before the cluster clock has started. Reports confirm this node's
- * clock only if it has not jumped since they were made. No report is older than the
- * session timeout. */
-static void set_clock_and_disks(struct kv *kv, struct kv_gc *t)
+/* Is a disk nearly full, by what the members have last reported? */
+static bool is_any_disk_low(struct kv *kv)
 {
 	struct node_status *status = mem_alloc(sizeof *status);
-	size_t voters = 0;
-	size_t agreeing = 0;
+	bool is_low;
 
 	node_status(kv->node, status);
 	pthread_mutex_lock(&kv->lock);
-	t->is_disk_low = kv->space.is_low;
+	is_low = kv->space.is_low;
 	for (size_t i = 0; i < status->member_count; i++) {
-		const struct node_member *m = &status->members[i];
+		raft_id id = status->members[i].id;
 		const struct keepalives_entry *report =
-			keepalives_last_report(&kv->keepalives, m->id);
-		bool agrees = m->id == status->raft.self;
+			keepalives_last_report(&kv->keepalives, id);
 
-		if (!agrees && report != nullptr) {
-			t->is_disk_low = t->is_disk_low || report->low;
-			agrees = report->compared &&
-				 !clocks_far(report->ahead_ms, 0);
-		}
-		voters += m->voter ? 1 : 0;
-		agreeing += m->voter && agrees ? 1 : 0;
+		is_low = is_low || (id != status->raft.self &&
+				    report != nullptr && report->low);
 	}
-	t->is_clock_in_doubt =
-		!age_is_cluster_time(t->now_ns) &&
-		(clocks_steady_ms(&kv->clocks, clock_ms(),
-				  t->now_ns / 1000000) <= kv->session_ms ||
-		 2 * agreeing <= voters);
 	pthread_mutex_unlock(&kv->lock);
 	mem_free(status);
+	return is_low;
 }
 
 /* --- The machine's timers ------------------------------------------------- */
@@ -352,11 +338,8 @@ void leader_tasks_run(struct kv *kv)
 {
 	struct live live = {.count = 0};
 	uint64_t now = clock_ms();
-	uint64_t cluster_ns = kv_cluster_time_ns(kv);
 	struct gc_run run = {
 		.gc = {.reader = &kv->store->reader,
-		       .level = kv_level(kv),
-		       .now_ns = cluster_ns != 0 ? cluster_ns : clock_wall_ns(),
 		       .held = on_held,
 		       .propose = on_propose},
 		.kv = kv,
@@ -370,7 +353,7 @@ void leader_tasks_run(struct kv *kv)
 	if (!leads_newest(kv)) {
 		return;
 	}
-	if (!propose_root(kv, now)) {
+	if (kv_level(kv) < LEVEL_SERVED || !propose_root(kv, now)) {
 		return;
 	}
 	rc = session_each(&kv->store->reader, add_live, &live);
@@ -396,7 +379,8 @@ void leader_tasks_run(struct kv *kv)
 	}
 	run_timers(kv);
 	if (all) {
-		set_clock_and_disks(kv, &run.gc);
+		run.gc.now_ns = kv_cluster_time_ns(kv);
+		run.gc.is_disk_low = is_any_disk_low(kv);
 		kv->machine.gc(kv->machine.context, &run.gc);
 	}
 }

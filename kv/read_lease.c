@@ -52,8 +52,7 @@ void kv_read_lease_tick(struct kv *kv, uint64_t now_ms)
 	bool reads = has_read_lately(kv, now_ms);
 
 	node_want_read_lease(
-		kv->node, reads && !atomic_load(&kv->read_lease.is_declined) &&
-				  atomic_load(&kv->level) >= LEVEL_READ_LEASES);
+		kv->node, reads && !atomic_load(&kv->read_lease.is_declined));
 }
 
 /* --- Reading -------------------------------------------------------------- */

@@ -22,11 +22,17 @@ void kv_route_push(struct kv *kv, struct entry *e)
 	kv->route.own[kv->route.own_count++] = e;
 }
 
+/* raft/configuration/level.h, LV5: proposals wait until the leader has raised the level. */
+static bool takes_operations(const struct kv *kv)
+{
+	return kv->has_root && atomic_load(&kv->level) >= LEVEL_SERVED;
+}
+
 bool kv_route_has_entry(const struct kv *kv, uint64_t now)
 {
 	return kv->route.is_open && !kv->repair_turn.is_awaited &&
 	       (kv->route.own_count > 0 || client_session_wants_open(kv, now) ||
-		(kv->has_root && proposals_wanted(&kv->proposals)));
+		(takes_operations(kv) && proposals_wanted(&kv->proposals)));
 }
 
 static struct entry *next_entry(struct kv *kv, uint64_t now, size_t bytes_max)
@@ -49,8 +55,8 @@ static struct entry *next_entry(struct kv *kv, uint64_t now, size_t bytes_max)
 	if (client_session_wants_open(kv, now)) {
 		return client_session_take_open(kv, now);
 	}
-	return kv->has_root ? proposals_take(&kv->proposals, bytes_max)
-			    : nullptr;
+	return takes_operations(kv) ? proposals_take(&kv->proposals, bytes_max)
+				    : nullptr;
 }
 
 size_t kv_route_on_take(void *context, struct entry **entries, size_t count_max,

@@ -132,8 +132,7 @@ struct raft_msg {
 	 * lease.
 	 * READ_LEASE_GRANT: when the lease ends. */
 	raft_ms time;
-	/* READ_LEASE_GRANT: no lease is granted. `time` is then 0, so release
-	 * 0.2.0, which ignores this field, takes it for a lease that is over. */
+	/* READ_LEASE_GRANT: no lease is granted, and `time` is 0. */
 	enum raft_refusal refusal;
 	enum raft_veto
 		veto; /* of a refused (pre-)vote; only for traces, not sent */
@@ -147,7 +146,7 @@ struct raft_msg {
 	 * the vote although they have just heard that leader (pitfall 59). */
 	bool transfer;
 	/* APPEND_REPLY that accepts: the sender asks for offers
-	 * (early_commit.c). Release 0.2.0 never does. */
+	 * (early_commit.c). */
 	bool takes_offers;
 	bool has_slow_link; /* not sent: the receiver's driver sets it */
 	/* Likewise: the sender has lately got entries without their payload

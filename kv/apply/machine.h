@@ -59,13 +59,8 @@ enum { KV_LEVEL_KEPT_SESSIONS = 6 };
  * apply() must check whatever gc() concludes from it. */
 struct kv_gc {
 	struct kv_reader *reader; /* newest applied state */
-	/* An estimate of the cluster clock. Before that has started, this is the
-	 * wall clock of this node, which may be wrong. */
-	uint64_t now_ns;
-	uint32_t level; /* in force */
-	/* now_ns is wall time, and no majority of the voters has confirmed it. */
-	bool is_clock_in_doubt;
-	bool is_disk_low; /* some member's disk is nearly full */
+	uint64_t now_ns;	  /* an estimate of the cluster clock */
+	bool is_disk_low;	  /* some member's disk is nearly full */
 	/* Every node with a live session has applied the log up to here, and
 	 * has reported what it uses of the objects that were deleted or staged
 	 * by then. */

@@ -38,17 +38,6 @@ bool clocks_far(int64_t a, int64_t b)
 	return a > b + CLOCKS_OFF_MS || b > a + CLOCKS_OFF_MS;
 }
 
-uint64_t clocks_steady_ms(struct clocks *c, uint64_t now_ms, uint64_t wall_ms)
-{
-	int64_t offset_ms = (int64_t)(wall_ms - now_ms);
-
-	if (clocks_far(offset_ms, c->offset_ms)) {
-		c->offset_ms = offset_ms;
-		c->steady_ms = now_ms;
-	}
-	return now_ms - c->steady_ms;
-}
-
 /* Do more than half of the clocks agree with the middle one? If not, it is not
  * known which are right. */
 static bool has_majority(const struct reading *sorted, size_t count,

@@ -35,10 +35,6 @@ struct clocks {
 	 * keep-alive. */
 	bool compared;
 	int64_t ahead_ms;
-	/* This node's wall clock minus clock_ms(), and when that last
-	 * jumped. */
-	int64_t offset_ms;
-	uint64_t steady_ms;
 };
 
 /* Return how far this node's clock is ahead of the leader's, which was read
@@ -49,9 +45,6 @@ int64_t clocks_compare(uint64_t sent_ms, uint64_t now_ms, uint64_t own_wall_ms,
 
 /* Do two clocks differ by more than CLOCKS_OFF_MS? */
 bool clocks_far(int64_t a, int64_t b);
-
-/* Return for how long these calls have seen no jump of the wall clock. */
-uint64_t clocks_steady_ms(struct clocks *c, uint64_t now_ms, uint64_t wall_ms);
 
 /* As the leader, decide which clocks are off, from what nodes have reported
  * since since_ms. CLOCKS_UNDECIDED is returned only after no majority has

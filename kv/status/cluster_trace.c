@@ -102,11 +102,7 @@ static void list_members(struct kv *kv, struct kv_trace *t)
 
 		memcpy(node->name, m->name, sizeof node->name);
 		node->is_leader = m->id != 0 && m->id == status->raft.leader;
-		if (m->connected && m->can_trace) {
-			node->id = m->id;
-		} else if (m->connected) {
-			node->state = KV_TRACE_UNSUPPORTED;
-		}
+		node->id = m->connected ? m->id : 0;
 	}
 	mem_free(status);
 }

@@ -4,8 +4,7 @@
  *
  * The asking node sends START to each member, itself included, and STOP when the
  * time is over. It waits LIMIT_TRACE_ANSWER_MS for the answers to each. A member
- * that gets no STOP stops by itself. A member of release 0.1.0 gets no message,
- * because it would log a warning. */
+ * that gets no STOP stops by itself. */
 #ifndef KV_STATUS_CLUSTER_TRACE_H
 #define KV_STATUS_CLUSTER_TRACE_H
 

@@ -52,8 +52,7 @@ void kv_overview_ask(struct kv *kv)
 	node_status(kv->node, s);
 	for (size_t i = 0; s->founded && i < s->member_count; i++) {
 		asked[i] = kv_overview_of(kv, s->members[i].id);
-		asked[i].is_awaited =
-			s->members[i].connected && s->members[i].has_overview;
+		asked[i].is_awaited = s->members[i].connected;
 	}
 	mem_free(s);
 	pthread_mutex_lock(&kv->lock);

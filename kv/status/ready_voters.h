@@ -5,7 +5,7 @@
  * A voter is ready if writes could depend on it at once. It answers, is not under
  * repair, has not diverged, has free space, and is not behind. Only the leader
  * knows all of that, so it names the voters that are not ready in each answer to
- * a keep-alive. A leader of a release before 0.3.0 names none.
+ * a keep-alive.
  *
  * The voters also need each other for the next election. So each node names those
  * that it does not hear in its keep-alives, and counts them as not ready itself.

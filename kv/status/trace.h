@@ -11,9 +11,8 @@ struct kv;
 
 enum kv_trace_state {
 	KV_TRACE_SILENT,
-	KV_TRACE_UNSUPPORTED, /* its release has no trace points */
-	KV_TRACE_STARTED,     /* it has sent no summary */
-	KV_TRACE_LOST,	      /* it had dropped this trace before the end */
+	KV_TRACE_STARTED, /* it has sent no summary */
+	KV_TRACE_LOST,	  /* it had dropped this trace before the end */
 	KV_TRACE_REPORTED,
 };
 

@@ -241,9 +241,8 @@ void *usage_scan_main(void *context)
 /* --- Reporting ------------------------------------------------------------ */
 
 /* While this node had no session, the leader may have staged objects without
- * waiting for it. A leader before release 0.3.0 then removes them whatever the
- * index of a report is. So a report must be newer than its session, whose id is
- * a log index. */
+ * waiting for it. So a report must be newer than its session, whose id is a log
+ * index. */
 void usage_scan_send(struct usage_scan *u, struct alive *a)
 {
 	static const struct report unknown = {.is_known = false};

@@ -359,8 +359,7 @@ static void leave(struct kv *kv, const struct verdict *verdict,
 	}
 }
 
-/* Below LEVEL_VERIFY, no member would answer. The first status has no term, because
- * it is from before the node knew its members and its level. */
+/* The first status has no term, because it is from before the node knew its members. */
 static void await_turn(struct kv *kv, struct tick *t)
 {
 	struct repair_turn *turn = &kv->repair_turn;
@@ -369,7 +368,7 @@ static void await_turn(struct kv *kv, struct tick *t)
 						     turn->commit, t->now_ms);
 
 	t->is_wrong = true;
-	if (obstacle != nullptr && t->status->level >= LEVEL_VERIFY) {
+	if (obstacle != nullptr) {
 		turn->obstacle = obstacle;
 	} else if (t->status->raft.term != 0 && t->now_ms >= v->leave_ms) {
 		v->is_leaving = true;
@@ -511,7 +510,7 @@ void verifier_tick(struct kv *kv, const struct node_status *status,
 	struct tick t = {.status = status, .now_ms = now_ms};
 	struct kv_verify_waiter *waiters;
 
-	if (kv_level(kv) < LEVEL_VERIFY && !kv->repair_turn.is_awaited) {
+	if (kv_level(kv) < LEVEL_SERVED && !kv->repair_turn.is_awaited) {
 		return;
 	}
 	if (node_space_low(kv->node)) {

@@ -198,10 +198,7 @@ void kv_verdict_text(const struct kv_status *s, struct buffer *out)
 
 	switch (v->verdict) {
 	case KV_VERDICT_NONE:
-		buffer_printf(out, "%s",
-			      s->node.founded && s->node.level < LEVEL_VERIFY
-				      ? "not at this level"
-				      : "no round has ended yet");
+		buffer_printf(out, "no round has ended yet");
 		break;
 	case KV_VERDICT_EQUAL:
 		buffer_printf(out, "%s",

@@ -8,7 +8,7 @@
  * (verdict.h). A node that a majority contradicts requests its own repair.
  * round_schedule.h says when the leader begins a round.
  *
- * Rounds exist from LEVEL_VERIFY on. Their result is a part of the status
+ * The result of a round is a part of the status
  * (kv/status/status.h). Any thread may call these functions. */
 #ifndef KV_VERIFY_VERIFY_H
 #define KV_VERIFY_VERIFY_H

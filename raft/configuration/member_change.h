@@ -25,9 +25,7 @@ enum member_change_kind {
 	 * Callers ask for MEMBER_REMOVE, and the node sends this instead. */
 	MEMBER_UNINVITE = 7,
 
-	/* The following change the level in force (level.h), and name is nullptr.
-	 * A node of release 0.1.0 does not know them and would close the
-	 * connection. */
+	/* The following change the level in force (level.h), and name is nullptr. */
 
 	/* Raise the level at once to the newest one that all members know. */
 	MEMBER_LEVEL_NOW = 8,
@@ -37,9 +35,6 @@ enum member_change_kind {
 	/* Like MEMBER_ADD, only in an encrypted cluster. The address may be
 	 * nullptr, and an earlier invitation of that name is renewed. */
 	MEMBER_INVITE = 11,
-
-	/* The following need LEVEL_MARKS. A build that does not know that level
-	 * would close the connection. */
 
 	MEMBER_DEMOTE = 12, /* make a voter a learner that stays one */
 	MEMBER_MARK = 13,   /* mark a member as one that should not lead */

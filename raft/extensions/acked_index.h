@@ -58,9 +58,7 @@
  *     from a truncation, and only the wait for all voters protects the entries.
  *
  * Acked indexes do not restrict a node that has lost nothing, so for such a
- * node they may be saved late or be lost. A node of release 0.1.0 ignores acked
- * indexes and sends none. It is no less safe than before, and under a newer
- * leader AI4 lets it catch up. */
+ * node they may be saved late or be lost. */
 #ifndef RAFT_EXTENSIONS_ACKED_INDEX_H
 #define RAFT_EXTENSIONS_ACKED_INDEX_H
 

@@ -46,8 +46,7 @@
  *   - The contradiction lies above the commit index that this node knows. Those
  *     entries are truncated like any others.
  *   - A term has had two leaders, and either node has cut the entry that would
- *     be compared, or the leader runs release 0.2.0 or 0.1.0. These send
- *     neither the time of an entry nor the beginning of their term. */
+ *     be compared. */
 #include "raft/raft_internal.h"
 
 /* --- Evidence (DV1) ------------------------------------------------------- */

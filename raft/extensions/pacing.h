@@ -4,8 +4,7 @@
  * Entries can take longer than an election timeout to arrive. A heartbeat behind them would
  * come too late, so the leader sends it ahead of them. Check-quorum, read rounds and the
  * leader lease stay correct, because each answer still acknowledges a round that the peer
- * has received. The driver cannot send anything ahead of entries to nodes of release 0.1.0.
- * For their sake the amount in flight is limited to what the link carries (flight.h).
+ * has received. The amount in flight is limited to what the link carries (flight.h).
  *
  * After a lost packet, a heartbeat or its reply can still wait long behind data. While that
  * data arrives, there is a grace period: the leader does not resign, and the follower does

@@ -17,9 +17,7 @@
  *   NF3  If the file is missing or its checksum fails, it counts as empty:
  *        there are no acked indexes, and there is no date.
  *
- * The acked indexes have a file of their own because release 0.1.0 drops
- * unknown fields when it rewrites one of its files. Used by one thread at a
- * time. */
+ * Used by one thread at a time. */
 #ifndef RAFT_LOG_ACKED_INDEX_FILE_H
 #define RAFT_LOG_ACKED_INDEX_FILE_H
 

@@ -337,8 +337,7 @@ bool node_leader_lease(const struct node *node, raft_index *index);
 /* (any) Return when this node last heard a leader with a majority, or was one; 0: never.
  * Unlike `led` in the status, this is current after each step of the core. */
 raft_ms node_led(const struct node *node);
-/* (any) Begin or cease to ask for a read lease. The client may want one only
- * when it has applied LEVEL_READ_LEASES. */
+/* (any) Begin or cease to ask for a read lease. */
 void node_want_read_lease(struct node *node, bool wanted);
 /* (any) Return when this node's read lease ends; 0: it has none now. Until then
  * no entry is committed that has_revoked() has not covered. */

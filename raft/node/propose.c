@@ -345,8 +345,7 @@ static void lead(struct node *n)
 static const uint8_t *const *offer_references(struct node *n,
 					      const struct peer *leader)
 {
-	if (!leader->knows_references ||
-	    n->batch.bytes < n->references.bytes_min ||
+	if (n->batch.bytes < n->references.bytes_min ||
 	    address_is_loopback(leader->dialed)) {
 		return nullptr;
 	}

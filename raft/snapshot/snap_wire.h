@@ -38,7 +38,7 @@ enum snap_kind {
 	SNAP_VERDICT,
 };
 
-/* The only byte of a PING. A sender of release 0.1.0 ignores it. */
+/* The only byte of a PING. */
 enum snap_ping {
 	SNAP_IS_HERE = 1,
 	/* The disk has made progress since the last PING. */

@@ -23,7 +23,6 @@
  *        whose reads would wait ever longer. So it sends none while one of them lacks
  *        REFERENCE_LAG_BYTES of the earlier entries.
  *
- * A node sends digests only if the HELLO on that connection has `knows_references`.
  * Event loop only. */
 #ifndef RAFT_TRANSPORT_REFERENCES_H
 #define RAFT_TRANSPORT_REFERENCES_H

@@ -169,7 +169,7 @@ void wire_encode_hello(struct buffer *out, const struct wire_hello *hello)
 	message.repairing = hello->repairing;
 	message.diverged = hello->has_diverged;
 	message.asks_for_mark = hello->asks_for_mark;
-	message.knows_references = hello->knows_references;
+	message.knows_references = !hello->is_too_old;
 	fill_greeting(&message, &hello->greeting);
 	fill_credentials(&message, hello);
 	message.process_nonce = hello->process_nonce;

@@ -244,16 +244,11 @@ static bool hello_valid(const raft_Hello *message)
 	       (!message->founded || cluster_valid(message->cluster.bytes));
 }
 
-/* A node of release 0.1.0 sends no range: it knows only the level that it
- * names. */
 static void read_levels(const raft_Hello *message, struct wire_hello *out)
 {
 	out->level = message->level;
-	out->levels = (struct levels){message->level, message->level};
-	if (message->level_newest != 0) {
-		out->levels = (struct levels){message->level_first,
-					      message->level_newest};
-	}
+	out->levels =
+		(struct levels){message->level_first, message->level_newest};
 	name_copy(out->release, sizeof out->release, message->release);
 }
 
@@ -279,7 +274,7 @@ static bool decode_hello(pb_istream_t *stream, struct wire_hello *out)
 	out->repairing = message.repairing;
 	out->has_diverged = message.diverged;
 	out->asks_for_mark = message.asks_for_mark;
-	out->knows_references = message.knows_references;
+	out->is_too_old = !message.knows_references;
 	out->greeting = (struct raft_greeting){
 		.term = message.term,
 		.last = {message.last_term, message.last_index},
@@ -438,11 +433,6 @@ bool wire_change_is_of_level(const struct wire_change *change)
 {
 	return change->kind >= MEMBER_LEVEL_NOW &&
 	       change->kind <= MEMBER_LEVEL_AUTO;
-}
-
-bool wire_change_is_of_marks(const struct wire_change *change)
-{
-	return change->kind >= MEMBER_DEMOTE && change->kind <= MEMBER_UNMARK;
 }
 
 bool wire_change_valid(const struct wire_change *change)

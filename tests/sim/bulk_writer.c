@@ -64,8 +64,7 @@ static void write_one(void *)
 	}
 	op.name = bytes_of_text(name);
 	op.data = buffer_bytes(&data);
-	if (bulk.files % 4 == 0 && ++bulk.count % 64 == 0 &&
-	    kv_level(kv) >= FS_LEVEL_CONDITIONS) {
+	if (bulk.files % 4 == 0 && ++bulk.count % 64 == 0) {
 		op = (struct fs_op){.kind = FS_OP_FORGET};
 	}
 	fs_op_encode(&op, &operation);

@@ -47,8 +47,7 @@ void clock_check_cluster_time(int node, const struct kv_at *at)
 	for (int i = 0; i < SIM_NODES_MAX; i++) {
 		fastest_ns = MAX(fastest_ns, scaled(&sim.hosts[i], sim.now));
 	}
-	if (at->level >= CLUSTER_CLOCK_LEVEL &&
-	    at->clock_ns - AGE_CLOCK_START_NS > fastest_ns) {
+	if (at->clock_ns - AGE_CLOCK_START_NS > fastest_ns) {
 		sim_fail("CC2 the cluster clock of %s is at %" PRIu64
 			 " ms, but only "
 			 "%" PRIu64 " ms have passed",

@@ -62,6 +62,7 @@
 	X(MARK_MEMBERS_MARKED, "marks set or removed", 110, 520) \
 	X(MARK_DEMOTIONS, "demotions", 29, 40) \
 	X(MARK_RAISES, "raised levels", 78, 88) \
+	X(MARK_OLD_LEVELS, "clusters created at an old level", 120, 120) \
 	X(MARK_OPERATIONS, "operations", 890, 430000) \
 	X(MARK_CHANGES, "changes acknowledged", 1000, 110000) \
 	X(MARK_CHANGES_REFUSED, "changes refused", 780, 250000) \

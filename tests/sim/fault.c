@@ -305,9 +305,8 @@ static void do_jump(void)
 	int64_t ms = (int64_t)sim_below(r(), 2 * (uint64_t)JUMP_MAX_MS) -
 		     JUMP_MAX_MS;
 
-	/* With the cluster clock, it may also be wrong by hours or years. */
-	if (sim.plan.level_newest >= CLUSTER_CLOCK_LEVEL &&
-	    sim_below(r(), 2) == 0) {
+	/* It may also be wrong by hours or years. */
+	if (sim_below(r(), 2) == 0) {
 		ms = ms * (sim_below(r(), 2) == 0 ? 1000 : 10000000) -
 		     sim.hosts[node].wall_ns / (int64_t)SIM_MS;
 	}

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* hard_client.h - processes that lock some files and change another one, as
- * LevelDB does. They run on all nodes if the plan has hard mounts, from the level
- * that has those. Each node has a locker for them, which is hard or soft.
+ * LevelDB does. They run on all nodes if the plan has hard mounts. Each node
+ * has a locker for them, which is hard or soft.
  *
  * A process takes up to three locks in the order of their files, so there are no
  * deadlocks. On a hard node it then makes changes without a deadline, and may

@@ -112,23 +112,13 @@ static void heal_node(int node)
 	}
 }
 
-/* A heartbeat may wait behind a chunk of a snapshot. Nodes of the first release do not split
- * frames, so theirs may wait behind a message of the shipped size. */
-static uint64_t longest_frame_bytes(int from, int to)
-{
-	bool is_whole =
-		upgrade_is_first_release(from) || upgrade_is_first_release(to);
-
-	return is_whole && sim.plan.message_bytes == 0 ? LIMIT_FRAME_BYTES
-						       : 256 << 10;
-}
-
+/* A heartbeat may wait behind a chunk of a snapshot. */
 void heal_bandwidth(void)
 {
+	uint64_t least = (256 << 10) * 1000 / sim.plan.election_ms;
+
 	for (int i = 0; i < SIM_NODES_MAX; i++) {
 		for (int j = 0; j < SIM_NODES_MAX; j++) {
-			uint64_t least = longest_frame_bytes(i, j) * 1000 /
-					 sim.plan.election_ms;
 
 			if (sim.links.rate[i][j] != 0 &&
 			    sim.links.rate[i][j] < least) {
@@ -235,14 +225,8 @@ void recovery_await(void)
 {
 	const struct sim_oracle *oracle = sim.oracle;
 	uint64_t limit = sim.now + RECOVERY_LIMIT_MS * SIM_MS;
-	/* Only jumps of a wall clock earn a grace, whatever the product's stamps say,
-	 * and only without the cluster clock. */
-	uint64_t jumps_ns =
-		sim.plan.level_newest < CLUSTER_CLOCK_LEVEL
-			? sim.hits[MARK_CLOCK_JUMPS] * JUMP_MAX_MS * SIM_MS
-			: 0;
 	uint64_t earlier_repairs = sim.hits[MARK_DISCARDS_BY_VERDICT];
-	uint64_t grace_ns = 0, waited_ms = 0;
+	uint64_t waited_ms = 0;
 	struct buffer problem = {};
 	bool is_done = false;
 
@@ -254,11 +238,7 @@ void recovery_await(void)
 		if (waited_ms < OLD_DISK_GRACE_MS && is_voter_awaited()) {
 			waited_ms += LOOK_MS;
 		}
-		if (sim.now > limit && grace_ns == 0 &&
-		    oracle->grace_ns != nullptr) {
-			grace_ns = MIN(oracle->grace_ns(), jumps_ns);
-		}
-		if (sim.now > limit + grace_ns + waited_ms * SIM_MS +
+		if (sim.now > limit + waited_ms * SIM_MS +
 				      slow_scans_ns(earlier_repairs) +
 				      SIM_MS * ERASURE_WAIT_MS *
 					      count_overdue_erasures()) {

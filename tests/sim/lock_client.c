@@ -39,7 +39,6 @@ static struct {
 	/* Chances, in percent. */
 	unsigned other_file, flock, shared, wait, signal;
 	uint64_t rounds;
-	uint64_t oldest_ns, newest_ns; /* of the requests that are left over */
 	struct lock_node nodes[SIM_NODES_MAX];
 } locks;
 
@@ -243,7 +242,7 @@ static void client_main(void *context)
 	       locks.rounds < ROUNDS_MAX) {
 		if (c->ino == 0) {
 			open_file(c);
-		} else if (kv_level(sim_kv(c->node)) >= FS_LEVEL_POSIX) {
+		} else {
 			play_round(c);
 		}
 		sim_sleep(draw_pause());
@@ -327,23 +326,12 @@ bool lock_client_busy(int node)
 static void describe_leftover(void *problem, uint64_t,
 			      const struct fs_lock *lock, bool is_waiting)
 {
-	if (is_waiting) {
-		locks.oldest_ns = MIN(locks.oldest_ns, lock->since_ns);
-		locks.newest_ns = MAX(locks.newest_ns, lock->since_ns);
-	}
 	buffer_printf(problem, "LW2 lock %u %s; ", lock->pid,
 		      is_waiting ? "still waits" : "is still held");
 }
 
-uint64_t lock_client_yield_ns(void)
-{
-	return locks.newest_ns == 0 ? 0 : locks.newest_ns - locks.oldest_ns;
-}
-
 bool lock_client_is_done(struct buffer *problem)
 {
-	locks.oldest_ns = UINT64_MAX;
-	locks.newest_ns = 0;
 	for (int n = 0; n < (int)sim_nodes() && problem->size == 0; n++) {
 		const struct lock_client *c = running_client(&locks.nodes[n]);
 

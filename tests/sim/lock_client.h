@@ -19,8 +19,5 @@ void lock_client_up(int node);	 /* starts the node's locker and clients */
 bool lock_client_busy(int node); /* may they still call kv? */
 /* Do LW1 and LW2 hold yet? All healed nodes must be up. */
 bool lock_client_is_done(struct buffer *problem);
-/* For how long a request that waited at that call may yield (lock_rules.h, LK3). That
- * includes the leaders' wall clocks jumping ahead, by minutes in some runs. */
-uint64_t lock_client_yield_ns(void);
 
 #endif

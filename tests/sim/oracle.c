@@ -250,7 +250,6 @@ static const struct sim_oracle oracle = {
 	.died = on_died,
 	.recovery = verdict_safety_recovery,
 	.satisfied = on_satisfied,
-	.grace_ns = lock_client_yield_ns,
 	.end = on_end,
 };
 

@@ -132,9 +132,6 @@ static void propose_one(void *)
 	struct fs_op op = {.mode = 0755, .uid = OWNER};
 	struct buffer operation = {};
 
-	if (kv_level(kv) < FS_LEVEL_QUOTAS) {
-		return;
-	}
 	describe(&op);
 	fs_op_encode(&op, &operation);
 	(void)kv_propose(kv, buffer_bytes(&operation),

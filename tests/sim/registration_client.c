@@ -182,7 +182,7 @@ static void service_main(void *context)
 	while (!is_stopping(s->node) && sim_phase() != SIM_RECOVERY) {
 		if (below(100) < registry.meddle) {
 			meddle(s);
-		} else if (kv_level(sim_kv(s->node)) >= FS_LEVEL_CONDITIONS) {
+		} else {
 			play_round(s);
 		}
 		sim_sleep(1 + below(registry.pause_ns));

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "fs/mount/lock/locker.h"
 #include "fs/tree/tree.h"
+#include "raft/configuration/level.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/rollback_history.h"
 #include "tests/sim/sim_internal.h"
@@ -237,7 +238,7 @@ static void mount_main(void *)
 	struct machine *m = mem_zalloc(sizeof *m);
 
 	m->node = sim_who();
-	while (kv_level(sim_kv(m->node)) < sim_plan()->level_newest) {
+	while (kv_level(sim_kv(m->node)) < LEVEL_SERVED) {
 		sim_sleep(TICK_MS * SIM_MS);
 	}
 	m->locker = locker_new(&(struct locker_config){

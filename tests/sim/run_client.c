@@ -292,11 +292,6 @@ static void play_round(struct run_client *c)
 
 /* --- The task ------------------------------------------------------------- */
 
-static bool has_runs(int node)
-{
-	return kv_level(sim_kv(node)) >= FS_LEVEL_CONDITIONS;
-}
-
 static bool wants_round(const struct run_client *c)
 {
 	return !is_stopping(c) &&
@@ -323,9 +318,9 @@ static void client_main(void *context)
 	struct run_client *c = context;
 
 	while (wants_round(c)) {
-		if (has_runs(c->node) && c->ino != 0) {
+		if (c->ino != 0) {
 			play_round(c);
-		} else if (has_runs(c->node)) {
+		} else {
 			open_file(c);
 		}
 		sim_sleep((1 + below(300)) * SIM_MS);
@@ -354,7 +349,7 @@ bool run_client_is_done(struct buffer *problem)
 {
 	for (int n = 0; n < (int)sim_nodes() && problem->size == 0; n++) {
 		if (sim_has_feature(FEATURE_LOCKS) && sim_healed(n) &&
-		    runs.clients[n].is_running && has_runs(n)) {
+		    runs.clients[n].is_running) {
 			buffer_printf(problem, "RC4 %s still wants to run; ",
 				      sim_name(n));
 		}

@@ -28,7 +28,7 @@ enum feature {
 	FEATURE_QUOTAS = 1 << 11,	  /* quota_client.h */
 	FEATURE_OLD_DISKS = 1 << 12,	  /* old_disks.h */
 	FEATURE_ROCKSDB = 1 << 13,	  /* the state is not in memory */
-	FEATURE_OLD_LEVEL = 1 << 14,	  /* no node knows the newest level */
+	FEATURE_OLD_LEVEL = 1 << 14,  /* the cluster begins at an old level */
 	FEATURE_MEMBERS = 1 << 15,    /* they join and leave (member_churn.c) */
 	FEATURE_SLOW_LINKS = 1 << 16, /* low bandwidth, beside the faults */
 	FEATURE_CLOCKS = 1 << 17,     /* wall clocks are stepped often */

@@ -101,7 +101,6 @@ struct sim_plan {
 	uint32_t entry_bytes_max;     /* an operation must not be larger */
 	uint32_t segment_bytes, message_bytes, cut_tail_entries, log_bytes;
 	uint32_t flush_entries, flush_ms;
-	uint32_t level_newest; /* of the current release (upgrade.c) */
 	unsigned faults_ms;
 	bool lossless;	      /* only frames of the Raft core can be lost */
 	uint32_t hard_nodes;  /* bit i: the mount of node i is hard */
@@ -327,8 +326,6 @@ struct sim_oracle {
 	 * happen? If not, the hook describes in problem what is missing. When
 	 * the time is up, the run fails with that text. */
 	bool (*satisfied)(struct buffer *problem);
-	/* The time is up. How much longer may that take by the product's rules? */
-	uint64_t (*grace_ns)(void);
 	/* The run is over and has not failed. The nodes are not torn down
 	 * yet. */
 	void (*end)(void);

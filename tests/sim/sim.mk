@@ -16,7 +16,7 @@ SIM_WRAPS = malloc calloc realloc free vasprintf abort exit _exit check_failed \
 	setsockopt options_listen raft_init raft_step wire_encode_core bulk_queue_fill \
 	applier_apply round_begin node_want_repair repair_turn_mark repair_turn_on_replaced \
 	node_hand_over snap_copy_get state_marks_save verdict_judge references_resolve \
-	raft_has_lagging_member wire_encode_hello malloc_trim
+	raft_has_lagging_member wire_encode_hello founding_make malloc_trim
 
 SIM = $(BUILD)/tests/sim/sim
 SIM_SOURCES = $(filter-out %_test.c,$(wildcard tests/sim/*.c)) tests/lib/models/raft_properties.c \

@@ -251,14 +251,12 @@ void upgrade_begin(void);
 /* Draw which release the node starts, and set tuning accordingly. */
 void upgrade_start(int node, struct node_config *tuning);
 /* The node's data directory has a higher level than its release knows. Switch
- * to the newest release. Return false if the node already had it. */
+ * to the next release. Return false if the run has none, or the node already had it. */
 bool upgrade_needed(int node, struct node_config *tuning);
-void upgrade_saw(uint32_t level); /* an entry is applied at this level */
-bool upgrade_is_first_release(int node);
+void upgrade_saw(uint32_t level); /* an operation is applied at this level */
 /* Does the peer refuse the node for its release? A level counts once it is in the peer's log. */
 bool upgrade_is_too_old(int node, int peer);
-bool upgrade_knows_references(int node); /* as its HELLO says */
-void upgrade_recover(int node);		 /* the node is being healed */
+void upgrade_recover(int node); /* the node is being healed */
 
 /* --- Clocks (clock.c) ----------------------------------------------------- */
 

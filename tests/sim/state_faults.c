@@ -33,7 +33,7 @@ void state_faults_begin(void)
 static bool may_strike(int node)
 {
 	return sim_state(node) == SIM_UP && !sim.hosts[node].is_damaged &&
-	       kv_level(sim_kv(node)) >= LEVEL_VERIFY && sim_kv(node)->has_root;
+	       kv_level(sim_kv(node)) >= LEVEL_SERVED && sim_kv(node)->has_root;
 }
 
 static void count(int node, enum mark kind, enum mark on_leader)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "fs/control/errmap.h"
+#include "raft/configuration/level.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/takeover_history.h"
 #include "tests/sim/takeover_records.h"
@@ -753,7 +754,7 @@ static void daemon_main(void *context)
 	struct mount *m = context;
 	int node = (int)(m - world.mounts);
 
-	while (!m->is_inherited && kv_level(sim_kv(node)) < FS_LEVEL_WAIVERS &&
+	while (!m->is_inherited && kv_level(sim_kv(node)) < LEVEL_SERVED &&
 	       sim_state(node) != SIM_STOPPING) {
 		sim_sleep(TICK_MS * SIM_MS);
 	}

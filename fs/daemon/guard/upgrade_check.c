@@ -9,11 +9,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "base/os/path_walk.h"
+#include "base/status.h"
+#include "fs/daemon/holder/holder_socket.h"
 #include "fs/mount/saved/takeover_state.h"
 #include "raft/node/node.h"
 
@@ -46,10 +49,140 @@ static struct fixed_setting setting_at(const struct options *o, size_t i)
 		all[i].name, all[i].value != nullptr ? all[i].value : ""};
 }
 
+/* --- Asking a program ----------------------------------------------------- */
+
+/* Return 0 or an errno. The child leads a process group of its own. */
+static int spawn(char **argv, char **environment, int output, pid_t *pid)
+{
+	posix_spawn_file_actions_t actions;
+	posix_spawnattr_t attributes;
+	sigset_t none;
+	int error;
+
+	sigemptyset(&none);
+	posix_spawnattr_init(&attributes);
+	posix_spawnattr_setsigmask(&attributes, &none);
+	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP |
+						      POSIX_SPAWN_SETSIGMASK);
+	posix_spawn_file_actions_init(&actions);
+	posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+	posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
+	error = posix_spawn(pid, argv[0], &actions, &attributes, argv,
+			    environment);
+	posix_spawn_file_actions_destroy(&actions);
+	posix_spawnattr_destroy(&attributes);
+	return error;
+}
+
+static void read_line(int from, struct buffer *line)
+{
+	struct pollfd wait = {.fd = from, .events = POLLIN};
+	uint64_t until_ms = clock_ms() + ANSWER_MS;
+	uint64_t now_ms;
+	char byte;
+
+	while (line->size < ANSWER_BYTES && (now_ms = clock_ms()) < until_ms &&
+	       poll(&wait, 1, (int)(until_ms - now_ms)) > 0 &&
+	       read(from, &byte, 1) == 1 && byte != '\n') {
+		buffer_append(line, &byte, 1);
+	}
+}
+
+/* Return 0 or an errno. */
+static int run(char **argv, char **environment, struct buffer *line)
+{
+	int ends[2];
+	pid_t pid;
+	int error;
+
+	if (pipe2(ends, O_CLOEXEC) != 0) {
+		return errno;
+	}
+	error = spawn(argv, environment, ends[1], &pid);
+	close(ends[1]);
+	if (error == 0) {
+		read_line(ends[0], line);
+		(void)kill(-pid, SIGKILL);
+		(void)waitpid(pid, nullptr, 0);
+	}
+	close(ends[0]);
+	return error;
+}
+
 /* --- The new program ------------------------------------------------------ */
+
+/* No message of a daemon or a holder names its release, so its program is asked. That works
+ * even after a package has replaced the file. False also if there is no answer. */
+static bool is_too_old(pid_t pid)
+{
+	char program[32];
+	const char *argv[] = {program, "--version", nullptr};
+	struct buffer line = {};
+	bool is;
+
+	snprintf(program, sizeof program, "/proc/%d/exe", (int)pid);
+	is = run((void *)argv, environ, &line) == 0 &&
+	     strncmp(buffer_text(&line), "raftfs ", strlen("raftfs ")) == 0 &&
+	     strverscmp(buffer_text(&line), "raftfs " LEVEL_OLDEST_RELEASE) < 0;
+	buffer_deinit(&line);
+	return is;
+}
+
+/* Without --keep-mount, the new daemon dismisses any holder. */
+static bool keeps_old_holder(const struct options *o)
+{
+	struct ucred holder = {};
+	socklen_t size = sizeof holder;
+	struct buffer ignored = {};
+	int fd;
+
+	if (o->keeps_mount &&
+	    holder_socket_connect(o->holder, &fd, &ignored) == 0) {
+		(void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &holder, &size);
+		close(fd);
+	}
+	buffer_deinit(&ignored);
+	return holder.pid > 0 && is_too_old(holder.pid);
+}
+
+/* A daemon reports level 1 until its node is in a cluster. */
+static bool is_in_cluster(const struct options *o)
+{
+	char name[LIMIT_NODE_NAME_BYTES + 1];
+	struct buffer ignored = {};
+	int rc = node_name_in(o->data, name, &ignored);
+
+	buffer_deinit(&ignored);
+	return rc != STATUS_NOT_READY;
+}
+
+/* Return the step that must precede this upgrade, or nullptr. The level would rise without
+ * it, too, but only once an upgraded node leads, and with no way back. */
+static const char *missing_step(int level, const struct options *o)
+{
+	if (is_too_old(getppid())) {
+		return "the daemon is older than " LEVEL_OLDEST_RELEASE
+		       "; first upgrade all nodes to 1.0.0";
+	}
+	if (level < LEVEL_SERVED && is_in_cluster(o)) {
+		return "the cluster's level is too low; first run raftfsctl "
+		       "level now";
+	}
+	if (keeps_old_holder(o)) {
+		return "the holder is older than " LEVEL_OLDEST_RELEASE
+		       "; first restart raftfs-holder, or send it SIGTERM";
+	}
+	return nullptr;
+}
 
 static void check(char **argv, const struct options *o, struct buffer *line)
 {
+	const char *step = missing_step(atoi(argv[LEVEL]), o);
+
+	if (step != nullptr) {
+		buffer_printf(line, "%s", step);
+		return;
+	}
 	if (atoi(argv[LEVEL]) > LEVEL_NEWEST) {
 		buffer_printf(line, "it does not know the cluster's level %s",
 			      argv[LEVEL]);
@@ -108,72 +241,13 @@ static void add_arg(struct buffer *args, const char *arg)
 	buffer_append(args, &arg, sizeof arg);
 }
 
-/* Return 0 or an errno. The child leads a process group of its own. */
-static int spawn(const struct reexec *next, char **argv, int output, pid_t *pid)
-{
-	char **environment = reexec_environment_new(next);
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t none;
-	int error;
-
-	sigemptyset(&none);
-	posix_spawnattr_init(&attributes);
-	posix_spawnattr_setsigmask(&attributes, &none);
-	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP |
-						      POSIX_SPAWN_SETSIGMASK);
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-	posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
-	error = posix_spawn(pid, next->program, &actions, &attributes, argv,
-			    environment);
-	posix_spawn_file_actions_destroy(&actions);
-	posix_spawnattr_destroy(&attributes);
-	reexec_environment_free(environment);
-	return error;
-}
-
-static void read_line(int from, struct buffer *line)
-{
-	struct pollfd wait = {.fd = from, .events = POLLIN};
-	uint64_t until_ms = clock_ms() + ANSWER_MS;
-	uint64_t now_ms;
-	char byte;
-
-	while (line->size < ANSWER_BYTES && (now_ms = clock_ms()) < until_ms &&
-	       poll(&wait, 1, (int)(until_ms - now_ms)) > 0 &&
-	       read(from, &byte, 1) == 1 && byte != '\n') {
-		buffer_append(line, &byte, 1);
-	}
-}
-
-/* Return 0 or an errno. */
-static int run(const struct reexec *next, char **argv, struct buffer *line)
-{
-	int ends[2];
-	pid_t pid;
-	int error;
-
-	if (pipe2(ends, O_CLOEXEC) != 0) {
-		return errno;
-	}
-	error = spawn(next, argv, ends[1], &pid);
-	close(ends[1]);
-	if (error == 0) {
-		read_line(ends[0], line);
-		(void)kill(-pid, SIGKILL);
-		(void)waitpid(pid, nullptr, 0);
-	}
-	close(ends[0]);
-	return error;
-}
-
 bool upgrade_check_run(const struct reexec *next, const struct options *o,
 		       uint32_t level, struct buffer *why)
 {
 	char format_text[16], level_text[16];
 	const char *head[SETTINGS] = {next->program, UPGRADE_CHECK_OPTION,
 				      format_text, level_text};
+	char **environment = reexec_environment_new(next);
 	struct buffer args = {};
 	int error;
 
@@ -187,7 +261,8 @@ bool upgrade_check_run(const struct reexec *next, const struct options *o,
 		add_arg(&args, next->argv[i]);
 	}
 	add_arg(&args, nullptr);
-	error = run(next, (void *)args.data, why);
+	error = run((void *)args.data, environment, why);
+	reexec_environment_free(environment);
 	buffer_deinit(&args);
 	if (why->size == 0) {
 		buffer_printf(why, "%s",

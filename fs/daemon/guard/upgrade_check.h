@@ -5,8 +5,7 @@
  *
  *   --check-takeover FORMAT LEVEL ID DATA MOUNTPOINT LISTEN OPTIONS
  *
- * FORMAT is the newest format of the takeover state that the daemon knows, because it
- * writes such records into a state of an older format, too. The last five are the settings that an
+ * FORMAT is that of the takeover state. The last five are the settings that an
  * upgrade cannot change. The program prints UPGRADE_CHECK_YES, or one line with
  * the reason. This is an interface between releases. */
 #ifndef FS_DAEMON_GUARD_UPGRADE_CHECK_H

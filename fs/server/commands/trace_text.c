@@ -10,8 +10,6 @@ static const struct {
 	const char *text;
 } states[] = {
 	[KV_TRACE_SILENT] = {"silent", "does not answer"},
-	[KV_TRACE_UNSUPPORTED] = {"unsupported",
-				  "runs a release that cannot trace"},
 	[KV_TRACE_STARTED] = {"silent", "has stopped answering"},
 	[KV_TRACE_LOST] =
 		{"lost",

@@ -11,7 +11,18 @@ static void check_level(const struct kv_status *s, struct health *h)
 		     (s->node.level_held || s->node.level_missing[0] != '\0');
 	struct buffer text = {};
 
-	if (!waits || s->node.level == 0) {
+	if (s->node.level == 0) {
+		return;
+	}
+	/* It lasts only under a leader of an earlier release (level.h, LV5). */
+	if (s->node.level < LEVEL_SERVED && s->quorum) {
+		health_add(h, HEALTH_CRITICAL, "level", "raftfsctl level now",
+			   "this node makes no changes until the cluster is at "
+			   "level %d",
+			   LEVEL_SERVED);
+		return;
+	}
+	if (!waits) {
 		return;
 	}
 	level_text(s, &text);

@@ -8,8 +8,8 @@
 #include "kv/status/status.h"
 
 /* Append the level in force and, if this node knows a newer one, what prevents
- * it: "2"; "2 (held)"; "1 (rises in 43 min)"; "1 (level 2 is not known to n3
- * (raftfs 0.1.0))". */
+ * it: "8"; "7 (held)"; "7 (rises in 43 min)"; "7 (level 8 is not known to n3
+ * (raftfs 1.0.0))". */
 void level_text(const struct kv_status *status, struct buffer *out);
 /* Return the next level if all members know it, otherwise the one in force. 0:
  * the cluster is not founded. */

@@ -137,8 +137,7 @@ void erasure_gc(const struct kv_gc *t)
 	struct buffer encoded = {};
 	struct erasure e;
 
-	if (t->level < FS_LEVEL_CONDITIONS || get(t->reader, &e) != 0 ||
-	    !is_waiting(&e)) {
+	if (get(t->reader, &e) != 0 || !is_waiting(&e)) {
 		return;
 	}
 	if (is_freed(t, e.newest)) {

@@ -342,8 +342,7 @@ static bool on_entry(void *context, const struct fs_dirent *entry)
 		deepest(s)->is_kept = true;
 		return true;
 	}
-	if (s->t->level >= FS_LEVEL_CONDITIONS &&
-	    s->stack.size / sizeof below % STAGING_LIFT_DEPTH == 0) {
+	if (s->stack.size / sizeof below % STAGING_LIFT_DEPTH == 0) {
 		below.is_lifted = lift(s, entry);
 	}
 	memcpy(below.name, entry->name.data, entry->name.size);

@@ -422,8 +422,7 @@ void backlink_gc(const struct kv_gc *t)
 	struct buffer operation = {};
 	struct fs_usage usage;
 
-	if (t->level < FS_LEVEL_HISTORY || absence(t->reader) != -EAGAIN ||
-	    fs_usage(t->reader, &usage) != 0) {
+	if (absence(t->reader) != -EAGAIN || fs_usage(t->reader, &usage) != 0) {
 		return;
 	}
 	fs_op_encode(&(struct fs_op){.kind = FS_OP_BACKFILL}, &operation);

@@ -232,8 +232,7 @@ static bool may_be_only_cached(const struct kv_gc *t, uint64_t ino)
 {
 	struct fs_attr attr;
 
-	return t->level >= FS_LEVEL_QUOTAS &&
-	       fs_getattr(t->reader, ino, &attr) == 0 && attr.quota != 0 &&
+	return fs_getattr(t->reader, ino, &attr) == 0 && attr.quota != 0 &&
 	       orphan_is_younger(t, ino, LIMIT_QUOTA_ORPHAN_MS);
 }
 
@@ -265,9 +264,6 @@ void orphan_count_gc(const struct kv_gc *t)
 	struct key key;
 	struct bytes all = key_all(&key, KEY_COUNTED);
 
-	if (t->level < FS_LEVEL_CONDITIONS) {
-		return;
-	}
 	unused.op.flags = FS_UNUSED;
 	if (kv_scan(t->reader, all, all, on_counted, &unused) == 0) {
 		propose(&unused);

@@ -135,8 +135,7 @@ void overhead_gc(const struct kv_gc *t)
 	struct buffer operation = {};
 	struct counters counters;
 
-	if (t->level < FS_LEVEL_CONDITIONS ||
-	    counters_get(t->reader, &counters) != 0 ||
+	if (counters_get(t->reader, &counters) != 0 ||
 	    counters.counted_below == COUNTERS_ALL) {
 		return;
 	}

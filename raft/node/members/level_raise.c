@@ -8,6 +8,9 @@
  *       including learners and invited nodes, has known for
  *       LIMIT_LEVEL_REST_MS. On request it does so at once. It never does so
  *       while the level is held.
+ *   V3  It raises a level below LEVEL_SERVED to that one at once, even if it is
+ *       held or a member is away. Every node that may connect knows that level
+ *       (founding_check_level()).
  *
  * Every node keeps what its peers have reported, so that the time does not
  * begin again with a new leader. */
@@ -113,6 +116,11 @@ bool level_raise_due(struct node *n, struct wire_config *draft)
 	const struct wire_config *c = &n->configs.now;
 	const struct level_raise *r = &n->raise;
 
+	if (c->level < LEVEL_SERVED) { /* V3 */
+		*draft = *c;
+		draft->level = LEVEL_SERVED;
+		return true;
+	}
 	if (c->held || r->known <= c->level ||
 	    n->now - r->since < n->options.level_rest_ms) {
 		return false;
@@ -126,7 +134,7 @@ bool level_raise_due(struct node *n, struct wire_config *draft)
 /* --- Status --------------------------------------------------------------- */
 
 /* Append the members that do not know the level `wanted`, for example "n2
- * (raftfs 0.1.0), n3 (not heard yet)". */
+ * (raftfs 1.0.0), n3 (not heard yet)". */
 static void describe_missing(struct node *n, uint32_t wanted,
 			     struct buffer *out)
 {
@@ -147,8 +155,6 @@ static void describe_missing(struct node *n, uint32_t wanted,
 			buffer_printf(out, "invited, has not come yet)");
 		} else if (newest == 0) {
 			buffer_printf(out, "not heard yet)");
-		} else if (p == nullptr || p->release[0] == 0) {
-			buffer_printf(out, "an older raftfs)");
 		} else {
 			buffer_printf(out, "raftfs %s)", p->release);
 		}

@@ -115,7 +115,7 @@ void log_configurations_boot(const struct node *n, struct raft_boot *boot)
 	boot->before.index = c->before_index;
 	if (c->index > 0) {
 		config_members(&c->now, &boot->members);
-		boot->read_leases = c->now.level >= LEVEL_READ_LEASES;
+		boot->read_leases = true;
 	}
 	if (c->before_index > 0) {
 		config_members(&c->before, &boot->before.members);

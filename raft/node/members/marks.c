@@ -7,14 +7,11 @@
  *   MK1  The leader marks every connected member that asks for it, and refuses
  *        to unmark such a member. A mark stays when the member stops asking.
  *        If an unmark won, any restart of the member would undo it unnoticed.
- *   MK2  No configuration below LEVEL_MARKS has a mark or a demotion, because
- *        an older leader would drop the mark and remove the demoted voter.
  *
  * A marked voter stands late (raft/election.c) and is the last choice for a
  * transfer (raft/transfer.c). If it leads, the client has it hand over. */
 #include <string.h>
 
-#include "base/log.h"
 #include "raft/node/node_internal.h"
 
 void marks_init(struct node *n, const struct node_config *config)
@@ -25,19 +22,6 @@ void marks_init(struct node *n, const struct node_config *config)
 
 		m->avoids_leading = config->avoids_leading &&
 				    strcmp(m->name, config->name) == 0;
-	}
-}
-
-void marks_log_wait(const struct node *n)
-{
-	const struct wire_config *c = peers_config(n);
-
-	/* Without a configuration in the log, c may be long outdated. */
-	if (n->options.avoids_leading && n->configs.index > 0 &&
-	    c->level < LEVEL_MARKS) {
-		log_warn("--avoid-leading has no effect until the cluster is "
-			 "at level %d: see raftfsctl level",
-			 LEVEL_MARKS);
 	}
 }
 
@@ -54,7 +38,7 @@ bool marks_due(struct node *n, struct wire_config *draft)
 {
 	const struct wire_config *c = &n->configs.now;
 
-	for (size_t i = 0; c->level >= LEVEL_MARKS && i < c->count; i++) {
+	for (size_t i = 0; i < c->count; i++) {
 		if (!c->members[i].avoids_leading &&
 		    asks_for_mark(n, &c->members[i])) {
 			*draft = *c;
@@ -66,18 +50,6 @@ bool marks_due(struct node *n, struct wire_config *draft)
 }
 
 /* --- Requests ------------------------------------------------------------- */
-
-static int refuse_level(const struct wire_config *c, struct buffer *problem)
-{
-	buffer_printf(problem,
-		      "this needs level %d, and the cluster is at level %u: "
-		      "install ",
-		      LEVEL_MARKS, (unsigned)c->level);
-	level_needs(LEVEL_MARKS, problem);
-	buffer_printf(problem,
-		      " on every member, then run raftfsctl level now");
-	return STATUS_INVALID;
-}
 
 /* Return an unmarked voter that leads or could take over; nullptr: none. */
 static const struct wire_member *find_unmarked(const struct node *n)
@@ -119,9 +91,6 @@ int marks_check(struct node *n, const struct wire_change *change,
 	const struct wire_config *c = &n->configs.now;
 	const struct wire_member *m = config_named(c, change->name);
 
-	if (wire_change_is_of_marks(change) && c->level < LEVEL_MARKS) {
-		return refuse_level(c, problem); /* MK2 */
-	}
 	if (m != nullptr && change->kind == MEMBER_TRANSFER) {
 		return check_transfer(n, m, problem);
 	}

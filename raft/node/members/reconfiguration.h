@@ -144,8 +144,6 @@ bool leader_members_keeps_up(const struct node *n, raft_id id);
 
 /* Take the option, after the founders are known. */
 void marks_init(struct node *n, const struct node_config *config);
-/* Log it if the level is too low for the option. */
-void marks_log_wait(const struct node *n);
 /* On the leader: does a member ask for a mark that it lacks? If so, *draft is
  * the configuration with that mark. */
 bool marks_due(struct node *n, struct wire_config *draft);

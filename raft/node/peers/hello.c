@@ -36,7 +36,6 @@ void hello_send(struct node *n, struct conn *c, const char *target,
 		.repairing = n->raft.repairing,
 		.has_diverged = node_has_diverged(n),
 		.asks_for_mark = n->options.avoids_leading,
-		.knows_references = true,
 	};
 	size_t start;
 

@@ -75,7 +75,7 @@ static void welcome(struct node *n, struct conn *c,
 	p->heard = clock_ms();
 	c->peer = p;
 	c->frame_bytes_max = LIMIT_FRAME_BYTES;
-	peer_enable_bulk_queue(n, c, hello);
+	peer_enable_bulk_queue(n, c);
 	peers_learn_address(p, hello);
 	outbound_dial_soon(p);
 }

@@ -107,7 +107,6 @@ struct peer {
 	bool has_diverged;	/* as it last reported */
 	bool asks_for_mark;	/* as it last reported */
 	bool offers_tls;	/* as it has just answered without TLS */
-	bool knows_references;	/* as it has answered on `out` */
 	raft_ms referred_until; /* for raft_msg.gets_references */
 	/* Of the dialed connections, and of those that send it a snapshot. */
 	struct black_hole path, snapshot_path;
@@ -200,10 +199,8 @@ void peer_set_problem(struct peer *p, const char *problem);
 void peer_set_foreign(struct peer *p, const char *problem);
 /* Store what the HELLO says about the peer's release and log. */
 void peer_store_hello(struct peer *p, const struct wire_hello *hello);
-/* Keep bulk data from delaying other messages on c, if the other side supports
- * that (conn_enable_bulk_queue). */
-void peer_enable_bulk_queue(struct node *n, struct conn *c,
-			    const struct wire_hello *hello);
+/* Keep bulk data from delaying other messages on c (conn_enable_bulk_queue). */
+void peer_enable_bulk_queue(struct node *n, struct conn *c);
 
 /* outbound.c */
 void outbound_start(struct peer *p);

@@ -110,16 +110,11 @@ static void on_drained(struct conn *c)
 	report_arrival(n, c->peer, c->part_moved);
 }
 
-void peer_enable_bulk_queue(struct node *n, struct conn *c,
-			    const struct wire_hello *hello)
+void peer_enable_bulk_queue(struct node *n, struct conn *c)
 {
 	struct peer *p = c->peer;
 	bool sends = p->out == c; /* the accepted connection only receives */
 
-	if (n->options.levels.newest >= LEVEL_BULK_QUEUES &&
-	    hello->levels.newest >= LEVEL_BULK_QUEUES) {
-		c->drained = on_drained;
-		conn_enable_bulk_queue(
-			c, sends ? n->options.core.election_ms / 4 : 0);
-	}
+	c->drained = on_drained;
+	conn_enable_bulk_queue(c, sends ? n->options.core.election_ms / 4 : 0);
 }

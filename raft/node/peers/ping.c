@@ -3,10 +3,7 @@
  *
  * A ping is one byte. So it needs neither a leader nor a session, and it passes where
  * large packets do not. Only their sender can see that those are lost (black_hole.h).
- * It tells the receiver, which reports that to all as its own progress.
- *
- * Releases up to 0.5.0 send only enum wire_ping, and take a byte with further bits for
- * WIRE_PING_PLAIN. They see the end of a repair once those bits are clear again. */
+ * It tells the receiver, which reports that to all as its own progress. */
 #include "raft/node/node_internal.h"
 #include "raft/node/transfer/snap.h"
 

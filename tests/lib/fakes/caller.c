@@ -99,12 +99,19 @@ static struct wire_hello hello_of(const struct fixture_node *from)
 	const struct fixture *fixture = from->fixture;
 	struct wire_hello hello = {
 		.level = LEVEL_FIRST,
-		.levels = {LEVEL_FIRST, LEVEL_NEWEST},
+		/* Tests may raise the level to an imagined next one. */
+		.levels = {LEVEL_FIRST, LEVEL_NEWEST + 1},
 		.id = from->id,
 		.boot = 1,
 		.count = fixture->count,
 	};
+	struct node_identity identity;
 
+	/* With another nonce, the caller would be taken for a clone of a running node. */
+	if (from->node != nullptr) {
+		node_identity(from->node, &identity);
+		hello.process_nonce = identity.process_nonce;
+	}
 	for (size_t i = 0; i < fixture->count; i++) {
 		strcpy(hello.members[i].name, fixture->nodes[i].name);
 		strcpy(hello.members[i].address, fixture->nodes[i].address);

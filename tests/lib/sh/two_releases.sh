@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# sourced, after cluster.sh and guard.sh - three nodes that change between an earlier
+# sourced, after cluster.sh and guard.sh - three nodes that change between the last
 # release and the current program under their live mounts.
 #
 #   launch 1 "$old/raftfs"    installs the program for n1 alone, and starts it
@@ -8,12 +8,11 @@
 #   goes_back 1 TEXT          n1 changes to the release, unless that refuses
 #   raise_level 1             afterwards the release must refuse to take n1 back; if it
 #                             knows the newest level, n1 goes back and returns
+#   restore_at_level 1 6      n1 alone runs the release, and holds that earlier level
 #
-# $RELEASE names the release, by default the last one. $old is its directory
-# (released.sh), and $OLD_LEVEL its newest level.
+# $old is the directory of the release (released.sh), and $OLD_LEVEL its newest level.
 
-RELEASE=${RELEASE:-1.0.0}
-old=$(tests/lib/sh/released.sh "$RELEASE") || { rc=$?; echo "$old"; exit "$rc"; }
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 OLD_LEVEL=$(grep -oP 'LEVEL_NEWEST = \K\d+' -rh --include=level.h "$old/source/raft")
 
 path_of() { echo "$PROGRAMS/n$1/raftfs"; } # N
@@ -37,6 +36,18 @@ all_are_at() { # LEVEL
 	done
 }
 lead() { must wait_for ctl "$1" transfer "n$1"; } # N
+
+# The tree is that of the level's backup in tests/released/.
+restore_at_level() { # N LEVEL [OPTION...]
+	local name=backup-$2
+	[ "$2" != 1 ] || name=backup
+	gunzip <"tests/released/$name.gz" >"$CLUSTER_DIR/backup" || fail "no $name"
+	PEERS=n$1=${ADDR[$1]}
+	launch "$1" "$old/raftfs" --restore "$CLUSTER_DIR/backup" "${@:3}"
+	await_serving "$1"
+	must ctl "$1" level hold
+	must test "$(status_of "$1" level)" = "$2 (held)"
+}
 
 # Returns false if the release refuses in one line with this text. Nothing may
 # have changed then.

@@ -17,11 +17,11 @@ static struct kv_resume_point resume_point;
 static struct kv_saved_result saved[3];
 static struct waiter a, b, c;
 
-static void GIVEN_LEVEL(struct kv_fixture *fixture, uint32_t level)
+static void GIVEN_MEMBER(struct kv_fixture *fixture)
 {
 	struct wire_config config = {
 		.cluster = {1},
-		.level = level,
+		.level = LEVEL_NEWEST,
 		.count = 1,
 		.members = {{.name = "n1", .id = FAKENODE_SELF}},
 	};
@@ -39,9 +39,9 @@ static void GIVEN_LEVEL(struct kv_fixture *fixture, uint32_t level)
 }
 
 /* "a" and "b" are handed over, and "c" is not. */
-static void GIVEN_THREE(struct kv_fixture *fixture, uint32_t level)
+static void GIVEN_THREE(struct kv_fixture *fixture)
 {
-	GIVEN_LEVEL(fixture, level);
+	GIVEN_MEMBER(fixture);
 	kv_fixture_propose_in(fixture, &a, "a", FIRST, &saved[0]);
 	kv_fixture_propose_in(fixture, &b, "b", FIRST, &saved[1]);
 	assert_int_equal(fakenode_take(fixture->node), 2);
@@ -84,7 +84,7 @@ KV_FIXTURE_TEST(the_end_of_the_session_answers_what_is_bound_to_it)
 	struct kv_fixture *fixture = *state;
 	struct waiter unbound;
 
-	GIVEN_THREE(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_THREE(fixture);
 	kv_fixture_propose(fixture, &unbound, "u");
 	fakenode_commit_entry(fixture->node, command_end(FIRST));
 	assert_told(fixture, "a=its session has ended b=its session has ended "
@@ -102,7 +102,7 @@ KV_FIXTURE_TEST(without_a_deadline_a_proposal_outlasts_the_leader)
 	struct kv_fixture *fixture = *state;
 	uint64_t lost_ms;
 
-	GIVEN_LEVEL(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_MEMBER(fixture);
 	lost_ms = clock_ms();
 	assert_int_equal(kv_deadline(fixture->kv, lost_ms + HOUR_MS),
 			 lost_ms + HOUR_MS);
@@ -123,7 +123,7 @@ KV_FIXTURE_TEST(a_session_that_is_given_up_may_still_apply_them)
 {
 	struct kv_fixture *fixture = *state;
 
-	GIVEN_THREE(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_THREE(fixture);
 	fakenode_route(fixture->node, false);
 	fakenode_sleep(fixture->node, HOUR_MS);
 	assert_told(fixture, "");
@@ -139,7 +139,7 @@ KV_FIXTURE_TEST(a_proposal_can_be_made_to_expire)
 {
 	struct kv_fixture *fixture = *state;
 
-	GIVEN_THREE(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_THREE(fixture);
 	kv_expire(fixture->kv, a.id);
 	kv_expire(fixture->kv, c.id);
 	kv_expire(fixture->kv, c.id);
@@ -154,7 +154,7 @@ KV_FIXTURE_TEST(a_signal_ends_the_wait)
 {
 	struct kv_fixture *fixture = *state;
 
-	GIVEN_THREE(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_THREE(fixture);
 	kv_interrupt(fixture->kv, a.id);
 	kv_interrupt(fixture->kv, c.id);
 	assert_told(fixture, "c=interrupted ");
@@ -169,7 +169,7 @@ KV_FIXTURE_TEST(a_divergence_ends_the_wait)
 {
 	struct kv_fixture *fixture = *state;
 
-	GIVEN_THREE(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_THREE(fixture);
 	fakenode_diverge(fixture->node);
 	fakenode_tick(fixture->node);
 
@@ -196,7 +196,7 @@ KV_FIXTURE_TEST(a_snapshot_that_keeps_the_session_has_each_outcome)
 	struct kv_fixture *fixture = *state;
 	struct waiter unbound;
 
-	GIVEN_THREE(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_THREE(fixture);
 	kv_fixture_propose(fixture, &unbound, "u");
 	assert_int_equal(fakenode_take(fixture->node), 4);
 	load_snapshot(fixture);
@@ -211,9 +211,14 @@ KV_FIXTURE_TEST(a_snapshot_that_keeps_the_session_has_each_outcome)
 KV_FIXTURE_TEST(a_snapshot_without_the_session_leaves_outcomes_unknown)
 {
 	struct kv_fixture *fixture = *state;
+	struct other o;
 
-	GIVEN_THREE(fixture, 5);
-	load_snapshot(fixture);
+	GIVEN_THREE(fixture);
+	GIVEN_OTHER(&o, fixture);
+	other_apply(&o, fakenode_in_flight(fixture->node, 0));
+	other_forget_session(&o, FIRST);
+	other_load(&o);
+	other_deinit(&o);
 
 	assert_told(fixture, "a=outcome unknown b=outcome unknown "
 			     "c=its session has ended ");
@@ -230,7 +235,7 @@ static void GIVEN_SUCCESSOR(struct kv_fixture *fixture, uint64_t kept_session)
 	struct kv_resume_point left;
 	struct entry *first;
 
-	GIVEN_THREE(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_THREE(fixture);
 	first = fakenode_in_flight(fixture->node, 0);
 	left = resume_point;
 	kv_fixture_close(fixture);
@@ -283,7 +288,7 @@ KV_FIXTURE_TEST(a_result_below_low_stays_unknown)
 {
 	struct kv_fixture *fixture = *state;
 
-	GIVEN_LEVEL(fixture, KV_LEVEL_KEPT_SESSIONS);
+	GIVEN_MEMBER(fixture);
 	kv_keep_sessions(fixture->kv, FIRST);
 	kv_fixture_done(fixture, "a", "a=ok:a; ");
 	kv_fixture_done(fixture, "b", "b=ok:a;b; ");

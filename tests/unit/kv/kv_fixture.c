@@ -11,7 +11,9 @@
 #include <cmocka.h>
 
 #include "kv/apply/command.h"
+#include "kv/apply/record.h"
 #include "kv/status/status.h"
+#include "raft/transport/wire.h"
 #include "tests/lib/fakes/test_machine.h"
 
 /* Load the checkpoint in the directory `path`. */
@@ -28,6 +30,29 @@ static int load_disk(struct kv_fixture *fixture, const char *path,
 	return rc;
 }
 
+void kv_fixture_seed_level(const struct kv_fixture *fixture,
+			   struct store *store)
+{
+	struct wire_config config = {
+		.cluster = {1},
+		.level = fixture->level != 0 ? fixture->level : LEVEL_NEWEST,
+		.count = 1,
+		.members = {{.name = "n1", .id = FAKENODE_SELF}},
+	};
+	struct buffer members = {};
+	struct kv_batch *b;
+	uint64_t index;
+
+	if (membership_load(&store->reader, &index, &members) == 0 &&
+	    members.size == 0) {
+		wire_encode_config(&members, &config);
+		b = store->ops->begin(store, nullptr, nullptr);
+		membership_stage(b, 0, buffer_bytes(&members));
+		assert_int_equal(store->ops->commit(store, b), 0);
+	}
+	buffer_deinit(&members);
+}
+
 static int open_memory(void *context, const char *path, struct store **store,
 		       struct buffer *problem)
 {
@@ -39,7 +64,12 @@ static int open_memory(void *context, const char *path, struct store **store,
 		return STATUS_NO_SPACE;
 	}
 	if (fixture->rocks) {
-		return store_open_rocksdb(path, store, problem);
+		int rc = store_open_rocksdb(path, store, problem);
+
+		if (rc == 0) {
+			kv_fixture_seed_level(fixture, *store);
+		}
+		return rc;
 	}
 	for (size_t i = 0; i < fixture->more_count; i++) {
 		if (strcmp(fixture->more[i].path, path) == 0) {
@@ -58,6 +88,7 @@ static int open_memory(void *context, const char *path, struct store **store,
 		}
 	}
 	fixture->newest = *store = memstore_open(disk);
+	kv_fixture_seed_level(fixture, *store);
 	memstore_fill(*store, fixture->filled);
 	return 0;
 }

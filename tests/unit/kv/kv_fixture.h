@@ -23,6 +23,7 @@ enum {
 };
 
 struct kv_fixture {
+	uint32_t level; /* of a new state; 0: the newest */
 	char directory[64];
 	struct memdisk *disk;			 /* of state-1 */
 	bool rocks;				 /* use RocksDB instead */
@@ -57,6 +58,10 @@ int kv_fixture_setup(void **state);
 int kv_fixture_setup_rocks(void **state); /* on RocksDB */
 int kv_fixture_teardown(void **state);
 int kv_fixture_open(struct kv_fixture *fixture, struct buffer *problem);
+/* The log of the fake node begins without a configuration. So a new state gets one here,
+ * because kv proposes no operation below LEVEL_SERVED. */
+void kv_fixture_seed_level(const struct kv_fixture *fixture,
+			   struct store *store);
 /* Drop the route to the leader and close kv, if it is open. */
 void kv_fixture_close(struct kv_fixture *fixture);
 

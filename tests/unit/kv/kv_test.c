@@ -634,7 +634,7 @@ KV_FIXTURE_TEST(a_canceled_verification_has_a_result_at_once)
 	sem_init(&check_may_end, 0, 0);
 	fixture->machine.check = check_slowly;
 	GIVEN_FOLLOWER(fixture);
-	fakenode_commit_entry(fixture->node, members_at(LEVEL_VERIFY));
+	fakenode_commit_entry(fixture->node, members_at(LEVEL_NEWEST));
 	fakenode_commit_entry(fixture->node, command_verify(true));
 	sem_wait(&check_has_begun);
 
@@ -684,4 +684,24 @@ KV_FIXTURE_TEST(a_repaired_node_reads_locally_after_a_leased_read)
 	kv_fixture_barrier(fixture, &b, "b", KV_READS_LOCAL);
 
 	assert_told(fixture, "b=fresh ");
+}
+
+/* --- Levels --------------------------------------------------------------- */
+
+KV_FIXTURE_TEST(a_proposal_waits_until_the_level_is_served)
+{
+	struct kv_fixture *fixture = *state;
+	struct waiter a;
+
+	fixture->level = LEVEL_SERVED - 1;
+	GIVEN_FOLLOWER(fixture);
+	kv_fixture_propose(fixture, &a, "a");
+	fakenode_settle(fixture->node);
+	assert_true(kv_fixture_session_usable(fixture));
+	assert_told(fixture, "");
+
+	fakenode_commit_entry(fixture->node, members_at(LEVEL_SERVED));
+	fakenode_settle(fixture->node);
+
+	assert_told(fixture, "a=ok:a; ");
 }

@@ -10,6 +10,7 @@
 
 #include "kv/apply/command.h"
 #include "tests/lib/fakes/test_machine.h"
+#include "tests/unit/kv/apply/apply_fixture.h"
 
 void other_apply(struct other *o, struct entry *e)
 {
@@ -34,6 +35,7 @@ void GIVEN_OTHER(struct other *o, struct kv_fixture *fixture)
 	} else {
 		o->store = memstore_open(nullptr);
 	}
+	kv_fixture_seed_level(fixture, o->store);
 	feed_init(&o->feed);
 	assert_int_equal(
 		applier_init(&o->applier, o->store, &o->machine, &o->feed), 0);
@@ -45,6 +47,14 @@ void GIVEN_OTHER(struct other *o, struct kv_fixture *fixture)
 		other_apply(o, copy);
 	}
 	buffer_deinit(&problem);
+}
+
+/* Waiting for a kept session to be forgotten would take a day. Below this level none is kept. */
+void other_forget_session(struct other *o, uint64_t session)
+{
+	other_apply(o, members_at(KV_LEVEL_KEPT_SESSIONS - 1));
+	other_apply(o, command_end(session));
+	other_apply(o, members_at(LEVEL_NEWEST));
 }
 
 void other_skip(struct other *o, unsigned count)

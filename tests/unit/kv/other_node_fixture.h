@@ -22,8 +22,11 @@ struct other {
 /* Create a state from the entries in the fixture's log. It uses RocksDB if the
  * fixture does. */
 void GIVEN_OTHER(struct other *o, struct kv_fixture *fixture);
-void other_apply(struct other *o, struct entry *e); /* takes ownership of e */
-void other_skip(struct other *o, unsigned count);   /* applies empty entries */
+void other_apply(struct other *o, struct entry *e);
+/* End the session, and keep no record of it. */
+void other_forget_session(struct other *o,
+			  uint64_t session);	  /* takes ownership of e */
+void other_skip(struct other *o, unsigned count); /* applies empty entries */
 /* Apply an operation in a session that the node under test does not know. */
 void other_operation(struct other *o, const char *text);
 void other_snapshot(struct other *o);

@@ -52,7 +52,6 @@ static int set_up(void **)
 	kv->machine.cache_keys = cache_keys_of;
 	now_ms = 1000;
 	until_ms = 1400;
-	kv->level = LEVEL_READ_LEASES;
 	kv_read_lease_init(&kv->read_lease);
 	kv_read_lease_start(kv);
 	return 0;
@@ -211,11 +210,4 @@ FIXTURE_TEST(a_lease_is_wanted_for_a_while_after_a_read)
 	assert_true(wants_at(999)); /* the loop has read the clock earlier */
 	assert_true(wants_at(2999));
 	assert_false(wants_at(3000));
-}
-
-FIXTURE_TEST(no_lease_is_wanted_below_its_level)
-{
-	kv->level = LEVEL_READ_LEASES - 1;
-	kv_read_lease_use(kv);
-	assert_false(wants_at(1000));
 }

@@ -21,7 +21,7 @@ static void GIVEN_A_IN_FLIGHT(struct kv_fixture *fixture)
 {
 	struct wire_config config = {
 		.cluster = {1},
-		.level = KV_LEVEL_KEPT_SESSIONS,
+		.level = LEVEL_NEWEST,
 		.count = 1,
 		.members = {{.name = "n1", .id = FAKENODE_SELF}},
 	};

@@ -254,7 +254,7 @@ static void examine_tree(uint64_t seed, uint32_t level)
 	replay_ops_init(&g, seed);
 	for (int round = 0; round < ROUNDS; round++) {
 		k.level = round == 0 ? 1 : level;
-		if (round % 3 == 2) {
+		if (round % 3 == 2 && level >= FS_LEVEL_CONDITIONS) {
 			(void)tree_gc_run(&k, &(struct tree_gc){});
 		}
 		tree_random_apply(&k, &g, OPERATIONS);

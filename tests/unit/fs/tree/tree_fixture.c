@@ -581,3 +581,10 @@ size_t fixture_keys(struct tree_fixture *k, char prefix)
 		kv_scan(fixture_reader(k), head, head, count_key, &count), 0);
 	return count;
 }
+
+void fixture_raise_for_gc(struct tree_fixture *k)
+{
+	if (k->level < FS_LEVEL_CONDITIONS) {
+		k->level = FS_LEVEL_CONDITIONS;
+	}
+}

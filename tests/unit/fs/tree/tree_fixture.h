@@ -119,4 +119,7 @@ void assert_sound(struct tree_fixture *k);
 /* The number of keys that begin with prefix. */
 size_t fixture_keys(struct tree_fixture *k, char prefix);
 
+/* Call it before gc(). A leader raises a low level first, and gc() relies on that. */
+void fixture_raise_for_gc(struct tree_fixture *k);
+
 #endif

@@ -30,7 +30,6 @@ unsigned tree_gc_run(struct tree_fixture *k, struct tree_gc *gc)
 	struct leader l = {
 		.calls = {.reader = fixture_reader(k),
 			  .now_ns = gc->now_ns != 0 ? gc->now_ns : k->time_ns,
-			  .level = k->level,
 			  .applied_everywhere = k->index,
 			  .held = on_held,
 			  .propose = on_propose},
@@ -38,6 +37,7 @@ unsigned tree_gc_run(struct tree_fixture *k, struct tree_gc *gc)
 		.operations = &all,
 	};
 
+	fixture_raise_for_gc(k);
 	k->machine.gc(k->machine.context, &l.calls);
 	gc->proposal_count = gc->refused_count = gc->gets_max = 0;
 	for (size_t pos = 0; pos < all.size; gc->proposal_count++) {

@@ -224,7 +224,6 @@ static void run_gc(struct leader *l, struct kv_reader *r)
 {
 	*l = (struct leader){.gc = {.reader = r,
 				    .now_ns = at.time_ns,
-				    .level = LEVEL,
 				    .applied_everywhere = at.index,
 				    .held = is_held,
 				    .propose = collect}};

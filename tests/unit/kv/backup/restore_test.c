@@ -156,29 +156,14 @@ static void assert_begins(struct core_cluster *w, const char *name,
 	assert_string_equal(first, text);
 }
 
-/* Release 0.1.0 accepts files that begin with "raftfsbk"; it has only level
- * 1. */
-BACKUP_TEST(only_a_backup_of_level_1_is_for_every_release)
+BACKUP_TEST(a_backup_begins_with_the_release_that_it_needs)
 {
 	struct core_cluster *w = *state;
-	struct kv_config config = core_cluster_config(w, "n1", "d1");
-	struct node_config old = {.level_newest = 1};
-	struct kv_backend backend = kv_backend_rocksdb;
-	struct buffer problem = {};
 
-	backend.node = &old;
-	assert_int_equal(kv_open_on(&config, &backend, &w->kv, &problem), 0);
+	open_node(w, "n1", "d1");
 	propose(w, "a");
-	assert_int_equal(save(w, "backup-1"), 0);
-	assert_begins(w, "backup-1", "raftfsbk");
-	close_node(w);
-
-	open_node(w, "n2", "d2");
-	propose(w, "a");
-	assert_int_equal(save(w, "backup-2"), 0);
-	assert_begins(w, "backup-2",
-		      "requires raftfs 0.5.0 or later\nraftfsbk");
-	buffer_deinit(&problem);
+	assert_int_equal(save(w, "backup"), 0);
+	assert_begins(w, "backup", "requires raftfs 0.5.0 or later\nraftfsbk");
 }
 
 static void flip(int fd, off_t pos)
@@ -194,16 +179,14 @@ static void flip(int fd, off_t pos)
 BACKUP_TEST(no_rot_in_a_table_is_saved)
 {
 	struct core_cluster *w = *state;
-	struct kv_config config = core_cluster_config(w, "n1", "d1");
-	/* The entry of a round would let a compaction replace the table. */
-	struct node_config without_rounds = {.level_newest = LEVEL_VERIFY - 1};
-	struct kv_backend backend = kv_backend_rocksdb;
-	struct buffer problem = {};
 	glob_t tables;
 	int fd;
 
-	backend.node = &without_rounds;
-	assert_int_equal(kv_open_on(&config, &backend, &w->kv, &problem), 0);
+	open_node(w, "n1", "d1");
+	/* The entry of a round would let a compaction replace the table. */
+	pthread_mutex_lock(&w->kv->lock);
+	w->kv->verifier.schedule.not_before_ms = UINT64_MAX;
+	pthread_mutex_unlock(&w->kv->lock);
 	propose(w, "a");
 	assert_int_equal(save(w, "sound"), 0);
 	assert_int_equal(glob(at(w, "d1/state-1/*.sst"), 0, nullptr, &tables),
@@ -217,7 +200,6 @@ BACKUP_TEST(no_rot_in_a_table_is_saved)
 	assert_false(there(w, "rotten"));
 	close(fd);
 	globfree(&tables);
-	buffer_deinit(&problem);
 }
 
 BACKUP_TEST(a_backup_goes_into_no_directory_that_is_in_use)

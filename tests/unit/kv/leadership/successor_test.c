@@ -237,7 +237,6 @@ KV_FIXTURE_TEST(a_wrong_leader_tries_an_unmarked_voter_first)
 	raft_id targets[4];
 
 	GIVEN_LEADER_OF_THREE(fixture, FAKENODE_THIRD);
-	atomic_store(&fixture->kv->level, LEVEL_VERIFY);
 	fixture->kv->verifier.marks.is_outvoted = true;
 	for (size_t i = 0; i < COUNT_OF(targets); i++) {
 		fakenode_sleep(fixture->node, i == 0 ? 500 : 1000);

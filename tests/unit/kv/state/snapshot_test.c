@@ -448,7 +448,7 @@ KV_FIXTURE_TEST(a_duplicate_after_the_snapshot_changes_nothing)
 
 /* The snapshot includes the end of the session, so its results are gone. The
  * node cannot tell that a was applied and b was not. c was never sent. */
-KV_FIXTURE_TEST(proposals_of_an_ended_session_have_an_unknown_outcome)
+KV_FIXTURE_TEST(proposals_of_a_forgotten_session_have_an_unknown_outcome)
 {
 	struct kv_fixture *fixture = *state;
 	struct other o;
@@ -461,7 +461,7 @@ KV_FIXTURE_TEST(proposals_of_an_ended_session_have_an_unknown_outcome)
 	kv_fixture_propose(fixture, &b, "b");
 	assert_int_equal(fakenode_take(fixture->node), 2);
 	other_apply(&o, fakenode_in_flight(fixture->node, 0));
-	other_apply(&o, command_end(KV_FIXTURE_FIRST_SESSION));
+	other_forget_session(&o, KV_FIXTURE_FIRST_SESSION);
 	other_apply(&o, fakenode_in_flight(fixture->node, 1));
 	fakenode_lose(fixture->node);
 	kv_fixture_propose(fixture, &c, "c");

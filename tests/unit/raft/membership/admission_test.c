@@ -158,20 +158,6 @@ TEST(a_deciding_leader_trusts_its_own_configuration)
 	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
 
 	n9.config = 6; /* this node has 5 */
-	n9.process_nonce = 1;
-	assert_denies(&self, &n9, WIRE_DENIED_REMOVED);
-}
-
-/* This node may have been restored from an old image, and release 0.1.0 would
- * believe its denial. */
-TEST(a_first_release_node_that_may_be_ahead_waits)
-{
-	struct admission_self self = GIVEN_LEADER();
-	struct wire_hello n9 = GIVEN_HELLO("n9", 9, true);
-
-	n9.config = 6;
-	assert_denies(&self, &n9, WIRE_DENIED_LATER);
-	n9.config = 5;
 	assert_denies(&self, &n9, WIRE_DENIED_REMOVED);
 }
 

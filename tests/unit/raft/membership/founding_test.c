@@ -307,6 +307,20 @@ TEST(a_cluster_at_an_unknown_level_is_not_spoken_to)
 			 STATUS_VERSION);
 }
 
+TEST(a_node_older_than_0_6_0_is_refused)
+{
+	struct identity id = GIVEN_MEMBER("n1", 1);
+	struct wire_hello hello = GIVEN_FOUNDED_HELLO("n2", 2, "n1");
+
+	strcpy(hello.release, "0.5.0");
+	hello.is_too_old = true;
+
+	assert_int_equal(check(&id, &hello, nullptr,
+			       "n2 runs raftfs 0.5.0, which is too old: "
+			       "install raftfs 0.6.0 or later there"),
+			 STATUS_VERSION);
+}
+
 TEST(a_node_without_the_current_level_is_told)
 {
 	struct identity id = GIVEN_MEMBER("n1", 1);
@@ -324,25 +338,18 @@ TEST(a_node_without_the_current_level_is_told)
 			 STATUS_VERSION);
 }
 
-static bool is_founded_with_mark(uint32_t newest_of_n2)
+TEST(a_founder_that_asks_for_a_mark_gets_it)
 {
 	struct wire_hello n2 = GIVEN_HELLO("n2", 2, "n1");
 	struct wire_hello n3 = GIVEN_HELLO("n3", 3, "n1");
 	struct wire_config record;
 	struct founding f;
 
-	n2.levels.newest = newest_of_n2;
 	n3.asks_for_mark = true;
 	founding_init(&f, "n1", 1, all_levels, three, 3);
 	founding_heard(&f, &n2);
 	founding_heard(&f, &n3);
 	founding_make(&f, cluster, &record);
 	assert_false(record.members[1].avoids_leading);
-	return record.members[2].avoids_leading;
-}
-
-TEST(a_founder_is_marked_if_the_level_allows_it)
-{
-	assert_true(is_founded_with_mark(LEVEL_MARKS));
-	assert_false(is_founded_with_mark(LEVEL_MARKS - 1));
+	assert_true(record.members[2].avoids_leading);
 }

@@ -54,17 +54,18 @@ TEST(hello_comes_through)
 	assert_memory_equal(&message.hello, &hello, sizeof hello);
 }
 
-/* The HELLO of release 0.1.0 lacks the fields 17 to 19. */
-TEST(a_node_of_the_first_release_knows_its_own_level)
+/* The HELLO of release 0.1.0 lacks the fields 17 to 19, and 35. It must decode, so that
+ * the refusal can say why. */
+TEST(a_node_of_the_first_release_is_known_to_be_too_old)
 {
 	struct wire_hello hello = valid_hello();
 
 	hello.levels = (struct levels){};
+	hello.is_too_old = true;
 	memset(hello.release, 0, sizeof hello.release);
 	assert_int_equal(hello_through(&hello), 0);
 
-	assert_int_equal(message.hello.levels.first, LEVEL_FIRST);
-	assert_int_equal(message.hello.levels.newest, LEVEL_FIRST);
+	assert_true(message.hello.is_too_old);
 }
 
 TEST(a_range_of_levels_that_falls_is_refused)

@@ -201,18 +201,22 @@ HEALTH_TEST(slow_members_are_only_noted)
 
 HEALTH_TEST(an_unfinished_upgrade_is_named)
 {
-	status.node.level = 1;
-	status.node.level_newest = 2;
-	strcpy(status.node.level_missing, "n3 (raftfs 0.1.0)");
-	THEN_IT_SAYS(HEALTH_WARNING, "the cluster stays at level 1 (level 2 is "
-				     "not known to n3 (raftfs 0.1.0))");
+	status.node.level = 6;
+	status.node.level_newest = 8;
+	THEN_IT_SAYS(HEALTH_CRITICAL,
+		     "this node makes no changes until the cluster is at level "
+		     "7: raftfsctl level now");
+	status.node.level = 7;
+	strcpy(status.node.level_missing, "n3 (raftfs 1.0.0)");
+	THEN_IT_SAYS(HEALTH_WARNING, "the cluster stays at level 7 (level 8 is "
+				     "not known to n3 (raftfs 1.0.0))");
 	status.node.level_held = true;
-	THEN_IT_SAYS(HEALTH_WARNING, "level 1 (held)");
+	THEN_IT_SAYS(HEALTH_WARNING, "level 7 (held)");
 	status.node.level_held = false;
 	status.node.level_missing[0] = '\0';
 	status.node.level_rest_ms = 61000;
 	THEN_IT_SAYS(HEALTH_OK, "OK");
-	status.node.level = 2;
+	status.node.level = 8;
 	THEN_IT_SAYS(HEALTH_OK, "OK");
 }
 

@@ -84,7 +84,7 @@ TEST(a_healthy_leader_reads_line_by_line)
 		"listen: 127.0.0.1:7001\n"
 		"repair: none\n"
 		"diverged: no\n"
-		"verified: not at this level\n"
+		"verified: no round has ended yet\n"
 		"clock: ok\n"
 		"members: 3\n"
 		"member: n1 127.0.0.1:7001 voter leader self\n"

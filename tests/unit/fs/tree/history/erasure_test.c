@@ -40,7 +40,6 @@ static uint64_t gc(struct tree_fixture *k, uint64_t now_ns)
 {
 	struct kv_gc t = {.reader = fixture_reader(k),
 			  .now_ns = now_ns,
-			  .level = k->level,
 			  .applied_everywhere = k->index,
 			  .held = held,
 			  .propose = propose};

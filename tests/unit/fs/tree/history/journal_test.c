@@ -127,7 +127,6 @@ static void gc(void)
 {
 	fixture_commit(&k);
 	backlink_gc(&(struct kv_gc){.reader = &k.store->reader,
-				    .level = k.level,
 				    .propose = apply_now});
 }
 
@@ -142,7 +141,6 @@ FIXTURE_TEST(files_of_a_lower_level_get_their_paths)
 		snprintf(name, sizeof name, "%04d", i);
 		file = GIVEN_FILE(&k, FS_ROOT, name);
 	}
-	gc();
 	assert_int_equal(fixture_keys(&k, KEY_BACKLINK) +
 				 fixture_keys(&k, KEY_JOURNAL),
 			 0);

@@ -93,19 +93,18 @@ static bool on_held(const struct kv_gc *, uint64_t)
 }
 
 /* Run the leader's gc() until it has nothing to propose. */
-static void gc(bool is_clock_right, bool is_disk_low)
+static void gc(bool is_disk_low)
 {
 	struct kv_gc t = {
 		.now_ns = k->clock_ns != 0 ? k->clock_ns
 					   : k->time_ns + 60 * SECOND_NS,
 		.applied_everywhere = UINT64_MAX,
-		.level = k->level,
-		.is_clock_in_doubt = !is_clock_right,
 		.is_disk_low = is_disk_low,
 		.held = on_held,
 		.propose = on_propose,
 	};
 
+	fixture_raise_for_gc(k);
 	for (int i = 0; i < 100; i++) {
 		t.reader = fixture_reader(k);
 		k->machine.gc(k->machine.context, &t);
@@ -281,7 +280,7 @@ static void run_at_random(uint64_t seed, uint64_t bytes_max, bool is_whole)
 			assert_in_range(used_bytes(), 0, bytes_max);
 		}
 	}
-	gc(true, false);
+	gc(false);
 	fixture_restart(k);
 	assert_sound(k);
 	assert_true(revisions().present - revisions().oldest > 3);
@@ -316,7 +315,7 @@ FIXTURE_TEST(the_oldest_revisions_make_space)
 	assert_true(revisions().oldest > 1);
 	with_history = state_bytes();
 	assert_int_equal(limit(FS_HISTORY_BYTES, 0), 0);
-	gc(true, false);
+	gc(false);
 	assert_in_range(with_history - state_bytes(), MIB / 2, MIB);
 }
 
@@ -325,7 +324,7 @@ FIXTURE_TEST(a_dropped_version_is_never_mistaken_for_another)
 	assert_int_equal(limit(FS_HISTORY_VERSIONS, 2), 0);
 	run_at_random(3, 1 << 30, false);
 	assert_int_equal(limit(FS_HISTORY_DAYS, 0), 0);
-	gc(true, false);
+	gc(false);
 	assert_int_equal(fixture_keys(k, KEY_HISTORY), 1);
 }
 
@@ -397,29 +396,10 @@ FIXTURE_TEST(replacing_by_rename_counts_as_versions)
 		replace("f", *fill);
 		next_minute();
 	}
-	gc(true, false);
+	gc(false);
 	assert_string_equal(shown("/f", 4), "(lost)");
 	assert_string_equal(shown("/f", 5), "ddd");
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 3);
-}
-
-FIXTURE_TEST(versions_expire_only_by_a_right_clock)
-{
-	replace("f", 'a');
-	k->time_ns += 400 * DAY_NS; /* a leader with a wrong clock */
-	replace("f", 'b');
-	gc(false, false);
-	assert_int_equal(revisions().oldest, 1);
-	k->time_ns -= 399 * DAY_NS;
-	replace("f", 'c');
-	k->time_ns += 29 * DAY_NS;
-	gc(true, false);
-	assert_string_equal(shown("/f", 2), "aaa");
-	k->time_ns += DAY_NS;
-	gc(true, false);
-	assert_string_equal(shown("/f", 3), "(expired)");
-	assert_int_equal(used_bytes(), 0);
-	assert_int_equal(fixture_keys(k, KEY_BLOCK), 1);
 }
 
 FIXTURE_TEST(versions_expire_by_the_cluster_clock_alone)
@@ -435,13 +415,13 @@ FIXTURE_TEST(versions_expire_by_the_cluster_clock_alone)
 	replace("f", 'd');
 
 	k->clock_ns = AGE_CLOCK_START_NS + 30 * DAY_NS - 1;
-	gc(true, false);
+	gc(false);
 	assert_int_equal(revisions().oldest, 1);
 	k->clock_ns++;
-	gc(true, false);
+	gc(false);
 	assert_string_equal(shown("/f", revisions().oldest), "bbb");
 	k->clock_ns += DAY_NS + SECOND_NS;
-	gc(true, false);
+	gc(false);
 	assert_string_equal(shown("/f", revisions().oldest), "ccc");
 }
 
@@ -535,9 +515,9 @@ FIXTURE_TEST(removing_frees_a_full_tree_and_a_full_disk)
 
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 256); /* none was copied */
-	gc(true, false);
+	gc(false);
 	assert_string_equal(shown("/h", before), "hhh");
-	gc(true, true);
+	gc(true);
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 0);
 }
 
@@ -601,7 +581,7 @@ FIXTURE_TEST(what_is_forgotten_leaves_the_state)
 		assert_string_equal(shown("/key", n), "(lost)");
 	}
 	assert_string_equal(shown("/key2", 2), "ooo");
-	gc(true, false);
+	gc(false);
 	assert_int_equal(
 		kv_scan(fixture_reader(k), all, all, lacks_secret, nullptr), 0);
 	buffer_deinit(&inos);
@@ -648,6 +628,5 @@ FIXTURE_TEST(level_3_has_no_history)
 	next_minute();
 	replace("f", 'b');
 	assert_int_equal(limit(FS_HISTORY_DAYS, 1), EINVAL);
-	gc(true, true);
 	assert_int_equal(fixture_keys(k, KEY_HISTORY), 0);
 }

@@ -95,9 +95,8 @@ TREE_TEST(only_orphans_are_counted_and_only_once)
 TREE_TEST(a_deleted_file_is_free_at_level_4)
 {
 	struct tree_fixture *k = *state;
-	struct tree_gc gc = given_deleted(k, FS_LEVEL_HISTORY);
 
-	tree_gc_run(k, &gc);
+	(void)given_deleted(k, FS_LEVEL_HISTORY);
 	assert_int_equal(fixture_usage(k).bytes_used, 0);
 }
 

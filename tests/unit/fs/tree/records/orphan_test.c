@@ -47,7 +47,9 @@ static void propose(const struct kv_gc *t, struct bytes operation)
 	uint8_t size[8];
 
 	assert_int_equal(fs_op_decode(operation, &op), 0);
-	assert_int_equal(op.kind, FS_OP_PURGE);
+	if (op.kind != FS_OP_PURGE) {
+		return; /* the counting of orphans has its own test */
+	}
 	l->proposals++;
 	l->numbers += op.ino_count;
 	l->most = op.ino_count > l->most ? op.ino_count : l->most;
@@ -62,6 +64,7 @@ static size_t gc(struct tree_fixture *k, struct leader *l, uint64_t now_ns,
 {
 	struct bytes left;
 
+	fixture_raise_for_gc(k);
 	fixture_commit(k);
 	l->gc = (struct kv_gc){.reader = fixture_reader(k),
 			       .now_ns = now_ns,

@@ -126,7 +126,6 @@ TEST(a_suspect_sends_no_leader_into_a_repair)
 	n.core = s.core;
 	n.raft = single_core_status(&s);
 	n.links.peers[n.links.peer_count++] = &p;
-	n.configs.now.level = LEVEL_DIVERGENCE;
 	n.repair.has_other_voters = true;
 	n.raft.suspect = 3;
 	assert_int_equal(restored_lead(&n, &ev), RESTORED_LEADS);

@@ -10,6 +10,8 @@
 #include "tests/lib/unit.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
 
+/* The newest levels of this release, and of an imagined next one. */
+enum { TODAY = LEVEL_NEWEST, NEXT };
 enum { SOON_MS = 300, NEVER_MS = 3600000 };
 
 static bool is_at(const struct node_status *s, uint64_t level)
@@ -39,11 +41,11 @@ static void start_as(struct fixture_node *k, uint32_t newest)
 	fixture_start(k);
 }
 
-/* Start a cluster of three nodes of release 0.1.0. */
+/* Start a cluster of three nodes of this release. */
 static void GIVEN_OLD_CLUSTER(struct fixture *fixture)
 {
 	for (size_t i = 0; i < 3; i++) {
-		start_as(&fixture->nodes[i], 1);
+		start_as(&fixture->nodes[i], TODAY);
 	}
 	(void)fixture_leader(fixture);
 	fixture_propose(&fixture->nodes[0], 0, 100, 100);
@@ -53,7 +55,7 @@ static void GIVEN_OLD_CLUSTER(struct fixture *fixture)
 static void upgrade(struct fixture *fixture, size_t i)
 {
 	fixture_stop(&fixture->nodes[i]);
-	start_as(&fixture->nodes[i], 2);
+	start_as(&fixture->nodes[i], NEXT);
 	(void)fixture_leader(fixture);
 }
 
@@ -73,17 +75,17 @@ NODES_TEST(a_cluster_begins_at_the_newest_level_all_founders_know, GIVEN_THREE)
 		fixture_await_status(&fixture->nodes[2], is_at, LEVEL_NEWEST));
 }
 
-NODES_TEST(one_old_founder_keeps_it_at_the_first, GIVEN_THREE)
+NODES_TEST(one_old_founder_keeps_it_at_the_lower_level, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;
 
-	start_as(&fixture->nodes[0], 2);
-	start_as(&fixture->nodes[1], 1);
-	start_as(&fixture->nodes[2], 2);
+	start_as(&fixture->nodes[0], NEXT);
+	start_as(&fixture->nodes[1], TODAY);
+	start_as(&fixture->nodes[2], NEXT);
 
 	(void)fixture_leader(fixture);
-	assert_true(fixture_await_status(&fixture->nodes[1], is_at, 1));
-	assert_true(fixture_await_status(&fixture->nodes[2], is_at, 1));
+	assert_true(fixture_await_status(&fixture->nodes[1], is_at, TODAY));
+	assert_true(fixture_await_status(&fixture->nodes[2], is_at, TODAY));
 }
 
 NODES_TEST(the_level_rises_once_every_member_has_known_the_next, GIVEN_THREE)
@@ -95,12 +97,13 @@ NODES_TEST(the_level_rises_once_every_member_has_known_the_next, GIVEN_THREE)
 	upgrade(fixture, 0);
 	upgrade(fixture, 1);
 	assert_true(fixture_await_status(&fixture->nodes[0], names_missing, 0));
-	assert_true(fixture_await_status(&fixture->nodes[0], is_at, 1));
+	assert_true(fixture_await_status(&fixture->nodes[0], is_at, TODAY));
 
 	upgrade(fixture, 2);
 
 	for (size_t i = 0; i < 3; i++) {
-		assert_true(fixture_await_status(&fixture->nodes[i], is_at, 2));
+		assert_true(
+			fixture_await_status(&fixture->nodes[i], is_at, NEXT));
 	}
 	fixture_propose(&fixture->nodes[1], 100, 100, 100);
 	assert_all_have(fixture, 200);
@@ -118,7 +121,7 @@ NODES_TEST(until_it_rises_a_node_may_go_back, GIVEN_THREE)
 	assert_true(fixture_await_status(&fixture->nodes[0], all_know, 0));
 
 	fixture_stop(&fixture->nodes[1]);
-	start_as(&fixture->nodes[1], 1);
+	start_as(&fixture->nodes[1], TODAY);
 
 	fixture_propose(&fixture->nodes[1], 100, 100, 100);
 	assert_all_have(fixture, 200);
@@ -142,8 +145,8 @@ NODES_TEST(level_now_skips_the_waiting_period, GIVEN_THREE)
 	assert_int_equal(change_level(fixture, MEMBER_LEVEL_NOW), 0);
 
 	assert_string_equal(fixture->nodes[0].change_text,
-			    "the cluster is at level 2");
-	assert_true(fixture_await_status(&fixture->nodes[2], is_at, 2));
+			    "the cluster is at level 8");
+	assert_true(fixture_await_status(&fixture->nodes[2], is_at, NEXT));
 }
 
 NODES_TEST(a_held_level_does_not_rise, GIVEN_THREE)
@@ -155,18 +158,14 @@ NODES_TEST(a_held_level_does_not_rise, GIVEN_THREE)
 	fixture->level_rest_ms = SOON_MS;
 	upgrade(fixture, 0);
 	upgrade(fixture, 1);
-	/* Only a leader that knows of levels can hold one. */
-	assert_int_equal(fixture_change(&fixture->nodes[0], MEMBER_TRANSFER,
-					"n1", nullptr, nullptr, false),
-			 0);
 	assert_int_equal(change_level(fixture, MEMBER_LEVEL_HOLD), 0);
 	upgrade(fixture, 2);
 	assert_true(fixture_await_status(&fixture->nodes[2], is_held, 1));
-	assert_true(fixture_await_status(&fixture->nodes[0], is_at, 1));
+	assert_true(fixture_await_status(&fixture->nodes[0], is_at, TODAY));
 
 	assert_int_equal(change_level(fixture, MEMBER_LEVEL_AUTO), 0);
 
-	assert_true(fixture_await_status(&fixture->nodes[2], is_at, 2));
+	assert_true(fixture_await_status(&fixture->nodes[2], is_at, NEXT));
 }
 
 NODES_TEST(an_old_program_refuses_the_directory_of_a_higher_level, GIVEN_THREE)
@@ -204,13 +203,13 @@ NODES_TEST(a_member_that_returns_with_an_old_release_is_refused, GIVEN_THREE)
 	(void)fixture_leader(fixture);
 	assert_int_equal(change_level(fixture, MEMBER_LEVEL_NOW), 0);
 
-	start_as(&fixture->nodes[2], 1);
+	start_as(&fixture->nodes[2], TODAY);
 
 	assert_true(fixture_await_waiting(&fixture->nodes[2],
-					  "at level 2, which this "
+					  "at level 8, which this "
 					  "raftfs does not know"));
 	fixture_stop(&fixture->nodes[2]);
-	start_as(&fixture->nodes[2], 2);
+	start_as(&fixture->nodes[2], NEXT);
 	fixture_propose(&fixture->nodes[2], 100, 100, 100);
 	assert_all_have(fixture, 200);
 }

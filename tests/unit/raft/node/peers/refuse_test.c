@@ -537,12 +537,11 @@ static bool is_in_term(const struct node_status *status, uint64_t term)
 	return status->raft.term == term;
 }
 
-/* Return n1, which knows up to level 2 and is at level 1. Its log no longer
+/* Return n1, which knows one more level than is in force. Its log no longer
  * changes, because the test plays n2. */
 static struct fixture_node *GIVEN_N1_ALONE(struct fixture *fixture)
 {
-	fixture->nodes[0].level_newest = 2;
-	fixture->nodes[1].level_newest = 1;
+	fixture->nodes[0].level_newest = LEVEL_NEWEST + 1;
 	fixture_propose(GIVEN_CLUSTER(fixture), 0, 1, 8);
 	assert_all_have(fixture, 1);
 	fixture_stop(&fixture->nodes[1]);
@@ -611,16 +610,16 @@ NODES_TEST(configurations_that_cannot_be_taken_stay_out_of_the_log, GIVEN_TWO)
 	struct fixture_node *k = GIVEN_N1_ALONE(*state);
 	char *obstacle = mem_printf("%s/identity.new", k->directory);
 
-	assert_int_equal(takes(k, 1, CHANGES_MAX + 1), CHANGES_MAX);
+	assert_int_equal(takes(k, LEVEL_NEWEST, CHANGES_MAX + 1), CHANGES_MAX);
 
 	/* The identity must have a level before the log has it. */
 	assert_int_equal(mkdir(obstacle, 0700), 0);
-	assert_int_equal(takes(k, 2, 1), 0);
+	assert_int_equal(takes(k, LEVEL_NEWEST + 1, 1), 0);
 	assert_int_equal(rmdir(obstacle), 0);
-	assert_int_equal(takes(k, 2, 1), 1);
+	assert_int_equal(takes(k, LEVEL_NEWEST + 1, 1), 1);
 
-	assert_int_equal(takes(k, 3, 1), 0);
-	assert_true(fixture_await_failed(k, "the cluster is at level 3"));
+	assert_int_equal(takes(k, 99, 1), 0);
+	assert_true(fixture_await_failed(k, "the cluster is at level 99"));
 	mem_free(obstacle);
 }
 
