@@ -9,11 +9,8 @@
 
 /* Call it before the others. */
 void hard_mount_begin(const struct options *o);
-/* A holder has accepted the mount. */
-void hard_mount_set_holder(bool knows_hard_mounts);
 /* The mount is lent until this is called with nullptr. */
 void hard_mount_attach(struct mount *mount);
-/* The mount itself also waits for its level. */
 bool hard_mount_is_on(void);
 
 #endif

@@ -465,14 +465,10 @@ struct kv_session_resume fd_store_begin(struct fd_store *s)
 	return resume;
 }
 
-/* After a restart the alarm goes on, because an old guard has dropped its deadline
- * (GUARD_STARTING). In an upgrade, it would keep the guard from going back. */
 void fd_store_node_opened(struct fd_store *s)
 {
 	vacancy_allow_sleep(&s->vacancy, false);
-	if (s->vacancy.state == nullptr || s->reexec->cause != REEXEC_RESTART) {
-		stop_alarm(s);
-	}
+	stop_alarm(s);
 	buffer_deinit(&s->saved_results);
 }
 

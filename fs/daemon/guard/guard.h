@@ -22,8 +22,7 @@ enum guard_message {
 	/* "TIMEOUT_MS PROGRAM" follows. The descriptors come with it. */
 	GUARD_SERVING = 'S',
 	GUARD_UPGRADING = 'U', /* the same, but a successor must follow */
-	/* The deadline begins again (vacancy.h). Only the descriptors come with it.
-	 * Guards up to release 0.5.0 keep them, and drop the deadline. */
+	/* The deadline begins again (vacancy.h). Only the descriptors come with it. */
 	GUARD_STARTING = 'W',
 	GUARD_GIVEN_UP = 'G', /* close the descriptors, and set no deadline */
 	GUARD_EXITING = 'E',  /* close them, and start no successor */

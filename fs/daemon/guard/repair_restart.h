@@ -3,8 +3,8 @@
  * repair, so that the mount is kept. The request comes from
  * kv/state/damaged_state.h, for damage or after a verdict (kv/verify/verdict.h).
  *
- * An exit would do under systemd. But the guard of release 0.2.0 starts no
- * successor after one, and an upgrade does not replace the guard. */
+ * An exit would lose the count of repairs in a row, which the environment carries
+ * (reexec.h). */
 #ifndef FS_DAEMON_GUARD_REPAIR_RESTART_H
 #define FS_DAEMON_GUARD_REPAIR_RESTART_H
 

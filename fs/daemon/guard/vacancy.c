@@ -86,7 +86,6 @@ static uint64_t answer_during_load(struct takeover_state *state,
 	struct waiting_calls *calls = nullptr;
 	uint64_t deadline_ms = 0;
 
-	head->unrecorded |= TAKEOVER_STATE_HAS_READER;
 	do {
 		if (!is_unclaimed(head, load->generation)) {
 			deadline_ms = clock_ms() + load->timeout_ms;
@@ -105,7 +104,6 @@ static uint64_t answer_during_load(struct takeover_state *state,
 		}
 	} while (clock_ms() < until_ms && may_last(head));
 	waiting_calls_free(calls);
-	head->unrecorded &= ~TAKEOVER_STATE_HAS_READER;
 	return deadline_ms;
 }
 
@@ -192,10 +190,6 @@ static void answer_during_start(const struct vacancy *v, pid_t successor,
 		bool begins = calls == nullptr &&
 			      clock_ms() >= head->vacant_ms + v->timeout_ms;
 
-		if (begins) { /* a kill would leave the flag behind */
-			(void)prctl(PR_SET_PDEATHSIG, 0);
-			head->unrecorded |= TAKEOVER_STATE_HAS_READER;
-		}
 		if (!is_wanted(successor, socket, &may_sleep)) {
 			break;
 		}
@@ -208,7 +202,6 @@ static void answer_during_start(const struct vacancy *v, pid_t successor,
 		(void)take_turn(calls, v->device, socket);
 	}
 	waiting_calls_free(calls);
-	head->unrecorded &= ~TAKEOVER_STATE_HAS_READER;
 }
 
 /* subprocess_start() would close the descriptors of the mount. */

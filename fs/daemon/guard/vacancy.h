@@ -11,9 +11,7 @@
  *        ends if the successor or raftfs-vacancy hangs.
  *   VA2  Whoever reads the device or postpones a deadline for the successor has a
  *        record lock on the takeover state, and has checked since locking that it is
- *        still wanted. The successor waits for the end of that lock.
- *   VA3  Releases up to 0.5.0 do not know that lock. So a reader also sets
- *        TAKEOVER_STATE_HAS_READER before its check, and they give the mount up. */
+ *        still wanted. The successor waits for the end of that lock. */
 #ifndef FS_DAEMON_GUARD_VACANCY_H
 #define FS_DAEMON_GUARD_VACANCY_H
 

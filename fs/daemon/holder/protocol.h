@@ -23,7 +23,7 @@
 
 /* A holder that a daemon has started finds this in its environment. */
 #define HOLDER_STAND_IN "RAFTFS_STAND_IN"
-/* The text of HOLDER_DONE begins with this, unless the holder is of release 0.3.0. */
+/* The text of HOLDER_DONE. Without it, a daemon of 0.6.0 or 1.0.0 keeps its mount soft. */
 #define HOLDER_KNOWS_HARD_MOUNTS "hard"
 
 enum holder_letter {

@@ -153,10 +153,9 @@ static void open_locked(struct locker_call *call)
 	r->admitted(r, call->error == EAGAIN ? ETXTBSY : call->error);
 }
 
-static bool needs_own_lock(const struct request *r, enum database_file kind)
+static bool needs_own_lock(enum database_file kind)
 {
-	return database_file_lock_byte(kind) == FS_LOCK_END &&
-	       kv_level(r->mount->kv) >= FS_LEVEL_POSIX;
+	return database_file_lock_byte(kind) == FS_LOCK_END;
 }
 
 static void admit_tested(struct locker_call *call)
@@ -184,8 +183,7 @@ void databases_admit(struct request *r, request_next admitted)
 	struct kernel_name name;
 	uint64_t memory = 0;
 
-	if (kv_level(m->kv) >= FS_LEVEL_POSIX &&
-	    pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
+	if (pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED &&
 	    find_name(r, &name)) {
 		memory = find_file(m, name.dir,
 				   bytes_of_text(BERKELEY_FIRST_MEMORY));
@@ -205,7 +203,7 @@ void databases_open(struct request *r, request_next opened)
 	struct fs_lock *lock = &r->call.lock;
 	bool writes = (r->fi.flags & O_ACCMODE) != O_RDONLY;
 
-	if (writes && needs_own_lock(r, request_database_file(r))) {
+	if (writes && needs_own_lock(request_database_file(r))) {
 		r->admitted = opened;
 		describe_lock(r, r->ino, open_locked);
 		lock->pid = request_locking_process(r->req);
@@ -231,7 +229,7 @@ void databases_unlink(struct request *r, request_next allowed)
 	if (database_file_is_sqlite(kind)) {
 		r->op.fence = fence_of_process(r);
 	}
-	if (needs_own_lock(r, kind)) {
+	if (needs_own_lock(kind)) {
 		databases_admit(r, allowed);
 	} else {
 		allowed(r, 0);
@@ -273,8 +271,7 @@ static bool is_shared_pending_lock(const struct fs_lock *lock)
 static bool has_local_range(const struct request *r)
 {
 	return r->call.lock.first < FS_LOCK_NODE_BYTE &&
-	       r->call.lock.last >= FS_LOCK_LOCAL_FIRST &&
-	       kv_level(r->mount->kv) >= FS_LEVEL_HARD_MOUNTS;
+	       r->call.lock.last >= FS_LOCK_LOCAL_FIRST;
 }
 
 /* Return the old value. */
@@ -320,8 +317,7 @@ static uint64_t own_fence(const struct request *r)
 
 static bool keeps_memory(const struct request *r)
 {
-	return (r->call.lock.flags & FS_LOCK_ONE_NODE) &&
-	       kv_level(r->mount->kv) >= DATABASE_MEMORY_LEVEL;
+	return (r->call.lock.flags & FS_LOCK_ONE_NODE) != 0;
 }
 
 /* Does a program hold the lock of DB1 here that has built the memory or has joined it? On
@@ -391,8 +387,7 @@ static bool may_join(const struct request *r)
 
 static void set_role(struct request *r, enum memory_role role)
 {
-	if (kv_level(r->mount->kv) >= DATABASE_MEMORY_LEVEL &&
-	    atomic_exchange(&r->handle->role, role) != role) {
+	if (atomic_exchange(&r->handle->role, role) != role) {
 		handle_save(&r->mount->handles, r->handle);
 	}
 }

@@ -20,9 +20,6 @@
 #include "fs/mount/saved/takeover_state.h"
 
 enum {
-	/* Earlier releases could neither take the memory over, nor tell that it is
-	 * missing from the tree. */
-	DATABASE_MEMORY_LEVEL = 7,
 	/* The index of 130,000 frames of SQLite, or 16,000 readers of LMDB. */
 	DATABASE_MEMORY_BYTES = 1 << 20,
 };

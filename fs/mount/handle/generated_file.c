@@ -28,7 +28,7 @@ struct open_generated_file {
 struct open_file_record {
 	uint64_t id, node;
 	int64_t made_ns;
-	uint64_t uid; /* release 0.2.0 leaves 0 here */
+	uint64_t uid;
 };
 
 /* A text takes at least a page of the takeover state, which has up to 64 KiB on

@@ -22,8 +22,7 @@
 #include "fs/mount/saved/pending.h"
 #include "fs/status/local/holdings.h"
 
-/* The record has no space for more fields, and release 0.2.0 must be able to
- * read it. So these share one byte. */
+/* The record has no space for more fields, so these share one byte. */
 struct flags {
 	unsigned flushes; /* FLUSH requests; more than two count as two */
 	bool may_map, is_fence_source, has_written, is_for_exec, is_writable;
@@ -66,13 +65,13 @@ struct handle_record {
 	uint64_t id, ino;
 	uint64_t end; /* of a directory's listing, or a file's valid_index */
 	/* The handle whose entry does its truncation. 0: none is in flight, and the handle is not
-	 * shared. Release 0.5.0 never writes that. */
+	 * shared. */
 	uint64_t truncator;
 	uint64_t flushed_by;
 	int32_t opener;
 	uint8_t trunc_state, flags, kind;
 	bool is_dir, is_fresh, is_closed, was_emptied, awaits_undo;
-	int32_t process; /* padding before release 0.4.0 */
+	int32_t process;
 };
 static_assert(sizeof(struct handle_record) == 56, "takeover_state.h, LE3");
 
@@ -84,7 +83,6 @@ struct extra_record {
 	struct handle_fenced fenced;
 	uint32_t role;
 	uint8_t memory_locks;
-	/* Release 0.5.0 writes zeros here, and leaves refused_end as it was. */
 	bool is_shut_out;
 	uint16_t earlier_descriptors;
 	uint64_t refused_end;

@@ -144,9 +144,8 @@ void handle_sharers_free_locked(struct handles *h, struct handle *handle)
 
 /* --- The next daemon ------------------------------------------------------ */
 
-/* Release 0.5.0 records only the opener and the latest filler, and so does a daemon whose table
- * is full. If a second process is known, there may have been any number. Release 0.4.0 does
- * not record who has created a file. Such a handle counts as that of one process. */
+/* A daemon whose table is full records only the opener and the latest filler. If a second
+ * process is known, there may have been any number. */
 static void complete_list(struct handles *h, struct handle *handle)
 {
 	pid_t opener = handle->opening.caller > 0

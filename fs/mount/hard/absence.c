@@ -119,12 +119,10 @@ static bool costs_session(const struct absence *a, struct pending p,
 }
 
 /* AB5. The lock of flock(2) ends with its handle. A record lock that the last daemon
- * has asked for could be granted after the FLUSH, so the next daemon must be one that
- * withdraws the request. */
+ * has asked for could be granted after the FLUSH, so the next daemon withdraws the request. */
 static bool spare_session(struct absence *a, struct bytes request,
 			  bool will_close)
 {
-	struct fuse_lk_in in;
 
 	switch (kernel_request_header(request).opcode) {
 	case FUSE_FLUSH:
@@ -133,13 +131,9 @@ static bool spare_session(struct absence *a, struct bytes request,
 		       takeover_state_keep(a->state, request);
 	case FUSE_SETLK:
 	case FUSE_SETLKW:
-		return will_close &&
-		       kernel_request_arguments(request, &in, sizeof in) &&
-		       ((in.lk_flags & FUSE_LK_FLOCK) != 0 ||
-			kernel_request_is_unlock(request) ||
-			takeover_state_head(a->state)->tells_lost_stores);
+		return will_close;
 	case FUSE_WRITE:
-		return takeover_state_head(a->state)->tells_lost_stores;
+		return true;
 	default:
 		return false;
 	}
@@ -221,7 +215,6 @@ struct pending *absence_unanswered(const struct absence *a, size_t *count)
 
 struct absence *absence_begin(struct takeover_state *state, int device)
 {
-	struct takeover_state_head *head = takeover_state_head(state);
 	struct absence *a = mem_zalloc(sizeof *a);
 	struct buffer request = {};
 	uint32_t slot = 0;
@@ -238,9 +231,6 @@ struct absence *absence_begin(struct takeover_state *state, int device)
 		(void)add_refused(a, buffer_bytes(&request));
 	}
 	buffer_deinit(&request);
-	if (head->absent_since_ms == 0) {
-		head->absent_since_ms = clock_ms();
-	}
 	return a;
 }
 

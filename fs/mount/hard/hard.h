@@ -5,10 +5,9 @@
  * in kv. Any other call that waits asks hard_patience() about every 20 ms, and
  * fails once that says so.
  *
- *   HM1  The mount is hard only from FS_LEVEL_HARD_MOUNTS on.
- *   HM2  A call has the time of a soft mount if its wait is limited, if the mount
+ *   HM1  A call has the time of a soft mount if its wait is limited, if the mount
  *        is no longer hard, or if process 1 was found stuck while it waited.
- *   HM3  A call counts as waiting once it has asked for HARD_WAIT_MS.
+ *   HM2  A call counts as waiting once it has asked for HARD_WAIT_MS.
  *
  * Any thread. Only hard_patience() and hard_wait_end() may be
  * called under the locker's mutex. */
@@ -43,14 +42,11 @@ struct hard {
 	atomic_bool is_on;
 	/* Held while is_on changes; taken before the locker's mutex. */
 	pthread_mutex_t switch_lock;
-	atomic_bool is_wanted;
-	bool awaits_level;
-	struct work level_work;
 	uint64_t last_session; /* locker_sound_session() before `stopping` */
 
 	pthread_mutex_t lock; /* for all below; no other is taken under it */
 	LIST_HEAD(, hard_wait) waits;
-	uint64_t limited_ms; /* calls that began by then are limited (HM2) */
+	uint64_t limited_ms; /* calls that began by then are limited (HM1) */
 	uint64_t init_seen_ms;
 	bool watches_init; /* init_work is submitted, and owns init_stuck_ms */
 	struct work init_work;

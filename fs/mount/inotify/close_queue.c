@@ -69,9 +69,7 @@ static void settle(struct close_queue *q, struct buffer *taken, int status)
 
 void close_queue_add(struct close_queue *q, uint64_t ino)
 {
-	if (kv_level(q->common->kv) >= FS_LEVEL_CONDITIONS) {
-		put(q, bytes_of(&ino, sizeof ino), WORKERS_LATER_MS);
-	}
+	put(q, bytes_of(&ino, sizeof ino), WORKERS_LATER_MS);
 }
 
 /* --- Entries of their own ------------------------------------------------- */
@@ -168,12 +166,9 @@ void close_queue_load(struct close_queue *q, struct close_load *load,
 		marks = handle_record_write(q->handles, handle,
 					    kv_session(c->kv));
 	}
-	if (kv_level(c->kv) >= FS_LEVEL_CONDITIONS) {
-		op->flags |=
-			marks && handles_may_mark(q->handles) ? FS_UNCLOSED : 0;
-		load->marked = marks ? handle : nullptr;
-		(void)take(q, op, &load->closes);
-	}
+	op->flags |= marks && handles_may_mark(q->handles) ? FS_UNCLOSED : 0;
+	load->marked = marks ? handle : nullptr;
+	(void)take(q, op, &load->closes);
 }
 
 void close_queue_unload(struct close_queue *q, struct close_load *load,

@@ -53,7 +53,6 @@ static void raise_own(struct inotify *inotify, const struct fs_event *e)
 		rules_may_be_watched(inotify, e) ? event_raise(inotify, e) : -1;
 
 	if (error == 0 && writes &&
-	    kv_level(inotify->kv) >= FS_LEVEL_CONDITIONS &&
 	    !handles_has_writer(inotify->handles, e->ino)) {
 		(void)event_raise_close(inotify, e);
 	}

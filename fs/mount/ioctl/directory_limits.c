@@ -8,14 +8,8 @@
 #include "fs/mount/kernel/caller.h"
 #include "fs/tree/records/quota.h"
 
-static_assert((int)RAFTFS_LIMITS_LEVEL == (int)FS_LEVEL_QUOTAS,
-	      "the ioctls need that level");
-
 static int refusal(const struct request *r)
 {
-	if (kv_level(r->mount->kv) < RAFTFS_LIMITS_LEVEL) {
-		return EOPNOTSUPP;
-	}
 	return r->handle->is_dir ? 0 : ENOTDIR;
 }
 

@@ -9,9 +9,6 @@
 #include "fs/mount/ioctl/whole_file.h"
 #include "fs/mount/virtual/status_files.h"
 
-static_assert((int)RAFTFS_IOCTL_LEVEL == (int)FS_LEVEL_CONDITIONS,
-	      "the ioctls propose operations of that level");
-
 struct ioctl_row {
 	unsigned command;
 	ioctl_handler handler;
@@ -65,8 +62,6 @@ void ioctl_dispatch(fuse_req_t req, fuse_ino_t ino, unsigned command, void *,
 		reply_info(req);
 	} else if (handler == nullptr) {
 		fuse_reply_err(req, ENOTTY);
-	} else if (kv_level(mount_of(req)->kv) < RAFTFS_IOCTL_LEVEL) {
-		fuse_reply_err(req, EOPNOTSUPP);
 	} else if (status_files_owns(ino)) {
 		fuse_reply_err(req, EPERM);
 	} else if ((_IOC_DIR(command) & _IOC_WRITE) != 0 &&

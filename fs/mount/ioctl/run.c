@@ -41,8 +41,7 @@ static bool may_write(const struct request *r)
 static struct fs_op operation_of(const struct request *r, enum fs_op_kind kind,
 				 const struct raftfs_run *run)
 {
-	bool is_reader =
-		kv_level(r->mount->kv) >= FS_LEVEL_HARD_MOUNTS && !may_write(r);
+	bool is_reader = !may_write(r);
 
 	return (struct fs_op){
 		.kind = kind,

@@ -45,8 +45,6 @@ static enum holder_state state_of(const struct holder_record *record)
 	return record->fate == FATE_CLAIMED ? HOLDER_CLAIMED : HOLDER_HELD;
 }
 
-/* An older release leaves the fields that it does not know as they were, also those of
- * an earlier record. So nothing here relies on their consistency. */
 struct holder holder_record_restore(const struct holder_record *record)
 {
 	bool has_freed = record->has_freed && record->fence != 0;

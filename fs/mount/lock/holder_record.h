@@ -7,7 +7,7 @@
  *   closed_ms     Unless the handle is released: never. The release then counts from a later
  *                 time, so more changes precede it.
  *   freed_ms      If the handle is released: the time of that, for the same reason.
- *   is_read_only  With local locks, or after release 0.5.0: no, so its locks need a name.
+ *   is_read_only  With local locks: no, so its locks need a name.
  *   refused_hash  None, so the tree is asked again.
  *
  * The commands have records of their own, or are repeated with their calls. */
@@ -16,7 +16,6 @@
 
 #include "fs/mount/lock/lock_holder.h"
 
-/* Release 0.4.0 takes CLAIMED for LOST, because it cannot find such locks. */
 enum { FATE_LOST = 1, FATE_CLAIMED = 2 };
 
 /* The record has no other room for is_read_only, and no grant has this time. */
@@ -26,11 +25,11 @@ struct holder_record {
 	uint64_t ino, handle, owner, fence;
 	uint32_t pid;
 	bool is_flock, may_hold, fences_process;
-	uint8_t fate; /* padding before release 0.4.0 */
-	/* The local locks; zeros before that release. */
+	uint8_t fate;
+	/* The local locks. */
 	uint64_t held : 8, exclusive : 8;
-	/* Zeros before release 0.5.0. until_ms is closed_ms if is_released, else
-	 * freed_ms. needs_no_name belongs to the file. */
+	/* until_ms is closed_ms if is_released, else freed_ms. needs_no_name belongs to
+	 * the file. */
 	uint64_t needs_no_name : 1, is_released : 1, has_freed : 1;
 	uint64_t until_ms : 44, must_downgrade : 1;
 	uint64_t since_ns; /* without local locks, it may be SINCE_READ_ONLY */

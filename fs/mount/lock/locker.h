@@ -44,9 +44,6 @@
  *        the name, or saw the file without it before the outage. Shared locks of a
  *        read-only handle need no name, because .NET takes one at every open.
  *
- * Below FS_LEVEL_WAIVERS, LC13 needs all locks of the owner on that file to be
- * freed, and no lock of a file without a name comes back.
- *
  * SQLite in WAL mode takes a lock for each query. So on any mount:
  *
  *   LC11 A request within the local range is served on this node if its owner holds the
@@ -56,8 +53,7 @@
  *        published: they become ordinary ones. So only the state lets requests
  *        wait, and finds deadlocks.
  *
- * Any thread may call any function, and none blocks. The level of locks must be
- * in force (FS_LEVEL_POSIX). */
+ * Any thread may call any function, and none blocks. */
 #ifndef FS_MOUNT_LOCK_LOCKER_H
 #define FS_MOUNT_LOCK_LOCKER_H
 
@@ -150,7 +146,7 @@ void locker_disown(struct locker *l, uint64_t ino,
  * they decide which locks (LC13) and which sessions are still needed. */
 void locker_resume(struct locker *l,
 		   bool (*is_open)(void *context, uint64_t handle));
-/* Make the mount hard, which needs FS_LEVEL_HARD_MOUNTS, or soft. Locks whose
+/* Make the mount hard or soft. Locks whose
  * session has ended by now are lost, because programs may have been told so. So
  * dormant locks survive a takeover only if this precedes locker_resume(). */
 void locker_set_hard(struct locker *l, bool is_hard);

@@ -111,7 +111,6 @@ struct attempt {
 	const struct claimant *claimants;
 	size_t count;
 	uint64_t source; /* the ended session that has the locks */
-	bool may_waive;	 /* fs_reclaim_waive() */
 	struct buffer data;
 };
 
@@ -293,8 +292,7 @@ static bool add_claimant(struct attempt *a, struct claimant c)
 	begin_claim(a, c, &claim);
 	is_nameless = !file->has_name && !needs_name(c, &claim);
 	needs_waiver = claim.lost.count > 0 || is_nameless;
-	if ((!file->has_name && !is_nameless) ||
-	    (needs_waiver && !a->may_waive)) {
+	if (!file->has_name && !is_nameless) {
 		claim_lose_all(&claim);
 	}
 	if (claim.intact.count > 0) {
@@ -487,7 +485,6 @@ static void read_file(struct lock_file *f, struct kv_reader *r,
 static bool claim_each(struct locker *l, uint64_t session,
 		       const struct claimant *all, size_t count)
 {
-	bool may_waive = kv_level(l->config.kv) >= FS_LEVEL_WAIVERS;
 	struct kv_view *view = kv_view_open(l->config.kv);
 
 	if (kv_session_find_live(&view->reader, session) == STATUS_NOT_FOUND) {
@@ -500,9 +497,11 @@ static bool claim_each(struct locker *l, uint64_t session,
 	for (size_t first = 0, end = 1; first < count; end++) {
 		if (end == count ||
 		    all[end].holder->pid != all[first].holder->pid) {
-			claim_for_process(&(struct attempt){
-				l, session, all + first, end - first,
-				.may_waive = may_waive});
+			claim_for_process(
+				&(struct attempt){.locker = l,
+						  .session = session,
+						  .claimants = all + first,
+						  .count = end - first});
 			first = end;
 		}
 	}

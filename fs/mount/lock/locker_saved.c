@@ -10,7 +10,7 @@
 #include "fs/mount/lock/holder_record.h"
 #include "fs/mount/lock/locker_internal.h"
 
-/* From release 0.5.0 on, freed_ms of the command is attached. */
+/* The freed_ms of the command is attached. */
 struct unlock_record {
 	uint64_t ino, handle, owner, ticket, first, last;
 	uint32_t flags;

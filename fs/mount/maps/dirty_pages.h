@@ -9,8 +9,7 @@
  *
  * The requests become patches (page_copies.h), unless they are the memory of a database
  * (database_memory.h). A patch whose condition fails is refused with EIO, which
- * msync(2) and fsync(2) report. lost_stores.h says what else follows a failure. Below
- * FS_LEVEL_CONDITIONS there are no patches, so pages are written whole. */
+ * msync(2) and fsync(2) report. lost_stores.h says what else follows a failure. */
 #ifndef FS_MOUNT_MAPS_DIRTY_PAGES_H
 #define FS_MOUNT_MAPS_DIRTY_PAGES_H
 

@@ -26,8 +26,7 @@ static void write_reply(struct request *r)
 
 static bool is_from_pages(const struct request *r)
 {
-	return r->fi.writepage ||
-	       databases_use_cache(r->mount, r->handle->kind, r->fi.flags);
+	return databases_use_cache(r->mount, r->handle->kind, r->fi.flags);
 }
 
 /* Programs use Linux AIO with O_DIRECT. Other writes do not pay for a thread. */
@@ -44,7 +43,7 @@ static bool ask(const struct request *r, caller_question question)
  * before the answer, while the caller still waits. */
 static bool may_be_undone(const struct request *r)
 {
-	return !r->fi.writepage && !ask(r, caller_writes_synchronously);
+	return !ask(r, caller_writes_synchronously);
 }
 
 /* The write was counted but changed nothing. Others may have changed the file
@@ -54,9 +53,6 @@ static void write_refused(struct request *r, int error)
 	struct mount *m = r->mount;
 
 	wal_frames_written(r, error);
-	if (r->fi.writepage) {
-		lost_stores_record(m, r->ino, r->handle, error);
-	}
 	if (handle_write_end(&m->handles, r->handle, false, is_from_pages(r),
 			     0)) {
 		invalidate_queue_add(&m->invalidations, r->ino);
@@ -107,10 +103,7 @@ static void write_applied(struct request *r, int error)
 	must_invalidate = handle_write_end(&m->handles, r->handle, true,
 					   from_pages, r->offset + r->size);
 	kernel_inodes_raise_size(&m->inodes, r->ino, r->offset + r->size);
-	if (r->fi.writepage) {
-		page_copies_written(m->copies, r->ino, r->offset, r->op.data,
-				    true);
-	} else if (r->text.size > 0 && r->handle->inode->memory != nullptr) {
+	if (r->text.size > 0 && r->handle->inode->memory != nullptr) {
 		database_memory_update(r->handle->inode->memory,
 				       r->result.offset, r->op.data);
 	}
@@ -133,7 +126,7 @@ static void write_applied(struct request *r, int error)
  * mostly carries the truncation. Then an append would go to offset 0, too. */
 static bool may_replace(const struct request *r)
 {
-	return r->offset == 0 && r->handle->was_emptied && !r->fi.writepage &&
+	return r->offset == 0 && r->handle->was_emptied &&
 	       (r->fi.flags & O_APPEND) == 0 &&
 	       !handle_is_inside(&r->mount->handles, r->handle, 0);
 }
@@ -171,9 +164,6 @@ static bool appends(const struct request *r)
 		handle_is_inside(&r->mount->handles, r->handle, r->offset);
 	bool by_flag = (r->fi.flags & O_APPEND) != 0;
 
-	if (r->fi.writepage) {
-		return false;
-	}
 	if (by_flag) {
 		return !(is_inside || is_off_end(r)) ||
 		       !ask(r, caller_writes_in_place);
@@ -271,12 +261,12 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 			       .offset = (uint64_t)offset,
 			       .data = bytes_of(data, size)};
 	r->op.fence = fence_of_write(r);
-	if (fi->writepage && kv_level(r->mount->kv) >= FS_LEVEL_CONDITIONS) {
+	if (fi->writepage) {
 		dirty_pages_serve(r);
 		return;
 	}
 	(void)caller_fence_of(r); /* an asynchronous writer may exit */
-	if (fi->writepage || r->handle->inode->memory != nullptr) {
+	if (r->handle->inode->memory != nullptr) {
 		/* write_applied() needs the data. */
 		request_keep_data(r);
 	}
@@ -284,11 +274,8 @@ void ops_write(fuse_req_t req, fuse_ino_t ino, const char *data, size_t size,
 		r->op.flags |= FS_APPEND;
 		r->op.offset = 0;
 	}
-	if (!fi->writepage) {
-		/* Without a page cache, the kernel leaves this to the
-		 * daemon. */
-		r->op.flags |= privileges_flags(r, ino);
-	}
+	/* Without a page cache, the kernel leaves this to the daemon. */
+	r->op.flags |= privileges_flags(r, ino);
 	if (is_later_piece(r)) {
 		queue_piece(r);
 		return;

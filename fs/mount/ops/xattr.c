@@ -2,8 +2,8 @@
 /* Requests for extended attributes, which include ACLs. The kernel checks who
  * may read or change an attribute, but not who may see its name.
  *
- * ENOSYS is never the answer, not even below FS_LEVEL_POSIX: the kernel would
- * remember it, and ignore all ACLs until the next mount. */
+ * ENOSYS is never the answer, because the kernel would remember it, and ignore
+ * all ACLs until the next mount. */
 #include <errno.h>
 #include <string.h>
 #include <sys/xattr.h>
@@ -19,12 +19,11 @@
 
 static bool supports_xattrs(struct mount *m, uint64_t ino)
 {
-	return !status_files_owns(ino) && kv_level(m->kv) >= FS_LEVEL_POSIX &&
-	       mount_has_root(m);
+	return !status_files_owns(ino) && mount_has_root(m);
 }
 
-/* A node without its first state does not know the level of the cluster. A
- * request then waits for a barrier, and is checked by late_refusal(). */
+/* A node without its first state has no root yet. A request for the root then
+ * waits for a barrier, and is checked by late_refusal(). */
 static bool may_support_xattrs(struct mount *m, uint64_t ino)
 {
 	return mount_has_root(m) ? supports_xattrs(m, ino) : ino == FS_ROOT;

@@ -22,7 +22,7 @@ void fences_note_opener(struct mount *m, struct handle *handle)
 	    (handle->id != 0 && (handle->process != 0 || handle->may_map))) {
 		return;
 	}
-	handle->process = m->hard.is_wanted || handle->may_map
+	handle->process = m->hard.is_on || handle->may_map
 				  ? caller_process(thread)
 				  : thread;
 	if (handle->id != 0) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* patience.h - which requests of a hard mount wait, and for how long.
  *
- * A wait is limited (hard.h, HM2) for an ioctl, for process 1, for a soft caller
+ * A wait is limited (hard.h, HM1) for an ioctl, for process 1, for a soft caller
  * (soft_callers.h), for a GETATTR of the kubelet (kernel/kubelet.h), and once a killed
  * program needs the answer to exit. The kernel sends no INTERRUPT for a FLUSH, a
  * write-back or an asynchronous write, so /proc is asked about those. */

@@ -17,7 +17,6 @@ static bool clears_setgid(fuse_req_t req, uint64_t ino, bool *is_unreadable)
 	struct fs_attr attr;
 
 	return fuse_req_ctx(req)->uid != 0 &&
-	       kv_level(mount_of(req)->kv) >= FS_LEVEL_KILL_SETGID &&
 	       has_setgid(req, ino, &attr, is_unreadable) &&
 	       !S_ISDIR(attr.mode) &&
 	       !caller_rights_may_keep_setgid(req, &attr);

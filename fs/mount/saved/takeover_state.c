@@ -2,7 +2,7 @@
 /* The file has the head, the inboxes and the tables, which are mapped, and then
  * a place for each attachment that does not fit into its cell. It is sparse, so
  * only what is used takes memory. Slots begin at 1, so the places of slot 0 are
- * free. The tables that release 0.2.0 does not have lie there. The kept
+ * free. The tables from TAKEOVER_STATE_FIRST_TABLES on lie there. The kept
  * requests follow the places of the highest slot.
  *
  * A cell has two copies of its record. A new value is written into the copy

@@ -118,10 +118,7 @@ void takeover_on_notification(void *context, uint64_t index, struct bytes)
 		return;
 	}
 	head = takeover_state_head(state);
-	if (!head->tells_lost_stores) {
-		head->tells_lost_stores =
-			kv_level(m->kv) >= DATABASE_MEMORY_LEVEL;
-	}
+	head->tells_lost_stores = true;
 	if (head->shown_index == 0) {
 		(void)kv_cluster(m->kv, head->cluster);
 	}
@@ -226,7 +223,6 @@ static void end_absence(struct takeover_state *state)
 	struct takeover_state_head *head = takeover_state_head(state);
 
 	takeover_state_clear_kept(state);
-	head->absent_since_ms = 0;
 	head->has_failed_requests = false;
 	head->must_end_session = false;
 	head->was_stopped = false;
@@ -294,10 +290,9 @@ static bool is_open(void *context, uint64_t handle)
 	       nullptr;
 }
 
-/* Releases up to 0.4.0 do not record what an open with O_TRUNC has seen. If the file
+/* What an open with O_TRUNC has seen is not recorded if that table was full. If the file
  * has not changed since the last daemon ended, that daemon would have removed its
- * present content. Otherwise the truncation will fail. Release 0.2.0 does not record
- * its index either, but it is only ever taken over at once. */
+ * present content. Otherwise the truncation will fail. */
 static void recall_truncations(struct mount *m)
 {
 	struct handle *handle;

@@ -43,7 +43,7 @@ static void check_quorum(const struct kv_status *s, struct health *h)
 		link_report_quorum_remedy(s, &remedy);
 		health_add(h, HEALTH_CRITICAL, "quorum", buffer_text(&remedy),
 			   "writes %s: %s",
-			   hard_report_is_in_effect(s) ? "wait" : "fail",
+			   hard_report_facts().is_hard ? "wait" : "fail",
 			   s->why[0] != '\0' ? s->why
 					     : "no quorum is known yet");
 	} else if (s->session == 0) {
@@ -151,7 +151,7 @@ static void check_writes(const struct kv_status *s, struct health *h)
 			   "the other voters",
 			   "writes %s: a leader answers, but the changes of "
 			   "this node make no progress",
-			   hard_report_is_in_effect(s) ? "wait" : "time out");
+			   hard_report_facts().is_hard ? "wait" : "time out");
 	}
 }
 
@@ -350,7 +350,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 	holdings_report_health(h);
 	mount_health_report(h);
 	loss_report_health(names, h);
-	hard_report_health(status, h);
+	hard_report_health(h);
 	if (poll(&guard, 1, 0) > 0 && (guard.revents & POLLHUP) != 0) {
 		health_add(h, HEALTH_WARNING, "guard",
 			   "stop raftfs and start it again when convenient",

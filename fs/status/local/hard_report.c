@@ -20,28 +20,6 @@ struct hard_report_facts hard_report_facts(void)
 	return source != nullptr ? source() : (struct hard_report_facts){};
 }
 
-const char *hard_report_obstacle(const struct kv_status *s)
-{
-	struct hard_report_facts facts = hard_report_facts();
-
-	if (!facts.is_wanted) {
-		return "";
-	}
-	if (facts.has_old_holder) {
-		return "its holder is of raftfs 0.3.0: while this node runs, "
-		       "restart raftfs-holder or send it SIGTERM";
-	}
-	return s->node.level < FS_LEVEL_HARD_MOUNTS
-		       ? "it needs level 6, and so raftfs 0.4.0 on all nodes"
-		       : "";
-}
-
-bool hard_report_is_in_effect(const struct kv_status *s)
-{
-	return hard_report_facts().is_wanted &&
-	       hard_report_obstacle(s)[0] == '\0';
-}
-
 /* The kernel counts a call that waits for the lock of a file or a directory as a hung
  * task. The settings can change at any time. */
 static bool panics_over_hung_tasks(void)
@@ -50,16 +28,11 @@ static bool panics_over_hung_tasks(void)
 	       proc_sysctl_is_set("kernel/hung_task_timeout_secs");
 }
 
-void hard_report_health(const struct kv_status *s, struct health *h)
+void hard_report_health(struct health *h)
 {
 	struct hard_report_facts facts = hard_report_facts();
-	const char *obstacle = hard_report_obstacle(s);
 
-	if (obstacle[0] != '\0') {
-		health_note(h, "hard", "the mount is not hard yet, because %s",
-			    obstacle);
-	}
-	if (facts.is_wanted && panics_over_hung_tasks()) {
+	if (facts.is_hard && panics_over_hung_tasks()) {
 		health_note(h, "panic",
 			    "calls that wait in a long outage can make the "
 			    "kernel panic: set kernel.hung_task_panic to 0, "

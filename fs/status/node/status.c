@@ -52,7 +52,7 @@ static const char *reads_text(enum kv_reads reads)
 static const char *cut_off_text(const struct kv_status *status,
 				enum kv_reads reads)
 {
-	const char *unanswered = hard_report_is_in_effect(status)
+	const char *unanswered = hard_report_facts().is_hard
 					 ? " (cut off: they wait)"
 					 : " (cut off: they fail)";
 
@@ -323,18 +323,6 @@ static void transfer_line(const struct kv_status *status, struct buffer *out)
 						    : "none");
 }
 
-static void hard_line(const struct kv_status *status, struct buffer *out)
-{
-	const char *obstacle = hard_report_obstacle(status);
-
-	if (obstacle[0] != 0) {
-		buffer_printf(out, "hard: no (wanted, but %s)\n", obstacle);
-	} else {
-		buffer_printf(out, "hard: %s\n",
-			      hard_report_is_in_effect(status) ? "yes" : "no");
-	}
-}
-
 static void encrypted_line(const struct kv_status *status, struct buffer *out)
 {
 	buffer_printf(out, "encrypted: %s%s%s\n",
@@ -535,8 +523,9 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		{"bad_frames", NUMBER(s->node.bad_frames)},
 		{"keep_mount", FLAG(mount_health_is_kept()),
 		 .remark = keep_mount_remark()},
-		{"hard", FLAG(hard_report_is_in_effect(s)), .text = hard_line},
-		{"hard_missing", STRING(hard_report_obstacle(s)), JSON_ONLY},
+		{"hard", FLAG(hard_report_facts().is_hard)},
+		/* A released key. Nothing keeps a mount from being hard. */
+		{"hard_missing", STRING(""), JSON_ONLY},
 		{"encrypted", FLAG(s->node.is_encrypted),
 		 .text = encrypted_line},
 		{"encryption_missing", STRING(s->node.encryption_missing),

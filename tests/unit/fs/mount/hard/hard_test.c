@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Promise: a worker examines process 1, and if that is stuck, the calls that wait at that
- * time fail (hard.h, HM2). The test is the clock, the worker, kv and /proc. */
+ * time fail (hard.h, HM1). The test is the clock, the worker, kv and /proc. */
 #include <stddef.h>
 
 #include "base/status.h"
@@ -26,11 +26,6 @@ bool caller_init_is_stuck(uint64_t *since_ms, uint32_t timeout_ms)
 
 void locker_set_hard(struct locker *, bool)
 {
-}
-
-uint32_t kv_level(struct kv *)
-{
-	return FS_LEVEL_HARD_MOUNTS;
 }
 
 bool kv_has_diverged(struct kv *)

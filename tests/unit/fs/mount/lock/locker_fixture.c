@@ -140,11 +140,6 @@ void kv_view_close(struct kv *, struct kv_view *)
 	node.views.below = nullptr;
 }
 
-uint32_t kv_level(struct kv *)
-{
-	return node.fixture.level;
-}
-
 uint64_t kv_session(struct kv *)
 {
 	return node.session;
@@ -324,7 +319,7 @@ static void start_locker(void)
 int set_up(void **)
 {
 	fixture_open(&node.fixture);
-	node.fixture.level = FS_LEVEL_POSIX;
+	node.fixture.level = FS_LEVEL_WAIVERS;
 	failing_batch_init_reader(&node.views, nullptr);
 	node.now_ms = 1;
 	node.session = 10;
@@ -368,7 +363,6 @@ void take_over(void)
 	CHECK(node.later_count == 0);
 	node.done = nullptr;
 	start_locker();
-	locker_set_hard(node.locker,
-			node.fixture.level >= FS_LEVEL_HARD_MOUNTS);
+	locker_set_hard(node.locker, node.is_hard);
 	locker_resume(node.locker, is_open);
 }

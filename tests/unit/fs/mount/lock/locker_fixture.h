@@ -19,6 +19,7 @@ struct proposal {
 struct test_node {
 	struct tree_fixture fixture;
 	struct locker *locker;
+	bool is_hard; /* for the next daemon */
 	struct takeover_state *takeover_state;
 	uint64_t closed; /* a handle */
 	uint64_t now_ms;

@@ -71,9 +71,9 @@ static enum fs_op_kind proposed_kind(void)
 }
 
 /* A lock comes back only on a file that has a name. */
-static void GIVEN_A_HARD_MOUNT(uint32_t level)
+static void GIVEN_A_HARD_MOUNT(void)
 {
-	node.fixture.level = level;
+	node.is_hard = true;
 	for (char name[] = "a"; name[0] <= 'f'; name[0]++) {
 		(void)GIVEN_FILE(&node.fixture, FS_ROOT, name);
 	}
@@ -84,7 +84,7 @@ static void GIVEN_A_HARD_MOUNT(uint32_t level)
 
 static void GIVEN_A_HOLDS_ON_A_HARD_MOUNT(void)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_A_HOLDS();
 }
 
@@ -351,7 +351,7 @@ static int change_after_outage(void)
 
 LOCKER_TEST(a_lock_that_was_unlocked_fences_nothing_later)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_SHARED, 0, 9);
 	begin_outage();
 	unlock_in_outage(0, 9);
@@ -367,7 +367,7 @@ LOCKER_TEST(a_lock_that_was_unlocked_fences_nothing_later)
 
 LOCKER_TEST(an_unlock_does_not_excuse_an_earlier_change)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	propose_change(false);
 	node.now_ms++;
@@ -384,7 +384,7 @@ LOCKER_TEST(an_unlock_does_not_excuse_an_earlier_change)
 
 LOCKER_TEST(the_rest_of_a_partly_unlocked_range_comes_back)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
 	unlock_in_outage(3, 6);
@@ -397,7 +397,7 @@ LOCKER_TEST(the_rest_of_a_partly_unlocked_range_comes_back)
 
 LOCKER_TEST(one_lost_byte_that_was_not_unlocked_fences)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
 	unlock_in_outage(3, 6);
@@ -409,7 +409,7 @@ LOCKER_TEST(one_lost_byte_that_was_not_unlocked_fences)
 /* The node has planned the reclaim when the other node comes. */
 LOCKER_TEST(a_grant_that_overtakes_the_reclaim_is_judged)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
 	unlock_in_outage(3, 6);
@@ -424,7 +424,7 @@ LOCKER_TEST(a_grant_that_overtakes_the_reclaim_is_judged)
 
 LOCKER_TEST(a_downgrade_lets_readers_in_but_no_writer)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	for (enum fs_lock_type type = FS_SHARED; type <= FS_EXCLUSIVE; type++) {
 		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 		begin_outage();
@@ -440,7 +440,7 @@ LOCKER_TEST(a_downgrade_lets_readers_in_but_no_writer)
 
 static void GIVEN_ONLY_THE_DOWNGRADED_LOCK_IS_BACK(void)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
 	set_bytes(&a, 1, FS_SHARED, 0, 9);
@@ -475,7 +475,7 @@ LOCKER_TEST(a_downgrade_that_fails_after_a_takeover_loses_it_too)
 
 LOCKER_TEST(a_grant_that_was_never_reported_fences_nothing)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_EXCLUSIVE, 20, 20);
 	set_bytes(&a, 1, FS_EXCLUSIVE, 0, 9);
 	node.is_unconfirmed = true;
@@ -532,7 +532,7 @@ static void unlink_on(const char *mount)
 
 LOCKER_TEST(the_lock_of_a_file_removed_earlier_comes_back)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_A_HOLDS();
 	unlink_on("n2");
 	begin_outage();
@@ -544,7 +544,7 @@ LOCKER_TEST(the_lock_of_a_file_removed_earlier_comes_back)
 
 LOCKER_TEST(a_lock_that_is_taken_after_the_removal_comes_back)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	unlink_on("n1");
 	GIVEN_A_HOLDS();
 	begin_outage();
@@ -553,7 +553,7 @@ LOCKER_TEST(a_lock_that_is_taken_after_the_removal_comes_back)
 
 LOCKER_TEST(a_removal_in_flight_at_the_outage_is_the_nodes_own)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_A_HOLDS();
 	node.is_cut_off = node.is_unconfirmed = true;
 	unlink_on("n1");
@@ -565,7 +565,7 @@ LOCKER_TEST(a_removal_in_flight_at_the_outage_is_the_nodes_own)
 /* The session has not even ended yet. */
 LOCKER_TEST(a_removal_by_another_node_in_the_outage_is_a_loss)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_A_HOLDS();
 	node.is_unconfirmed = true;
 	unlink_on("n2");
@@ -577,7 +577,7 @@ LOCKER_TEST(a_removal_by_another_node_in_the_outage_is_a_loss)
 /* Another node removes the file in an outage, in which the daemon is replaced too. */
 static int change_after_removal(enum fs_lock_type type, bool is_read_only)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	node.is_read_only = is_read_only;
 	set(&a, type, false);
 	commit();
@@ -648,7 +648,7 @@ LOCKER_TEST(the_next_daemon_knows_when_a_lock_was_freed)
 {
 	uint64_t before_ms;
 
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	for (int is_close = 0; is_close <= 1; is_close++) {
 		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 		begin_outage();
@@ -676,7 +676,7 @@ static uint64_t GIVEN_A_TAKEOVER_WHILE_A_LOST_LOCK_IS_FREED(void)
 {
 	uint64_t before_ms;
 
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 	begin_outage();
 	assert_int_equal(other_node_uses(FS_EXCLUSIVE, 0, 9), 0);
@@ -717,7 +717,7 @@ LOCKER_TEST(a_takeover_keeps_a_loss_for_a_deferred_change)
 /* The daemon may be killed before it has looked the outcome up. */
 LOCKER_TEST(the_session_of_an_inherited_change_stays_kept)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	assert_int_equal(locker_sound_session(node.locker), 10);
 	begin_outage();
 	end_outage();
@@ -732,7 +732,7 @@ LOCKER_TEST(the_session_of_an_inherited_change_stays_kept)
 
 LOCKER_TEST(a_change_that_is_left_behind_ends_its_session)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	propose_change(false);
 	takeover_state_freeze(node.takeover_state);
 	locker_stop(node.locker);
@@ -748,7 +748,7 @@ LOCKER_TEST(a_local_grant_defeats_the_dormant_lock_of_another_node)
 	struct fs_op op = {.kind = FS_OP_LOCK, .ino = INO};
 	struct buffer data = {};
 
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	fixture_open_session(&node.fixture, 5, 3);
 	node.fixture.session = 5;
 	fs_lock_encode(&lock, &data);
@@ -818,7 +818,7 @@ static void forget_session(uint64_t session)
 
 LOCKER_TEST(a_forgotten_session_fences_unless_all_was_unlocked)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_WAIVERS);
+	GIVEN_A_HARD_MOUNT();
 	for (int is_part = 0; is_part <= 1; is_part++) {
 		GIVEN_BYTES(FS_EXCLUSIVE, 0, 9);
 		begin_outage();
@@ -863,7 +863,7 @@ LOCKER_TEST(a_failed_read_lets_no_change_land_without_its_lock)
 
 LOCKER_TEST(a_failed_read_allows_no_local_grant)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	GIVEN_NODE_LOCK(1);
 	node.views.nth = node.views.calls + 1;
 	set_bytes(&a, 1, FS_EXCLUSIVE, 120, 120);
@@ -951,7 +951,7 @@ static void stop_the_locker(void)
 
 LOCKER_TEST(a_stop_leaves_no_change_unanswered)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	change.meanwhile = stop_the_locker;
 	propose_change(false);
 	assert_int_equal(change.answer, STATUS_INTERRUPTED);
@@ -976,7 +976,7 @@ LOCKER_TEST(an_inherited_change_waits_until_its_outcome_is_known)
 
 LOCKER_TEST(a_change_that_waited_at_a_rollback_is_never_proposed)
 {
-	GIVEN_A_HARD_MOUNT(FS_LEVEL_HARD_MOUNTS);
+	GIVEN_A_HARD_MOUNT();
 	begin_outage();
 	propose_change(false);
 	node.rollback_count++;

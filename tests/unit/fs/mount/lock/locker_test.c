@@ -296,7 +296,6 @@ static void GIVEN_A_RUNS(void)
 {
 	struct fs_op op = {.kind = FS_OP_RUN_BEGIN, .ino = INO, .handle = 1};
 
-	node.fixture.level = FS_LEVEL_CONDITIONS;
 	for (char name[] = "a";
 	     GIVEN_FILE(&node.fixture, FS_ROOT, name) < INO;) {
 		name[0]++;

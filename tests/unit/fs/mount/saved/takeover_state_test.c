@@ -123,8 +123,8 @@ FIXTURE_TEST(another_format_is_refused)
 	assert_null(takeover_state_open(-1));
 }
 
-/* These are the numbers of release 0.2.0. */
-FIXTURE_TEST(a_released_state_gets_the_later_tables)
+/* The layout must stay that of the releases, and these are its numbers. */
+FIXTURE_TEST(the_later_tables_leave_the_layout_as_it_is)
 {
 	const off_t released_bytes = 487165952;
 	const off_t text_pos = released_bytes + (1 * 7 + 2) * (off_t)(2 << 20);
@@ -132,7 +132,6 @@ FIXTURE_TEST(a_released_state_gets_the_later_tables)
 	char text[10] = "";
 	uint32_t slot = 0;
 
-	takeover_state_head(takeover_state)->format = 2;
 	assert_int_equal(ftruncate(fd, released_bytes), 0);
 	reopen();
 	takeover_state_put(takeover_state, TAKEOVER_STATE_TABLES - 1, &slot,

@@ -18,7 +18,6 @@
 struct proposal proposed[PROPOSALS_MAX];
 size_t proposed_count;
 int outstanding;
-uint32_t level = FS_LEVEL_EMPTYING;
 uint64_t file_size;
 size_t loss_count;
 static struct work *later;
@@ -34,11 +33,6 @@ void kv_ref(struct kv *, uint64_t)
 
 void kv_unref(struct kv *, uint64_t)
 {
-}
-
-uint32_t kv_level(struct kv *)
-{
-	return level;
 }
 
 static struct buffer *wanted_record;
@@ -211,7 +205,6 @@ void GIVEN_MOUNT(struct mount *m)
 	memset(proposed, 0, sizeof proposed);
 	proposed_count = 0;
 	outstanding = 0;
-	level = FS_LEVEL_EMPTYING;
 	file_size = SEEN_SIZE;
 	loss_count = 0;
 	handles_init(&m->handles, nullptr, nullptr);

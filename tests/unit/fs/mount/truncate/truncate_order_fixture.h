@@ -19,8 +19,7 @@ struct proposal {
 
 extern struct proposal proposed[PROPOSALS_MAX];
 extern size_t proposed_count;
-extern int outstanding; /* calls of mount_busy() without mount_done() */
-extern uint32_t level;
+extern int outstanding;	   /* calls of mount_busy() without mount_done() */
 extern uint64_t file_size; /* in the state */
 extern size_t loss_count;  /* that `health` would report */
 

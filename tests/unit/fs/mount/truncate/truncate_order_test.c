@@ -325,10 +325,6 @@ TEST(a_truncation_that_cannot_be_repeated_is_reported)
 	THEN_A_TRUNCATION_IS_LOST(&m, STATUS_IO, EIO); /* a lost lock */
 
 	GIVEN_MOUNT(&m);
-	level = FS_LEVEL_CONDITIONS - 1;
-	THEN_A_TRUNCATION_IS_LOST(&m, STATUS_UNKNOWN, ETIMEDOUT);
-
-	GIVEN_MOUNT(&m);
 	m.hard.is_on = true;
 	m.common.stopping = true;
 	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
@@ -381,18 +377,13 @@ TEST(a_refused_truncation_is_reported_and_not_sent_again)
 	handles_deinit(&m.handles);
 }
 
-TEST(below_level_7_the_version_is_the_condition)
+TEST(a_refused_truncation_is_lost_unless_the_file_is_empty)
 {
 	struct mount m;
 
 	GIVEN_MOUNT(&m);
-	level = 6;
 	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 7));
 	truncate_order_close(&m, GIVEN_TRUNCATING(&m, 8));
-	assert_int_equal(proposed[0].op.kind, FS_OP_SETATTR);
-	assert_int_equal(proposed[0].op.valid, FS_SET_SIZE);
-	assert_int_equal(proposed[0].op.size, 0);
-	assert_int_equal(proposed[0].op.version, SEEN_VERSION);
 
 	refuse(0, ECANCELED);
 	assert_int_equal(loss_count, 1);
