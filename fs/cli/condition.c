@@ -40,7 +40,6 @@ int condition_take(struct run *run)
 	}
 	snprintf(request->command, sizeof request->command, "%s-if",
 		 run->a->command->name);
-	run->needs_release = "0.3.0";
 	run->reports_doubt = true;
 	return EXIT_SUCCESS;
 }

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* condition.h - the options --if-version and --if-absent of set and rm.
  *
- * A request with a condition has a command name of its own. An older daemon
- * ignores the fields that it does not know, and would otherwise make the change
- * without the condition.
+ * A request with a condition has a command name of its own.
  *
  * The functions return exit codes, as those of run.h do. */
 #ifndef FS_CLI_CONDITION_H

@@ -86,7 +86,6 @@ static void ask_holder(const char *path, struct answer *answer)
 	answer->error = ask_path(path, HOLDER_QUESTION, is_holder_answer);
 }
 
-/* A holder of release 0.3.0 has no hard mount, and fails the question in time. */
 static bool is_hard_answer(int error)
 {
 	return error == HARD_CALLS_WAIT || error == HARD_CALLS_FAIL ||

@@ -41,10 +41,6 @@ static enum health_severity classify(int error, const char **action)
 	case EXDEV:
 		*action = "give the mount point";
 		return HEALTH_UNKNOWN;
-	case EINVAL: /* it does not know the command */
-		*action = "it runs an older raftfs: start it again with the "
-			  "one that is installed";
-		return HEALTH_UNKNOWN;
 	default:
 		*action = "see whether raftfs and raftfsctl are of one version";
 		return HEALTH_UNKNOWN;
@@ -136,7 +132,7 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 
 	if (rc == 0 && response.error == 0) {
 		severity = (enum health_severity)response.exit_code;
-	} else if (rc == 0) { /* an older daemon lacks this command */
+	} else if (rc == 0) {
 		buffer_printf(&text, "the daemon at %s does not say it: %s",
 			      socket, response.reason);
 		severity = health_fetch_failed(a, -response.error,

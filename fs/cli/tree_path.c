@@ -41,7 +41,7 @@ size_t tree_path_append(const char *path, struct buffer *plain)
 }
 
 /* Run the command on the first name of the mount point, and return the errno of
- * its first response. Unlike a new request, this works with older daemons. */
+ * its first response. */
 static int probe(const struct run *run, const char *command,
 		 const char *mountpoint)
 {

@@ -6,11 +6,11 @@
  * depth: it is the last one that was made there. The directory itself has depth
  * 0.
  *
- * With may_defer in the request, the daemon answers once it has queued the step. If
- * the step fails, a later request gets the error, and COMMIT at the latest. The data
- * of that response is the path of the step's file, in which "/" is the directory
- * itself. While a request waits for earlier steps, it gets responses with progress.
- * The raftfsctl of release 0.2.0 expects neither, and does not set may_defer. */
+ * The daemon answers once it has queued the step. If the step fails, a later request
+ * gets the error, and COMMIT at the latest. The data of that response is the path of
+ * the step's file, in which "/" is the directory itself. While a request waits for
+ * earlier steps, it gets responses with progress.
+ * Requests set may_defer, because a daemon of 0.6.0 or 1.0.0 does this only then. */
 #ifndef FS_CONTROL_COPY_STEP_H
 #define FS_CONTROL_COPY_STEP_H
 

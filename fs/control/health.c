@@ -167,7 +167,7 @@ struct json_report {
 };
 
 /* All texts are ASCII, except for local paths. Their other bytes normally become
- * question marks, which scripts and the `raftfsctl top` of 0.5.0 rely on. */
+ * question marks, which scripts rely on. */
 static void put_text(struct json_report *r, const char *key, const char *text)
 {
 	struct buffer safe = {};

@@ -6,10 +6,9 @@
  * too. The numbers and the layouts therefore never change after a release, and
  * this file includes nothing of the project.
  *
- * All but RAFTFS_INFO fail with EOPNOTSUPP below RAFTFS_IOCTL_LEVEL. An ioctl that
- * changes something fails as write(2) does: EROFS means that it has not happened
- * for want of a quorum, and ETIMEDOUT that it may still happen. Unused flags must
- * be 0. */
+ * An ioctl that changes something fails as write(2) does: EROFS means that it has
+ * not happened for want of a quorum, and ETIMEDOUT that it may still happen.
+ * Unused flags must be 0. */
 #ifndef FS_CONTROL_IOCTL_H
 #define FS_CONTROL_IOCTL_H
 
@@ -18,6 +17,7 @@
 
 #define RAFTFS_IOCTL_TYPE 0xd7
 
+/* Up to release 1.0.0, all but RAFTFS_INFO fail with EOPNOTSUPP below this level. */
 enum { RAFTFS_IOCTL_LEVEL = 5 };
 
 /* --- Any open file or directory ------------------------------------------- */
@@ -132,7 +132,7 @@ struct raftfs_create {
 
 /* --- Limits on a directory: an open directory ----------------------------- */
 
-/* Below this level, both fail with EOPNOTSUPP. */
+/* Up to release 1.0.0, both fail with EOPNOTSUPP below this level. */
 enum { RAFTFS_LIMITS_LEVEL = 6 };
 
 /* All that is below the directory counts, but not the directory itself. */

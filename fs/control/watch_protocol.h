@@ -15,15 +15,14 @@
 #include "fs/tree/history/journal.h"
 
 /* A warning of watch and log. Only the client sees the user's mounts, so it adds the
- * hint. The daemons of 0.2.0 append one of their own. */
+ * hint. */
 #define WATCH_NO_SUCH_PATH "the tree has no such path now"
 
 enum watch_arg {
 	WATCH_ARG_POSITION, /* or "now" */
 	WATCH_ARG_CLUSTER,  /* of the last answer; "-" in the first request */
 	WATCH_ARG_MODE,	    /* "wait" if there is no event; or "look" */
-	/* How long to wait at most, in ms, or "forever". Release 0.2.0 neither
-	 * sends nor reads this, and waits for a second. */
+	/* How long to wait at most, in ms, or "forever". */
 	WATCH_ARG_WAIT,
 	WATCH_ARG_COUNT,
 };

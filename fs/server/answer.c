@@ -129,7 +129,7 @@ enum call_progress answer_lookup(struct command_call *call, int rc)
 	return blame_quorum(call, EAGAIN, no_state);
 }
 
-bool answer_unless_history(struct command_call *call, const char *reason)
+bool answer_unless_root(struct command_call *call)
 {
 	struct fs_attr root;
 	int rc = fs_getattr(kv_newest(call->kv), FS_ROOT, &root);
@@ -138,29 +138,7 @@ bool answer_unless_history(struct command_call *call, const char *reason)
 		answer_lookup(call, rc);
 		return false;
 	}
-	if (kv_level(call->kv) < FS_LEVEL_HISTORY) {
-		answer_refuse(call, EOPNOTSUPP, "%s; see raftfsctl level",
-			      reason);
-		return false;
-	}
 	return true;
-}
-
-bool answer_unless_level(struct command_call *call, uint32_t level)
-{
-	if (kv_level(call->kv) >= level) {
-		return true;
-	}
-	if (!call_has_root(call)) {
-		blame_quorum(call, EAGAIN, no_state);
-	} else {
-		answer_refuse(
-			call, EOPNOTSUPP,
-			"the cluster is at level %u, and this needs level "
-			"%u (raftfs %s); see raftfsctl level",
-			kv_level(call->kv), level, level_release(level));
-	}
-	return false;
 }
 
 /* --- Steps that answer with the outcome of a wait ------------------------- */

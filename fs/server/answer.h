@@ -41,11 +41,8 @@ enum call_progress answer_status(struct command_call *call, int status);
 /* Answer with rc, the negative errno of a look-up. Before there is a root,
  * -ENOENT only means that nothing is known yet (command_call.h, J2). */
 enum call_progress answer_lookup(struct command_call *call, int rc);
-/* Return whether the node has a root and the cluster keeps a history. If not,
- * the refusal is filled in; `reason` is the one for a level that is too low. */
-bool answer_unless_history(struct command_call *call, const char *reason);
-/* The same for a level. The refusal names the release that has it. */
-bool answer_unless_level(struct command_call *call, uint32_t level);
+/* Return whether the node has a root. If not, the refusal is filled in. */
+bool answer_unless_root(struct command_call *call);
 
 /* --- Steps that answer with the outcome of a wait ------------------------- */
 

@@ -12,16 +12,6 @@ enum { ENCODED_BYTES = 24, HISTORY_LIMIT_BYTES = 9 };
 static_assert(LIMIT_FILE_BYTES_MAX == (uint64_t)LIMIT_FILE_CHUNKS * CHUNK_BYTES,
 	      "the largest file fills all its chunks");
 
-uint32_t fs_capacity_level(const struct fs_capacity *capacity)
-{
-	for (size_t i = 0; i < FS_HISTORY_LIMITS; i++) {
-		if (capacity->sets_history[i]) {
-			return FS_LEVEL_HISTORY;
-		}
-	}
-	return FS_LEVEL_POSIX;
-}
-
 void fs_capacity_encode(const struct fs_capacity *capacity, struct buffer *out)
 {
 	uint8_t encoded[ENCODED_BYTES];

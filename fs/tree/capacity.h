@@ -32,8 +32,6 @@ struct fs_capacity {
 	uint64_t history_bytes_used;	      /* from fs_capacity() */
 };
 
-/* Return the level that a change of these limits needs. */
-uint32_t fs_capacity_level(const struct fs_capacity *capacity);
 void fs_capacity_encode(const struct fs_capacity *capacity, struct buffer *out);
 /* Read the limits in force. Errors as for fs_getattr() of the root. */
 [[nodiscard]] int fs_capacity(struct kv_reader *r,

@@ -220,12 +220,6 @@ static json_t *serve_create(const struct plugin *p, const struct layout *l,
 				    "options, or none",
 				    r->name);
 	}
-	if (rc == VOLUME_SIZE_NEEDS_LEVEL) {
-		return driver_error(
-			"a size needs raftfs 0.4.0 on all nodes and level %d; "
-			"see raftfsctl level",
-			RAFTFS_LIMITS_LEVEL);
-	}
 	if (rc == VOLUME_SIZE_IS_NESTED) {
 		return driver_error(
 			"%s/%s is within the limits of a directory, and limits "

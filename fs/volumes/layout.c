@@ -78,17 +78,13 @@ static int check_mount(struct layout *l, int fd)
 		return -errno;
 	}
 	if (info.session_ms == 0) {
-		return faccessat(fd, ".raftfs/status", F_OK, 0) == 0
-			       ? LAYOUT_TOO_OLD
-			       : LAYOUT_NOT_MOUNTED;
+		return LAYOUT_NOT_MOUNTED;
 	}
 	if (fstat(fd, &st) != 0) {
 		return -errno;
 	}
 	l->device = st.st_dev;
-	l->level = info.level;
-	return info.level < RAFTFS_IOCTL_LEVEL ? LAYOUT_TOO_OLD
-					       : check_owner(fd, S_ISVTX);
+	return check_owner(fd, S_ISVTX);
 }
 
 static int enter_all(struct layout *l, int mount, const char *directory)
@@ -218,9 +214,6 @@ static const char *cause_of(int rc)
 	switch (rc) {
 	case LAYOUT_NOT_MOUNTED:
 		return "raftfs is not mounted; start the node";
-	case LAYOUT_TOO_OLD:
-		return "volumes need raftfs 0.3.0 and level 5; see raftfsctl "
-		       "level";
 	case -ENOTCONN:
 	case -ECONNABORTED:
 	case -ESHUTDOWN:

@@ -29,7 +29,6 @@ struct layout_place {
 
 struct layout {
 	dev_t device;
-	uint32_t level;
 	int volumes;
 	int own; /* .plugin */
 	int uses;
@@ -39,8 +38,7 @@ struct layout {
 /* Errors beside negative errnos. */
 enum {
 	LAYOUT_NOT_MOUNTED = -10000,
-	LAYOUT_TOO_OLD = -10001, /* the daemon, or the level of the cluster */
-	LAYOUT_UNSAFE = -10002,	 /* LY1, LY2 */
+	LAYOUT_UNSAFE = -10001, /* LY1, LY2 */
 };
 
 /* Open the directories, and make those that are missing. Return 0 or an error. Call
@@ -48,8 +46,7 @@ enum {
 [[nodiscard]] int layout_open(struct layout *l,
 			      const struct layout_place *place);
 void layout_close(struct layout *l);
-/* Return a descriptor of .plugin/removed, or an error. Only a removal makes it, so that
- * the other calls need neither a quorum nor space after an upgrade from 0.3.0. */
+/* Return a descriptor of .plugin/removed, or an error. Only a removal makes it. */
 [[nodiscard]] int layout_open_removed(const struct layout *l, bool may_make);
 /* Open a subdirectory as LY1 requires. Return a descriptor or a negative errno.
  * -ENOTDIR: it is a symbolic link or a file; -EXDEV: something is mounted on it. */

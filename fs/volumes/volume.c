@@ -83,9 +83,7 @@ static int make_directory(const struct layout *l, int parent, const char *file)
 int volume_limits(const struct layout *l, const char *name,
 		  struct raftfs_limits *limits)
 {
-	int fd = l->level < RAFTFS_LIMITS_LEVEL
-			 ? -ENODATA
-			 : layout_descend(l, l->volumes, name);
+	int fd = layout_descend(l, l->volumes, name);
 	int rc;
 
 	if (fd < 0) {
@@ -114,9 +112,6 @@ static int set_size(const struct layout *l, int fd, uint64_t size)
 	struct raftfs_limits limits = {.bytes_max = size};
 	struct statvfs tree;
 
-	if (l->level < RAFTFS_LIMITS_LEVEL) {
-		return VOLUME_SIZE_NEEDS_LEVEL;
-	}
 	if (fstatvfs(l->volumes, &tree) != 0) {
 		return -errno;
 	}
@@ -252,7 +247,6 @@ static int require_unused(const struct layout *l, const char *name,
 	return rc;
 }
 
-/* The second look is for the users of 0.3.0. If it fails, the volume goes back too. */
 static int move_unused(const struct layout *l, const char *name, int entry,
 		       struct buffer *host)
 {
@@ -264,15 +258,7 @@ static int move_unused(const struct layout *l, const char *name, int entry,
 	if (renameat(l->volumes, name, entry, REMOVED_VOLUME) != 0) {
 		return again_if_gone(-errno);
 	}
-	rc = again_if_gone(require_unused(l, name, host));
-	if (rc != 0 && renameat2(entry, REMOVED_VOLUME, l->volumes, name,
-				 RENAME_NOREPLACE) != 0) {
-		log_error("cannot undo the removal of the volume %s, which may "
-			  "be in use: %s; "
-			  "see Removal in raftfs-volumes(8)",
-			  name, strerror(errno));
-	}
-	return rc;
+	return 0;
 }
 
 static int try_remove(const struct layout *l, const char *name,
@@ -372,8 +358,7 @@ static int cancel_removals(const struct layout *l, const char *name)
 		rc = cancel_removals_in(removed, name);
 		close(removed);
 	}
-	return rc == 0 || rc == -ENOENT ? cancel_removals_in(l->trash, name)
-					: rc;
+	return rc == -ENOENT ? 0 : rc;
 }
 
 int volume_use(const struct layout *l, const char *name, struct volume_use *use)

@@ -19,11 +19,6 @@
  * comes first and the rename fails, or the rename comes first and the user gives up.
  * Nobody waits, and a crash leaves only an empty directory (removed.h).
  *
- * Plugins of 0.3.0 do the same in trash/. So a user cancels removals there too. A remover
- * cannot go through trash/, where they would delete the volume. It looks at the uses
- * again after its rename, and puts the volume back if it finds one. So VO3 holds for their
- * uses only if the remover gets that far. Otherwise the volume is in .plugin/removed.
- *
  * Names must be valid (request.h). The functions return 0 or an error of layout.h.
  * -ENOENT: there is no such volume; -ENOTDIR, -EXDEV: as for layout_descend(). Any
  * thread. */
@@ -37,12 +32,8 @@
 #include "fs/volumes/layout.h"
 #include "fs/volumes/request.h"
 
-/* Why a volume cannot have a size. */
-enum {
-	VOLUME_SIZE_NEEDS_LEVEL = -10100,
-	VOLUME_SIZE_IS_NESTED =
-		-10101, /* the volumes are in a limited directory */
-};
+/* A volume cannot have a size, because the volumes are in a limited directory. */
+enum { VOLUME_SIZE_IS_NESTED = -10100 };
 
 /* The registered file of a use. */
 struct volume_use {
@@ -61,7 +52,7 @@ time_t volume_creation_time(const struct layout *l, const char *name,
 [[nodiscard]] int volume_limits(const struct layout *l, const char *name,
 				struct raftfs_limits *limits);
 /* It is no error if the volume exists and agrees with the options that are given.
- * -EEXIST: it disagrees; VOLUME_SIZE_NEEDS_LEVEL, VOLUME_SIZE_IS_NESTED. */
+ * -EEXIST: it disagrees; VOLUME_SIZE_IS_NESTED. */
 [[nodiscard]] int volume_create(const struct layout *l, const char *name,
 				const struct volume_options *options);
 /* -EBUSY: the volume is in use, and the name of one host that uses it is appended to

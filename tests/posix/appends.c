@@ -87,27 +87,28 @@ static int append_first(const char *path, const char *same_path)
 	return 0;
 }
 
-/* The tree refuses a write at this offset below level 7. */
-constexpr off_t BEYOND = INT64_MAX - 4096;
+/* The file is short, and its directory has no room for BEYOND_BYTES more. */
+constexpr off_t BEYOND = 1 << 20;
+enum { BEYOND_BYTES = 8192 };
+static char zeros[BEYOND_BYTES];
 
-/* Write beyond the largest offset. The file itself is short. */
 static int write_beyond(int fd)
 {
-	char byte = 'x';
 	struct transfer t = {.writes = true,
 			     .fd = fd,
-			     .data = &byte,
-			     .size = 1,
+			     .data = zeros,
+			     .size = sizeof zeros,
 			     .offset = BEYOND};
 
-	return async_submit(&t) == -1 && errno == EFBIG ? 0 : 1;
+	return async_submit(&t) == -1 && errno == EDQUOT ? 0 : 1;
 }
 
 /* Truncate with io_uring(7). A truncation after a refused write of any kind
  * must not be mistaken for the undoing of that write. */
 static int cut(int fd)
 {
-	if (write_beyond(fd) != 0 || pwrite(fd, "x", 1, BEYOND) != -1) {
+	if (write_beyond(fd) != 0 ||
+	    pwrite(fd, zeros, sizeof zeros, BEYOND) != -1) {
 		return 1;
 	}
 	if (async_ring_truncate(fd, 1) == 0) {

@@ -92,14 +92,16 @@ mkdir d || fail "what was interrupted was done"
 solo_stop
 
 note "a refused asynchronous write cuts nothing off"
-solo_start FAKE_KV_LEVEL=1 # where a write far beyond the end is refused
-echo short >f
-exec 3<>f
-ctl 1 set /f "what another node has made longer" # fake_kv does not tell the kernel
+solo_start
+must mkdir limited
+must ctl 1 limits /limited --bytes 4K >/dev/null
+echo short >limited/f
+exec 3<>limited/f
+ctl 1 set /limited/f "what another node has made longer" # fake_kv does not tell the kernel
 "$BUILD/tests/posix/appends" beyond <&3 || fail "a write beyond the limit succeeds"
-is f "what another node has made longer"
+is limited/f "what another node has made longer"
 "$BUILD/tests/posix/appends" cut <&3 || fail "no truncation after a refused write"
-is f w
+is limited/f w
 exec 3<&-
 
 note "a program calls exec while its asynchronous writes are in flight"

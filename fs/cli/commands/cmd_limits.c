@@ -38,7 +38,6 @@ static int take_directory(struct run *run, const char *path)
 	bool changes = run->request.arg_count > 0;
 
 	strcpy(run->request.command, changes ? "limits-set" : "limits-of");
-	run->needs_release = "0.4.0";
 	run->reports_doubt = true;
 	return tree_path_take(run, path,
 			      changes ? TREE_PATH_CHANGED : TREE_PATH_PRESENT);
@@ -92,7 +91,6 @@ const struct cli_command cli_limits = {
 		    {"--history-interval", required_argument,
 		     "changes within this time make one version"},
 		    {"--json", no_argument, CLI_JSON_HELP}},
-	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_limits,

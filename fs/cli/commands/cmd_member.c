@@ -144,40 +144,18 @@ static int add_args(struct run *run)
 	return exit_code;
 }
 
-/* A daemon before 0.5.0 sends only its line, in which a remark follows a semicolon. */
-static void find_released_invitation(const char *line,
-				     struct message_invitation *out)
-{
-	struct invitation invitation;
-	struct buffer word = {};
-	const char *remark;
-
-	if (invitation_find(line, &invitation) == 0) {
-		invitation_print(&invitation, &word);
-		(void)snprintf(out->word, sizeof out->word, "%s",
-			       buffer_text(&word));
-		remark = strstr(strchr(line, '@'), "; ");
-		remark = remark != nullptr ? remark + 2 : "";
-		(void)snprintf(out->remark, sizeof out->remark, "%.*s",
-			       (int)strcspn(remark, "\n"), remark);
-	}
-	buffer_deinit(&word);
-}
-
-/* An invitation carries no settings. The daemons of early releases do not report these. */
+/* An invitation carries no settings. */
 static void print_own_settings(const struct arguments *a)
 {
-	const char *obstacle;
 	int is_hard, is_kept;
 	json_t *status;
 
 	if (fetch_status(a, &status) == EXIT_SUCCESS &&
-	    json_unpack(status, "{sbsssb}", "hard", &is_hard, "hard_missing",
-			&obstacle, "keep_mount", &is_kept) == 0) {
+	    json_unpack(status, "{sbsb}", "hard", &is_hard, "keep_mount",
+			&is_kept) == 0) {
 		printf("This node has hard=%s keep-mount=%s; append that to "
 		       "the command to get the same.\n",
-		       is_hard || obstacle[0] != '\0' ? "yes" : "no",
-		       is_kept ? "yes" : "no");
+		       is_hard ? "yes" : "no", is_kept ? "yes" : "no");
 	}
 	json_decref(status);
 }
@@ -190,9 +168,6 @@ static void print_for_terminal(const struct arguments *a, const char *line,
 	struct invitation invitation;
 	const char *quote;
 
-	if (sent->word[0] == '\0') {
-		find_released_invitation(line, sent);
-	}
 	if (invitation_parse(sent->word, &invitation) != 0) {
 		fputs(line, stdout);
 		return;
@@ -291,7 +266,6 @@ const struct cli_command cli_member = {
 		    {"--learner", no_argument,
 		     "with add: the node gets a copy of the tree, but does not "
 		     "vote"}},
-	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = MESSAGE_ARGS,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_member,
@@ -308,7 +282,6 @@ const struct cli_command cli_invite = {
 	.examples = {"invite n2"},
 	.options = {{"--learner", no_argument,
 		     "the node gets a copy of the tree, but does not vote"}},
-	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 2,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_change,
@@ -320,7 +293,6 @@ const struct cli_command cli_transfer = {
 	.usage = "[ID]",
 	.help = "make ID the leader, or else the best other voter",
 	.examples = {"transfer n2"},
-	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_change,
@@ -338,7 +310,6 @@ const struct cli_command cli_level = {
 		   "stay at this level, so that an upgrade can be rolled back"},
 		  {"auto", "let the level rise by itself after an upgrade"}},
 	.examples = {"level hold"},
-	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_change,

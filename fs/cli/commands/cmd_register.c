@@ -56,7 +56,6 @@ const struct cli_command cli_register = {
 		     "'daemon off;'"},
 	.syntax = CLI_OPTIONS_FIRST,
 	.args_max = SIZE_MAX,
-	.yields_to_mount = true,
 	.works_through_mount = true,
 	.run = run_register,
 };

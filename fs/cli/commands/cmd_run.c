@@ -61,7 +61,6 @@ const struct cli_command cli_run = {
 		     "do nothing if the last run on any node began less than "
 		     "this long ago"}},
 	.args_max = SIZE_MAX,
-	.yields_to_mount = true,
 	.works_through_mount = true,
 	.run = run_run,
 };

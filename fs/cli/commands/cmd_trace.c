@@ -35,7 +35,6 @@ const struct cli_command cli_trace = {
 	.options = {{"--seconds", required_argument,
 		     "record changes for this long"},
 		    {"--json", no_argument, CLI_JSON_HELP}},
-	.syntax = CLI_NO_DASHED_ARGS,
 	.timeout_s = CLI_QUICK_S,
 	.run = run_trace,
 };

@@ -18,7 +18,6 @@ static int get_or_default(struct run *run, const char *value)
 	int exit_code;
 
 	strcpy(run->request.command, "get-default");
-	run->needs_release = "0.3.0";
 	run->expects_absent = true;
 	exit_code = run_send(run);
 	if (exit_code != RUN_ABSENT) {
@@ -69,7 +68,6 @@ static int run_stat(const struct arguments *a)
 	int exit_code;
 
 	run_init(&run, a);
-	run.needs_release = "0.3.0";
 	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_PRESENT);
 	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }
@@ -82,7 +80,6 @@ const struct cli_command cli_stat = {
 	.examples = {"stat /motd"},
 	.options = {{"--json", no_argument, CLI_JSON_HELP}},
 	.args_max = 1,
-	.yields_to_mount = true,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_stat,
 };
@@ -96,7 +93,6 @@ static int run_mkdir(const struct arguments *a)
 	int exit_code;
 
 	run_init(&run, a);
-	run.needs_release = "0.3.0";
 	run.reports_doubt = true;
 	run.request.makes_parents = arguments_option(a, "-p") != nullptr ||
 				    arguments_option(a, "--parents") != nullptr;
@@ -121,7 +117,6 @@ const struct cli_command cli_mkdir = {
 		     "exists"},
 		    {"--parents", no_argument, "the same as -p"}},
 	.args_max = 1,
-	.yields_to_mount = true,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_mkdir,
 };

@@ -347,7 +347,6 @@ const struct cli_command cli_update = {
 	.options = {{"--print", no_argument,
 		     "also write the new content to stdout"}},
 	.args_max = SIZE_MAX,
-	.yields_to_mount = true,
 	.works_through_mount = true,
 	.run = run_update,
 };

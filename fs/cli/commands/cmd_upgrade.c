@@ -63,7 +63,6 @@ const struct cli_command cli_upgrade = {
 	.terms = {{"PROGRAM", "the new raftfs; by default, the file from which "
 			      "the daemon was started"}},
 	.examples = {"upgrade"},
-	.syntax = CLI_NO_DASHED_ARGS,
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
 	.run = run_upgrade,

@@ -127,17 +127,6 @@ int snapshot_save_file(const struct arguments *a, const char *file)
 
 /* --- To stdout ------------------------------------------------------------ */
 
-/* Release 0.2.0 took --stdout for the name of a file. A script that relied on this
- * must not go on to send the tree to its log, while its backup silently ages. A file
- * of another user does not count, or anybody could stop the backups. */
-static bool has_file_named_stdout(void)
-{
-	struct stat file;
-
-	return lstat("--stdout", &file) == 0 && S_ISREG(file.st_mode) &&
-	       (file.st_uid == 0 || file.st_uid == geteuid());
-}
-
 static bool is_stdout_in_tree(void)
 {
 	char path[PATH_MAX];
@@ -156,10 +145,6 @@ static const char *objection_to_stdout(void)
 	}
 	if (isatty(STDOUT_FILENO)) {
 		return "stdout is a terminal: redirect it to a file or a pipe";
-	}
-	if (has_file_named_stdout()) {
-		return "this directory has a file named --stdout: give "
-		       "./--stdout to replace that file, or remove it";
 	}
 	if (is_stdout_in_tree()) {
 		return "stdout is in a raftfs tree, and each backup there "
@@ -198,13 +183,9 @@ static bool receive_part(struct stream *s)
 					"too long for the reader of stdout"
 				      : strerror(-rc));
 	} else if (s->response.error != 0) {
-		buffer_printf(
-			&s->problem, "%s",
-			strcmp(reason, "unknown command") == 0
-				? "this needs a daemon of raftfs 0.3.0 or "
-				  "later: save to a file"
-			: reason[0] != '\0' ? reason
-					    : strerror(s->response.error));
+		buffer_printf(&s->problem, "%s",
+			      reason[0] != '\0' ? reason
+						: strerror(s->response.error));
 	}
 	return s->problem.size == 0;
 }

@@ -54,9 +54,6 @@ int listing_fetch(struct listing *l, const struct run *run, bool is_for_restore)
 	if (rc != 0) {
 		return run_fail_absent(run, -rc);
 	}
-	if (strcmp(response.reason, "unknown command") == 0) {
-		return LISTING_OLD_DAEMON;
-	}
 	if (response.error != 0) {
 		const char *hint = response.error == ENOENT
 					   ? run_explain_absence(run)

@@ -17,9 +17,6 @@ struct listing {
 	struct buffer encoded;
 };
 
-/* In place of an exit code. Nothing has been printed. */
-enum { LISTING_OLD_DAEMON = -1 };
-
 /* List the path of the run, which is an apply or a restore. Return an exit code (run.h). */
 [[nodiscard]] int listing_fetch(struct listing *l, const struct run *run,
 				bool is_for_restore);

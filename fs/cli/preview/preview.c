@@ -151,7 +151,7 @@ static const char *find_obstacle(const struct preview *p)
 		       : nullptr;
 }
 
-/* Return an exit code, or LISTING_OLD_DAEMON. */
+/* Return an exit code. */
 static int load(struct preview *p)
 {
 	const char *path = p->run->request.path;
@@ -186,11 +186,7 @@ int preview_list(const struct run *run, const char *directory)
 	struct preview p = {.run = run, .directory = directory, .lists = true};
 	int exit_code = load(&p);
 
-	if (exit_code == LISTING_OLD_DAEMON) {
-		exit_code = run_fail(run, EOPNOTSUPP,
-				     "--dry-run needs raftfs 0.5.0 or later, "
-				     "and the daemon is older");
-	} else if (exit_code == EXIT_SUCCESS && find_obstacle(&p) != nullptr) {
+	if (exit_code == EXIT_SUCCESS && find_obstacle(&p) != nullptr) {
 		error_print("apply %s would be refused: %s", run->path,
 			    find_obstacle(&p));
 		exit_code = EXIT_FAILURE;
@@ -253,14 +249,7 @@ int preview_confirm(const struct run *run, const char *directory)
 		return EXIT_SUCCESS;
 	}
 	exit_code = load(&p);
-	if (exit_code == LISTING_OLD_DAEMON) {
-		shell_quote_into(
-			&danger,
-			"This replaces all that is at {}. The daemon is too "
-			"old to tell\nwhether that can be undone.\n",
-			p.top[0] != '\0' ? p.top : "/");
-		exit_code = EXIT_SUCCESS;
-	} else if (exit_code == EXIT_SUCCESS && find_obstacle(&p) == nullptr) {
+	if (exit_code == EXIT_SUCCESS && find_obstacle(&p) == nullptr) {
 		compare(&p);
 		describe_danger(&p, &danger);
 	}

@@ -178,8 +178,7 @@ static enum obstacle obstacle_of(const struct registration *r, int error,
 		*text = "there is no quorum";
 		return OBSTACLE_NO_QUORUM;
 	}
-	*text = error < 0 ? "the mount needs raftfs 0.3.0 and level 5"
-			  : strerror(error);
+	*text = strerror(error);
 	return OBSTACLE_OTHER;
 }
 

@@ -26,15 +26,11 @@ struct mount_path {
 	dev_t device; /* of the mount */
 };
 
-/* Errors beside those of system calls. */
-enum {
-	MOUNT_PATH_FOREIGN = -1,    /* it is not on raftfs */
-	MOUNT_PATH_OLD_DAEMON = -2, /* the daemon has no ioctls */
-	MOUNT_PATH_LOW_LEVEL = -3,
-};
+/* An error beside those of system calls: the path is not on raftfs. */
+enum { MOUNT_PATH_FOREIGN = -1 };
 
-/* The next three functions print nothing, and return 0, a positive errno or one of
- * the errors above. */
+/* The next three functions print nothing, and return 0, a positive errno or
+ * MOUNT_PATH_FOREIGN. */
 
 /* Follow all symbolic links of `typed`, also those whose target is missing, and
  * check the mount. Nothing is changed. `typed` is lent as long as p. */

@@ -97,7 +97,6 @@ static void add_problems(struct page *p, const struct sample *s,
 	}
 }
 
-/* The daemon of an earlier release has no rounds of verification. */
 static void add_last_round(const struct sample *s, struct buffer *text)
 {
 	const char *result = sample_text(s->health, "verified");
@@ -136,7 +135,6 @@ static void add_passed(struct page *p, const struct sample *s)
 	}
 }
 
-/* The daemon of an earlier release has no notes. */
 static void add_notes(struct page *p, const struct sample *s)
 {
 	const json_t *notes = json_object_get(s->health, "notes");

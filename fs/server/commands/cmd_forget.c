@@ -18,7 +18,6 @@ struct forget_state {
 	uint64_t version_count; /* that were forgotten */
 	bool is_path_known;
 	bool waits;
-	bool is_erased; /* the level is one at which the nodes erase */
 	/* They have yet to be asked to. A file without versions may still be in
 	 * the log and in the tables. */
 	bool needs_request;
@@ -65,13 +64,6 @@ static enum call_progress begin_wait(struct command_call *call)
 
 static const char *whereabouts(const struct forget_state *s)
 {
-	if (!s->is_erased) {
-		return "Their bytes remain in earlier backups. They also stay "
-		       "in "
-		       "the Raft logs until\nthose are cut, and in the "
-		       "database "
-		       "files and new backups until a compaction.\n";
-	}
 	return s->waits ? "Their bytes remain in earlier backups.\n"
 			: "Their bytes remain in earlier backups. The nodes "
 			  "erase "
@@ -132,19 +124,10 @@ static bool take_option(struct command_call *call)
 	const struct message_request *request = &call->request;
 	struct forget_state *s = call->state;
 
-	s->is_erased = kv_level(call->kv) >= FS_LEVEL_CONDITIONS;
 	s->waits = request->arg_count == 1 &&
 		   strcmp(request->args[0], "--wait") == 0;
 	if (request->arg_count > 0 && !s->waits) {
 		answer_refuse(call, EINVAL, "unknown option");
-		return false;
-	}
-	if (s->waits && !s->is_erased && call_has_root(call)) {
-		answer_refuse(
-			call, EOPNOTSUPP,
-			"nothing was forgotten: --wait needs level 5, and so "
-			"raftfs 0.3.0 or later on all members; see raftfsctl "
-			"level");
 		return false;
 	}
 	return true;
@@ -157,7 +140,7 @@ static enum call_progress start_forget(struct command_call *call)
 	bool has_retired;
 	int rc;
 
-	if (!take_option(call) || !old_tree_is_kept(call)) {
+	if (!take_option(call) || !answer_unless_root(call)) {
 		return CALL_ANSWERS;
 	}
 	r = call_open_view(call);
@@ -169,7 +152,7 @@ static enum call_progress start_forget(struct command_call *call)
 			"removed; close it and try again in 15 s");
 	}
 	s->is_path_known = rc == 0;
-	s->needs_request = s->is_path_known && s->is_erased;
+	s->needs_request = s->is_path_known;
 	if (rc == 0 || rc == -ENOENT) { /* any of these may have had the path */
 		rc = fs_pathless_versioned_files(r, &s->inos);
 	}

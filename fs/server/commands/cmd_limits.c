@@ -22,8 +22,7 @@ static void print_use(const char *name, uint64_t bytes, uint64_t used_bytes,
 }
 
 static void print_text(const struct fs_capacity *capacity,
-		       const struct fs_usage *usage, bool has_history,
-		       struct buffer *out)
+		       const struct fs_usage *usage, struct buffer *out)
 {
 	const uint64_t *history = capacity->history;
 
@@ -33,9 +32,6 @@ static void print_text(const struct fs_capacity *capacity,
 	print_use("bytes", capacity->bytes, usage->bytes_used, out);
 	buffer_printf(out, "inodes: %" PRIu64 " (%" PRIu64 " used)\n",
 		      capacity->inodes, usage->inodes_used);
-	if (!has_history) {
-		return;
-	}
 	buffer_printf(out, "history-days: %" PRIu64 "\n",
 		      history[FS_HISTORY_DAYS]);
 	buffer_printf(out, "history-versions: %" PRIu64 "\n",
@@ -47,8 +43,7 @@ static void print_text(const struct fs_capacity *capacity,
 }
 
 static void print_json(const struct fs_capacity *capacity,
-		       const struct fs_usage *usage, bool has_history,
-		       struct buffer *out)
+		       const struct fs_usage *usage, struct buffer *out)
 {
 	const uint64_t *history = capacity->history;
 	struct json_writer w = {.out = out};
@@ -59,23 +54,17 @@ static void print_json(const struct fs_capacity *capacity,
 	json_put_uint(&w, "bytes_used", usage->bytes_used);
 	json_put_uint(&w, "inodes", capacity->inodes);
 	json_put_uint(&w, "inodes_used", usage->inodes_used);
-	if (has_history) {
-		json_put_uint(&w, "history_days", history[FS_HISTORY_DAYS]);
-		json_put_uint(&w, "history_versions",
-			      history[FS_HISTORY_VERSIONS]);
-		json_put_uint(&w, "history_bytes", history[FS_HISTORY_BYTES]);
-		json_put_uint(&w, "history_bytes_used",
-			      capacity->history_bytes_used);
-		json_put_uint(&w, "history_interval",
-			      history[FS_HISTORY_INTERVAL]);
-	}
+	json_put_uint(&w, "history_days", history[FS_HISTORY_DAYS]);
+	json_put_uint(&w, "history_versions", history[FS_HISTORY_VERSIONS]);
+	json_put_uint(&w, "history_bytes", history[FS_HISTORY_BYTES]);
+	json_put_uint(&w, "history_bytes_used", capacity->history_bytes_used);
+	json_put_uint(&w, "history_interval", history[FS_HISTORY_INTERVAL]);
 	json_end(&w);
 }
 
 static enum call_progress show_limits(struct command_call *call)
 {
 	struct kv_reader *r = call_open_view(call);
-	bool has_history = kv_level(call->kv) >= FS_LEVEL_HISTORY;
 	struct fs_capacity capacity;
 	struct fs_usage usage;
 	struct fs_attr root;
@@ -91,9 +80,9 @@ static enum call_progress show_limits(struct command_call *call)
 		return answer_lookup(call, rc);
 	}
 	if (call->request.json) {
-		print_json(&capacity, &usage, has_history, &call->out);
+		print_json(&capacity, &usage, &call->out);
 	} else {
-		print_text(&capacity, &usage, has_history, &call->out);
+		print_text(&capacity, &usage, &call->out);
 	}
 	if (usage.bytes_used > capacity.bytes ||
 	    usage.inodes_used > capacity.inodes) {
@@ -116,21 +105,12 @@ static enum call_progress start_limits(struct command_call *call)
 	struct fs_op op = {.kind = FS_OP_LIMITS};
 	struct buffer *scratch = &call->out;
 	struct fs_capacity wanted;
-	uint32_t level;
 
 	if (call->request.arg_count == 0) {
 		return show_limits(call);
 	}
 	if (limit_args_parse(&call->request, &wanted, scratch) != 0) {
 		return answer_refuse(call, EINVAL, "%s", buffer_text(scratch));
-	}
-	level = fs_capacity_level(&wanted);
-	if (kv_level(call->kv) < level) {
-		return answer_refuse(
-			call, EOPNOTSUPP,
-			"%slimits cannot be changed before the cluster is at "
-			"level %u; see raftfsctl level",
-			level == FS_LEVEL_HISTORY ? "history " : "", level);
 	}
 	fs_capacity_encode(&wanted, scratch);
 	op.data = buffer_bytes(scratch);

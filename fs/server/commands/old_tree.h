@@ -24,8 +24,6 @@ enum call_progress old_tree_refuse_absent(struct command_call *call,
 /* Add the warning, if there is one, to the response that follows. */
 void old_tree_warn(struct command_call *call, struct old_tree *old);
 
-/* Does the cluster keep a history? False: the refusal is filled in. */
-bool old_tree_is_kept(struct command_call *call);
 /* Answer with rc, the negative errno of a search for the path in call->view. */
 enum call_progress old_tree_refuse_path(struct command_call *call, int rc);
 

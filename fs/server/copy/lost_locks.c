@@ -44,8 +44,7 @@ bool lost_locks_search(struct lost_locks *l)
 	return locked_walk_has_ended(w);
 }
 
-void lost_locks_describe(struct lost_locks *l, uint32_t level,
-			 struct buffer *out)
+void lost_locks_describe(struct lost_locks *l, struct buffer *out)
 {
 	path_list_describe(&l->files, "replaced or removed",
 			   " while locked, so restart the holders", out);
@@ -54,9 +53,5 @@ void lost_locks_describe(struct lost_locks *l, uint32_t level,
 			      "%snot all locked files could be checked, see "
 			      "raftfsctl locks",
 			      out->size > 0 ? "; " : "");
-	}
-	if (l->files.count > 0 && level < FS_LEVEL_CONDITIONS) {
-		buffer_printf(out, "; unchanged files keep their locks from "
-				   "level 5 (release 0.3.0) on");
 	}
 }

@@ -23,8 +23,7 @@ void lost_locks_deinit(struct lost_locks *l);
 /* Search a bounded part. Return whether the search has ended. */
 bool lost_locks_search(struct lost_locks *l);
 /* Put the warning, if there is one, into the empty buffer. It fits into the reason
- * of a response. level: that of the commit. */
-void lost_locks_describe(struct lost_locks *l, uint32_t level,
-			 struct buffer *out);
+ * of a response. */
+void lost_locks_describe(struct lost_locks *l, struct buffer *out);
 
 #endif

@@ -75,15 +75,12 @@ a_slow_reader_delays_nothing_else() {
 	node_start 1
 }
 
-names_of_earlier_releases_stay_files() {
+names_with_dashes_are_files() {
 	must save - 2>err
 	error_has 'a file named -; for stdout, give --stdout'
 	must save --json
 	must save -- --stdout
 	must test -s ./- -a -s ./--json -a -s ./--stdout
-	save --stdout >out 2>err && fail "a script of 0.2.0 is not told"
-	error_has 'has a file named --stdout'
-	must test ! -s out
 	rm ./--stdout
 }
 
@@ -115,7 +112,7 @@ cd "$CLUSTER_DIR" || exit 1
 head -c 4M /dev/urandom >"${MNT[1]}/large" || fail "cannot write"
 for promise in stdout_gets_only_the_backup a_place_that_cannot_take_it_is_refused \
 	a_dead_reader_ends_the_backup a_slow_reader_delays_nothing_else \
-	names_of_earlier_releases_stay_files a_damaged_node_says_so; do
+	names_with_dashes_are_files a_damaged_node_says_so; do
 	note "$promise"
 	"$promise"
 done

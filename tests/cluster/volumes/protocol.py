@@ -199,12 +199,13 @@ def mount_and_remove_never_both_succeed(directory):
         works(ONE, "Unmount", Name=name, ID="a")
 
 
-def cancels_a_removal_in(parent, name):
+def a_mount_cancels_a_removal_that_has_seen_no_use(directory):
     """The test is the remover, and pauses before its rename (fs/volumes/volume.h, VO3)."""
+    name = directory.name
     works(ONE, "Create", Name=name)
-    (parent / f"{name}@0").mkdir(parents=True)
+    (REMOVED / f"{name}@0").mkdir(parents=True)
     try:
-        target = os.open(parent / f"{name}@0", os.O_RDONLY)
+        target = os.open(REMOVED / f"{name}@0", os.O_RDONLY)
     except FileNotFoundError:
         raise NotReached("a sweep has removed the directory") from None
     works(TWO, "Mount", Name=name, ID="a")
@@ -212,28 +213,6 @@ def cancels_a_removal_in(parent, name):
     os.close(target)
     expect((error in ("ENOENT", "ESTALE"), (VOLUMES / name).exists()), (True, True))
     works(TWO, "Unmount", Name=name, ID="a")
-
-
-def a_mount_cancels_a_removal_that_has_seen_no_use(directory):
-    cancels_a_removal_in(REMOVED, directory.name)
-
-
-def a_mount_cancels_a_removal_of_the_last_release(directory):
-    cancels_a_removal_in(TRASH, directory.name)
-
-
-def a_use_that_cancels_nothing_keeps_its_volume(directory):
-    """The test is a user of 0.3.0, which does not know .plugin/removed."""
-    for turn in range(min(ROUNDS, 100)):
-        name = f"{directory.name}-{turn}"
-        works(ONE, "Create", Name=name)
-        removal = send(TWO, encode("Remove", Name=name))
-        time.sleep(turn % 25 / 5000)  # moves one call along the other
-        (USES / f"{name}@old@0").touch()
-        is_mounted = (VOLUMES / name).exists()
-        is_removed = "Err" not in answer_of(removal)
-        expect((is_mounted and is_removed, (VOLUMES / name).exists()), (False, not is_removed))
-        (USES / f"{name}@old@0").unlink()
 
 
 def a_use_ends_with_its_volume(directory):
@@ -374,7 +353,7 @@ def a_volume_has_its_size_and_its_share_of_inodes(directory):
 
 
 def deletion_stays_within_limits(directory):
-    """A plugin of 0.3.0 leaves the second volume in the trash."""
+    """The second volume is in the trash already, as after an interrupted deletion."""
     own, old, inner = (f"{directory.name}-{kind}" for kind in ("own", "old", "inner"))
     works(ONE, "Create", Name=inner)
     (VOLUMES / inner / "a/b/limited").mkdir(parents=True)
@@ -683,8 +662,6 @@ play_all([
     a_volume_in_use_is_not_removed,
     mount_and_remove_never_both_succeed,
     a_mount_cancels_a_removal_that_has_seen_no_use,
-    a_mount_cancels_a_removal_of_the_last_release,
-    a_use_that_cancels_nothing_keeps_its_volume,
     a_use_ends_with_its_volume,
     a_mount_whose_caller_has_gone_leaves_no_use,
     a_plugin_learns_the_names_of_other_nodes,

@@ -465,9 +465,7 @@ bool kv_has_diverged(struct kv *)
 
 uint32_t kv_level(struct kv *)
 {
-	const char *level = getenv("FAKE_KV_LEVEL");
-
-	return level != nullptr ? (uint32_t)atoi(level) : LEVEL_NEWEST;
+	return LEVEL_NEWEST;
 }
 
 uint64_t kv_session(struct kv *)

@@ -9,7 +9,6 @@
  * on any thread. A daemon is controlled by its environment:
  *   FAKE_KV_CUT         a path; while it exists, there is no quorum
  *   FAKE_KV_DELAY_MS    how long a commit takes
- *   FAKE_KV_LEVEL       the level in force, if not the newest
  *   FAKE_KV_ASYNC       if set, barriers are answered on another thread
  *   FAKE_KV_UNBORN      if set, the machine never gets its first state
  *   FAKE_KV_FAULTS      a path; see fake_kv_faults.h

@@ -105,15 +105,14 @@ TEST(arguments_may_begin_with_a_dash)
 	assert_wrong("set -5 /v", "no such option: -5");
 }
 
-TEST(odd_lines_of_the_first_releases_keep_their_meaning)
+TEST(all_commands_read_dashes_alike)
 {
-	assert_read_as("member -- add n4 h:1 --learner",
-		       "member --learner= | add n4 h:1");
-	assert_read_as("watch --exec -- true", "watch --exec=true |");
-	assert_read_as("trace --seconds --json 2",
-		       "trace --json= --seconds=2 |");
-	assert_read_as("limits --bytes --help", "help | limits");
-	assert_read_as("level -x -h", "help | level");
+	assert_read_as("log -- -d", "log | -d");
+	assert_read_as("watch --exec --json", "watch --exec=--json |");
+}
+
+TEST(global_options_may_be_abbreviated)
+{
 	GIVEN("--dat /d status");
 	assert_string_equal(a.data, "/d");
 }

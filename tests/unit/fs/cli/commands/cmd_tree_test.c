@@ -318,24 +318,6 @@ FIXTURE_TEST(old_state_decides_no_condition)
 	assert_int_equal(ctl("mkdir -p /d"), 1);
 }
 
-FIXTURE_TEST(lower_level_is_named_with_its_release)
-{
-	static const char *const lines[] = {"set --if-absent /g x",
-					    "set --if-version 1 /f x",
-					    "rm --if-version 1 /f", "stat /f"};
-
-	setenv("FAKE_KV_LEVEL", "4", 1);
-	for (size_t i = 0; i < COUNT_OF(lines); i++) {
-		assert_int_equal(ctl("%s", lines[i]), 1);
-		assert_one_line("needs level 5 (raftfs 0.3.0)");
-	}
-	assert_int_equal(ctl("get --default none /g"), 0);
-	assert_string_equal(out, "none\n");
-	assert_int_equal(ctl("mkdir -p /a/b"), 0);
-	unsetenv("FAKE_KV_LEVEL");
-	server_fixture_assert_content(w, "/f", "old\n");
-}
-
 /* --- Reads ---------------------------------------------------------------- */
 
 FIXTURE_TEST(default_is_printed_for_an_absent_file)

@@ -27,16 +27,8 @@ static int ask(struct client *client, const struct copy_step *step)
 	struct message_request request;
 
 	copy_step_encode(step, &request);
-	request.may_defer = false; /* pipeline_test.c tests the rest */
 	assert_int_equal(client_send(client, &request), 0);
 	return server_fixture_receive(client, nullptr);
-}
-
-static struct client *connect_at(const struct server_fixture *w,
-				 const char *level)
-{
-	setenv("FAKE_KV_LEVEL", level, 1);
-	return server_fixture_connect(w);
 }
 
 #define FIXTURE_TEST(name)                                                     \
@@ -44,7 +36,7 @@ static struct client *connect_at(const struct server_fixture *w,
 
 FIXTURE_TEST(nothing_changes_before_the_commit)
 {
-	struct client *client = connect_at(*state, "4");
+	struct client *client = server_fixture_connect(*state);
 
 	assert_int_equal(server_fixture_set(*state, "/old", "text"), 0);
 	assert_int_equal(ask(client, &begin), 0);
@@ -67,7 +59,7 @@ FIXTURE_TEST(a_directory_that_was_moved_away_keeps_its_content)
 	const struct fs_op make_app = {.kind = FS_OP_MKDIR,
 				       .dir = FS_ROOT,
 				       .name = bytes_of_text("app")};
-	struct client *client = connect_at(*state, "4");
+	struct client *client = server_fixture_connect(*state);
 	struct copy_step begin_app = begin;
 
 	begin_app.name = "/app";
@@ -85,14 +77,6 @@ FIXTURE_TEST(a_directory_that_was_moved_away_keeps_its_content)
 	client_close(client);
 }
 
-FIXTURE_TEST(a_lower_level_refuses)
-{
-	struct client *client = connect_at(*state, "3");
-
-	assert_int_equal(ask(client, &begin), EOPNOTSUPP);
-	client_close(client);
-}
-
 FIXTURE_TEST(nothing_is_committed_after_a_wrong_step)
 {
 	const struct copy_step wrong[] = {
@@ -102,15 +86,21 @@ FIXTURE_TEST(nothing_is_committed_after_a_wrong_step)
 		{.kind = COPY_MAKE, .depth = 0, .name = "a", .mode = S_IFREG},
 		{.kind = COPY_MAKE, .depth = 2, .name = "a", .mode = S_IFREG},
 		{.kind = COPY_MAKE, .depth = 257, .name = "a", .mode = S_IFREG},
-		{.kind = COPY_MAKE, .depth = 1, .name = "a/b", .mode = S_IFREG},
 	};
-	struct client *client = connect_at(*state, "4");
+	struct client *client = server_fixture_connect(*state);
 
 	for (size_t i = 0; i < COUNT_OF(wrong); i++) {
 		assert_int_equal(ask(client, &begin), 0);
 		assert_int_equal(ask(client, &wrong[i]), EINVAL);
 		assert_int_equal(ask(client, &commit), EINVAL);
 	}
+	/* Only the tree refuses this name, so the commit may be the first to fail. */
+	assert_int_equal(ask(client, &begin), 0);
+	(void)ask(client, &(struct copy_step){.kind = COPY_MAKE,
+					      .depth = 1,
+					      .name = "a/b",
+					      .mode = S_IFREG});
+	assert_int_equal(ask(client, &commit), EINVAL);
 	assert_int_equal(server_fixture_do(*state, "apply", "/"), EINVAL);
 	client_close(client);
 }
@@ -190,10 +180,9 @@ static void given_text(const struct server_fixture *w, uint64_t ino,
 				 .data = bytes_of_text(text)});
 }
 
-static struct client *begin_at(const struct server_fixture *w,
-			       const char *level)
+static struct client *begin_in_root(const struct server_fixture *w)
 {
-	struct client *client = connect_at(w, level);
+	struct client *client = server_fixture_connect(w);
 
 	change(w, (struct fs_op){.kind = FS_OP_BACKFILL});
 	assert_int_equal(ask(client, &begin), 0);
@@ -233,7 +222,7 @@ static const char *warning_of_commit(struct client *client)
 
 FIXTURE_TEST(a_file_that_is_locked_during_the_copy_is_kept)
 {
-	struct client *client = begin_at(*state, "5");
+	struct client *client = begin_in_root(*state);
 	uint64_t locked = given_file(*state, "/locked");
 	uint64_t plain = given_file(*state, "/plain");
 
@@ -248,7 +237,7 @@ FIXTURE_TEST(a_file_that_is_locked_during_the_copy_is_kept)
 FIXTURE_TEST(all_data_is_compared_but_no_hole)
 {
 	const uint64_t far = 1ULL << 60;
-	struct client *client = begin_at(*state, "5");
+	struct client *client = begin_in_root(*state);
 	uint64_t same = given_lock(*state, given_file(*state, "/same"));
 	uint64_t more = given_lock(*state, given_file(*state, "/more"));
 	uint64_t end = given_lock(*state, given_file(*state, "/end"));
@@ -270,7 +259,7 @@ FIXTURE_TEST(all_data_is_compared_but_no_hole)
 
 FIXTURE_TEST(a_file_with_other_attributes_is_not_kept)
 {
-	struct client *client = begin_at(*state, "5");
+	struct client *client = begin_in_root(*state);
 	uint64_t ino = given_lock(*state, given_file(*state, "/lock"));
 
 	change(*state, (struct fs_op){.kind = FS_OP_SETXATTR,
@@ -281,21 +270,9 @@ FIXTURE_TEST(a_file_with_other_attributes_is_not_kept)
 	assert_int_not_equal(ino_of(*state, "/lock"), ino);
 }
 
-FIXTURE_TEST(level_4_only_warns)
-{
-	struct client *client = begin_at(*state, "4");
-	uint64_t ino = given_lock(*state, given_file(*state, "/lock"));
-
-	copy_file(client, "lock", 0, "");
-	assert_non_null(strstr(warning_of_commit(client),
-			       ": /lock; unchanged files keep their locks from "
-			       "level 5"));
-	assert_int_not_equal(ino_of(*state, "/lock"), ino);
-}
-
 FIXTURE_TEST(the_warning_counts_all_files_and_fits)
 {
-	struct client *client = begin_at(*state, "4");
+	struct client *client = begin_in_root(*state);
 	const char *warning;
 	char path[16];
 
@@ -305,13 +282,12 @@ FIXTURE_TEST(the_warning_counts_all_files_and_fits)
 	}
 	warning = warning_of_commit(client);
 	assert_non_null(strstr(warning, " 300 files "));
-	assert_non_null(strstr(warning, ", ...; unchanged files"));
-	assert_non_null(strstr(warning, "(release 0.3.0) on"));
+	assert_non_null(strstr(warning, ", ..."));
 }
 
 FIXTURE_TEST(files_beyond_the_limit_are_replaced_and_named)
 {
-	struct client *client = begin_at(*state, "5");
+	struct client *client = begin_in_root(*state);
 	uint64_t ino = given_lock(*state, given_file(*state, "/lock"));
 	struct copy_step step = {
 		.kind = COPY_MAKE, .depth = 1, .name = "sub", .mode = S_IFDIR};
@@ -383,7 +359,6 @@ FIXTURE_TEST(a_restore_names_linked_files_that_change_meanwhile)
 	struct kv_view *view;
 	struct fs_revision_reader old_tree;
 
-	setenv("FAKE_KV_LEVEL", "4", 1);
 	change(w, (struct fs_op){.kind = FS_OP_BACKFILL});
 	for (size_t i = 0; i < COUNT_OF(paths); i++) {
 		given_text(w, given_file(w, paths[i]), 2 << 20, "a");
@@ -431,7 +406,6 @@ static uint64_t given_full_directory(const struct server_fixture *w)
 {
 	uint64_t file;
 
-	setenv("FAKE_KV_LEVEL", "6", 1);
 	change(w, (struct fs_op){FS_OP_QUOTA,
 				 .ino = given_named(w, FS_OP_MKDIR, "/", "top"),
 				 .limits = {4096, 3}});
@@ -502,7 +476,6 @@ FIXTURE_TEST(limits_that_are_set_meanwhile_are_not_lost)
 	struct fs_op limit = {FS_OP_QUOTA, .limits = {0, 3}};
 	struct client *above, *itself;
 
-	setenv("FAKE_KV_LEVEL", "6", 1);
 	limit.ino = given_named(*state, FS_OP_MKDIR, "/", "top");
 	above = begin_in(*state, "/");
 	itself = begin_in(*state, "/top");
