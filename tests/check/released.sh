@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # released.sh - without the whole history of the project, tests that need the
-# first release are skipped, and they name the command that would help.
+# last release are skipped, and they name the command that would help.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/deadline.sh

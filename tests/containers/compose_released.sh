@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# compose_released.sh - a cluster that the programs and the docker/compose.yaml of release 0.5.0
+# compose_released.sh - a cluster that the programs and the docker/compose.yaml of the last release
 # have created comes up with its data, in both ways that docker/README.md describes.
 # The compose.yaml in the top directory is a project of its own, and leaves that cluster alone.
-# A cluster that the last release has created with that file comes up with its data, too.
+# A cluster that this release has created with that file comes up with its data, too.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/hosts.sh
@@ -12,9 +12,8 @@ cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/compose.sh
 compose_find_2
 if [ ! -e /run/sandbox.groups ]; then
-	OLD=$(tests/lib/sh/released.sh 0.5.0) || { rc=$?; echo "$OLD"; exit "$rc"; }
-	LAST=$(tests/lib/sh/released.sh 0.6.0) || { rc=$?; echo "$LAST"; exit "$rc"; }
-	export OLD LAST
+	OLD=$(tests/lib/sh/released.sh) || { rc=$?; echo "$OLD"; exit "$rc"; }
+	export OLD
 fi
 hosts_begin "$@"
 
@@ -23,14 +22,13 @@ INNER="$COMPOSE -f docker/compose.yaml"
 host_boot n1
 host_start_docker n1
 RAFTFS_BUILD=$OLD image_of_raftfs "$SANDBOX/old.tar" raftfs:latest flock install
-RAFTFS_BUILD=$LAST image_of_raftfs "$SANDBOX/last.tar" raftfs:latest flock install
 image_of_raftfs "$SANDBOX/new.tar" raftfs:latest flock install
 image_of_tools "$SANDBOX/busybox.tar" busybox:latest
 HOST_DIRECTORY=$SANDBOX/clone
 
 must install -D -t "$HOST_DIRECTORY/docker" "$OLD/source/docker/compose.yaml"
 type_on n1 "docker load --input $SANDBOX/old.tar && $INNER up --wait"
-gives n1 "$INNER exec -T n1 raftfs --version" '*0.5.0*'
+gives n1 "$INNER exec -T n1 raftfs --version" "$("$OLD/raftfs" --version)"
 type_on n1 "$INNER exec -T n1 sh -c 'echo old >/mnt/raftfs/key'"
 
 note 'the clone is updated, and the new project comes and goes'
@@ -59,10 +57,10 @@ type_on n1 "$COMPOSE down --volumes"
 
 note 'a clone of the last release is updated'
 HOST_DIRECTORY=$SANDBOX/last
-must install -D -t "$HOST_DIRECTORY/docker" "$LAST/source/docker/compose.yaml"
-must cp "$LAST/source/compose.yaml" "$HOST_DIRECTORY"
-type_on n1 "docker load --input $SANDBOX/last.tar && $COMPOSE up --wait"
-gives n1 "$COMPOSE exec -T n1 raftfs --version" '*0.6.0*'
+must install -D -t "$HOST_DIRECTORY/docker" "$OLD/source/docker/compose.yaml"
+must cp "$OLD/source/compose.yaml" "$HOST_DIRECTORY"
+type_on n1 "docker load --input $SANDBOX/old.tar && $COMPOSE up --wait"
+gives n1 "$COMPOSE exec -T n1 raftfs --version" "$("$OLD/raftfs" --version)"
 type_on n1 "$COMPOSE exec -T n1 sh -c 'echo last >/mnt/raftfs/key'"
 must cp --parents compose.yaml docker/compose.yaml "$HOST_DIRECTORY"
 type_on n1 "docker load --input $SANDBOX/new.tar && $COMPOSE up --wait"

@@ -2,32 +2,29 @@
 # SPDX-License-Identifier: Apache-2.0
 # make.sh - writes the fixtures of this directory. Run it as root.
 #
-# usage: tests/released/make.sh RELEASE|LEVEL|tls
+# usage: tests/released/make.sh RELEASE|LEVEL|log
 #
-# 0.1.0 builds that release, which writes:
-#   data.tar.gz    the data directory of a node, a cluster of its own, that was
-#                  killed while a file was open that had no name any more
-#   backup.gz      what raftfsctl snapshot save wrote after its next start
-#   tree.gz        all that users saw of the tree: tree_of in tests/lib/sh/cluster.sh
-# A later release restores that backup, adds attributes, ACLs, limits, old
-# versions and held locks. From 0.3.0 on it also adds runs, a registered file, an
-# erasure and a marked member. From level 6 on it adds a limited directory, a kept
-# session with dormant locks, and the run of a reader. From level 7 on it adds files
-# with a lineage, and one with reserved room. It writes:
+# A release is built (tests/lib/sh/released.sh). It restores backup.gz, and adds attributes,
+# ACLs, limits, old versions, held and dormant locks, runs, a registered file, an erasure, a
+# marked member, a limited directory, files with a lineage, and reserved space. It writes:
 #   data-RELEASE.tar.gz  the data directory of the only voter of an encrypted
 #                  cluster, which was killed; its key is used nowhere else
 #   backup-RELEASE.gz, facts-RELEASE.gz   its backup, and what facts.sh saw
 #
-# A level or tls takes the programs in $BUILD. The level must be their newest.
-#   backup-2.gz    the tree of 0.1.0, saved by a cluster of level 2
+# A level or log takes the programs in $BUILD. The level must be their newest.
+#   backup-LEVEL.gz, facts-LEVEL.gz   as for a release
+#   log.xz, log-hashes   random entries of all levels, and the results of applying them
+#
+# The fixtures of earlier releases and levels have what those supported. These have no facts:
+#   data.tar.gz    of 0.1.0: a node that was killed while a file without a name was open
+#   backup.gz, tree.gz   its backup, and its tree as tree_of lists it
+#   backup-2.gz    that tree at level 2
 #   backup-3.gz    the same with an attribute, an ACL, a held lock and a limit
 #   backup-4.gz    the first with backlinks, a journal and old versions
-#   backup-LEVEL.gz, facts-LEVEL.gz   from level 5 on: as for a later release
-#   data-tls.tar.gz  the data directory of an encrypted cluster with the tree of
-#                  0.1.0 and an expired invitation; its key is used nowhere else
+#   data-tls.tar.gz  an encrypted cluster with that tree and an expired invitation
 #
 # tests/cluster/releases/released_facts.sh opens every fixture that has a file of facts,
-# and tests/cluster/releases/released.sh the others.
+# tests/cluster/releases/stored_log.sh the log, and tests/cluster/releases/released.sh the others.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 # The database notes the name of the machine.
@@ -35,8 +32,16 @@ cd "$(dirname "$0")/../.." || exit 1
 	sh -c 'hostname raftfs && exec "$0" "$@"' "$0" "$@"
 case ${1:-} in
 *.*.*) RAFTFS_BUILD=$(tests/lib/sh/released.sh "$1") || { echo "$RAFTFS_BUILD"; exit 1; } ;;
-[2-9] | tls) ;;
-*) echo "usage: $0 RELEASE|LEVEL|tls" >&2; exit 2 ;;
+[7-9]) ;;
+log)
+	set -e -o pipefail
+	replay=${BUILD:-build}/tests/tools/replay
+	"$replay" make 1 6000 "$(grep -oP 'LEVEL_NEWEST = \K\d+' raft/configuration/level.h)" |
+		xz -9 >tests/released/log.xz
+	xz --decompress <tests/released/log.xz | "$replay" play >tests/released/log-hashes
+	exit
+	;;
+*) echo "usage: $0 RELEASE|LEVEL|log" >&2; exit 2 ;;
 esac
 CLUSTER_NET=netns # where the node has the address 10.77.0.1
 . tests/lib/sh/cluster.sh
@@ -44,32 +49,6 @@ CLUSTER_NET=netns # where the node has the address 10.77.0.1
 . tests/lib/sh/puppet.sh
 . tests/lib/sh/history.sh
 . tests/released/facts.sh
-
-write_first() {
-	mkdir dir dir/deeper empty || return
-	chmod 1777 dir && chmod 750 dir/deeper
-	echo small >dir/small
-	: >dir/nothing
-	seq 1 1000 >dir/page # more than the 4 KiB that stay with the inode
-	seq -f '%g is the number of this long line, one of many' 2000 >dir/blocks
-	printf end | dd of=dir/hole bs=1 seek=20000000 status=none
-	chmod 4711 dir/small && chmod 400 dir/page && chown 1234:5678 dir/blocks
-	ln -s small dir/link && ln -s /no/such/file dangling
-	ln dir/page hard
-	mkfifo pipe && mknod null c 1 3
-	echo latin >$'caf\xe9' && mkdir $'\xff\xfe' && echo new >$'line\nbreak'
-	touch -d '1999-12-31 23:59:59.123456789 UTC' dir/hole
-	touch -d '1899-01-01 UTC' pipe
-	echo long >"$(printf '%0255d' 0)"
-}
-write_second() { # it is in the log alone when the node is killed
-	echo more >>dir/small && seq 5 >>dir/page
-	mv dir/blocks moved && mv -T dir/deeper empty
-	truncate -s 50000 moved
-	mkdir many && (cd many && seq 60 | xargs touch)
-	rm -r many/1* && rm dir/nothing
-	for ((i = 0; i < 50; i++)); do echo "$i" >over; done
-}
 
 pack_data() { # NAME
 	# Most of the log is zeros.
@@ -94,48 +73,6 @@ start_restored() { # OPTION...: with the tree of 0.1.0, at the newest level
 }
 must_have_level() { [ "$(ctl 1 level)" = "$1" ] || fail "these programs are not of level $1"; }
 
-make_first() {
-	start 1 --insecure
-	must wait_for cluster_is_one
-	(cd "${MNT[1]}" && write_first) || fail "writing"
-	must node_stop 1
-	start 1 --insecure
-	(cd "${MNT[1]}" && write_second) || fail "writing more"
-	exec 7>"${MNT[1]}/unlinked"
-	yes | head -c 100000 >&7
-	rm "${MNT[1]}/unlinked"
-	tree_of "${MNT[1]}" >"$CLUSTER_DIR/tree" || fail "reading"
-	node_kill9 1
-	exec 7>&-
-	pack_data data.tar.gz
-	pack tree tree.gz
-	start 1 --insecure
-	save backup.gz
-}
-
-make_tls() {
-	start_restored --secret "$SECRET"
-	invite 1 2
-	must node_stop 1
-	pack_data data-tls.tar.gz
-}
-
-make_early_level() { # LEVEL
-	start_restored --insecure
-	must_have_level "$1"
-	if [ "$1" = 3 ]; then
-		must setfattr -n user.colour -v blue "${MNT[1]}/hard"
-		must setfacl -d -m u:1234:rw "${MNT[1]}/dir"
-		must ctl 1 limits --inodes 5000
-		exec 7<"${MNT[1]}/hard"
-		must flock 7
-	elif [ "$1" = 4 ]; then
-		must ctl 1 set /over new
-		must mv "${MNT[1]}/many" "${MNT[1]}/few"
-	fi
-	save "backup-$1.gz"
-}
-
 write_attributes() {
 	must setfattr -n user.colour -v blue "${MNT[1]}/hard"
 	must setfattr -n trusted.long -v "$(seq -s , 500)" "${MNT[1]}/over"
@@ -156,7 +93,7 @@ write_history() {
 	must ctl 1 apply "$CLUSTER_DIR/few" /few
 }
 
-# From level 5 on: a file that was renamed, forgotten and erased, and a marked member.
+# A file that was renamed, forgotten and erased, and a marked member.
 write_erasure_and_mark() {
 	must ctl 1 set --if-absent /draft forgotten
 	must mv "${MNT[1]}/draft" "${MNT[1]}/secret"
@@ -205,10 +142,10 @@ run_as_reader() {
 		"$CLUSTER_DIR/raftfsctl" run "${MNT[2]}/scripts/ended" -- true
 }
 
-# From level 5 on: a run that has ended, one that goes on, and a registered file.
+# A run that has ended, one that goes on, and a registered file.
 begin_scripts() {
 	must "$RAFTFSCTL" run "${MNT[2]}/scripts/ended" -- true
-	(($(ctl 1 level) < 6)) || run_as_reader
+	run_as_reader
 	"$RAFTFSCTL" run "${MNT[2]}/scripts/running" -- sleep 60 &
 	scripts=("$!")
 	"$RAFTFSCTL" register "${MNT[2]}/scripts/service" 10.0.0.2:80 &
@@ -231,15 +168,16 @@ make_with_facts() { # NAME
 	await_members 1 "n1=voter n2=learner"
 	write_attributes
 	write_history
-	[ "$1" = 0.2.0 ] || write_erasure_and_mark
-	(($(ctl 1 level) < 6)) || { write_limited_directory && leave_dormant_locks; }
-	(($(ctl 1 level) < 7)) || write_lineages_and_reserve
+	write_erasure_and_mark
+	write_limited_directory
+	leave_dormant_locks
+	write_lineages_and_reserve
 	must node_stop 1 # what follows is in the log alone
 	start 1
 	must wait_for ctl 2 set /over third
 	puppet holder 2 hard
 	does holder try flock ex, try posix ex 10 5, try ofd sh 100 1
-	[ "$1" = 0.2.0 ] || begin_scripts
+	begin_scripts
 	facts >"$CLUSTER_DIR/facts" || fail "reading"
 	pack facts "facts-$1.gz"
 	node_freeze 2
@@ -250,21 +188,12 @@ make_with_facts() { # NAME
 	fi
 	save "backup-$1.gz"
 	node_thaw 2
-	[ "$1" = 0.2.0 ] || end_scripts
+	end_scripts
 	puppets_end
 }
 
 to=$PWD/tests/released
 starts=0
-if [ "$1" = 0.1.0 ]; then
-	cluster_begin 1
-else
-	encrypted_begin 3 1
-fi
-case $1 in
-0.1.0) make_first ;;
-tls) make_tls ;;
-2 | 3 | 4) make_early_level "$1" ;;
-*) make_with_facts "$1" ;;
-esac
+encrypted_begin 3 1
+make_with_facts "$1"
 ls -l "$to"

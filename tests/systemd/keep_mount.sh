@@ -10,7 +10,7 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . tests/lib/sh/machines.sh
-RELEASE=0.2.0 machines_begin
+RELEASE=1.0.0 machines_begin
 
 ROOT=$MACHINES/n1/root
 CONF=/etc/raftfs/raftfs.conf

@@ -5,9 +5,8 @@
  *                                       them, while the level rises to LEVEL
  *   replay play <LOG                    apply them; print hashes regularly
  *
- * The program is built with the current sources and with those of an earlier
- * release, so it uses only interfaces that both have. While both know the level
- * in force, they must print the same. */
+ * Its builds of all releases read the same logs. While they know the level in
+ * force, they must print the same. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,14 +14,9 @@
 
 #include "kv/apply/apply.h"
 #include "kv/apply/command.h"
+#include "raft/transport/wire.h"
 #include "tests/lib/fakes/memstore.h"
 #include "tests/tools/replay_ops.h"
-
-#if __has_include("raft/transport/wire.h")
-#include "raft/transport/wire.h"
-#else /* as 0.1.0 has it */
-#include "raft/node/wire.h"
-#endif
 
 enum {
 	SESSIONS = 3,
@@ -137,12 +131,8 @@ static void open_session(struct maker *m, size_t i)
 {
 	struct session_owner owner = {100 + i, 1, ++m->openings[i]};
 
-#if __has_include("fs/tree/lock/dormant.h")
 	add(m,
 	    command_open(&owner, owner.opening % 4 != 0 ? m->sessions[i] : 0));
-#else /* as 0.3.0 has it */
-	add(m, command_open(&owner));
-#endif
 	m->sessions[i] = m->replica.applier.applied.index;
 	m->numbers[i] = 0;
 }

@@ -3,6 +3,18 @@
 
 #include <sys/stat.h>
 
+#include "fs/tree/capacity.h"
+#include "fs/tree/history/erasure.h"
+#include "fs/tree/lock/dormant.h"
+#include "fs/tree/lock/lock.h"
+#include "fs/tree/lock/run.h"
+#include "fs/tree/ops/condition.h"
+#include "fs/tree/ops/patch.h"
+#include "fs/tree/ops/registration.h"
+#include "fs/tree/ops/staging.h"
+#include "fs/tree/records/key.h"
+#include "fs/tree/records/quota.h"
+
 enum { SIZE_MAX_BYTES = 12 << 20, QUOTA_BYTES = 100000 };
 
 void replay_ops_init(struct replay_ops *g, uint64_t seed)
@@ -17,9 +29,6 @@ void replay_ops_deinit(struct replay_ops *g)
 	buffer_deinit(&g->data);
 }
 
-#if __has_include("fs/tree/lock/lock.h")
-#include "fs/tree/capacity.h"
-#include "fs/tree/lock/lock.h"
 #include "tests/unit/fs/tree/acl_bytes.h"
 
 static uint64_t below(struct replay_ops *g, uint64_t bound)
@@ -132,13 +141,6 @@ static void fill_history(struct replay_ops *g, struct fs_op *op, uint64_t dir)
 	}
 }
 
-#if __has_include("fs/tree/ops/patch.h")
-#include "fs/tree/history/erasure.h"
-#include "fs/tree/lock/run.h"
-#include "fs/tree/ops/condition.h"
-#include "fs/tree/ops/patch.h"
-#include "fs/tree/ops/registration.h"
-
 static void fill_patch(struct replay_ops *g, struct fs_op *op)
 {
 	op->offset = below(g, below(g, 2) == 0 ? 5000 : 100000);
@@ -149,11 +151,6 @@ static void fill_patch(struct replay_ops *g, struct fs_op *op)
 	op->data = buffer_bytes(&g->data);
 }
 
-#if __has_include("fs/tree/lock/dormant.h")
-#include "fs/tree/lock/dormant.h"
-#include "fs/tree/ops/staging.h"
-#include "fs/tree/records/key.h"
-#include "fs/tree/records/quota.h"
 #include "kv/apply/record.h"
 
 static enum fs_op_kind last_kind_after_history(uint32_t level)
@@ -334,21 +331,6 @@ static void fill_level_6(struct replay_ops *g, struct fs_op *op)
 		op->allowance.inodes = maybe(g, 1);
 	}
 }
-#else /* release 0.3.0 */
-static void fill_level_6(struct replay_ops *g, struct fs_op *op)
-{
-}
-
-static enum fs_op_kind last_kind_after_history(uint32_t level)
-{
-	return level >= FS_LEVEL_CONDITIONS ? FS_OP_UNREGISTER : FS_OP_FORGET;
-}
-
-static void fill_reclaim(struct replay_ops *g, struct fs_op *op,
-			 uint64_t session)
-{
-}
-#endif
 
 struct lock_search {
 	struct replay_ops *g;
@@ -509,7 +491,6 @@ static void fill_new_kind(struct replay_ops *g, struct fs_op *op,
 	}
 }
 
-#if __has_include("fs/tree/records/lineage.h")
 static bool on_waivable(void *context, struct bytes key, struct bytes value)
 {
 	struct dormant_search *s = context;
@@ -601,11 +582,6 @@ static void fill_level_7(struct replay_ops *g, struct fs_op *op, uint32_t level)
 		fill_excess(g, op);
 	}
 }
-#else /* release 0.4.0 */
-static void fill_level_7(struct replay_ops *g, struct fs_op *op, uint32_t level)
-{
-}
-#endif
 
 /* The condition is mostly true, if the file exists. */
 static void fill_if_version(struct replay_ops *g, struct fs_op *op)
@@ -627,10 +603,8 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 	if (level < FS_LEVEL_CONDITIONS) {
 		return;
 	}
-#if __has_include("fs/tree/records/quota.h")
 	g->tree.has_quotas = level >= FS_LEVEL_QUOTAS;
 	g->tree.quota_bytes_max = QUOTA_BYTES;
-#endif
 	if (below(g, 6) == 0) { /* runs and registrations need several steps */
 		uint64_t kind =
 			FS_OP_RUN_CHECK +
@@ -671,17 +645,6 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 		op->closed[op->closed_count++] = any_file(g);
 	}
 }
-#else /* release 0.2.0 */
-static enum fs_op_kind last_kind_after_history(uint32_t level)
-{
-	return FS_OP_FORGET;
-}
-
-static void fill_conditions(struct replay_ops *g, struct fs_op *op,
-			    uint32_t level, uint64_t session)
-{
-}
-#endif
 
 static enum fs_op_kind last_kind(uint32_t level)
 {
@@ -763,28 +726,6 @@ bool replay_ops_is_fatal(struct bytes operation, uint32_t level)
 	return level > 1 &&
 	       (rc == STATUS_VERSION || (rc == 0 && fs_op_level(&op) > level));
 }
-#else /* release 0.1.0 */
-static enum fs_op_kind last_kind(uint32_t level)
-{
-	return FS_OP_PURGE;
-}
-
-struct fs_op replay_ops_next(struct replay_ops *g, struct kv_reader *state,
-			     uint32_t level, uint64_t session)
-{
-	return treegen_next(&g->tree);
-}
-
-static void learn_later(struct replay_ops *g, const struct fs_op *op,
-			const struct fs_result *result)
-{
-}
-
-bool replay_ops_is_fatal(struct bytes operation, uint32_t level)
-{
-	return false;
-}
-#endif
 
 void replay_ops_learn(struct replay_ops *g, const struct fs_op *op,
 		      const struct fs_result *result)

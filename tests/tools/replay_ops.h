@@ -3,8 +3,7 @@
  *
  * To those of treegen.h it adds locks, ranges, extended attributes, limits,
  * staging directories, the expiry of the history, patches, closes, conditions,
- * runs, registered files, claims of dormant locks and quotas. Built with the
- * sources of a release, it has only the operations of that release. */
+ * runs, registered files, claims of dormant locks and quotas. */
 #ifndef TESTS_TOOLS_REPLAY_OPS_H
 #define TESTS_TOOLS_REPLAY_OPS_H
 

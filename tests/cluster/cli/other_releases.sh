@@ -1,11 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# long half
-# other_releases.sh - raftfsctl of each release works with the new daemon, and the
-# new raftfsctl with the daemon of each release: the exit codes and the output are
-# those that the release has by itself. The short half has the first and the last
-# release. In the long half, commands also say that 0.2.0, 0.3.0 and their levels are
-# too old.
+# other_releases.sh - raftfsctl of the last release works with the new daemon, and the
+# new raftfsctl with the daemon of that release: the exit codes and the output are
+# those that the release has by itself.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -51,7 +48,7 @@ later_commands() {
 # These commands take a path on the mount, and no --data.
 succeeds() { must in_time env -C "${MNT[1]}" "$RAFTFSCTL" "$@" </dev/null; }
 
-commands_of_level_5() {
+script_commands() {
 	try mkdir /d
 	try set --if-absent /d/f 1
 	try set --if-absent /d/f 2
@@ -65,28 +62,28 @@ commands_of_level_5() {
 	succeeds update --print d/f -- tr 1 2
 }
 
-commands_of_level_6() {
+quota_commands() {
 	try mkdir /q
 	try limits /q --bytes 1M --inodes 2
 	try limits /q --json
 	try limits /d --bytes 1M
 }
 
-commands_of_level_7() {
+preview_commands() {
 	try apply --dry-run "$CLUSTER_DIR/local" /d
 	try apply --yes "$CLUSTER_DIR/local" /dir
 	try member ls | head -n 2
 	try member list --json | head -n 4
 }
 
-session() { # RELEASE DAEMON CLIENT
-	local RAFTFS=$2 RAFTFSCTL=$3
+session() { # DAEMON CLIENT
+	local RAFTFS=$1 RAFTFSCTL=$2
 	cluster_start
 	first_commands
-	[ "$1" = 0.1.0 ] || later_commands
-	[[ $1 == 0.[12].0 ]] || commands_of_level_5
-	[[ $1 == 0.[123].0 ]] || commands_of_level_6
-	[[ $1 == 0.[1-4].0 ]] || commands_of_level_7
+	later_commands
+	script_commands
+	quota_commands
+	preview_commands
 	try member add n2 "${ADDR[1]%:*}:7421" --learner | head -n 1
 	members_of 1
 	must node_stop 1
@@ -96,71 +93,11 @@ session() { # RELEASE DAEMON CLIENT
 cluster_begin 1
 must mkdir "$CLUSTER_DIR/local"
 echo one >"$CLUSTER_DIR/local/f"
-for release in 0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0 0.5.0} 0.6.0; do
-	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
-	session "$release" "$old/raftfs" "$old/raftfsctl" >"$CLUSTER_DIR/alone"
-	grep -q 'n2=' "$CLUSTER_DIR/alone" || fail "$release: $(cat "$CLUSTER_DIR/alone")"
-	session "$release" "$RAFTFS" "$old/raftfsctl" >"$CLUSTER_DIR/old-client"
-	must diff "$CLUSTER_DIR/alone" "$CLUSTER_DIR/old-client"
-	session "$release" "$old/raftfs" "$RAFTFSCTL" >"$CLUSTER_DIR/new-client"
-	must diff "$CLUSTER_DIR/alone" "$CLUSTER_DIR/new-client"
-	note "$release: $(grep -c '^exit code 0' "$CLUSTER_DIR/alone") commands succeed alike"
-done
-
-[ -n "${LONG:-}" ] || exit 0
-old=$(tests/lib/sh/released.sh 0.3.0) || { rc=$?; echo "$old"; exit "$rc"; }
-
-note "an old daemon and an old level take no limit of a directory for one of the tree"
-refuses_directory_limit() {
-	local output
-	output=$(ctl 1 limits /d --bytes 5M 2>&1)
-	[[ $? = 1 && $output = *"raftfs 0.4.0"* ]] || fail "limits /d: $output"
-	must grep -q '^bytes: 8 GiB' <(ctl 1 limits)
-	must node_stop 1
-}
-RAFTFS=$old/raftfs cluster_start
-must ctl 1 level hold >/dev/null
-must ctl 1 mkdir /d
-refuses_directory_limit
-cluster_start
-refuses_directory_limit
-rm -rf "${DATA[1]}"
-
-old=$(tests/lib/sh/released.sh 0.2.0) || { rc=$?; echo "$old"; exit "$rc"; }
-
-note "forget --wait and verify say which release they need"
-refuses_wait() { # TEXT
-	local output
-	must ctl 1 set /f secret
-	output=$(ctl 1 forget --wait /f 2>&1)
-	[[ $? = 1 && $output = *"$1"*"raftfs 0.3.0"* ]] || fail "forget --wait: $output"
-	output=$(ctl 1 verify 2>&1)
-	[[ $? = 1 && $output = *"raftfs 0.3.0"* ]] || fail "verify: $output"
-}
-RAFTFS=$old/raftfs cluster_start
-must ctl 1 level hold >/dev/null
-refuses_wait 'not erased'
-must node_stop 1
-cluster_start
-refuses_wait 'nothing was forgotten'
-ctl 1 forget /f 2>&1 | grep -q 'stay in the Raft logs' || fail "forget promises an erasure"
-
-note "an old daemon and an old level make no conditional change without its condition"
-needs_release() { # ARGUMENT...
-	local output
-	output=$(ctl 1 "$@" 2>&1)
-	[[ $? = 1 && $output = *"raftfs 0.3.0"* && $output != *$'\n'* ]] || fail "$*: $output"
-	must test "$(ctl 1 get /f)" = secret
-}
-refuses_conditions() {
-	needs_release set --if-absent /f other
-	needs_release set --if-version 1 /f other
-	needs_release rm --if-version 1 /f
-	needs_release stat /f
-}
-refuses_conditions
-must node_stop 1
-RAFTFS=$old/raftfs cluster_start
-refuses_conditions
-needs_release get --default x /g
-needs_release mkdir /d
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
+session "$old/raftfs" "$old/raftfsctl" >"$CLUSTER_DIR/alone"
+grep -q 'n2=' "$CLUSTER_DIR/alone" || fail "the release alone: $(cat "$CLUSTER_DIR/alone")"
+session "$RAFTFS" "$old/raftfsctl" >"$CLUSTER_DIR/old-client"
+must diff "$CLUSTER_DIR/alone" "$CLUSTER_DIR/old-client"
+session "$old/raftfs" "$RAFTFSCTL" >"$CLUSTER_DIR/new-client"
+must diff "$CLUSTER_DIR/alone" "$CLUSTER_DIR/new-client"
+note "$(grep -c '^exit code 0' "$CLUSTER_DIR/alone") commands succeed alike"

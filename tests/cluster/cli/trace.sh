@@ -1,13 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # trace.sh - `raftfsctl trace` on one node counts and times the changes of all
-# nodes. It names a node that is silent, does not disturb one of the first
-# release, and does not keep a daemon from stopping.
+# nodes. It names a node that is silent, and does not keep a daemon from stopping.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
-
-old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 
 trace_begin() { # N ARGUMENT...: returns when the nodes observe
 	rm -f "$out"
@@ -60,24 +57,14 @@ node_start 1
 ctl 1 trace 2>&1 | grep 'in no cluster yet' || fail "a trace before the founding"
 
 node_launch 2
-RAFTFS=$old/raftfs node_start 3
-await_serving 1 2 3
-must all_write
-must wait_for shows 1 '^n3.*: runs a release that cannot trace'
-grep 'does not decode' "${LOG[3]}" && fail "the old node was sent a message"
-must test "$(status_of 1 read-lease-ms)" = 0
-
-must node_stop 3
 node_start 3
 await_serving 1 2 3
 must all_write
-must wait_for ctl 1 level now
 for n in 1 2 3; do
 	must wait_for has_lease "$n"
 done
 
-# On a slow machine the changes may outlast a trace, so a longer one follows. The
-# first may also count the one entry in which the leader fills in backlinks.
+# On a slow machine the changes may outlast a trace, so a longer one follows.
 for seconds in 2 8 32 none; do
 	[ "$seconds" = none ] && fail "the trace does not show the changes"
 	l=$(the_leader) || exit 1

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # encrypting.sh - a cluster that runs with --insecure changes to encryption node
 # by node, and no write fails meanwhile. Afterwards a file's content is not on
-# the network, and no option, repair or old program leads back.
+# the network, and no option or repair leads back.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 CLUSTER_NET=netns
@@ -29,13 +29,12 @@ writer() {
 	seq "$count" | cmp - "${MNT[3]}/lines"
 }
 
-old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 encrypted_begin 3 3
 NODE_OPTIONS=--timeout=$DEADLINE
-RAFTFS=$old/raftfs cluster_start --insecure
+cluster_start --insecure
 must test "$(on_network)" = visible
 
-note "the first node gets the secret beside two of the first release"
+note "the first node gets the secret"
 must node_stop 1
 is_refused 1 "keep --insecure beside --secret" --secret "$SECRET"
 node_start 1 --insecure --secret "$SECRET"
@@ -79,9 +78,8 @@ must test "$(on_network)" = hidden
 touch "$CLUSTER_DIR/over"
 wait "$writing" || fail "a write has failed or is lost"
 
-note "the first release refuses the directory, and a node without its log keeps the pins"
+note "a node without its log keeps the pins"
 must node_stop 3
-RAFTFS=$old/raftfs is_refused 3 "unknown version" --insecure
 rm -r "${DATA[3]}/log"
 node_cut 3
 node_start 3 --insecure --timeout=0.2

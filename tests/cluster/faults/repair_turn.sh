@@ -50,9 +50,9 @@ reads 2 kept && fail "n2 answers from a damaged database"
 in_time flock "${MNT[2]}/kept" true 2>/dev/null && fail "n2 grants a lock"
 
 note "an upgrade and recover know of its level and its damage"
-old=$(tests/lib/sh/released.sh 0.4.0) || { rc=$?; echo "$old"; exit "$rc"; }
-program_install "$PROGRAMS/old/raftfs" "$old/raftfs"
-mentions 1 level ctl 2 upgrade "$PROGRAMS/old/raftfs"
+printf '%s\n' '#!/bin/sh' 'echo "the level is $3"' >"$PROGRAMS/asked"
+must chmod +x "$PROGRAMS/asked"
+mentions 1 "the level is $(ctl 1 level)" ctl 2 upgrade "$PROGRAMS/asked"
 must node_stop 2
 ctl 2 recover 2>&1 | grep -q 'Recover another one' || fail "recover does not warn"
 node_launch 2

@@ -24,12 +24,8 @@ D=$CLUSTER_DIR M=${MNT[1]}
 chmod 755 "$D"
 gunzip <tests/released/backup-3.gz >"$D/backup"
 
-note "a tree of a lower level"
+note "a tree of a level without a journal"
 node_start 1 --restore "$D/backup"
-expect "$(answer log)" '*at level 4; see raftfsctl level?exit 1'
-expect "$(answer watch)" '*at level 4; see raftfsctl level?exit 1'
-expect "$(in_time cat "$M/.raftfs/events" 2>&1)" '*not supported'
-must ctl 1 level now
 echo v >"$M/many/20"
 expect "$(log)" 'n1 root bash write /many/20'
 must node_stop 1

@@ -1,40 +1,35 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# future_stamps.sh - a cluster of 0.4.0 has deleted files and replaced a directory while
-# its clocks were ten years ahead. After the upgrade to level 7, that garbage is freed.
+# future_stamps.sh - a cluster at level 6 has deleted files and replaced a directory while
+# its clock was ten years ahead. After the upgrade to level 7, that garbage is freed.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/clocks.sh
 . tests/lib/sh/guard.sh
-RELEASE=0.4.0
 . tests/lib/sh/two_releases.sh
 
-set_all() { for n in 1 2 3; do set_wall_clock "$n" "$1"; done; } # SECONDS
 site_uses() { ctl 1 limits /site --json | grep -q "\"bytes_used\": $1\b"; } # BYTES
 
-guard_begin 3
+guard_begin 1
 clocks_begin
-for n in 1 2 3; do clocked "$n" launch "$n" "$old/raftfs"; done
-must wait_for cluster_is_one
+clocked 1 restore_at_level 1 6
 must mkdir "${MNT[1]}/site" "$CLUSTER_DIR/site"
 must ctl 1 limits /site --bytes 2M >/dev/null
 head -c 400K /dev/urandom | tee "$CLUSTER_DIR/site/page" >"${MNT[1]}/site/key"
 must ctl 1 set /f before
 
-set_all $((3650 * 86400))
+set_wall_clock 1 $((3650 * 86400))
 must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
 must ctl 1 set /f ahead
 must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
-set_all 0
+set_wall_clock 1 0
 must ctl 1 set /f after
 sleep 15 # garbage is freed after 10 s
 ! site_uses 409600 || fail "the release has freed the garbage"
 
-for n in 1 2 3; do clocked "$n" restart "$n" "$BUILT"; done
-must ctl 1 level now
-must wait_for all_are_at 7
+clocked 1 restart 1 "$BUILT"
 DEADLINE=$WORK_DEADLINE must wait_for site_uses 409600
 must ctl 1 forget --wait /site/key
-must test "$(ctl 2 show /f@0s 2>/dev/null)" = after
+must test "$(ctl 1 show /f@0s 2>/dev/null)" = after

@@ -4,8 +4,6 @@
 # hard_released.sh - the current program takes over a hard mount of the last release in
 # the middle of an outage. Calls that wait take effect once, locks that nobody has wanted
 # come back, and a process that has lost one changes nothing more.
-#
-# RELEASE names another release, from 0.4.0 on.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

@@ -8,8 +8,6 @@
 # registered file is removed. After a stop and a start the mount and the files are back.
 #
 # The long half also goes back by a stop and a start, and under the current holder.
-#
-# RELEASE names another release, from 0.3.0 on.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh

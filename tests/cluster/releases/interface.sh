@@ -1,15 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# long half
-# interface.sh [COMMIT] - what scripts could rely on in each release is still
+# interface.sh [COMMIT] - what scripts could rely on in the last release is still
 # there: the options and commands in --help and in the manuals, the exit codes,
 # the files in .raftfs, the metrics, the lines of the journal, and the keys of the
 # status and of all JSON with the types of their values. Additions are allowed,
 # and are printed. The test then takes away one thing of each kind, and checks
 # that this is noticed.
 #
-# The short half compares with the first and the last release. With an argument, the
-# test compares with that commit, from 0.2.0 on, instead.
+# With an argument, the test compares with that commit instead.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -93,7 +91,6 @@ running_facts() {
 metric_facts() { sed -E -e '/^# HELP/d' -e '/^#/!s/ [^ ]+$//' -e 's/="[^"]*"//g'; }
 in_mount() { in_time env -C "${MNT[1]}" "$@"; } # COMMAND...
 
-# What came with release 0.2.0.
 # shellcheck disable=SC2086 # each string is a list of arguments
 later_facts() {
 	local words version
@@ -122,7 +119,7 @@ later_facts() {
 	in_mount cat .raftfs/metrics | metric_facts | label .raftfs/metrics
 }
 
-# What came with release 0.3.0. The commands that take a path on a mount have no --data.
+# The commands that take a path on a mount have no --data.
 # shellcheck disable=SC2086 # each string is a list of arguments
 script_facts() { # PROGRAMS
 	local words
@@ -145,7 +142,6 @@ script_facts() { # PROGRAMS
 		json_facts | label 'locks --json of a run'
 }
 
-# What came with release 0.4.0.
 # shellcheck disable=SC2086 # each string is a list of arguments
 quota_facts() {
 	local words
@@ -159,7 +155,6 @@ quota_facts() {
 	ctl 1 metrics | metric_facts | label 'metrics with a full directory'
 }
 
-# What came with release 0.5.0.
 # shellcheck disable=SC2086 # each string is a list of arguments
 preview_facts() {
 	local words from=$CLUSTER_DIR/local
@@ -182,13 +177,14 @@ describe() { # NAME PROGRAMS MANUALS: writes the facts to $CLUSTER_DIR/NAME
 	cluster_start --listen "${ADDR[1]}" --reads strict --timeout "$DEADLINE" \
 		--session-timeout "$DEADLINE" --snapshot-rate 8 -o noatime
 	# The health has further keys once the replica has been verified.
-	[ ! -x "$2/raftfs-volumes" ] ||
-		ctl 1 verify --json | json_facts | label 'verify --json' >>"$facts"
-	[ "$1" = 0.1.0 ] || later_facts >>"$facts"
-	[ ! -x "$2/raftfs-volumes" ] || script_facts "$2" >>"$facts"
-	! grep -qx 'raftfs --help: --hard' "$facts" || quota_facts >>"$facts"
-	! grep -qx 'manuals: --dry-run' "$facts" || preview_facts >>"$facts"
-	running_facts >>"$facts"
+	{
+		ctl 1 verify --json | json_facts | label 'verify --json'
+		later_facts
+		script_facts "$2"
+		quota_facts
+		preview_facts
+		running_facts
+	} >>"$facts"
 	must node_stop 1
 	{
 		exit_code "$RAFTFSCTL" status
@@ -204,14 +200,11 @@ only_in() { comm -23 "$CLUSTER_DIR/$1" "$CLUSTER_DIR/$2"; } # NAME OTHER
 
 cluster_begin 1
 describe new "$RAFTFS_BUILD" man
-for release in ${1:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0 0.5.0} 0.6.0}; do
-	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
-	describe "$release" "$old" "$old/man"
-	only_in "$release" new | label missing | grep . &&
-		fail "a part of the interface of $release is gone"
-	note "all $(wc -l <"$CLUSTER_DIR/$release") facts of $release still hold"
-done
-only_in new "$release" | label added
+old=$(tests/lib/sh/released.sh "$@") || { rc=$?; echo "$old"; exit "$rc"; }
+describe released "$old" "$old/man"
+only_in released new | label missing | grep . && fail "a part of the released interface is gone"
+note "all $(wc -l <"$CLUSTER_DIR/released") facts of the release still hold"
+only_in new released | label added
 
 # --- A loss would be noticed -----------------------------------------------------
 
@@ -242,5 +235,5 @@ for fact in 'raftfsctl --help: --socket' 'raftfsctl --help: transfer' \
 	'limits --json: .max_file int' 'log --json: .old_path str' \
 	'limits PATH --json: .bytes_used int' 'member list --json: [].voter bool' \
 	'log: n1 root mv rename /g /f' 'exit code 2: raftfsctl log --count x'; do
-	only_in "$release" reduced | grep -qxF "$fact" || fail "this loss was not noticed: $fact"
+	only_in released reduced | grep -qxF "$fact" || fail "this loss was not noticed: $fact"
 done

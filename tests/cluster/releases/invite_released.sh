@@ -1,17 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # invite_released.sh - `invite` prints the same command for a script and for a terminal, whether
-# the daemon and raftfsctl are current, of the last release or of 0.4.0, whose daemon
-# sends the invitation only within a line of text.
+# the daemon and raftfsctl are current or of the last release.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 
-builds=()
-for release in 0.4.0 0.6.0; do
-	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
-	builds+=("$old")
-done
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 hide_secret() { sed -E 's/\r//; /^This node has /d; s/-[0-9a-f]{32}@/-SECRET@/'; }
 invites() { # RAFTFSCTL
 	local command="$1 --data ${DATA[1]} invite n2"
@@ -24,10 +19,10 @@ must "$RAFTFSCTL" secret "$CLUSTER_DIR/secret" >/dev/null
 expected="raftfs --join n2-SECRET@${ADDR[1]} /mnt/raftfs
 Type this as root on n2, within an hour:
     raftfsctl join n2-SECRET@${ADDR[1]}"
-for daemon in "${builds[@]/%//raftfs}" "$RAFTFS"; do
+for daemon in "$old/raftfs" "$RAFTFS"; do
 	RAFTFS=$daemon node_start 1 --secret "$CLUSTER_DIR/secret"
 	must wait_for ctl 1 invite n2 >/dev/null
-	for client in "${builds[@]/%//raftfsctl}" "$RAFTFSCTL"; do
+	for client in "$old/raftfsctl" "$RAFTFSCTL"; do
 		said=$(invites "$client")
 		[ "$said" = "$expected" ] || fail "$client with $daemon says: $said"
 	done

@@ -2,11 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # long half
 # no mount
-# one-log.sh - each release and this program apply the same log with the same
+# one-log.sh - the last release and this program apply the same log with the same
 # results: the same state and the same answers. The level rises from 1 to the
 # newest that the release knows. Either program writes such a log in turn.
-#
-# The short half has the first release, the last one, and the last one of a lower level.
 #
 # Variables: SEEDS (1, 3, 5 and 7; the long half: 40 others) and COUNT entries (3000).
 set -u
@@ -33,13 +31,11 @@ compare() { # WHAT: both programs play $work/log
 	echo "$1: $(tail -n 1 "$work/new"), the same state and answers"
 }
 
-for pair in 0.1.0:1 ${LONG:+0.2.0:4 0.3.0:5 0.5.0:7} 0.4.0:6 0.6.0:7; do
-	release=${pair%:*} level=${pair#*:}
-	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
-	maker=$new next=$old/replay
-	for seed in ${SEEDS:-1 3 5 7}; do
-		"$maker" make "$seed" "${COUNT:-3000}" "$level" >"$work/log" || exit 1
-		compare "$release, seed $seed, written by $maker"
-		last=$maker maker=$next next=$last
-	done
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
+level=$(grep -oP 'LEVEL_NEWEST = \K\d+' "$old/source/raft/configuration/level.h")
+maker=$new next=$old/replay
+for seed in ${SEEDS:-1 3 5 7}; do
+	"$maker" make "$seed" "${COUNT:-3000}" "$level" >"$work/log" || exit 1
+	compare "seed $seed, written by $maker"
+	last=$maker maker=$next next=$last
 done

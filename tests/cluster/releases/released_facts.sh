@@ -7,7 +7,7 @@
 # also after the level has risen. Dormant locks block nobody, and are forgotten with their
 # session after a day.
 #
-# In the long half, the release takes its directory back and restores a new backup
+# In the long half, the last release takes its directory back and restores a new backup
 # before the level rises. If there is a higher level, it then refuses both, and changes
 # nothing.
 set -u
@@ -148,13 +148,15 @@ for name in tests/released/facts-*.gz; do
 	backup_opens
 	[[ $name == *.* ]] || continue # a level has only a backup
 	data_opens
-	if [ -n "${LONG:-}" ]; then
+	goes_back=''
+	if [[ -n ${LONG:-} && $name == 1.0.0 ]]; then
 		old=$(tests/lib/sh/released.sh "$name") || { rc=$?; echo "$old"; exit "$rc"; }
 		release_takes_it_back
+		goes_back=yes
 	fi
 	level=$(status_of 1 level)
 	level_rises
 	facts_hold "the data directory, at the newest level"
-	[[ -z ${LONG:-} || $(ctl 1 level) == "${level%% *}" ]] || release_refuses_the_next_level
+	[[ -z $goes_back || $(ctl 1 level) == "${level%% *}" ]] || release_refuses_the_next_level
 	end
 done

@@ -4,10 +4,8 @@
 # takeover_released.sh - the current program takes over live mounts of the last
 # release, at `raftfsctl upgrade` or after a crash, and works under that release's
 # guard. Programs keep all that the release's own takeover.py tests, and running
-# watches miss nothing. Until the level rises a node can go back; to 0.2.0 only
-# by a stop and a start. The long half adds other roles, and upgrades under load.
-#
-# RELEASE names another release, from 0.2.0 on.
+# watches miss nothing. Until the level rises a node can go back.
+# The long half adds other roles, and upgrades under load.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 CALM_MS=3600000 # neither this timeout nor that of sessions may end a wait of the test
@@ -18,7 +16,6 @@ CALM_MS=3600000 # neither this timeout nor that of sessions may end a wait of th
 . tests/lib/sh/two_releases.sh
 
 old_cases=$old/source/tests/cluster/takeover/takeover.py
-[ "$RELEASE" != 0.2.0 ] || old_cases=$old/source/tests/cluster/takeover.py
 
 # --- Watches ---------------------------------------------------------------------
 
@@ -89,7 +86,7 @@ by_kill_after_install() { # N
 	by_kill "$1"
 }
 
-by_going_back() { meanwhile goes_back "$1" "needs a restart"; } # N
+by_going_back() { meanwhile goes_back "$1" "cannot take over"; } # N
 
 by_raising_the_level() { meanwhile raise_level "$1"; } # N
 
@@ -122,11 +119,7 @@ survives() { # WAY N
 
 go_back() { # N
 	survives going_back "$1"
-	if [ "$RELEASE" = 0.2.0 ]; then
-		must runs "$1" "$BUILT"
-	else
-		must runs "$1" "$old/raftfs"
-	fi
+	must runs "$1" "$old/raftfs"
 	restart "$1" "$old/raftfs"
 	trees_are_equal || fail "the trees differ"
 }
@@ -138,7 +131,7 @@ status_inodes() { # N
 guard_begin 3
 NODE_OPTIONS+=" --session-timeout=3600"
 rounds=0 has_maps=yes
-kernel_allows 6 6 "shared maps on a mount of $RELEASE" || has_maps=''
+kernel_allows 6 6 "shared maps on a mount of the release" || has_maps=''
 for i in 1 2 3; do launch "$i" "$old/raftfs"; done
 for i in 1 2 3; do must wait_for node_is_up "$i"; done
 must wait_for cluster_is_one

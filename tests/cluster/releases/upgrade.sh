@@ -1,15 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long half
-# upgrade.sh - three nodes of each release are upgraded and rolled back one
+# upgrade.sh - three nodes of the last release are upgraded and rolled back one
 # by one, in random order, while clients write on all of them. Some are killed
 # instead of stopped. Old and new nodes form one cluster: calls fail only on the
 # node that restarts, no acknowledged change is lost, and the trees stay equal.
 # Once the level of the cluster is raised, the old program refuses the data
 # directory and does not change it. A release that knows the newest level takes it back.
 #
-# Variables: RELEASES (the first and the last; the long half: all), COUNT rounds for
-# each (1; the long half: 20) and SEED.
+# Variables: COUNT rounds (1; the long half: 20) and SEED.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -21,13 +20,6 @@ COUNT=${COUNT:-1}
 SEED=${SEED:-$((SRANDOM % 1000000))}
 RANDOM=$((SEED % 32768))
 new=$RAFTFS
-declare -A LEVEL_OF=([0.1.0]=1 [0.2.0]=4 [0.3.0]=5 [0.4.0]=6 [0.5.0]=7 [0.6.0]=7)
-declare -A REFUSAL_OF=(
-	[0.1.0]="cannot read the file identity: unknown version"
-	[0.2.0]="this raftfs, 0.2.0, is too old"
-	[0.3.0]="this raftfs, 0.3.0, is too old"
-	[0.4.0]="this raftfs, 0.4.0, is too old"
-)
 declare -a RUNS=() # the program that each node runs
 
 switch() { # N WAY: ends it with WAY and starts it with the other program
@@ -63,7 +55,7 @@ back_and_forth() {
 		RUNS[n]=$old
 	done
 	for ((i = 1; i <= COUNT; i++)); do
-		round=$release-round-$i
+		round=round-$i
 		load_start "$round" 8 1 2 3
 		switch_all # to the new program
 		switch_all # and back
@@ -75,32 +67,30 @@ back_and_forth() {
 	trees_are_equal || fail "the trees differ"
 }
 
+newest_level_in() { grep -oP 'LEVEL_NEWEST = \K\d+' "$1/raft/configuration/level.h"; } # SOURCES
 level_is_raised() { # N: it is higher than that of the release
 	local level
 	level=$(ctl "$1" level) && [[ $level =~ ^[0-9]+$ ]] &&
-		[ "$level" -gt "${LEVEL_OF[$release]}" ]
+		[ "$level" -gt "$OLD_LEVEL" ]
 }
 no_way_back() {
 	local n
-	[[ $(status_of 1 level) =~ ^${LEVEL_OF[$release]}( |$) ]] ||
+	[[ $(status_of 1 level) =~ ^$OLD_LEVEL( |$) ]] ||
 		fail "the level is already $(status_of 1 level)"
-	[ "$release" != 0.1.0 ] ||
-		ctl 1 limits --bytes 9G 2>&1 | grep 'before the cluster is at level 3' ||
-		fail "a change of the limits is not refused at level 1"
 	ctl 1 level now || fail "the level is not raised"
 	for ((n = 1; n <= NODES; n++)); do
 		wait_for level_is_raised "$n" || fail "n$n: level $(ctl "$n" level)"
 	done
 	must node_stop 1
 	RAFTFS=$old node_launch 1
-	node_ends 1 "${REFUSAL_OF[$release]}"
+	node_ends 1 "is too old"
 	node_start 1
 	wait_for cluster_is_one || fail "n1 did not come back"
 	trees_are_equal || fail "the trees differ"
 }
 way_back_stays_open() {
 	ctl 1 level now
-	must test "$(ctl 1 level)" = "${LEVEL_OF[$release]}"
+	must test "$(ctl 1 level)" = "$OLD_LEVEL"
 	must node_stop 1
 	RAFTFS=$old node_start 1
 	wait_for cluster_is_one || fail "n1 did not go back"
@@ -109,16 +99,13 @@ way_back_stays_open() {
 
 cluster_begin 3
 echo "seed $SEED"
-for release in ${RELEASES:-0.1.0 ${LONG:+0.2.0 0.3.0 0.4.0 0.5.0} 0.6.0}; do
-	note "release $release"
-	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
-	old=$old/raftfs
-	back_and_forth
-	if [ -n "${REFUSAL_OF[$release]:-}" ]; then
-		no_way_back
-	else
-		way_back_stays_open
-	fi
-	for i in 1 2 3; do must node_stop "$i"; done
-	rm -r "${DATA[@]}"
-done
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
+OLD_LEVEL=$(newest_level_in "$old/source")
+old=$old/raftfs
+back_and_forth
+if [ "$(newest_level_in .)" = "$OLD_LEVEL" ]; then
+	way_back_stays_open
+else
+	no_way_back
+fi
+for i in 1 2 3; do must node_stop "$i"; done

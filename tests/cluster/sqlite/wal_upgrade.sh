@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# wal_upgrade.sh - SQLite in WAL mode goes on writing through a live upgrade from release
-# 0.3.0 and the rise of the level. It sees no error and loses nothing, and afterwards the
-# same connections make fewer commits. The mount of n1 has a guard of the release, and
+# wal_upgrade.sh - SQLite in WAL mode goes on writing through a live upgrade from the last
+# release, the way back and the rise of the level. It sees no error, loses nothing, and makes
+# no more commits than before. The mount of n1 has a guard of the release, and
 # that of n2 also its holder.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
@@ -11,7 +11,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 . tests/lib/sh/puppet.sh
 . tests/lib/sh/holder.sh
-RELEASE=0.3.0
 . tests/lib/sh/two_releases.sh
 
 under_load() { # COMMAND...
@@ -26,13 +25,12 @@ go_back() { BUILT=$old/raftfs upgrade "$1"; } # N
 crash() { daemon_kill9 "$1" && daemon_returns "$1"; } # N
 has_current_holder() { cmp -s "/proc/$(holder_of "$1")/exe" "$BUILT"; } # N
 renew_holder() { holder_signal "$1" TERM && must wait_for has_current_holder "$1"; } # N
-has_many_commits() { gets "sqlite$1" '2 ([4-9]|[1-9][0-9])' commits; } # N
 has_few_commits() { gets "sqlite$1" '0 1' commits; } # N
 
 guard_begin 3
 HOLDER_TIMEOUT=$DEADLINE # no call fails only because the machine is busy
 holder_begin
-NODE_OPTIONS+=" --session-timeout=3600" # The release knows no units.
+NODE_OPTIONS+=" --session-timeout=3600"
 RAFTFS=$old/raftfs holder_start 2
 launch 1 "$old/raftfs"
 launch 2 "$old/raftfs" --keep-mount --holder "${SOCKET[2]}"
@@ -46,7 +44,7 @@ for n in 1 2; do
 done
 
 under_load both upgrade
-both has_many_commits # because the release can still take the mount over
+both has_few_commits
 under_load both go_back
 under_load both upgrade
 under_load raise_level 1

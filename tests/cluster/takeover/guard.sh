@@ -221,7 +221,7 @@ old_program_returns_without_a_mount() {
 	all_end || fail "exit code $? after SIGTERM"
 }
 
-# Scripts for release 0.1.0 start a killed daemon themselves.
+# A script may start a killed daemon itself.
 start_after_a_kill_succeeds() {
 	local line=("$RAFTFS" --id n1 --data "${DATA[1]}" --timeout 1h "${MNT[1]}")
 	program_install "$RAFTFS"

@@ -13,9 +13,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/holder.sh
 . tests/lib/sh/processes.sh
 
-# Release 0.5.0 is the last one that does not know vacancies (fs/daemon/guard/vacancy.h, VA3).
-old=$(tests/lib/sh/released.sh 0.5.0) || { rc=$?; echo "$old"; exit "$rc"; }
-last=$(tests/lib/sh/released.sh 0.6.0) || { rc=$?; echo "$last"; exit "$rc"; }
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 HOLDER_TIMEOUT=$((4 + SLOW))
 LIMIT_MS=$((1000 * HOLDER_TIMEOUT + 2000 * SLOW))
 
@@ -92,33 +90,29 @@ slow_starts_keep_the_mount() {
 		finish
 	done
 }
-they_do_after_earlier_releases() {
-	local earlier start
-	for earlier in "$old" "$last"; do
-		for start in under_guard under_systemd; do
-			"$start" "$earlier/raftfs"
-			survives node upgrade
-			survives node crash
-			finish
-		done
-	done
-}
-earlier_releases_continue_after_failed_calls() {
-	local earlier vacancy
-	for earlier in "$old" "$last"; do
-		under_guard
-		hold node crash
-		calls_time_out
-		vacancy=$(processes raftfs-vacancy)
-		program_install "$RAFTFS" "$earlier/raftfs"
-		node_freeze 1
-		crash
-		must wait_for is_dead "$vacancy"
-		release
-		node_thaw 1
-		mount_works
+they_do_after_the_last_release() {
+	local start
+	for start in under_guard under_systemd; do
+		"$start" "$old/raftfs"
+		survives node upgrade
+		survives node crash
 		finish
 	done
+}
+the_last_release_continues_after_failed_calls() {
+	local vacancy
+	under_guard
+	hold node crash
+	calls_time_out
+	vacancy=$(processes raftfs-vacancy)
+	program_install "$RAFTFS" "$old/raftfs"
+	node_freeze 1
+	crash
+	must wait_for is_dead "$vacancy"
+	release
+	node_thaw 1
+	mount_works
+	finish
 }
 append_until_failure() { # NAME: prints the number of the line that has failed
 	local line=1
@@ -210,8 +204,8 @@ the_mount_ends_if_systemd_starts_nobody() {
 guard_begin 1
 holder_begin
 build_preload held_start "$CLUSTER_DIR/held_start.so"
-run_parts slow_starts_keep_the_mount they_do_after_earlier_releases \
-	earlier_releases_continue_after_failed_calls a_stopped_successor_keeps_the_mount \
+run_parts slow_starts_keep_the_mount they_do_after_the_last_release \
+	the_last_release_continues_after_failed_calls a_stopped_successor_keeps_the_mount \
 	a_frozen_vacancy_holds_nobody_up a_hung_upgrade_is_undone a_hung_restart_ends_the_mount \
 	the_mount_ends_if_systemd_starts_nobody interrupted_changes_land_at_most_once \
 	the_vacancy_of_a_dead_successor_does_nothing

@@ -4,7 +4,7 @@
 # alone
 # takeover_pause.sh - a script on each node holds locks, and writes and reads
 # every 50 ms (takeover_pause.py). Meanwhile the cluster gets a rolling upgrade
-# from a program that has to unmount, three under the live mounts, and ten
+# from the last release by restarts, three under the live mounts, and ten
 # SIGKILLs of a random daemon. No call fails, no lock is lost, no line is lost or
 # written twice, and no script pauses for 1.5 s. SEED=N chooses the same daemons.
 set -u
@@ -13,7 +13,6 @@ cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/guard.sh
 . tests/lib/sh/puppet.sh
 
-UNMOUNTING=c6e24112b65d995d1cfad9d98f695f2eb720d01c # a commit without the takeover
 PAUSE_MS_MAX=$((1500 * SLOW))
 longest_ms=0
 
@@ -71,7 +70,7 @@ disturb() { # HOW N
 # Prints the lines that are more often in the first file than in the second.
 surplus() { comm -23 <(in_time sort "$1") <(in_time sort "$2") | grep .; }
 
-old=$(tests/lib/sh/released.sh "$UNMOUNTING") || { rc=$?; echo "$old"; exit "$rc"; }
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
 note "SEED=${SEED:=$RANDOM}"
 RANDOM=$SEED
 guard_begin 3

@@ -1,21 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # long
-# The plugin works beside that of the last release and of 0.3.0, on a node of that release. Each
-# respects the uses of the other, and the old one leaves removed volumes alone. At the level of
-# 0.3.0, a size is refused.
+# The plugin works beside that of the last release, on a node of that release. Each
+# respects the uses of the other, and the old one leaves removed volumes alone.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
 . tests/lib/sh/volumes.sh
 
 answer_has() { [[ $1 == *"$2"* ]] || fail "'$1' lacks '$2'"; } # ANSWER TEXT
-
-a_size_is_refused() {
-	answer_has "$(ask 1 Create Name=data Opts.size=1M)" \
-		"needs raftfs 0.4.0 on all nodes and level 6"
-	answer_has "$(ask 1 Get Name=data)" "no such volume"
-}
 
 uses_are_respected() {
 	local user
@@ -40,17 +33,12 @@ the_old_plugin_sweeps() {
 }
 
 cluster_begin 1
-for release in 0.3.0 0.6.0; do
-	note "release $release"
-	old=$(tests/lib/sh/released.sh "$release") || { rc=$?; echo "$old"; exit "$rc"; }
-	RAFTFS=$old/raftfs cluster_start
-	MNT[2]=${MNT[1]} LOG[2]=${LOG[1]}
-	plugin_start 1
-	RAFTFS_VOLUMES=$old/raftfs-volumes plugin_start 2
-	[ "$release" != 0.3.0 ] || a_size_is_refused
-	uses_are_respected
-	the_old_plugin_sweeps
-	unset 'MNT[2]' 'LOG[2]'
-	must node_stop 1
-	rm -r "${DATA[1]}"
-done
+old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
+RAFTFS=$old/raftfs cluster_start
+MNT[2]=${MNT[1]} LOG[2]=${LOG[1]}
+plugin_start 1
+RAFTFS_VOLUMES=$old/raftfs-volumes plugin_start 2
+uses_are_respected
+the_old_plugin_sweeps
+unset 'MNT[2]' 'LOG[2]'
+must node_stop 1

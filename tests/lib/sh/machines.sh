@@ -13,7 +13,7 @@
 # 10.0.0.N while it boots, in a network without a way out. Its files are in
 # $MACHINES/nN/root. A new machine has the package in /root and the package's
 # dependencies and $PACKAGES in apt's cache, none of them installed. If
-# machines_begin has RELEASE=0.2.0, the package of that release is /root/released.deb,
+# machines_begin has RELEASE=1.0.0, the package of that release is /root/released.deb,
 # and its dependencies are in the cache, too.
 # With ARCHIVE=yes, the archive of `make dist` is in /root, too.
 . tests/lib/sh/mirror.sh
