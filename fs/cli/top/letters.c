@@ -26,7 +26,7 @@ struct letter letters_first(struct bytes text)
 {
 	int32_t code;
 	size_t size = escape_decode(text, &code);
-	int width = code > 0 ? wcwidth(code) : -1;
+	int width = code > 0 ? wcwidth((wchar_t)code) : -1;
 
 	if (width < 0) {
 		return (struct letter){.size = 1, .columns = 1};
