@@ -43,7 +43,7 @@ test_exists() { # BUG KIND ARGUMENTS...: print what is wrong
 		;;
 	unit)
 		file=${1%%:*} name=${1#*:}
-		grep -Pqsz "\n[A-Z_]+\(\s*$name[,)]" "tests/unit/$file.c" ||
+		grep -Pqsz "\n[A-Z_]+\(\s*${name}[,)]" "tests/unit/$file.c" ||
 			echo "bug $bug: no unit test $1"
 		grep -qw "tests/unit/$file" <<<"$units" || echo "bug $bug: $file is not run"
 		;;
