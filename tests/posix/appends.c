@@ -100,7 +100,7 @@ static int write_beyond(int fd)
 			     .size = sizeof zeros,
 			     .offset = BEYOND};
 
-	return async_submit(&t) == -1 && errno == EDQUOT ? 0 : 1;
+	return async_submit(&t) == -1 && errno == ENOSPC ? 0 : 1;
 }
 
 /* Truncate with io_uring(7). A truncation after a refused write of any kind
