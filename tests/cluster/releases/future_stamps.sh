@@ -12,7 +12,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 site_uses() { ctl 1 limits /site --json | grep -q "\"bytes_used\": $1\b"; } # BYTES
 
-guard_begin 1
+cluster_begin 1
+PROGRAMS=$CLUSTER_DIR/programs BUILT=$RAFTFS
 clocks_begin
 clocked 1 restore_at_level 1 6
 must mkdir "${MNT[1]}/site" "$CLUSTER_DIR/site"
@@ -23,13 +24,16 @@ must ctl 1 set /f before
 set_wall_clock 1 $((3650 * 86400))
 must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
 must ctl 1 set /f ahead
+exec 7<"${MNT[1]}/site/page" # so that the release does not free the garbage
 must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
-set_wall_clock 1 0
-must ctl 1 set /f after
-sleep 15 # garbage is freed after 10 s
-! site_uses 409600 || fail "the release has freed the garbage"
+! site_uses 409600 || fail "there is no garbage"
+node_kill9 1
+exec 7<&-
 
-clocked 1 restart 1 "$BUILT"
+set_wall_clock 1 0
+clocked 1 launch 1 "$BUILT"
+await_serving 1
+must ctl 1 set /f after
 DEADLINE=$WORK_DEADLINE must wait_for site_uses 409600
 must ctl 1 forget --wait /site/key
 must test "$(ctl 1 show /f@0s 2>/dev/null)" = after

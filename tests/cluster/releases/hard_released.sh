@@ -41,7 +41,7 @@ does successor wait flock ex, write next
 tell keeper write during
 tell loser write late
 tell emptier open "${MNT[1]}/emptier" trunc, close
-wait_for calls_wait 3 || fail "not three calls wait"
+wait_for calls_wait 3 || fail "not three calls wait: $(ctl 1 metrics | grep ^raftfs_waiting_calls)"
 
 note "the current program takes over"
 program_install "$(path_of 1)"
