@@ -51,7 +51,7 @@ static raft_ms ask(raft_index revoked)
 	assert_int_equal(action->send.round, start);
 	refusal = action->send.refusal;
 	if (refusal != RAFT_REFUSAL_NONE) {
-		assert_int_equal(action->send.time, 0); /* for release 0.2.0 */
+		assert_int_equal(action->send.time, 0);
 		return 0;
 	}
 	return action->send.time - ASKED;

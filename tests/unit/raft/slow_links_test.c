@@ -5,8 +5,7 @@
  *
  * The tests connect the cores of core_cluster.h by links of limited bandwidth.
  * A link behaves like raft/transport/connection.h: entries pass in order, and
- * messages without entries overtake them, even in the middle of a message. To a
- * node of release 0.1.0 everything passes in order. */
+ * messages without entries overtake them, even in the middle of a message. */
 #include <stddef.h>
 
 #include "base/mem.h"
@@ -28,7 +27,6 @@ struct bulk_queue {
 static struct {
 	struct core_cluster *w;
 	uint32_t rate[CORE_CLUSTER_NODES + 1]; /* of all links of a node */
-	bool in_order;
 	bool disks_stall;
 	struct bulk_queue data[CORE_CLUSTER_NODES + 1][CORE_CLUSTER_NODES + 1];
 	struct bulk_queue urgent[CORE_CLUSTER_NODES + 1]
@@ -56,7 +54,7 @@ static size_t payload(const struct core_cluster_message *m)
  * `ahead`. */
 static bool is_urgent(const struct core_cluster_message *m)
 {
-	return !net.in_order && (m->msg.kind != RAFT_APPEND || m->msg.ahead);
+	return m->msg.kind != RAFT_APPEND || m->msg.ahead;
 }
 
 static void begin_way(struct core_cluster_message *m)
@@ -159,7 +157,7 @@ static void pass_ms(void)
 
 /* --- Given ---------------------------------------------------------------- */
 
-static void given_nodes(uint32_t count, uint32_t rate, bool in_order)
+static void given_nodes(uint32_t count, uint32_t rate)
 {
 	struct raft_config config = {
 		.heartbeat_ms = LIMIT_HEARTBEAT_MS,
@@ -177,7 +175,6 @@ static void given_nodes(uint32_t count, uint32_t rate, bool in_order)
 	raft_id id;
 
 	net.w = core_cluster_new(count, &config, 1);
-	net.in_order = in_order;
 	net.flight_most = 0;
 	for (id = 1; id <= count; id++) {
 		net.rate[id] = rate;
@@ -294,7 +291,7 @@ TEST(writes_of_1_mib_change_no_leader)
 	size_t i;
 
 	for (i = 0; i < COUNT_OF(counts); i++) {
-		given_nodes(counts[i], MBIT, false);
+		given_nodes(counts[i], MBIT);
 		elect();
 		write_for(60, LIMIT_WRITE_BYTES, 2);
 		drop_nodes();
@@ -303,29 +300,15 @@ TEST(writes_of_1_mib_change_no_leader)
 
 TEST(many_small_writes_change_no_leader)
 {
-	given_nodes(3, MBIT, false);
+	given_nodes(3, MBIT);
 	elect();
 	write_for(60, 4096, 200);
 	drop_nodes();
 }
 
-/* No message overtakes entries sent to an old node, so few may be in flight. */
-TEST(nodes_of_the_first_release_keep_up_too)
-{
-	static const uint32_t sizes[] = {1500, 4096, 16384};
-	size_t i;
-
-	for (i = 0; i < COUNT_OF(sizes); i++) {
-		given_nodes(3, MBIT, true);
-		elect();
-		write_for(60, sizes[i], 256);
-		drop_nodes();
-	}
-}
-
 TEST(sixty_four_members_keep_their_leader)
 {
-	given_nodes(LIMIT_PEERS, MBIT, false);
+	given_nodes(LIMIT_PEERS, MBIT);
 	elect();
 	write_for(20, LIMIT_WRITE_BYTES, 2);
 	drop_nodes();
@@ -339,7 +322,7 @@ TEST(a_slow_disk_is_not_asked_again_and_again)
 	raft_id lead;
 	int ms;
 
-	given_nodes(3, 1000 * MBIT, false);
+	given_nodes(3, 1000 * MBIT);
 	elect();
 	lead = leader();
 	assert_int_equal(
@@ -364,7 +347,7 @@ TEST(what_is_in_flight_to_all_members_is_bounded)
 {
 	raft_id lead, id;
 
-	given_nodes(LIMIT_PEERS, 10000 * MBIT, false);
+	given_nodes(LIMIT_PEERS, 10000 * MBIT);
 	elect();
 	lead = leader();
 	write_for(1, LIMIT_WRITE_BYTES, 8);
@@ -386,7 +369,7 @@ TEST(slow_members_hold_up_no_fast_one)
 {
 	raft_id lead, id;
 
-	given_nodes(LIMIT_PEERS, MBIT, false);
+	given_nodes(LIMIT_PEERS, MBIT);
 	elect();
 	lead = leader();
 	for (id = 1; id <= LIMIT_VOTERS; id++) {

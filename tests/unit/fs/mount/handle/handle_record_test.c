@@ -214,7 +214,7 @@ TEST(all_sharers_are_saved_unless_they_are_gone)
 	assert_false(after->sharers->is_incomplete);
 }
 
-/* As release 0.5.0 leaves it. */
+/* As a daemon leaves it whose table of sharers is full. */
 TEST(a_shared_handle_without_a_list_may_be_anybodys)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
@@ -228,7 +228,6 @@ TEST(a_shared_handle_without_a_list_may_be_anybodys)
 	assert_false(after->fenced.is_set);
 }
 
-/* As release 0.4.0 leaves a file that was created. */
 TEST(a_handle_without_an_opener_belongs_to_its_process)
 {
 	struct handle *f = GIVEN_A_HANDLE(false);
