@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "base/os/path_walk.h"
+#include "base/os/proc.h"
 #include "base/status.h"
 #include "fs/daemon/holder/holder_socket.h"
 #include "fs/mount/saved/takeover_state.h"
@@ -115,12 +116,11 @@ static int run(char **argv, char **environment, struct buffer *line)
  * even after a package has replaced the file. False also if there is no answer. */
 static bool is_too_old(pid_t pid)
 {
-	char program[32];
-	const char *argv[] = {program, "--version", nullptr};
+	struct proc_path program = proc_path(pid, "exe");
+	const char *argv[] = {program.text, "--version", nullptr};
 	struct buffer line = {};
 	bool is;
 
-	snprintf(program, sizeof program, "/proc/%d/exe", (int)pid);
 	is = run((void *)argv, environ, &line) == 0 &&
 	     strncmp(buffer_text(&line), "raftfs ", strlen("raftfs ")) == 0 &&
 	     strverscmp(buffer_text(&line), "raftfs " LEVEL_OLDEST_RELEASE) < 0;
