@@ -67,7 +67,7 @@ replies 1 '*No such file*' ctl_with_mnt set /mnt/f changed
 replies 0 'of n1' ctl_with_mnt get /mnt/f
 replies 0 'Created /mnt.' ctl_with_mnt apply "$CLUSTER_DIR/local" /mnt/
 
-note "a mount that is called like a new command"
+note "a mount that is called like a command needs a slash"
 must ln -s "$M" "$CLUSTER_DIR/help"
-replies 0 'of n1' in_time env -C "$CLUSTER_DIR" "$RAFTFSCTL" help get /f
-replies 0 'usage: *  get *' in_time env -C "$CLUSTER_DIR/local" "$RAFTFSCTL" help get
+replies 0 'of n1' in_time env -C "$CLUSTER_DIR" "$RAFTFSCTL" ./help get /f
+replies 0 'usage: *  get *' in_time env -C "$CLUSTER_DIR" "$RAFTFSCTL" help get

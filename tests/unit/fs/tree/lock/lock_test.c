@@ -108,6 +108,7 @@ static void WHEN_SECONDS_PASS(uint64_t seconds)
 	now_ns += seconds * SECOND;
 	fixture.clock_ns += fixture.clock_ns != 0 ? seconds * SECOND : 0;
 	gc.now_ns = fixture.clock_ns != 0 ? fixture.clock_ns : now_ns;
+	fixture_raise_for_gc(&fixture);
 	fixture.machine.gc(fixture.machine.context, &gc);
 }
 
