@@ -47,7 +47,7 @@ bool mount_facts_have_other_options(const struct takeover_state_head *head,
 	char own[sizeof head->options];
 
 	describe(o, own, sizeof own);
-	return strcmp(head->options, own) != 0;
+	return head->options[0] != '\0' && strcmp(head->options, own) != 0;
 }
 
 bool mount_facts_have_other_pids(const struct takeover_state_head *head)

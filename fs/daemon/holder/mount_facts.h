@@ -11,6 +11,7 @@
 /* This process makes the mount. */
 void mount_facts_record(struct takeover_state_head *head,
 			const struct options *o);
+/* Both are false for a mount that has recorded nothing. */
 bool mount_facts_have_other_options(const struct takeover_state_head *head,
 				    const struct options *o);
 bool mount_facts_have_other_pids(const struct takeover_state_head *head);
