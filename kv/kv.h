@@ -273,6 +273,9 @@ void kv_view_close(struct kv *kv, struct kv_view *view);
 /* Return the level of the newest applied state. It never falls. An operation
  * that needs a higher level must not be proposed. */
 uint32_t kv_level(struct kv *kv);
+/* Has the cluster reached the lowest level that this build serves (level.h, LV5)? Until then
+ * proposals wait, and the journal lacks events. */
+bool kv_serves_level(struct kv *kv);
 /* Return the session that this node has opened last; 0: it has none. */
 uint64_t kv_session(struct kv *kv);
 /* Return the session in which operations can be applied now. 0: it has ended or

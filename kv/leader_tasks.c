@@ -353,7 +353,7 @@ void leader_tasks_run(struct kv *kv)
 	if (!leads_newest(kv)) {
 		return;
 	}
-	if (kv_level(kv) < LEVEL_SERVED || !propose_root(kv, now)) {
+	if (!kv_serves_level(kv) || !propose_root(kv, now)) {
 		return;
 	}
 	rc = session_each(&kv->store->reader, add_live, &live);

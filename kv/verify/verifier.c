@@ -510,7 +510,7 @@ void verifier_tick(struct kv *kv, const struct node_status *status,
 	struct tick t = {.status = status, .now_ms = now_ms};
 	struct kv_verify_waiter *waiters;
 
-	if (kv_level(kv) < LEVEL_SERVED && !kv->repair_turn.is_awaited) {
+	if (!kv_serves_level(kv) && !kv->repair_turn.is_awaited) {
 		return;
 	}
 	if (node_space_low(kv->node)) {

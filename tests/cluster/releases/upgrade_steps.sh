@@ -58,10 +58,24 @@ await_serving 2
 mentions 2 'until the cluster is at level 7*raftfsctl level now' ctl 2 health
 ! ctl 2 set /early value || fail "n2 has made a change at level 6"
 must test ! -e "${MNT[1]}/early"
+# Lower levels record fewer events, or none, so a watch would silently miss changes.
+mentions 1 'raftfsctl level now' ctl 2 log /
+mentions 1 'raftfsctl level now' ctl 2 watch /
+fails_with 'not supported' dd if="${MNT[2]}/.raftfs/events" count=0
 
 must ctl 2 level now
 must wait_for ctl 2 set /late value
 must node_stop 2
+upgrade 1
+container_works 1
+finish
+
+note "a mount that 0.2.0 has made keeps its format, and is taken over"
+launch 1 "$old/raftfs" "${KEPT[@]}"
+await_serving 1
+container_begin 1
+state=$(find "/proc/$(daemon_of 1)/fd" -lname '/memfd:raftfs-ledger*' -print -quit)
+printf '\2' | must dd of="$state" conv=notrunc status=none
 upgrade 1
 container_works 1
 finish

@@ -468,6 +468,11 @@ uint32_t kv_level(struct kv *)
 	return LEVEL_NEWEST;
 }
 
+bool kv_serves_level(struct kv *)
+{
+	return true;
+}
+
 uint64_t kv_session(struct kv *)
 {
 	return 1;
