@@ -42,6 +42,7 @@ restore_at_level() { # N LEVEL [OPTION...]
 	local name=backup-$2
 	[ "$2" != 1 ] || name=backup
 	gunzip <"tests/released/$name.gz" >"$CLUSTER_DIR/backup" || fail "no $name"
+	# shellcheck disable=SC2034 # for node_launch
 	PEERS=n$1=${ADDR[$1]}
 	launch "$1" "$old/raftfs" --restore "$CLUSTER_DIR/backup" "${@:3}"
 	await_serving "$1"
