@@ -99,8 +99,8 @@ def verbose_and_dry_runs_hide_nothing() -> None:
     Path("fs/cli/raftfsctl.c").touch()
     Terminal("make -n install DESTDIR=not").ends(0, "(?s:.* -std=c23 .*install.sh install build)")
     assert not Path("not").exists()
-    Terminal("make install V=1 DESTDIR=to").ends(0, "(?s:.* -std=c23 .*)", "to/usr/local/bin/raftfs",
-                                                 "(?s:.*)")
+    Terminal("make install V=1 DESTDIR=to").ends(0, "(?s:.* -std=c23 .*)",
+                                                 "to/usr/local/bin/raftfs", "(?s:.*)")
     Terminal("make test V=1", TESTS_DO=PASSING).ends(0, "ok one", "(?s:.*)")
 
 
