@@ -40,6 +40,10 @@ CC=$scratch/bin/gcc stops_with 'raftfs needs GCC 16 or clang 22, but .*/gcc has 
 stops_with 'raftfs needs GCC 16 or clang 22, but no-cc is missing' CC=no-cc
 [ "$(PATH=$scratch/bin:$PATH packaging/compiler.sh)" = gcc-16 ] ||
 	{ echo "the compiler that is new enough is not chosen"; exit 1; }
+printf '#!/bin/sh\n[ "$1" != -print-sysroot ] || exec echo %s\nexec gcc-16 "$@"\n' "$scratch" \
+	>"$scratch/bin/gcc"
+[ "$(PATH=$scratch/bin:$PATH packaging/compiler.sh)" = gcc-16 ] ||
+	{ echo "a compiler with a root directory of its own is chosen"; exit 1; }
 
 stops_with 'raftfs needs a 64-bit system, but [^ ]* builds for 32 bits' \
 	CFLAGS='-U__SIZEOF_POINTER__ -D__SIZEOF_POINTER__=4'
