@@ -141,7 +141,10 @@ NODES_TEST(level_now_skips_the_waiting_period, GIVEN_THREE)
 	assert_non_null(strstr(fixture->nodes[0].change_text, "n3 "));
 
 	upgrade(fixture, 2);
-	assert_true(fixture_await_status(&fixture->nodes[0], all_know, 0));
+	for (size_t i = 0; i < 3; i++) { /* any of them may lead */
+		assert_true(
+			fixture_await_status(&fixture->nodes[i], all_know, 0));
+	}
 	assert_int_equal(change_level(fixture, MEMBER_LEVEL_NOW), 0);
 
 	assert_string_equal(fixture->nodes[0].change_text,
