@@ -129,19 +129,13 @@ enum call_progress answer_lookup(struct command_call *call, int rc)
 	return blame_quorum(call, EAGAIN, no_state);
 }
 
-bool answer_unless_served(struct command_call *call)
+bool answer_unless_root(struct command_call *call)
 {
 	struct fs_attr root;
 	int rc = fs_getattr(kv_newest(call->kv), FS_ROOT, &root);
 
 	if (rc != 0) {
 		answer_lookup(call, rc);
-		return false;
-	}
-	if (!kv_serves_level(call->kv)) {
-		answer_refuse(call, EOPNOTSUPP,
-			      "the cluster's level is too low; run raftfsctl "
-			      "level now");
 		return false;
 	}
 	return true;

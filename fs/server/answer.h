@@ -41,8 +41,8 @@ enum call_progress answer_status(struct command_call *call, int status);
 /* Answer with rc, the negative errno of a look-up. Before there is a root,
  * -ENOENT only means that nothing is known yet (command_call.h, J2). */
 enum call_progress answer_lookup(struct command_call *call, int rc);
-/* Return whether the node has a root, and serves its level. If not, the refusal is filled in. */
-bool answer_unless_served(struct command_call *call);
+/* Return whether the node has a root. If not, the refusal is filled in. */
+bool answer_unless_root(struct command_call *call);
 
 /* --- Steps that answer with the outcome of a wait ------------------------- */
 

@@ -171,7 +171,7 @@ static enum call_progress start(struct command_call *call)
 	struct fs_attr attr;
 	int rc;
 
-	if (!answer_unless_served(call)) {
+	if (!answer_unless_root(call)) {
 		return CALL_ANSWERS;
 	}
 	r = call_open_view(call);

@@ -140,7 +140,7 @@ static enum call_progress start_forget(struct command_call *call)
 	bool has_retired;
 	int rc;
 
-	if (!take_option(call) || !answer_unless_served(call)) {
+	if (!take_option(call) || !answer_unless_root(call)) {
 		return CALL_ANSWERS;
 	}
 	r = call_open_view(call);

@@ -115,7 +115,7 @@ static enum call_progress start_inventory(struct command_call *call)
 	int rc;
 
 	s->is_for_restore = call->request.arg_count > 0;
-	if (!answer_unless_served(call) ||
+	if (!answer_unless_root(call) ||
 	    (s->is_for_restore && !old_tree_open(call, &s->old))) {
 		return CALL_ANSWERS;
 	}

@@ -280,7 +280,7 @@ static enum call_progress propose_if(struct command_call *call, struct fs_op op)
 {
 	int rc;
 
-	if (!answer_unless_served(call)) {
+	if (!answer_unless_root(call)) {
 		return CALL_ANSWERS;
 	}
 	if (op.kind == FS_OP_SET && call->request.if_absent) {

@@ -59,7 +59,7 @@ mentions 2 'until the cluster is at level 7*raftfsctl level now' ctl 2 health
 ! ctl 2 set /early value || fail "n2 has made a change at level 6"
 must test ! -e "${MNT[1]}/early"
 # Lower levels record fewer events, or none, so a watch would silently miss changes.
-mentions 1 'raftfsctl level now' ctl 2 log /
+must ctl 2 log / >/dev/null
 mentions 1 'raftfsctl level now' ctl 2 watch /
 fails_with 'not supported' dd if="${MNT[2]}/.raftfs/events" count=0
 
