@@ -21,6 +21,7 @@ PROGRAMS=$(printf '%s\n' raftfs raftfsctl raftfs-volumes | sort)
 
 rebuilds '' ''
 rebuilds '' '' STRICT=
+BUILD=$(realpath "$BUILD") rebuilds '' ''
 rebuilds "$ALL" "$PROGRAMS" CFLAGS=-O3
 rebuilds "$ALL" "$PROGRAMS" CPPFLAGS="-DTEXT='\"a, b\"'"
 rebuilds '' "$PROGRAMS" LDFLAGS=-s
