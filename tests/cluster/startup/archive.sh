@@ -113,10 +113,14 @@ note 'Programs that need too much are not packed'
 PLANTED=$CLUSTER_DIR/build/dist/raftfs
 must install -D "$BUILD/raftfs" "$PLANTED"
 refuses 'which a system may lack' packaging/dist.sh "$CLUSTER_DIR/build" 1
-plant() { must clang-22 -Wl,--dependency-file,"$PLANTED.inputs" -o "$PLANTED" "$@" -x c -; }
+plant() { # [ARCHIVE]: the source comes from stdin
+	must clang-22 -x c -c -o "$PLANTED.o" -
+	must clang-22 --no-default-config -Wl,--dependency-file,"$PLANTED.inputs" \
+		-o "$PLANTED" "$PLANTED.o" "$@"
+}
 plant <<<'int arc4random(void); int main(void) { return arc4random(); }'
 refuses 'raftfs needs GLIBC_2.36' packaging/dist.sh "$CLUSTER_DIR/build" 1
 must ar q "$CLUSTER_DIR/libforeign.a" 2>/dev/null
-plant --no-default-config "$CLUSTER_DIR/libforeign.a" <<<'int main(void) { return 0; }'
+plant "$CLUSTER_DIR/libforeign.a" <<<'int main(void) { return 0; }'
 refuses 'libforeign.a, which is in no Debian package' packaging/dist.sh "$CLUSTER_DIR/build" 1
 must test "$(ls "$CLUSTER_DIR/build")" = dist
