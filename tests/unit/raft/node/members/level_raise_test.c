@@ -136,6 +136,10 @@ NODES_TEST(level_now_skips_the_waiting_period, GIVEN_THREE)
 	GIVEN_OLD_CLUSTER(fixture);
 	upgrade(fixture, 0);
 	upgrade(fixture, 1);
+	/* n3 knows of no higher level, so as the leader it would find nothing to refuse. */
+	assert_int_equal(fixture_change(&fixture->nodes[0], MEMBER_TRANSFER,
+					"n1", nullptr, nullptr, false),
+			 0);
 	assert_int_equal(change_level(fixture, MEMBER_LEVEL_NOW),
 			 STATUS_INVALID);
 	assert_non_null(strstr(fixture->nodes[0].change_text, "n3 "));
