@@ -24,6 +24,7 @@ image_fill() { # ROOT PROGRAM...: with their libraries
 	done
 	ldd "${paths[@]}" 2>/dev/null | sed -n 's|^\t[^/]*\(/[^ ]*\) (.*|\1|p' | sort -u |
 		xargs --no-run-if-empty cp --dereference --parents -t "$root" || fail "no libraries"
+	must cp /etc/ld.so.cache "$root/etc" # a newer GCC has its runtime in a directory of its own
 }
 
 image_make() { # FILE NAME CONFIGURATION PROGRAM...
