@@ -6,8 +6,11 @@
 set -u
 
 is_new_enough() { # COMMAND
-	printf '#if __GNUC__ >= 16 || __clang_major__ >= 22\nyes\n#endif\n' |
-		$1 -E -P - 2>/dev/null | grep -qx yes
+	$1 -E -P - 2>/dev/null <<-END | grep -qx yes
+		#if __GNUC__ >= 16 || __clang_major__ >= 22
+		yes
+		#endif
+	END
 }
 # The GCC of a conda environment has a root directory of its own, without the system's libraries.
 sees_system() { ! $1 -print-sysroot 2>/dev/null | grep -q '[^/]'; } # COMMAND
