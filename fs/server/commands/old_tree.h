@@ -7,15 +7,35 @@
 #include "fs/server/command_call.h"
 #include "fs/tree/history/revision_reader.h"
 
-/* It begins as all zeros. The caller deinits `warning`. */
+/* It begins as all zeros. */
 struct old_tree {
+	/* Set by the caller: absolute paths, each with a NUL, at and below which versions
+	 * may be lost. */
+	struct buffer excepted;
+
+	/* These are valid after OLD_TREE_FOUND. */
+	struct kv_reader *reader; /* of the old content, in the call's view */
+	struct fs_attr top;	  /* what PATH named there */
+	struct buffer title;	  /* such as "version 17 of TIME" */
+	struct buffer warning;	  /* for the user; may be empty */
+
 	struct fs_revision_reader revision;
-	struct buffer warning; /* for the user; may be empty */
 };
 
-/* Open the call's view and the revision in it, and cut the path of the request
- * down to PATH. False: the refusal is filled in. */
+void old_tree_deinit(struct old_tree *old);
+/* Open the call's view, and cut the path of the request down to PATH. False: the refusal
+ * is filled in. */
 bool old_tree_open(struct command_call *call, struct old_tree *old);
+
+enum old_tree_progress {
+	OLD_TREE_GOES_ON, /* yield, and call again */
+	OLD_TREE_FOUND, /* nothing at or below PATH is lost, unless it is excepted */
+	OLD_TREE_REFUSED, /* the refusal is filled in */
+};
+/* Do a bounded part of the search for the old content. */
+enum old_tree_progress old_tree_search(struct command_call *call,
+				       struct old_tree *old);
+
 /* Answer that the revision lacks the path. `reason` is given unless a better one
  * is known. */
 enum call_progress old_tree_refuse_absent(struct command_call *call,
