@@ -141,6 +141,20 @@ bool answer_unless_root(struct command_call *call)
 	return true;
 }
 
+bool answer_unless_level(struct command_call *call, uint32_t level)
+{
+	uint32_t in_force = kv_level(call->kv);
+
+	if (in_force < level) {
+		answer_refuse(call, EOPNOTSUPP,
+			      "the cluster is at level %u, and this needs "
+			      "level %u, so all members must run raftfs %s; "
+			      "see raftfsctl level",
+			      in_force, level, level_release(level));
+	}
+	return in_force >= level;
+}
+
 /* --- Steps that answer with the outcome of a wait ------------------------- */
 
 enum call_progress answer_result(struct command_call *call)

@@ -43,6 +43,8 @@ enum call_progress answer_status(struct command_call *call, int status);
 enum call_progress answer_lookup(struct command_call *call, int rc);
 /* Return whether the node has a root. If not, the refusal is filled in. */
 bool answer_unless_root(struct command_call *call);
+/* The same for a level above LEVEL_SERVED. The node has a root. */
+bool answer_unless_level(struct command_call *call, uint32_t level);
 
 /* --- Steps that answer with the outcome of a wait ------------------------- */
 

@@ -3,7 +3,7 @@
 
 static const char *const releases[] = {
 	[1] = "0.1.0", [2] = "0.2.0", [3] = "0.2.0", [4] = "0.2.0",
-	[5] = "0.3.0", [6] = "0.4.0", [7] = "0.5.0",
+	[5] = "0.3.0", [6] = "0.4.0", [7] = "0.5.0", [8] = "2.0.0",
 };
 static_assert(sizeof releases / sizeof releases[0] == LEVEL_NEWEST + 1,
 	      "each level names its release");
