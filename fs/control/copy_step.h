@@ -41,6 +41,8 @@ struct copy_step {
 	uint32_t rdev;
 	struct usage_part limits;
 	uint64_t linked; /* the name is for this inode; 0: for a new one */
+	const struct fs_attr
+		*source; /* BEGIN, MAKE: what is copied; or nullptr */
 };
 
 /* The request borrows the data. */
