@@ -7,7 +7,6 @@
 
 #include "base/mem.h"
 #include "fs/mount/kernel/caller.h"
-#include "fs/tree/records/acl.h"
 
 /* mem_free() the result. */
 static gid_t *groups_of(fuse_req_t req, size_t *count)
@@ -44,7 +43,19 @@ bool caller_rights_may_keep_setgid(fuse_req_t req, const struct fs_attr *attr)
 				 attr->gid);
 }
 
-static bool admits_caller(fuse_req_t req, const struct acl_rights *rights)
+/* The threads of nfsd have no memory, and show all capabilities whomever they serve. */
+bool caller_rights_overrides_mode(fuse_req_t req, const struct fs_attr *attr)
+{
+	pid_t pid = fuse_req_ctx(req)->pid;
+
+	return (caller_is_capable(pid, CAP_DAC_READ_SEARCH, attr->uid,
+				  attr->gid) ||
+		caller_is_capable(pid, CAP_DAC_OVERRIDE, attr->uid,
+				  attr->gid)) &&
+	       proc_status(pid).has_memory;
+}
+
+bool caller_rights_is_admitted(fuse_req_t req, const struct acl_rights *rights)
 {
 	size_t count;
 	gid_t *gids = groups_of(req, &count);
@@ -70,7 +81,7 @@ bool caller_rights_may_write(fuse_req_t req, uint64_t ino)
 		rights.acl = buffer_bytes(&acl);
 	}
 	kv_view_close(mount_of(req)->kv, view);
-	is_admitted = admits_caller(req, &rights);
+	is_admitted = caller_rights_is_admitted(req, &rights);
 	buffer_deinit(&acl);
 	return is_admitted;
 }

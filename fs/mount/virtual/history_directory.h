@@ -7,12 +7,13 @@
  * A node whose version is dropped answers ESTALE, and so does every node if
  * the mount hides the history.
  *
- * In a revision with gaps, a directory that lacks names lists one more, which
- * cannot be looked up. So a program that copies or compares it reports an error,
- * and still gets all that is left.
+ * A lost file answers ENODATA. Its directory lists one more name, which cannot be
+ * looked up. So a program that copies or compares it reports an error, and still
+ * gets all that is left.
  *
- * The kernel checks the modes and ACLs of that revision. An old version grants
- * no privileges, though: a program may have been replaced because of a flaw.
+ * The kernel checks the modes and ACLs of that revision, and these handlers enforce
+ * fs/tree/history/old_rights.h. An old version grants no privileges: a
+ * program may have been replaced because of a flaw.
  *
  * These nodes are among those of status_files.h, so changes are refused. */
 #ifndef FS_MOUNT_VIRTUAL_HISTORY_DIRECTORY_H

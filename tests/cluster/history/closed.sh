@@ -33,7 +33,7 @@ stays_closed() { # PATH OPEN CLOSE
 
 	mentions 0 "1 directory would let more users*stay: $1" ctl 1 restore "/app@$old"
 	mentions 1 denied as_nobody cat "$app/tls/key"
-	mentions 1 'No such file' as_nobody cat "$M/.raftfs/history/$old/app/tls/key"
+	mentions 1 denied as_nobody cat "$M/.raftfs/history/$old/app/tls/key"
 	must test "$(rights_of "$M$1")" = "$before"
 	must test "$(in_time cat "$app/conf" "$app/tls/key")" = $'good\nnew'
 	must test "$(in_time stat -c %a "$app/other")" = 755

@@ -91,8 +91,7 @@ note "the directory"
 must test "$(in_time ls "$OLD/many")" = "$names"
 mentions 0 'old a@b' in_time cat "$M/.raftfs/history/$time/a@b"
 mentions 0 'old a@b' in_time cat "$M"/.raftfs/history/*/a@b
-mentions 0 'old a@b' as_nobody cat "$OLD/a@b"
-for name in secret denied private/f; do
+for name in a@b secret denied private/f; do
 	mentions 1 'Permission denied' as_nobody cat "$OLD/$name"
 done
 mentions 0 262144 in_time python3 -c 'import os; print(os.lseek(0, 0, os.SEEK_DATA))' <"$OLD/sparse"

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/tree/history/old_rights.h"
+
+#include <sys/stat.h>
+
+#include "fs/tree/history/history_record.h"
+#include "fs/tree/history/revision_reader.h"
+#include "fs/tree/ops/staging.h"
+#include "fs/tree/records/backlink.h"
+#include "fs/tree/records/record.h"
+
+typedef int (*inode_test)(const struct fs_old_rights *o, struct kv_reader *r,
+			  const struct fs_attr *attr);
+
+static int require_owner(const struct fs_old_rights *o, struct kv_reader *,
+			 const struct fs_attr *attr)
+{
+	return o->acts_as_owner(o->user, attr) ? 0 : -EACCES;
+}
+
+static int require_search(const struct fs_old_rights *o, struct kv_reader *r,
+			  const struct fs_attr *dir)
+{
+	struct acl_rights rights = {dir->mode, dir->uid, dir->gid,
+				    .permissions = S_IXOTH};
+	struct buffer acl = {};
+	int rc = fs_getxattr(r, dir->ino, bytes_of_text(FS_ACL_ACCESS), &acl);
+
+	rights.acl = buffer_bytes(&acl);
+	if (rc == -ENODATA && (dir->mode & 0111) == 0111) {
+		rc = 0;
+	} else if (rc == 0 || rc == -ENODATA) {
+		rc = o->is_admitted(o->user, &rights)
+			     ? 0
+			     : require_owner(o, r, dir);
+	}
+	buffer_deinit(&acl);
+	return rc;
+}
+
+/* --- The present tree ----------------------------------------------------- */
+
+/* May the user search this present directory, and all above it? -ENOENT: it is not in the
+ * tree. */
+static int reach_directory(const struct fs_old_rights *o, uint64_t ino)
+{
+	int verdict = 0;
+
+	for (unsigned i = 0; i <= STAGING_DEPTH_MAX; i++) {
+		struct fs_attr dir;
+		int rc = fs_getattr(o->present, ino, &dir);
+
+		if (rc != 0 || dir.nlink == 0) {
+			return rc == 0 || rc == -ESTALE ? -ENOENT : rc;
+		}
+		if (verdict == 0) {
+			verdict = require_search(o, o->present, &dir);
+		}
+		if (ino == FS_ROOT) {
+			return verdict;
+		}
+		rc = fs_parent(o->present, ino, &ino);
+		if (rc != 0) {
+			return rc;
+		}
+	}
+	return -EACCES;
+}
+
+struct way {
+	const struct fs_old_rights *o;
+	int rc;
+};
+
+static bool on_name(void *context, uint64_t dir, struct bytes)
+{
+	struct way *w = context;
+	int rc = reach_directory(w->o, dir);
+
+	w->rc = rc == -ENOENT ? w->rc : rc;
+	return rc == -ENOENT || rc == -EACCES;
+}
+
+/* The same for the directory of any name of a file. */
+static int reach_file(const struct fs_old_rights *o, uint64_t ino)
+{
+	struct way w = {o, -ENOENT};
+	int rc = fs_names(o->present, ino, on_name, &w);
+
+	return rc == -EAGAIN ? -EACCES : rc != 0 ? rc : w.rc;
+}
+
+/* Test the present state of an inode or, if it has been purged, its last version. If the
+ * history lacks that, nothing speaks against the user. */
+static int test_last_state(const struct fs_old_rights *o, uint64_t ino,
+			   inode_test test)
+{
+	struct fs_revision_reader last;
+	struct fs_attr attr;
+	struct chain chain;
+	struct key key;
+	int rc = fs_getattr(o->present, ino, &attr);
+
+	if (rc != -ESTALE) {
+		return rc != 0 ? rc : test(o, o->present, &attr);
+	}
+	rc = history_chain_get(o->present, key_number(&key, KEY_INODE, ino),
+			       &chain);
+	if (rc == 0) {
+		rc = fs_revision_reader_init(&last, o->present, chain.newest);
+	}
+	if (rc == 0) {
+		rc = fs_getattr(&last.reader, ino, &attr);
+	}
+	if (rc == 0) {
+		return test(o, &last.reader, &attr);
+	}
+	return record_failed(rc) ? rc : 0;
+}
+
+/* --- Successors ----------------------------------------------------------- */
+
+/* Replace *at, a present inode, by what has this name in it. Number 0 stands for nothing. */
+static int descend(const struct fs_old_rights *o, struct bytes name,
+		   struct fs_attr *at)
+{
+	int rc = at->ino != 0 ? fs_lookup(o->present, at->ino, name, at)
+			      : -ENOENT;
+
+	if (rc == -ENOENT || rc == -ENOTDIR) {
+		*at = (struct fs_attr){};
+		return 0;
+	}
+	return rc;
+}
+
+static int enter(const struct fs_old_rights *o, struct bytes name,
+		 struct fs_attr *at)
+{
+	int rc = descend(o, name, at);
+
+	return rc == 0 && S_ISDIR(at->mode) ? require_search(o, o->present, at)
+					    : rc;
+}
+
+struct name_search {
+	uint64_t ino;
+	struct fs_name name;
+};
+
+static bool on_entry(void *context, const struct fs_dirent *entry)
+{
+	struct name_search *s = context;
+
+	return entry->ino != s->ino || fs_name_take(&s->name, 0, entry->name);
+}
+
+/* *at stands for the old parent of dir. Replace it by the successor of dir. */
+static int enter_successor(const struct fs_old_rights *o, uint64_t dir,
+			   struct fs_attr *at)
+{
+	struct name_search s = {.ino = dir};
+	uint64_t parent;
+	int rc = fs_parent(o->old, dir, &parent);
+
+	if (rc == 0 && at->ino != 0) {
+		rc = fs_readdir(o->old, parent, 0, UINT64_MAX, on_entry, &s);
+	}
+	return rc != 0 ? rc : enter(o, fs_name_text(&s.name), at);
+}
+
+/* Go up from an old directory to the first one that is still in the tree, and put that into
+ * *at. Append the others to `gone`. */
+static int ascend(const struct fs_old_rights *o, uint64_t dir,
+		  struct buffer *gone, struct fs_attr *at)
+{
+	while (gone->size < STAGING_DEPTH_MAX * sizeof dir) {
+		int rc = reach_directory(o, dir);
+
+		if (rc != -ENOENT) {
+			return rc != 0 ? rc : fs_getattr(o->present, dir, at);
+		}
+		buffer_append(gone, &dir, sizeof dir);
+		rc = test_last_state(o, dir, require_search);
+		if (rc == 0) {
+			rc = fs_parent(o->old, dir, &dir);
+		}
+		if (rc != 0) {
+			return rc;
+		}
+	}
+	return -EACCES;
+}
+
+/* Check OR3 for an old directory. *now becomes its present inode, or else its successor. */
+static int follow(const struct fs_old_rights *o, uint64_t dir,
+		  struct fs_attr *now)
+{
+	struct buffer gone = {};
+	int rc = ascend(o, dir, &gone, now);
+	const uint64_t *dirs = (const void *)gone.data;
+
+	for (size_t i = gone.size / sizeof dir; rc == 0 && i > 0; i--) {
+		rc = enter_successor(o, dirs[i - 1], now);
+	}
+	buffer_deinit(&gone);
+	return rc;
+}
+
+/* --- The rules ------------------------------------------------------------ */
+
+/* OR1 and OR2. The number of the successor is 0 if there is none. */
+static int require_ownership(const struct fs_old_rights *o,
+			     const struct fs_attr *attr,
+			     const struct fs_attr *successor)
+{
+	if (!o->acts_as_owner(o->user, attr) ||
+	    (successor->ino != 0 && !o->acts_as_owner(o->user, successor))) {
+		return -EACCES;
+	}
+	return test_last_state(o, attr->ino, require_owner);
+}
+
+int fs_old_rights_open(const struct fs_old_rights *o,
+		       const struct fs_attr *attr)
+{
+	struct fs_attr now = {};
+	int rc = S_ISDIR(attr->mode) ? follow(o, attr->ino, &now)
+				     : reach_file(o, attr->ino);
+
+	return rc == 0 || rc == -ENOENT ? require_ownership(o, attr, &now) : rc;
+}
+
+int fs_old_rights_search(const struct fs_old_rights *o, uint64_t dir)
+{
+	return follow(o, dir, &(struct fs_attr){});
+}
+
+int fs_old_rights_look_up(const struct fs_old_rights *o, uint64_t dir,
+			  struct bytes name, const struct fs_attr *attr)
+{
+	struct fs_attr now = {};
+	int rc = reach_file(o, attr->ino);
+
+	if (rc != -ENOENT) {
+		return rc;
+	}
+	rc = follow(o, dir, &now);
+	if (rc == 0) {
+		rc = descend(o, name, &now);
+	}
+	return rc != 0 ? rc : require_ownership(o, attr, &now);
+}
