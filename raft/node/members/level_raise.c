@@ -166,7 +166,9 @@ void level_raise_publish(struct node *n, struct node_status *s)
 	const struct wire_config *c = peers_config(n);
 	const struct level_raise *r = &n->raise;
 	struct buffer missing = {};
-	raft_ms waited = clock_ms() - r->since;
+	/* The time begins only at the next sweep. */
+	raft_ms waited =
+		r->known > n->configs.now.level ? clock_ms() - r->since : 0;
 
 	s->level = c != nullptr ? c->level : 0;
 	s->level_newest = n->options.levels.newest;
@@ -176,7 +178,7 @@ void level_raise_publish(struct node *n, struct node_status *s)
 	if (n->configs.index == 0 || s->level >= n->options.levels.newest) {
 		return;
 	}
-	if (r->known > s->level && waited < n->options.level_rest_ms) {
+	if (known_by_all(n) > s->level && waited < n->options.level_rest_ms) {
 		s->level_rest_ms = n->options.level_rest_ms - waited;
 	}
 	describe_missing(n, s->level + 1, &missing);
