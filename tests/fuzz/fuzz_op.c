@@ -3,10 +3,11 @@
  * tree.
  *
  * The input is a list of entries. Each is a size (2 bytes, little-endian) and
- * its bytes. The list is applied at the levels 1, 3 and 5, and at the newest. There
- * an empty entry replaces the two sessions that propose the entries in turn. */
+ * its bytes. The list is applied at the levels 1, 3, 5 and 6, and at the newest. From
+ * level 6 on, an empty entry replaces the two sessions that propose the entries in turn. */
 #include "fs/tree/tree.h"
 #include "kv/apply/session.h"
+#include "raft/configuration/level.h"
 #include "tests/lib/fakes/memstore.h"
 
 enum { ENTRIES_MAX = 256 };
@@ -42,11 +43,10 @@ static void apply(const struct kv_machine *machine, struct kv_batch *b,
 }
 
 static void replace_sessions(const struct kv_machine *machine,
-			     struct kv_batch *b, uint64_t index)
+			     struct kv_batch *b, uint32_t level, uint64_t index)
 {
 	for (uint64_t id = first_session; id < first_session + 2; id++) {
-		struct kv_at at = {index, index * 1000, FS_LEVEL_HARD_MOUNTS,
-				   id, 0};
+		struct kv_at at = {index, index * 1000, level, id, 0};
 		struct session_change change;
 
 		session_stage(b, &(struct session){.id = id, .low = 1});
@@ -83,7 +83,7 @@ static void apply_all(uint32_t level, struct bytes left)
 		left = bytes_of(left.data + 2, left.size - 2);
 		entry = entry < left.size ? entry : left.size;
 		if (entry == 0 && level >= FS_LEVEL_HARD_MOUNTS) {
-			replace_sessions(&machine, b, index++);
+			replace_sessions(&machine, b, level, index++);
 		}
 		apply(&machine, b, level, index++, bytes_of(left.data, entry));
 		left = bytes_of(left.data + entry, left.size - entry);
@@ -100,5 +100,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	apply_all(FS_LEVEL_POSIX, bytes_of(data, size));
 	apply_all(FS_LEVEL_CONDITIONS, bytes_of(data, size));
 	apply_all(FS_LEVEL_HARD_MOUNTS, bytes_of(data, size));
+	apply_all(LEVEL_NEWEST, bytes_of(data, size));
 	return 0;
 }

@@ -2,12 +2,12 @@
 /* upgrade.c - makes the level of the cluster rise, in both ways (raft/node/members/level_raise.c).
  *
  * Most runs use the current release on all nodes. In the rest, each start draws either that
- * one or a next release, which knows one more level and is the same otherwise. That mixes
- * upgrades and downgrades, in any order, with all other faults. If a data directory needs
- * the next release, the node gets it.
+ * one or the previous release, which lacks the newest level and is the same otherwise. That
+ * mixes upgrades and downgrades, in any order, with all other faults. If a data directory
+ * needs the current release, the node gets it.
  *
  * The recovery phase completes a partial upgrade. Otherwise the cluster would
- * reject a node that was away while the level rose and came back with the current
+ * reject a node that was away while the level rose and came back with the previous
  * release.
  *
  * With the feature old-level, the cluster is created below LEVEL_SERVED, as an earlier
@@ -17,7 +17,8 @@
 #include "tests/sim/old_disks.h"
 #include "tests/sim/sim_internal.h"
 
-enum { LEVEL_NEXT = LEVEL_NEWEST + 1 };
+constexpr uint32_t LEVEL_PREVIOUS = LEVEL_NEWEST - 1;
+static_assert(LEVEL_PREVIOUS >= LEVEL_SERVED, "a mixed cluster must serve");
 
 static struct {
 	struct sim_random random;
@@ -48,14 +49,14 @@ void upgrade_begin(void)
 void upgrade_start(int node, struct node_config *tuning)
 {
 	const struct host *h = &sim.hosts[node];
-	bool is_next = upgrade.is_mixed;
+	bool is_current = true;
 
 	if (upgrade.is_mixed && sim.phase != SIM_RECOVERY && !h->joins &&
 	    !old_disks_is_on()) {
-		is_next = sim_below(&upgrade.random, 10) >=
-			  (h->life == 1 ? 7 : 2);
+		is_current = sim_below(&upgrade.random, 10) >=
+			     (h->life == 1 ? 7 : 2);
 	}
-	upgrade.newest[node] = is_next ? LEVEL_NEXT : LEVEL_NEWEST;
+	upgrade.newest[node] = is_current ? LEVEL_NEWEST : LEVEL_PREVIOUS;
 	tuning->level_newest = upgrade.newest[node];
 	tuning->level_rest_ms = upgrade.rest_ms;
 }
@@ -89,12 +90,12 @@ void __wrap_wire_encode_hello(struct buffer *out,
 
 bool upgrade_needed(int node, struct node_config *tuning)
 {
-	if (!upgrade.is_mixed || upgrade.newest[node] == LEVEL_NEXT) {
+	if (!upgrade.is_mixed || upgrade.newest[node] == LEVEL_NEWEST) {
 		return false;
 	}
 	report(SIM_EV_LIFE, node,
 	       "gets the new program: its directory needs it");
-	upgrade.newest[node] = tuning->level_newest = LEVEL_NEXT;
+	upgrade.newest[node] = tuning->level_newest = LEVEL_NEWEST;
 	return true;
 }
 
@@ -119,7 +120,7 @@ bool upgrade_is_too_old(int node, int peer)
 
 void upgrade_recover(int node)
 {
-	if (upgrade.is_mixed && upgrade.newest[node] < LEVEL_NEXT &&
+	if (upgrade.is_mixed && upgrade.newest[node] < LEVEL_NEWEST &&
 	    sim.hosts[node].state != SIM_DOWN) {
 		life_end(node, SIM_KILLED, "to be upgraded");
 	}

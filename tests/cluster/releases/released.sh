@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # released.sh - the current programs open the data directory and the backup that
 # the first release made (tests/released/make.sh), and the backups of later
-# formats, and find the same tree. The level rises at once.
+# formats, and find the same tree. The level rises to 7 at once.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 CLUSTER_NET=netns # the node in the data folder has a fixed address
@@ -36,7 +36,7 @@ change() { # makes a change of each kind, and lists the new tree
 			chmod "60$changes" hard && rm "many/$((changes + 1))"
 	) && tree_of "${MNT[1]}" >"$CLUSTER_DIR/tree"
 }
-is_served() { [ "$(status_of 1 level)" = 7 ]; }
+is_served() { [[ $(status_of 1 level) = "7 "* ]]; }
 opens() { # WHAT [OPTION...]: the node starts, and the tree is the same
 	local what=$1
 	shift
@@ -100,3 +100,8 @@ opens "the data folder again"
 must change
 node_kill9 1
 opens "the data folder after a SIGKILL"
+must ctl 1 level now
+must test "$(status_of 1 level)" = 8
+holds "the data folder at level 8" "$CLUSTER_DIR/tree"
+must change
+must ctl 1 verify

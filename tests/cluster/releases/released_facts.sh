@@ -8,8 +8,7 @@
 # session after a day.
 #
 # In the long half, the last release takes its directory back and restores a new backup
-# before the level rises. If there is a higher level, it then refuses both, and changes
-# nothing.
+# before the level rises. Afterwards it refuses both, and changes nothing.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 CLUSTER_NET=netns # the node in the data directory has a fixed address
@@ -154,9 +153,8 @@ for name in tests/released/facts-*.gz; do
 		release_takes_it_back
 		goes_back=yes
 	fi
-	level=$(status_of 1 level)
 	level_rises
 	facts_hold "the data directory, at the newest level"
-	[[ -z $goes_back || $(ctl 1 level) == "${level%% *}" ]] || release_refuses_the_next_level
+	[ -z "$goes_back" ] || release_refuses_the_next_level
 	end
 done

@@ -6,7 +6,7 @@
 # instead of stopped. Old and new nodes form one cluster: calls fail only on the
 # node that restarts, no acknowledged change is lost, and the trees stay equal.
 # Once the level of the cluster is raised, the old program refuses the data
-# directory and does not change it. A release that knows the newest level takes it back.
+# directory and does not change it.
 #
 # Variables: COUNT rounds (1; the long half: 20) and SEED.
 set -u
@@ -67,45 +67,32 @@ back_and_forth() {
 	trees_are_equal || fail "the trees differ"
 }
 
-newest_level_in() { grep -oP 'LEVEL_NEWEST = \K\d+' "$1/raft/configuration/level.h"; } # SOURCES
 level_is_raised() { # N: it is higher than that of the release
 	local level
 	level=$(ctl "$1" level) && [[ $level =~ ^[0-9]+$ ]] &&
 		[ "$level" -gt "$OLD_LEVEL" ]
 }
+level_is_due() { [[ $(status_of 1 level) = "$OLD_LEVEL (rises in "*" min)" ]]; }
 no_way_back() {
 	local n
-	[[ $(status_of 1 level) =~ ^$OLD_LEVEL( |$) ]] ||
-		fail "the level is already $(status_of 1 level)"
+	wait_for level_is_due || fail "the level is $(status_of 1 level)"
 	ctl 1 level now || fail "the level is not raised"
 	for ((n = 1; n <= NODES; n++)); do
 		wait_for level_is_raised "$n" || fail "n$n: level $(ctl "$n" level)"
 	done
 	must node_stop 1
 	RAFTFS=$old node_launch 1
-	node_ends 1 "is too old"
+	node_ends 1 "is too old: raftfs 2.0.0 or later is needed"
 	node_start 1
 	wait_for cluster_is_one || fail "n1 did not come back"
-	trees_are_equal || fail "the trees differ"
-}
-way_back_stays_open() {
-	ctl 1 level now
-	must test "$(ctl 1 level)" = "$OLD_LEVEL"
-	must node_stop 1
-	RAFTFS=$old node_start 1
-	wait_for cluster_is_one || fail "n1 did not go back"
 	trees_are_equal || fail "the trees differ"
 }
 
 cluster_begin 3
 echo "seed $SEED"
 old=$(tests/lib/sh/released.sh) || { rc=$?; echo "$old"; exit "$rc"; }
-OLD_LEVEL=$(newest_level_in "$old/source")
+OLD_LEVEL=$(grep -oP 'LEVEL_NEWEST = \K\d+' "$old/source/raft/configuration/level.h")
 old=$old/raftfs
 back_and_forth
-if [ "$(newest_level_in .)" = "$OLD_LEVEL" ]; then
-	way_back_stays_open
-else
-	no_way_back
-fi
+no_way_back
 for i in 1 2 3; do must node_stop "$i"; done

@@ -6,8 +6,7 @@
 #   launch 1 "$old/raftfs"    installs the program for n1 alone, and starts it
 #   upgrade 1                 installs the current program, and n1 changes to it
 #   goes_back 1 TEXT          n1 changes to the release, unless that refuses
-#   raise_level 1             afterwards the release must refuse to take n1 back; if it
-#                             knows the newest level, n1 goes back and returns
+#   raise_level 1             afterwards the release must refuse to take n1 back
 #   restore_at_level 1 6      n1 alone runs the release, and holds that earlier level
 #
 # $old is the directory of the release (released.sh), and $OLD_LEVEL its newest level.
@@ -75,10 +74,5 @@ raise_level() { # N
 	must all_are_at "$OLD_LEVEL"
 	must ctl 1 level now
 	must wait_for all_are_at "$newest"
-	if [ "$newest" = "$OLD_LEVEL" ]; then
-		must goes_back "$1" "$refusal"
-		daemon_upgrade "$1" "$(path_of "$1")"
-	else
-		! goes_back "$1" "$refusal" || fail "n$1 went back"
-	fi
+	! goes_back "$1" "$refusal" || fail "n$1 went back"
 }

@@ -134,13 +134,13 @@ BACKUP_TEST(a_restored_cluster_has_the_level_of_its_backup)
 				       &info, &problem),
 			 STATUS_VERSION);
 	assert_string_equal(buffer_text(&problem),
-			    "the backup needs raftfs 0.5.0 or later");
+			    "the backup needs raftfs 2.0.0 or later");
 	assert_false(there(w, "d2/state-1"));
 
 	assert_int_equal(kv_restore(&config, at(w, "backup"), &info, &problem),
 			 0);
 	open_node(w, "n9", "d2");
-	assert_int_equal(w->kv->applier.level, 7);
+	assert_int_equal(w->kv->applier.level, 8);
 	buffer_deinit(&problem);
 }
 
@@ -163,7 +163,7 @@ BACKUP_TEST(a_backup_begins_with_the_release_that_it_needs)
 	open_node(w, "n1", "d1");
 	propose(w, "a");
 	assert_int_equal(save(w, "backup"), 0);
-	assert_begins(w, "backup", "requires raftfs 0.5.0 or later\nraftfsbk");
+	assert_begins(w, "backup", "requires raftfs 2.0.0 or later\nraftfsbk");
 }
 
 static void flip(int fd, off_t pos)
