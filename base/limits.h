@@ -31,6 +31,12 @@ enum {
 	LIMIT_ACCOUNTS =
 		256, /* users that fs/tree/records/ledger.h tells apart */
 };
+/* `raftfsctl tag` (fs/tree/tags/tag.h). */
+enum {
+	LIMIT_TAGS = 1024,
+	LIMIT_TAG_NAME_BYTES = 128,
+};
+
 /* `raftfsctl apply` (fs/tree/ops/staging.h). */
 enum {
 	LIMIT_REPLACE_NAMES =

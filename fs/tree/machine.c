@@ -17,6 +17,7 @@
 #include "fs/tree/records/orphan.h"
 #include "fs/tree/records/orphan_count.h"
 #include "fs/tree/records/overhead.h"
+#include "fs/tree/tags/op_tag.h"
 
 /* From this level on, an unknown operation makes the node exit. At level 1 it
  * is answered with EINVAL, because older builds do that, and all nodes of a
@@ -45,7 +46,8 @@ static int run(struct change *c)
 		c->result->error = EIO;
 		return record_failed(rc) ? rc : 0;
 	}
-	rc = history_apply(c, row->apply);
+	rc = c->op->flags & FS_IN_TAG ? op_tag_apply_inside(c, row->apply)
+				      : history_apply(c, row->apply);
 	if (rc == 0 && c->result->attr.nlink == 0 &&
 	    (row->changes &
 	     (OP_CHANGES_CONTENT | OP_CHANGES_ATTR | OP_CHANGES_XATTR))) {

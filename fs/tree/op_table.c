@@ -16,6 +16,7 @@
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/orphan_count.h"
 #include "fs/tree/records/overhead.h"
+#include "fs/tree/tags/op_tag.h"
 
 /* Files are closed before any operation is applied (closes.h, CL1). */
 static int do_nothing(struct change *)
@@ -71,39 +72,42 @@ static const struct op_row rows[] = {
 			  .flags = FS_EXCL | FS_TRUNCATE | FS_UNCLOSED,
 			  .changes = OP_CHANGES_NAME | OP_CHANGES_TRUNCATED,
 			  .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS},
-	[FS_OP_MKDIR] = {op_mkdir, .fields = OP_HAS_NAME,
+	[FS_OP_MKDIR] = {op_mkdir, .fields = OP_HAS_NAME, .flags = FS_IN_TAG,
 			 .changes = OP_CHANGES_NAME, .event = FS_EVENT_CREATE,
 			 .adds = OP_ADDS_ALWAYS},
 	[FS_OP_SYMLINK] = {op_symlink, .fields = OP_HAS_NAME | OP_HAS_DATA,
-			   .changes = OP_CHANGES_NAME, .event = FS_EVENT_CREATE,
-			   .adds = OP_ADDS_ALWAYS},
-	[FS_OP_MKNOD] = {op_mknod, .fields = OP_HAS_NAME,
+			   .flags = FS_IN_TAG, .changes = OP_CHANGES_NAME,
+			   .event = FS_EVENT_CREATE, .adds = OP_ADDS_ALWAYS},
+	[FS_OP_MKNOD] = {op_mknod, .fields = OP_HAS_NAME, .flags = FS_IN_TAG,
 			 .changes = OP_CHANGES_NAME, .event = FS_EVENT_CREATE,
 			 .adds = OP_ADDS_ALWAYS},
-	[FS_OP_LINK] = {op_link, .fields = OP_HAS_NAME,
+	[FS_OP_LINK] = {op_link, .fields = OP_HAS_NAME, .flags = FS_IN_TAG,
 			.changes = OP_CHANGES_NAME | OP_CHANGES_LINKS,
 			.event = FS_EVENT_CREATE, .adds = OP_ADDS_ALWAYS},
 	[FS_OP_UNLINK] = {op_unlink, .fields = OP_HAS_NAME,
-			  .flags = FS_DISCARDED | FS_IF_VERSION,
+			  .flags = FS_DISCARDED | FS_IF_VERSION | FS_IN_TAG,
 			  .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 			  .event = FS_EVENT_DELETE},
-	[FS_OP_RMDIR] = {op_rmdir, .fields = OP_HAS_NAME, .flags = FS_DISCARDED,
+	[FS_OP_RMDIR] = {op_rmdir, .fields = OP_HAS_NAME,
+			 .flags = FS_DISCARDED | FS_IN_TAG,
 			 .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 			 .event = FS_EVENT_DELETE},
 	[FS_OP_RENAME] = {op_rename, .fields = OP_HAS_NAME | OP_HAS_NEW_NAME,
-			  .flags = FS_NOREPLACE | FS_EXCHANGE | FS_DISCARDED,
+			  .flags = FS_NOREPLACE | FS_EXCHANGE | FS_DISCARDED |
+				   FS_IN_TAG,
 			  .changes = OP_CHANGES_NAME | OP_CHANGES_NEW_NAME |
 				     OP_CHANGES_NAMED},
 	[FS_OP_WRITE] = {op_write, .fields = OP_HAS_DATA,
 			 .flags = FS_APPEND | FS_TRUNCATE | KILL_FLAGS |
-				  FS_UNCLOSED | FS_IF_VERSION,
+				  FS_UNCLOSED | FS_IF_VERSION | FS_IN_TAG,
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .adds = OP_ADDS_ITS_DATA},
 	[FS_OP_SET] = {op_set, .fields = OP_HAS_NAME | OP_HAS_DATA,
-		       .flags = FS_EXCL | FS_IF_VERSION,
+		       .flags = FS_EXCL | FS_IF_VERSION | FS_IN_TAG,
 		       .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 		       .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS},
-	[FS_OP_SETATTR] = {op_setattr, .flags = KILL_FLAGS | FS_UNCLOSED,
+	[FS_OP_SETATTR] = {op_setattr,
+			   .flags = KILL_FLAGS | FS_UNCLOSED | FS_IN_TAG,
 			   .changes = OP_CHANGES_ATTR,
 			   .event = FS_EVENT_ATTRIB},
 	[FS_OP_PURGE] = {op_purge, .fields = OP_HAS_INOS},
@@ -136,7 +140,8 @@ static const struct op_row rows[] = {
 			.extra_bytes = op_copy_bytes_max},
 	[FS_OP_SETXATTR] = {op_xattr, .level = FS_LEVEL_POSIX,
 			    .fields = OP_HAS_XATTR_NAME | OP_HAS_DATA,
-			    .flags = FS_EXCL | FS_MUST_EXIST | FS_KILLPRIV,
+			    .flags = FS_EXCL | FS_MUST_EXIST | FS_KILLPRIV |
+				     FS_IN_TAG,
 			    .changes = OP_CHANGES_XATTR,
 			    .event = FS_EVENT_ATTRIB, .adds = OP_ADDS_ALWAYS},
 	[FS_OP_REMOVEXATTR] = {op_xattr, .level = FS_LEVEL_POSIX,
@@ -147,14 +152,15 @@ static const struct op_row rows[] = {
 			  .fields = OP_HAS_DATA},
 	[FS_OP_BACKFILL] = {backlink_backfill, .level = FS_LEVEL_HISTORY,
 			    .adds = OP_ADDS_ALWAYS},
-	[FS_OP_STAGE] = {op_stage, .level = FS_LEVEL_HISTORY, .flags = FS_QUOTA,
-			 .adds = OP_ADDS_ALWAYS},
+	[FS_OP_STAGE] = {op_stage, .level = FS_LEVEL_HISTORY,
+			 .flags = FS_QUOTA | FS_IN_TAG, .adds = OP_ADDS_ALWAYS},
 	[FS_OP_REPLACE] = {op_replace, .level = FS_LEVEL_HISTORY,
 			   .fields = OP_HAS_CLAIMS,
 			   .flags = FS_MERGE | FS_RIGHTS | FS_QUOTA,
 			   .changes = OP_CHANGES_ALL_NAMES | OP_CHANGES_NAMED,
 			   .extra_bytes = moved_names},
-	[FS_OP_DISCARD] = {op_discard, .level = FS_LEVEL_HISTORY},
+	[FS_OP_DISCARD] = {op_discard, .level = FS_LEVEL_HISTORY,
+			   .flags = FS_IN_TAG},
 	[FS_OP_EXPIRE] = {op_expire, .level = FS_LEVEL_HISTORY},
 	[FS_OP_FORGET] = {op_forget, .level = FS_LEVEL_HISTORY,
 			  .fields = OP_HAS_INOS},
@@ -184,12 +190,20 @@ static const struct op_row rows[] = {
 			      .event = FS_EVENT_DELETE},
 	[FS_OP_RECLAIM] = {op_reclaim, .level = FS_LEVEL_HARD_MOUNTS,
 			   .fields = OP_HAS_DATA},
-	[FS_OP_QUOTA] = {op_quota, .level = FS_LEVEL_QUOTAS, .flags = FS_EXCL,
+	[FS_OP_QUOTA] = {op_quota, .level = FS_LEVEL_QUOTAS,
+			 .flags = FS_EXCL | FS_IN_TAG,
 			 .changes = OP_CHANGES_ATTR, .event = FS_EVENT_ATTRIB},
 	[FS_OP_EMPTY] = {op_empty, .level = FS_LEVEL_EMPTYING,
 			 .flags = FS_KILLPRIV | FS_UNCLOSED,
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .extra_bytes = moved_appends},
+	[FS_OP_MARK_COPIES] = {op_mark_copies, .level = FS_LEVEL_UNDO,
+			       .fields = OP_HAS_DATA, .flags = FS_IN_TAG,
+			       .adds = OP_ADDS_ALWAYS},
+	[FS_OP_TAG] = {op_tag, .level = FS_LEVEL_UNDO,
+		       .fields = OP_HAS_NAME | OP_HAS_DATA, .flags = FS_QUOTA},
+	[FS_OP_UNTAG] = {op_untag, .level = FS_LEVEL_UNDO,
+			 .fields = OP_HAS_NAME},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)
@@ -223,6 +237,9 @@ bool fs_op_is_near_largest_offset(const struct fs_op *op)
 /* Some fields and flags are newer than the operations that have them. */
 uint32_t fs_op_level(const struct fs_op *op)
 {
+	if (op->flags & FS_IN_TAG) {
+		return FS_LEVEL_UNDO;
+	}
 	if (fs_op_is_near_largest_offset(op)) {
 		return FS_LEVEL_LARGEST_OFFSET;
 	}

@@ -11,6 +11,7 @@ of_kv='^kv/(kv|members|store/batch|apply/machine)\.h$'
 of_kv+=' ^kv/(backup/backup|erasure/erasure|status/(overview|status|trace))\.h$'
 of_tree='^fs/tree/(tree|cache_key|read_keys|capacity|census|origin|resources)\.h$'
 of_tree+=' ^fs/tree/(lock/(claim|lock|run)|ops/(patch|redundant|registration))\.h$'
+of_tree+=' ^fs/tree/tags/(tag|tag_walk)\.h$'
 of_tree+=' ^fs/tree/records/(acl|backlink|quota)\.h$'
 of_tree+=' ^fs/tree/history/(closes|erasure|journal|old_rights|revision_reader|versioned_files)\.h$'
 

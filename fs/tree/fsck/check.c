@@ -7,6 +7,7 @@
  *   BL1 BL2 BL3  backlink.h: the names of an inode
  *   JO1 JO2   journal.h: the events that are kept
  *   SD1 SD3   staging.h: staging directories
+ *   TG1 TG2   tag.h: tags
  *   HR1 HR2 HR3  history_record.h: old versions
  *   OV3       overhead.h: further links and small chunks
  *   OC1 OC2   orphan_count.h: orphans in use
@@ -115,7 +116,7 @@ bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 
 static bool is_known_prefix(const struct check *k, unsigned byte)
 {
-	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarL";
+	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarLTO";
 
 	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != nullptr ||
 	       (byte == KEY_QUOTA && k->counters.has_quotas);
@@ -182,6 +183,7 @@ static void check_all(struct check *k)
 	usage_check(k);
 	quota_check(k);
 	check_part(k, "a staging directory", staging_check);
+	tag_check(k);
 	check_part(k, "the journal", check_journal);
 	check_part(k, "the journal of closes", check_closes);
 	lock_check(k);

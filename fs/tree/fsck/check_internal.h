@@ -83,6 +83,7 @@ void cycle_check(struct check *k);
 void inode_check_totals(struct check *k);
 void usage_check(struct check *k);
 void quota_check(struct check *k);
+void tag_check(struct check *k);
 void lock_check(struct check *k);
 void registration_check(struct check *k);
 void run_check(struct check *k);

@@ -73,6 +73,7 @@ uint64_t fs_subject_of(struct bytes key, struct bytes value)
 	case KEY_COUNTED:
 	case KEY_STAGING:
 	case KEY_BOUNDARY:
+	case KEY_ORIGIN:
 	case KEY_LOCKS:
 	case KEY_DORMANT:
 	case KEY_RUN:

@@ -19,8 +19,10 @@
 #include "fs/tree/fsck/subject_number.h"
 #include "fs/tree/fsck/tracked_reader.h"
 #include "fs/tree/history/history_record.h"
+#include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/dentry.h"
+#include "fs/tree/tags/tag.h"
 
 enum {
 	NUMBER_KEY_BYTES = 9,
@@ -95,8 +97,21 @@ static bool step_up(struct kv_reader *r, uint64_t dir, struct step *step)
 	return step->name.size > 0;
 }
 
-/* Append the path of name in dir, unless it does not lead to the root. If it is
- * too long, "..." replaces its first names. A cycle is found by Brent's method,
+/* If dir is the top of a tag, append the path that it has in a mount. */
+static bool append_tag(struct kv_reader *r, uint64_t dir, struct buffer *out)
+{
+	struct fs_tag tag;
+
+	if (staging_get(r, dir, &(struct staging){}) != 0 ||
+	    fs_tag_of_top(r, dir, &tag) != 0) {
+		return false;
+	}
+	buffer_printf(out, "/.raftfs/tags/%s", tag.name);
+	return true;
+}
+
+/* Append the path of name in dir, unless it leads neither to the root nor to a tag. If it
+ * is too long, "..." replaces its first names. A cycle is found by Brent's method,
  * so that no directory is scanned more than a few times. */
 static void append_path(struct kv_reader *r, uint64_t dir, struct bytes name,
 			struct buffer *out)
@@ -110,7 +125,7 @@ static void append_path(struct kv_reader *r, uint64_t dir, struct bytes name,
 		pos -= name.size;
 		memcpy(path + pos, name.data, name.size);
 		path[--pos] = '/';
-		if (dir == FS_ROOT) {
+		if (dir == FS_ROOT || append_tag(r, dir, out)) {
 			buffer_append(out, path + pos, sizeof path - pos);
 			return;
 		}
@@ -312,6 +327,8 @@ static const char *table_text(uint64_t first_byte)
 		return "the list of registered files";
 	case KEY_ERASURE:
 		return "the record of what is forgotten";
+	case KEY_TAG:
+		return "the list of tags";
 	case 'm':
 		return "the applied index or the configuration";
 	case 's':

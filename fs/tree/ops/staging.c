@@ -4,7 +4,8 @@
  *   of a staging directory      of a boundary
  *    0  1  version              0  1  version
  *    1  1  state                1  7  zero
- *    2  6  zero                 8  8  cookie
+ *    2  1  is a tag             8  8  cookie
+ *    3  5  zero
  *    8  8  log index
  *   16  8  stamp (kv_at_stamp_ns())
  *   24  8  target
@@ -19,6 +20,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/tags/tag_record.h"
 
 enum {
 	STAGING_BYTES = 48,
@@ -30,13 +32,13 @@ static int decode(struct bytes key, struct bytes value, struct staging *record)
 {
 	if (key.size != NUMBER_KEY_BYTES ||
 	    record_check(value, STAGING_BYTES) != 0 ||
-	    value.data[1] < STAGING_FILLING ||
-	    value.data[1] > STAGING_DISCARDED) {
+	    value.data[1] < STAGING_FILLING || value.data[1] > STAGING_TAGGED) {
 		return -EUCLEAN;
 	}
 	*record = (struct staging){
 		.ino = key_first(key),
 		.state = (enum staging_state)value.data[1],
+		.is_tag = value.data[2] != 0,
 		.index = get_le64(value.data + 8),
 		.time_ns = get_le64(value.data + 16),
 		.target = get_le64(value.data + 24),
@@ -62,7 +64,8 @@ int staging_get(struct kv_reader *r, uint64_t ino, struct staging *record)
 
 void staging_put(struct kv_batch *b, const struct staging *record)
 {
-	uint8_t value[STAGING_BYTES] = {RECORD_VERSION, (uint8_t)record->state};
+	uint8_t value[STAGING_BYTES] = {RECORD_VERSION, (uint8_t)record->state,
+					record->is_tag};
 	struct key key;
 
 	put_le64(value + 8, record->index);
@@ -143,11 +146,13 @@ int op_stage(struct change *c)
 	}
 	if (rc == 0) {
 		inode_put(c->b, &directory);
-		staging_put(c->b, &(struct staging){
-					  .ino = directory.attr.ino,
-					  .state = STAGING_FILLING,
-					  .index = c->at->index,
-					  .time_ns = kv_at_stamp_ns(c->at)});
+		staging_put(c->b,
+			    &(struct staging){
+				    .ino = directory.attr.ino,
+				    .state = STAGING_FILLING,
+				    .is_tag = (c->op->flags & FS_IN_TAG) != 0,
+				    .index = c->at->index,
+				    .time_ns = kv_at_stamp_ns(c->at)});
 		change_result(c, &directory);
 	}
 	inode_deinit(&nowhere);
@@ -165,7 +170,8 @@ int op_discard(struct change *c)
 	struct key key;
 	int rc = staging_get(c->r, c->op->staging_dir, &record);
 
-	if (rc != 0 || record.target != c->op->dir) {
+	if (rc != 0 || record.target != c->op->dir ||
+	    record.state == STAGING_TAGGED) {
 		return rc != 0 ? rc : -ECANCELED;
 	}
 	rc = change_counters(c);
@@ -175,6 +181,9 @@ int op_discard(struct change *c)
 	if (rc == 0 && directory.attr.size == 0) {
 		kv_remove(c->b, key_number(&key, KEY_STAGING, record.ino));
 		change_unlink(c, &directory);
+		if (record.is_tag) {
+			tag_record_remove_origin(c->b, record.ino);
+		}
 	} else if (rc == 0) {
 		record.state = STAGING_DISCARDED;
 		staging_put(c->b, &record);
@@ -260,12 +269,14 @@ struct sweep {
 	unsigned budget; /* proposals left */
 	/* All nodes have reported what they hold of this staging directory. */
 	bool is_reported;
+	uint32_t flags;	     /* that each operation in it has */
 	struct buffer stack; /* an array of struct level */
 	struct buffer encoded;
 };
 
-static void propose(struct sweep *s, const struct fs_op *op)
+static void propose(struct sweep *s, struct fs_op *op)
 {
+	op->flags |= s->flags;
 	if (s->budget > 0) {
 		s->budget--;
 		buffer_reset(&s->encoded);
@@ -411,6 +422,10 @@ static bool on_directory(void *context, const struct staging *record)
 {
 	struct sweep *s = context;
 
+	if (record->state == STAGING_TAGGED) {
+		return true;
+	}
+	s->flags = record->is_tag ? FS_IN_TAG : 0;
 	s->is_reported = record->index <= s->t->applied_everywhere;
 	if (record->state == STAGING_DISCARDED ? empty_directory(s, record->ino)
 					       : !is_in_use(s->t, record)) {

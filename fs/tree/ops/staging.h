@@ -13,6 +13,7 @@
  * REPLACE exchanges its entries with those of a target (op_replace.c). It then
  * holds the old content, for listings in progress and for open subdirectories.
  * Single files can keep their inodes (staging_keep.h).
+ * A staging directory can also become a tag (tags/tag.h).
  *
  *   SD1  A directory with links has the parent 0 exactly if it has a record.
  *   SD2  Only a FILLING directory replaces anything, and only a DISCARDED one
@@ -40,11 +41,17 @@ enum {
 	STAGING_LIFT_DEPTH = 64,
 };
 
-enum staging_state { STAGING_FILLING = 1, STAGING_RETIRED, STAGING_DISCARDED };
+enum staging_state {
+	STAGING_FILLING = 1,
+	STAGING_RETIRED,
+	STAGING_DISCARDED,
+	STAGING_TAGGED
+};
 
 struct staging {
 	uint64_t ino;
 	enum staging_state state;
+	bool is_tag; /* its STAGE had FS_IN_TAG */
 	/* The log entry of the STAGE, or that of the REPLACE after one. */
 	uint64_t index;
 	uint64_t time_ns;

@@ -42,7 +42,8 @@ static bool on_staging(void *context, const struct staging *record)
 {
 	struct measure *m = context;
 
-	if (record->state != STAGING_FILLING) {
+	if (record->state == STAGING_RETIRED ||
+	    record->state == STAGING_DISCARDED) {
 		buffer_append(&m->pending, &record->ino, sizeof record->ino);
 	}
 	return true;

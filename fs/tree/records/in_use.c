@@ -25,6 +25,9 @@ static bool on_staging(void *context, const struct staging *record)
 {
 	struct search *s = context;
 
+	if (record->state == STAGING_TAGGED) {
+		return true;
+	}
 	s->has_staging = true;
 	s->usage_scan->staged(s->usage_scan, record->ino);
 	if (record->state == STAGING_RETIRED) {

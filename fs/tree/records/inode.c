@@ -286,12 +286,11 @@ static void put_xattrs(struct kv_batch *b, const struct inode *inode)
 	}
 }
 
-void inode_put(struct kv_batch *b, struct inode *inode)
+struct bytes inode_encode(struct inode *inode)
 {
 	struct fs_attr *attr = &inode->attr;
 	uint8_t *head = inode->record.data;
 	bool is_dir = inode_is_dir(inode);
-	struct key key;
 
 	attr->blocks = (inode->stored + SECTOR_BYTES - 1) / SECTOR_BYTES;
 	head[0] = RECORD_VERSION;
@@ -319,8 +318,15 @@ void inode_put(struct kv_batch *b, struct inode *inode)
 		write_quota(inode, head);
 	}
 	write_lineage(inode);
-	kv_put(b, key_number(&key, KEY_INODE, attr->ino),
-	       buffer_bytes(&inode->record));
+	return buffer_bytes(&inode->record);
+}
+
+void inode_put(struct kv_batch *b, struct inode *inode)
+{
+	struct key key;
+
+	kv_put(b, key_number(&key, KEY_INODE, inode->attr.ino),
+	       inode_encode(inode));
 	if (inode->xattrs_changed) {
 		put_xattrs(b, inode);
 	}

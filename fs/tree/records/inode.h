@@ -56,6 +56,8 @@ void inode_deinit(struct inode *inode);
 				 struct inode *inode);
 /* Decode only the header of a record. Nothing needs to be freed. -EUCLEAN. */
 [[nodiscard]] int inode_of_head(struct bytes record, struct inode *inode);
+/* Return the record, lent until the next change of inode. */
+struct bytes inode_encode(struct inode *inode);
 void inode_put(struct kv_batch *b, struct inode *inode);
 /* Set attr.quota and attr.is_quota_top of an inode that has no inline content. */
 void inode_set_quota(struct inode *inode, uint64_t number, bool is_top);

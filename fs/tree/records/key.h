@@ -26,6 +26,8 @@
  *   w session [ino] the files that the session has written and not closed
  *   t ino           a staging directory (staging.h)
  *   u dir           the last cookie before the content of dir was replaced
+ *   T [name]        the last removal of a tag; a tag (tag.h)
+ *   O ino           the origin of an inode of a tag
  *   v session id    the registration of the registrant `id` (registration.h)
  *   z               what is forgotten and must be erased (erasure.c)
  *
@@ -66,6 +68,8 @@ enum key_prefix {
 	KEY_COUNTERS = 'f',
 	KEY_STAGING = 't',
 	KEY_BOUNDARY = 'u',
+	KEY_TAG = 'T',
+	KEY_ORIGIN = 'O',
 	KEY_LOCKS = 'l',
 	KEY_DORMANT = 'L',
 	KEY_LOCK_SUMMARY = 'k',
