@@ -129,6 +129,9 @@ static void revoke_entry(struct kv *kv, struct entry *e)
 		kv->machine.cache_keys(kv->machine.context, c.operation,
 				       &cache_keys);
 	}
+	if (cache_keys.at[0] == KV_CACHE_KEY_ANYTHING) {
+		atomic_store(&l->unknown, e->index);
+	}
 	for (size_t i = 0; i < cache_keys.count; i++) {
 		atomic_store(&l->changed[cache_keys.at[i] %
 					 KV_READ_LEASE_CACHE_KEYS],

@@ -11,7 +11,8 @@
  * reader of an inode therefore also depends on its only name or, if that is not
  * known, on FS_CACHE_KEY_ANY_NAMED.
  *
- * The end of a session is no operation, and has KV_CACHE_KEY_SESSION_END.
+ * The end of a session is no operation, and has KV_CACHE_KEY_SESSION_END. A list of
+ * edits has more names than keys, and so has KV_CACHE_KEY_ANYTHING.
  *
  * Locks, the usage, the top of a staging directory and the removal of orphans
  * are not covered. */

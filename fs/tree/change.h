@@ -142,6 +142,7 @@ void notification_add_entry(struct change *c, uint64_t dir, struct bytes name,
 [[nodiscard]] int op_patch(struct change *c);
 [[nodiscard]] int op_stage(struct change *c);
 [[nodiscard]] int op_replace(struct change *c);
+[[nodiscard]] int op_edit(struct change *c);
 [[nodiscard]] int op_discard(struct change *c);
 [[nodiscard]] int op_quota(struct change *c);
 

@@ -50,6 +50,12 @@ static size_t moved_names(const struct fs_op *)
 	return LIMIT_WRITE_BYTES;
 }
 
+/* An edit writes far more than it takes in the list. */
+static size_t edited_names(const struct fs_op *op)
+{
+	return LIMIT_WRITE_BYTES - op->data.size;
+}
+
 static size_t moved_appends(const struct fs_op *op)
 {
 	return op->size > 0 ? LIMIT_WRITE_BYTES : 0;
@@ -197,6 +203,9 @@ static const struct op_row rows[] = {
 			 .flags = FS_KILLPRIV | FS_UNCLOSED,
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .extra_bytes = moved_appends},
+	[FS_OP_EDIT] = {op_edit, .level = FS_LEVEL_UNDO, .fields = OP_HAS_DATA,
+			.changes = OP_CHANGES_ANYTHING,
+			.extra_bytes = edited_names},
 	[FS_OP_MARK_COPIES] = {op_mark_copies, .level = FS_LEVEL_UNDO,
 			       .fields = OP_HAS_DATA, .flags = FS_IN_TAG,
 			       .adds = OP_ADDS_ALWAYS},

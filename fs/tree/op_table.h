@@ -35,6 +35,7 @@ enum op_changes : unsigned {
 	OP_CHANGES_ATTR = 1 << 7,  /* the attributes that `valid` names */
 	OP_CHANGES_XATTR = 1 << 8, /* the extended attribute `name` */
 	OP_CHANGES_LINKS = 1 << 9,
+	OP_CHANGES_ANYTHING = 1 << 10,
 };
 
 /* An operation that adds data is refused while the disks are full. Everything

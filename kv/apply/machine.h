@@ -121,6 +121,9 @@ struct kv_cache_keys {
  * follows only from the state, so no read is covered by a lease until such an entry
  * is applied, and a cache drops whatever the end of a session can change. */
 constexpr uint64_t KV_CACHE_KEY_SESSION_END = UINT64_MAX;
+/* The only cache key of an operation that may change anything. No read is covered by a
+ * lease until it is applied, and a cache drops everything. */
+constexpr uint64_t KV_CACHE_KEY_ANYTHING = UINT64_MAX - 1;
 
 /* What the machine has forgotten, and kv must therefore erase from the disk
  * (kv/erasure/eraser.h). Neither index ever falls. */

@@ -126,6 +126,20 @@ static void revoke_for_session_end(struct attr_cache *c)
 	}
 }
 
+/* AC9 */
+static void revoke_for_anything(struct attr_cache *c)
+{
+	struct known *next;
+
+	if (c->names != nullptr) {
+		dentry_cache_any_rights_change(c->names);
+	}
+	for (struct known *k = c->cached; k != nullptr; k = next) {
+		next = k->by_cache_key.next;
+		revoke_known(c, k);
+	}
+}
+
 static void on_revoke(void *context, const struct kv_cache_keys *cache_keys)
 {
 	struct attr_cache *c = context;
@@ -138,6 +152,9 @@ static void on_revoke(void *context, const struct kv_cache_keys *cache_keys)
 				find(c, fs_inode_of_rights(cache_keys->at[i])));
 		if (cache_keys->at[i] == KV_CACHE_KEY_SESSION_END) {
 			revoke_for_session_end(c);
+		}
+		if (cache_keys->at[i] == KV_CACHE_KEY_ANYTHING) {
+			revoke_for_anything(c);
 		}
 	}
 	pthread_mutex_unlock(&c->lock);

@@ -29,6 +29,8 @@
  *   AC8  The first reply that gives an inode another name has no timeout. While it
  *        is in flight, only the old name holds the inode. So the kernel could
  *        accept a revocation, forget the inode, and create it again from the reply.
+ *   AC9  An entry that may change anything revokes all attributes, and counts as a
+ *        change of the rights of every inode.
  *
  * Any thread. Nothing here depends on FUSE, so the simulator runs it, too. */
 #ifndef FS_MOUNT_CACHE_ATTR_CACHE_H

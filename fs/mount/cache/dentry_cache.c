@@ -360,6 +360,20 @@ static bool change(struct dentry_cache *c, uint64_t cache_key, uint64_t index)
 	return n->is_stale;
 }
 
+static void change_all(struct dentry_cache *c, uint64_t index)
+{
+	for (size_t i = 0; i < SLOTS; i++) {
+		change(c, c->names[i / WAYS][i % WAYS].cache_key, index);
+	}
+}
+
+void dentry_cache_any_rights_change(struct dentry_cache *c)
+{
+	pthread_mutex_lock(&c->lock);
+	change_all(c, UINT64_MAX);
+	pthread_mutex_unlock(&c->lock);
+}
+
 bool dentry_cache_rights_change(struct dentry_cache *c, uint64_t dir,
 				struct bytes name)
 {
@@ -387,9 +401,7 @@ void dentry_cache_on_notification(struct dentry_cache *c, uint64_t index,
 		       index);
 		change(c, notification->dir, index);
 	} else {
-		for (size_t i = 0; i < SLOTS; i++) {
-			change(c, c->names[i / WAYS][i % WAYS].cache_key, 0);
-		}
+		change_all(c, 0);
 	}
 	pthread_mutex_unlock(&c->lock);
 }

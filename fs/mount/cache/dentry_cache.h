@@ -97,11 +97,13 @@ bool dentry_cache_is_closed(struct dentry_cache *c, const struct fs_attr *attr);
  * closes dir, return true; its attributes must then be revoked. */
 bool dentry_cache_rights_change(struct dentry_cache *c, uint64_t dir,
 				struct bytes name);
+/* The same for all inodes. The attributes of all directories must then be revoked. */
+void dentry_cache_any_rights_change(struct dentry_cache *c);
 /* The entry at index was applied (kv_watch()). nullptr: anything may have
  * changed. */
 void dentry_cache_on_notification(struct dentry_cache *c, uint64_t index,
 				  const struct fs_notification *notification);
-/* The last two functions run under mutexes, so they do not call name_progress. If a look is
+/* The last three functions run under mutexes, so they do not call name_progress. If a look is
  * wanted afterwards, take it soon and without a mutex, so that the timeouts begin (NC2). */
 bool dentry_cache_wants_look(const struct dentry_cache *c);
 void dentry_cache_look(struct dentry_cache *c);

@@ -2,6 +2,7 @@
 /* replaced_tree.c - walks the old content after `raftfsctl apply` or `restore`.
  *
  * That lies in a staging directory, whose removal has no events (journal.h, JO3).
+ * After an EDIT, it is the directory that the event names as replaced.
  * What is removed before the walk is left to inotify_end_watches(). */
 #include "fs/mount/inotify/inotify_internal.h"
 
@@ -53,7 +54,8 @@ void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
 				      const void *context),
 			const void *context)
 {
-	struct walk w = {.event = {.kind = FS_EVENT_DELETE,
+	struct walk w = {.at.dir = replace->replaced,
+			 .event = {.kind = FS_EVENT_DELETE,
 				   .index = replace->index,
 				   .ino = replace->ino}};
 	struct buffer above = {}; /* struct level */
@@ -73,7 +75,8 @@ void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
 			w.at = (struct level){.dir = w.event.ino};
 		} else {
 			w.at.cookie = w.cookie;
-			w.event.dir = above.size > 0 ? w.at.dir : 0;
+			w.event.dir =
+				above.size > 0 ? w.at.dir : replace->replaced;
 			if (w.event.dir != 0 || S_ISDIR(w.event.type)) {
 				visit(inotify, &w.event, context);
 			}

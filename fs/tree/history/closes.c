@@ -134,7 +134,9 @@ static bool on_mark(void *context, struct bytes key, struct bytes value)
 int fs_unclosed(struct kv_reader *r, uint64_t session, struct buffer *inos)
 {
 	struct key key;
-	struct bytes prefix = key_number(&key, KEY_UNCLOSED, session);
+	struct bytes prefix = session != 0
+				      ? key_number(&key, KEY_UNCLOSED, session)
+				      : key_all(&key, KEY_UNCLOSED);
 
 	return record_error(kv_scan(r, prefix, prefix, on_mark, inos));
 }

@@ -22,7 +22,8 @@
 
 struct change;
 
-/* Append the numbers of the files that the session has marked, as uint64_t. */
+/* Append the numbers of the files that the session has marked, as uint64_t. The session 0
+ * stands for all. */
 [[nodiscard]] int fs_unclosed(struct kv_reader *r, uint64_t session,
 			      struct buffer *inos);
 

@@ -7,6 +7,7 @@
 #include "fs/tree/history/history_owner.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/lock/lock.h"
+#include "fs/tree/ops/edits.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 
@@ -151,6 +152,8 @@ static int on_discarding(struct history *h, struct bytes name_key)
 {
 	struct link link = link_of(name_key, &(struct dentry){});
 	struct staging staging;
+	struct bytes name;
+	uint64_t dir;
 	int rc = staging_get(h->c->r, link.name.dir, &staging);
 
 	if (rc != 0 || staging.target == 0) {
@@ -162,11 +165,17 @@ static int on_discarding(struct history *h, struct bytes name_key)
 		rc = find_in_version(h, name_key, link.entry.ino);
 	}
 	link.name.dir = staging.target;
+	if (staging.is_edited &&
+	    fs_edits_origin(bytes_of(name_key.data + NAME_POS,
+				     name_key.size - NAME_POS),
+			    &dir, &name)) {
+		fs_name_take(&link.name, dir, name);
+	}
 	return rc == 0 ? save_for_inode(h, link) : rc == -ENOENT ? 0 : rc;
 }
 
-/* A REPLACE begins an interval, so versions show all names that it changes. Of the
- * other operations, only a rename gives an existing name a new record. */
+/* A REPLACE or an EDIT begins an interval, so versions show all names that it changes. Of
+ * the other operations, only a rename gives an existing name a new record. */
 int former_name_before_change(struct history *h, struct bytes name_key,
 			      struct bytes record)
 {
@@ -174,7 +183,7 @@ int former_name_before_change(struct history *h, struct bytes name_key,
 	struct dentry entry;
 	int rc;
 
-	if (!is_in_force(h) || kind == FS_OP_REPLACE) {
+	if (!is_in_force(h) || kind == FS_OP_REPLACE || kind == FS_OP_EDIT) {
 		return 0;
 	}
 	if (is_discarding(h)) {

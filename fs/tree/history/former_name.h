@@ -13,7 +13,7 @@
  *   FN2  If a version of a name is dropped by number, a former name takes its
  *        place and its owner, unless it led to a file without versions.
  *   FN3  What is discarded with a staging directory (staging.h) gets a version at
- *        that time. Old content then gets a former name in its target, because
+ *        that time. Old content then gets a former name where it was, because
  *        the version of its name may expire much sooner. A file that never had a
  *        path keeps no versions.
  *   FN4  The record `hm` of a revision has a body if FN1 to FN3 hold from that

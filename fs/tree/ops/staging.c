@@ -5,11 +5,12 @@
  *    0  1  version              0  1  version
  *    1  1  state                1  7  zero
  *    2  1  is a tag             8  8  cookie
- *    3  5  zero
+ *    3  1  is edited
+ *    4  4  zero
  *    8  8  log index
  *   16  8  stamp (kv_at_stamp_ns())
  *   24  8  target
- *   32  8  end_above
+ *   32  8  end_above, or rival_index
  *   40  8  end_max */
 #include "fs/tree/ops/staging.h"
 
@@ -39,6 +40,7 @@ static int decode(struct bytes key, struct bytes value, struct staging *record)
 		.ino = key_first(key),
 		.state = (enum staging_state)value.data[1],
 		.is_tag = value.data[2] != 0,
+		.is_edited = value.data[3] != 0,
 		.index = get_le64(value.data + 8),
 		.time_ns = get_le64(value.data + 16),
 		.target = get_le64(value.data + 24),
@@ -65,7 +67,7 @@ int staging_get(struct kv_reader *r, uint64_t ino, struct staging *record)
 void staging_put(struct kv_batch *b, const struct staging *record)
 {
 	uint8_t value[STAGING_BYTES] = {RECORD_VERSION, (uint8_t)record->state,
-					record->is_tag};
+					record->is_tag, record->is_edited};
 	struct key key;
 
 	put_le64(value + 8, record->index);
@@ -75,6 +77,14 @@ void staging_put(struct kv_batch *b, const struct staging *record)
 	put_le64(value + 40, record->end_max);
 	kv_put(b, key_number(&key, KEY_STAGING, record->ino),
 	       bytes_of(value, sizeof value));
+}
+
+void staging_remove(struct change *c, struct inode *directory)
+{
+	struct key key;
+
+	kv_remove(c->b, key_number(&key, KEY_STAGING, directory->attr.ino));
+	change_unlink(c, directory);
 }
 
 struct visitor {
@@ -116,6 +126,25 @@ int staging_find_top(struct kv_reader *r, uint64_t dir, uint64_t *top)
 		}
 	}
 	return -ELOOP;
+}
+
+int staging_require_below(struct kv_reader *r, uint64_t top, uint64_t dir)
+{
+	for (unsigned i = 0; dir != top; i++) {
+		int rc;
+
+		if (dir == 0 || dir == FS_ROOT) {
+			return -EXDEV;
+		}
+		if (i == STAGING_DEPTH_MAX) {
+			return -ELOOP;
+		}
+		rc = fs_parent(r, dir, &dir);
+		if (rc != 0) {
+			return rc;
+		}
+	}
+	return 0;
 }
 
 int staging_require_discarded(struct kv_reader *r, uint64_t dir)
@@ -167,7 +196,6 @@ int op_discard(struct change *c)
 {
 	struct inode directory = {};
 	struct staging record;
-	struct key key;
 	int rc = staging_get(c->r, c->op->staging_dir, &record);
 
 	if (rc != 0 || record.target != c->op->dir ||
@@ -179,8 +207,7 @@ int op_discard(struct change *c)
 		rc = inode_get(c->r, record.ino, &directory);
 	}
 	if (rc == 0 && directory.attr.size == 0) {
-		kv_remove(c->b, key_number(&key, KEY_STAGING, record.ino));
-		change_unlink(c, &directory);
+		staging_remove(c, &directory);
 		if (record.is_tag) {
 			tag_record_remove_origin(c->b, record.ino);
 		}

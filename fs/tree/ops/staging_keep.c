@@ -58,31 +58,11 @@ int fs_keep_claim(struct kv_reader *r, uint64_t file, uint64_t copy,
 
 /* --- Twins ---------------------------------------------------------------- */
 
-/* This needs no backlinks, so it answers during their backfill too. */
-static int require_below(struct kv_reader *r, uint64_t top, uint64_t dir)
-{
-	for (unsigned i = 0; dir != top; i++) {
-		int rc;
-
-		if (dir == 0 || dir == FS_ROOT) {
-			return -EXDEV;
-		}
-		if (i == STAGING_DEPTH_MAX) {
-			return -ELOOP;
-		}
-		rc = fs_parent(r, dir, &dir);
-		if (rc != 0) {
-			return rc;
-		}
-	}
-	return 0;
-}
-
 /* Append the name and those of the directories above it, up to top. */
 static int climb(struct kv_reader *r, uint64_t top, struct fs_name name,
 		 struct buffer *names)
 {
-	int rc = require_below(r, top, name.dir);
+	int rc = staging_require_below(r, top, name.dir);
 
 	while (rc == 0) {
 		buffer_append(names, &name, sizeof name);

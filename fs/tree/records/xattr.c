@@ -82,10 +82,21 @@ static bool next(const struct buffer *record, size_t *pos, struct xattr *xattr)
 	return true;
 }
 
-int xattr_load(struct kv_reader *r, struct inode *inode)
+static bool is_well_formed(const struct inode *inode)
 {
 	size_t pos = FIRST_POS;
 	struct xattr xattr;
+
+	while (next(&inode->xattrs, &pos, &xattr)) {
+		if (xattr_refusal(inode->attr.mode, xattr) != 0) {
+			return false;
+		}
+	}
+	return pos == inode->xattrs.size && pos == inode->xattr_bytes;
+}
+
+int xattr_load(struct kv_reader *r, struct inode *inode)
+{
 	struct key key;
 	int rc;
 
@@ -97,14 +108,22 @@ int xattr_load(struct kv_reader *r, struct inode *inode)
 	if (rc != 0) {
 		return rc;
 	}
-	while (next(&inode->xattrs, &pos, &xattr)) {
-		if (xattr_refusal(inode->attr.mode, xattr) != 0) {
-			return -EUCLEAN;
-		}
+	return is_well_formed(inode) ? 0 : -EUCLEAN;
+}
+
+bool xattr_replace_all(struct inode *inode, struct bytes record)
+{
+	if (record.size > LIMIT_XATTR_BYTES) {
+		return false;
 	}
-	return pos == inode->xattrs.size && pos == inode->xattr_bytes
-		       ? 0
-		       : -EUCLEAN;
+	buffer_reset(&inode->xattrs);
+	buffer_append_bytes(&inode->xattrs, record);
+	inode->xattr_bytes = (uint16_t)record.size;
+	inode->xattrs_changed = true;
+	return record.size == 0 ||
+	       (record.size > FIRST_POS &&
+		record_check(record, FIRST_POS) == 0 && is_well_formed(inode) &&
+		xattr_is_sound(inode));
 }
 
 bool xattr_find(const struct inode *inode, struct bytes name,

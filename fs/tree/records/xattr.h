@@ -40,6 +40,9 @@ bool xattr_find(const struct inode *inode, struct bytes name,
  * absent. */
 void xattr_add(struct inode *inode, struct xattr xattr);
 void xattr_remove(struct inode *inode, struct bytes name);
+/* Replace them all by a record, or by none, and set xattr_bytes. False: the record is too
+ * large or violates XA2, and the inode must not be put. */
+bool xattr_replace_all(struct inode *inode, struct bytes record);
 /* Does XA2 hold? */
 bool xattr_is_sound(const struct inode *inode);
 

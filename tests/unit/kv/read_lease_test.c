@@ -37,12 +37,14 @@ void node_log(const struct node *, raft_index *base, raft_index *commit,
 	*last = 10;
 }
 
-/* Each byte of an operation is a cache key. */
+/* Each byte of an operation is a cache key, and * stands for anything. */
 static void cache_keys_of(void *, struct bytes operation,
 			  struct kv_cache_keys *cache_keys)
 {
 	for (size_t i = 0; i < operation.size; i++) {
-		cache_keys->at[cache_keys->count++] = operation.data[i];
+		cache_keys->at[cache_keys->count++] =
+			operation.data[i] == '*' ? KV_CACHE_KEY_ANYTHING
+						 : operation.data[i];
 	}
 }
 
@@ -193,6 +195,13 @@ FIXTURE_TEST(the_end_of_a_session_may_change_anything)
 		     command_open(&owner, 0)); /* it ends the node's last one */
 	assert_int_equal(revoked, KV_CACHE_KEY_SESSION_END);
 	assert_false(covers('a', 11));
+}
+
+FIXTURE_TEST(an_operation_may_change_anything)
+{
+	append(11, "*");
+	assert_false(covers('a', 10));
+	assert_true(covers('a', 11));
 }
 
 static bool wants_at(uint64_t ms)

@@ -356,6 +356,13 @@ FIXTURE_TEST(the_end_of_a_session_revokes_what_it_can_change)
 	assert_int_equal(append(KV_CACHE_KEY_SESSION_END), FS_ROOT);
 }
 
+/* AC9 */
+FIXTURE_TEST(an_entry_that_may_change_anything_revokes_a_plain_file)
+{
+	assert_true(lookup());
+	assert_int_equal(append(KV_CACHE_KEY_ANYTHING), file.ino);
+}
+
 /* The last reply may still be about to create its inode in the kernel. */
 FIXTURE_TEST(a_stopping_daemon_repeats_a_missed_revocation)
 {
