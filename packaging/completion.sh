@@ -47,6 +47,10 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 	else
 		case ${COMP_WORDS[*]:i:COMP_CWORD-i} in
 		member) printf '%s\n' list add promote demote mark unmark remove replace address ;;
+		tag) printf '%s\n' list remove ;;
+		'tag remove' | 'tag rm')
+			timeout 2 "${COMP_WORDS[@]:0:i}" tag list 2>/dev/null | sed '1d; s/ .*//'
+			;;
 		level) printf '%s\n' now hold auto ;;
 		snapshot) printf '%s\n' save verify ls extract ;;
 		init* | join\ *)

@@ -13,6 +13,7 @@
 #include "base/os/path_walk.h"
 #include "fs/cli/find_socket.h"
 #include "fs/control/revision_parse.h"
+#include "fs/control/tag_name.h"
 
 static bool has_dot_dot(const char *path, size_t size)
 {
@@ -100,7 +101,8 @@ static int check(const struct arguments *a, const char *path, unsigned use)
 	if (path == nullptr) {
 		return error_usage("no path given to %s", a->command->name);
 	}
-	if ((use & TREE_PATH_VERSIONED) != 0 && !revision_ends_path(path)) {
+	if ((use & TREE_PATH_VERSIONED) != 0 && !revision_ends_path(path) &&
+	    !tag_name_ends_path(path)) {
 		const char *at = strrchr(path, '@');
 
 		if (at != nullptr && revision_looks_like_date(at + 1)) {

@@ -31,6 +31,7 @@
 	X(history) \
 	X(show) \
 	X(restore) \
+	X(tag) \
 	X(forget) \
 	X(watch) \
 	X(log) \

@@ -18,7 +18,9 @@
 #include "fs/control/backup_args.h"
 #include "fs/control/names.h"
 #include "fs/daemon/offline/extract.h"
+#include "fs/daemon/offline/tree_walk.h"
 #include "fs/daemon/offline/verify_backup.h"
+#include "fs/tree/tags/tag.h"
 
 #define TMPDIR_ADVICE                                                          \
 	"set TMPDIR to a directory with space for the whole backup"
@@ -175,6 +177,12 @@ static bool add_name(void *names, const struct fs_dirent *entry)
 	return true;
 }
 
+static bool add_tag(void *names, const struct fs_tag *tag)
+{
+	buffer_append(names, tag->name, strlen(tag->name) + 1);
+	return true;
+}
+
 static int list(struct reading *r)
 {
 	struct kv_reader *tree = &r->contents.store->reader;
@@ -182,7 +190,10 @@ static int list(struct reading *r)
 	struct fs_attr attr;
 	int error = tree_walk_resolve(tree, r->path, &attr);
 
-	if (error == 0 && S_ISDIR(attr.mode)) {
+	if (strcmp(r->path, TREE_WALK_TAGS) == 0 ||
+	    strcmp(r->path, TREE_WALK_TAGS "/") == 0) {
+		error = fs_tag_each(tree, add_tag, &names);
+	} else if (error == 0 && S_ISDIR(attr.mode)) {
 		error = fs_readdir(tree, attr.ino, 0, UINT64_MAX, add_name,
 				   &names);
 	} else if (error == 0) { /* a file lists as itself */

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "fs/tree/tags/tag.h"
 
 /* A directory that has been entered and not left. */
 struct level {
@@ -45,10 +46,31 @@ int tree_walk_explain(int error, const char *path, struct buffer *problem)
 	return STATUS_CORRUPT;
 }
 
+#define TAGS TREE_WALK_TAGS "/"
+
+/* path begins with the name of a tag. */
+static int resolve_in_tag(struct kv_reader *r, const char *path,
+			  struct fs_attr *attr)
+{
+	size_t size = strcspn(path, "/");
+	char *name = mem_printf("%.*s", (int)size, path);
+	struct fs_tag tag;
+	int rc = fs_tag_get(r, name, &tag);
+
+	mem_free(name);
+	strcpy(tag.path, "/");
+	rc = rc != 0 ? rc : fs_tag_resolve(r, &tag, path + size, attr);
+	return rc == -EINVAL ? -ENOENT : rc;
+}
+
 int tree_walk_resolve(struct kv_reader *r, const char *path,
 		      struct fs_attr *attr)
 {
-	int rc = fs_resolve(r, path, attr);
+	const char *name = strncmp(path, TAGS, strlen(TAGS)) == 0
+				   ? path + strlen(TAGS)
+				   : nullptr;
+	int rc = name != nullptr ? resolve_in_tag(r, name, attr)
+				 : fs_resolve(r, path, attr);
 
 	return rc == 0 && attr->is_registered ? -ENOENT : rc;
 }

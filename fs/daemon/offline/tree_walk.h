@@ -11,6 +11,8 @@
 
 #include "fs/tree/tree.h"
 
+#define TREE_WALK_TAGS "/.raftfs/tags"
+
 /* It is borrowed for one call. */
 struct tree_walk_entry {
 	const char *path; /* in the tree, for messages; of any length */
@@ -51,7 +53,8 @@ struct tree_counts {
  * STATUS_NOT_FOUND or STATUS_CORRUPT. */
 int tree_walk_explain(int error, const char *path, struct buffer *problem);
 
-/* Do what fs_resolve() does, but take a registered file for absent. */
+/* Do what fs_resolve() does, but take a registered file for absent. A tag has the
+ * path that it has in a mount. */
 [[nodiscard]] int tree_walk_resolve(struct kv_reader *r, const char *path,
 				    struct fs_attr *attr);
 

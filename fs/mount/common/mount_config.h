@@ -20,7 +20,7 @@ struct mount_config {
 	const char *options; /* for FUSE, comma-separated; may be nullptr */
 	enum kv_reads reads;
 	enum mount_inotify inotify;
-	bool hides_history; /* .raftfs has no directory `history` */
+	bool hides_history; /* .raftfs lacks `history` and `tags` */
 	/* The kernel names callers in another PID namespace than this one. So
 	 * they all count as unknown (caller.h). */
 	bool has_foreign_pids;

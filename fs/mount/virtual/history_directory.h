@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* history_directory.h - `.raftfs/history`, in which each version and each time
- * names the tree of that revision (fs/tree/history/revision_reader.h).
+ * names the tree of that revision (fs/tree/history/revision_reader.h), and `.raftfs/tags`,
+ * which has the tags (fs/tree/tags/tag.h).
  *
- * The number of a node contains its revision and its inode. So nothing is
- * remembered for lookups or open files, and a takeover needs no record of them.
- * A node whose version is dropped answers ESTALE, and so does every node if
- * the mount hides the history.
+ * The number of a node contains its inode, and its revision if it has one. So nothing
+ * is remembered for lookups or open files, and a takeover needs no record of them.
+ * A node whose version or tag is dropped answers ESTALE, and so does every node
+ * if the mount hides the history.
  *
  * A lost file answers ENODATA. Its directory lists one more name, which cannot be
  * looked up. So a program that copies or compares it reports an error, and still
@@ -23,9 +24,11 @@
 
 constexpr uint64_t HISTORY_DIRECTORY = VIRTUAL_DIRECTORY | 1ULL << 62;
 #define HISTORY_DIRECTORY_NAME "history"
+constexpr uint64_t TAGS_DIRECTORY = VIRTUAL_DIRECTORY | 1ULL << 61;
+#define TAGS_DIRECTORY_NAME "tags"
 
 bool history_directory_owns(uint64_t node);
-/* Is this the name of the directory, or one below it? */
+/* Is this the name of either directory, or one below them? */
 bool history_directory_claims(uint64_t dir, const char *name);
 
 /* Each of these answers the request. */

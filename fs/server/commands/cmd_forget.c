@@ -10,6 +10,7 @@
 #include "fs/server/commands/erasure_wait.h"
 #include "fs/server/commands/old_tree.h"
 #include "fs/server/commands/table.h"
+#include "fs/server/tags/tag_use.h"
 #include "fs/tree/history/versioned_files.h"
 
 struct forget_state {
@@ -17,6 +18,7 @@ struct forget_state {
 	uint64_t done_count;	/* of those */
 	uint64_t version_count; /* that were forgotten */
 	bool is_path_known;
+	bool may_have_been_tagged; /* nothing else knows the path */
 	bool waits;
 	/* They have yet to be asked to. A file without versions may still be in
 	 * the log and in the tables. */
@@ -86,6 +88,11 @@ static enum call_progress report_forgotten(struct command_call *call)
 			    "enters the history when it is changed or removed");
 	} else if (call_crosses_link(call, &call->view->reader)) {
 		answer_warn(call, "warning: " ANSWER_LINK_HINT);
+	} else if (s->may_have_been_tagged) {
+		answer_warn(
+			call,
+			"warning: the path is not known, so only the content "
+			"of removed tags is erased; check its spelling");
 	}
 	return answer_part(call, s->waits ? begin_wait : nullptr);
 }
@@ -151,7 +158,13 @@ static enum call_progress start_forget(struct command_call *call)
 			"content that apply or restore has replaced is not yet "
 			"removed; close it and try again in 15 s");
 	}
-	s->is_path_known = rc == 0;
+	if ((rc == 0 || rc == -ENOENT) &&
+	    !tag_use_allows_forget(call, &s->inos)) {
+		return CALL_ANSWERS;
+	}
+	s->may_have_been_tagged =
+		rc == -ENOENT && tag_use_has_left_content(call);
+	s->is_path_known = rc == 0 || s->may_have_been_tagged;
 	s->needs_request = s->is_path_known;
 	if (rc == 0 || rc == -ENOENT) { /* any of these may have had the path */
 		rc = fs_pathless_versioned_files(r, &s->inos);

@@ -6,6 +6,7 @@
 
 #include "fs/server/command_call.h"
 #include "fs/tree/history/revision_reader.h"
+#include "fs/tree/tags/tag.h"
 
 /* It begins as all zeros. */
 struct old_tree {
@@ -20,6 +21,7 @@ struct old_tree {
 	struct buffer warning;	  /* for the user; may be empty */
 
 	struct fs_revision_reader revision;
+	struct fs_tag_reader tag; /* for PATH@TAG, which has no revision */
 };
 
 void old_tree_deinit(struct old_tree *old);

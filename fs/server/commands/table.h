@@ -35,6 +35,9 @@
 	X(history) \
 	X(show) \
 	X(restore) \
+	X(tag) \
+	X(tag_list) \
+	X(tag_remove) \
 	X(forget) \
 	X(watch) \
 	X(log) \

@@ -12,7 +12,8 @@ enum call_progress step_feed_stage(struct command_call *call,
 				   uint64_t limited_dir, call_step next)
 {
 	struct fs_op op = {.kind = FS_OP_STAGE,
-			   .flags = limited_dir != 0 ? FS_QUOTA : 0,
+			   .flags = f->queue.flags |
+				    (limited_dir != 0 ? FS_QUOTA : 0),
 			   .dir = limited_dir,
 			   .allowance = f->queue.allowance,
 			   .mode = S_IRWXU};
@@ -93,9 +94,12 @@ static void ignore_result(void *, int, struct bytes)
 {
 }
 
-static void discard(struct command_call *call, uint64_t staging)
+static void discard(struct command_call *call, const struct step_feed *f,
+		    uint64_t staging)
 {
-	struct fs_op op = {.kind = FS_OP_DISCARD, .staging_dir = staging};
+	struct fs_op op = {.kind = FS_OP_DISCARD,
+			   .flags = f->queue.flags,
+			   .staging_dir = staging};
 	struct buffer encoded = {};
 
 	fs_op_encode(&op, &encoded);
@@ -112,7 +116,7 @@ void step_feed_deinit(struct command_call *call, struct step_feed *f)
 	for (size_t pos = 0; pos < f->stagings.size; pos += sizeof staging) {
 		memcpy(&staging, f->stagings.data + pos, sizeof staging);
 		if (!f->is_used) {
-			discard(call, staging);
+			discard(call, f, staging);
 		}
 		kv_unref(call->kv, staging);
 	}

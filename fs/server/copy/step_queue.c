@@ -159,6 +159,7 @@ bool step_queue_peek(struct step_queue *q, struct fs_op *op, uint64_t *number)
 
 		if (is_ready(q, s)) {
 			describe(q, s, op);
+			op->flags |= q->flags;
 			*number = q->cursor;
 			return true;
 		}
@@ -233,6 +234,9 @@ int step_queue_applied(struct step_queue *q, uint64_t number,
 	s->state = STEP_DONE;
 	if (s->step.kind == COPY_MAKE && s->ino == 0) {
 		s->ino = attr->ino;
+		if (q->on_made != nullptr) {
+			q->on_made(q, number, s->ino);
+		}
 		/* It may have inherited from a set-group-ID directory. */
 		if (s->step.linked == 0 &&
 		    (attr->gid != s->step.gid || attr->mode != s->step.mode)) {

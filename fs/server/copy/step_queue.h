@@ -38,6 +38,9 @@ struct step_queue {
 
 	uint64_t staging;
 	struct usage_part allowance; /* of each operation (copy_quota.h) */
+	uint32_t flags;		     /* of each operation */
+	/* The step with this number has made an inode; may be nullptr. */
+	void (*on_made)(struct step_queue *q, uint64_t number, uint64_t ino);
 	/* By depth: the last inode that a step before `first` has made, and where
 	 * its path ends in `path`. */
 	struct made_inode {

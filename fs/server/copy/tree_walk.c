@@ -110,8 +110,10 @@ void tree_walk_skip_content(struct tree_walk *w)
 
 static bool add_name(void *context, const struct fs_dirent *entry)
 {
-	buffer_append_bytes(context, entry->name);
-	buffer_append(context, "", 1);
+	if (!entry->is_registered) {
+		buffer_append_bytes(context, entry->name);
+		buffer_append(context, "", 1);
+	}
 	return true;
 }
 

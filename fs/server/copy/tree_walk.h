@@ -4,8 +4,8 @@
  *
  * The first step is a BEGIN for the top, without a name, and the last one is COMMIT.
  * An inode has its BEGIN or MAKE, then its LIMITS if it is the top of a quota, then its
- * content or its names, and then its attributes. Holes are skipped. Each name of a hard
- * link is described in full. */
+ * content or its names, and then its attributes. Holes and registered files are skipped.
+ * Each name of a hard link is described in full. */
 #ifndef FS_SERVER_COPY_TREE_WALK_H
 #define FS_SERVER_COPY_TREE_WALK_H
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/tree/history/old_rights.h"
 
+#include <string.h>
 #include <sys/stat.h>
 
 #include "fs/tree/history/history_record.h"
@@ -8,6 +9,7 @@
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/record.h"
+#include "fs/tree/tags/tag.h"
 
 typedef int (*inode_test)(const struct fs_old_rights *o, struct kv_reader *r,
 			  const struct fs_attr *attr);
@@ -39,6 +41,16 @@ static int require_search(const struct fs_old_rights *o, struct kv_reader *r,
 }
 
 /* --- The present tree ----------------------------------------------------- */
+
+/* Replace the number of an old inode by the one that it has or had in the tree. */
+static int find_source(const struct fs_old_rights *o, uint64_t *ino)
+{
+	struct fs_tag_origin origin = {.source = *ino};
+	int rc = o->is_tag ? fs_tag_origin(o->present, *ino, &origin) : 0;
+
+	*ino = origin.source;
+	return rc == -ENOENT ? -ESTALE : rc;
+}
 
 /* May the user search this present directory, and all above it? -ENOENT: it is not in the
  * tree. */
@@ -81,12 +93,15 @@ static bool on_name(void *context, uint64_t dir, struct bytes)
 	return rc == -ENOENT || rc == -EACCES;
 }
 
-/* The same for the directory of any name of a file. */
+/* The same for the directory of any present name of an old file. */
 static int reach_file(const struct fs_old_rights *o, uint64_t ino)
 {
 	struct way w = {o, -ENOENT};
-	int rc = fs_names(o->present, ino, on_name, &w);
+	int rc = find_source(o, &ino);
 
+	if (rc == 0) {
+		rc = fs_names(o->present, ino, on_name, &w);
+	}
 	return rc == -EAGAIN ? -EACCES : rc != 0 ? rc : w.rc;
 }
 
@@ -169,25 +184,47 @@ static int enter_successor(const struct fs_old_rights *o, uint64_t dir,
 	return rc != 0 ? rc : enter(o, fs_name_text(&s.name), at);
 }
 
-/* Go up from an old directory to the first one that is still in the tree, and put that into
- * *at. Append the others to `gone`. */
+/* The source of a tag is gone. Put its successor into *at. */
+static int enter_tagged_path(const struct fs_old_rights *o, uint64_t top,
+			     struct fs_attr *at)
+{
+	struct fs_tag tag;
+	char *rest;
+	int rc = fs_tag_of_top(o->present, top, &tag);
+
+	if (rc == 0) {
+		rc = fs_getattr(o->present, FS_ROOT, at);
+	}
+	for (const char *name = strtok_r(tag.path, "/", &rest);
+	     rc == 0 && name != nullptr; name = strtok_r(nullptr, "/", &rest)) {
+		rc = enter(o, bytes_of_text(name), at);
+	}
+	return rc;
+}
+
+/* Go up from an old directory to the first one that is still in the tree, or to the top of
+ * its tag, and put what stands for that into *at. Append those below it to `gone`. */
 static int ascend(const struct fs_old_rights *o, uint64_t dir,
 		  struct buffer *gone, struct fs_attr *at)
 {
 	while (gone->size < STAGING_DEPTH_MAX * sizeof dir) {
-		int rc = reach_directory(o, dir);
+		uint64_t source = dir, parent = 0;
+		int rc = find_source(o, &source);
 
+		rc = rc != 0 ? rc : reach_directory(o, source);
 		if (rc != -ENOENT) {
-			return rc != 0 ? rc : fs_getattr(o->present, dir, at);
+			return rc != 0 ? rc
+				       : fs_getattr(o->present, source, at);
+		}
+		rc = test_last_state(o, source, require_search);
+		if (rc == 0) {
+			rc = fs_parent(o->old, dir, &parent);
+		}
+		if (rc != 0 || parent == 0) {
+			return rc != 0 ? rc : enter_tagged_path(o, dir, at);
 		}
 		buffer_append(gone, &dir, sizeof dir);
-		rc = test_last_state(o, dir, require_search);
-		if (rc == 0) {
-			rc = fs_parent(o->old, dir, &dir);
-		}
-		if (rc != 0) {
-			return rc;
-		}
+		dir = parent;
 	}
 	return -EACCES;
 }
@@ -214,11 +251,14 @@ static int require_ownership(const struct fs_old_rights *o,
 			     const struct fs_attr *attr,
 			     const struct fs_attr *successor)
 {
+	uint64_t source = attr->ino;
+	int rc = find_source(o, &source);
+
 	if (!o->acts_as_owner(o->user, attr) ||
 	    (successor->ino != 0 && !o->acts_as_owner(o->user, successor))) {
 		return -EACCES;
 	}
-	return test_last_state(o, attr->ino, require_owner);
+	return rc != 0 ? rc : test_last_state(o, source, require_owner);
 }
 
 int fs_old_rights_open(const struct fs_old_rights *o,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* old_rights.h - what an ordinary user may learn of an old tree.
+/* old_rights.h - what an ordinary user may learn of an old tree or a tag.
  *
  * The kernel checks the modes and ACLs of that time. They are not enough, because a
  * chmod, a chown or a removal may have hidden the file since. So these rules apply, too:
@@ -27,6 +27,7 @@
 struct fs_old_rights {
 	struct kv_reader *old;
 	struct kv_reader *present; /* a view */
+	bool is_tag; /* each old inode is the copy of another (tags/tag.h) */
 	/* Is the user the owner of this inode, or privileged to read it? */
 	bool (*acts_as_owner)(void *user, const struct fs_attr *attr);
 	bool (*is_admitted)(void *user, const struct acl_rights *rights);

@@ -49,6 +49,28 @@ static bool note_shared(struct fs_tag_walk *w, uint64_t ino)
 	return true;
 }
 
+/* A copy stores all that is no hole, also the missing bytes of a short block. */
+static int add_content(struct fs_tag_walk *w, const struct inode *inode)
+{
+	uint64_t ino = inode->attr.ino, hole = 0;
+	int rc = 0;
+
+	if (!inode_is_file(inode) || inode->stored == inode->attr.size) {
+		w->size.bytes += inode->stored;
+		return 0;
+	}
+	while (rc == 0) {
+		uint64_t data = hole;
+
+		rc = fs_seek(w->source, ino, FS_SEEK_DATA, &data);
+		hole = data;
+		rc = rc != 0 ? rc
+			     : fs_seek(w->source, ino, FS_SEEK_HOLE, &hole);
+		w->size.bytes += hole - data;
+	}
+	return rc == -ENXIO ? 0 : rc;
+}
+
 /* Each name counts as an inode (overhead.h, OV1). */
 static int measure(struct fs_tag_walk *w, const struct inode *inode)
 {
@@ -64,8 +86,8 @@ static int measure(struct fs_tag_walk *w, const struct inode *inode)
 	}
 	rc = overhead_measure(w->source, key_number(&key, KEY_INODE, ino),
 			      buffer_bytes(&inode->record), &overhead, &keys);
-	w->size.bytes += inode->stored + inode->xattr_bytes + overhead.bytes;
-	return rc;
+	w->size.bytes += inode->xattr_bytes + overhead.bytes;
+	return rc != 0 ? rc : add_content(w, inode);
 }
 
 static int visit(struct step *s, uint64_t source, uint64_t copy)

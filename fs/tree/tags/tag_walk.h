@@ -11,7 +11,7 @@
 
 /* It begins as all zeros. */
 struct fs_tag_walk {
-	struct usage_part size; /* what the copy will be charged */
+	struct usage_part size; /* the copy will be charged at most this */
 
 	struct kv_reader *source; /* a view */
 	struct buffer pending;	  /* directories */

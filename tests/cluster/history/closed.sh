@@ -93,7 +93,8 @@ exec 7<"$M/.raftfs/history/$old/app" 8<"$M/.raftfs/history/$old/app/conf"
 mentions 0 good in_time cat /dev/fd/7/conf
 is_hidden() {
 	mentions 1 'No such file' in_time stat "$M/.raftfs/history"
-	must test -z "$(in_time find "$M/.raftfs" -name history)"
+	mentions 1 'No such file' in_time stat "$M/.raftfs/tags"
+	must test -z "$(in_time find "$M/.raftfs" -name history -o -name tags)"
 	must test "$(in_time stat -c %h "$M/.raftfs")" = 2
 }
 echo 'hide-history = yes' >"$CLUSTER_DIR/conf"

@@ -63,7 +63,7 @@ mentions 0 "$old  20*Z  0644 * 8  file* 6  file*deleted (current)" ctl 1 history
 ctl 1 history --json /a@b | python3 -m json.tool | grep -q '"size": 8' || fail "bad JSON"
 mentions 0 'old a@b' ctl 1 show "/a@b@$old"
 mentions 0 'old a@b' ctl 1 show "/a@b@$time"
-mentions 2 'expected PATH@VERSION' ctl 1 show /a@b
+mentions 1 'b is no tag, version or time' ctl 1 show /a@b
 mentions 2 'expected PATH@VERSION' ctl 1 restore /many
 for command in show restore; do
 	mentions 1 'No data available (the history reaches from 20' ctl 1 "$command" /a@b@yesterday

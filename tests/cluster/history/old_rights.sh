@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # old_rights.sh - only root and its owner open an old version, and nothing that the
-# tree has hidden since shows in the history. Root still sees the true modes.
+# tree has hidden since shows in the history or a tag. Root still sees the
+# true modes.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -122,12 +123,25 @@ must chmod 755 "$CLUSTER_DIR"
 
 make_files
 RIGHTS=$(rights_in "$APP")
+must ctl 1 tag /app v1 >/dev/null
 old=$(end_version) || exit 1
 hide_files
 
 note "while the deleted inodes exist"
 check_rights "$M/.raftfs/history/$old/app"
+check_rights "$M/.raftfs/tags/v1"
 
 note "after they are purged"
 await_purges
 check_rights "$M/.raftfs/history/$old/app"
+check_rights "$M/.raftfs/tags/v1"
+
+note "a tag is closed with the path of its directory, also if that is gone"
+must in_time mkdir -p "$M/above/own"
+must in_time install -o 1234 /dev/null "$M/above/own/f"
+must ctl 1 tag /above/own v2 >/dev/null
+must in_time rm -r "$M/above/own"
+replies 0 '' as_user cat "$M/.raftfs/tags/v2/f"
+must in_time chmod 700 "$M/above"
+is_refused cat "$M/.raftfs/tags/v2/f"
+replies 0 v1 as_user ls "$M/.raftfs/tags"

@@ -270,7 +270,7 @@ TAG_TEST(a_holder_is_found_by_the_old_path_the_new_path_or_the_inode)
 	assert_int_equal(find_holder("/app/renamed/key", 0), 0);
 }
 
-TAG_TEST(a_walk_counts_what_the_tree_charges)
+TAG_TEST(a_walk_counts_what_a_copy_is_charged)
 {
 	struct fs_usage before = fixture_usage(&k), after;
 	uint64_t dir = GIVEN_DIR(&k, FS_ROOT, "dir");
@@ -279,6 +279,7 @@ TAG_TEST(a_walk_counts_what_the_tree_charges)
 	char name[16];
 
 	assert_int_equal(fixture_fill(&k, sparse, 1 << 26, 5, 'x', 0), 0);
+	assert_int_equal(fixture_truncate(&k, sparse, 1 << 27), 0);
 	assert_int_equal(fixture_link(&k, sparse, dir, "link"), 0);
 	k.batch_size = 256;
 	for (int i = 0; i < 300; i++) {
@@ -292,7 +293,9 @@ TAG_TEST(a_walk_counts_what_the_tree_charges)
 	while (!fs_tag_walk_has_ended(&walk)) {
 		assert_int_equal(fs_tag_walk_measure(&walk), 0);
 	}
-	assert_int_equal(walk.size.bytes, after.bytes_used - before.bytes_used);
+	/* The copy has the whole block of the five bytes. */
+	assert_int_equal(walk.size.bytes,
+			 after.bytes_used - before.bytes_used + 32768 - 5);
 	assert_int_equal(walk.size.inodes, 903);
 	fs_tag_walk_deinit(&walk);
 }
