@@ -7,8 +7,8 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "fs/tree/ops/edits.h"
 #include "fs/tree/read_keys.h"
-#include "fs/tree/tree.h"
 #include "kv/apply/record.h"
 #include "tests/sim/leader_contact.h"
 #include "tests/sim/oracle.h"
@@ -452,6 +452,7 @@ end_of(struct client *c, const struct fs_result *result, enum linear_kind kind)
 	case EEXIST:
 		return OPERATION_EXISTS;
 	case ESTALE:
+	case ECANCELED: /* the leader has discarded the staging directory */
 		return OPERATION_VOID;
 	default:
 		sim_fail("C1 client %u of %s: a change ends with error %d",
@@ -528,7 +529,9 @@ static bool propose(struct client *c, struct operation what, struct fs_op *op)
 	}
 	d = call(c, what);
 	op->mtime_ns = (int64_t)d->number;
-	op->data = d->text;
+	if (op->kind != FS_OP_EDIT) {
+		op->data = d->text;
+	}
 	fs_op_encode(op, &encoded);
 	c->answered = false;
 	c->operation = d;
@@ -598,6 +601,82 @@ static bool append(struct client *c, struct operation what)
 	return done;
 }
 
+static void on_proposed(void *context, int status, struct bytes encoded)
+{
+	struct client *c = context;
+	struct fs_result result;
+
+	if (status == 0 && fs_result_decode(encoded, &result) == 0 &&
+	    result.error == 0) {
+		c->ino = result.attr.ino;
+	}
+	c->answered = true;
+	sim_wake(&c->wait);
+}
+
+uint64_t client_propose(struct client *c, const struct fs_op *op)
+{
+	uint64_t due_ms = clock_ms() + sim_plan()->timeout_ms;
+	struct buffer encoded = {};
+
+	if (!client_enter(c)) {
+		return 0;
+	}
+	fs_op_encode(op, &encoded);
+	c->answered = false;
+	c->ino = 0;
+	(void)kv_propose(sim_kv(c->node), buffer_bytes(&encoded), due_ms,
+			 on_proposed, c);
+	buffer_deinit(&encoded);
+	client_leave(c);
+	wait_answer(c, due_ms, 0);
+	return c->ino;
+}
+
+bool client_has_level(struct client *c, uint32_t level)
+{
+	return sim_state(c->node) == SIM_UP &&
+	       kv_level(sim_kv(c->node)) >= level;
+}
+
+/* Stage the file that `set` describes, and put it in place by an edit that ignores rivals. */
+static bool set_by_edit(struct client *c, struct operation what,
+			struct fs_op set)
+{
+	struct fs_op op = {
+		.kind = FS_OP_EDIT, .dir = FS_ROOT, .version = UINT64_MAX};
+	struct fs_edit edit = {1, set.name};
+	struct fs_staged_name memory;
+	struct buffer list = {};
+	bool done;
+
+	op.staging_dir =
+		client_propose(c, &(struct fs_op){.kind = FS_OP_STAGE});
+	set.dir = op.staging_dir;
+	set.name = fs_edits_item_name(&memory, edit.item);
+	set.data = what.text;
+	if (set.dir == 0 || client_propose(c, &set) == 0 || !client_enter(c)) {
+		return false;
+	}
+	fs_edits_add_directory(
+		&list, &(struct fs_edited_directory){.ino = FS_ROOT,
+						     .staging = op.staging_dir,
+						     .name_count = 1});
+	fs_edits_add(&list, edit);
+	op.data = buffer_bytes(&list);
+	done = propose(c, what, &op);
+	buffer_deinit(&list);
+	return done;
+}
+
+/* An edit replaces the inode, which the history of a file with appends could not follow. */
+static bool draws_edit(struct client *c, struct operation what)
+{
+	return sim_has_feature(FEATURE_UNDO) && what.kind == LINEAR_SET &&
+	       history_object_of(what.object)->kind == OBJECT_MOVES &&
+	       client_has_level(c, FS_LEVEL_UNDO);
+}
+
 static bool change_name(struct client *c, struct operation what)
 {
 	static const struct {
@@ -629,7 +708,9 @@ static bool change_name(struct client *c, struct operation what)
 	if (what.kind == LINEAR_SET) {
 		what.text = draw_text(c, &text);
 	}
-	if (client_enter(c)) {
+	if (draws_edit(c, what)) {
+		done = set_by_edit(c, what, op);
+	} else if (client_enter(c)) {
 		done = propose(c, what, &op);
 	}
 	buffer_deinit(&text);

@@ -5,7 +5,8 @@
  * read passes a barrier or relies on the lease. A change is a proposal. Some
  * calls get a short deadline or are interrupted by a signal. The operations and
  * their outcomes are recorded in history.h. The world owns the memory. The
- * functions run as the node, in the client's task.
+ * functions run as the node, in the client's task. With the feature undo, some files
+ * are set by an edit (fs/tree/ops/edits.h), which must revoke all leases and caches.
  *
  *   C1  While a node runs and its disk responds, it answers every call by the
  *       deadline plus a grace period, on its own clock. Progress postpones the
@@ -18,6 +19,7 @@
 #ifndef TESTS_SIM_CLIENT_H
 #define TESTS_SIM_CLIENT_H
 
+#include "fs/tree/tree.h"
 #include "tests/sim/history.h"
 
 /* Chances, in parts per million. */
@@ -37,6 +39,7 @@ struct client {
 	bool answered;
 	bool in_interrupt;
 	int status;
+	uint64_t ino; /* the result of client_propose() */
 	bool fell_back;
 	enum kv_reads reads; /* the mode of the pending read */
 	uint64_t began_ms;
@@ -63,6 +66,11 @@ bool client_change(struct client *c, struct operation what);
 /* Make a fresh read without a barrier. Return false if the lease does not cover
  * it. */
 bool client_read_by_lease(struct client *c, struct operation what);
+
+/* Propose an operation that history.h does not record, and wait. Return the inode of its
+ * result, or 0 if it has failed or its outcome is unknown. */
+uint64_t client_propose(struct client *c, const struct fs_op *op);
+bool client_has_level(struct client *c, uint32_t level);
 
 /* What a read of a name in the root depends on. ino 0: the name is absent. */
 struct kv_cache_keys client_cache_keys(struct bytes name, uint64_t ino);

@@ -61,7 +61,7 @@
 	X(MARK_TRANSFERS, "transfers", 230, 720) \
 	X(MARK_MEMBERS_MARKED, "marks set or removed", 110, 520) \
 	X(MARK_DEMOTIONS, "demotions", 29, 40) \
-	X(MARK_RAISES, "raised levels", 78, 88) \
+	X(MARK_RAISES, "raised levels", 140, 140) \
 	X(MARK_OLD_LEVELS, "clusters created at an old level", 120, 120) \
 	X(MARK_OPERATIONS, "operations", 890, 430000) \
 	X(MARK_CHANGES, "changes acknowledged", 1000, 110000) \
@@ -141,6 +141,9 @@
 	X(MARK_QUOTA_LIMITS, "limits set on directories", 140, 2300) \
 	X(MARK_QUOTA_REFUSALS, "changes beyond such a limit", 110, 2200) \
 	X(MARK_QUOTA_CROSSINGS, "changes across such a boundary", 100, 450) \
+	X(MARK_EDITS, "edits of a directory", 93, 830) \
+	X(MARK_EDITS_OVERTAKEN, "edits that a rival has overtaken", 48, 160) \
+	X(MARK_TAGS_REMOVED, "tags made and removed", 43, 100) \
 	X(MARK_ROLLBACKS, "rollbacks that all peers know of", 57, 94) \
 	X(MARK_ROLLBACKS_UNKNOWN, "rollbacks that not all peers know of", 38, 48) \
 	X(MARK_ROLLBACKS_OF_LEADERS, "rollbacks of leaders", 19, 22) \

@@ -24,6 +24,7 @@
 #include "tests/sim/stat_client.h"
 #include "tests/sim/takeover_client.h"
 #include "tests/sim/takeover_history.h"
+#include "tests/sim/undo_client.h"
 #include "tests/sim/verdict_safety.h"
 #include "tests/sim/vote_record.h"
 #include "tests/sim/workload.h"
@@ -76,6 +77,7 @@ static void on_begin(void)
 	verdict_safety_begin();
 	marked_leader_begin();
 	quota_client_begin();
+	undo_client_begin();
 	takeover_history_begin();
 	takeover_client_begin();
 }
@@ -152,6 +154,7 @@ static void on_applied(int node, const struct kv_at *at, struct bytes operation,
 	registration_history_applied(node, at, operation, result);
 	name_record_applied(node, at->index, operation);
 	quota_client_applied(node, at, operation, result);
+	undo_client_applied(node, at, operation, result);
 }
 
 static void on_session_ended(const struct kv_at *at)

@@ -19,6 +19,7 @@
  *   registration_history.h  which registered files exist, and who sees them
  *   registration_client.h   that holders are told, and no such file is left
  *   quota_client.h       that the limits of directories are exact
+ *   undo_client.h        that edits are whole, and that tags do not change
  *   verdict_safety.h     that a healthy majority is never overwritten
  *   marked_leader.h      that a marked leader hands over, and never in vain
  *   slow_lines.h         that slow lines cause no failure and no election

@@ -31,6 +31,8 @@ static const struct {
 	{"registration", FEATURE_REGISTRATION, 25, FEATURE_COMBINED, 0},
 	{"marked-members", FEATURE_MARKED_MEMBERS, 25, FEATURE_COMBINED, 0},
 	{"quotas", FEATURE_QUOTAS, 30, FEATURE_COMBINED, 0},
+	/* An editor on a wrong replica would plan a mixture. */
+	{"undo", FEATURE_UNDO, 30, FEATURE_COMBINED, FEATURE_STATE_FAULTS},
 	{"old-disks", FEATURE_OLD_DISKS, 35, FEATURE_COMBINED, 0},
 	/* name_record.h, reference_replica.h and old_disks.c need a state in memory. */
 	{"rocksdb", FEATURE_ROCKSDB, 4, FEATURE_COMBINED,

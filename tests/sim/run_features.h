@@ -33,6 +33,7 @@ enum feature {
 	FEATURE_SLOW_LINKS = 1 << 16, /* low bandwidth, beside the faults */
 	FEATURE_CLOCKS = 1 << 17,     /* wall clocks are stepped often */
 	FEATURE_DEFAULTS = 1 << 18,   /* times and sizes are as shipped */
+	FEATURE_UNDO = 1 << 19,	      /* undo_client.h */
 };
 
 struct sim_random;

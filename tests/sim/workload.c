@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "tests/sim/final_checks.h"
+#include "tests/sim/undo_client.h"
 
 enum {
 	CLIENTS_MAX = 4, /* per node, at a time */
@@ -39,6 +40,9 @@ static void draw_objects(struct sim_random *r)
 	unsigned journals = (unsigned)sim_below(r, 3);
 	unsigned moves = (unsigned)sim_below(r, 3);
 
+	if (sim_has_feature(FEATURE_UNDO)) {
+		moves = 2; /* only these are set by edits */
+	}
 	load.shared_register = history_object(OBJECT_REGISTER);
 	for (unsigned i = 0; i < registers; i++) {
 		history_object(OBJECT_REGISTER);
@@ -124,6 +128,10 @@ static void do_anything(struct client *c)
 		.object = (unsigned)sim_below(r, history_objects())};
 	const struct object *o = history_object_of(what.object);
 
+	if (sim_has_feature(FEATURE_UNDO) && sim_chance(r, 150000)) {
+		undo_client_play(c);
+		return;
+	}
 	what.cell = (unsigned)sim_below(r, o->cells);
 	if (sim_chance(r, load.read)) {
 		what.kind = LINEAR_READ;
