@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* seeds_op.c - write an input for fuzz_op that sets, inherits and removes
  * extended attributes, patches and closes a file, and reclaims a lock; and one that
- * fills and replaces a limited directory. The fuzzer
- * would hardly find a valid ACL, patch or lock by itself. */
+ * fills and replaces a limited directory. Others edit and tag. The fuzzer
+ * would hardly find a valid ACL, patch, lock or list of edits by itself. */
 #include <stdio.h>
 
 #include "fs/tree/lock/lock.h"
+#include "fs/tree/ops/edits.h"
+#include "fs/tree/tags/tag_record.h"
 #include "fs/tree/tree.h"
 #include "tests/unit/fs/tree/acl_bytes.h"
 
@@ -130,6 +132,61 @@ static void write_emptying_seed(FILE *file)
 	}
 }
 
+/* The directory is 2, its file 3, and the staging directory 4. */
+static void write_edit_seed(FILE *file)
+{
+	const struct bytes name = bytes_of_text("a");
+	struct fs_op edit = {FS_OP_EDIT, .dir = FS_ROOT, .staging_dir = 4};
+	struct buffer list = {};
+	const struct fs_op ops[] = {
+		{FS_OP_MKDIR, .dir = FS_ROOT, .name = name},
+		{FS_OP_SET, .dir = 2, .name = name, .data = name},
+		{.kind = FS_OP_STAGE},
+		{FS_OP_WRITE, .ino = 3, .offset = 2 << 20, .data = name},
+		{FS_OP_MKDIR, .dir = 4, .name = bytes_of_text("1")},
+	};
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		write_entry(file, &ops[i]);
+	}
+	fs_edits_add_directory(
+		&list, &(struct fs_edited_directory){.ino = 2,
+						     .staging = 4,
+						     .name_count = 2,
+						     .has_rights = true});
+	fs_edits_add(&list, (struct fs_edit){0, name});
+	fs_edits_add(&list, (struct fs_edit){1, bytes_of_text("b")});
+	edit.data = buffer_bytes(&list);
+	write_entry(file, &edit);
+	buffer_deinit(&list);
+}
+
+/* The top of the tag is 2, and its file 3. */
+static void write_tag_seed(FILE *file)
+{
+	const struct bytes name = bytes_of_text("a");
+	struct buffer mark = {};
+
+	tag_mark_encode(&(struct tag_mark){.copy = 3, .source = 9}, &mark);
+	const struct fs_op ops[] = {
+		{.kind = FS_OP_STAGE, .flags = FS_IN_TAG},
+		{FS_OP_SET, FS_IN_TAG, .dir = 2, .name = name, .data = name},
+		{FS_OP_MARK_COPIES, FS_IN_TAG, .staging_dir = 2,
+		 .data = buffer_bytes(&mark)},
+		{FS_OP_TAG, .name = name, .staging_dir = 2,
+		 .data = bytes_of_text("/")},
+		{FS_OP_UNTAG, .name = name},
+		{FS_OP_UNLINK, FS_IN_TAG | FS_DISCARDED, .dir = 2,
+		 .name = name},
+		{FS_OP_DISCARD, FS_IN_TAG, .staging_dir = 2},
+	};
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		write_entry(file, &ops[i]);
+	}
+	buffer_deinit(&mark);
+}
+
 static int write_seed(const char *directory, const char *name,
 		      void (*fill)(FILE *file))
 {
@@ -154,5 +211,7 @@ int main(int argc, char **argv)
 	}
 	return write_seed(argv[1], "op-file", write_file_seed) ||
 	       write_seed(argv[1], "op-quota", write_quota_seed) ||
-	       write_seed(argv[1], "op-emptying", write_emptying_seed);
+	       write_seed(argv[1], "op-emptying", write_emptying_seed) ||
+	       write_seed(argv[1], "op-edit", write_edit_seed) ||
+	       write_seed(argv[1], "op-tag", write_tag_seed);
 }

@@ -9,11 +9,13 @@
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/lock/run.h"
 #include "fs/tree/ops/condition.h"
+#include "fs/tree/ops/edits.h"
 #include "fs/tree/ops/patch.h"
 #include "fs/tree/ops/registration.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/quota.h"
+#include "fs/tree/tags/tag_record.h"
 
 enum { SIZE_MAX_BYTES = 12 << 20, QUOTA_BYTES = 100000 };
 
@@ -646,6 +648,88 @@ static void fill_conditions(struct replay_ops *g, struct fs_op *op,
 	}
 }
 
+static bool is_filling(struct replay_ops *g, uint64_t dir)
+{
+	struct staging record;
+
+	return staging_get(g->state, dir, &record) == 0 &&
+	       record.state == STAGING_FILLING;
+}
+
+static struct fs_op any_item(struct replay_ops *g, uint64_t dir,
+			     struct bytes name)
+{
+	if (below(g, 3) == 0) {
+		return (struct fs_op){FS_OP_MKDIR, .dir = dir, .name = name};
+	}
+	return (struct fs_op){FS_OP_SET, .dir = dir, .name = name,
+			      .data = name};
+}
+
+static struct bytes any_short_name(struct replay_ops *g)
+{
+	return bytes_of(&"abc"[below(g, 3)], 1);
+}
+
+/* Return the next step towards an edit of dir. It puts one name, and may remove another. */
+static struct fs_op edit_step(struct replay_ops *g, uint64_t dir)
+{
+	struct fs_edited_directory d = {.ino = dir, .staging = g->staging};
+	struct bytes item = bytes_of_text("1");
+	struct fs_attr attr;
+
+	if (!is_filling(g, g->staging)) {
+		return (struct fs_op){.kind = FS_OP_STAGE};
+	}
+	if (fs_lookup(g->state, g->staging, item, &attr) != 0) {
+		return any_item(g, g->staging, item);
+	}
+	d.name_count = 1 + (uint32_t)below(g, 2);
+	d.has_rights = below(g, 3) == 0;
+	d.mode = (uint32_t)below(g, 01000);
+	fs_edits_add_directory(&g->data, &d);
+	for (uint32_t i = 0; i < d.name_count; i++) {
+		fs_edits_add(&g->data, (struct fs_edit){i == 0 ? 1 : 0,
+							any_short_name(g)});
+	}
+	return (struct fs_op){FS_OP_EDIT, .dir = FS_ROOT,
+			      .staging_dir = g->staging,
+			      .version = below(g, 4) == 0 ? 0 : UINT64_MAX,
+			      .data = buffer_bytes(&g->data)};
+}
+
+/* Return an operation that fills, names or removes a tag. */
+static struct fs_op tag_step(struct replay_ops *g)
+{
+	struct bytes name = any_short_name(g);
+	struct fs_attr copy = {.ino = g->tag_top};
+	struct fs_op op;
+
+	if (!is_filling(g, g->tag_top)) {
+		return (struct fs_op){.kind = FS_OP_STAGE, .flags = FS_IN_TAG};
+	}
+	switch (below(g, 5)) {
+	case 0:
+		return (struct fs_op){FS_OP_UNTAG, .name = name};
+	case 1:
+		return (struct fs_op){FS_OP_TAG, .name = name,
+				      .staging_dir = g->tag_top,
+				      .data = bytes_of_text("/a")};
+	case 2:
+		(void)!fs_lookup(g->state, g->tag_top, name, &copy);
+		tag_mark_encode(&(struct tag_mark){.copy = copy.ino,
+						   .source = any_file(g)},
+				&g->data);
+		return (struct fs_op){FS_OP_MARK_COPIES, FS_IN_TAG,
+				      .staging_dir = g->tag_top,
+				      .data = buffer_bytes(&g->data)};
+	default:
+		op = any_item(g, g->tag_top, name);
+		op.flags = FS_IN_TAG;
+		return op;
+	}
+}
+
 static enum fs_op_kind last_kind(uint32_t level)
 {
 	return level >= FS_LEVEL_HISTORY ? last_kind_after_history(level)
@@ -683,6 +767,12 @@ struct fs_op replay_ops_next(struct replay_ops *g, struct kv_reader *state,
 	g->state = state;
 	if (level < FS_LEVEL_POSIX) {
 		return op;
+	}
+	if (level >= FS_LEVEL_UNDO && below(g, 5) == 0) {
+		buffer_reset(&g->data);
+		return below(g, 2) == 0
+			       ? edit_step(g, op.dir != 0 ? op.dir : FS_ROOT)
+			       : tag_step(g);
 	}
 	op.umask = maybe(g, 027);
 	if (below(g, 5) < 2) {
@@ -730,9 +820,17 @@ bool replay_ops_is_fatal(struct bytes operation, uint32_t level)
 void replay_ops_learn(struct replay_ops *g, const struct fs_op *op,
 		      const struct fs_result *result)
 {
-	treegen_learn(&g->tree, op, result);
 	if (result->error == 0) {
 		g->succeeded |= 1ULL << op->kind;
+	}
+	/* Other operations never name what is in a tag (fs/tree/tags/tag.h, TG3). */
+	if ((op->flags & FS_IN_TAG) != 0 || op->kind == FS_OP_UNTAG) {
+		g->tag_top =
+			op->kind == FS_OP_STAGE ? result->attr.ino : g->tag_top;
+		return;
+	}
+	treegen_learn(&g->tree, op, result);
+	if (result->error == 0) {
 		learn_later(g, op, result);
 	}
 }

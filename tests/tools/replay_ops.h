@@ -3,7 +3,7 @@
  *
  * To those of treegen.h it adds locks, ranges, extended attributes, limits,
  * staging directories, the expiry of the history, patches, closes, conditions,
- * runs, registered files, claims of dormant locks and quotas. */
+ * runs, registered files, claims of dormant locks, quotas, edits and tags. */
 #ifndef TESTS_TOOLS_REPLAY_OPS_H
 #define TESTS_TOOLS_REPLAY_OPS_H
 
@@ -14,6 +14,7 @@ struct replay_ops {
 	struct kv_reader *state; /* during replay_ops_next() */
 	uint64_t files[4];	 /* the regular files that were used last */
 	uint64_t staging;	 /* the newest staging directory */
+	uint64_t tag_top;	 /* the newest one of a tag */
 	uint64_t limited;	 /* a directory that has or had limits */
 	uint64_t deleted; /* a file of such a directory, not counted yet */
 	uint64_t tickets;

@@ -25,7 +25,7 @@
 #include "tests/unit/fs/tree/tree_random.h"
 
 enum {
-	TREES = 7,
+	TREES = 8,
 	ROUNDS = 10,
 	OPERATIONS = 50, /* in a round */
 	INOS = 100,	 /* those below it are examined */
@@ -273,8 +273,7 @@ TEST(every_failed_read_is_reported)
 		wanted != nullptr ? strtoull(wanted, nullptr, 10) : TREES;
 
 	for (uint32_t tree = 0; tree < count; tree++) {
-		examine_tree(1 + tree,
-			     FS_LEVEL_EMPTYING - tree % FS_LEVEL_EMPTYING);
+		examine_tree(1 + tree, FS_LEVEL_UNDO - tree % FS_LEVEL_UNDO);
 	}
 	buffer_deinit(&out);
 }

@@ -33,7 +33,7 @@ enum {
 	OPERATIONS = 40, /* after each fault */
 	SESSIONS = 3,
 	INOS = 150, /* those below it are examined */
-	LEVEL = FS_LEVEL_HARD_MOUNTS,
+	LEVEL = FS_LEVEL_UNDO,
 };
 constexpr uint64_t SECOND_NS = 1000000000;
 

@@ -37,7 +37,7 @@ TREE_TEST(every_level_is_accepted)
 	struct replay_ops g;
 
 	replay_ops_init(&g, 1);
-	for (k->level = 1; k->level <= FS_LEVEL_EMPTYING; k->level++) {
+	for (k->level = 1; k->level <= FS_LEVEL_UNDO; k->level++) {
 		for (int i = 0; i < 100; i++) {
 			tree_random_apply(k, &g, 4);
 			assert_sound(k);
@@ -46,6 +46,8 @@ TREE_TEST(every_level_is_accepted)
 	assert_true(g.succeeded >> FS_OP_RECLAIM & 1);
 	assert_true(g.succeeded >> FS_OP_QUOTA & 1);
 	assert_true(g.succeeded >> FS_OP_EMPTY & 1);
+	assert_true(g.succeeded >> FS_OP_EDIT & 1);
+	assert_true(g.succeeded >> FS_OP_UNTAG & 1);
 	replay_ops_deinit(&g);
 }
 
@@ -144,7 +146,7 @@ TEST(a_failure_of_the_reader_is_no_violation)
 	struct failing_batch f;
 	unsigned calls;
 
-	GIVEN_TREE(&k, FS_LEVEL_HARD_MOUNTS, 1);
+	GIVEN_TREE(&k, FS_LEVEL_UNDO, 1);
 	assert_true(fixture_keys(&k, KEY_DORMANT) > 0);
 	failing_batch_init_reader(&f, fixture_reader(&k));
 	assert_int_equal(fs_check(&f.batch.reader, &problem), 0);
