@@ -61,6 +61,7 @@ expect "$(offered raftfs --reads s)" strict
 expect "$(offered raftfsctl --data /d tra)" 'trace transfer'
 expect "$(offered raftfsctl --data tra)" ''
 expect "$(offered raftfsctl /mnt member re)" 'remove replace'
+expect "$(offered raftfsctl tag '')" 'list remove'
 expect "$(offered raftfsctl status -)" --json
 expect "$(offered raftfsctl ls -)" -0
 expect "$(offered raftfsctl set --if)" '--if-absent --if-version'

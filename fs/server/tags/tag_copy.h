@@ -15,9 +15,9 @@ struct tag_copy {
 	struct usage_part limits; /* of the source, if it has any */
 
 	struct copy_step step; /* is yet to be queued, unless its kind is 0 */
-	uint32_t
-		link_depth; /* of the last name if that is a further one; else 0 */
-	void *shared;	    /* tsearch(3): the files with several names */
+	/* The depth of the last name if that is a further one, or else 0. */
+	uint32_t link_depth;
+	void *shared; /* tsearch(3): the files with several names */
 	/* By the number of a step in the queue: the shared file that it makes, or nullptr. */
 	struct shared_file *makers[STEP_QUEUE_COUNT_MAX];
 };

@@ -6,11 +6,12 @@
 #include <sys/stat.h>
 
 #include "fs/tree/history/journal.h"
-#include "fs/tree/history/revision_reader.h"
+#include "fs/tree/history/old_rights.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/quota.h"
 #include "fs/tree/tags/tag_record.h"
 #include "fs/tree/tags/tag_walk.h"
+#include "tests/lib/fakes/failing_batch.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 
@@ -298,6 +299,70 @@ TAG_TEST(a_walk_counts_what_a_copy_is_charged)
 			 after.bytes_used - before.bytes_used + 32768 - 5);
 	assert_int_equal(walk.size.inodes, 903);
 	fs_tag_walk_deinit(&walk);
+}
+
+static bool owns_all(void *, const struct fs_attr *)
+{
+	return true;
+}
+
+static bool admits_all(void *, const struct acl_rights *)
+{
+	return true;
+}
+
+/* Return the first error of a series of reads that all succeed in a healthy store. */
+static int read_all(struct kv_reader *r)
+{
+	struct fs_old_rights rights = {r,	 r,	     true,
+				       owns_all, admits_all, nullptr};
+	struct fs_tag_walk walk = {};
+	struct fs_tag_reader t;
+	struct fs_attr attr;
+	int rc = fs_tag_reader_init(&t, r, "v1");
+
+	rc = rc != 0 ? rc
+		     : fs_tag_resolve(&t.reader, &t.tag, "/app/sub/key", &attr);
+	rc = rc != 0 ? rc : fs_tag_getattr(r, key_copy, &attr);
+	rc = rc != 0 ? rc : fs_old_rights_open(&rights, &attr);
+	rc = rc != 0 ? rc
+		     : fs_old_rights_look_up(&rights, sub_copy,
+					     bytes_of_text("key"), &attr);
+	rc = rc != 0 ? rc
+		     : fs_tag_find_holder(r, "/other", &(struct buffer){},
+					  &t.tag);
+	fs_tag_walk_begin(&walk, r, top, 0);
+	rc = rc != -ENOENT ? rc : fs_tag_walk_measure(&walk);
+	fs_tag_walk_deinit(&walk);
+	return rc;
+}
+
+static void assert_each_failure_is_reported(void)
+{
+	struct failing_batch failing;
+	unsigned count;
+
+	failing_batch_init_reader(&failing, fixture_reader(&k));
+	assert_int_equal(read_all(&failing.batch.reader), 0);
+	count = failing.calls;
+	for (failing.nth = 1; failing.nth <= count; failing.nth++) {
+		failing.calls = 0;
+		assert_int_equal(read_all(&failing.batch.reader), -EIO);
+	}
+}
+
+TAG_TEST(a_failed_read_neither_grants_access_nor_hides_a_holder)
+{
+	assert_int_equal(tag("v1", top), 0);
+	assert_each_failure_is_reported();
+
+	k.time_ns += 3600ULL * 1000000000;
+	assert_int_equal(fixture_unlink(&k, sub, "key"), 0);
+	assert_int_equal(fixture_rmdir(&k, app, "sub"), 0);
+	assert_int_equal(fixture_rmdir(&k, FS_ROOT, "app"), 0);
+	collect_garbage();
+	GIVEN_DIR(&k, GIVEN_DIR(&k, FS_ROOT, "app"), "sub");
+	assert_each_failure_is_reported();
 }
 
 TAG_TEST(the_check_finds_a_tag_without_its_directory)
