@@ -105,7 +105,8 @@ enum {
 	LIMIT_HISTORY_DAYS_MAX = 3650,
 	LIMIT_HISTORY_VERSIONS_MAX = 100000,
 	LIMIT_HISTORY_INTERVAL_S_MAX = 86400,
-	LIMIT_HISTORY_FILE_BYTES = 1 << 20, /* length of a file that is kept */
+	LIMIT_HISTORY_SMALL_BYTES = 1 << 20, /* a longer file is large */
+	LIMIT_HISTORY_MINORS = 1 << 17,	     /* minor versions and revisions */
 	LIMIT_HISTORY_REVISIONS = 1 << 23,
 	LIMIT_HISTORY_SQUEEZED_BYTES = 4 << 20, /* while a disk is low */
 	LIMIT_HISTORY_COPY_BYTES = 128 << 20,	/* in LIMIT_APPLY_ENTRIES */

@@ -11,7 +11,8 @@
 
 static const char digits[] = "0123456789";
 
-static bool parse_age(const char *text, int64_t now_s, int64_t *time_s)
+static bool parse_age(const char *text, int64_t now_s,
+		      struct revision_date *date)
 {
 	enum { DIGITS_MAX = 9 };
 	static const char units[] = "smhdw";
@@ -23,7 +24,8 @@ static bool parse_age(const char *text, int64_t now_s, int64_t *time_s)
 	    strlen(text) != count + 1) {
 		return false;
 	}
-	*time_s = now_s - strtoll(text, nullptr, 10) * seconds[unit - units];
+	date->unit_s = seconds[unit - units];
+	date->time_s = now_s - strtoll(text, nullptr, 10) * date->unit_s;
 	return true;
 }
 
@@ -51,18 +53,26 @@ static bool parse_date(const char *text, const char *format, int64_t *time_s)
 	return tm.tm_mday == day; /* not the 30th of February */
 }
 
-bool revision_parse_time(const char *text, int64_t now_s, int64_t *time_s)
+bool revision_parse_time(const char *text, int64_t now_s,
+			 struct revision_date *date)
 {
-	static const char *const formats[] = {"%FT%T", "%F %T", "%FT%R",
-					      "%F %R", "%F"};
+	static const struct {
+		const char *text;
+		int64_t unit_s;
+	} formats[] = {{"%FT%T", 1},
+		       {"%F %T", 1},
+		       {"%FT%R", 60},
+		       {"%F %R", 60},
+		       {"%F", 86400}};
 
 	for (size_t i = 0; i < COUNT_OF(formats); i++) {
-		if (parse_date(text, formats[i], time_s)) {
+		if (parse_date(text, formats[i].text, &date->time_s)) {
+			date->unit_s = formats[i].unit_s;
 			return true;
 		}
 	}
 	return parse_age(strcmp(text, "yesterday") == 0 ? "1d" : text, now_s,
-			 time_s);
+			 date);
 }
 
 bool revision_is_version(const char *text)
@@ -73,10 +83,10 @@ bool revision_is_version(const char *text)
 bool revision_ends_path(const char *path)
 {
 	const char *at = strrchr(path, '@');
-	int64_t time_s;
+	struct revision_date date;
 
 	return at != nullptr && (revision_is_version(at + 1) ||
-				 revision_parse_time(at + 1, 0, &time_s));
+				 revision_parse_time(at + 1, 0, &date));
 }
 
 bool revision_looks_like_date(const char *text)

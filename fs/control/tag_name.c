@@ -13,10 +13,9 @@ static_assert(LIMIT_TAG_NAME_BYTES == 128, "the message names the limit");
 
 const char *tag_name_problem(const char *name)
 {
-	int64_t time_s;
 
 	if (revision_is_version(name) || revision_looks_like_date(name) ||
-	    revision_parse_time(name, 0, &time_s)) {
+	    revision_parse_time(name, 0, &(struct revision_date){})) {
 		return "it could be taken for a version or a time; put a word "
 		       "before it";
 	}

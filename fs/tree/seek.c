@@ -79,7 +79,11 @@ static int search_file(struct kv_reader *r, const struct inode *inode,
 	if (start > *offset) {
 		*offset = start < inode->attr.size ? start : inode->attr.size;
 	}
-	return rc == 0 && what == FS_SEEK_DATA && !s.is_found ? -ENXIO : rc;
+	/* An old version sees the blocks that were appended later. */
+	return rc == 0 && what == FS_SEEK_DATA &&
+			       (!s.is_found || start >= inode->attr.size)
+		       ? -ENXIO
+		       : rc;
 }
 
 int fs_seek_dense(uint64_t size, enum fs_seek what, uint64_t *offset)

@@ -13,7 +13,8 @@ of_tree='^fs/tree/(tree|cache_key|read_keys|capacity|census|origin|resources)\.h
 of_tree+=' ^fs/tree/(lock/(claim|lock|run)|ops/(patch|redundant|registration))\.h$'
 of_tree+=' ^fs/tree/tags/(tag|tag_walk)\.h$'
 of_tree+=' ^fs/tree/records/(acl|backlink|quota)\.h$'
-of_tree+=' ^fs/tree/history/(closes|erasure|journal|old_rights|revision_reader|versioned_files)\.h$'
+of_tree+=' ^fs/tree/history/(closes|erasure|journal|old_rights|revision_reader)\.h$'
+of_tree+=' ^fs/tree/history/(undo_room|versioned_files|whole_search)\.h$'
 
 # Each entry is a name and a pattern for its files, followed by patterns of what
 # they may include: project files and libraries. Lines with "system" forbid

@@ -5,7 +5,7 @@
 #define FS_SERVER_COMMANDS_OLD_TREE_H
 
 #include "fs/server/command_call.h"
-#include "fs/tree/history/revision_reader.h"
+#include "fs/tree/history/whole_search.h"
 #include "fs/tree/tags/tag.h"
 
 /* It begins as all zeros. */
@@ -22,6 +22,12 @@ struct old_tree {
 
 	struct fs_revision_reader revision;
 	struct fs_tag_reader tag; /* for PATH@TAG, which has no revision */
+
+	struct fs_whole_search search;
+	/* If what was asked for is not whole, the nearest versions are looked for. */
+	enum { OLD_TREE_ASKED, OLD_TREE_EARLIER, OLD_TREE_LATER } phase;
+	struct buffer refusal;
+	unsigned nearest_count;
 };
 
 void old_tree_deinit(struct old_tree *old);
@@ -38,11 +44,6 @@ enum old_tree_progress {
 enum old_tree_progress old_tree_search(struct command_call *call,
 				       struct old_tree *old);
 
-/* Answer that the revision lacks the path. `reason` is given unless a better one
- * is known. */
-enum call_progress old_tree_refuse_absent(struct command_call *call,
-					  struct old_tree *old,
-					  const char *reason);
 /* Add the warning, if there is one, to the response that follows. */
 void old_tree_warn(struct command_call *call, struct old_tree *old);
 

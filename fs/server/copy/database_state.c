@@ -64,7 +64,7 @@ static bool is_unchanged(struct survey *s, const struct fs_attr *then,
 	if (then->ino == now->ino && then->version == now->version) {
 		return true;
 	}
-	if (then->size != now->size || now->size > LIMIT_HISTORY_FILE_BYTES) {
+	if (then->size != now->size || now->size > LIMIT_HISTORY_SMALL_BYTES) {
 		return false;
 	}
 	are_equal = succeeds(s, fs_read(&s->old->reader, then->ino, 0,

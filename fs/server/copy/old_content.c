@@ -27,7 +27,7 @@ static int examine(struct old_content *w, uint64_t ino)
 		return rc;
 	}
 	w->is_unkept = has_names ? w->depth == LIMIT_REPLACE_DEPTH
-				 : w->attr.size > LIMIT_HISTORY_FILE_BYTES;
+				 : w->attr.size > LIMIT_HISTORY_SMALL_BYTES;
 	bytes += w->is_unkept ? 0 : w->attr.blocks * S_BLKSIZE;
 	w->overflows |= bytes > w->room_bytes;
 	w->room_bytes -= MIN(bytes, w->room_bytes);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "fs/tree/content/chunk.h"
-#include "fs/tree/history/history.h"
+#include "fs/tree/history/history_piece.h"
 #include "fs/tree/records/key.h"
 
 enum { BLOCKS_A_WRITE = LIMIT_WRITE_BYTES / LIMIT_BLOCK_BYTES + 1 };
@@ -244,8 +244,13 @@ static int span_write(struct change *c, struct inode *inode,
 				break;
 			}
 			if (chunk.id == 0) {
+				history_piece_before_new_chunk(
+					c, inode, n / CHUNK_BLOCKS);
 				chunk.id = change_draw(c);
 			}
+		}
+		if (s->offset < inode->attr.size) {
+			history_piece_before_write(c, inode, chunk.id, n);
 		}
 		rc = block_write(c, &chunk, s, i, &scratch);
 		chunk.stored += span_has(s, i) - s->had[i];

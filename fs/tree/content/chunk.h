@@ -30,12 +30,19 @@ struct chunk_list {
 };
 [[nodiscard]] int chunk_find(struct kv_reader *r, const struct inode *inode,
 			     uint64_t from, struct chunk_list *list);
+enum { CHUNK_RECORD_BYTES = 24 };
+/* Encode the record of a chunk. The result points into value. */
+struct bytes chunk_record(uint8_t value[CHUNK_RECORD_BYTES],
+			  const struct chunk *chunk);
 /* Decode a record that a scan of KEY_CHUNK found. -EUCLEAN: damaged. */
 [[nodiscard]] int chunk_of_record(struct bytes value, struct chunk *chunk);
 /* Detach chunk n from inode; it has at most `blocks` blocks. Return the number
  * of keys touched. */
 uint64_t chunk_detach(struct change *c, struct inode *inode, uint64_t n,
 		      const struct chunk *chunk, uint64_t blocks);
+/* The same for a chunk that neither a file nor the history has any more. */
+uint64_t chunk_free(struct kv_batch *b, const struct chunk *chunk,
+		    uint64_t blocks);
 /* Delete the blocks of a detached chunk and its record. *keys grows by the
  * number of keys touched. */
 [[nodiscard]] int chunk_purge(struct kv_batch *b, uint64_t id, uint64_t *keys);

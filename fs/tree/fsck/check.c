@@ -12,6 +12,7 @@
  *   OV3       overhead.h: further links and small chunks
  *   OC1 OC2   orphan_count.h: orphans in use
  *   QU1 QU2 QU3 QU4  quota.h: the limits of directories
+ *   MI5 PC1   history_minor.h, history_piece.h: minor versions and old content
  *   OW1       history_owner.h: the owners of versions
  *   LK1 LL3   lock_rules.h, lock_limits.h: locks and their accounts
  *   DL1 DL2   dormant.h: dormant locks

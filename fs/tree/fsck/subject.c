@@ -3,7 +3,7 @@
 #include "fs/tree/fsck/subject.h"
 
 #include "fs/tree/fsck/subject_number.h"
-#include "fs/tree/history/history_record.h"
+#include "fs/tree/history/history_piece.h"
 #include "fs/tree/records/dentry.h"
 #include "fs/tree/records/quota.h"
 
@@ -48,12 +48,16 @@ static uint64_t of_history(struct bytes key)
 
 	switch (key.size > OBJECT_POS ? key.data[1] : 0) {
 	case HISTORY_VERSION:
+	case HISTORY_MINOR_VERSION:
 	case HISTORY_CHAIN:
-		return of_number(key.data[OBJECT_POS] != KEY_INODE
+		return of_number(key.data[OBJECT_POS] != KEY_INODE &&
+						 key.data[OBJECT_POS] !=
+							 HISTORY_PIECE_PREFIX
 					 ? SUBJECT_OLD_NAMES
 					 : SUBJECT_OLD_INODE,
 				 key, OBJECT_POS + 1);
 	case HISTORY_LISTING:
+	case HISTORY_MINOR_LISTING:
 	case HISTORY_GAP:
 		return of_number(SUBJECT_OLD_NAMES, key, OBJECT_POS);
 	case HISTORY_SHARE:

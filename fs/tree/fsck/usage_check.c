@@ -2,7 +2,7 @@
 /* usage_check.c - verifies what counts against the limits besides the sums of
  * T12: overhead.h, OV3; orphan_count.h, OC1 and OC2; history_owner.h, OW1. */
 #include "fs/tree/fsck/check_internal.h"
-#include "fs/tree/history/history_record.h"
+#include "fs/tree/history/history_piece.h"
 #include "fs/tree/records/orphan_count.h"
 #include "fs/tree/records/overhead.h"
 
@@ -116,7 +116,9 @@ static uint64_t cost_of(struct tally *t, struct bytes key,
 	enum { AROUND_BYTES = HISTORY_TABLE_BYTES + 9 };
 	struct bytes object = bytes_of(key.data + HISTORY_TABLE_BYTES,
 				       key.size - AROUND_BYTES);
-	uint64_t cost = history_version_cost(object, t->body.size);
+	uint64_t cost =
+		history_version_cost(object, t->body.size) +
+		history_piece_inherited_bytes(object, buffer_bytes(&t->body));
 	struct inode old = {};
 	struct share share;
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "fs/tree/history/history_minor.h"
 #include "fs/tree/history/history_owner.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/lock/lock.h"
@@ -24,6 +25,7 @@ enum {
 struct link {
 	struct fs_name name;
 	struct dentry entry;
+	bool is_minor; /* FN5 */
 };
 
 static bool is_in_force(const struct history *h)
@@ -33,9 +35,12 @@ static bool is_in_force(const struct history *h)
 	       h->summary.oldest <= h->summary.newest;
 }
 
-static bool is_new(const struct history *h, uint64_t ino)
+/* Was ino made since the last revision that can show the link? */
+static bool is_new(const struct history *h, const struct link *link,
+		   uint64_t ino)
 {
-	return ino >= h->summary.first_ino;
+	return ino >= (link->is_minor ? h->summary.first_ino
+				      : h->summary.minute_first_ino);
 }
 
 /* Write the key up to the inode or, if the name is empty, up to that. Return its
@@ -56,14 +61,26 @@ static size_t put_prefix(uint8_t *key, uint64_t dir, struct bytes name)
 
 /* --- Saving --------------------------------------------------------------- */
 
-static struct link link_of(struct bytes name_key, const struct dentry *entry)
+static struct link link_of(const struct history *h, struct bytes name_key,
+			   const struct dentry *entry)
 {
-	struct link link = {.entry = *entry};
+	struct link link = {.entry = *entry,
+			    .is_minor =
+				    entry->ino >= h->summary.minute_first_ino};
 
-	fs_name_take(&link.name, key_first(name_key),
-		     bytes_of(name_key.data + NAME_POS,
-			      name_key.size - NAME_POS));
+	fs_name_take(&link.name, key_first(name_key), key_name(name_key));
 	return link;
+}
+
+/* Get what the name leads to now. -ENOENT. */
+static int get_link(struct history *h, struct bytes name_key, struct link *link)
+{
+	struct dentry entry = {};
+	int rc = dentry_get(h->c->r, key_first(name_key), key_name(name_key),
+			    &entry);
+
+	*link = link_of(h, name_key, &entry);
+	return rc;
 }
 
 static int save(struct history *h, const struct link *link, uint32_t owner)
@@ -74,8 +91,11 @@ static int save(struct history *h, const struct link *link, uint32_t owner)
 
 	put_be64(key.data + size, link->entry.ino);
 	key.data[size + 8] = (uint8_t)(link->entry.type >> TYPE_SHIFT);
-	return history_keep_bare(h, bytes_of(key.data, size + TAIL_BYTES),
-				 owner);
+	size += TAIL_BYTES;
+	return link->is_minor
+		       ? history_minor_keep_bare(h, bytes_of(key.data, size),
+						 h->summary.newest)
+		       : history_keep_bare(h, bytes_of(key.data, size), owner);
 }
 
 /* Save the link, and the names of the new directories above it. */
@@ -85,7 +105,8 @@ static int save_with_parents(struct history *h, struct link link,
 	int rc = save(h, &link, owner);
 
 	for (int i = 0;
-	     rc == 0 && i < NEW_DEPTH_MAX && is_new(h, link.name.dir); i++) {
+	     rc == 0 && i < NEW_DEPTH_MAX && is_new(h, &link, link.name.dir);
+	     i++) {
 		link.entry =
 			(struct dentry){.ino = link.name.dir, .type = S_IFDIR};
 		rc = fs_names(h->c->r, link.entry.ino, fs_name_take,
@@ -108,36 +129,51 @@ static int save_for_inode(struct history *h, struct link link)
 					: rc;
 }
 
-/* Does the name lead to ino at the start of this interval? -ENOENT: no. */
+/* Did the link exist at the start of this minute, or interval? -ENOENT: no, or no version
+ * says so. */
 static int find_in_version(struct history *h, struct bytes name_key,
-			   uint64_t ino)
+			   const struct link *link)
 {
 	struct buffer body = {};
 	struct dentry entry = {};
 	struct version version;
-	int rc = is_new(h, key_first(name_key))
-			 ? -ENOENT
-			 : history_version_at(h->c->r, name_key,
-					      h->summary.newest, &version,
-					      &body);
+	struct chain chain;
+	int rc = -ENOENT;
 
+	if (link->is_minor) {
+		rc = history_minor_at(h->c->r, name_key, h->summary.newest,
+				      &version, &body);
+	} else if (!is_new(h, link, key_first(name_key))) {
+		rc = history_chain_get(h->c->r, name_key, &chain);
+		rc = rc != 0 ? rc
+			     : history_version_at(h->c->r, name_key,
+						  chain.newest, &version,
+						  &body);
+	}
 	if (rc == 0 && body.size > 0) {
 		rc = dentry_of_name(buffer_bytes(&body), &entry);
 	}
 	buffer_deinit(&body);
-	return rc == 0 && entry.ino != ino ? -ENOENT : rc;
+	return rc == 0 && entry.ino != link->entry.ino ? -ENOENT : rc;
 }
 
 static int on_losing(struct history *h, struct bytes name_key)
 {
-	struct link link = link_of(name_key, &(struct dentry){});
-	int rc = dentry_get(h->c->r, link.name.dir, fs_name_text(&link.name),
-			    &link.entry);
+	struct link link;
+	int rc = get_link(h, name_key, &link);
 
-	if (rc != 0 || is_new(h, link.entry.ino) || link.entry.is_registered) {
+	if (rc != 0 || is_new(h, &link, link.entry.ino) ||
+	    link.entry.is_registered) {
 		return rc == -ENOENT ? 0 : rc;
 	}
-	rc = find_in_version(h, name_key, link.entry.ino);
+	if (link.is_minor && link.entry.ino == h->skipped_ino &&
+	    !S_ISDIR(link.entry.type)) {
+		rc = history_minor_find(h->c->r, link.entry.ino, 0);
+		if (rc != 0) {
+			return rc == -ENOENT ? 0 : rc;
+		}
+	}
+	rc = find_in_version(h, name_key, &link);
 	return rc == -ENOENT ? save_for_inode(h, link) : rc;
 }
 
@@ -146,29 +182,26 @@ static bool is_discarding(const struct history *h)
 	return (h->c->op->flags & FS_DISCARDED) != 0;
 }
 
-/* FN3. A name that the staging directory has got in this interval needs nothing,
+/* FN3. A name that the staging directory has got in this minute needs nothing,
  * because the version of the target's name is as new. */
 static int on_discarding(struct history *h, struct bytes name_key)
 {
-	struct link link = link_of(name_key, &(struct dentry){});
 	struct staging staging;
 	struct bytes name;
+	struct link link;
 	uint64_t dir;
-	int rc = staging_get(h->c->r, link.name.dir, &staging);
+	int rc = staging_get(h->c->r, key_first(name_key), &staging);
 
 	if (rc != 0 || staging.target == 0) {
 		return rc == -ECANCELED ? 0 : rc;
 	}
-	rc = dentry_get(h->c->r, link.name.dir, fs_name_text(&link.name),
-			&link.entry);
+	rc = get_link(h, name_key, &link);
 	if (rc == 0) {
-		rc = find_in_version(h, name_key, link.entry.ino);
+		rc = find_in_version(h, name_key, &link);
 	}
 	link.name.dir = staging.target;
 	if (staging.is_edited &&
-	    fs_edits_origin(bytes_of(name_key.data + NAME_POS,
-				     name_key.size - NAME_POS),
-			    &dir, &name)) {
+	    fs_edits_origin(key_name(name_key), &dir, &name)) {
 		fs_name_take(&link.name, dir, name);
 	}
 	return rc == 0 ? save_for_inode(h, link) : rc == -ENOENT ? 0 : rc;
@@ -180,7 +213,8 @@ int former_name_before_change(struct history *h, struct bytes name_key,
 			      struct bytes record)
 {
 	enum fs_op_kind kind = h->c->op->kind;
-	struct dentry entry;
+	struct dentry entry = {};
+	struct link link;
 	int rc;
 
 	if (!is_in_force(h) || kind == FS_OP_REPLACE || kind == FS_OP_EDIT) {
@@ -193,9 +227,10 @@ int former_name_before_change(struct history *h, struct bytes name_key,
 		return on_losing(h, name_key);
 	}
 	rc = dentry_of_name(record, &entry);
-	if (rc == 0 && !is_new(h, entry.ino) &&
-	    is_new(h, key_first(name_key))) {
-		rc = save_for_inode(h, link_of(name_key, &entry));
+	link = link_of(h, name_key, &entry);
+	if (rc == 0 && !is_new(h, &link, entry.ino) &&
+	    is_new(h, &link, link.name.dir)) {
+		rc = save_for_inode(h, link);
 	}
 	return rc == 0 && kind == FS_OP_RENAME ? on_losing(h, name_key) : rc;
 }
@@ -213,7 +248,8 @@ int former_name_after_trim(struct history *h, struct bytes name_key,
 	rc = history_chain_get(h->c->r, key_number(&key, KEY_INODE, entry->ino),
 			       &chain);
 	return rc == 0 && (chain.count > 0 || S_ISDIR(entry->type))
-		       ? save_with_parents(h, link_of(name_key, entry), owner)
+		       ? save_with_parents(h, link_of(h, name_key, entry),
+					   owner)
 		       : rc;
 }
 
@@ -244,22 +280,15 @@ static int find_unused_copy(const struct change *c, uint64_t ino)
 int former_name_after_operation(struct history *h)
 {
 	const struct fs_attr *attr = &h->c->result->attr;
-	struct chain chain = {};
-	struct bytes object;
-	struct key key;
 	int rc;
 
 	if (!is_discarding(h) || h->c->op->kind != FS_OP_UNLINK ||
 	    !is_in_force(h) || attr->nlink > 0) {
 		return 0;
 	}
-	object = key_number(&key, KEY_INODE, attr->ino);
 	rc = find_unused_copy(h->c, attr->ino);
 	if (rc == 0) {
-		rc = history_chain_get(h->c->r, object, &chain);
-	}
-	for (uint64_t i = 0; rc == 0 && i < chain.count; i++) {
-		rc = history_expiry_drop(h, object);
+		rc = history_forget_deleted(h, attr->ino);
 	}
 	return rc == -ENOENT ? 0 : rc;
 }
@@ -308,16 +337,22 @@ struct visitor {
 	int rc;
 };
 
-static bool on_chain(void *context, struct bytes key, struct bytes)
+/* The key is that of a chain, or of a minor version. */
+static bool on_key(void *context, struct bytes key, struct bytes)
 {
 	struct visitor *v = context;
+	struct bytes object = bytes_of(key.data + HISTORY_TABLE_BYTES,
+				       key.size - HISTORY_TABLE_BYTES);
 	const uint8_t *tail;
 
-	if (key.size < HISTORY_TABLE_BYTES + NAME_POS + TAIL_BYTES) {
+	if (key.data[1] == HISTORY_MINOR_VERSION) {
+		v->rc = history_key_split(key, &object, &(uint64_t){});
+	}
+	if (v->rc != 0 || object.size < NAME_POS + TAIL_BYTES) {
 		v->rc = -EUCLEAN;
 		return false;
 	}
-	tail = key.data + key.size - TAIL_BYTES;
+	tail = object.data + object.size - TAIL_BYTES;
 	v->visit(v->context,
 		 &(struct dentry){.ino = get_be64(tail),
 				  .type = (uint32_t)tail[8] << TYPE_SHIFT});
@@ -329,11 +364,17 @@ int former_name_each(struct kv_reader *r, uint64_t dir, struct bytes name,
 		     void *context)
 {
 	struct visitor v = {visit, context, 0};
-	struct history_key chains;
+	struct history_key memory;
 	struct key key;
-	struct bytes prefix = history_key_chain(
-		&chains, bytes_of(key.data, put_prefix(key.data, dir, name)));
-	int rc = kv_scan(r, prefix, prefix, on_chain, &v);
+	struct bytes names =
+		bytes_of(key.data, put_prefix(key.data, dir, name));
+	struct bytes prefix = history_key_chain(&memory, names);
+	int rc = kv_scan(r, prefix, prefix, on_key, &v);
 
+	if (rc == 0 && v.rc == 0) {
+		prefix = history_key_objects(&memory, HISTORY_MINOR_VERSION,
+					     names);
+		rc = kv_scan(r, prefix, prefix, on_key, &v);
+	}
 	return rc != 0 ? record_error(rc) : v.rc;
 }

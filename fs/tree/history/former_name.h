@@ -7,7 +7,7 @@
  *
  *   a dir name 0 ino type     a long name is cut, and so matches too much
  *
- *   FN1  If an inode that is older than the interval loses a name, or gets one in
+ *   FN1  If an inode that is older than the minute loses a name, or gets one in
  *        a new directory, then a version of that name or a former name leads to
  *        it. For a new directory, former names also lead there from an older one.
  *   FN2  If a version of a name is dropped by number, a former name takes its
@@ -18,6 +18,8 @@
  *        path keeps no versions.
  *   FN4  The record `hm` of a revision has a body if FN1 to FN3 hold from that
  *        interval on.
+ *   FN5  For an inode that was made in an earlier interval of this minute, minor versions
+ *        (history_minor.h) do what FN1 says, if it has minor versions itself.
  *
  * Functions return 0, -EIO or -EUCLEAN (record.h). Those that change the history
  * do nothing at lower levels. */

@@ -2,6 +2,7 @@
 /* history_evict.c - takes a version from the owner who has most in a full history
  * (history_owner.h). */
 #include "fs/tree/history/history_owner.h"
+#include "fs/tree/history/history_piece.h"
 
 /* The oldest version of an owner. */
 struct victim {
@@ -15,6 +16,7 @@ struct victim {
 /* Get the account that has most. -ENOENT: whole revisions are to expire. */
 static int choose(struct history *h, struct account *top)
 {
+	const struct history_summary *s = &h->summary;
 	uint64_t owned = 0;
 	struct fs_attr root;
 	int rc = history_owner_load(h);
@@ -26,7 +28,7 @@ static int choose(struct history *h, struct account *top)
 		owned += h->owners.at[i].amount;
 	}
 	*top = ledger_top(&h->owners);
-	if (top->amount <= h->summary.bytes - owned) {
+	if (top->amount <= s->bytes - s->large_bytes - s->minor_bytes - owned) {
 		return -ENOENT;
 	}
 	if (top->amount < owned) {
@@ -103,8 +105,9 @@ static int require_hidden(struct history *h, const struct victim *v,
 	struct buffer body = {};
 	struct version oldest;
 	struct key key;
-	int rc = history_version_get(h->c->r, key_number(&key, KEY_INODE, ino),
-				     0, &oldest, &body);
+	int rc = history_version_get(h->c->r, HISTORY_VERSION,
+				     key_number(&key, KEY_INODE, ino), 0,
+				     &oldest, &body);
 
 	if (rc == -ENOENT) {
 		rc = require_owned_now(h, v, ino);
@@ -197,7 +200,8 @@ static int drop(struct history *h, const struct victim *v)
 			 ? mark_gap(h, v)
 			 : 0;
 
-	return rc != 0 ? rc : history_expiry_drop(h, buffer_bytes(&v->object));
+	return rc != 0 ? rc
+		       : history_expiry_drop(h, buffer_bytes(&v->object), 0);
 }
 
 static int disown(struct history *h, const struct victim *v)
@@ -229,7 +233,7 @@ static int drop_oldest(struct history *h, const struct victim *v)
 	int rc = history_chain_get(h->c->r, object, &chain);
 
 	if (rc == 0) {
-		rc = history_version_get(h->c->r, object,
+		rc = history_version_get(h->c->r, HISTORY_VERSION, object,
 					 chain.count == 1 ? v->revision : 0,
 					 &version, &oldest.body);
 	}
@@ -251,6 +255,10 @@ static int evict(struct history *h, const struct victim *v)
 	int rc;
 
 	a->first_place = v->place;
+	if (v->object.data[0] == HISTORY_PIECE_PREFIX) {
+		/* Its file records the loss, so it needs no horizon. */
+		return history_expiry_drop(h, buffer_bytes(&v->object), 0);
+	}
 	a->horizon = v->revision + 1;
 	rc = drop_oldest(h, v);
 	if (rc != -EBUSY) {

@@ -7,14 +7,18 @@
 #include "fs/tree/records/dentry.h"
 #include "fs/tree/records/record.h"
 
-enum { NUMBER_BYTES = 8, CLOCK_BYTES = 8, VERSION_COST = 192 };
+enum { NUMBER_BYTES = 8, VERSION_COST = 192 };
+/* In a full history, large pieces and minor versions keep so many eighths. */
+enum { LARGE_EIGHTHS = 3, MINOR_EIGHTHS = 1 };
 
 /* --- Keys ----------------------------------------------------------------- */
 
 static struct bytes append(struct history_key *key, struct bytes more)
 {
 	CHECK(more.size <= sizeof key->data - key->size);
-	memcpy(key->data + key->size, more.data, more.size);
+	if (more.size > 0) {
+		memcpy(key->data + key->size, more.data, more.size);
+	}
 	key->size += more.size;
 	return bytes_of(key->data, key->size);
 }
@@ -42,19 +46,47 @@ struct bytes history_key_number(struct history_key *key,
 	return history_key_add(key, number);
 }
 
-struct bytes history_key_chain(struct history_key *key, struct bytes object)
+struct bytes history_key_objects(struct history_key *key,
+				 enum history_table table, struct bytes prefix)
 {
-	history_key(key, HISTORY_CHAIN);
-	return append(key, object);
+	history_key(key, table);
+	return append(key, prefix);
 }
 
-struct bytes history_key_version(struct history_key *key, struct bytes object,
+struct bytes history_key_chain(struct history_key *key, struct bytes object)
+{
+	return history_key_objects(key, HISTORY_CHAIN, object);
+}
+
+struct bytes history_key_version(struct history_key *key,
+				 enum history_table table, struct bytes object,
 				 uint64_t revision)
 {
-	history_key(key, HISTORY_VERSION);
-	append(key, object);
+	history_key_objects(key, table, object);
 	append(key, bytes_of("", 1));
 	return history_key_add(key, revision);
+}
+
+int history_key_split(struct bytes key, struct bytes *object,
+		      uint64_t *revision)
+{
+	enum { AROUND_BYTES = HISTORY_TABLE_BYTES + 1 + NUMBER_BYTES };
+
+	if (key.size <= AROUND_BYTES + NUMBER_BYTES ||
+	    key.size > AROUND_BYTES + KEY_BYTES_MAX) {
+		return -EUCLEAN;
+	}
+	*object = bytes_of(key.data + HISTORY_TABLE_BYTES,
+			   key.size - AROUND_BYTES);
+	*revision = get_be64(key.data + key.size - NUMBER_BYTES);
+	return 0;
+}
+
+struct bytes history_key_minor_queue(struct history_key *key, uint64_t revision,
+				     struct bytes object)
+{
+	history_key_number(key, HISTORY_MINOR_QUEUE, revision);
+	return append(key, object);
 }
 
 struct bytes history_key_owned(struct history_key *key, uint32_t uid,
@@ -64,14 +96,15 @@ struct bytes history_key_owned(struct history_key *key, uint32_t uid,
 	return history_key_add(key, place);
 }
 
-int history_key_listing(struct history_key *key, struct bytes object,
-			uint64_t revision, struct bytes body)
+int history_key_listing(struct history_key *key, enum history_table table,
+			struct bytes object, uint64_t revision,
+			struct bytes body)
 {
 	struct dentry entry;
 	int rc = dentry_of_name(body, &entry);
 
 	if (rc == 0) {
-		history_key_number(key, HISTORY_LISTING, key_first(object));
+		history_key_number(key, table, key_first(object));
 		history_key_add(key, entry.cookie);
 		history_key_add(key, revision);
 	}
@@ -169,10 +202,18 @@ int history_record_seek(struct kv_reader *r, struct history_key *key,
 
 /* --- The tables ----------------------------------------------------------- */
 
-static size_t summary_size(bool has_clock)
+/* Decode a record that lacks the fields of later levels. They stay as they are. */
+static int decode_start(struct bytes value, void *fields, size_t size_min,
+			size_t size)
 {
-	return has_clock ? sizeof(struct history_summary)
-			 : offsetof(struct history_summary, clock_s);
+	int rc = record_check(value, NUMBER_BYTES + size_min);
+
+	return rc != 0 ? rc
+		       : history_record_decode(
+				 value, fields,
+				 MIN(size, (value.size / NUMBER_BYTES - 1) *
+						   NUMBER_BYTES),
+				 nullptr);
 }
 
 int history_summary_get(struct kv_reader *r, struct history_summary *s)
@@ -193,24 +234,34 @@ int history_summary_get(struct kv_reader *r, struct history_summary *s)
 	rc = record_get(r, history_key(&key, HISTORY_SUMMARY), 1, &value,
 			-ENOENT);
 	if (rc == 0) {
-		rc = history_record_decode(
-			buffer_bytes(&value), s,
-			summary_size(value.size >= NUMBER_BYTES + sizeof *s),
-			nullptr);
+		rc = decode_start(buffer_bytes(&value), s,
+				  offsetof(struct history_summary, clock_s),
+				  sizeof *s);
 	}
 	buffer_deinit(&value);
+	if (s->minute.first_s == 0) {
+		s->minute.first = s->newest;
+		s->minute_first_ino = s->first_ino;
+	}
 	if (s->interval_s == 0 || s->oldest > s->newest + 1) {
 		return -EUCLEAN;
 	}
 	return rc == -ENOENT ? 0 : rc;
 }
 
-void history_summary_put(struct kv_batch *b, const struct history_summary *s)
+void history_summary_put(struct kv_batch *b, const struct history_summary *s,
+			 uint32_t level)
 {
+	size_t size = sizeof *s;
 	struct history_key key;
 
-	history_record_put(b, history_key(&key, HISTORY_SUMMARY), s,
-			   summary_size(s->clock_s != 0), bytes_of(nullptr, 0));
+	if (level < FS_LEVEL_UNDO) {
+		size = s->clock_s != 0
+			       ? offsetof(struct history_summary, minute)
+			       : offsetof(struct history_summary, clock_s);
+	}
+	history_record_put(b, history_key(&key, HISTORY_SUMMARY), s, size,
+			   bytes_of(nullptr, 0));
 }
 
 bool history_summary_is_on(const struct history_summary *s)
@@ -235,82 +286,101 @@ uint64_t history_summary_limit_now(const struct history_summary *s,
 		       : limit;
 }
 
-int history_time_get(struct kv_reader *r, const struct history_summary *s,
-		     uint64_t revision, struct history_time *time)
+static uint64_t rest(uint64_t limit, uint64_t used)
 {
-	struct buffer value = {};
-	struct history_key key;
-	int rc;
-
-	if (revision < s->oldest || revision > s->newest + 1) {
-		return -ERANGE;
-	}
-	if (revision > s->newest) {
-		*time = (struct history_time){s->since_s, s->clock_s,
-					      s->stretch};
-		return s->since_s == HISTORY_UNKNOWN_S ? -ERANGE : 0;
-	}
-	*time = (struct history_time){};
-	rc = record_get(r, history_key_number(&key, HISTORY_REVISION, revision),
-			2 * (size_t)NUMBER_BYTES, &value, -EUCLEAN);
-	if (rc == 0) {
-		time->since_s = (int64_t)get_le64(value.data + NUMBER_BYTES);
-	}
-	if (rc == 0 && value.size >= 2 * NUMBER_BYTES + CLOCK_BYTES) {
-		const uint8_t *clock = value.data + value.size - CLOCK_BYTES;
-
-		time->clock_s = get_le32(clock);
-		time->stretch = revision - MIN(get_le32(clock + 4), revision);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return limit - MIN(limit, used);
 }
 
-/* A stretch that begins further back than a revision can be read may be cut short. */
-void history_time_put(struct kv_batch *b, uint64_t revision,
-		      const struct history_time *time, struct bytes mark)
+struct history_rooms history_summary_rooms(const struct history_summary *s,
+					   uint64_t tree_bytes_max)
 {
-	uint8_t clock[CLOCK_BYTES];
-	struct buffer body = {};
-	struct history_key key;
+	uint64_t limit = history_summary_limit_now(s, tree_bytes_max);
+	uint64_t large_share = limit / 8 * LARGE_EIGHTHS;
+	uint64_t minor_share = limit / 8 * MINOR_EIGHTHS;
+	uint64_t minor = MIN(s->minor_bytes, minor_share);
+	uint64_t ordinary = s->bytes - s->large_bytes - s->minor_bytes;
 
-	buffer_append_bytes(&body, mark);
-	if (time->clock_s != 0) {
-		put_le32(clock, (uint32_t)MIN(time->clock_s, UINT32_MAX));
-		put_le32(clock + 4, (uint32_t)MIN(revision - time->stretch,
-						  LIMIT_HISTORY_REVISIONS));
-		buffer_append(&body, clock, sizeof clock);
-	}
-	history_record_put(b,
-			   history_key_number(&key, HISTORY_REVISION, revision),
-			   &time->since_s, sizeof time->since_s,
-			   buffer_bytes(&body));
-	buffer_deinit(&body);
+	return (struct history_rooms){
+		.ordinary_bytes =
+			limit - minor - MIN(s->large_bytes, large_share),
+		.large_bytes = MAX(large_share, rest(limit, ordinary + minor)),
+		.minor_bytes = MAX(minor_share,
+				   rest(limit, ordinary + s->large_bytes)),
+	};
+}
+
+int history_chain_decode(struct bytes value, struct chain *chain)
+{
+	*chain = (struct chain){};
+	return decode_start(value, chain, offsetof(struct chain, minor_count),
+			    sizeof *chain);
 }
 
 int history_chain_get(struct kv_reader *r, struct bytes object,
 		      struct chain *chain)
 {
+	struct buffer value = {};
 	struct history_key key;
-	int rc;
+	int rc = record_get(r, history_key_chain(&key, object), 1, &value,
+			    -ENOENT);
 
 	*chain = (struct chain){};
-	rc = history_record_get(r, history_key_chain(&key, object), chain,
-				sizeof *chain);
+	if (rc == 0) {
+		rc = history_chain_decode(buffer_bytes(&value), chain);
+	}
+	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
-int history_version_get(struct kv_reader *r, struct bytes object,
-			uint64_t revision, struct version *version,
-			struct buffer *body)
+void history_chain_put(struct kv_batch *b, struct bytes object,
+		       const struct chain *chain)
+{
+	static const uint8_t zero[NUMBER_BYTES];
+	size_t size = sizeof *chain;
+	struct history_key key;
+
+	if (chain->count == 0) {
+		kv_remove(b, history_key_chain(&key, object));
+		return;
+	}
+	while (size > offsetof(struct chain, minor_count) &&
+	       memcmp((const uint8_t *)chain + size - sizeof zero, zero,
+		      sizeof zero) == 0) {
+		size -= sizeof zero;
+	}
+	history_record_put(b, history_key_chain(&key, object), chain, size,
+			   bytes_of(nullptr, 0));
+}
+
+uint64_t history_chain_changed(const struct chain *chain)
+{
+	return MAX(chain->newest, chain->minor_newest);
+}
+
+int history_version_get(struct kv_reader *r, enum history_table table,
+			struct bytes object, uint64_t revision,
+			struct version *version, struct buffer *body)
 {
 	struct history_key key;
 	int rc;
 
-	history_key_version(&key, object, revision);
+	history_key_version(&key, table, object, revision);
 	rc = history_record_seek(r, &key, key.size - NUMBER_BYTES, version,
 				 sizeof *version, body);
-	return rc == 0 && version->xattr_bytes > body->size ? -EUCLEAN : rc;
+	return rc == 0 && body != nullptr && version->xattr_bytes > body->size
+		       ? -EUCLEAN
+		       : rc;
+}
+
+void history_version_put(struct kv_batch *b, enum history_table table,
+			 struct bytes object, const struct version *version,
+			 struct bytes body)
+{
+	struct history_key key;
+
+	history_record_put(
+		b, history_key_version(&key, table, object, version->revision),
+		version, sizeof *version, body);
 }
 
 int history_version_at(struct kv_reader *r, struct bytes object,
@@ -319,8 +389,9 @@ int history_version_at(struct kv_reader *r, struct bytes object,
 {
 	struct buffer value = {};
 	struct history_key key;
-	int rc = record_get(r, history_key_version(&key, object, revision), 1,
-			    &value, -EUCLEAN);
+	int rc = record_get(
+		r, history_key_version(&key, HISTORY_VERSION, object, revision),
+		1, &value, -EUCLEAN);
 
 	if (rc == 0) {
 		rc = history_record_decode(buffer_bytes(&value), version,

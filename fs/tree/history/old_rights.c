@@ -105,6 +105,15 @@ static int reach_file(const struct fs_old_rights *o, uint64_t ino)
 	return rc == -EAGAIN ? -EACCES : rc != 0 ? rc : w.rc;
 }
 
+static int get_old(const struct fs_old_rights *o, uint64_t ino,
+		   uint64_t revision, struct fs_revision_reader *old,
+		   struct fs_attr *attr)
+{
+	int rc = fs_revision_reader_init(old, o->present, revision);
+
+	return rc != 0 ? rc : fs_getattr(&old->reader, ino, attr);
+}
+
 /* Test the present state of an inode or, if it has been purged, its last version. If the
  * history lacks that, nothing speaks against the user. */
 static int test_last_state(const struct fs_old_rights *o, uint64_t ino,
@@ -112,6 +121,7 @@ static int test_last_state(const struct fs_old_rights *o, uint64_t ino,
 {
 	struct fs_revision_reader last;
 	struct fs_attr attr;
+	struct version minor = {};
 	struct chain chain;
 	struct key key;
 	int rc = fs_getattr(o->present, ino, &attr);
@@ -121,11 +131,16 @@ static int test_last_state(const struct fs_old_rights *o, uint64_t ino,
 	}
 	rc = history_chain_get(o->present, key_number(&key, KEY_INODE, ino),
 			       &chain);
-	if (rc == 0) {
-		rc = fs_revision_reader_init(&last, o->present, chain.newest);
+	for (uint64_t from = chain.newest; rc == 0; from = minor.revision + 1) {
+		rc = history_version_get(o->present, HISTORY_MINOR_VERSION,
+					 key_number(&key, KEY_INODE, ino), from,
+					 &minor, nullptr);
 	}
-	if (rc == 0) {
-		rc = fs_getattr(&last.reader, ino, &attr);
+	if (rc == -ENOENT) {
+		rc = get_old(o, ino, minor.revision, &last, &attr);
+	}
+	if (rc != 0 && !record_failed(rc)) {
+		rc = get_old(o, ino, chain.newest, &last, &attr);
 	}
 	if (rc == 0) {
 		return test(o, &last.reader, &attr);

@@ -17,9 +17,11 @@ int fs_undo_room(struct kv_reader *r, struct fs_undo_room *room)
 		rc = fs_usage(r, &usage);
 	}
 	if (rc == 0 && history_summary_is_on(&s)) {
-		room->is_on = true;
-		room->bytes =
-			history_summary_limit_now(&s, usage.bytes_max) / 4 * 3;
+		struct history_rooms rooms =
+			history_summary_rooms(&s, usage.bytes_max);
+
+		*room = (struct fs_undo_room){
+			true, rooms.ordinary_bytes / 4 * 3, rooms.large_bytes};
 	}
 	return rc;
 }
@@ -36,7 +38,7 @@ static bool take(uint64_t *room_bytes, uint64_t bytes)
 bool fs_undo_room_take(struct fs_undo_room *room, const struct fs_attr *attr,
 		       size_t name_size)
 {
-	bool is_large = attr->size > LIMIT_HISTORY_FILE_BYTES;
+	bool is_large = attr->size > LIMIT_HISTORY_SMALL_BYTES;
 
 	return take(&room->bytes, RECORDS_BYTES + 4 * name_size) &&
 	       take(is_large ? &room->large_bytes : &room->bytes,

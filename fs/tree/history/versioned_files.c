@@ -8,6 +8,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/history/former_name.h"
+#include "fs/tree/history/history_minor.h"
 #include "fs/tree/history/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
@@ -90,6 +91,16 @@ static void scan(struct kv_reader *r, struct bytes prefix, struct found *f)
 	f->rc = rc != 0 ? record_error(rc) : f->rc;
 }
 
+/* Add what the versions of the names that begin with these bytes have led to. */
+static void scan_versions(struct kv_reader *r, struct bytes names,
+			  struct found *f)
+{
+	struct history_key key;
+
+	scan(r, history_key_objects(&key, HISTORY_VERSION, names), f);
+	scan(r, history_key_objects(&key, HISTORY_MINOR_VERSION, names), f);
+}
+
 static void on_former_name(void *context, const struct dentry *entry)
 {
 	add(context, entry);
@@ -116,20 +127,23 @@ static void add_named(struct kv_reader *r, uint64_t dir, struct bytes name,
 		add(f, &entry);
 	}
 	f->rc = rc == -ENOENT ? 0 : rc;
-	history_key_version(&versions, key_entry(&key, dir, name), 0);
-	scan(r, bytes_of(versions.data, versions.size - sizeof(uint64_t)), f);
+	history_key_version(&versions, HISTORY_VERSION,
+			    key_entry(&key, dir, name), 0);
+	scan_versions(r,
+		      bytes_of(versions.data + HISTORY_TABLE_BYTES,
+			       versions.size - HISTORY_TABLE_BYTES -
+				       sizeof(uint64_t)),
+		      f);
 	add_former(r, dir, name, f);
 }
 
 static void add_children(struct kv_reader *r, uint64_t dir, struct found *f)
 {
-	struct history_key versions;
 	struct key key;
 	struct bytes names = key_number(&key, KEY_ENTRY, dir);
 
 	scan(r, names, f);
-	history_key_version(&versions, names, 0);
-	scan(r, bytes_of(versions.data, HISTORY_TABLE_BYTES + names.size), f);
+	scan_versions(r, names, f);
 	add_former(r, dir, bytes_of("", 0), f);
 }
 
@@ -310,7 +324,7 @@ static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
 		    bool *has_retired)
 {
 	struct search s = {.r = r};
-	struct fs_attr attr = {.nlink = 1};
+	struct fs_attr attr = {};
 	struct chain chain;
 	struct key key;
 	int rc = fs_names(r, ino, on_link, &s);
@@ -321,9 +335,12 @@ static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
 	*has_retired = *has_retired || s.is_staged;
 	rc = history_chain_get(r, key_number(&key, KEY_INODE, ino), &chain);
 	if (rc == 0 && chain.count == 0) {
+		rc = history_minor_find(r, ino, 0);
+	}
+	if (rc == -ENOENT) {
 		rc = fs_getattr(r, ino, &attr);
 	}
-	if (rc == 0 && (chain.count > 0 || attr.nlink == 0)) {
+	if (rc == 0 && attr.nlink == 0) {
 		buffer_append(inos, &ino, sizeof ino);
 	}
 	return rc == -ESTALE ? 0 : rc;
@@ -370,13 +387,14 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 
 static int find_pathless(struct kv_reader *r, struct buffer *inos)
 {
-	static const uint8_t prefix[] = {KEY_HISTORY, HISTORY_VERSION,
-					 KEY_INODE};
-	struct bytes versions = bytes_of(prefix, sizeof prefix);
+	static const uint8_t prefixes[][3] = {
+		{KEY_HISTORY, HISTORY_VERSION, KEY_INODE},
+		{KEY_HISTORY, HISTORY_MINOR_VERSION, KEY_INODE},
+	};
 	struct dentry entry = {.ino = FS_ROOT, .type = S_IFDIR};
 	struct found f = {};
 	size_t i;
-	int rc;
+	int rc = 0;
 
 	add(&f, &entry);
 	for (i = 0; get(&f, i, &entry); i++) {
@@ -384,7 +402,13 @@ static int find_pathless(struct kv_reader *r, struct buffer *inos)
 			add_children(r, entry.ino, &f);
 		}
 	}
-	rc = f.rc == 0 ? kv_scan(r, versions, versions, on_inode, &f) : 0;
+	for (size_t j = 0; j < COUNT_OF(prefixes) && rc == 0 && f.rc == 0;
+	     j++) {
+		struct bytes versions =
+			bytes_of(prefixes[j], sizeof prefixes[j]);
+
+		rc = kv_scan(r, versions, versions, on_inode, &f);
+	}
 	for (; get(&f, i, &entry); i++) {
 		buffer_append(inos, &entry.ino, sizeof entry.ino);
 	}

@@ -45,3 +45,8 @@ uint64_t key_second(struct bytes key)
 {
 	return key.size >= 17 ? get_be64(key.data + 9) : 0;
 }
+
+struct bytes key_name(struct bytes key)
+{
+	return bytes_of(key.data + 9, key.size - 9);
+}

@@ -95,5 +95,7 @@ struct bytes key_entry(struct key *key, uint64_t dir, struct bytes name);
 /* Return the first or second number of a key; 0: the key is too short. */
 uint64_t key_first(struct bytes key);
 uint64_t key_second(struct bytes key);
+/* Return the name in the key of an entry. */
+struct bytes key_name(struct bytes key);
 
 #endif

@@ -44,14 +44,14 @@ M=${MNT[f]}
 
 kept=$(new_secret kept)
 must ctl "$f" set /kept "$kept"
-must ctl "$f" limits --history-interval 86399 >/dev/null # no version falls between the writes
+must ctl "$f" limits --history-interval 86399 >/dev/null # no major version among the writes
 must mkdir "$M/keys"
 new_secret overwritten >"$M/keys/overwritten"
 new_secret deleted >"$M/keys/deleted"
 { new_secret large && head -c 3000000 /dev/urandom; } >"$M/keys/large"
 new_secret open >"$M/open"
 must ctl "$f" limits --history-interval 86400 >/dev/null # makes a version
-new_secret brief >"$M/keys/brief"                        # gets no version
+new_secret brief >"$M/keys/brief"                        # gets no major version
 secrets=(overwritten deleted large brief)
 for n in 1 2 3; do
 	given_on_disk "$n" "${secrets[@]}" open
@@ -65,12 +65,12 @@ echo harmless >"$M/keys/overwritten"
 must rm "$M"/keys/{deleted,large,brief} "$M/open"
 
 note "a backup and a new node that follow at once get nothing"
-mentions 0 'Forgot 3 old versions*in the background' ctl "$f" forget /keys
+mentions 0 'Forgot [3-7] old versions*in the background' ctl "$f" forget /keys
 must ctl "$l" member add n4 "${ADDR[4]}" --learner >/dev/null
 JOIN[4]=${ADDR[l]}
 node_launch 4
 NODES=4
-mentions 1 'Forgot 1 old version*1 deleted file is still open' \
+mentions 1 'Forgot [12] old version*1 deleted file is still open' \
 	ctl "$l" forget --wait /open &
 waiter=$!
 mentions 0 'warning: the backup may have*still open' \

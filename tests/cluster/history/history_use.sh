@@ -70,9 +70,7 @@ for command in show restore; do
 done
 mentions 1 'the history reaches from' ctl 1 show /a@b@2999-01-01
 mentions 1 'did not exist then' ctl 1 show "/many/new@$old"
-gap="the last version before that time is $old of 20*Z, which lacks a change made at 20"
-mentions 0 "warning: $gap*old a@b" ctl 1 show "/a@b@$within"
-mentions 1 "$gap" ctl 1 show "/many/new@$within"
+replies 0 newer ctl 1 show "/a@b@$within"
 mentions 1 'Is a directory' ctl 1 show "/many@$old"
 mentions 1 'No such file' ctl 1 history /never
 mentions 1 'No such file' ctl 1 forget /never
@@ -113,10 +111,11 @@ note "forgetting"
 mentions 0 'Forgot * old version*backups' ctl 1 forget /denied
 mentions 1 'Stale file handle' in_time cat <&6
 exec 5<&- 6<&-
-mentions 1 'forgotten' ctl 1 show "/denied@$old"
+mentions 1 'lacks that version of /denied' ctl 1 show "/denied@$old"
 mentions 0 'not kept' ctl 1 history /denied
 mentions 0 'still exists' ctl 1 forget /many
-must test "$(in_time ls "$OLD/many")" = "$(grep -v '[1-5]$' <<<"$names")"
+must test "$(in_time ls "$OLD/many")" = "(incomplete)"$'\n'"$(grep -v '[1-5]$' <<<"$names")"
+mentions 1 'No data available' in_time cat "$OLD/many/a-name-that-fills-pages-1"
 mentions 0 'old a@b' ctl 1 show "/a@b@$old"
 
 note "apply makes a version, which cannot be forgotten while it is in use"
@@ -129,7 +128,9 @@ mentions 1 'not yet removed' ctl 1 forget /private
 exec 5<&-
 
 note "restore says what it has used"
-mentions 0 "warning: $gap*Restored /secret from version $old of 20" ctl 1 restore "/secret@$within"
+must ctl 1 set /secret newer
+label=$(ctl 1 history /secret | awk '$3 == "0700" { print $1 " of " $2 }')
+mentions 0 "Restored /secret from version $label" ctl 1 restore "/secret@$time"
 
 note "apply tells how to undo it"
 names=$(in_time ls "$M")
@@ -176,12 +177,10 @@ for dir in wal journal long; do
 	mentions 1 'restore their directory, or use a backup); nothing was changed' \
 		ctl 1 restore "/$dir/db@$old"
 done
-for dir in wal journal; do
+for dir in wal journal long; do
 	must ctl 1 restore "/$dir@$old"
 	mentions 0 'ok 1' rows_of "$M/$dir/db"
 done
-mentions 1 'db-wal: a database *use a backup*; nothing was changed' ctl 1 restore "/long@$old"
-mentions 0 'ok 2' rows_of "$M/long/db"
 
 note "restore names a file that the limits do not allow"
 must in_time mkdir "$M/full"

@@ -11,12 +11,12 @@
 static const char *in_utc(const char *text)
 {
 	static char result[FORMAT_TIME_BYTES];
-	int64_t time_s;
+	struct revision_date date;
 
-	if (!revision_parse_time(text, 1000000000, &time_s)) {
+	if (!revision_parse_time(text, 1000000000, &date)) {
 		return "refused";
 	}
-	format_time(result, time_s);
+	format_time(result, date.time_s);
 	return result;
 }
 
@@ -38,6 +38,22 @@ TEST(an_age_counts_back_from_now)
 	assert_string_equal(in_utc("40s"), "2001-09-09T01:46:00Z");
 	assert_string_equal(in_utc("2h"), "2001-09-08T23:46:40Z");
 	assert_string_equal(in_utc("yesterday"), "2001-09-08T01:46:40Z");
+}
+
+TEST(a_time_is_as_exact_as_its_smallest_unit)
+{
+	static const struct {
+		const char *text;
+		int64_t unit_s;
+	} cases[] = {{"2026-03-01T14:05:00", 1}, {"7200s", 1},
+		     {"2026-03-01 14:05Z", 60},	 {"2h", 3600},
+		     {"2026-03-01", 86400},	 {"yesterday", 86400}};
+	struct revision_date date;
+
+	for (size_t i = 0; i < COUNT_OF(cases); i++) {
+		assert_true(revision_parse_time(cases[i].text, 0, &date));
+		assert_int_equal(date.unit_s, cases[i].unit_s);
+	}
 }
 
 TEST(anything_else_is_refused)

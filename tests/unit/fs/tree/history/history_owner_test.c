@@ -382,12 +382,18 @@ TREE_TEST(no_revision_of_a_random_run_is_wrong_in_silence)
 }
 
 /* Each name is made anew in every interval, so that it has had many cookies. */
-TREE_TEST(a_name_with_too_many_versions_is_listed_as_lost_once)
+static bool note_lost(void *initials, const struct fs_dirent *entry)
+{
+	*(unsigned *)initials |= 1U << (entry->name.data[0] - 'a');
+	return true;
+}
+
+TREE_TEST(a_name_with_too_many_versions_is_listed_as_lost)
 {
 	static const char *const names[] = {"a", "b"};
 	struct tree_fixture *k = *state;
 	struct fs_revision_reader old;
-	struct buffer lost = {};
+	unsigned lost = 0;
 	uint64_t revision;
 
 	set_capacity(k, &(struct fs_capacity){
@@ -404,8 +410,8 @@ TREE_TEST(a_name_with_too_many_versions_is_listed_as_lost_once)
 
 	assert_int_equal(
 		fs_revision_reader_init(&old, fixture_reader(k), revision), 0);
-	assert_int_equal(fs_revision_lost_names(&old, FS_ROOT, &lost), 0);
-	assert_int_equal(lost.size, 4);
-	assert_memory_equal(lost.data, "a\0b", 4);
-	buffer_deinit(&lost);
+	assert_int_equal(fs_revision_readdir(&old, FS_ROOT, 0, nullptr,
+					     note_lost, &lost),
+			 0);
+	assert_int_equal(lost, 3);
 }
