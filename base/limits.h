@@ -39,8 +39,7 @@ enum {
 
 /* `raftfsctl apply` (fs/tree/ops/staging.h). */
 enum {
-	LIMIT_REPLACE_NAMES =
-		1024, /* directly in the old or the new directory */
+	LIMIT_REPLACE_NAMES = 1024,   /* on either side of an FS_OP_REPLACE */
 	LIMIT_REPLACE_DEPTH = 256,    /* names in a path below the new one */
 	LIMIT_OLD_LISTING_MS = 60000, /* for listings of the old one */
 };

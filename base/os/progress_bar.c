@@ -21,6 +21,7 @@ static const char *const labels[] = {
 	[PROGRESS_SNAPSHOT] = "receiving snapshot",
 	[PROGRESS_COPY] = "copying",
 	[PROGRESS_COPY_FILES] = "copying",
+	[PROGRESS_COMPARE] = "comparing",
 	[PROGRESS_WAIT] = "waiting for the daemon:",
 	[PROGRESS_FREE] = "waiting until deleted files are freed",
 	[PROGRESS_ERASE] = "erasing",
@@ -65,7 +66,8 @@ void progress_text(struct progress p, size_t columns, struct buffer *out)
 	buffer_printf(&line, "%s ", labels[p.task]);
 	if (p.total > 0) {
 		add_percentage(p, &line);
-	} else if (p.task == PROGRESS_COPY_FILES || p.task == PROGRESS_WAIT) {
+	} else if (p.task == PROGRESS_COPY_FILES ||
+		   p.task == PROGRESS_COMPARE || p.task == PROGRESS_WAIT) {
 		buffer_printf(&line, "%" PRIu64 " %s", p.done,
 			      p.task == PROGRESS_WAIT ? "s" : "files");
 	} else if (p.task != PROGRESS_FREE) {

@@ -21,6 +21,7 @@ enum progress_task {
 	PROGRESS_SNAPSHOT,
 	PROGRESS_COPY,
 	PROGRESS_COPY_FILES, /* counts files */
+	PROGRESS_COMPARE,    /* counts files */
 	PROGRESS_WAIT,	     /* counts seconds */
 	PROGRESS_FREE,	     /* counts nothing */
 	PROGRESS_ERASE,

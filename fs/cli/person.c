@@ -1,67 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/cli/person.h"
 
-#include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
-#include <string.h>
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/os/proc.h"
-#include "fs/cli/countdown.h"
+/* A script under `ssh -t` has a terminal too, and must not wait for ever. */
+enum { SILENCE_MS = 60000, LINE_BYTES = 256 };
 
-#define QUESTION "Continue? [y/N] "
-
-enum { LINE_BYTES = 256 };
-
-static enum person_presence presence_of(long pid, long foreground, long session)
+/* tcgetpgrp() fails for a terminal that does not control this process, which has no jobs. */
+bool person_may_be_asked(void)
 {
-	if (pid != foreground) {
-		return PERSON_ABSENT;
-	}
-	return pid == session ? PERSON_POSSIBLE : PERSON_PRESENT;
+	pid_t foreground = tcgetpgrp(STDIN_FILENO);
+
+	return isatty(STDIN_FILENO) &&
+	       (foreground < 0 || foreground == getpgrp());
 }
 
-/* Depending on its settings, sudo makes each command the leader on a new terminal, or
- * none. So what counts is what the outermost sudo leads. */
-enum person_presence person_presence(void)
+bool person_agrees(const char *text)
 {
-	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
-	struct proc_stat above;
-	enum person_presence presence;
-
-	if (fd < 0) {
-		return PERSON_ABSENT;
-	}
-	presence = presence_of(getpid(), tcgetpgrp(fd), getsid(0));
-	close(fd);
-	for (pid_t pid = getppid();
-	     proc_stat(pid, &above) && strcmp(above.name, "sudo") == 0;
-	     pid = above.parent) {
-		presence = presence_of(pid, above.foreground, above.session);
-	}
-	return presence;
-}
-
-bool person_agrees(enum person_presence presence, const char *text)
-{
-	int fd = open("/dev/tty", O_RDWR | O_CLOEXEC);
+	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
 	char line[LINE_BYTES] = "";
-	bool is_unattended = false;
+	int fd = STDIN_FILENO;
 
-	if (fd < 0) {
-		return false;
+	if (dprintf(fd, "%s", text) < 0) { /* it was opened only for reading */
+		fd = STDERR_FILENO;
+		dprintf(fd, "%s", text);
 	}
-	dprintf(fd, "%s", text);
-	if (presence == PERSON_POSSIBLE) {
-		is_unattended = !countdown_ask(fd, QUESTION, line, sizeof line);
-	} else {
-		dprintf(fd, QUESTION);
-		if (read(fd, line, sizeof line - 1) <= 0) {
-			dprintf(fd, "\n");
-		}
+	dprintf(fd, "Continue? [y/N] ");
+	if (poll(&input, 1, SILENCE_MS) <= 0 ||
+	    read(STDIN_FILENO, line, sizeof line - 1) <= 0) {
+		dprintf(fd, "\n");
 	}
-	close(fd);
-	return is_unattended || strcasecmp(line, "y\n") == 0 ||
-	       strcasecmp(line, "yes\n") == 0;
+	return strcasecmp(line, "y\n") == 0 || strcasecmp(line, "yes\n") == 0;
 }

@@ -1,21 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* person.h - tells whether a person has typed the command, and asks that person. */
+/* person.h - asks the person at the terminal. */
 #ifndef FS_CLI_PERSON_H
 #define FS_CLI_PERSON_H
 
-/* Who has started this process, as far as its terminal tells. */
-enum person_presence {
-	/* It does not lead the foreground process group. In a script, the shell does. */
-	PERSON_ABSENT,
-	/* It leads the whole session, as under `ssh -t`, which people and scripts use alike. */
-	PERSON_POSSIBLE,
-	/* It is the foreground job of a shell with job control. */
-	PERSON_PRESENT,
-};
-
-enum person_presence person_presence(void);
-/* Show the text on the terminal, whatever is redirected, and ask whether to continue.
- * Any answer but y or yes is a no. With PERSON_POSSIBLE, silence is a yes (countdown.h). */
-bool person_agrees(enum person_presence presence, const char *text);
+/* Is stdin a terminal that this process may read? A background job may not. */
+bool person_may_be_asked(void);
+/* Show the text on that terminal, whatever else is redirected, and ask whether to continue.
+ * Any answer but y or yes is a no, and so is a minute of silence. */
+bool person_agrees(const char *text);
 
 #endif

@@ -92,7 +92,7 @@ make_archive() {
 	}' && tar -C "$BENCH_SCRATCH" --sort=name -cf "$BENCH_SCRATCH/tree.tar" tree
 }
 
-# apply takes at most 1,024 names directly in its directory, so these are one level below.
+# In 1.0.0, apply takes at most 1,024 names in its top directory, so these are one level below.
 make_names() {
 	mkdir -p "$BENCH_SCRATCH/names/all" &&
 		seq -f 'file%.0f' "$NAMES" | env -C "$BENCH_SCRATCH/names/all" xargs touch

@@ -11,6 +11,7 @@ of_kv='^kv/(kv|members|store/batch|apply/machine)\.h$'
 of_kv+=' ^kv/(backup/backup|erasure/erasure|status/(overview|status|trace))\.h$'
 of_tree='^fs/tree/(tree|cache_key|read_keys|capacity|census|origin|resources)\.h$'
 of_tree+=' ^fs/tree/(lock/(claim|lock|run)|ops/(patch|redundant|registration))\.h$'
+of_tree+=' ^fs/tree/(ops/edits|history/undo_room)\.h$'
 of_tree+=' ^fs/tree/tags/(tag|tag_walk)\.h$'
 of_tree+=' ^fs/tree/records/(acl|backlink|quota)\.h$'
 of_tree+=' ^fs/tree/history/(closes|erasure|journal|old_rights|revision_reader)\.h$'
@@ -99,7 +100,7 @@ mount ^fs/mount/
 	library fuse uthash xxhash
 server ^fs/server/
 	project ^(fs/server|fs/status|fs/control|proto|base)/ '"$of_tree $of_kv"'
-	library uv pb jansson
+	library uv pb jansson xxhash
 daemon ^fs/daemon/
 	project ^(fs/(daemon|mount|server|status|control)|proto|base)/ '"$of_tree $of_kv"'
 	project ^raft/node/(node|datadir/data_directory)\.h$ ^kv/backup/contents\.h$

@@ -32,6 +32,7 @@ static void fuzz_args(const struct message_request *request)
 	struct buffer problem = {};
 	struct member_change change;
 	struct fs_capacity wanted;
+	struct bytes batch = request->data;
 	struct copy_step step;
 	uint32_t seconds;
 
@@ -45,7 +46,7 @@ static void fuzz_args(const struct message_request *request)
 	if (trace_args_parse(request, &seconds, &problem) == 0) {
 		CHECK(seconds >= 1 && seconds <= LIMIT_TRACE_S);
 	}
-	if (copy_step_decode(request, &step) == 0) {
+	while (copy_step_decode(&batch, &step) == 0) {
 		CHECK(step.depth <= LIMIT_REPLACE_DEPTH);
 	}
 	buffer_deinit(&problem);

@@ -82,6 +82,12 @@ void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
 			}
 		}
 	}
+	if (replace->replaced != 0) {
+		w.event.ino = replace->replaced;
+		w.event.type = S_IFDIR;
+		w.event.dir = 0;
+		visit(inotify, &w.event, context);
+	}
 	buffer_deinit(&above);
 	buffer_deinit(&w.name);
 }

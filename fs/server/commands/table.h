@@ -27,7 +27,6 @@
 	X(stat) \
 	X(mkdir) \
 	X(apply) \
-	X(inventory) \
 	X(locks) \
 	X(limits) \
 	X(limits_of) \

@@ -20,7 +20,7 @@ static const struct {
 };
 
 struct survey {
-	struct fs_revision_reader *old;
+	const struct database_scope *scope;
 	unsigned state;
 	bool has_magic;
 	int rc; /* the first failure of the store */
@@ -67,46 +67,89 @@ static bool is_unchanged(struct survey *s, const struct fs_attr *then,
 	if (then->size != now->size || now->size > LIMIT_HISTORY_SMALL_BYTES) {
 		return false;
 	}
-	are_equal = succeeds(s, fs_read(&s->old->reader, then->ino, 0,
-					then->size, &x, nullptr)) &&
-		    succeeds(s, fs_read(s->old->present, now->ino, 0, now->size,
-					&y, nullptr)) &&
+	are_equal = succeeds(s, fs_read(s->scope->old, then->ino, 0, then->size,
+					&x, nullptr)) &&
+		    succeeds(s, fs_read(s->scope->present, now->ino, 0,
+					now->size, &y, nullptr)) &&
 		    bytes_equal(buffer_bytes(&x), buffer_bytes(&y));
 	buffer_deinit(&x);
 	buffer_deinit(&y);
 	return are_equal;
 }
 
+static bool is_within(const char *path, const char *top)
+{
+	size_t size = strlen(top);
+
+	return strncmp(path, top, size) == 0 &&
+	       (path[size] == '/' || path[size] == '\0');
+}
+
+static bool is_covered(const struct database_scope *scope, const char *path)
+{
+	const char *all = (const char *)scope->excepted.data;
+
+	for (size_t pos = 0; pos < scope->excepted.size;
+	     pos += strlen(all + pos) + 1) {
+		if (is_within(path, all + pos)) {
+			return false;
+		}
+	}
+	return is_within(path, scope->path);
+}
+
+/* Without a revision, a file beside the top is not known, and so differs if it is used now. */
+static int find_old(const struct database_scope *scope, const char *path,
+		    struct fs_version *then)
+{
+	int rc = 0;
+
+	if (scope->revision != nullptr) {
+		return fs_version_in(scope->revision, path, then);
+	}
+	*then = (struct fs_version){.state = FS_VERSION_ABSENT,
+				    .attr = scope->top};
+	if (!is_within(path, scope->path)) {
+		return 0;
+	}
+	for (path += strlen(scope->path); rc == 0 && *path == '/';) {
+		struct bytes name = bytes_of(path + 1, strcspn(path + 1, "/"));
+
+		rc = fs_lookup(scope->old, then->attr.ino, name, &then->attr);
+		path += 1 + name.size;
+	}
+	then->state = rc == 0 ? FS_VERSION_KEPT : FS_VERSION_ABSENT;
+	return rc == -ENOENT || rc == -ENOTDIR ? 0 : rc;
+}
+
 /* A name that has outlived its versions counts as absent then. That happens to the WAL
  * of a database that is opened often and seldom changed, which must stay restorable. */
-static void examine(struct survey *s, enum part part, const char *path,
-		    bool is_covered)
+static void examine(struct survey *s, enum part part, const char *path)
 {
-	struct fs_revision_reader *old = s->old;
+	const struct database_scope *scope = s->scope;
 	struct fs_version then;
 	struct fs_attr now;
 	bool was_used, is_used_now, is_lost;
 
-	if (!succeeds(s, fs_version_at(old->present, path, old->revision,
-				       &then))) {
+	if (!succeeds(s, find_old(scope, path, &then))) {
 		return;
 	}
 	is_lost = then.state == FS_VERSION_LOST && !then.may_be_absent;
 	was_used = then.state == FS_VERSION_KEPT
-			   ? is_used(s, part, &old->reader, &then.attr)
+			   ? is_used(s, part, scope->old, &then.attr)
 			   : then.has_lost_only_inode;
-	is_used_now = succeeds(s, fs_resolve(old->present, path, &now)) &&
-		      is_used(s, part, old->present, &now);
+	is_used_now = succeeds(s, fs_resolve(scope->present, path, &now)) &&
+		      is_used(s, part, scope->present, &now);
 	if (was_used != is_used_now ||
 	    (was_used && (is_lost || !is_unchanged(s, &then.attr, &now)))) {
-		s->state |= is_covered && !is_lost ? DATABASE_STATE_RESTORED
-						   : DATABASE_STATE_LEFT;
+		s->state |= is_covered(scope, path) && !is_lost
+				    ? DATABASE_STATE_RESTORED
+				    : DATABASE_STATE_LEFT;
 	}
 }
 
 /* Examine the database of which the path is this part, if its name allows that. */
-static void examine_all(struct survey *s, enum part given, const char *path,
-			bool is_alone)
+static void examine_all(struct survey *s, enum part given, const char *path)
 {
 	int size = (int)strlen(path) - (int)strlen(parts[given].suffix);
 
@@ -117,21 +160,20 @@ static void examine_all(struct survey *s, enum part given, const char *path,
 		char *other =
 			mem_printf("%.*s%s", size, path, parts[part].suffix);
 
-		examine(s, part, other, !is_alone || part == given);
+		examine(s, part, other);
 		mem_free(other);
 	}
 }
 
 /* A database may itself have a name such as "travel-journal", so each part is tried. */
-int database_state_after(struct fs_revision_reader *old, const char *path,
-			 bool is_alone, unsigned *state)
+int database_state_after(const struct database_scope *scope, const char *path,
+			 unsigned *state)
 {
 	*state = 0;
-	for (enum part part = is_alone ? PART_DATABASE : PART_WAL; part < PARTS;
-	     part++) {
-		struct survey s = {.old = old};
+	for (enum part part = PART_DATABASE; part < PARTS; part++) {
+		struct survey s = {.scope = scope};
 
-		examine_all(&s, part, path, is_alone);
+		examine_all(&s, part, path);
 		if (s.rc != 0) {
 			return s.rc;
 		}

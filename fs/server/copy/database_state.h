@@ -2,9 +2,9 @@
 /* database_state.h - tells in which state a restore would leave an SQLite database. Pure.
  *
  * NAME, NAME-wal and NAME-journal make sense only together: SQLite applies the pages of
- * the last two to whatever NAME holds. Each of them that differs between the revision
+ * the last two to whatever NAME holds. Each of them that differs between the old tree
  * and the present is either restored or left as it is, and they must all go the same way.
- * A file is left if the history has lost it, or if another single file is restored.
+ * A file is left if it is excepted, or if another single file is restored.
  *
  * Names alone prove nothing, so one of the files must have SQLite's header, then or now.
  * A WAL or journal without its header counts as absent, as it does for SQLite, which
@@ -20,11 +20,20 @@ enum database_state {
 	DATABASE_STATE_MIXED = DATABASE_STATE_RESTORED | DATABASE_STATE_LEFT,
 };
 
+/* What a restore covers. Paths are as in struct plan_request, and all is lent. */
+struct database_scope {
+	struct kv_reader *present;
+	struct kv_reader *old;
+	/* That of `old`. nullptr: it has only what is at or below `top`, as a tag does. */
+	const struct fs_revision_reader *revision;
+	const char *path;
+	struct fs_attr top; /* of the path, in `old` */
+	struct bytes excepted;
+};
+
 /* Get the state of the database to which the absolute path belongs, or 0 if there is
- * none or nothing differs. is_alone: only this path is restored. Otherwise its directory
- * is, and only the path of a WAL or journal finds the database. 0, -EIO or -EUCLEAN. */
-[[nodiscard]] int database_state_after(struct fs_revision_reader *old,
-				       const char *path, bool is_alone,
-				       unsigned *state);
+ * none or nothing differs. 0, -EIO or -EUCLEAN. */
+[[nodiscard]] int database_state_after(const struct database_scope *scope,
+				       const char *path, unsigned *state);
 
 #endif

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 
 struct queued_step {
-	struct copy_step step; /* its name and data are in `memory` */
+	struct copy_step step; /* its name, data and path are in `memory` */
 	enum { STEP_WAITS, STEP_IN_FLIGHT, STEP_DONE } state;
 	/* What it has made, or 0. If it is not done despite that, its second
 	 * operation undoes what the inode has inherited. */
@@ -54,8 +54,11 @@ void step_queue_add(struct step_queue *q, const struct copy_step *step)
 {
 	const char *name = step->name != nullptr ? step->name : "";
 	size_t name_size = strlen(name) + 1;
+	const char *path = step->path != nullptr ? step->path : "";
+	size_t path_size = strlen(path) + 1;
 	size_t size = step->data.size;
-	struct queued_step *s = mem_alloc(sizeof *s + name_size + size);
+	struct queued_step *s =
+		mem_alloc(sizeof *s + name_size + size + path_size);
 
 	CHECK(step_queue_count(q) < STEP_QUEUE_COUNT_MAX);
 	*s = (struct queued_step){.step = *step};
@@ -64,6 +67,7 @@ void step_queue_add(struct step_queue *q, const struct copy_step *step)
 		memcpy(s->memory + name_size, step->data.data, size);
 	}
 	s->step.data = bytes_of(s->memory + name_size, size);
+	s->step.path = memcpy(s->memory + name_size + size, path, path_size);
 	q->steps[q->end++ % STEP_QUEUE_COUNT_MAX] = s;
 	q->data_bytes += size;
 }
@@ -73,7 +77,9 @@ void step_queue_add(struct step_queue *q, const struct copy_step *step)
 static void describe_make(const struct step_queue *q, const struct copy_step *s,
 			  struct fs_op *op)
 {
-	op->dir = s->depth == 0 ? q->staging : q->inodes[s->depth - 1].ino;
+	op->dir = s->depth > 0	? q->inodes[s->depth - 1].ino
+		  : s->dir != 0 ? s->dir
+				: q->staging;
 	op->name = bytes_of_text(s->name);
 	op->data = s->data;
 	op->ino = s->linked;
@@ -129,7 +135,8 @@ static bool is_ready(const struct step_queue *q, const struct queued_step *s)
 {
 	const struct inode_state *inode = &q->inodes[s->step.depth];
 
-	if (s->state != STEP_WAITS) {
+	if (s->state != STEP_WAITS ||
+	    (s->step.twin != nullptr && s->step.linked == 0)) {
 		return false;
 	}
 	if (s->step.kind == COPY_MAKE) { /* SQ1 */
@@ -155,8 +162,11 @@ static void move_cursor(struct step_queue *q, const struct queued_step *s)
 bool step_queue_peek(struct step_queue *q, struct fs_op *op, uint64_t *number)
 {
 	while (q->cursor < q->end) {
-		const struct queued_step *s = step_at(q, q->cursor);
+		struct queued_step *s = step_at(q, q->cursor);
 
+		if (s->step.twin != nullptr) {
+			s->step.linked = *s->step.twin;
+		}
 		if (is_ready(q, s)) {
 			describe(q, s, op);
 			op->flags |= q->flags;
@@ -185,6 +195,9 @@ static void note_made(struct step_queue *q, const struct queued_step *s)
 	if (depth > 0) {
 		q->path.size = q->made[depth - 1].path_size;
 		buffer_printf(&q->path, "/%s", s->step.name);
+	} else {
+		buffer_reset(&q->path);
+		buffer_printf(&q->path, "%s", s->step.path);
 	}
 	q->made[depth] = (struct made_inode){s->ino, q->path.size};
 }
@@ -234,6 +247,9 @@ int step_queue_applied(struct step_queue *q, uint64_t number,
 	s->state = STEP_DONE;
 	if (s->step.kind == COPY_MAKE && s->ino == 0) {
 		s->ino = attr->ino;
+		if (s->step.made != nullptr) {
+			*s->step.made = attr->ino;
+		}
 		if (q->on_made != nullptr) {
 			q->on_made(q, number, s->ino);
 		}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* step_queue.h - the steps of a copy (copy.h) that fill its staging directory, from
+/* step_queue.h - the steps of a copy that fill its staging directories (step_feed.h), from
  * their arrival until they are applied. It tells which operations may be in flight
  * together. Pure.
  *
@@ -37,7 +37,7 @@ struct step_queue {
 	size_t data_bytes;
 
 	uint64_t staging;
-	struct usage_part allowance; /* of each operation (copy_quota.h) */
+	struct usage_part allowance; /* of each operation (staging.h, SD4) */
 	uint32_t flags;		     /* of each operation */
 	/* The step with this number has made an inode; may be nullptr. */
 	void (*on_made)(struct step_queue *q, uint64_t number, uint64_t ino);
@@ -64,8 +64,8 @@ void step_queue_begin(struct step_queue *q, uint64_t staging);
 void step_queue_deinit(struct step_queue *q);
 size_t step_queue_count(const struct step_queue *q);
 
-/* Copy a step other than BEGIN and COMMIT. It has been checked by copy_take(), and
- * the queue has fewer than STEP_QUEUE_COUNT_MAX steps. */
+/* Copy a step other than BEGIN and COMMIT. It belongs to an inode that a step has made,
+ * and the queue has fewer than STEP_QUEUE_COUNT_MAX steps. */
 void step_queue_add(struct step_queue *q, const struct copy_step *step);
 /* Get the next operation that may be proposed, and the number of its step. op is
  * lent until that is applied. False: there is none now. */
@@ -75,8 +75,8 @@ void step_queue_proposed(struct step_queue *q, uint64_t number);
  * directory was discarded; -ENOTUNIQ: an earlier step has made the same name. */
 [[nodiscard]] int step_queue_applied(struct step_queue *q, uint64_t number,
 				     const struct fs_result *result);
-/* Append the path of a step that has failed. It begins with a slash, which stands for
- * depth 0. Only step_queue_deinit() may follow. */
+/* Append the path of a step that has failed. It begins with the `path` of depth 0, or
+ * is "/". Only step_queue_deinit() may follow. */
 void step_queue_blame(struct step_queue *q, uint64_t number,
 		      struct buffer *path);
 

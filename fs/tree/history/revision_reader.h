@@ -91,11 +91,6 @@ struct fs_revisions {
 };
 [[nodiscard]] int fs_revisions(struct kv_reader *r,
 			       struct fs_revisions *revisions);
-/* Get how many bytes of removed files one interval is sure to keep. 0: the history is off. */
-[[nodiscard]] int fs_revision_room(struct kv_reader *r, uint64_t *bytes);
-/* Append the inode number (uint64_t) of each staging directory with replaced content,
- * which has yet to enter the history. */
-[[nodiscard]] int fs_revision_pending(struct kv_reader *r, struct buffer *dirs);
 struct fs_dated_revision {
 	uint64_t revision;
 	bool is_in_doubt; /* a leader's clock went back, so another may be meant */

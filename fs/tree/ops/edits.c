@@ -18,6 +18,8 @@
 #include <string.h>
 
 #include "fs/tree/change.h"
+#include "fs/tree/ops/staging.h"
+#include "fs/tree/records/xattr.h"
 
 void fs_edits_add_directory(struct buffer *list,
 			    const struct fs_edited_directory *d)
@@ -104,9 +106,60 @@ bool fs_edits_take(struct bytes *list, struct fs_edit *edit)
 		return false;
 	}
 	*edit = (struct fs_edit){get_le32(head), bytes_of(name, head[4])};
-	return edit->name.size > 0 && !name_is_dots(edit->name) &&
-	       memchr(name, '/', edit->name.size) == nullptr &&
-	       memchr(name, 0, edit->name.size) == nullptr;
+	return true;
+}
+
+int fs_edits_check_name(uint64_t dir, struct bytes name)
+{
+	if (name.size == 0 || name_is_dots(name) ||
+	    memchr(name.data, '/', name.size) != nullptr ||
+	    memchr(name.data, 0, name.size) != nullptr) {
+		return -EINVAL;
+	}
+	if (name.size > LIMIT_NAME_BYTES) {
+		return -ENAMETOOLONG;
+	}
+	return name_is_reserved(dir, name) ? -EPERM : 0;
+}
+
+int fs_edits_rival_index(struct kv_reader *r, uint64_t staging, uint64_t *index)
+{
+	struct staging record = {};
+	int rc = staging_get(r, staging, &record);
+
+	*index = record.rival_index;
+	return rc == 0 && record.state != STAGING_FILLING ? -ECANCELED : rc;
+}
+
+/* --- Attributes, as their record (xattr.h) -------------------------------- */
+
+int fs_edits_add_xattr(struct buffer *xattrs, uint32_t mode, struct bytes name,
+		       struct bytes value)
+{
+	struct inode holder = {.xattrs = *xattrs};
+	struct bytes earlier;
+	int rc = xattr_refusal(mode, (struct xattr){name, value});
+
+	if (rc != 0 || xattr_find(&holder, name, &earlier)) {
+		return rc != 0 ? rc : -EINVAL;
+	}
+	xattr_add(&holder, (struct xattr){name, value});
+	*xattrs = holder.xattrs;
+	return xattrs->size > LIMIT_XATTR_BYTES ? -EFBIG : 0;
+}
+
+void fs_edits_remove_xattr(struct buffer *xattrs, struct bytes name)
+{
+	struct inode holder = {.xattrs = *xattrs};
+
+	xattr_remove(&holder, name);
+	*xattrs = holder.xattrs;
+}
+
+bool fs_edits_find_xattr(const struct buffer *xattrs, struct bytes name,
+			 struct bytes *value)
+{
+	return xattr_find(&(struct inode){.xattrs = *xattrs}, name, value);
 }
 
 /* --- Names in the staging directory --------------------------------------- */

@@ -31,7 +31,7 @@
 
 enum {
 	/* Directories and names in one list. The entry is applied in memory, which takes
-	 * about 3 KiB for each. Other values need a new level. */
+	 * about 5 KiB for each. Other values need a new level. */
 	FS_EDITS_MAX = 24576,
 	FS_EDITS_BYTES_MAX = LIMIT_WRITE_BYTES,
 	FS_EDITS_UNLINKS_MAX = 256,
@@ -50,7 +50,7 @@ struct fs_edited_directory {
 	uint32_t mode, uid, gid;
 	/* As for FS_OP_QUOTA. They are ignored unless it is the top of a quota. */
 	struct usage_part limits;
-	struct bytes xattrs; /* their record (xattr.h) */
+	struct bytes xattrs; /* made by fs_edits_add_xattr() */
 };
 
 struct fs_edit {
@@ -65,6 +65,23 @@ void fs_edits_add(struct buffer *list, struct fs_edit edit);
 /* Take them from the start of a list. False: it is malformed. */
 bool fs_edits_take_directory(struct bytes *list, struct fs_edited_directory *d);
 bool fs_edits_take(struct bytes *list, struct fs_edit *edit);
+
+/* May dir have this name? -EINVAL: it is empty, "." or "..", or has a slash or a NUL;
+ * -ENAMETOOLONG; -EPERM: it is reserved. */
+[[nodiscard]] int fs_edits_check_name(uint64_t dir, struct bytes name);
+
+/* Add to the attributes of an inode of this mode, which begin empty. Errors as for a SETXATTR,
+ * and -EINVAL: the name is not new; -EFBIG: they exceed LIMIT_XATTR_BYTES. */
+[[nodiscard]] int fs_edits_add_xattr(struct buffer *xattrs, uint32_t mode,
+				     struct bytes name, struct bytes value);
+void fs_edits_remove_xattr(struct buffer *xattrs, struct bytes name);
+/* *value is lent until their next change. */
+bool fs_edits_find_xattr(const struct buffer *xattrs, struct bytes name,
+			 struct bytes *value);
+
+/* Get what `version` must be at least (ED4). -ECANCELED: the directory is not FILLING. */
+[[nodiscard]] int fs_edits_rival_index(struct kv_reader *r, uint64_t staging,
+				       uint64_t *index);
 
 /* A name in a staging directory. */
 struct fs_staged_name {

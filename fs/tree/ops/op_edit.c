@@ -148,13 +148,10 @@ static int get_old(struct editor *e, struct bytes name, struct dentry *old)
 static int check_edit(struct editor *e, struct fs_edit edit)
 {
 	struct dentry new, old;
-	int rc;
+	int rc = fs_edits_check_name(e->d.ino, edit.name);
 
-	if (name_is_reserved(e->d.ino, edit.name)) {
-		return -EPERM;
-	}
-	if (edit.item == 0) {
-		return 0;
+	if (rc != 0 || edit.item == 0) {
+		return rc;
 	}
 	buffer_append(&e->items, &edit.item, sizeof edit.item);
 	rc = get_item(e, edit.item, &new);
@@ -345,10 +342,10 @@ static void record_events(struct editor *e, struct bytes name,
 	uint64_t replaced = old->type == new->type ? old->ino : 0;
 
 	if (old->ino != 0 && replaced == 0) {
+		record_event(e, FS_EVENT_DELETE, name, old, 0);
 		if (S_ISDIR(old->type)) {
 			record_event(e, FS_EVENT_REPLACE, name, old, old->ino);
 		}
-		record_event(e, FS_EVENT_DELETE, name, old, 0);
 	}
 	if (new->ino != 0) {
 		record_event(e, FS_EVENT_CREATE, name, new, replaced);

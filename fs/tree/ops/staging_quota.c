@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* staging_quota.c - what the proposer of a REPLACE (staging.h) must know of quotas.
+/* staging_quota.c - what the proposer of an EDIT (edits.h) must know of quotas.
  * quota.h declares it. */
 #include <stdlib.h>
 
@@ -7,8 +7,6 @@
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/overhead.h"
 #include "fs/tree/records/record.h"
-
-/* --- What a REPLACE frees ------------------------------------------------- */
 
 /* One name of a file that has several. */
 struct shared_name {
@@ -112,34 +110,12 @@ static void count_shared(struct measure *m)
 	}
 }
 
-static int add_target(struct measure *m, uint64_t dir, struct bytes name)
+int fs_quota_retired(struct kv_reader *r, uint64_t number,
+		     struct usage_part *freed)
 {
-	struct fs_attr old;
-	int rc;
+	struct measure m = {.r = r, .quota = number};
+	int rc = staging_each(r, on_staging, &m);
 
-	if (name.size == 0) {
-		return add_entries(m, dir);
-	}
-	rc = fs_lookup(m->r, dir, name, &old);
-	if (rc == 0) {
-		buffer_append(&m->pending, &old.ino, sizeof old.ino);
-	}
-	return record_failed(rc) ? rc : 0;
-}
-
-int fs_quota_freed(struct kv_reader *r, const struct fs_quota *quota,
-		   uint64_t dir, struct bytes name, uint64_t links_dir,
-		   struct usage_part *freed)
-{
-	struct measure m = {.r = r, .quota = quota->number, .sum.inodes = 1};
-	int rc = add_target(&m, dir, name);
-
-	if (links_dir != 0) {
-		buffer_append(&m.pending, &links_dir, sizeof links_dir);
-	}
-	if (rc == 0) {
-		rc = staging_each(r, on_staging, &m);
-	}
 	if (rc == 0) {
 		rc = count_pending(&m);
 	}
@@ -148,43 +124,4 @@ int fs_quota_freed(struct kv_reader *r, const struct fs_quota *quota,
 	buffer_deinit(&m.pending);
 	buffer_deinit(&m.shared);
 	return rc;
-}
-
-/* --- Limited directories below the target --------------------------------- */
-
-struct search {
-	struct kv_reader *r;
-	uint64_t target;
-	uint64_t top;
-	int rc;
-};
-
-static bool on_quota(void *context, const struct fs_quota *quota)
-{
-	struct search *s = context;
-	uint64_t dir = quota->top;
-	struct fs_attr top;
-
-	s->rc = fs_getattr(s->r, dir, &top);
-	if (s->rc == 0 && top.nlink == 0) {
-		return true;
-	}
-	for (unsigned i = 0;
-	     i < STAGING_DEPTH_MAX && dir > FS_ROOT && s->rc == 0; i++) {
-		s->rc = fs_parent(s->r, dir, &dir);
-		if (s->rc == 0 && dir == s->target) {
-			s->top = quota->top;
-			return false;
-		}
-	}
-	return !record_failed(s->rc);
-}
-
-int fs_quota_find_below(struct kv_reader *r, uint64_t dir, uint64_t *top)
-{
-	struct search s = {.r = r, .target = dir};
-	int rc = fs_quota_each(r, on_quota, &s);
-
-	*top = s.top;
-	return record_failed(s.rc) ? s.rc : rc;
 }

@@ -67,6 +67,18 @@ int fs_quota_limits(struct kv_reader *r, uint64_t top, struct usage_part *max)
 	return rc;
 }
 
+int fs_quota_charge(struct kv_reader *r, uint64_t ino, struct fs_attr *attr,
+		    uint64_t *bytes)
+{
+	struct inode inode = {};
+	int rc = inode_get(r, ino, &inode);
+
+	*attr = inode.attr;
+	*bytes = inode.charged + inode.xattr_bytes;
+	inode_deinit(&inode);
+	return rc;
+}
+
 struct visitor {
 	bool (*visit)(void *context, const struct fs_quota *quota);
 	void *context;

@@ -49,24 +49,19 @@ struct fs_quota {
 				bool (*visit)(void *context,
 					      const struct fs_quota *quota),
 				void *context);
+/* Get the bytes that are charged for an inode, without its overhead (overhead.h). */
+[[nodiscard]] int fs_quota_charge(struct kv_reader *r, uint64_t ino,
+				  struct fs_attr *attr, uint64_t *bytes);
 /* Return the number of the quota that an inode is charged to (QU1), or 0. */
 uint64_t fs_quota_charged(const struct fs_attr *attr);
 /* Decode a record that a scan of KEY_QUOTA found. -EUCLEAN: damaged. */
 [[nodiscard]] int quota_decode(struct bytes key, struct bytes value,
 			       struct fs_quota *quota);
 
-/* --- Before a REPLACE (staging_quota.c); r must not change ---------------- */
-
-/* Measure what the quota gets back some time after a REPLACE: all that is below dir, or
- * else the file `name` in it; links_dir (staging_keep.h), unless that is 0; the old
- * content of earlier ones; and the inode of its staging directory. */
-[[nodiscard]] int fs_quota_freed(struct kv_reader *r,
-				 const struct fs_quota *quota, uint64_t dir,
-				 struct bytes name, uint64_t links_dir,
-				 struct usage_part *freed);
-/* Find the top of a quota below dir. *top is 0 if there is none. */
-[[nodiscard]] int fs_quota_find_below(struct kv_reader *r, uint64_t dir,
-				      uint64_t *top);
+/* Measure what the quota gets back once the old content in its staging directories has been
+ * freed (staging_quota.c). r must not change. */
+[[nodiscard]] int fs_quota_retired(struct kv_reader *r, uint64_t number,
+				   struct usage_part *freed);
 
 /* --- Changing ------------------------------------------------------------- */
 

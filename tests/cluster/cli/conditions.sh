@@ -64,6 +64,7 @@ changes() { # COMMAND...
 }
 changes ctl 1 apply "$CLUSTER_DIR/local" /app/etc
 revision=$(ctl 1 history /app/etc/f | awk 'END { print $1 }')
+must chmod g+w "$CLUSTER_DIR/local/f"
 changes ctl 1 apply "$CLUSTER_DIR/local" /app/etc
 changes chmod 600 "$file"
 changes touch -d @-1.5 "$file"

@@ -135,7 +135,7 @@ new_content_may_take_the_place_of_old() {
 	mentions 1 'must fit in the limited directory' ctl 2 apply "$source" /d/other
 	echo >"$source/g"
 	mentions 1 'must fit in the limited directory' ctl 2 apply "$source" /d/sub
-	mentions 1 'contains the limited directory /v/' ctl 2 apply "$source" /v
+	mentions 1 'must fit in the limited directory /d;' ctl 2 apply --dry-run "$source" /d/sub
 }
 
 a_restore_brings_limits_back() {
@@ -146,7 +146,8 @@ a_restore_brings_limits_back() {
 	must in_time truncate -s 1200K "$A/v/b/changed"
 	must ctl 1 limits /v/b --bytes none --inodes 9 >/dev/null
 
-	mentions 0 'unchanged: changed*changed the limits of 1 directory' ctl 2 restore "/v/b@$old"
+	must ctl 1 forget /v/b/changed >/dev/null
+	mentions 0 'with other limits: /v/b' ctl 2 restore --except /v/b/changed "/v/b@$old"
 	must_have /v/b '4194304 2764800 null 2'
 	must_have /d '1048576 1048576 null 2'
 	must in_time rm -r "$A/v/c"
@@ -157,17 +158,18 @@ a_restore_brings_limits_back() {
 	mentions 0 Restored ctl 2 restore "/v/c@$old"
 	must_have /v/c '524288 1048576 40 1'
 	must in_time rm -r "$A/v/c"
-	mentions 1 'b/changed: the history lacks*move the file away' ctl 2 restore "/v@$old"
+	mentions 1 'nothing was changed' ctl 2 restore "/v@$old"
 	must in_time cmp -n 1200K "$CLUSTER_DIR/large" "$A/v/b/changed"
 	must in_time rm "$A/v/b/changed"
-	mentions 0 'left out: b/changed' ctl 2 restore "/v@$old"
+	mentions 0 Restored ctl 2 restore --except /v/b/changed "/v@$old"
 	must_have /v/b '4194304 1536000 null 1'
 	must_have /v/c '524288 1048576 40 1'
 	must in_time cmp "$CLUSTER_DIR/large" "$A/v/b/same"
 
 	must in_time mv "$A/v" "$A/saved"
 	given_limited /v --inodes 100
-	mentions 1 'limits do not nest*nothing was changed' ctl 2 restore "/v@$old"
+	mentions 1 'limits do not nest*nothing was changed' \
+		ctl 2 restore --except /v/b/changed "/v@$old"
 }
 
 limits_outlast_restarts_and_backups() {

@@ -15,14 +15,14 @@ copies_show_progress() {
 	mkdir -p large many/sub empty && touch many/sub/{1..1500}
 	head -c 3M /dev/urandom >large/file && truncate -s 4M large/file
 	must on_terminal "${CTL[@]}" apply large /large
-	shows 'copying +25% .*100% .*4.0 MiB of 4.0 MiB'
+	shows 'copying +0% .*100% .*3.0 MiB of 3.0 MiB'
 	replies 0 'Created /quiet.' ctl 1 apply large /quiet
 	must on_terminal "${CTL[@]}" apply many /many
-	shows '1501 of 1501 files'
+	shows '1502 of 1502 files'
 	UNDO=$(ctl 1 apply empty /many | grep -o '/many@.*') || fail "no undo"
 	must on_terminal "${CTL[@]}" restore "$UNDO"
-	shows 'copying [0-9]+ files.*Restored'
-	replies 0 'Restored*' ctl 1 restore "$UNDO"
+	shows '1501 of 1501 files'
+	replies 0 'Nothing to change in /many*' ctl 1 restore "$UNDO"
 }
 
 a_restore_outlives_its_terminal() {

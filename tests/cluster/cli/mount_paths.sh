@@ -29,6 +29,7 @@ replies 0 'of n1' ctl 1 get "$M/f"
 replies 0 f ctl 1 ls "$M"
 replies 0 'Created /dir.' ctl 1 apply "$CLUSTER_DIR/local" "$M/dir"
 version=$(ctl 1 history "$M/dir/g" | awk 'END { print $1 }')
+must touch "$CLUSTER_DIR/local/more"
 replies 0 'Replaced /dir, *' ctl 1 apply "$CLUSTER_DIR/local" "$M/dir/"
 must ctl 1 set "$M/dir/g" changed
 replies 0 changed ctl 1 get /dir/g

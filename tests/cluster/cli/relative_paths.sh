@@ -25,6 +25,7 @@ for n in 1 2; do # two clusters
 	must ctl "$n" set /conf "top of n$n"
 done
 must ctl 1 set /app/gone old
+must ctl 1 set /app/sub/removed old
 must ctl 1 apply "$CLUSTER_DIR/empty" /app/sub >/dev/null # ends a version
 version=$(ctl 1 history /app/gone | awk 'END { print $1 - 1 }')
 must ctl 1 rm /app/gone

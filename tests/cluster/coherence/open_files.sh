@@ -25,8 +25,9 @@ does p open named
 does p open deleted
 must at_length xargs -P 7 -n 1 rm -r < <(printf '%s\n' "${MNT[l]}"/deleted/*)
 
-note "replace a directory, and change the leader"
+note "remove a directory by an apply, and change the leader"
 must ctl "$l" apply "$CLUSTER_DIR/site" /site
+must rm -r "$CLUSTER_DIR/site/keys"
 must ctl "$l" apply "$CLUSTER_DIR/site" /site
 must wait_for ctl "$l" transfer "n$third"
 # forget is refused while replaced content exists. That content is younger than

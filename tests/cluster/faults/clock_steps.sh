@@ -44,8 +44,9 @@ must test "$(stat -c %Y "${MNT[2]}/f")" -ge $((EPOCHSECONDS + TEN_YEARS - 60))
 must ctl 1 mkdir /dir
 must ctl 1 limits /dir --bytes 1M >/dev/null
 must mkdir "$CLUSTER_DIR/source"
-for _ in 1 2; do # the replaced content counts until it is freed
-	head -c 400K /dev/urandom >"$CLUSTER_DIR/source/key"
+for name in first second; do # a removed directory counts until it is freed
+	must rm -rf "$CLUSTER_DIR"/source/* && must mkdir "$CLUSTER_DIR/source/$name"
+	head -c 400K /dev/urandom >"$CLUSTER_DIR/source/$name/key"
 	must ctl 1 apply "$CLUSTER_DIR/source" /dir >/dev/null
 done
 must ctl 1 invite n4 >/dev/null

@@ -23,16 +23,16 @@ is_refused() { # TEXT COMMAND...
 	[[ $said == *"$1"* ]] || fail "${*:2} says: $said"
 }
 
-# Starts an apply of $many that pauses after some files, until $relay is removed.
+# Starts an apply of $many that pauses after its last file, until $relay is removed.
 begin_apply() {
 	local before
 	before=$(inodes)
-	python3 tests/cluster/history/apply_relay.py "$relay" "${DATA[f]}/control" &
+	python3 tests/cluster/history/apply_relay.py "$relay" "${DATA[f]}/control" 4 &
 	cluster_state "pid $! $relay"
 	must wait_for test -S "$relay"
 	"$RAFTFSCTL" --socket "$relay" apply "$many" /app &
 	client=$!
-	must wait_for inodes_are -eq $((before + 10))
+	must wait_for inodes_are -eq $((before + 31))
 }
 
 command -v setfacl >/dev/null || skip "setfacl is not installed"
@@ -107,17 +107,19 @@ must test "$(stat -c %b "$app/sparse")" -le "$(stat -c %b "$varied/sparse")"
 must ctl "$f" apply "${MNT[f]}/app/shared" /made/
 must is_copy "$varied/shared" "${MNT[other]}/made"
 
-note "restore brings back a directory, and keeps what the history lacks"
+note "restore brings back a directory, except for what the history lacks"
 must ctl "$f" apply "$varied" /app
 version=$(end_version) || exit 1
 must rm -r "$app/shared"
 must chmod 711 "$app" # with 700 it would stay closed (closed.sh)
 echo changed | tee "$app/program" >"$app/added"
 echo changed | tee -a "$app/large" >>"$varied/large"
+must ctl "$f" forget /app/large
 must cp -a "$app" "$CLUSTER_DIR/changed"
 changed=$(end_version) || exit 1
-said=$(ctl "$f" restore "/app@$version" 2>&1) || fail "$said"
-[[ $said == *'lacks that version of 1 file, left unchanged: large'* ]] || fail "no warning: $said"
+is_refused 'nothing was changed' restore "/app@$version"
+must is_copy "$CLUSTER_DIR/changed" "$app"
+must ctl "$f" restore --except /app/large "/app@$version"
 must is_copy "$varied" "$app"
 must test "$(stat -c %i "$app")" = "$inode"
 must ctl "$f" restore "/app@$changed"
@@ -126,7 +128,7 @@ must is_copy "$CLUSTER_DIR/changed" "$app"
 note "restore brings back single files and deleted directories"
 is_refused 'expected PATH@VERSION' restore /app
 is_refused 'did not exist then' restore "/app/added@$version"
-is_refused 'was not kept' restore "/app/large@$version"
+is_refused 'No data available' restore "/app/large@$version"
 is_refused 'the directory above it must exist' restore "/app/shared/link@$version"
 must ctl "$f" restore "/app/shared@$version"
 must rm "$app/shared/"{link,'two words'} "$app/added"
@@ -146,13 +148,16 @@ bytes=$(history_bytes)
 must ctl "$f" forget /made/key
 must test "$(history_bytes)" -lt $((bytes - 250000))
 
-note "restore does not remove a subdirectory that the history lacks"
+note "restore does not remove a file that the history lacks"
+must ctl "$f" set /made/sub/file 0
 must ctl "$f" limits --history-versions 1
 version=$(end_version) || exit 1
-must ctl "$f" apply "$small" /made
-must ctl "$f" apply "$small" /made
-is_refused 'lacks that version of a subdirectory' restore "/made@$version"
-must test -d "${MNT[other]}/made/sub"
+for text in 1 2; do
+	echo "$text" >"$small/sub/file"
+	must ctl "$f" apply "$small" /made
+done
+is_refused 'No data available' restore "/made@$version"
+must test -f "${MNT[other]}/made/sub/file"
 
 note "readers on other nodes"
 must wait_for cluster_is_one

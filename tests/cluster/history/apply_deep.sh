@@ -18,5 +18,5 @@ for _ in range(4200):
     os.mkdir("d")
     os.chdir("d")' "${MNT[1]}"
 mkdir "$CLUSTER_DIR/empty"
-must ctl 1 apply "$CLUSTER_DIR/empty" /d
+must ctl 1 apply --yes "$CLUSTER_DIR/empty" /d
 must wait_for is_freed

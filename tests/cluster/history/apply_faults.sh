@@ -29,16 +29,14 @@ must chgrp 90 "$source"/*/a
 must chmod g+s "$source"/*/a
 must setfacl -m d:u:13:rwx "$source"/*/b
 
-# Starts an apply that pauses after some steps, until $relay is removed.
+# Starts an apply that pauses before its second pass, until $relay is removed.
 begin_apply() { # N PATH
-	local index
-	index=$(status_of "$1" applied)
-	python3 tests/cluster/history/apply_relay.py "$relay" "${DATA[$1]}/control" &
+	python3 tests/cluster/history/apply_relay.py "$relay" "${DATA[$1]}/control" 3 &
 	cluster_state "pid $! $relay"
 	must wait_for test -S "$relay"
 	in_time "$RAFTFSCTL" --socket "$relay" apply "$source" "$2" &
 	client=$!
-	must wait_for node_has_applied "$1" $((index + 2))
+	must wait_for test -e "$relay.paused"
 }
 is_copy() { diff <(describe "$source") <(describe "$1"); }
 

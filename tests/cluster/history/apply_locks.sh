@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# long half
 # apply_locks.sh - a lock on a file that `raftfsctl apply` or `restore` leaves
-# unchanged still excludes others. A warning names every other locked file.
+# unchanged still excludes others. Any other file that is in use needs --yes.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -24,12 +23,6 @@ warns() { # PATTERN COMMAND...: the pattern is for all of stderr
 	[[ $said == $1 ]] || fail "${*:2} says: $said"
 	must test "$(wc -l <"$CLUSTER_DIR/stdout")" = 1
 }
-# The kernel of n2 holds the two old directories through which the deep file was opened.
-nothing_else_is_left() {
-	[ "$(stat -c %h "$app/lock" "$app/run/deep/lock" | sort -u)" = 1 ] &&
-		has_metric 3 'resource_used{resource="deleted_inodes"} 2' &&
-		[ $(($(stat -f -c '%c - %d - 2' "$app"))) = "$(find "${MNT[3]}" | wc -l)" ]
-}
 
 cluster_begin 3
 cluster_start
@@ -45,7 +38,7 @@ puppet deep 2 app/run/deep/lock
 does deep try flock ex
 version=$(end_version) || exit 1
 
-note "apply keeps the locks, also for a program in a replaced subdirectory"
+note "apply keeps the locks, also in a subdirectory that is open"
 exec {old}<"$app/run/deep"
 echo second >"$new/conf"
 warns '' apply "$new" /app
@@ -62,28 +55,21 @@ for path in /app /app/run /app/lock /app/run/deep/lock; do
 done
 must test "$(cat "$app/conf")" = first
 
-if [ -n "${LONG:-}" ]; then
-	note "the further names and the unused copies are removed"
-	must wait_for nothing_else_is_left
-	all_are_held
-fi
-
-note "other nodes see what the holder writes, and a changed file is replaced"
-must test "$(stat -c %s "$app/run/deep/lock")" = 5
+note "a changed file that is locked on another node is replaced only with --yes"
 does deep write more
-must test "$(stat -c %s "$app/run/deep/lock")" -gt 5
-warns '*warning: replaced or removed 1 file *: /app/run/deep/lock' apply "$new" /app
+mentions 1 '1 file in use*: /app/run/deep/lock; --yes*nothing was changed' ctl 1 apply "$new" /app
+mentions 0 'change /app/run/deep/lock' ctl 1 apply --dry-run "$new" /app
+all_are_held
+warns '*warning: replaced or removed 1 file *: /app/run/deep/lock' apply --yes "$new" /app
 must diff -r "$new" "$app"
 is_held "$app/lock"
 
-note "a restore gives both its warnings, and escapes the names"
-head -c 2M /dev/zero >"$app/large"
-version=$(end_version) || exit 1
-echo changed >>"$app/large"
+note "so is one that is open for writing, whose name is escaped, but not once it is closed"
 exec {added}>"$app/"$'two\nlines'
-must flock "$added"
-warns '*left unchanged: large*removed 1 file *: /app/two\\nlines' restore "/app@$version"
+echo line >&"$added"
+mentions 1 '1 file in use*: /app/two\\nlines' ctl 1 restore "/app@$version"
 exec {added}>&-
+warns '' restore "/app@$version"
 is_held "$app/lock"
 
 note "an open database in WAL mode is replaced as a whole"
@@ -93,7 +79,10 @@ warns '' apply "$new/db" /db
 exec {sql}> >(exec sqlite3 "${MNT[2]}/db/d")
 echo "insert into t values('old');" >&"$sql"
 must wait_for test -s "${MNT[3]}/db/d-wal"
-warns '*replaced or removed 2 files *' apply "$new/db" /db
+mentions 1 'in use' ctl 1 apply "$new/db" /db
+inode=$(stat -c %i "${MNT[3]}/db/d")
+warns '*replaced or removed * in use*' apply --yes "$new/db" /db
+must test "$(stat -c %i "${MNT[3]}/db/d")" != "$inode"
 exec {sql}>&-
 wait $!
 must test "$(sqlite3 "${MNT[3]}/db/d" 'select count(*) from t')" = 0

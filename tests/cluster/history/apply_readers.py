@@ -25,20 +25,18 @@ def apply(version, names):
         subprocess.run([RAFTFSCTL, "--data", DATA, "apply", directory, "/live"], check=True)
 
 
-def what_is_open_stays_whole(directory):
-    names = [f"{n:0200}" for n in range(200)]  # more than one getdents(2) returns
+def an_open_file_stays_and_an_open_directory_follows(directory):
+    names = ["gone"]
     apply(1, names)
-    begun, unread = os.scandir(directory), os.scandir(directory)
-    first = next(begun).name
+    unread = os.scandir(directory)
     sub = os.open(f"{directory}/sub", os.O_RDONLY)
     file = os.open(f"{directory}/a", os.O_RDONLY)
     apply(2, ["new"])
     os.stat(f"{directory}/new")  # unlike an open listing, this waits for the change
-    assert sorted([first, *(e.name for e in begun)]) == [*names, "a", "b", "sub"]
     assert sorted(e.name for e in unread) == ["a", "b", "new", "sub"]
     assert not any(os.path.exists(f"{directory}/{name}") for name in names)
     assert os.stat(f"{directory}/sub/b").st_size == 2
-    assert os.stat("b", dir_fd=sub).st_size == 1
+    assert os.stat("b", dir_fd=sub).st_size == 2
     assert os.read(file, 9) == b"x"
 
 
@@ -78,5 +76,5 @@ def versions_never_go_back():
         assert reader.exitcode == 0
 
 
-what_is_open_stays_whole(DIRECTORIES[0])
+an_open_file_stays_and_an_open_directory_follows(DIRECTORIES[0])
 versions_never_go_back()

@@ -12,15 +12,12 @@ export LC_ALL=C
 rights_of() { in_time getfacl -pn "$@"; }
 
 # In /app, OPEN gives the old rights and CLOSE the present ones. The key changes,
-# and /app is restored. The history lacks the old key, because that is too large
-# or, with FORGET set, because it is forgotten.
+# and /app is restored except for the key, whose old content is forgotten.
 stays_closed() { # PATH OPEN CLOSE
 	local old before app=$M/app
 	must in_time rm -rf "$app"
 	must in_time mkdir -p "$app"/{tls,other}
 	must ctl 1 set /app/tls/key old
-	[ -n "${FORGET:-}" ] ||
-		must in_time dd if=/dev/urandom of="$app/tls/key" bs=1M count=2 status=none
 	must ctl 1 set /app/conf good
 	must in_time setfattr -n user.note -v old "$M$1"
 	must in_time env -C "$app" sh -ec "$2"
@@ -28,10 +25,10 @@ stays_closed() { # PATH OPEN CLOSE
 	old=$(end_version) || exit 1
 	must in_time env -C "$app" sh -ec "$3; chmod 700 other; echo new >tls/key; echo bad >conf"
 	must in_time setfattr -n user.note -v new "$M$1"
-	[ -z "${FORGET:-}" ] || mentions 0 Forgot ctl 1 forget /app/tls/key
+	mentions 0 Forgot ctl 1 forget /app/tls/key
 	before=$(rights_of "$M$1")
 
-	mentions 0 "1 directory would let more users*stay: $1" ctl 1 restore "/app@$old"
+	mentions 0 "ACLs stay*excepted file: $1" ctl 1 restore --except /app/tls/key "/app@$old"
 	mentions 1 denied as_nobody cat "$app/tls/key"
 	mentions 1 denied as_nobody cat "$M/.raftfs/history/$old/app/tls/key"
 	must test "$(rights_of "$M$1")" = "$before"
@@ -48,7 +45,7 @@ M=${MNT[1]}
 must chmod 755 "$CLUSTER_DIR"
 
 note "restore leaves closed what is above a file that it keeps"
-FORGET=1 stays_closed /app true 'chmod 700 .'
+stays_closed /app true 'chmod 700 .'
 stays_closed /app/tls 'setfacl -d -m o::rx tls' 'setfacl -k tls; chmod 2750 tls'
 stays_closed /app 'chmod 700 .; chown 65534 .' 'chown 0 .'
 stays_closed /app/tls 'chmod 750 tls; chgrp 65534 tls' 'chgrp 7 tls'

@@ -118,12 +118,13 @@ must test "$(in_time ls "$OLD/many")" = "(incomplete)"$'\n'"$(grep -v '[1-5]$' <
 mentions 1 'No data available' in_time cat "$OLD/many/a-name-that-fills-pages-1"
 mentions 0 'old a@b' ctl 1 show "/a@b@$old"
 
-note "apply makes a version, which cannot be forgotten while it is in use"
+note "apply makes a version, and a removed directory cannot be forgotten while it is in use"
 must mkdir "$CLUSTER_DIR/empty"
-must ctl 1 set /private/f 'just before'
-exec 5<"$M/private"
+must ctl 1 mkdir /private/d
+must ctl 1 set /private/d/f 'just before'
+exec 5<"$M/private/d"
 must ctl 1 apply "$CLUSTER_DIR/empty" /private
-mentions 0 'just before' ctl 1 show "/private/f@$(($(end_version) - 1))"
+mentions 0 'just before' ctl 1 show "/private/d/f@$(($(end_version) - 1))"
 mentions 1 'not yet removed' ctl 1 forget /private
 exec 5<&-
 
@@ -135,7 +136,7 @@ mentions 0 "Restored /secret from version $label" ctl 1 restore "/secret@$time"
 note "apply tells how to undo it"
 names=$(in_time ls "$M")
 said=$(ctl 1 apply "$CLUSTER_DIR/empty" /)
-mentions 0 'Replaced /, which had 7 names and now has 0. To undo*: raftfsctl restore /@' \
+mentions 0 'Replaced /, with 0 added, 0 changed*. To undo: raftfsctl --data * restore /@' \
 	echo "$said"
 must ctl 1 restore "${said##* }"
 must test "$(in_time ls "$M")" = "$names"
@@ -149,17 +150,18 @@ is_undone_as_a_terminal_says --data "${DATA[1]}"
 is_undone_as_a_terminal_says "$M"
 is_undone_as_a_terminal_says --socket "${DATA[1]}/control"
 mentions 0 "Created /it's." ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
+must ctl 1 set "/it's/f" old
 mentions 0 "restore \$'/it?'s'@" ctl 1 apply "$CLUSTER_DIR/empty" "/it's"
 
-note "restore leaves out what lies too deep, unless that would delete it"
+note "restore fails at what lies too deep, unless that is excepted"
 must in_time mkdir -p "$M/odd/deep/$(printf 'd/%.0s' {1..256})"
 must ctl 1 set /odd/plain old
 old=$(end_version) || exit 1
 must ctl 1 set /odd/plain new
-mentions 1 'too long (deep/d/d*: move that away*; nothing was changed' ctl 1 restore "/odd@$old"
+mentions 1 'too long (deep/d/d*: directories nest too deeply); nothing was changed' \
+	ctl 1 restore "/odd@$old"
 mentions 0 new ctl 1 get /odd/plain
-must in_time mv "$M/odd/deep" "$M/away"
-mentions 3 'left out 1 file where directories nest too deeply: deep/d/d' ctl 1 restore "/odd@$old"
+must ctl 1 restore --except /odd/deep "/odd@$old"
 mentions 0 old ctl 1 get /odd/plain
 
 note "restore brings back a database with its WAL or journal, or not at all"
@@ -174,9 +176,11 @@ old=$(end_version) || exit 1
 for dir in wal journal long; do
 	must killed_sqlite "$M/$dir/db" "$add"
 	mentions 0 'ok 2' rows_of "$M/$dir/db"
-	mentions 1 'restore their directory, or use a backup); nothing was changed' \
+	mentions 1 'restore their directory); nothing was changed' \
 		ctl 1 restore "/$dir/db@$old"
 done
+mentions 1 'except all of them or none: /long/db-wal); nothing was changed' \
+	ctl 1 restore --except /long/db-wal "/long@$old"
 for dir in wal journal long; do
 	must ctl 1 restore "/$dir@$old"
 	mentions 0 'ok 1' rows_of "$M/$dir/db"
@@ -194,5 +198,6 @@ note "turning it off"
 mentions 0 'history-bytes: 819.2 MiB' ctl 1 limits --history-days 0 --history-versions 5 \
 	--history-bytes auto --history-interval 1m
 mentions 1 'turned off' ctl 1 show "/a@b@$old"
+must ctl 1 set /private/f old
 mentions 0 'does not have the old content' ctl 1 apply "$CLUSTER_DIR/empty" /private
 must wait_for history_is_empty

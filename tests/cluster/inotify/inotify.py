@@ -118,7 +118,7 @@ def changes_in_a_replaced_directory_are_seen(here, there):
     watch = Watch(here / "sub")
     with lagging(here), tempfile.TemporaryDirectory() as source:
         make_round(there / "sub")
-        Path(source, "sub").mkdir()
+        Path(source, "sub").touch()
         run(os.environ["RAFTFSCTL"], THERE, "apply", source, f"/{there.name}")
     watch.sees(*ROUND)
 
@@ -145,8 +145,8 @@ def an_applied_directory_is_seen_and_the_old_one_stays_readable(here, there):
     with tempfile.TemporaryDirectory() as source:
         Path(source, "f").write_text("new")
         run(os.environ["RAFTFSCTL"], THERE, "apply", source, f"/{there.name}")
-    expect("events", {watch.next() for _ in range(6)},
-           {"ATTRIB sub/", "DELETE sub/", *ROUND[:3], "ATTRIB"})
+    expect("events", {watch.next() for _ in range(5)},
+           {"ATTRIB sub/", "DELETE sub/", *ROUND[:3]})
     expect("old names", os.listdir(old), ["f"])
     os.close(old)
 
@@ -168,8 +168,8 @@ def replaced_content_is_heard_as_removed(here, there):
             (top / name).parent.mkdir(parents=True, exist_ok=True)
             os.mknod(top / name)
         watches = {name: Watch(top / name) for name in wanted}
-        apply(mount, top, "f", "a/b/f")
-        expect("content", (top / "a/b/f").read_text(), "new")
+        apply(mount, top, "f", "a")
+        expect("content", (top / "a").read_text(), "new")
         for name, watch in watches.items():
             expect(name, sorted(watch.until("DELETE_SELF")), wanted[name])
 
@@ -187,10 +187,19 @@ def replaced_content_stays_readable_for_its_watcher(here, there):
     (here / "a/b").mkdir(parents=True)
     (here / "a/b/f").write_text("old")
     old, watch = os.open(here / "a", os.O_RDONLY), Watch(here / "a", here / "a/b")
-    apply(THERE, there, "a/b/f")
+    apply(THERE, there, "a")
     list(watch.until("DELETE b/"))
     expect("content", Path(f"/proc/self/fd/{old}/b/f").read_text(), "old")
     os.close(old)
+
+
+def an_apply_is_heard_in_the_directory_where_it_changes_something(here, there):
+    (here / "a").mkdir()
+    for name in "same", "a/same":
+        (here / name).write_text("new")
+    watch = Watch(here, here / "a", here / "same", here / "a/same")
+    apply(THERE, there, "same", "a/same", "a/f")
+    watch.sees(*ROUND[:3])
 
 
 def others_never_see_the_past(here, there):
@@ -330,6 +339,7 @@ run_cases([each_kind_is_seen, each_change_is_seen_once, a_watched_file_ends_with
            an_applied_directory_is_seen_and_the_old_one_stays_readable,
            replaced_content_is_heard_as_removed, a_replaced_file_stays_watched_under_its_other_name,
            replaced_content_stays_readable_for_its_watcher,
+           an_apply_is_heard_in_the_directory_where_it_changes_something,
            others_never_see_the_past, a_mount_inside_the_tree_stays_untouched,
            a_killed_injector_misses_and_repeats_nothing, a_takeover_misses_and_changes_nothing],
           long=[inotifywait_sees_a_thousand_rounds, tail_follows_a_thousand_files,

@@ -81,8 +81,10 @@ def a_removed_directory_has_no_path(here, there):
 def a_directory_that_apply_has_replaced_has_no_path(here, there):
     def apply(top):
         with tempfile.TemporaryDirectory() as source:
-            Path(source, "a/sub").mkdir(parents=True)
-            run(os.environ["RAFTFSCTL"], there.parent, "apply", source, f"/{there.name}/{top.name}")
+            for name in "other", "a/sub":  # the first apply removes the old directories
+                Path(source, name).mkdir(parents=True)
+                run(os.environ["RAFTFSCTL"], there.parent, "apply", source,
+                    f"/{there.name}/{top.name}")
 
     expect_paths(here, there, apply, {"a": None, "a/sub": None, "b/sub": None}, ["a/sub"])
 

@@ -429,7 +429,7 @@ def a_lock_file_that_is_replaced_is_a_lost_lock(d, how):
     if how == "rm":
         (N2 / d / "locks/lock").unlink()
     else:
-        N2.ctl("apply", N2 / d / "empty", f"/{d}/locks")
+        N2.ctl("apply", "--yes", N2 / d / "empty", f"/{d}/locks")
     runner.child().fails("EIO", "append", N1 / d / "file")
     runner.fails("ESTALE", "enroll")
 

@@ -12,6 +12,7 @@
 #include "fs/tree/history/erasure.h"
 #include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
+#include "fs/tree/history/undo_room.h"
 #include "fs/tree/history/versioned_files.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/lock/run.h"
@@ -127,17 +128,14 @@ static void read_quota(uint64_t ino)
 	struct fs_usage tree, here;
 	struct fs_quota q = {};
 	struct usage_part part;
-	uint64_t top;
+	uint64_t bytes;
 
 	ASSERT_EIO(fs_usage_at(r, ino, &tree, &here));
 	ASSERT_EIO(fs_quota_limits(r, ino, &part));
-	ASSERT_EIO(fs_quota_find_below(r, ino, &top));
+	ASSERT_EIO(fs_quota_charge(r, ino, &(struct fs_attr){}, &bytes));
 	ASSERT_EIO(fs_quota_of(r, ino, &q));
 	if (q.number != 0) {
-		ASSERT_EIO(fs_quota_freed(r, &q, ino, bytes_of_text(""), 0,
-					  &part));
-		ASSERT_EIO(fs_quota_freed(r, &q, ino, bytes_of_text("a"), 0,
-					  &part));
+		ASSERT_EIO(fs_quota_retired(r, q.number, &part));
 	}
 }
 
@@ -166,11 +164,9 @@ static void read_revision(uint64_t revision)
 static void read_history(void)
 {
 	struct fs_revisions all;
-	uint64_t bytes;
 	bool has_retired;
 
-	ASSERT_EIO(fs_revision_room(r, &bytes));
-	ASSERT_EIO(fs_revision_pending(r, &out));
+	ASSERT_EIO(fs_undo_room(r, &(struct fs_undo_room){}));
 	ASSERT_EIO(fs_versioned_files(r, "/a", &out, &has_retired));
 	ASSERT_EIO(fs_versioned_files(r, "/b/c", &out, &has_retired));
 	ASSERT_EIO(fs_pathless_versioned_files(r, &out));

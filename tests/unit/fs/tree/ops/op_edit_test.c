@@ -142,8 +142,8 @@ EDIT_TEST(names_come_go_and_change_their_types)
 	assert_int_equal(fixture_lookup(&k, app, "sub"), item);
 	assert_int_equal(fixture_lookup(&k, app, "same"), -ENOENT);
 	assert_int_equal(fixture_lookup(&k, sub, "deep"), deep);
-	assert_events(first, "-/app/conf +/app/conf */app/conf */app/sub "
-			     "-/app/sub +/app/sub -/app/same ");
+	assert_events(first, "-/app/conf +/app/conf */app/conf -/app/sub "
+			     "*/app/sub +/app/sub -/app/same ");
 }
 
 EDIT_TEST(the_state_just_before_it_is_a_revision)
