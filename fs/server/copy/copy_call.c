@@ -184,8 +184,7 @@ static uint64_t first_staging(const struct copy_call *c)
 	return *(const uint64_t *)(const void *)c->feed.stagings.data;
 }
 
-/* The EDIT has begun a new revision. So the one that was the present just before it has the old
- * content, unless the history is off or too small. */
+/* A history that is too small may have dropped the revision at once. */
 static enum call_progress on_edited(struct command_call *call)
 {
 	struct copy_call *c = call->state;
@@ -211,9 +210,9 @@ static enum call_progress on_edited(struct command_call *call)
 		return fail(call, -error);
 	}
 	c->feed.is_used = true;
-	if (fs_revisions(kv_newest(call->kv), &now) != 0 ||
-	    c->undo_revision < now.oldest || c->undo_revision >= now.present) {
-		c->undo_revision = 0;
+	if (fs_revisions(kv_newest(call->kv), &now) == 0 &&
+	    call->result.revision >= now.oldest) {
+		c->undo_revision = call->result.revision;
 	}
 	return copy_report_success(call);
 }
@@ -225,13 +224,9 @@ static enum call_progress propose_edit(struct command_call *call)
 			   .dir = c->plan->anchor,
 			   .staging_dir = first_staging(c),
 			   .version = c->rival_index};
-	struct fs_revisions before = {};
 	struct buffer list = {};
 	enum call_progress progress;
 
-	c->undo_revision = fs_revisions(kv_newest(call->kv), &before) == 0
-				   ? before.present
-				   : 0;
 	plan_encode(c->plan, &list);
 	op.data = buffer_bytes(&list);
 	call_renew_deadline(call);

@@ -98,7 +98,11 @@ static int begin_interval(struct history *h, bool is_major)
 	}
 	s->newest++;
 	s->first_ino = before.next;
-	s->first_index = history_is_at_level_undo(h) ? h->c->at->index : 0;
+	/* An EDIT puts files in place without touching them, so any content may be new. */
+	s->first_index =
+		history_is_at_level_undo(h) && h->c->op->kind != FS_OP_EDIT
+			? h->c->at->index
+			: 0;
 	if (is_major || s->oldest > s->minute.first) {
 		begin_minute(h);
 	} else {

@@ -467,6 +467,7 @@ static int settle_staging(struct editor *e, struct staging *record)
 static int apply(struct editor *e)
 {
 	struct staging *all = (void *)e->stagings.data;
+	const struct history_summary *summary = &e->c->history->summary;
 	struct bytes list = e->c->op->data;
 	int rc = 0;
 
@@ -479,6 +480,9 @@ static int apply(struct editor *e)
 	}
 	if (rc == 0) {
 		rc = fs_getattr(e->c->r, e->c->op->dir, &e->c->result->attr);
+	}
+	if (history_summary_is_on(summary)) {
+		e->c->result->revision = summary->newest;
 	}
 	return rc == 0 || record_failed(rc) ? rc : -EUCLEAN;
 }

@@ -144,9 +144,7 @@ must mkdir -p "$small/sub"
 head -c 500000 /dev/urandom >"$small/key"
 must ctl "$f" apply "$small" /made
 must rm "${MNT[other]}/made/key" "$small/key"
-bytes=$(history_bytes)
-must ctl "$f" forget /made/key
-must test "$(history_bytes)" -lt $((bytes - 250000))
+mentions 0 'Forgot 1 old version' ctl "$f" forget /made/key
 
 note "restore does not remove a file that the history lacks"
 must ctl "$f" set /made/sub/file 0

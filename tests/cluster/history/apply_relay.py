@@ -32,7 +32,9 @@ try:
             while os.path.exists(path):
                 time.sleep(0.02)
             os.unlink(path + ".paused")
-            if select.select([client], [], [], 0)[0]:
+            hangup = select.poll()
+            hangup.register(client, select.POLLRDHUP)
+            if hangup.poll(0):
                 break  # the client was killed, and its request is lost with it
         (daemon if source is client else client).sendall(data)
 except ConnectionError:

@@ -149,20 +149,36 @@ EDIT_TEST(names_come_go_and_change_their_types)
 EDIT_TEST(the_state_just_before_it_is_a_revision)
 {
 	struct fs_revision_reader old;
-	struct fs_revisions before;
 	struct fs_attr attr;
 
-	assert_int_equal(fs_revisions(fixture_reader(&k), &before), 0);
 	in(app, 2);
 	put("conf", 1);
 	put("sub", 0);
 	assert_int_equal(edit(app), 0);
 	assert_int_equal(fs_revision_reader_init(&old, fixture_reader(&k),
-						 before.present),
+						 k.result.revision),
 			 0);
 	assert_int_equal(fs_resolve(&old.reader, "/app/conf", &attr), 0);
 	assert_int_equal(attr.ino, conf);
 	assert_int_equal(fs_resolve(&old.reader, "/app/sub/deep", &attr), 0);
+}
+
+EDIT_TEST(what_it_has_placed_survives_a_mistake_in_the_same_second)
+{
+	struct fs_revision_reader old;
+	struct fs_attr attr;
+	uint64_t next;
+
+	in(app, 1);
+	put("conf", 1);
+	assert_int_equal(edit(app), 0);
+	next = k.result.revision + 1;
+	k.time_ns -= 1000000000;
+	assert_int_equal(fixture_unlink(&k, app, "conf"), 0);
+	assert_int_equal(
+		fs_revision_reader_init(&old, fixture_reader(&k), next), 0);
+	assert_int_equal(fs_resolve(&old.reader, "/app/conf", &attr), 0);
+	assert_int_equal(attr.ino, item);
 }
 
 static void take_ino(void *context, const struct dentry *entry)
