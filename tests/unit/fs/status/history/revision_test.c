@@ -3,10 +3,12 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/text/format.h"
 #include "fs/status/history/revision.h"
 #include "tests/lib/unit.h"
+#include "tests/unit/fs/tree/tree_fixture.h"
 
 static const char *in_utc(const char *text)
 {
@@ -72,4 +74,43 @@ TEST(anything_else_is_refused)
 	for (size_t i = 0; texts[i] != nullptr; i++) {
 		assert_string_equal(in_utc(texts[i]), "refused");
 	}
+}
+
+static enum fs_version_state state_of_log(const struct fs_revision_reader *old)
+{
+	struct fs_version v;
+
+	assert_int_equal(fs_version_in(old, "/log", &v), 0);
+	return v.state;
+}
+
+TREE_TEST(a_vague_time_may_go_back_by_its_unit_to_spare_a_busy_file)
+{
+	struct tree_fixture *k = *state;
+	int64_t now_s = time(nullptr);
+	struct fs_revision_reader old;
+	struct revision_range range;
+	struct buffer problem = {};
+	char path[] = "/log@5h", exact[] = "/log@18000s";
+	int64_t time_s;
+
+	k->level = FS_LEVEL_UNDO;
+	k->trial_work_max = 0;
+	for (time_s = now_s - 8LL * 3600; time_s < now_s; time_s += 60) {
+		k->time_ns = (uint64_t)time_s * 1000000000;
+		assert_int_equal(fixture_set(k, FS_ROOT, "log", "busy"), 0);
+	}
+
+	assert_int_equal(revision_open(fixture_reader(k), "5h", &old), 0);
+	assert_int_equal(state_of_log(&old), FS_VERSION_KEPT);
+	assert_int_equal(fs_revision_time(old.present, old.revision, &time_s),
+			 0);
+	assert_in_range(now_s - time_s, 5 * 3600 - 60, 6 * 3600 + 60);
+	assert_int_equal(
+		revision_open_path(old.present, path, &range, &problem), 0);
+	assert_in_range(range.reader.revision - range.earliest, 59, 60);
+	assert_int_equal(
+		revision_open_path(old.present, exact, &range, &problem), 0);
+	assert_int_equal(range.earliest, range.reader.revision);
+	buffer_deinit(&problem);
 }

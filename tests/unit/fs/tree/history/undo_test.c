@@ -54,7 +54,11 @@ static void limit(enum fs_history_limit which, uint64_t value)
 	wanted.history[which] = value;
 	wanted.sets_history[which] = true;
 	fs_capacity_encode(&wanted, &data);
-	assert_int_equal(fixture_apply(now(), &(struct fs_op){.kind = FS_OP_LIMITS, .data = buffer_bytes(&data)}), 0);
+	assert_int_equal(
+		fixture_apply(now(),
+			      &(struct fs_op){.kind = FS_OP_LIMITS,
+					      .data = buffer_bytes(&data)}),
+		0);
 	buffer_deinit(&data);
 }
 
@@ -77,7 +81,8 @@ static uint64_t present(void)
 /* Purge all deleted files but one. */
 static void gc(uint64_t held_ino)
 {
-	struct tree_gc gc = {.held_ino = held_ino, .now_ns = now()->time_ns + 1000 * SECOND_NS};
+	struct tree_gc gc = {.held_ino = held_ino,
+			     .now_ns = now()->time_ns + 1000 * SECOND_NS};
 
 	for (int i = 0; tree_gc_run(now(), &gc) > 0 && i < 20; i++) {
 	}
@@ -89,9 +94,11 @@ static uint64_t set(const char *name, const char *text)
 	return k->result.attr.ino;
 }
 
-static void fill(uint64_t ino, uint64_t offset, size_t size, char value, uint32_t flags)
+static void fill(uint64_t ino, uint64_t offset, size_t size, char value,
+		 uint32_t flags)
 {
-	assert_int_equal(fixture_fill(now(), ino, offset, size, value, flags), 0);
+	assert_int_equal(fixture_fill(now(), ino, offset, size, value, flags),
+			 0);
 }
 
 static uint64_t given_large(const char *name, unsigned mib, char value)
@@ -115,9 +122,14 @@ static struct fs_revision_reader tree_at(int64_t time_s)
 	struct fs_dated_revision found;
 	struct fs_revision_reader old;
 
-	assert_int_equal(fs_revision_at(r, START_S + time_s, INT32_MAX, &found), 0);
-	assert_int_equal(found.is_overtaken ? fs_revision_reader_init_early(&old, r, found.revision + 1)
-					    : fs_revision_reader_init(&old, r, found.revision), 0);
+	assert_int_equal(fs_revision_at(r, START_S + time_s, INT32_MAX, &found),
+			 0);
+	assert_int_equal(
+		found.is_overtaken
+			? fs_revision_reader_init_early(&old, r,
+							found.revision + 1)
+			: fs_revision_reader_init(&old, r, found.revision),
+		0);
 	return old;
 }
 
@@ -125,12 +137,14 @@ static struct fs_revision_reader tree_of(uint64_t revision)
 {
 	struct fs_revision_reader old;
 
-	assert_int_equal(fs_revision_reader_init(&old, fixture_reader(k), revision), 0);
+	assert_int_equal(
+		fs_revision_reader_init(&old, fixture_reader(k), revision), 0);
 	return old;
 }
 
 /* Return three bytes of an old file, or its state in brackets. */
-static const char *shown_from(struct fs_revision_reader old, const char *path, uint64_t offset)
+static const char *shown_from(struct fs_revision_reader old, const char *path,
+			      uint64_t offset)
 {
 	static char text[8];
 	struct buffer data = {};
@@ -140,7 +154,8 @@ static const char *shown_from(struct fs_revision_reader old, const char *path, u
 	if (v.state != FS_VERSION_KEPT) {
 		return v.state == FS_VERSION_LOST ? "(lost)" : "(absent)";
 	}
-	assert_int_equal(fs_read(&old.reader, v.attr.ino, offset, 3, &data, nullptr), 0);
+	assert_int_equal(
+		fs_read(&old.reader, v.attr.ino, offset, 3, &data, nullptr), 0);
 	(void)snprintf(text, sizeof text, "%s", buffer_text(&data));
 	buffer_deinit(&data);
 	return text;
@@ -152,9 +167,13 @@ static const char *shown(int64_t time_s, const char *path)
 }
 
 /* Return the nearest whole revision of the root, or 0. */
-static uint64_t find_whole(int64_t time_s, enum fs_search_direction direction, uint64_t bound, const char *excepted)
+static uint64_t find_whole(int64_t time_s, enum fs_search_direction direction,
+			   uint64_t bound, const char *excepted)
 {
-	struct fs_whole_search s = {.path = "/", .excepted = bytes_of(excepted, strlen(excepted) + (*excepted != '\0'))};
+	struct fs_whole_search s = {
+		.path = "/",
+		.excepted = bytes_of(excepted,
+				     strlen(excepted) + (*excepted != '\0'))};
 	struct fs_revision_reader first = tree_at(time_s);
 	int rc;
 
@@ -171,7 +190,9 @@ static void forget(const char *path)
 	struct fs_op op = {.kind = FS_OP_FORGET};
 	struct buffer inos = {};
 
-	assert_int_equal(fs_versioned_files(fixture_reader(k), path, &inos, &(bool){}), 0);
+	assert_int_equal(fs_versioned_files(fixture_reader(k), path, &inos,
+					    &(bool){}),
+			 0);
 	op.ino_count = inos.size / sizeof op.inos[0];
 	memcpy(op.inos, inos.data, inos.size);
 	assert_int_equal(fixture_apply(now(), &op), 0);
@@ -194,8 +215,10 @@ FIXTURE_TEST(a_change_of_a_large_file_costs_its_blocks_once_a_minute)
 		fill(ino, 9ULL * MIB - 2, 4ULL * KIB, value, 0);
 	}
 	assert_in_range(used_bytes() - before, 64 * KIB, 72 * KIB);
-	assert_string_equal(shown_from(tree_at(MINUTE_S), "/f", 9ULL * MIB), "aaa");
-	assert_string_equal(shown_from(tree_at(MINUTE_S), "/f", 20ULL * MIB), "");
+	assert_string_equal(shown_from(tree_at(MINUTE_S), "/f", 9ULL * MIB),
+			    "aaa");
+	assert_string_equal(shown_from(tree_at(MINUTE_S), "/f", 20ULL * MIB),
+			    "");
 	assert_string_equal(shown(MINUTE_S + 2, "/f"), "(lost)");
 }
 
@@ -209,8 +232,10 @@ FIXTURE_TEST(a_removed_large_file_is_inherited_even_within_its_first_minute)
 	remove_file("new");
 	gc(0);
 	assert_int_equal(fixture_keys(k, KEY_BLOCK), 18 * 32);
-	assert_string_equal(shown_from(tree_at(MINUTE_S + 1), "/old", 8ULL * MIB), "ooo");
-	assert_string_equal(shown_from(tree_at(MINUTE_S + 1), "/new", 8ULL * MIB), "nnn");
+	assert_string_equal(
+		shown_from(tree_at(MINUTE_S + 1), "/old", 8ULL * MIB), "ooo");
+	assert_string_equal(
+		shown_from(tree_at(MINUTE_S + 1), "/new", 8ULL * MIB), "nnn");
 }
 
 FIXTURE_TEST(a_removal_that_cannot_fit_is_foreseen_and_evicts_nothing)
@@ -245,7 +270,8 @@ FIXTURE_TEST(a_busy_database_and_a_busy_queue_evict_no_configuration)
 	k->trial_work_max = 0;
 	for (int i = 0; i < 6000; i++) {
 		now_s += i % 10 == 0;
-		fill(database, (uint64_t)i * 37 % 512 * 4 * KIB, 4ULL * KIB, 'b', 0);
+		fill(database, (uint64_t)i * 37 % 512 * 4 * KIB, 4ULL * KIB,
+		     'b', 0);
 		(void)snprintf(job, sizeof job, "%d", i);
 		fill(set(job, ""), 0, 2000, 'j', 0);
 		(void)snprintf(job, sizeof job, "%d", i - 20);
@@ -280,7 +306,8 @@ FIXTURE_TEST(each_content_of_one_second_has_a_version_within_the_budget)
 	set("quiet", "new");
 	revisions[0] = present();
 	set("quiet", "bad");
-	assert_string_equal(shown_from(tree_of(revisions[0]), "/quiet", 0), "new");
+	assert_string_equal(shown_from(tree_of(revisions[0]), "/quiet", 0),
+			    "new");
 }
 
 FIXTURE_TEST(busy_files_lose_their_seconds_and_quiet_ones_do_not)
@@ -289,7 +316,8 @@ FIXTURE_TEST(busy_files_lose_their_seconds_and_quiet_ones_do_not)
 
 	set("quiet", "old");
 	for (now_s = MINUTE_S; now_s < MINUTE_S + 50; now_s++) {
-		fill(busy, 0, 200ULL * KIB, (char)('A' + now_s % 26), FS_TRUNCATE);
+		fill(busy, 0, 200ULL * KIB, (char)('A' + now_s % 26),
+		     FS_TRUNCATE);
 		if (now_s % 20 == 5) {
 			set("quiet", now_s < 100 ? "new" : "bad");
 		}
@@ -297,7 +325,9 @@ FIXTURE_TEST(busy_files_lose_their_seconds_and_quiet_ones_do_not)
 	assert_in_range(used_bytes(), MIB, 5 * MIB);
 	assert_string_equal(shown(MINUTE_S + 2, "/busy"), "JJJ");
 	assert_string_equal(shown(MINUTE_S + 44, "/quiet"), "new");
-	assert_int_equal(find_whole(MINUTE_S + 44, FS_SEARCH_BACK, tree_at(MINUTE_S + 44).revision, "/busy"), tree_at(MINUTE_S + 44).revision);
+	assert_int_equal(find_whole(MINUTE_S + 44, FS_SEARCH_BACK,
+				    tree_at(MINUTE_S + 44).revision, "/busy"),
+			 tree_at(MINUTE_S + 44).revision);
 }
 
 FIXTURE_TEST(the_records_of_minor_revisions_are_freed)
@@ -344,15 +374,23 @@ FIXTURE_TEST(a_heartbeat_leaves_its_directory_whole_at_full_hours_and_days)
 
 		fill(in_place, 0, 5000, value, FS_TRUNCATE);
 		fill(set("new", ""), 0, 5000, value, 0);
-		assert_int_equal(fixture_rename(now(), FS_ROOT, "new", FS_ROOT, "renamed", 0), 0);
+		assert_int_equal(fixture_rename(now(), FS_ROOT, "new", FS_ROOT,
+						"renamed", 0),
+				 0);
 		gc(0);
 	}
-	assert_in_range(fixture_keys(k, KEY_BLOCK), 2 * 18, 2 * (18 + 6 + 6 + 2));
+	assert_in_range(fixture_keys(k, KEY_BLOCK), 2 * 18,
+			2 * (18 + 6 + 6 + 2));
 	assert_string_equal(shown(asked_s, "/in-place"), "(lost)");
-	assert_int_equal(find_whole(asked_s, FS_SEARCH_BACK, 1, ""), tree_at(67 * HOUR_S).revision);
-	assert_int_equal(find_whole(asked_s, FS_SEARCH_FORWARD, present(), ""), tree_at(68 * HOUR_S).revision);
-	assert_int_equal(find_whole(asked_s, FS_SEARCH_BACK, tree_at(asked_s - MINUTE_S).revision, ""), 0);
-	assert_int_equal(find_whole(30 * HOUR_S, FS_SEARCH_BACK, 1, ""), tree_at(24 * HOUR_S).revision);
+	assert_int_equal(find_whole(asked_s, FS_SEARCH_BACK, 1, ""),
+			 tree_at(67 * HOUR_S).revision);
+	assert_int_equal(find_whole(asked_s, FS_SEARCH_FORWARD, present(), ""),
+			 tree_at(68 * HOUR_S).revision);
+	assert_int_equal(find_whole(asked_s, FS_SEARCH_BACK,
+				    tree_at(asked_s - MINUTE_S).revision, ""),
+			 0);
+	assert_int_equal(find_whole(30 * HOUR_S, FS_SEARCH_BACK, 1, ""),
+			 tree_at(24 * HOUR_S).revision);
 	assert_string_equal(shown(24 * HOUR_S, "/in-place"), "BBB");
 	assert_string_equal(shown(24 * HOUR_S, "/renamed"), "BBB");
 
@@ -373,7 +411,8 @@ FIXTURE_TEST(a_name_that_only_came_and_went_since_is_still_missed)
 		remove_file("lock");
 	}
 	old = tree_at(MINUTE_S);
-	assert_int_equal(fs_revision_is_incomplete(&old, FS_ROOT, &is_incomplete), 0);
+	assert_int_equal(
+		fs_revision_is_incomplete(&old, FS_ROOT, &is_incomplete), 0);
 	assert_true(is_incomplete);
 }
 
@@ -389,7 +428,9 @@ FIXTURE_TEST(a_state_of_a_file_has_one_label)
 	for (int i = 0; i < 2; i++) {
 		struct fs_revision_reader old = tree_at(14 + 3 * i);
 
-		assert_int_equal(fs_version_label(&old, "/f", &numbers[i], &times_s[i]), 0);
+		assert_int_equal(fs_version_label(&old, "/f", &numbers[i],
+						  &times_s[i]),
+				 0);
 		assert_int_equal(numbers[i], tree_at(18).revision);
 		assert_int_equal(times_s[i], START_S + 13);
 	}
@@ -399,7 +440,8 @@ FIXTURE_TEST(a_state_of_a_file_has_one_label)
 
 static bool lacks_secret(void *, struct bytes, struct bytes value)
 {
-	assert_true(value.size == 0 || memmem(value.data, value.size, "SSSS", 4) == nullptr);
+	assert_true(value.size == 0 ||
+		    memmem(value.data, value.size, "SSSS", 4) == nullptr);
 	return true;
 }
 
@@ -407,7 +449,8 @@ static void assert_no_secret(void)
 {
 	struct bytes all = bytes_of("", 0);
 
-	assert_int_equal(kv_scan(fixture_reader(k), all, all, lacks_secret, nullptr), 0);
+	assert_int_equal(
+		kv_scan(fixture_reader(k), all, all, lacks_secret, nullptr), 0);
 }
 
 FIXTURE_TEST(forgetting_erases_copied_blocks_and_inherited_chunks)
@@ -450,8 +493,10 @@ FIXTURE_TEST(a_file_of_this_minute_is_found_by_a_name_that_it_had_for_a_moment)
 	uint64_t ino = set("first", "SSSS");
 
 	now_s++;
-	assert_int_equal(fixture_rename(now(), FS_ROOT, "first", FS_ROOT, "key", 0), 0);
-	assert_int_equal(fixture_rename(now(), FS_ROOT, "key", FS_ROOT, "last", 0), 0);
+	assert_int_equal(
+		fixture_rename(now(), FS_ROOT, "first", FS_ROOT, "key", 0), 0);
+	assert_int_equal(
+		fixture_rename(now(), FS_ROOT, "key", FS_ROOT, "last", 0), 0);
 	now_s++;
 	fill(ino, 0, 4, 'n', FS_TRUNCATE);
 	set("key", "new"); /* so that the journal is not searched */
