@@ -196,8 +196,8 @@ static int prepare(struct history *h, struct bytes object, uint64_t ino)
 	int rc = is_new ? 0 : history_chain_get(h->c->r, object, &chain);
 	bool is_busy = history_minor_is_busy(s, &chain);
 
-	if (object.data[0] == KEY_ENTRY && is_busy &&
-	    history_minor_is_over_budget(s)) {
+	if (object.data[0] == KEY_ENTRY && !(h->c->op->flags & FS_EXCHANGE) &&
+	    is_busy && history_minor_is_over_budget(s)) {
 		h->skipped_ino = ino;
 	}
 	return rc != 0 || second_of(h->c->at) >= s->since_s ||

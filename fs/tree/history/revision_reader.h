@@ -34,12 +34,11 @@ struct fs_revision_reader {
 	/* It stands for a moment within the interval before `revision`. */
 	bool is_early;
 
-	uint64_t
-		floor; /* the major revision if it is blurred; else `revision` */
+	uint64_t major;	      /* with which its minute begins */
+	uint64_t floor;	      /* `major` if it is blurred; else `revision` */
 	uint64_t blur_end;    /* the next revision that is not blurred */
 	uint64_t minor_first; /* UINT64_MAX: there are no minor versions */
 	bool has_minors;      /* all that it needs */
-	bool is_minor;
 	/* The keys of blocks lack the inode, so they are taken to be those of the file
 	 * that was read last. Revision 0: its content is not in pieces. */
 	struct fs_old_file {

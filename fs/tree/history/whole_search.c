@@ -10,6 +10,8 @@ enum {
 	STEP_NAMES = 256,
 	/* Each move costs a walk. Busy files keep the same revisions, so a few do. */
 	MOVES_MAX = 16,
+	/* But they lack different seconds, so later moves go to full minutes. */
+	FINE_MOVES_MAX = 2,
 };
 
 /* An open directory. */
@@ -219,7 +221,21 @@ static int scan_back(struct fs_whole_search *s, uint64_t *found)
 	return rc;
 }
 
-/* Going back, the major revision is at least as whole as a blurred one. */
+/* Replace the revision by the major one before or after it, if that is within the bound. */
+static int coarsen(struct fs_whole_search *s)
+{
+	struct fs_revision_reader *t = &s->old_tree;
+	bool goes_back = s->direction == FS_SEARCH_BACK;
+	uint64_t major = t->major;
+	int rc = goes_back ? 0
+			   : fs_revision_next_major(t->present, t->revision,
+						    &major);
+
+	return rc == 0 && (goes_back ? major >= s->bound : major <= s->bound)
+		       ? fs_revision_reader_init(t, t->present, major)
+		       : rc;
+}
+
 static int move(struct fs_whole_search *s)
 {
 	struct fs_revision_reader *t = &s->old_tree;
@@ -237,8 +253,9 @@ static int move(struct fs_whole_search *s)
 		return rc != 0 ? rc : -ENODATA;
 	}
 	rc = fs_revision_reader_init(t, t->present, found);
-	if (rc == 0 && goes_back && t->floor < found && t->floor >= s->bound) {
-		rc = fs_revision_reader_init(t, t->present, t->floor);
+	if (rc == 0 && t->major < found &&
+	    (t->floor < found || s->move_count > FINE_MOVES_MAX)) {
+		rc = coarsen(s);
 	}
 	return rc != 0 ? rc : -EAGAIN;
 }

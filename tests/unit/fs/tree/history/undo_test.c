@@ -330,6 +330,28 @@ FIXTURE_TEST(busy_files_lose_their_seconds_and_quiet_ones_do_not)
 			 tree_at(MINUTE_S + 44).revision);
 }
 
+FIXTURE_TEST(a_search_among_many_lost_seconds_ends_at_the_full_minute)
+{
+	enum { COUNT = 50 };
+	char name[8];
+
+	for (int i = 0; i < COUNT; i++) {
+		(void)snprintf(name, sizeof name, "%d", i);
+		fill(given_large(name, 0, 0), 2ULL * MIB, 1, 'a', 0);
+	}
+	/* Each file lacks the one second between two changes of the same block. */
+	for (int i = 0; i <= COUNT; i++) {
+		now_s = MINUTE_S + i;
+		for (int j = i - (i > 0); j <= i && j < COUNT; j++) {
+			(void)snprintf(name, sizeof name, "%d", j);
+			fill((uint64_t)fixture_lookup(k, FS_ROOT, name),
+			     2ULL * MIB, 1, 'b', 0);
+		}
+	}
+	assert_int_equal(find_whole(MINUTE_S + COUNT, FS_SEARCH_BACK, 1, ""),
+			 tree_at(MINUTE_S).revision);
+}
+
 FIXTURE_TEST(the_records_of_minor_revisions_are_freed)
 {
 	uint64_t log = set("log", "");
