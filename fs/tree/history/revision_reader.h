@@ -62,10 +62,6 @@ fs_revision_reader_init_early(struct fs_revision_reader *old_tree,
 [[nodiscard]] int fs_revision_is_lost(struct fs_revision_reader *old_tree,
 				      uint64_t dir, struct bytes name,
 				      bool *is_lost);
-/* Put the names of dir whose files are lost into the empty buffer, each with a
- * NUL. A name of which no version is left is not found. */
-[[nodiscard]] int fs_revision_lost_names(struct fs_revision_reader *old_tree,
-					 uint64_t dir, struct buffer *names);
 
 /* As fs_readdir(), but also visit the names that are lost, perhaps more than once. Only
  * their name and cookie are valid. `kept` may be nullptr. */

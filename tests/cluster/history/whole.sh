@@ -56,4 +56,4 @@ mentions 1 '(incomplete)*No data available' \
 	in_time cp -r "$M/.raftfs/history/$lost/app" "$CLUSTER_DIR/copy"
 must ctl 1 restore --except /app/log "/app@$lost"
 replies 0 good in_time cat "$M/app/conf"
-mentions 0 'agree' ctl 1 verify
+mentions 0 'passes its checks' ctl 1 verify

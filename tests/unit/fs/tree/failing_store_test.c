@@ -14,6 +14,7 @@
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/history/undo_room.h"
 #include "fs/tree/history/versioned_files.h"
+#include "fs/tree/history/whole_search.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/lock/run.h"
 #include "fs/tree/ops/registration.h"
@@ -139,6 +140,18 @@ static void read_quota(uint64_t ino)
 	}
 }
 
+static int search_whole(const struct fs_revision_reader *old)
+{
+	struct fs_whole_search s = {.path = "/"};
+	int rc;
+
+	fs_whole_search_begin(&s, old, FS_SEARCH_BACK, old->revision - 2);
+	while ((rc = fs_whole_search_step(&s)) == -EAGAIN) {
+	}
+	fs_whole_search_deinit(&s);
+	return rc;
+}
+
 static void read_revision(uint64_t revision)
 {
 	struct fs_dated_revision dated;
@@ -151,12 +164,16 @@ static void read_revision(uint64_t revision)
 	ASSERT_EIO(fs_revision_at(r, time_s, time_s, &dated));
 	ASSERT_EIO(fs_version_at(r, "/a/b", revision, &version));
 	ASSERT_EIO(fs_version_at(r, "/missing", revision, &version));
+	ASSERT_EIO(fs_revision_next_major(r, revision, &(uint64_t){}));
+	ASSERT_EIO(fs_revision_round(r, 1, &(uint64_t){revision}));
 	ASSERT_EIO(fs_revision_reader_init(&old, r, revision));
+	ASSERT_EIO(fs_version_label(&old, "/a", &(uint64_t){}, &time_s));
+	ASSERT_EIO(search_whole(&old));
 	for (uint64_t ino = FS_ROOT; ino < INOS; ino++) {
 		read_inode(&old.reader, ino);
 		ASSERT_EIO(fs_revision_is_lost(&old, ino, bytes_of_text("a"),
 					       &is));
-		ASSERT_EIO(fs_revision_lost_names(&old, ino, &out));
+		ASSERT_EIO(fs_revision_has_unknown_names(&old, ino, &is));
 		ASSERT_EIO(fs_revision_is_incomplete(&old, ino, &is));
 	}
 }

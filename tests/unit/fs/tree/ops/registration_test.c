@@ -319,7 +319,9 @@ static void assert_old_names(uint64_t revision, const char *expected)
 	assert_int_equal(fs_readdir(&old.reader, dir, 0, UINT64_MAX, add_name,
 				    &names),
 			 0);
-	assert_int_equal(fs_revision_lost_names(&old, dir, &names), 0);
+	assert_int_equal(fs_revision_readdir(&old, dir, 0, nullptr, add_name,
+					     &names),
+			 0);
 	assert_string_equal(buffer_text(&names), expected);
 	buffer_deinit(&names);
 }
