@@ -38,10 +38,6 @@ bool tag_use_open(struct command_call *call, struct fs_tag_reader *tag,
 	char time[FORMAT_TIME_BYTES];
 	int rc = fs_tag_reader_init(tag, &call->view->reader, at + 1);
 
-	if (strcmp(call->command->name, "restore") == 0) {
-		answer_errno(call, EOPNOTSUPP);
-		return false;
-	}
 	if (rc == -ENOENT) {
 		answer_refuse(
 			call, ENOENT,
