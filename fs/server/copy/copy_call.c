@@ -21,6 +21,9 @@ enum {
 	 * only if it stays so for this long. */
 	IN_USE_MS = 1000,
 	IN_USE_POLL_MS = 20,
+	/* An edit takes about 0.1 ms to apply, so a long list may outlast --timeout on a busy
+	 * machine. */
+	PATIENCE_MS_PER_EDIT = 2,
 };
 
 static enum call_progress begin_plan(struct command_call *call);
@@ -230,6 +233,7 @@ static enum call_progress propose_edit(struct command_call *call)
 	plan_encode(c->plan, &list);
 	op.data = buffer_bytes(&list);
 	call_renew_deadline(call);
+	call->deadline_ms += plan_edit_count(c->plan) * PATIENCE_MS_PER_EDIT;
 	progress = call_propose(call, &op, on_edited);
 	buffer_deinit(&list);
 	return progress;

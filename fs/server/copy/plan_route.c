@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* plan_route.c - picks the steps that make the items of a plan (plan.h). */
-#include <stdlib.h>
 #include <xxhash.h>
 
 #include "fs/server/copy/plan.h"
@@ -22,22 +21,23 @@ static bool is_item(const struct plan *p, uint32_t node)
 	       (node == 0 || !plan_node_at(p, n->parent)->is_copied);
 }
 
+/* The nodes of an item follow each other. */
 static void describe_items(const struct plan *p, struct buffer *items)
 {
-	for (uint32_t i = 0; i < plan_node_count(p); i++) {
-		const struct plan_node *n = plan_node_at(p, i);
-		const uint64_t link[] = {i, n->ino};
-		struct item new = {i, n->quota}, *last;
+	uint64_t hash = 0;
 
-		if (is_item(p, i)) {
-			buffer_append(items, &new, sizeof new);
-		}
+	for (uint32_t i = (uint32_t)plan_node_count(p); i > 0; i--) {
+		const struct plan_node *n = plan_node_at(p, i - 1);
+		const uint64_t link[] = {i, n->ino};
+
 		if (n->is_linked) {
-			last = (struct item *)(void *)(items->data +
-						       items->size) -
-			       1;
-			last->hash = XXH3_64bits_withSeed(link, sizeof link,
-							  last->hash);
+			hash = XXH3_64bits_withSeed(link, sizeof link, hash);
+		}
+		if (is_item(p, i - 1)) {
+			buffer_append(items,
+				      &(struct item){i - 1, hash ^ n->quota},
+				      sizeof(struct item));
+			hash = 0;
 		}
 	}
 }
