@@ -22,10 +22,10 @@ head -c 400K /dev/urandom | tee "$CLUSTER_DIR/site/page" >"${MNT[1]}/site/key"
 must ctl 1 set /f before
 
 set_wall_clock 1 $((3650 * 86400))
-must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
+RAFTFSCTL=$old/raftfsctl must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
 must ctl 1 set /f ahead
 exec 7<"${MNT[1]}/site/page" # so that the release does not free the garbage
-must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
+RAFTFSCTL=$old/raftfsctl must ctl 1 apply "$CLUSTER_DIR/site" /site >/dev/null
 ! site_uses 409600 || fail "there is no garbage"
 node_kill9 1
 exec 7<&-
