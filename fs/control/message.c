@@ -36,8 +36,6 @@ void message_encode_request(const struct message_request *request,
 	m.if_version = request->if_version;
 	m.if_absent = request->if_absent;
 	m.makes_parents = request->makes_parents;
-	m.may_defer = request->may_defer;
-	m.skips_holes = request->skips_holes;
 	m.keeps_letters = request->keeps_letters;
 	CHECK(request->arg_count <= MESSAGE_ARGS);
 	m.args_count = (pb_size_t)request->arg_count;
@@ -60,7 +58,6 @@ void message_encode_response(const struct message_response *response,
 	memcpy(m.reason, response->reason, sizeof response->reason);
 	m.is_in_doubt = response->is_in_doubt;
 	m.last = !response->more;
-	m.hole_bytes = response->hole_bytes;
 	CHECK(response->exit_code >= 0 && response->exit_code <= EXIT_CODE_MAX);
 	m.exit_code = (uint32_t)response->exit_code;
 	m.has_progress = response->progress.is_present;
@@ -96,8 +93,6 @@ int message_decode_request(struct bytes body, struct message_request *request)
 	request->if_version = m.if_version;
 	request->if_absent = m.if_absent;
 	request->makes_parents = m.makes_parents;
-	request->may_defer = m.may_defer;
-	request->skips_holes = m.skips_holes;
 	request->keeps_letters = m.keeps_letters;
 	request->arg_count = m.args_count;
 	memcpy(request->args, m.args, sizeof request->args);
@@ -126,7 +121,6 @@ int message_decode_response(struct bytes body,
 	memcpy(response->invitation.remark, m.invitation.remark,
 	       sizeof m.invitation.remark);
 	response->more = !m.last;
-	response->hole_bytes = m.hole_bytes;
 	response->exit_code = (int)m.exit_code;
 	response->progress = (struct message_progress){
 		m.has_progress, m.progress.done, m.progress.total};

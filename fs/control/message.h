@@ -37,8 +37,6 @@ struct message_request {
 	uint64_t if_version;
 	bool if_absent;
 	bool makes_parents; /* mkdir */
-	bool may_defer;	    /* apply (copy_step.h); restore: send progress */
-	bool skips_holes;   /* get: responses may have hole_bytes */
 	bool keeps_letters; /* health (health.h) */
 };
 
@@ -64,7 +62,6 @@ struct message_response {
 	int exit_code; /* for raftfsctl, if there is no error; up to 255 */
 	struct message_progress progress; /* may stand in place of data */
 	struct message_invitation invitation;
-	uint64_t hole_bytes; /* so many zeros precede the data */
 	struct bytes data;
 };
 

@@ -36,7 +36,7 @@ replies 0 $'conf\nsub' ctl_in "$M/app" ls .
 replies 0 "$(ctl 1 ls /)" ctl_in "$M" ls .
 replies 0 "$(ctl 1 stat /app/conf)" ctl_in "$M/app" stat ./conf
 replies 0 '*  deleted (current)' ctl_in "$M/app" history gone
-replies 0 '*  folder (current)' ctl_in "$M/app" history .
+replies 0 '*  directory (current)' ctl_in "$M/app" history .
 replies 0 old ctl_in "$M/app/sub" show "../gone@$version"
 replies 0 '* delete /app/gone' ctl_in "$M/app" log --count 1 .
 [[ $(ctl_in "$M/app/sub" watch ..//conf --since 0 2>&1 | head -n 1) = *' /app/conf' ]] ||
