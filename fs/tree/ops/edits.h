@@ -32,7 +32,7 @@
 enum {
 	/* Directories and names in one list. The entry is applied in memory, which takes
 	 * about 5 KiB for each. Other values need a new level. */
-	FS_EDITS_MAX = 24576,
+	FS_EDITS_MAX = 21504,
 	FS_EDITS_BYTES_MAX = LIMIT_WRITE_BYTES,
 	FS_EDITS_UNLINKS_MAX = 256,
 
