@@ -30,7 +30,8 @@ type_command() { # COMMAND
 	curl*) eventually n1 "$COMPOSE exec -T web netstat -ltn | grep ':80 '" ;;
 	esac
 	ON_LIMIT=$WORK_DEADLINE type_on n1 "set -o pipefail; $command"
-	[[ $command != *' history '* ]] || version=$(awk '/current/ { print v } { v = $1 }' <<<"$SAID")
+	[[ $command != *' history '* ]] ||
+		version=$(awk '/current/ { print v } { v = $1 }' <<<"$SAID")
 }
 
 # An indented line right after a command is the output that it must have.

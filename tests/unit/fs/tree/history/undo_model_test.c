@@ -366,7 +366,7 @@ static void apply(struct run *u, const struct fs_op *op)
 /* Return a position near one at which the way to store a file changes. */
 static uint64_t any_position(struct run *u)
 {
-	static const uint64_t marks[] = {0,	0,	    4 * KIB,
+	static const uint64_t marks[] = {0,	0,	    4ULL * KIB,
 					 BLOCK, BLOCK,	    3ULL * BLOCK,
 					 MIB,	8ULL * MIB, 16ULL * MIB};
 	uint64_t mark = marks[roll(u, COUNT_OF(marks))];

@@ -15,7 +15,9 @@
 
 constexpr uint64_t SECOND_NS = 1000000000;
 constexpr int64_t START_S = 20000LL * 86400; /* a midnight */
-enum { KIB = 1 << 10, MIB = 1 << 20, MINUTE_S = 60, HOUR_S = 3600 };
+enum { KIB = 1 << 10, MIB = 1 << 20 };
+constexpr int64_t MINUTE_S = 60;
+constexpr int64_t HOUR_S = 3600;
 
 static struct tree_fixture fixture;
 static struct tree_fixture *const k = &fixture;
