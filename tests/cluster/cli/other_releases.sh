@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # other_releases.sh - raftfsctl of the last release works with the new daemon, and the
 # new raftfsctl with the daemon of that release: the exit codes and the output are
-# those that the release has by itself.
+# those that the release has by itself. Only `apply` and `restore` need programs of one
+# release. Otherwise they fail, and change nothing.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/history.sh
 export LC_ALL=C
 
 # The numbers in the output are times, indexes and versions, which vary.
@@ -27,16 +29,24 @@ first_commands() {
 	try snapshot save "$CLUSTER_DIR/backup" | head -n 1
 }
 
+edits_are_refused() { # VERSION
+	mentions 1 'nothing was changed' ctl 1 apply --yes "$CLUSTER_DIR/local" /dir
+	mentions 1 'nothing was changed' ctl 1 apply --dry-run "$CLUSTER_DIR/local" /dir
+	mentions 1 'nothing was changed' ctl 1 restore "/dir@$1"
+}
+
 later_commands() {
 	local version
 	try level hold
 	try limits --bytes=1G --inodes 1k --json
-	try limits
-	try apply "$CLUSTER_DIR/local" /dir
-	version=$(ctl 1 history /dir/f | awk 'END { print $1 }')
-	try apply "$CLUSTER_DIR/local" /dir
+	try limits | sed 's/(.* used)/(N used)/' # level 8 keeps more versions
+	try mkdir /dir
+	try set /dir/f old
+	version=$(end_version) || exit 1
+	try set /dir/f new
 	try show "/dir/f@$version"
-	try restore "/dir@$version"
+	[ "${RAFTFS%/*}" = "${RAFTFSCTL%/*}" ] || edits_are_refused "$version"
+	try get /dir/f
 	try history /dir/f | head -n 2
 	try log /dir --count 1
 	try forget /dir/f | head -n 1
@@ -69,9 +79,7 @@ quota_commands() {
 	try limits /d --bytes 1M
 }
 
-preview_commands() {
-	try apply --dry-run "$CLUSTER_DIR/local" /d
-	try apply --yes "$CLUSTER_DIR/local" /dir
+member_commands() {
 	try member ls | head -n 2
 	try member list --json | head -n 4
 }
@@ -83,7 +91,7 @@ session() { # DAEMON CLIENT
 	later_commands
 	script_commands
 	quota_commands
-	preview_commands
+	member_commands
 	try member add n2 "${ADDR[1]%:*}:7421" --learner | head -n 1
 	members_of 1
 	must node_stop 1

@@ -97,7 +97,7 @@ later_facts() {
 	mkdir -p "$CLUSTER_DIR/local" && echo 1 >"$CLUSTER_DIR/local/f"
 	for words in health 'health --nonsense' metrics locks level 'level hold' 'level auto' \
 		'level nonsense' 'set /f 1' 'limits --history-interval 3600' 'limits --bytes 1' \
-		'set /f 2' 'history /f' 'history /none' 'show /f@nonsense' \
+		'set /f 2' 'history /f' 'history /none' 'show /f@' \
 		'restore /f@999' "apply $CLUSTER_DIR/local /dir" \
 		"apply $CLUSTER_DIR/none /dir" 'forget /dir/f' log 'log --count x' \
 		'watch --since x' 'trace --seconds x' 'invite n2' upgrade secret recover; do
