@@ -37,6 +37,13 @@ limited_directory() { # from level 6 on
 		json_values directory bytes bytes_used inodes inodes_used
 }
 
+tag_and_later_versions() { # from level 8 on
+	[ -e "${MNT[1]}/quick" ] || return 0
+	versions_of /quick && versions_of /large &&
+		ctl 1 tag list --json | json_values name path time bytes inodes &&
+		tree_of "${MNT[1]}/.raftfs/tags/kept" | sed "s/ i[0-9]* / /" # no stored number
+}
+
 # Prints what n1 shows of a fixture from level 4 on: the tree, its attributes and
 # ACLs, its limits, its journal and its history. The directory `scripts` is left out,
 # because its registered file does not outlast its session.
@@ -51,7 +58,8 @@ facts() {
 			limited_directory &&
 			ctl 1 log --count 1000 --json |
 			json_values index time node uid process kind path &&
-			versions_of /over && versions_of /gone && versions_of /few/20
+			versions_of /over && versions_of /gone && versions_of /few/20 &&
+			tag_and_later_versions
 	) | grep -av scripts
 	return "${PIPESTATUS[0]}"
 }

@@ -6,7 +6,8 @@
 #
 # A release is built (tests/lib/sh/released.sh). It restores backup.gz, and adds attributes,
 # ACLs, limits, old versions, held and dormant locks, runs, a registered file, an erasure, a
-# marked member, a limited directory, files with a lineage, and reserved space. It writes:
+# marked member, a limited directory, files with a lineage, and reserved space. From level 8 on,
+# it adds minor versions, versions of a large file, and a tag. It writes:
 #   data-RELEASE.tar.gz  the data directory of the only voter of an encrypted
 #                  cluster, which was killed; its key is used nowhere else
 #   backup-RELEASE.gz, facts-RELEASE.gz   its backup, and what facts.sh saw
@@ -119,6 +120,24 @@ write_lineages_and_reserve() {
 	must fallocate --length 40K "${MNT[1]}/reserved"
 }
 
+# All changes are in one interval, so only minor versions have the middle contents.
+write_minor_and_large_versions() {
+	local text
+	yes large | head -c 1200K >"${MNT[1]}/large"
+	must ctl 1 set /quick first
+	end_version >/dev/null
+	for text in second third fourth; do must ctl 1 set /quick "$text"; done
+	echo changed | must dd of="${MNT[1]}/large" bs=4K seek=100 conv=notrunc status=none
+	end_version >/dev/null
+	must truncate --size 100K "${MNT[1]}/large"
+	must test "$(versions_of /quick | grep -c "'file'")" = 3
+	must test "$(versions_of /large | grep -c "'file'.* 1228800")" -ge 2
+}
+write_tag() {
+	must ctl 1 tag /dir kept >/dev/null
+	echo later >"${MNT[1]}/dir/heir" || fail "writing"
+}
+
 # The session of n3 is kept. Its lock on dir/small is intact, and that on moved is
 # defeated.
 leave_dormant_locks() {
@@ -172,6 +191,10 @@ make_with_facts() { # NAME
 	write_limited_directory
 	leave_dormant_locks
 	write_lineages_and_reserve
+	if [ "$(ctl 1 level)" -ge 8 ]; then
+		write_minor_and_large_versions
+		write_tag
+	fi
 	must node_stop 1 # what follows is in the log alone
 	start 1
 	must wait_for ctl 2 set /over third
