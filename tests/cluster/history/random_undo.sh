@@ -21,8 +21,8 @@ cd "$(dirname "$0")/../../.." || exit 1
 
 guard_begin 3
 for ((seed = SEED; seed < SEED + COUNT; seed++)); do
-	# No call fails, and no read is stale, only because the machine is busy.
-	cluster_start --timeout "$DEADLINE" --reads strict
+	# No call fails, and no read is stale, only because of an election or a busy machine.
+	cluster_start --hard --timeout "$DEADLINE" --reads strict
 	await_serving 1 2 3
 	at_length python3 tests/cluster/history/random_undo/main.py "$seed" "$LENGTH" \
 		"$CLUSTER_DIR" "$RAFTFSCTL" "${PID[@]}" ||
