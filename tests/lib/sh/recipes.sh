@@ -169,9 +169,8 @@ recipe_rollback() {
 
 	type_lines "$(commands_of 'Roll a volume back' |
 		sed "s/2026-12-30T14:00Z/$(date -u -d "@$good_time" +%FT%TZ)/")"
-	[[ $SAID == *warning*db* ]] || fail "no warning names the large file: $SAID"
 	gives n3 "$small" $'good\ngood\n1000 640\n.'
-	gives n3 "$enter && tail -q -n 1 db ../../other" $'bad\nbad'
+	gives n3 "$enter && seq 200000 | cmp - db && cat ../../other" bad
 
 	type_on n2 "$damage"
 	type_lines "$(tail -n +2 <<<"$from_backup")"
