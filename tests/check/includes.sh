@@ -15,7 +15,7 @@ of_tree+=' ^fs/tree/(ops/edits|history/undo_room)\.h$'
 of_tree+=' ^fs/tree/tags/(tag|tag_walk)\.h$'
 of_tree+=' ^fs/tree/records/(acl|backlink|quota)\.h$'
 of_tree+=' ^fs/tree/history/(closes|erasure|journal|old_rights|revision_reader)\.h$'
-of_tree+=' ^fs/tree/history/(undo_room|versioned_files|whole_search)\.h$'
+of_tree+=' ^fs/tree/history/(change_search|versioned_files|whole_search)\.h$'
 
 # Each entry is a name and a pattern for its files, followed by patterns of what
 # they may include: project files and libraries. Lines with "system" forbid

@@ -17,7 +17,8 @@ const struct cli_command cli_history = {
 	.name = "history",
 	.group = CLI_HISTORY,
 	.usage = "[--json] PATH",
-	.help = "list a file's versions (one a minute), even if it is deleted",
+	.help = "list the versions of a file or directory, even if it is "
+		"deleted",
 	.examples = {"history /motd"},
 	.options = {{"--json", no_argument, CLI_JSON_HELP}},
 	.args_max = 1,
@@ -28,7 +29,7 @@ const struct cli_command cli_history = {
 const struct cli_command cli_show = {
 	.name = "show",
 	.group = CLI_HISTORY,
-	.usage = "PATH@VERSION | PATH@TIME",
+	.usage = "PATH@VERSION | PATH@TIME | PATH@TAG",
 	.help = "write an old version of a file to stdout",
 	.terms = {{"VERSION", "a number that raftfsctl history lists"},
 		  {"TIME", "an age such as 15m, 2h or 3d, or a date such as "

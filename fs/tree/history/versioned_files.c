@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/tree/history/versioned_files.h"
 
-#include <search.h>
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -9,6 +8,7 @@
 #include "fs/tree/change.h"
 #include "fs/tree/history/former_name.h"
 #include "fs/tree/history/history_minor.h"
+#include "fs/tree/history/inode_set.h"
 #include "fs/tree/history/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
@@ -17,154 +17,6 @@
 enum {
 	ORPHANS_MAX = 1024
 }; /* that are examined to spare a part of the journal */
-
-/* A set of inodes, in the order in which they were found. */
-struct found {
-	struct buffer entries; /* struct dentry */
-	void *seen;	       /* tsearch(3); the keys are the numbers */
-	int rc;
-};
-
-static int by_number(const void *a, const void *b)
-{
-	return ((uintptr_t)a > (uintptr_t)b) - ((uintptr_t)a < (uintptr_t)b);
-}
-
-static void free_nothing(void *)
-{
-}
-
-static void found_deinit(struct found *f)
-{
-	tdestroy(f->seen, free_nothing);
-	buffer_deinit(&f->entries);
-}
-
-static void add(struct found *f, const struct dentry *entry)
-{
-	const void *number = (const void *)(uintptr_t)entry->ino;
-
-	if (tfind(number, &f->seen, by_number) == nullptr) {
-		const void *node = tsearch(number, &f->seen, by_number);
-
-		CHECK(node != nullptr);
-		buffer_append(&f->entries, entry, sizeof *entry);
-	}
-}
-
-static bool get(const struct found *f, size_t i, struct dentry *entry)
-{
-	if (f->rc != 0 || i >= f->entries.size / sizeof *entry) {
-		return false;
-	}
-	memcpy(entry, f->entries.data + i * sizeof *entry, sizeof *entry);
-	return true;
-}
-
-/* The record is that of a name or of its version. */
-static bool on_name(void *context, struct bytes key, struct bytes value)
-{
-	struct found *f = context;
-	struct buffer body = {};
-	struct version version;
-	struct dentry entry;
-
-	if (key.data[0] == KEY_HISTORY) {
-		f->rc = history_record_decode(value, &version, sizeof version,
-					      &body);
-		value = buffer_bytes(&body);
-	}
-	if (f->rc == 0 && value.size > 0) {
-		f->rc = dentry_of_name(value, &entry);
-		if (f->rc == 0) {
-			add(f, &entry);
-		}
-	}
-	buffer_deinit(&body);
-	return f->rc == 0;
-}
-
-static void scan(struct kv_reader *r, struct bytes prefix, struct found *f)
-{
-	int rc = f->rc == 0 ? kv_scan(r, prefix, prefix, on_name, f) : 0;
-
-	f->rc = rc != 0 ? record_error(rc) : f->rc;
-}
-
-/* Add what the versions of the names that begin with these bytes have led to. */
-static void scan_versions(struct kv_reader *r, struct bytes names,
-			  struct found *f)
-{
-	struct history_key key;
-
-	scan(r, history_key_objects(&key, HISTORY_VERSION, names), f);
-	scan(r, history_key_objects(&key, HISTORY_MINOR_VERSION, names), f);
-}
-
-static void on_former_name(void *context, const struct dentry *entry)
-{
-	add(context, entry);
-}
-
-/* An empty name stands for all. */
-static void add_former(struct kv_reader *r, uint64_t dir, struct bytes name,
-		       struct found *f)
-{
-	if (f->rc == 0) {
-		f->rc = former_name_each(r, dir, name, on_former_name, f);
-	}
-}
-
-static void add_named(struct kv_reader *r, uint64_t dir, struct bytes name,
-		      struct found *f)
-{
-	struct history_key versions;
-	struct dentry entry;
-	struct key key;
-	int rc = dentry_get(r, dir, name, &entry);
-
-	if (rc == 0) {
-		add(f, &entry);
-	}
-	f->rc = rc == -ENOENT ? 0 : rc;
-	history_key_version(&versions, HISTORY_VERSION,
-			    key_entry(&key, dir, name), 0);
-	scan_versions(r,
-		      bytes_of(versions.data + HISTORY_TABLE_BYTES,
-			       versions.size - HISTORY_TABLE_BYTES -
-				       sizeof(uint64_t)),
-		      f);
-	add_former(r, dir, name, f);
-}
-
-static void add_children(struct kv_reader *r, uint64_t dir, struct found *f)
-{
-	struct key key;
-	struct bytes names = key_number(&key, KEY_ENTRY, dir);
-
-	scan(r, names, f);
-	scan_versions(r, names, f);
-	add_former(r, dir, bytes_of("", 0), f);
-}
-
-/* Replace the set by all that the name has referred to in its directories. */
-static void descend(struct kv_reader *r, struct bytes name, struct found *f)
-{
-	struct found next = {};
-	struct dentry dir;
-
-	if (name_is_dots(name) || name.size > LIMIT_NAME_BYTES) {
-		next.rc = name_is_dots(name) ? -EINVAL : -ENAMETOOLONG;
-	}
-	for (size_t i = 0; next.rc == 0 && get(f, i, &dir); i++) {
-		add_named(r, dir.ino, name, &next);
-	}
-	if (next.rc == 0 && next.entries.size == 0) {
-		next.rc = -ENOENT;
-	}
-	found_deinit(f);
-	*f = next;
-}
 
 /* Is the path of an event at top or below it? top may have spare slashes. */
 static bool is_within(struct bytes path, const char *top)
@@ -244,7 +96,7 @@ static int find_reach(struct kv_reader *r, struct reach *reach)
 /* Read the journal backward as far as is needed, and beyond that until the path is
  * known to have named something. */
 static void add_from_journal(struct kv_reader *r, const char *path,
-			     struct found *f)
+			     struct inode_set *f)
 {
 	uint64_t earliest_ns = UINT64_MAX;
 	struct fs_journal_span span = {};
@@ -266,24 +118,18 @@ static void add_from_journal(struct kv_reader *r, const char *path,
 		}
 		if (!S_ISDIR(e.type) &&
 		    (is_within(e.path, path) || is_within(e.old_path, path))) {
-			add(f, &(struct dentry){.ino = e.ino, .type = e.type});
+			inode_set_add(f, &(struct dentry){.ino = e.ino,
+							  .type = e.type});
 		}
 	}
 	buffer_deinit(&memory);
 }
 
 /* Find all that an absolute path has named. -ENOENT in f->rc: nothing. */
-static void find_named(struct kv_reader *r, const char *path, struct found *f)
+static void find_named(struct kv_reader *r, const char *path,
+		       struct inode_set *f)
 {
-	const char *rest = path + strspn(path, "/");
-
-	add(f, &(struct dentry){.ino = FS_ROOT, .type = S_IFDIR});
-	for (; f->rc == 0 && *rest != '\0'; rest += strspn(rest, "/")) {
-		struct bytes name = bytes_of(rest, strcspn(rest, "/"));
-
-		descend(r, name, f);
-		rest += name.size;
-	}
+	inode_set_resolve(r, path, f);
 	if (f->rc == 0 || f->rc == -ENOENT) {
 		add_from_journal(r, path, f);
 	}
@@ -349,19 +195,19 @@ static int add_file(struct kv_reader *r, uint64_t ino, struct buffer *inos,
 int fs_versioned_files(struct kv_reader *r, const char *path,
 		       struct buffer *inos, bool *has_retired)
 {
-	struct found f = {};
+	struct inode_set f = {};
 	struct dentry entry;
 
 	*has_retired = false;
 	find_named(r, path, &f);
-	for (size_t i = 0; get(&f, i, &entry); i++) {
+	for (size_t i = 0; inode_set_get(&f, i, &entry); i++) {
 		if (S_ISDIR(entry.type)) {
-			add_children(r, entry.ino, &f);
+			inode_set_add_children(r, entry.ino, &f);
 		} else {
 			f.rc = add_file(r, entry.ino, inos, has_retired);
 		}
 	}
-	found_deinit(&f);
+	inode_set_deinit(&f);
 	return f.rc;
 }
 
@@ -369,7 +215,7 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 {
 	struct bytes object = bytes_of(key.data + HISTORY_TABLE_BYTES,
 				       key.size - HISTORY_TABLE_BYTES);
-	struct found *f = context;
+	struct inode_set *f = context;
 	struct buffer body = {};
 	struct inode old = {};
 	struct version version;
@@ -378,7 +224,8 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	if (f->rc == 0 && body.size > 0) {
 		f->rc = inode_of_head(buffer_bytes(&body), &old);
 		if (f->rc == 0 && !inode_is_dir(&old)) {
-			add(f, &(struct dentry){.ino = key_first(object)});
+			inode_set_add(
+				f, &(struct dentry){.ino = key_first(object)});
 		}
 	}
 	buffer_deinit(&body);
@@ -392,14 +239,14 @@ static int find_pathless(struct kv_reader *r, struct buffer *inos)
 		{KEY_HISTORY, HISTORY_MINOR_VERSION, KEY_INODE},
 	};
 	struct dentry entry = {.ino = FS_ROOT, .type = S_IFDIR};
-	struct found f = {};
+	struct inode_set f = {};
 	size_t i;
 	int rc = 0;
 
-	add(&f, &entry);
-	for (i = 0; get(&f, i, &entry); i++) {
+	inode_set_add(&f, &entry);
+	for (i = 0; inode_set_get(&f, i, &entry); i++) {
 		if (S_ISDIR(entry.type)) {
-			add_children(r, entry.ino, &f);
+			inode_set_add_children(r, entry.ino, &f);
 		}
 	}
 	for (size_t j = 0; j < COUNT_OF(prefixes) && rc == 0 && f.rc == 0;
@@ -409,10 +256,10 @@ static int find_pathless(struct kv_reader *r, struct buffer *inos)
 
 		rc = kv_scan(r, versions, versions, on_inode, &f);
 	}
-	for (; get(&f, i, &entry); i++) {
+	for (; inode_set_get(&f, i, &entry); i++) {
 		buffer_append(inos, &entry.ino, sizeof entry.ino);
 	}
-	found_deinit(&f);
+	inode_set_deinit(&f);
 	return rc != 0 ? record_error(rc) : f.rc;
 }
 
