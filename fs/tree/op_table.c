@@ -19,9 +19,11 @@
 #include "fs/tree/tags/op_tag.h"
 
 /* Files are closed before any operation is applied (closes.h, CL1). */
-static int do_nothing(struct change *)
+static int op_close(struct change *c)
 {
-	return 0;
+	return c->op->flags & FS_UNCLOSED
+		       ? fs_getattr(c->r, c->op->ino, &c->result->attr)
+		       : 0;
 }
 
 /* --- Extra bytes ---------------------------------------------------------- */
@@ -175,7 +177,8 @@ static const struct op_row rows[] = {
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .adds = OP_ADDS_ALWAYS,
 			 .extra_bytes = rest_of_patched_range},
-	[FS_OP_CLOSE] = {do_nothing, .level = FS_LEVEL_CONDITIONS},
+	[FS_OP_CLOSE] = {op_close, .level = FS_LEVEL_CONDITIONS,
+			 .flags = FS_UNCLOSED},
 	[FS_OP_ERASE] = {op_erase, .level = FS_LEVEL_CONDITIONS},
 	[FS_OP_COUNT] = {op_count, .level = FS_LEVEL_CONDITIONS},
 	[FS_OP_COUNT_ORPHANS] = {op_count_orphans, .level = FS_LEVEL_CONDITIONS,
@@ -246,7 +249,8 @@ bool fs_op_is_near_largest_offset(const struct fs_op *op)
 /* Some fields and flags are newer than the operations that have them. */
 uint32_t fs_op_level(const struct fs_op *op)
 {
-	if (op->flags & FS_IN_TAG) {
+	if ((op->flags & FS_IN_TAG) ||
+	    (op->kind == FS_OP_CLOSE && op->flags != 0)) {
 		return FS_LEVEL_UNDO;
 	}
 	if (fs_op_is_near_largest_offset(op)) {

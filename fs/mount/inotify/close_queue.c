@@ -84,24 +84,32 @@ static void sent(void *context, int status, struct bytes)
 	mount_done(c);
 }
 
-static bool send_some(struct close_queue *q)
+void close_queue_propose(struct close_queue *q, struct fs_op *op, kv_done done,
+			 void *context)
 {
 	struct mount_common *c = q->common;
-	struct fs_op op = {.kind = FS_OP_CLOSE,
-			   .origin = {.uid = FS_UID_UNKNOWN, .is_mount = true}};
-	struct sending s = {.queue = q};
 	struct buffer encoded = {};
+
+	op->kind = FS_OP_CLOSE;
+	op->origin =
+		(struct fs_origin){.uid = FS_UID_UNKNOWN, .is_mount = true};
+	memcpy(op->origin.node, c->node_name, sizeof op->origin.node);
+	fs_op_encode(op, &encoded);
+	(void)kv_propose(c->kv, buffer_bytes(&encoded),
+			 clock_ms() + c->config->timeout_ms, done, context);
+	buffer_deinit(&encoded);
+}
+
+static bool send_some(struct close_queue *q)
+{
+	struct sending s = {.queue = q};
+	struct fs_op op = {};
 
 	if (!take(q, &op, &s.inos)) {
 		return false;
 	}
-	memcpy(op.origin.node, c->node_name, sizeof op.origin.node);
-	fs_op_encode(&op, &encoded);
-	mount_busy(c);
-	(void)kv_propose(c->kv, buffer_bytes(&encoded),
-			 clock_ms() + c->config->timeout_ms, sent,
-			 mem_copy(&s, sizeof s));
-	buffer_deinit(&encoded);
+	mount_busy(q->common);
+	close_queue_propose(q, &op, sent, mem_copy(&s, sizeof s));
 	return true;
 }
 

@@ -29,6 +29,9 @@ void close_queue_free(struct close_queue *q);
 void close_queue_resume(struct close_queue *q);
 
 void close_queue_add(struct close_queue *q, uint64_t ino);
+/* Make op an FS_OP_CLOSE of this mount, and call kv_propose(). */
+void close_queue_propose(struct close_queue *q, struct fs_op *op, kv_done done,
+			 void *context);
 /* Propose the waiting closes now, ahead of an operation that cannot carry them
  * because its origin is not this mount. */
 void close_queue_flush(struct close_queue *q);

@@ -12,7 +12,8 @@
  *        writing, and they keep their order among its changes.
  *   CL2  With FS_UNCLOSED, an operation that has written or created a file
  *        marks it for the session. A close removes the mark. The end of the
- *        session closes all that it has marked.
+ *        session closes all that it has marked. From FS_LEVEL_UNDO on, an
+ *        FS_OP_CLOSE can mark `ino` without writing.
  *
  * Functions return 0 or a negative errno (record.h). */
 #ifndef FS_TREE_HISTORY_CLOSES_H

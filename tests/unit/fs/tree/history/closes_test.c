@@ -65,6 +65,25 @@ static uint64_t journal_end(void)
 
 #define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
 
+FIXTURE_TEST(a_file_can_be_marked_without_a_change)
+{
+	struct fs_op op = {
+		.kind = FS_OP_CLOSE, .flags = FS_UNCLOSED, .ino = file};
+	uint64_t end = journal_end();
+	struct buffer inos = {};
+
+	assert_int_equal(fs_op_level(&op), FS_LEVEL_UNDO);
+	k.level = FS_LEVEL_UNDO;
+	assert_int_equal(fixture_apply(&k, &op), 0);
+	op.ino++;
+	assert_int_equal(fixture_apply(&k, &op), ESTALE);
+	assert_int_equal(fs_unclosed(fixture_reader(&k), 0, &inos), 0);
+	assert_true(
+		bytes_equal(buffer_bytes(&inos), bytes_of(&file, sizeof file)));
+	assert_int_equal(journal_end(), end);
+	buffer_deinit(&inos);
+}
+
 FIXTURE_TEST(a_close_names_each_name_and_is_no_event)
 {
 	uint64_t end;
