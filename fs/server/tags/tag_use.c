@@ -39,10 +39,11 @@ bool tag_use_open(struct command_call *call, struct fs_tag_reader *tag,
 	int rc = fs_tag_reader_init(tag, &call->view->reader, at + 1);
 
 	if (rc == -ENOENT) {
-		answer_refuse(
-			call, ENOENT,
-			"%s is no tag, version or time; see raftfsctl tag list",
-			at + 1);
+		answer_refuse(call, ENOENT,
+			      "%s is no tag, version or time; see raftfsctl "
+			      "tag list, or give a time such as 15m, 2h, 3d or "
+			      "2026-03-01T14:05",
+			      at + 1);
 		return false;
 	}
 	*at = '\0';
@@ -72,8 +73,9 @@ bool tag_use_allows_forget(struct command_call *call, struct buffer *inos)
 			      tag.name, tag.name);
 	} else if (rc == -EBUSY) {
 		answer_refuse(call, EBUSY,
-			      "a tag is being made or removed, and may hold a "
-			      "copy; try again when that has ended");
+			      "a tag, an apply or a restore is under way or "
+			      "being cleaned up, and may hold a copy; try "
+			      "again when that has ended");
 	} else if (rc != -ENOENT) {
 		answer_errno(call, -rc);
 	}

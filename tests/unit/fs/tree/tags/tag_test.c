@@ -271,6 +271,15 @@ TAG_TEST(a_holder_is_found_by_the_old_path_the_new_path_or_the_inode)
 	assert_int_equal(find_holder("/app/renamed/key", 0), 0);
 }
 
+TAG_TEST(the_staged_copies_of_a_restore_may_hold_any_file)
+{
+	assert_int_equal(tag("v1", top), 0);
+	assert_int_equal(find_holder("/other", 0), -ENOENT);
+	assert_int_equal(
+		fixture_apply(&k, &(struct fs_op){.kind = FS_OP_STAGE}), 0);
+	assert_int_equal(find_holder("/other", 0), -EBUSY);
+}
+
 TAG_TEST(a_walk_counts_what_a_copy_is_charged)
 {
 	struct fs_usage before = fixture_usage(&k), after;
