@@ -230,6 +230,7 @@ static enum call_progress propose_edit(struct command_call *call)
 	struct buffer list = {};
 	enum call_progress progress;
 
+	close_view(call);
 	plan_encode(c->plan, &list);
 	op.data = buffer_bytes(&list);
 	call_renew_deadline(call);
@@ -286,14 +287,20 @@ static enum call_progress look_for_interference(struct command_call *call)
 	if (must_plan_again(c) || has_moved(c, r)) {
 		return begin_plan(call);
 	}
-	return has_room(call, true) ? guard(call, propose_edit) : CALL_ANSWERS;
+	return has_room(call, true) ? propose_edit(call) : CALL_ANSWERS;
+}
+
+/* The guard may sleep, so it comes first. */
+static enum call_progress guard_edit(struct command_call *call)
+{
+	return guard(call, look_for_interference);
 }
 
 /* The barrier brings the changes and the locks of other nodes. */
 static enum call_progress settle(struct command_call *call)
 {
 	call_renew_deadline(call);
-	return call_barrier(call, KV_READS_FRESH, look_for_interference);
+	return call_barrier(call, KV_READS_FRESH, guard_edit);
 }
 
 /* --- Staging -------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "fs/tree/lock/lock.h"
 #include "tests/lib/unit.h"
@@ -179,14 +180,19 @@ FIXTURE_TEST(an_apply_elsewhere_costs_no_new_plan)
 	upload_close(&u);
 }
 
-FIXTURE_TEST(a_directory_that_was_moved_away_keeps_its_content)
+static void move_away(void)
 {
-	begin_staging("a=2");
 	change((struct fs_op){.kind = FS_OP_RENAME,
 			      .dir = FS_ROOT,
 			      .name = bytes_of_text("app"),
 			      .new_dir = FS_ROOT,
 			      .new_name = bytes_of_text("saved")});
+}
+
+FIXTURE_TEST(a_directory_that_was_moved_away_keeps_its_content)
+{
+	begin_staging("a=2");
+	move_away();
 	assert_int_equal(end_staging(), 0);
 	has("/saved/a", "1");
 	has("/saved/b", "1");
@@ -251,6 +257,24 @@ FIXTURE_TEST(a_file_that_is_locked_during_the_copy_needs_a_confirmation)
 	upload_add_names(&u, "a=2");
 	assert_int_equal(upload_finish(&u), 0);
 	has("/app/a", "2");
+}
+
+FIXTURE_TEST(a_directory_may_be_moved_while_a_user_is_awaited)
+{
+	uint64_t saved;
+
+	upload_open(&u, w, "/app", COPY_YES);
+	upload_add_names(&u, "a=2");
+	assert_int_equal(upload_pass(&u), 0);
+	assert_int_equal(upload_steps(&u), 0);
+	lock("/app/a", FS_EXCLUSIVE);
+	upload_send(&u, (struct copy_step){.kind = COPY_COMMIT});
+	usleep(200 * 1000); /* the command waits for a second */
+	move_away();
+	saved = ino_of("/saved/a");
+	assert_int_equal(upload_receive(&u), 0);
+	assert_int_equal(ino_of("/saved/a"), saved);
+	upload_close(&u);
 }
 
 /* --- Limited directories -------------------------------------------------- */
