@@ -113,6 +113,8 @@ static const struct {
 	{"snapshot", "status inspect info check",
 	 "did you mean snapshot verify?"},
 	{"member", "rm del delete leave", "did you mean member remove?"},
+	{"tag", "delete del", "did you mean tag remove?"},
+	{"tag", "create add", "give only the directory and the name"},
 	{"member", "update", "did you mean member address?"},
 	{"get", "node nodes members", "did you mean member list?"},
 	{"get ls", "--prefix -recurse --recursive -r -R",
@@ -206,6 +208,25 @@ const char *suggest_for_arguments(const struct arguments *a, char **argv)
 	return nullptr;
 }
 
+/* One that begins with the typed name is best. nullptr: none is near. */
+static const char *nearest_command(const char *typed)
+{
+	const char *nearest = nullptr;
+
+	for (size_t i = 0; cli_commands[i] != nullptr; i++) {
+		const char *name = cli_commands[i]->name;
+
+		if (typo_is_near(typed, name) &&
+		    strncmp(typed, name, strlen(typed)) == 0) {
+			return name;
+		}
+		nearest = nearest == nullptr && typo_is_near(typed, name)
+				  ? name
+				  : nearest;
+	}
+	return nearest;
+}
+
 /* The best match comes first: a word of `others` that was typed exactly, then
  * what is near. */
 void suggest_command(const char *name, struct buffer *out)
@@ -224,10 +245,8 @@ void suggest_command(const char *name, struct buffer *out)
 			found[count++] = others[i].command;
 		}
 	}
-	for (size_t i = 0; cli_commands[i] != nullptr && count == 0; i++) {
-		if (typo_is_near(name, cli_commands[i]->name)) {
-			found[count++] = cli_commands[i]->name;
-		}
+	if (count == 0 && (found[0] = nearest_command(name)) != nullptr) {
+		count++;
 	}
 	for (size_t i = 0; i < COUNT_OF(others) && count == 0; i++) {
 		if (has_word(others[i].words, name, is_near)) {
