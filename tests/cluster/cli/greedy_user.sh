@@ -48,14 +48,14 @@ must fill "$B/tmp/gone" 10
 version=$(end_version) || exit 1
 must ctl 1 set /f new
 must in_time rm "$B/tmp/gone"
-for i in {1..5}; do
-	must fill "$B/tmp/busy" 32k
+for i in {1..16}; do
+	must fill "$B/tmp/busy" 8k
 	end_version >/dev/null
 done
 must_print 'most of them for uid 1234' ctl 1 health
 must_print 'OK: ' ctl 1 health
 must_print old ctl 1 show "/f@$version"
-must_print 'beyond a limit' ctl 1 show "/tmp/gone@$version"
+must_print 'lacks that version of /tmp/gone' ctl 1 show "/tmp/gone@$version"
 old=$B/.raftfs/history/$version
 must_print old in_time cat "$old/f"
 must_print 'No data available' in_time cat "$old/tmp/gone"
