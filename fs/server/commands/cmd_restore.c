@@ -52,19 +52,22 @@ static bool take_from_walk(struct command_call *call, struct copy_step *step)
 
 /* --- Databases ------------------------------------------------------------ */
 
+static int find_old(void *context, const char *path, struct fs_version *then)
+{
+	return old_tree_find(context, path, then);
+}
+
 /* A single file is refused even if it has not changed itself, because its database would not
  * become the old one. False: the refusal is filled in. */
 static bool keeps_database_whole(struct command_call *call, const char *path)
 {
 	struct restore_state *s = call->state;
-	bool is_revision = s->old.reader == &s->old.revision.reader;
-	struct database_scope scope = {
-		.present = &call->view->reader,
-		.old = s->old.reader,
-		.revision = is_revision ? &s->old.revision : nullptr,
-		.path = buffer_text(&s->copy.path),
-		.top = s->old.top,
-		.excepted = s->copy.excepted};
+	struct database_scope scope = {.present = &call->view->reader,
+				       .old = s->old.reader,
+				       .find_old = find_old,
+				       .context = &s->old,
+				       .path = buffer_text(&s->copy.path),
+				       .excepted = s->copy.excepted};
 	unsigned state;
 	int rc = database_state_after(&scope, path, &state);
 
@@ -73,7 +76,8 @@ static bool keeps_database_whole(struct command_call *call, const char *path)
 	} else if (!S_ISDIR(s->old.top.mode) && (state & DATABASE_STATE_LEFT)) {
 		answer_refuse(call, EINVAL,
 			      "a database and its WAL or journal can only be "
-			      "restored together; restore their directory");
+			      "restored together; stop its programs, and "
+			      "restore their directory");
 	} else if (state == DATABASE_STATE_MIXED) {
 		answer_refuse(
 			call, EINVAL,
@@ -86,18 +90,44 @@ static bool keeps_database_whole(struct command_call *call, const char *path)
 	return false;
 }
 
-static bool keeps_databases_whole(struct command_call *call)
+/* --- Excepted paths ------------------------------------------------------- */
+
+/* A mistyped path would let the restore overwrite what it was meant to spare. False: the
+ * refusal is filled in. */
+static bool names_something(struct command_call *call, const char *path)
+{
+	struct restore_state *s = call->state;
+	struct fs_version then = {.state = FS_VERSION_KEPT};
+	struct fs_attr now;
+	int rc = fs_resolve(&call->view->reader, path, &now);
+
+	if (rc == -ENOENT || rc == -ENOTDIR) {
+		rc = old_tree_find(&s->old, path, &then);
+	}
+	if (rc == 0 && then.state != FS_VERSION_ABSENT) {
+		return true;
+	}
+	answer_refuse(call, rc == 0 || rc == -ELOOP ? EINVAL : -rc,
+		      "--except %s: %s", path,
+		      rc == -ELOOP
+			      ? ANSWER_LINK_HINT
+			      : "it exists neither now nor in that version");
+	return false;
+}
+
+static bool accepts_paths(struct command_call *call)
 {
 	struct restore_state *s = call->state;
 	const char *all = (const char *)s->old.excepted.data;
-	bool are_whole = S_ISDIR(s->old.top.mode) ||
-			 keeps_database_whole(call, buffer_text(&s->copy.path));
+	bool accepts = S_ISDIR(s->old.top.mode) ||
+		       keeps_database_whole(call, buffer_text(&s->copy.path));
 
-	for (size_t pos = 0; are_whole && pos < s->old.excepted.size;
+	for (size_t pos = 0; accepts && pos < s->old.excepted.size;
 	     pos += strlen(all + pos) + 1) {
-		are_whole = keeps_database_whole(call, all + pos);
+		accepts = names_something(call, all + pos) &&
+			  keeps_database_whole(call, all + pos);
 	}
-	return are_whole;
+	return accepts;
 }
 
 /* --- The request ---------------------------------------------------------- */
@@ -159,7 +189,7 @@ static enum call_progress search(struct command_call *call)
 	s->copy.excepted = buffer_bytes(&s->old.excepted);
 	s->copy.title = buffer_text(&s->old.title);
 	s->copy.warning = buffer_bytes(&s->old.warning);
-	return progress == OLD_TREE_FOUND && keeps_databases_whole(call)
+	return progress == OLD_TREE_FOUND && accepts_paths(call)
 		       ? copy_call_start(call)
 		       : CALL_ANSWERS;
 }
@@ -196,7 +226,6 @@ const struct server_command server_restore = {
 	.name = COPY_RESTORE_COMMAND,
 	.barrier = CALL_CHANGE_BARRIER,
 	.needs_path = true,
-	.hangup = CALL_GOES_ON,
 	.start = start_restore,
 	.state_bytes = sizeof(struct restore_state),
 	.deinit = deinit_restore,

@@ -44,6 +44,11 @@ enum old_tree_progress {
 enum old_tree_progress old_tree_search(struct command_call *call,
 				       struct old_tree *old);
 
+/* After OLD_TREE_FOUND, find what another absolute path named there. Errors as for
+ * fs_version_in(). */
+[[nodiscard]] int old_tree_find(struct old_tree *old, const char *path,
+				struct fs_version *then);
+
 /* Add the warning, if there is one, to the response that follows. */
 void old_tree_warn(struct command_call *call, struct old_tree *old);
 

@@ -49,6 +49,10 @@ static const char *reason_of(int error)
 	case ENOTEMPTY:
 		return "it must be removed or replaced, but has an excepted "
 		       "path below it; except this directory too";
+	case EISDIR:
+	case ENOTDIR:
+		return "a file and a directory cannot replace each other here; "
+		       "remove it first";
 	case ELOOP:
 		return ANSWER_LINK_HINT;
 	case EPERM:
@@ -144,7 +148,7 @@ static void ask(struct command_call *call, struct buffer *dangers,
 bool copy_report_danger(struct command_call *call)
 {
 	struct copy_call *c = call->state;
-	bool replaces_root = c->path.size == 0 && !is_restore(c);
+	bool replaces_root = c->path.size == 0;
 	struct buffer dangers = {};
 
 	if (c->is_confirmed || c->is_dry_run) {
@@ -210,7 +214,7 @@ static void warn(struct command_call *call)
 /* The command is the end of the line. raftfsctl adds where the daemon is. */
 static void print_undo(struct copy_call *c, struct buffer *out)
 {
-	const char *excepted = (const char *)c->excepted.data;
+	const char *excepted = (const char *)c->plan->staying.data;
 
 	if (!c->plan->top_exists) {
 		buffer_printf(out, " To undo, remove it.");
@@ -223,7 +227,7 @@ static void print_undo(struct copy_call *c, struct buffer *out)
 		return;
 	}
 	buffer_printf(out, " To undo: raftfsctl restore ");
-	for (size_t pos = 0; pos < c->excepted.size;
+	for (size_t pos = 0; pos < c->plan->staying.size;
 	     pos += strlen(excepted + pos) + 1) {
 		shell_quote_into(out, "--except {} ", excepted + pos);
 	}

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "fs/server/copy/files_in_use.h"
 
 enum part { PART_DATABASE, PART_WAL, PART_JOURNAL, PARTS };
 
@@ -98,30 +99,6 @@ static bool is_covered(const struct database_scope *scope, const char *path)
 	return is_within(path, scope->path);
 }
 
-/* Without a revision, a file beside the top is not known, and so differs if it is used now. */
-static int find_old(const struct database_scope *scope, const char *path,
-		    struct fs_version *then)
-{
-	int rc = 0;
-
-	if (scope->revision != nullptr) {
-		return fs_version_in(scope->revision, path, then);
-	}
-	*then = (struct fs_version){.state = FS_VERSION_ABSENT,
-				    .attr = scope->top};
-	if (!is_within(path, scope->path)) {
-		return 0;
-	}
-	for (path += strlen(scope->path); rc == 0 && *path == '/';) {
-		struct bytes name = bytes_of(path + 1, strcspn(path + 1, "/"));
-
-		rc = fs_lookup(scope->old, then->attr.ino, name, &then->attr);
-		path += 1 + name.size;
-	}
-	then->state = rc == 0 ? FS_VERSION_KEPT : FS_VERSION_ABSENT;
-	return rc == -ENOENT || rc == -ENOTDIR ? 0 : rc;
-}
-
 /* A name that has outlived its versions counts as absent then. That happens to the WAL
  * of a database that is opened often and seldom changed, which must stay restorable. */
 static void examine(struct survey *s, enum part part, const char *path)
@@ -131,7 +108,7 @@ static void examine(struct survey *s, enum part part, const char *path)
 	struct fs_attr now;
 	bool was_used, is_used_now, is_lost;
 
-	if (!succeeds(s, find_old(scope, path, &then))) {
+	if (!succeeds(s, scope->find_old(scope->context, path, &then))) {
 		return;
 	}
 	is_lost = then.state == FS_VERSION_LOST && !then.may_be_absent;
@@ -148,12 +125,32 @@ static void examine(struct survey *s, enum part part, const char *path)
 	}
 }
 
-/* Examine the database of which the path is this part, if its name allows that. */
-static void examine_all(struct survey *s, enum part given, const char *path)
+/* Programs that have the database open would go on with its WAL and shared memory. */
+static void examine_users(struct survey *s, const char *path, int size)
 {
-	int size = (int)strlen(path) - (int)strlen(parts[given].suffix);
+	char *memory = mem_printf("%.*s-shm", size, path);
+	char *wal = mem_printf("%.*s-wal", size, path);
+	struct kv_reader *r = s->scope->present;
+	bool is_open = false;
+	struct fs_attr now;
 
-	if (size <= 0 || strcmp(path + size, parts[given].suffix) != 0) {
+	if (!(is_covered(s->scope, memory) && is_covered(s->scope, wal)) &&
+	    succeeds(s, fs_resolve(r, memory, &now)) &&
+	    succeeds(s,
+		     files_in_use_is_database_memory(r, now.ino, &is_open)) &&
+	    is_open) {
+		s->state |= DATABASE_STATE_LEFT;
+	}
+	mem_free(memory);
+	mem_free(wal);
+}
+
+/* Examine the database of which the path is the part with this suffix, if it has that. */
+static void examine_all(struct survey *s, const char *suffix, const char *path)
+{
+	int size = (int)strlen(path) - (int)strlen(suffix);
+
+	if (size <= 0 || strcmp(path + size, suffix) != 0) {
 		return;
 	}
 	for (enum part part = 0; part < PARTS; part++) {
@@ -163,6 +160,9 @@ static void examine_all(struct survey *s, enum part given, const char *path)
 		examine(s, part, other);
 		mem_free(other);
 	}
+	if (s->state & DATABASE_STATE_RESTORED) {
+		examine_users(s, path, size);
+	}
 }
 
 /* A database may itself have a name such as "travel-journal", so each part is tried. */
@@ -170,10 +170,11 @@ int database_state_after(const struct database_scope *scope, const char *path,
 			 unsigned *state)
 {
 	*state = 0;
-	for (enum part part = PART_DATABASE; part < PARTS; part++) {
+	for (enum part part = PART_DATABASE; part <= PARTS; part++) {
 		struct survey s = {.scope = scope};
 
-		examine_all(&s, part, path);
+		examine_all(&s, part < PARTS ? parts[part].suffix : "-shm",
+			    path);
 		if (s.rc != 0) {
 			return s.rc;
 		}

@@ -4,7 +4,8 @@
  * NAME, NAME-wal and NAME-journal make sense only together: SQLite applies the pages of
  * the last two to whatever NAME holds. Each of them that differs between the old tree
  * and the present is either restored or left as it is, and they must all go the same way.
- * A file is left if it is excepted, or if another single file is restored.
+ * A file is left if it is excepted, or if another single file is restored. While the database
+ * is open, its WAL and its shared memory count as different as soon as anything is restored.
  *
  * Names alone prove nothing, so one of the files must have SQLite's header, then or now.
  * A WAL or journal without its header counts as absent, as it does for SQLite, which
@@ -24,10 +25,11 @@ enum database_state {
 struct database_scope {
 	struct kv_reader *present;
 	struct kv_reader *old;
-	/* That of `old`. nullptr: it has only what is at or below `top`, as a tag does. */
-	const struct fs_revision_reader *revision;
+	/* Find what an absolute path named in `old`, as fs_version_in() does. */
+	int (*find_old)(void *context, const char *path,
+			struct fs_version *then);
+	void *context;
 	const char *path;
-	struct fs_attr top; /* of the path, in `old` */
 	struct bytes excepted;
 };
 

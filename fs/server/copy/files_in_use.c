@@ -18,6 +18,18 @@ static void on_lock(void *context, uint64_t ino, const struct fs_lock *lock,
 	}
 }
 
+static void on_memory_lock(void *context, uint64_t, const struct fs_lock *lock,
+			   bool)
+{
+	*(bool *)context |= (lock->flags & FS_LOCK_ONE_NODE) != 0;
+}
+
+int files_in_use_is_database_memory(struct kv_reader *r, uint64_t ino, bool *is)
+{
+	*is = false;
+	return fs_locks_of(r, ino, on_memory_lock, is);
+}
+
 static int by_number(const void *a, const void *b)
 {
 	const uint64_t *x = a, *y = b;

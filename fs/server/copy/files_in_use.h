@@ -2,9 +2,8 @@
 /* files_in_use.h - finds the files that a program on any node would go on changing unseen
  * if they were replaced. Pure.
  *
- * Such a file is locked exclusively, is the shared memory of a database, or has been written
- * through a descriptor that is still open (fs/tree/history/closes.h). The tree does not know
- * of a descriptor that has not written yet. */
+ * Such a file is locked exclusively, is the shared memory of a database, or is marked as open for
+ * writing (fs/tree/history/closes.h). */
 #ifndef FS_SERVER_COPY_FILES_IN_USE_H
 #define FS_SERVER_COPY_FILES_IN_USE_H
 
@@ -15,5 +14,8 @@
  * not change. Return 0, -EIO or -EUCLEAN. */
 [[nodiscard]] int files_in_use(struct kv_reader *r, struct bytes inos,
 			       struct path_list *found, size_t bytes_max);
+/* Is the file the shared memory of an open database? */
+[[nodiscard]] int files_in_use_is_database_memory(struct kv_reader *r,
+						  uint64_t ino, bool *is);
 
 #endif

@@ -11,8 +11,8 @@
 
 #include "base/mem.h"
 #include "fs/server/copy/file_compare.h"
+#include "fs/server/copy/files_in_use.h"
 #include "fs/tree/capacity.h"
-#include "fs/tree/lock/lock.h"
 #include "fs/tree/records/acl.h"
 #include "fs/tree/records/quota.h"
 
@@ -93,11 +93,6 @@ static bool ends_with(struct bytes name, const char *suffix)
 		      SUFFIX_BYTES) == 0;
 }
 
-static void on_lock(void *context, uint64_t, const struct fs_lock *, bool)
-{
-	*(bool *)context = true;
-}
-
 /* Find NAME, NAME-wal or NAME-shm. *attr is all zeros if there is no such file. */
 static int find_part(struct plan *p, uint64_t dir, struct bytes database,
 		     const char *suffix, struct fs_attr *attr)
@@ -128,7 +123,8 @@ static int note_database(struct plan *p, struct plan_level *dir,
 	}
 	rc = find_part(p, dir->old.ino, name, "-shm", &memory);
 	if (rc == 0 && memory.ino != 0) {
-		rc = fs_locks_of(p->r, memory.ino, on_lock, &is_locked);
+		rc = files_in_use_is_database_memory(p->r, memory.ino,
+						     &is_locked);
 	}
 	if (is_locked) {
 		buffer_append_bytes(&dir->databases, name);
@@ -515,6 +511,23 @@ static int take_limits(struct plan *p, struct plan_level *l,
 
 /* --- Entering an inode ---------------------------------------------------- */
 
+/* The mount takes any name with that suffix for shared memory, so the WAL must exist, too. */
+static int is_open_memory(struct plan *p, const struct plan_level *l, bool *is)
+{
+	struct bytes name = last_name(p);
+	struct fs_attr wal = {};
+	int rc = 0;
+
+	if (ends_with(name, "-shm")) {
+		name.size -= SUFFIX_BYTES;
+		rc = find_part(p, l->node > 0 ? l[-1].old.ino : p->parent.ino,
+			       name, "-wal", &wal);
+	}
+	return rc == 0 && wal.ino != 0
+		       ? files_in_use_is_database_memory(p->r, l->old.ino, is)
+		       : rc;
+}
+
 /* Shared memory that is in use holds nothing that its WAL lacks, so it alone is no reason
  * to copy a database. A source in the tree tells the size of a copy without being read. */
 static int begin_file(struct plan *p, struct plan_level *l,
@@ -523,9 +536,8 @@ static int begin_file(struct plan *p, struct plan_level *l,
 	const struct fs_attr *source = step->source;
 	int rc = 0;
 
-	if (may_be_same_file(l) && ends_with(last_name(p), "-shm")) {
-		rc = fs_locks_of(p->r, l->old.ino, on_lock,
-				 &l->ignores_content);
+	if (may_be_same_file(l)) {
+		rc = is_open_memory(p, l, &l->ignores_content);
 	}
 	if (source != nullptr && !l->ignores_content) {
 		l->has_other_content |= source->size != l->old.size;

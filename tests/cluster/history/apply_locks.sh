@@ -16,6 +16,7 @@ all_are_held() {
 	is_held "$app/lock"
 	is_held "$app/run/deep/lock"
 }
+conf_is_in_use() { [[ $(ctl 1 restore --dry-run "/app@$version" 2>&1) == *'in use'*/app/conf* ]]; }
 warns() { # PATTERN COMMAND...: the pattern is for all of stderr
 	local said
 	said=$(ctl 1 "${@:2}" 2>&1 >"$CLUSTER_DIR/stdout") || fail "${*:2}: $said"
@@ -72,6 +73,22 @@ exec {added}>&-
 warns '' restore "/app@$version"
 is_held "$app/lock"
 
+note "a writer that is idle counts too, also after another one has closed"
+echo idle >"$app/conf"
+exec {idle}>>"$app/conf"
+must wait_for conf_is_in_use
+echo other >>"$app/conf"
+must ctl 3 set /later 1 # it follows the close
+must wait_for conf_is_in_use
+exec {idle}>&-
+warns '' restore "/app@$version"
+
+note "another file whose name ends like shared memory is compared"
+echo old >"$app/cache-shm"
+echo new >"$new/cache-shm"
+must flock -s "$app/cache-shm" "$RAFTFSCTL" --data "${DATA[1]}" apply --yes "$new" /app
+must diff -r "$new" "$app"
+
 note "an open database in WAL mode is replaced as a whole"
 must mkdir "$new/db"
 must sqlite3 "$new/db/d" 'pragma journal_mode=wal; create table t(k)' >/dev/null
@@ -86,5 +103,21 @@ must test "$(stat -c %i "${MNT[3]}/db/d")" != "$inode"
 exec {sql}>&-
 wait $!
 must test "$(sqlite3 "${MNT[3]}/db/d" 'select count(*) from t')" = 0
+
+note "so it is not restored alone, even while its WAL is empty, or if only a tag has that"
+closed=$(end_version) || exit 1
+must sqlite3 "${MNT[2]}/db/d" "insert into t values('new')"
+exec {sql}> >(exec sqlite3 "${MNT[2]}/db/d")
+echo 'select * from t;' >&"$sql"
+must wait_for test -s "${MNT[3]}/db/d-shm"
+mentions 1 'restored together' ctl 1 restore --yes "/db/d@$closed"
+mentions 1 'restored together' \
+	ctl 1 restore --yes --except /db/d-wal --except /db/d-shm "/db@$closed"
+echo "insert into t values('only in the WAL');" >&"$sql"
+must wait_for test -s "${MNT[3]}/db/d-wal"
+must ctl 1 tag /db open >/dev/null
+exec {sql}>&-
+wait $!
+mentions 1 'restored together' ctl 1 restore /db/d@open
 puppet_kill top
 puppet_kill deep

@@ -60,6 +60,7 @@ restore_asks_too() {
 	must ctl 1 apply --yes small /app >/dev/null 2>&1
 	before=$(ctl 1 apply full /app)
 	mentions 1 'cannot bring back*/app/sub/large' typed n restore "${before##* }"
+	mentions 1 'whole tree' typed n restore "/@${before##*@}"
 	mentions 1 'cannot bring back*/app/sub/large' ctl 1 restore "${before##* }"
 	mentions 0 $'remove /app/sub/\nremove /app/sub/large (no undo)\nDry run*2 to remove.' \
 		ctl 1 restore --dry-run "${before##* }"

@@ -28,6 +28,19 @@ good=$(ctl 1 history /app/conf | awk '$6 == 5 { print $1 }')
 must ctl 1 restore "/app/conf@$good"
 replies 0 good in_time cat "$M/app/conf"
 
+note "a directory has a row for the state before each change below it, and for no other"
+must in_time mkdir -p "$M/site/sub"
+for value in one two three; do
+	echo "$value" >"$M/site/sub/page"
+	moment >/dev/null
+	echo "$value" >"$M/elsewhere"
+	moment >/dev/null
+done
+for version in $(ctl 1 history /site | awk 'NR > 1 { print $1 }' | tail -n 3); do
+	in_time cat "$M/.raftfs/history/$version/site/sub/page"
+done >"$CLUSTER_DIR/pages"
+replies 0 'one two three' xargs <"$CLUSTER_DIR/pages"
+
 note "a large file that is overwritten in place, and then removed"
 head -c 20M /dev/urandom >"$BIG"
 must in_time cp "$BIG" "$M/app/big"
@@ -54,6 +67,10 @@ replies 0 spoiled in_time cat "$M/app/conf"
 mentions 1 'No data available' in_time cat "$M/.raftfs/history/$lost/app/log"
 mentions 1 '(incomplete)*No data available' \
 	in_time cp -r "$M/.raftfs/history/$lost/app" "$CLUSTER_DIR/copy"
+must in_time ln -s . "$M/app/link"
+mentions 1 'lgo: it exists neither now nor' \
+	ctl 1 restore --except /app/log --except /app/lgo "/app@$lost"
+mentions 1 'symbolic links' ctl 1 restore --except /app/log --except /app/link/conf "/app@$lost"
 must ctl 1 restore --except /app/log "/app@$lost"
 replies 0 good in_time cat "$M/app/conf"
 mentions 0 'passes its checks' ctl 1 verify

@@ -56,8 +56,13 @@ static void given_an_old_database(const char *states)
 	k->time_ns += 60 * 1000000000ULL;
 }
 
+static int find_old(void *context, const char *path, struct fs_version *then)
+{
+	return fs_version_in(context, path, then);
+}
+
 /* The file is restored alone, or else /app is restored except for it. */
-static const char *state_of(const char *file, bool is_alone, bool is_tag)
+static const char *state_of(const char *file, bool is_alone)
 {
 	static const char *const texts[] = {"same", "restored", "left",
 					    "mixed"};
@@ -65,14 +70,14 @@ static const char *state_of(const char *file, bool is_alone, bool is_tag)
 	struct database_scope scope = {
 		.present = fixture_reader(k),
 		.old = &old.reader,
-		.revision = is_tag ? nullptr : &old,
+		.find_old = find_old,
+		.context = &old,
 		.path = is_alone ? file : "/app",
 		.excepted = bytes_of(file, is_alone ? 0 : strlen(file) + 1)};
 	unsigned state;
 
 	assert_int_equal(fs_revision_reader_init(&old, scope.present, revision),
 			 0);
-	assert_int_equal(fs_resolve(&old.reader, scope.path, &scope.top), 0);
 	assert_int_equal(database_state_after(&scope, file, &state), 0);
 	return texts[state];
 }
@@ -104,11 +109,9 @@ TEST(a_database_never_gets_two_states_unnoticed)
 			      rows[i].then, rows[i].now);
 		given_an_old_database(rows[i].then);
 		given_database(app, rows[i].now);
-		assert_string_equal(state_of(rows[i].file, true, false),
+		assert_string_equal(state_of(rows[i].file, true),
 				    rows[i].alone);
-		assert_string_equal(state_of(rows[i].file, false, false),
-				    rows[i].excepted);
-		assert_string_equal(state_of(rows[i].file, false, true),
+		assert_string_equal(state_of(rows[i].file, false),
 				    rows[i].excepted);
 		fixture_close(k);
 	}
@@ -126,7 +129,7 @@ TEST(a_wal_with_too_many_versions_differs)
 		k->time_ns += 60 * 1000000000ULL;
 	}
 	given_database(app, "b--");
-	assert_string_equal(state_of("/app/db", true, false), "mixed");
+	assert_string_equal(state_of("/app/db", true), "mixed");
 	fixture_close(k);
 }
 
@@ -138,8 +141,8 @@ TEST(a_database_that_was_opened_often_is_restored)
 		k->time_ns += 60 * 1000000000ULL;
 	}
 	given_database(app, "b--");
-	assert_string_equal(state_of("/app/db", true, false), "restored");
+	assert_string_equal(state_of("/app/db", true), "restored");
 	given_database(app, "=b-");
-	assert_string_equal(state_of("/app/db", true, false), "mixed");
+	assert_string_equal(state_of("/app/db", true), "mixed");
 	fixture_close(k);
 }
