@@ -48,7 +48,7 @@ enum {
 	LIMIT_JOURNAL_EVENTS = 65536,
 	LIMIT_JOURNAL_BYTES = 16 << 20,
 	LIMIT_UNCLOSED_FILES =
-		65536, /* that one node marks (fs/tree/history/closes.h) */
+		65536, /* that one node marks (fs/tree/journal/closes.h) */
 	LIMIT_JOURNAL_NAMES = 16, /* of a changed file that get an event */
 };
 /* Locks. A request that waits counts like a lock. */

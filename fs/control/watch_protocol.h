@@ -12,7 +12,7 @@
 #ifndef FS_CONTROL_WATCH_PROTOCOL_H
 #define FS_CONTROL_WATCH_PROTOCOL_H
 
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 
 /* A warning of watch and log. Only the client sees the user's mounts, so it adds the
  * hint. */

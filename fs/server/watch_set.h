@@ -14,7 +14,7 @@
 #ifndef FS_SERVER_WATCH_SET_H
 #define FS_SERVER_WATCH_SET_H
 
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 
 enum { WATCH_SET_SCAN_EVENTS = 512 };
 

@@ -10,7 +10,7 @@
 #define FS_TREE_OP_TABLE_H
 
 #include "fs/tree/change.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 
 /* The fields of variable size that an operation may have. */
 enum op_fields : unsigned {

@@ -11,11 +11,11 @@ of_kv='^kv/(kv|members|store/batch|apply/machine)\.h$'
 of_kv+=' ^kv/(backup/backup|erasure/erasure|status/(overview|status|trace))\.h$'
 of_tree='^fs/tree/(tree|cache_key|read_keys|capacity|census|origin|resources)\.h$'
 of_tree+=' ^fs/tree/(lock/(claim|lock|run)|ops/(patch|redundant|registration))\.h$'
-of_tree+=' ^fs/tree/(ops/edits|history/undo_room)\.h$'
+of_tree+=' ^fs/tree/(ops/edits|journal/(closes|journal))\.h$'
 of_tree+=' ^fs/tree/tags/(tag|tag_walk)\.h$'
 of_tree+=' ^fs/tree/records/(acl|backlink|quota)\.h$'
-of_tree+=' ^fs/tree/history/(closes|erasure|journal|old_rights|revision_reader)\.h$'
-of_tree+=' ^fs/tree/history/(change_search|versioned_files|whole_search)\.h$'
+of_tree+=' ^fs/tree/history/(erasure|revision_reader)\.h$'
+of_tree+=' ^fs/tree/undo/(change_search|old_rights|undo_room|versioned_files|whole_search)\.h$'
 
 # Each entry is a name and a pattern for its files, followed by patterns of what
 # they may include: project files and libraries. Lines with "system" forbid

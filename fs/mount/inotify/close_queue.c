@@ -4,7 +4,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
-#include "fs/tree/history/closes.h"
+#include "fs/tree/journal/closes.h"
 
 enum { AGAIN_MS = 1000 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* close_queue.h - reports the last close of each descriptor that has written or
- * created a file (fs/tree/history/closes.h).
+ * created a file (fs/tree/journal/closes.h).
  *
  * No request waits for the report. It is added to the next proposal of this
  * mount, or is sent after WORKERS_LATER_MS in an entry of its own. A report

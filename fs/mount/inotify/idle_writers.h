@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* idle_writers.h - marks the files that are open for writing although nothing is written
- * (fs/tree/history/closes.h), so that an apply on any node knows that they are in use.
+ * (fs/tree/journal/closes.h), so that an apply on any node knows that they are in use.
  *
  * A write marks its file for free, and any close removes the mark. So a handle lacks one after
  * its open, and after another handle has closed. If that lasts for a second, the mark gets an

@@ -13,7 +13,7 @@
  * gets all that is left.
  *
  * The kernel checks the modes and ACLs of that revision, and these handlers enforce
- * fs/tree/history/old_rights.h. An old version grants no privileges: a
+ * fs/tree/undo/old_rights.h. An old version grants no privileges: a
  * program may have been replaced because of a flaw.
  *
  * These nodes are among those of status_files.h, so changes are refused. */

@@ -11,7 +11,7 @@
 #include "fs/server/commands/old_tree.h"
 #include "fs/server/commands/table.h"
 #include "fs/server/tags/tag_use.h"
-#include "fs/tree/history/versioned_files.h"
+#include "fs/tree/undo/versioned_files.h"
 
 struct forget_state {
 	struct buffer inos;	/* of the files, as uint64_t */

@@ -5,8 +5,8 @@
 #define FS_SERVER_COMMANDS_OLD_TREE_H
 
 #include "fs/server/command_call.h"
-#include "fs/tree/history/whole_search.h"
 #include "fs/tree/tags/tag.h"
+#include "fs/tree/undo/whole_search.h"
 
 /* It begins as all zeros. */
 struct old_tree {

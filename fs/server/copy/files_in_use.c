@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fs/tree/history/closes.h"
+#include "fs/tree/journal/closes.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/records/backlink.h"
 

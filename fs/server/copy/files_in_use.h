@@ -3,7 +3,7 @@
  * if they were replaced. Pure.
  *
  * Such a file is locked exclusively, is the shared memory of a database, or is marked as open for
- * writing (fs/tree/history/closes.h). */
+ * writing (fs/tree/journal/closes.h). */
 #ifndef FS_SERVER_COPY_FILES_IN_USE_H
 #define FS_SERVER_COPY_FILES_IN_USE_H
 

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "fs/status/history/event_text.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 
 int interference_begin(struct interference *i, struct kv_reader *r)
 {

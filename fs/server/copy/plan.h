@@ -26,8 +26,8 @@
 
 #include "fs/control/copy_step.h"
 #include "fs/server/copy/path_list.h"
-#include "fs/tree/history/undo_room.h"
 #include "fs/tree/ops/edits.h"
+#include "fs/tree/undo/undo_room.h"
 
 /* All of it is lent as long as the plan. Paths are absolute, have no spare slashes and no
  * dots, and the root is "". */

@@ -4,7 +4,7 @@
 #ifndef FS_STATUS_HISTORY_EVENT_TEXT_H
 #define FS_STATUS_HISTORY_EVENT_TEXT_H
 
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 
 /* Can the event have changed what is at path or below it? The path has no
  * redundant slashes, so "" is the root. */

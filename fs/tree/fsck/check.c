@@ -39,7 +39,7 @@
 #include "fs/tree/fsck/check_internal.h"
 #include "fs/tree/fsck/subject.h"
 #include "fs/tree/fsck/tracked_reader.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/record.h"
 

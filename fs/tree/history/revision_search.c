@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/history/revision_time.h"
+#include "fs/tree/journal/journal.h"
 
 int fs_revisions(struct kv_reader *r, struct fs_revisions *revisions)
 {

@@ -11,7 +11,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/history/history.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/edits.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"

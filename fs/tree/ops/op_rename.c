@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 
 #include "fs/tree/change.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 

@@ -12,7 +12,7 @@
 
 #include "fs/tree/change.h"
 #include "fs/tree/history/history.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/ops/staging_keep.h"
 #include "fs/tree/records/backlink.h"

@@ -13,7 +13,7 @@
 #include <xxhash.h>
 
 #include "fs/tree/change.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/key.h"

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/inode.h"

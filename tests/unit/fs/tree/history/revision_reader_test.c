@@ -12,8 +12,8 @@
 
 #include "fs/tree/capacity.h"
 #include "fs/tree/history/revision_reader.h"
-#include "fs/tree/history/versioned_files.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/undo/versioned_files.h"
 #include "tests/lib/models/treegen.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"

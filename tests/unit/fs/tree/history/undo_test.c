@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "fs/tree/capacity.h"
-#include "fs/tree/history/undo_room.h"
-#include "fs/tree/history/versioned_files.h"
-#include "fs/tree/history/whole_search.h"
 #include "fs/tree/records/key.h"
+#include "fs/tree/undo/undo_room.h"
+#include "fs/tree/undo/versioned_files.h"
+#include "fs/tree/undo/whole_search.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
 

@@ -7,8 +7,8 @@
 
 #include "fs/tree/cache_key.h"
 #include "fs/tree/history/former_name.h"
-#include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/edits.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/quota.h"

@@ -5,8 +5,8 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/registration.h"
 #include "fs/tree/records/inode.h"
 #include "fs/tree/records/ledger.h"

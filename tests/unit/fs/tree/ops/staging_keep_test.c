@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/lock/lock.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 
 #include "fs/tree/cache_key.h"
-#include "fs/tree/history/journal.h"
 #include "fs/tree/history/revision_reader.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/key.h"
 #include "tests/lib/unit.h"

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "fs/tree/history/journal.h"
-#include "fs/tree/history/old_rights.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/records/key.h"
 #include "fs/tree/records/quota.h"
 #include "fs/tree/tags/tag_record.h"
 #include "fs/tree/tags/tag_walk.h"
+#include "fs/tree/undo/old_rights.h"
 #include "tests/lib/fakes/failing_batch.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"

@@ -9,14 +9,14 @@
  * Most marks last for a few entries. They share one small record, which the
  * store writes once a batch. Only those that do not fit in get a key of their
  * own. */
-#include "fs/tree/history/closes.h"
+#include "fs/tree/journal/closes.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "fs/tree/change.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/records/record.h"
 
 enum { FURTHER_POS = 1, INODES_POS = 8, LIST_BYTES = INODES_POS + 56 * 8 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/tree/history/whole_search.h"
+#include "fs/tree/undo/whole_search.h"
 
 #include <errno.h>
 #include <string.h>

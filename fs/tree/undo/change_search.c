@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/tree/history/change_search.h"
+#include "fs/tree/undo/change_search.h"
 
 #include <sys/param.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"
 #include "fs/tree/history/history_record.h"
-#include "fs/tree/history/inode_set.h"
+#include "fs/tree/undo/inode_set.h"
 
 enum { STEP_INODES = 256 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/tree/history/old_rights.h"
+#include "fs/tree/undo/old_rights.h"
 
 #include <string.h>
 #include <sys/stat.h>

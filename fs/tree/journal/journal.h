@@ -11,8 +11,8 @@
  *   JO3  A change of something without a path, such as an orphan, has no event.
  *
  * Functions return 0 or a negative errno (record.h). */
-#ifndef FS_TREE_HISTORY_JOURNAL_H
-#define FS_TREE_HISTORY_JOURNAL_H
+#ifndef FS_TREE_JOURNAL_JOURNAL_H
+#define FS_TREE_JOURNAL_JOURNAL_H
 
 #include "fs/tree/records/key.h"
 #include "fs/tree/tree.h"

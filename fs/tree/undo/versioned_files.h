@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* versioned_files.h - finds the files whose versions `raftfsctl forget`
  * drops. */
-#ifndef FS_TREE_HISTORY_VERSIONED_FILES_H
-#define FS_TREE_HISTORY_VERSIONED_FILES_H
+#ifndef FS_TREE_UNDO_VERSIONED_FILES_H
+#define FS_TREE_UNDO_VERSIONED_FILES_H
 
 #include "fs/tree/tree.h"
 

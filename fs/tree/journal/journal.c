@@ -15,7 +15,7 @@
  * reading or removing a key. The pos of an event is the total size of all
  * earlier events. The closes (closes.h) are a second such ring, under the
  * prefix q. */
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 
 #include "fs/tree/change.h"
 #include "fs/tree/records/key.h"

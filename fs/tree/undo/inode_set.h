@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* inode_set.h - collects all that paths have named: now, in any revision, or as a former
  * name (former_name.h). `r` must be a view or a batch. */
-#ifndef FS_TREE_HISTORY_INODE_SET_H
-#define FS_TREE_HISTORY_INODE_SET_H
+#ifndef FS_TREE_UNDO_INODE_SET_H
+#define FS_TREE_UNDO_INODE_SET_H
 
 #include "fs/tree/change.h"
 

@@ -16,8 +16,8 @@
  *        FS_OP_CLOSE can mark `ino` without writing.
  *
  * Functions return 0 or a negative errno (record.h). */
-#ifndef FS_TREE_HISTORY_CLOSES_H
-#define FS_TREE_HISTORY_CLOSES_H
+#ifndef FS_TREE_JOURNAL_CLOSES_H
+#define FS_TREE_JOURNAL_CLOSES_H
 
 #include "fs/tree/tree.h"
 

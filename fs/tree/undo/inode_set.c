@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/tree/history/inode_set.h"
+#include "fs/tree/undo/inode_set.h"
 
 #include <search.h>
 #include <string.h>

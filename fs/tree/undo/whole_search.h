@@ -5,8 +5,8 @@
  * revision in which that name is not, and walks again. The view must not change meanwhile.
  *
  * Functions return 0 or a negative errno, as those of revision_reader.h do. */
-#ifndef FS_TREE_HISTORY_WHOLE_SEARCH_H
-#define FS_TREE_HISTORY_WHOLE_SEARCH_H
+#ifndef FS_TREE_UNDO_WHOLE_SEARCH_H
+#define FS_TREE_UNDO_WHOLE_SEARCH_H
 
 #include "fs/tree/history/revision_reader.h"
 

@@ -10,9 +10,9 @@
 
 #include "fs/tree/history/history_record.h"
 #include "fs/tree/history/revision_reader.h"
-#include "fs/tree/history/versioned_files.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/ops/staging.h"
+#include "fs/tree/undo/versioned_files.h"
 #include "tests/lib/fakes/counting_reader.h"
 #include "tests/lib/models/treegen.h"
 #include "tests/lib/unit.h"

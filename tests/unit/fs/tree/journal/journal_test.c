@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/key.h"
 #include "tests/lib/models/treegen.h"

@@ -6,8 +6,8 @@
  * A file that has moved elsewhere still counts. The view must not change meanwhile.
  *
  * Functions return 0 or a negative errno, as those of revision_reader.h do. */
-#ifndef FS_TREE_HISTORY_CHANGE_SEARCH_H
-#define FS_TREE_HISTORY_CHANGE_SEARCH_H
+#ifndef FS_TREE_UNDO_CHANGE_SEARCH_H
+#define FS_TREE_UNDO_CHANGE_SEARCH_H
 
 #include "fs/tree/history/revision_reader.h"
 

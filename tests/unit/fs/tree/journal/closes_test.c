@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "fs/tree/history/closes.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/closes.h"
+#include "fs/tree/journal/journal.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 

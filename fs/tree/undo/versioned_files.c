@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/tree/history/versioned_files.h"
+#include "fs/tree/undo/versioned_files.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -8,11 +8,11 @@
 #include "fs/tree/change.h"
 #include "fs/tree/history/former_name.h"
 #include "fs/tree/history/history_minor.h"
-#include "fs/tree/history/inode_set.h"
-#include "fs/tree/history/journal.h"
+#include "fs/tree/journal/journal.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/orphan.h"
+#include "fs/tree/undo/inode_set.h"
 
 enum {
 	ORPHANS_MAX = 1024

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fs/tree/history/undo_room.h"
+#include "fs/tree/undo/undo_room.h"
 
 #include "fs/tree/history/history_record.h"
 

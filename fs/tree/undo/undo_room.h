@@ -3,8 +3,8 @@
  *
  * The answer holds for the present state. Other changes of the same minute, and old
  * content that has yet to be freed, compete for the same room. */
-#ifndef FS_TREE_HISTORY_UNDO_ROOM_H
-#define FS_TREE_HISTORY_UNDO_ROOM_H
+#ifndef FS_TREE_UNDO_UNDO_ROOM_H
+#define FS_TREE_UNDO_UNDO_ROOM_H
 
 #include "fs/tree/tree.h"
 

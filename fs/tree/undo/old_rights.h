@@ -17,8 +17,8 @@
  * then have wrong modes.
  *
  * Functions return 0, -EACCES, or an error of the reads of tree.h. */
-#ifndef FS_TREE_HISTORY_OLD_RIGHTS_H
-#define FS_TREE_HISTORY_OLD_RIGHTS_H
+#ifndef FS_TREE_UNDO_OLD_RIGHTS_H
+#define FS_TREE_UNDO_OLD_RIGHTS_H
 
 #include "fs/tree/records/acl.h"
 #include "fs/tree/tree.h"
