@@ -64,6 +64,7 @@ struct kv {
 	bool holds_proposals;
 	long refs;  /* kv_ref() without its kv_unref() */
 	long views; /* open ones */
+	long opened_views;
 };
 
 static bool exists(const char *variable)
@@ -316,6 +317,11 @@ long fake_kv_views(struct kv *kv)
 	return add(kv, &kv->views, 0);
 }
 
+long fake_kv_opened_views(struct kv *kv)
+{
+	return add(kv, &kv->opened_views, 0);
+}
+
 /* --- kv.h: opening and closing -------------------------------------------- */
 
 static void make_first_state(struct kv *kv)
@@ -498,6 +504,7 @@ struct kv_view *kv_view_open(struct kv *kv)
 	struct fake_kv_view *outer = mem_alloc(sizeof *outer);
 
 	add(kv, &kv->views, 1);
+	add(kv, &kv->opened_views, 1);
 	*outer = fake_kv_view_of(&kv->store->ops->view(kv->store)->reader);
 	return &outer->view;
 }

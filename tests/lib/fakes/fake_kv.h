@@ -40,5 +40,6 @@ void fake_kv_notify(struct kv *kv);
 
 /* Return how many views are open. */
 long fake_kv_views(struct kv *kv);
+long fake_kv_opened_views(struct kv *kv); /* ever */
 
 #endif

@@ -97,6 +97,15 @@ void server_fixture_await_holding(enum holding kind, uint64_t count)
 	assert_int_equal(holding_use(kind).total, count);
 }
 
+void server_fixture_await_views(const struct server_fixture *w, long count)
+{
+	for (int ms = 0;
+	     ms < deadline_ms() && fake_kv_opened_views(w->kv) < count; ms++) {
+		usleep(1000);
+	}
+	assert_true(fake_kv_opened_views(w->kv) >= count);
+}
+
 struct client *server_fixture_connect(const struct server_fixture *w)
 {
 	struct client *client = nullptr;

@@ -29,6 +29,8 @@ int server_fixture_apply(const struct server_fixture *w,
 
 /* Wait until all users together hold this many. */
 void server_fixture_await_holding(enum holding kind, uint64_t count);
+/* Wait until fake_kv_opened_views() has reached the count. */
+void server_fixture_await_views(const struct server_fixture *w, long count);
 
 struct client *server_fixture_connect(const struct server_fixture *w);
 void server_fixture_send(struct client *client, const char *command,

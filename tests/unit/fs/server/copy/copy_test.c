@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "fs/tree/lock/lock.h"
 #include "tests/lib/unit.h"
@@ -262,14 +261,17 @@ FIXTURE_TEST(a_file_that_is_locked_during_the_copy_needs_a_confirmation)
 FIXTURE_TEST(a_directory_may_be_moved_while_a_user_is_awaited)
 {
 	uint64_t saved;
+	long views;
 
 	upload_open(&u, w, "/app", COPY_YES);
 	upload_add_names(&u, "a=2");
 	assert_int_equal(upload_pass(&u), 0);
 	assert_int_equal(upload_steps(&u), 0);
 	lock("/app/a", FS_EXCLUSIVE);
+	views = fake_kv_opened_views(w->kv);
 	upload_send(&u, (struct copy_step){.kind = COPY_COMMIT});
-	usleep(200 * 1000); /* the command waits for a second */
+	server_fixture_await_views(
+		w, views + 2); /* each look for users opens one */
 	move_away();
 	saved = ino_of("/saved/a");
 	assert_int_equal(upload_receive(&u), 0);
