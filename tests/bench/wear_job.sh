@@ -58,7 +58,8 @@ age_raftfs() {
 	until history_is_full; do
 		((++pass <= 8)) || fail "the history does not fill"
 		wear_load age "$CLUSTER_DIR/tree" "$files"
-		bounded "$RAFTFSCTL" --data "$DISK" apply "$CLUSTER_DIR/tree/aged" /aged >/dev/null
+		RAFTFS_YES=1 bounded "$RAFTFSCTL" --data "$DISK" \
+			apply "$CLUSTER_DIR/tree/aged" /aged >/dev/null
 		sleep 1.1 # until the next interval of the history
 		files=$((AGED_FILES / 4))
 	done
