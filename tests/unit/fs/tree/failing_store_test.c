@@ -18,6 +18,7 @@
 #include "fs/tree/records/backlink.h"
 #include "fs/tree/records/quota.h"
 #include "fs/tree/resources.h"
+#include "fs/tree/undo/change_search.h"
 #include "fs/tree/undo/undo_room.h"
 #include "fs/tree/undo/versioned_files.h"
 #include "fs/tree/undo/whole_search.h"
@@ -152,6 +153,18 @@ static int search_whole(const struct fs_revision_reader *old)
 	return rc;
 }
 
+static int search_changes(uint64_t revision)
+{
+	struct fs_change_search *s = fs_change_search_new(
+		r, "/a", (struct fs_revisions){1, revision});
+	int rc;
+
+	while ((rc = fs_change_search_step(s)) == -EAGAIN) {
+	}
+	fs_change_search_free(s);
+	return rc;
+}
+
 static void read_revision(uint64_t revision)
 {
 	struct fs_dated_revision dated;
@@ -169,6 +182,7 @@ static void read_revision(uint64_t revision)
 	ASSERT_EIO(fs_revision_reader_init(&old, r, revision));
 	ASSERT_EIO(fs_version_label(&old, "/a", &(uint64_t){}, &time_s));
 	ASSERT_EIO(search_whole(&old));
+	ASSERT_EIO(search_changes(revision));
 	for (uint64_t ino = FS_ROOT; ino < INOS; ino++) {
 		read_inode(&old.reader, ino);
 		ASSERT_EIO(fs_revision_is_lost(&old, ino, bytes_of_text("a"),
