@@ -48,7 +48,9 @@ static bool on_version(void *context, struct bytes key, struct bytes)
 	s->inodes.rc = history_key_split(key, &object, &revision);
 	if (s->inodes.rc == 0 && revision >= s->revisions.oldest &&
 	    revision < s->revisions.present) {
-		setbit(s->is_changed, revision - s->revisions.oldest);
+		uint64_t i = revision - s->revisions.oldest;
+
+		s->is_changed[i / NBBY] |= (uint8_t)(1U << i % NBBY);
 	}
 	return s->inodes.rc == 0;
 }
