@@ -18,10 +18,10 @@ static void on_lock(void *context, uint64_t ino, const struct fs_lock *lock,
 	}
 }
 
-static void on_memory_lock(void *context, uint64_t, const struct fs_lock *lock,
+static void on_memory_lock(void *context, uint64_t, const struct fs_lock *,
 			   bool)
 {
-	*(bool *)context |= (lock->flags & FS_LOCK_ONE_NODE) != 0;
+	*(bool *)context = true;
 }
 
 int files_in_use_is_database_memory(struct kv_reader *r, uint64_t ino, bool *is)

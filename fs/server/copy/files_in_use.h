@@ -14,7 +14,7 @@
  * not change. Return 0, -EIO or -EUCLEAN. */
 [[nodiscard]] int files_in_use(struct kv_reader *r, struct bytes inos,
 			       struct path_list *found, size_t bytes_max);
-/* Is the file the shared memory of an open database? */
+/* Does a file that is named like shared memory belong to an open database? */
 [[nodiscard]] int files_in_use_is_database_memory(struct kv_reader *r,
 						  uint64_t ino, bool *is);
 
