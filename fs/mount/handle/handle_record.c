@@ -9,6 +9,7 @@
  *   deferred.error          EIO.
  *   deferred.first_closer   None, so a hidden writer counts as the opener too.
  *   begun                   None, so the next read gets the present content.
+ *   is_mark_due             No, so a writer of the last second gets its mark when it writes.
  *   is_loss_logged, is_stale_logged, run, opening.has_quorum, listing.has_passed_barrier,
  *   listing.head            Nothing is known, so the work is repeated.
  *

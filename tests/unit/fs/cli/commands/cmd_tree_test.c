@@ -287,6 +287,16 @@ FIXTURE_TEST(daemon_that_stops_leaves_the_outcome_unknown)
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 }
 
+/* A restore of one file stages a directory, copies the file and then edits. */
+static void *stop_daemon_at_edit(void *unused)
+{
+	for (int i = 0; i < 2; i++) {
+		CHECK(fake_kv_wait_held(w->kv, 1));
+		fake_kv_answer_held(w->kv, false, 0);
+	}
+	return stop_daemon(unused);
+}
+
 FIXTURE_TEST(failed_restore_says_whether_it_changed_anything)
 {
 	struct fs_revisions revisions;
@@ -297,8 +307,10 @@ FIXTURE_TEST(failed_restore_says_whether_it_changed_anything)
 	assert_int_equal(ctl("restore /g@%" PRIu64, revisions.present), 1);
 	assert_one_line("; nothing was changed");
 
+	assert_int_equal(ctl("set /f spoiled"), 0);
 	fake_kv_hold_proposals(w->kv, true);
-	assert_int_equal(pthread_create(&thread, nullptr, stop_daemon, nullptr),
+	assert_int_equal(pthread_create(&thread, nullptr, stop_daemon_at_edit,
+					nullptr),
 			 0);
 	exit_code = ctl("restore /f@%" PRIu64, revisions.present);
 	pthread_join(thread, nullptr);

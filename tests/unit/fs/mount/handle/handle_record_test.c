@@ -61,6 +61,7 @@ static const struct field fields[] = {
 	FIELD(was_flushed, CAUTIOUS),
 	FIELD(is_loss_logged, CAUTIOUS),
 	FIELD(is_stale_logged, CAUTIOUS),
+	FIELD(is_mark_due, CAUTIOUS),
 	FIELD(begun.value, CAUTIOUS),
 	FIELD(begun.turn, CAUTIOUS),
 	FIELD(run, CAUTIOUS),
@@ -182,7 +183,7 @@ TEST(the_fields_of_a_file_meet_their_fates)
 	f->role = MEMORY_BUILDER;
 	f->memory_locks = 4;
 	f->refused.end = 5;
-	f->is_stale_logged = true;
+	f->is_stale_logged = f->is_mark_due = true;
 	f->begun = (struct handle_begun){(void *)state, 1};
 	f->run.version = 6;
 	f->trunc = (struct truncation){TRUNC_PENDING, 1};
