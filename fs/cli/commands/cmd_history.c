@@ -29,7 +29,7 @@ const struct cli_command cli_history = {
 const struct cli_command cli_show = {
 	.name = "show",
 	.group = CLI_HISTORY,
-	.usage = "PATH@VERSION | PATH@TIME | PATH@TAG",
+	.usage = "PATH@VERSION|TIME|TAG",
 	.help = "write an old version of a file to stdout",
 	.terms = {{"VERSION", "a number that raftfsctl history lists"},
 		  {"TIME", "an age such as 15m, 2h or 3d, or a date such as "

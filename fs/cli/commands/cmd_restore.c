@@ -58,8 +58,7 @@ static int run_restore(const struct arguments *a)
 const struct cli_command cli_restore = {
 	.name = "restore",
 	.group = CLI_HISTORY,
-	.usage = "[--dry-run] [--yes] [--except PATH]... PATH@VERSION | "
-		 "PATH@TIME | PATH@TAG",
+	.usage = "[--dry-run] [--yes] [--except PATH]... PATH@VERSION|TIME|TAG",
 	.help = "bring back an old file or directory, in one step",
 	.terms = {{"VERSION", "a number that raftfsctl history lists"},
 		  {"TIME", "an age such as 15m, 2h or 3d, or a date such as "

@@ -47,11 +47,12 @@ apply -f logs|apply DIRECTORY PATH
 --endpoints=n2 status|node of this machine
 show /f@2026-02-30|no such date or time: 2026-02-30
 restore /f@2026-01-01T25:00Z|no such date or time
-show /f@soon|expected PATH@VERSION
+show /f@|expected PATH@VERSION
 invite 127.0.0.5:7000|takes the name of the new node
 member add n2 127.0.0.256:7000|not a valid IP address
 END
 
+mentions 1 'no tag, version or time;*15m' ctl 1 show /f@soon
 replies 0 "n1 ${ADDR[1]} voter*" ctl 1 member ls
 must test "$(ctl 1 member list --json | jq -c 'map([.name, .voter])')" = '[["n1",true]]'
 
