@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "fs/tree/journal/journal.h"
 #include "kv/status/status.h"
 
 /* --- Waiting -------------------------------------------------------------- */
@@ -39,6 +40,20 @@ enum call_progress call_yield(struct command_call *call, call_step next)
 {
 	call_wake(call);
 	return call_wait(call, next, nullptr);
+}
+
+/* No event concerns this path, so only the time ends the sleep. */
+enum call_progress call_pause(struct command_call *call, uint32_t ms,
+			      call_step next)
+{
+	struct fs_journal_span span = {};
+
+	(void)fs_journal_span(kv_newest(call->kv), &span);
+	call->watch = (struct waiting_watch){.path = "/.raftfs",
+					     .next_event = span.next};
+	call->sleep_ms = ms;
+	call->next = next;
+	return CALL_SLEEPS;
 }
 
 /* A fresh read that fell back is answered from the applied state, as by a mount.

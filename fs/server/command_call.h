@@ -139,6 +139,8 @@ void call_wake_with_text(void *call, int status, const char *text);
 
 /* Let other calls run, or the daemon stop, and then continue with `next`. */
 enum call_progress call_yield(struct command_call *call, call_step next);
+enum call_progress call_pause(struct command_call *call, uint32_t ms,
+			      call_step next);
 /* A barrier has found no leader. Wait for one as long as a change would, and
  * continue with `next`. If the state is current then, status and fell_back are
  * cleared. */

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/erasure_wait.h"
 #include "fs/server/commands/old_tree.h"
@@ -13,7 +14,11 @@
 #include "fs/server/tags/tag_use.h"
 #include "fs/tree/undo/versioned_files.h"
 
+/* The staged copies of other commands are awaited for this long. */
+enum { STAGED_MS = 30000, STAGED_POLL_MS = 50 };
+
 struct forget_state {
+	uint64_t patient_until_ms;
 	struct buffer inos;	/* of the files, as uint64_t */
 	uint64_t done_count;	/* of those */
 	uint64_t version_count; /* that were forgotten */
@@ -140,18 +145,14 @@ static bool take_option(struct command_call *call)
 	return true;
 }
 
-static enum call_progress start_forget(struct command_call *call)
+static enum call_progress find_files(struct command_call *call)
 {
 	struct forget_state *s = call->state;
-	struct kv_reader *r;
+	struct kv_reader *r = &call->view->reader;
 	bool has_retired;
-	int rc;
+	int rc = fs_versioned_files(r, call->request.path, &s->inos,
+				    &has_retired);
 
-	if (!take_option(call) || !answer_unless_root(call)) {
-		return CALL_ANSWERS;
-	}
-	r = call_open_view(call);
-	rc = fs_versioned_files(r, call->request.path, &s->inos, &has_retired);
 	if (rc == 0 && has_retired) {
 		return answer_refuse(
 			call, EBUSY,
@@ -170,6 +171,34 @@ static enum call_progress start_forget(struct command_call *call)
 		rc = fs_pathless_versioned_files(r, &s->inos);
 	}
 	return rc != 0 ? old_tree_refuse_path(call, rc) : forget_more(call);
+}
+
+static enum call_progress await_staged(struct command_call *call)
+{
+	const struct forget_state *s = call->state;
+	bool has_staged;
+	int rc = fs_has_staged_copies(call_open_view(call), &has_staged);
+
+	if (rc != 0 || !has_staged) {
+		return rc != 0 ? answer_errno(call, -rc) : find_files(call);
+	}
+	call_close_view(call);
+	return clock_ms() < s->patient_until_ms
+		       ? call_pause(call, STAGED_POLL_MS, await_staged)
+		       : answer_refuse(call, EBUSY,
+				       "an apply or a restore is under way or "
+				       "being cleaned up, and may hold a copy; "
+				       "try again when that has ended");
+}
+
+static enum call_progress start_forget(struct command_call *call)
+{
+	struct forget_state *s = call->state;
+
+	s->patient_until_ms = clock_ms() + STAGED_MS;
+	return take_option(call) && answer_unless_root(call)
+		       ? await_staged(call)
+		       : CALL_ANSWERS;
 }
 
 static void deinit_forget(struct command_call *call)

@@ -142,20 +142,9 @@ static enum call_progress pass_barrier(struct command_call *call)
 	return call_barrier(call, KV_READS_STRICT, poll_top);
 }
 
-/* No event concerns this path, so only the time ends the sleep. */
 static enum call_progress sleep_once(struct command_call *call)
 {
-	struct fs_journal_span span;
-	int rc = fs_journal_span(kv_newest(call->kv), &span);
-
-	if (rc != 0) {
-		return answer_errno(call, -rc);
-	}
-	call->watch = (struct waiting_watch){.path = "/.raftfs",
-					     .next_event = span.next};
-	call->sleep_ms = POLL_MS;
-	call->next = pass_barrier;
-	return CALL_SLEEPS;
+	return call_pause(call, POLL_MS, pass_barrier);
 }
 
 static enum call_progress poll_top(struct command_call *call)

@@ -73,9 +73,8 @@ bool tag_use_allows_forget(struct command_call *call, struct buffer *inos)
 			      tag.name, tag.name);
 	} else if (rc == -EBUSY) {
 		answer_refuse(call, EBUSY,
-			      "a tag, an apply or a restore is under way or "
-			      "being cleaned up, and may hold a copy; try "
-			      "again when that has ended");
+			      "a tag is being made or removed, and may hold a "
+			      "copy; try again when that has ended");
 	} else if (rc != -ENOENT) {
 		answer_errno(call, -rc);
 	}

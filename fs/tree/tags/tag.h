@@ -83,8 +83,7 @@ struct fs_tag_reader {
 				 const char *path, struct fs_attr *attr);
 /* Find a tag with a copy of a file that is or was at the absolute path or below it. inos
  * are further such files, as uint64_t; they get sorted. This reads all origins.
- * -ENOENT: there is none; -EBUSY: a tag or other staged copies are being made or
- * removed, and may hold one. */
+ * -ENOENT: there is none; -EBUSY: a tag is being filled or emptied, and may be one. */
 [[nodiscard]] int fs_tag_find_holder(struct kv_reader *r, const char *path,
 				     struct buffer *inos, struct fs_tag *tag);
 

@@ -75,8 +75,7 @@ static bool on_staging(void *context, const struct staging *record)
 {
 	struct search *s = context;
 
-	s->rc = record->target == 0 && record->state != STAGING_TAGGED ? -EBUSY
-								       : 0;
+	s->rc = record->is_tag && record->state != STAGING_TAGGED ? -EBUSY : 0;
 	return s->rc == 0;
 }
 

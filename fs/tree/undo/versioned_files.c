@@ -270,3 +270,17 @@ int fs_pathless_versioned_files(struct kv_reader *r, struct buffer *inos)
 
 	return rc != 0 || is_complete ? rc : find_pathless(r, inos);
 }
+
+static bool on_unused_staging(void *context, const struct staging *record)
+{
+	bool *has = context;
+
+	*has = record->target == 0 && !record->is_tag;
+	return !*has;
+}
+
+int fs_has_staged_copies(struct kv_reader *r, bool *has)
+{
+	*has = false;
+	return staging_each(r, on_unused_staging, has);
+}

@@ -27,5 +27,8 @@
  * former_name_is_complete(): then there are none. */
 [[nodiscard]] int fs_pathless_versioned_files(struct kv_reader *r,
 					      struct buffer *inos);
+/* Has an apply or a restore staged copies that are not in the tree? They have no path, so
+ * any file may be among them. */
+[[nodiscard]] int fs_has_staged_copies(struct kv_reader *r, bool *has);
 
 #endif

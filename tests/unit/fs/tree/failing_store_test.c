@@ -183,6 +183,7 @@ static void read_revision(uint64_t revision)
 	ASSERT_EIO(fs_version_label(&old, "/a", &(uint64_t){}, &time_s));
 	ASSERT_EIO(search_whole(&old));
 	ASSERT_EIO(search_changes(revision));
+	ASSERT_EIO(fs_has_staged_copies(r, &is));
 	for (uint64_t ino = FS_ROOT; ino < INOS; ino++) {
 		read_inode(&old.reader, ino);
 		ASSERT_EIO(fs_revision_is_lost(&old, ino, bytes_of_text("a"),

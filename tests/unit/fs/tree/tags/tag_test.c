@@ -11,6 +11,7 @@
 #include "fs/tree/tags/tag_record.h"
 #include "fs/tree/tags/tag_walk.h"
 #include "fs/tree/undo/old_rights.h"
+#include "fs/tree/undo/versioned_files.h"
 #include "tests/lib/fakes/failing_batch.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_gc.h"
@@ -271,13 +272,16 @@ TAG_TEST(a_holder_is_found_by_the_old_path_the_new_path_or_the_inode)
 	assert_int_equal(find_holder("/app/renamed/key", 0), 0);
 }
 
-TAG_TEST(the_staged_copies_of_a_restore_may_hold_any_file)
+TAG_TEST(the_staged_copies_of_a_restore_are_told_from_a_tag)
 {
-	assert_int_equal(tag("v1", top), 0);
-	assert_int_equal(find_holder("/other", 0), -ENOENT);
+	bool has;
+
+	assert_int_equal(fs_has_staged_copies(fixture_reader(&k), &has), 0);
+	assert_false(has);
 	assert_int_equal(
 		fixture_apply(&k, &(struct fs_op){.kind = FS_OP_STAGE}), 0);
-	assert_int_equal(find_holder("/other", 0), -EBUSY);
+	assert_int_equal(fs_has_staged_copies(fixture_reader(&k), &has), 0);
+	assert_true(has);
 }
 
 TAG_TEST(a_walk_counts_what_a_copy_is_charged)
