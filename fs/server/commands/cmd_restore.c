@@ -226,6 +226,7 @@ const struct server_command server_restore = {
 	.name = COPY_RESTORE_COMMAND,
 	.barrier = CALL_CHANGE_BARRIER,
 	.needs_path = true,
+	.hangup = CALL_GOES_ON,
 	.start = start_restore,
 	.state_bytes = sizeof(struct restore_state),
 	.deinit = deinit_restore,
