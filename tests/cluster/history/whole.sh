@@ -65,6 +65,7 @@ mentions 0 "lacks that version of /app/log; the nearest whole one is version $wh
 version * of 20*Z; *nothing was changed" echo "$said"
 replies 0 spoiled in_time cat "$M/app/conf"
 mentions 1 'No data available' in_time cat "$M/.raftfs/history/$lost/app/log"
+mentions 1 'No data available' in_time cat "$M/.raftfs/history/2001-01-01/app/log"
 mentions 1 '(incomplete)*No data available' \
 	in_time cp -r "$M/.raftfs/history/$lost/app" "$CLUSTER_DIR/copy"
 must in_time ln -s . "$M/app/link"
