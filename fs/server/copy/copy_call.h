@@ -2,9 +2,10 @@
 /* copy_call.h - what the commands apply and restore share: they make a path equal to a
  * source of steps, by one FS_OP_EDIT (fs/tree/ops/edits.h).
  *
- *   compare --> guard --> stage --> look for interference --> guard --> EDIT
- *      ^                                     |   ^                       |
- *      `-------------------------------------'   `-------- EAGAIN -------'
+ *   compare --> guard --> stage --> guard --> look for interference --> EDIT
+ *      ^                              ^                 |                |
+ *      |                              `-----------------|---- EAGAIN ----'
+ *      `------------------------------------------------'
  *
  * Nothing is proposed before the first guard has passed, and a dry run ends there. A new plan
  * uses the items of the last one (plan.h) if they are all still needed.
