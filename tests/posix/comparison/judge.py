@@ -278,7 +278,8 @@ class Judge:
             if "ETIMEDOUT" in event.failures and step not in order:  # 3
                 close = [Step(f"{step.process} close {step.arguments[0]}")] * (step.verb == "open")
                 yield "late change", order[:at] + [step, *close] + order[at:]
-            if step.verb == "open" and "CREAT" in step.line:  # 1: like touch, it found the old name
+            # 1: it has found the old name, and so has created nothing. Its result hides that.
+            if (step.verb == "open" and "CREAT" in step.line) or "[ -e " in step.line:
                 for each in self.events[self.events.index(event):agreed]:  # So may later reads.
                     if each.step.node == step.node:
                         yield from (("old read", varied) for varied in self.old_reads(order, each))

@@ -18,6 +18,8 @@ OLD_READ = "2r rename a b EXCHANGE; 1r stat a/f => 1r stat b/f"
 OLD_OPEN = "2r rename a b EXCHANGE; 1r open d1 a/f RDWR => 1r open d1 b/f RDWR; 1r read d1 9"
 OLD_TOUCH = ("2r unlink a/f; 1r open d1 a/f RDWR|CREAT => 1r open d1 b/f RDWR; "
              "1r access a/f => 1r access b/f")
+EXCHANGED = "1r changes echo x >a/h; 2r rename a b EXCHANGE"
+UNLESS_IT_EXISTS = "1r edits dash -ec '[ -e a/h ] || echo w >a/h'"
 OPEN = "1r open d1 a/f RDWR|APPEND"
 
 
@@ -48,6 +50,10 @@ CASES: list[tuple[bool, list[Trouble], str]] = [
     (True, CUT, f"{SET}; 1r edits sed -i 1d a/f => ESTALE"),
     (False, CUT, "1r edits sed -i 1d a/f => ESTALE"),
     (False, CUT, f"{SET}; 1r edits sed -i s/^/x/ a/f => 1r changes sed s/^/x/ b/f >a/f"),
+    (True, CUT, f"{EXCHANGED}; {UNLESS_IT_EXISTS} => 1r changes true"),
+    (False, [], f"{EXCHANGED}; {UNLESS_IT_EXISTS} => 1r changes true"),
+    (False, CUT, f"2r rename a b EXCHANGE; {UNLESS_IT_EXISTS} => 1r changes true"),
+    (False, CUT, f"{EXCHANGED}; {UNLESS_IT_EXISTS} => 1r changes echo w >b/h"),
     (True, CUT, f"{SET}; 1r truncate a/f 1 => EIO"),
     (False, [], f"{SET}; 1r truncate a/f 1 => EIO"),
     (True, CUT, f"2r unlink l; 1r access l; {OPEN}; 1r write d1 x 1 => ESTALE"),

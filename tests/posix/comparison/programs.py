@@ -4,7 +4,8 @@
 The verb of a step tells what an old read (exception 1) can do to it. A program that "reads" may
 print something old. One that "derives" decides by its reads of one file how it changes another.
 One that "edits" destroys the file that it has read, and one that "changes" reads nothing. If these
-two succeed, they must have the same effect as on a local disk.
+two succeed, they must have the same effect as on a local disk. But `[ -e` may find an old name, and
+its shell then does nothing.
 """
 # The interpreters handle the signal that steps get. Other programs ignore it.
 PRELUDE = """
