@@ -37,12 +37,6 @@ void truncate_state_insist(struct truncation *t)
 	t->state = TRUNC_PENDING;
 }
 
-void truncate_state_withhold(struct truncation *t)
-{
-	CHECK(t->state == TRUNC_PENDING);
-	t->state = TRUNC_REFUSED;
-}
-
 void truncate_state_send(struct truncation *t)
 {
 	CHECK(t->state == TRUNC_PENDING); /* TS1 */

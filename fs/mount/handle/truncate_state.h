@@ -74,8 +74,6 @@ bool truncate_state_is_undecided(const struct truncation *t);
 bool truncate_state_carry(struct truncation *t);
 /* It is owed even if no write follows; only when REFUSED. It is PENDING then. */
 void truncate_state_insist(struct truncation *t);
-/* It waits for a write without a time limit; only when PENDING. It is REFUSED then. */
-void truncate_state_withhold(struct truncation *t);
 /* The truncation is sent alone; only when PENDING. */
 void truncate_state_send(struct truncation *t);
 /* The entry that was in progress was applied or refused. */

@@ -5,10 +5,33 @@
  * Whatever was written meanwhile came after the truncation, and must stay. So the
  * result is the file as it would be had the truncation been applied at the open
  * (records/lineage.h). Where that is not known, nothing changes. */
+#include "fs/tree/ops/op_empty.h"
+
 #include "fs/tree/content/block.h"
 #include "fs/tree/content/chunk.h"
 #include "fs/tree/content/hole.h"
+#include "fs/tree/lock/turn.h"
 #include "fs/tree/ops/program_marks.h"
+
+static bool is_changed_in_place(struct kv_reader *r, uint64_t ino)
+{
+	struct inode file = {};
+	bool is = inode_get_file(r, ino, &file) == 0 &&
+		  file.lineage.write_count > 0;
+
+	inode_deinit(&file);
+	return is;
+}
+
+bool fs_empty_is_contended(struct kv_reader *r, uint64_t ino, uint64_t session)
+{
+	struct fs_turn queue;
+
+	return (fs_turn_get(r, ino, session, &queue) == 0 &&
+		queue.count > (queue.has_session ? 1 : 0)) ||
+	       (is_changed_in_place(r, ino) &&
+		fs_program_require_closed(r, ino, session) == -ETXTBSY);
+}
 
 static int empty(struct change *c, struct inode *file)
 {

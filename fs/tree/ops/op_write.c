@@ -157,6 +157,21 @@ static void set_plain(struct change *c, struct inode *inode)
 	change_touch(c, inode);
 }
 
+/* A file that was or is empty has no earlier bytes to keep track of. */
+static void touch_resized(struct change *c, struct inode *file,
+			  uint64_t old_size)
+{
+	struct lineage lineage = file->lineage;
+
+	lineage_list_resize(&lineage, file->attr.version, c->at->index,
+			    file->attr.size);
+	change_touch_content(c, file);
+	if (c->at->level >= FS_LEVEL_UNDO && old_size > 0 &&
+	    file->attr.size > 0) {
+		file->lineage = lineage;
+	}
+}
+
 int op_setattr(struct change *c)
 {
 	const struct fs_op *op = c->op;
@@ -164,6 +179,7 @@ int op_setattr(struct change *c)
 	struct inode inode = {};
 	int rc = sizes ? program_marks_get_writable(c, op->ino, &inode)
 		       : inode_get(c->r, op->ino, &inode);
+	uint64_t old_size = inode.attr.size;
 
 	if (rc == 0) {
 		rc = change_require_version(c, &inode);
@@ -186,7 +202,7 @@ int op_setattr(struct change *c)
 	if (rc == 0) {
 		if (op->valid != 0) {
 			if (sizes) {
-				change_touch_content(c, &inode);
+				touch_resized(c, &inode, old_size);
 				notification_add_content(c, op->ino);
 			} else {
 				notification_add_attr(c, op->ino);

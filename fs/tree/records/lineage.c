@@ -62,6 +62,19 @@ void lineage_list_write(struct lineage *l, uint64_t version,
 	l->writes[l->write_count++] = write;
 }
 
+void lineage_list_resize(struct lineage *l, uint64_t version, uint64_t index,
+			 uint64_t size)
+{
+	lineage_list_write(l, version,
+			   (struct lineage_write){index, size, size}, true);
+	for (size_t i = l->write_count - 1; i-- > 0;) {
+		l->writes[i].to = MIN(l->writes[i].to, size);
+		if (l->writes[i].from >= l->writes[i].to) {
+			drop_write(l, i);
+		}
+	}
+}
+
 void lineage_keep_writes(struct lineage *l, uint64_t index, uint64_t version)
 {
 	size_t count = l->write_count;
@@ -153,8 +166,8 @@ static bool are_writes_sound(const struct lineage *l, uint64_t version,
 	for (size_t i = 0; i < l->write_count; i++) {
 		const struct lineage_write *w = &l->writes[i];
 
-		if (w->index <= last || w->index > version ||
-		    w->from >= w->to || w->to > size) {
+		if (w->index <= last || w->index > version || w->from > w->to ||
+		    w->to > size) {
 			return false;
 		}
 		last = w->index;

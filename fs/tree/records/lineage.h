@@ -13,9 +13,10 @@
  *   LI4  `runs` has the latest runs of those positional writes since the last trim, in
  *        order. Appends separate the runs. A trim ends all versions before the last
  *        such write, so the earlier runs do not matter.
- *   LI5  From FS_LEVEL_UNDO on, a write in place begins the list `writes`. Unless that is empty,
- *        each change after the version `listed_after` was a positional write or an FS_OP_EMPTY
- *        that moved nothing. The list has those writes in order, unless a later one covers them.
+ *   LI5  From FS_LEVEL_UNDO on, a write in place or a resize begins the list `writes`. Unless that
+ *        is empty, each change after the version `listed_after` was a positional write, a resize
+ *        or an FS_OP_EMPTY that moved nothing. The list has what is left of those writes, in order,
+ *        unless a later one covers them. The last resize counts as a write of no bytes at its size.
  *
  * A file without a stored lineage has 0 for the first number and its version for the
  * second. That claims nothing, so it is also right for records of lower levels. */
@@ -67,6 +68,9 @@ void lineage_extend(struct lineage *l, uint64_t from, uint64_t to);
  * If there is no room for it, the oldest write leaves the list. */
 void lineage_list_write(struct lineage *l, uint64_t version,
 			struct lineage_write write, bool is_in_place);
+/* LI5. The entry `index` has set the size of a file that had this version. */
+void lineage_list_resize(struct lineage *l, uint64_t version, uint64_t index,
+			 uint64_t size);
 /* The entry `index` has removed all but the listed writes after `version`. */
 void lineage_keep_writes(struct lineage *l, uint64_t index, uint64_t version);
 /* All that was left of `version` has been zeroed. */

@@ -12,7 +12,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Iterator
 
-from cases import NODES, Node, NotReached, append, attempt, error_of, fork, play_all, run, write_at
+from cases import (NODES, Map, Node, NotReached, append, attempt, error_of, fork, play_all, run,
+                   write_at)
 from kernel import kernel_allows
 from takeover_client import Wrong, expect, lock, opened, wait_for
 
@@ -198,16 +199,64 @@ def later_write_in_place_stays(directory: Path, node: Node) -> None:
     expect("the content", (OTHER / path).read_bytes(), b"\0W")
 
 
+def later_resize_stays(directory: Path) -> None:
+    path = old_file(directory)
+    with truncating(PLAIN, path):
+        os.truncate(OTHER / path, 2)
+    expect("the content", (OTHER / path).read_bytes(), bytes(2))
+
+
+def file_that_is_mapped_elsewhere_is_emptied(directory: Path, node: Node) -> None:
+    if not kernel_allows(6, 6, "shared maps of ordinary files"):
+        return
+    path = old_file(directory)
+    with opened(OTHER / path) as there, Map(there, len(OLD)) as memory:
+        memory.store(0, b"S")
+        with truncating(node, path):
+            memory.sync()
+    expect("the content", (OTHER / path).read_bytes(), b"")
+
+
+def file_that_is_written_in_place_elsewhere_is_emptied(directory: Path, node: Node) -> None:
+    path = old_file(directory)
+    with opened(OTHER / path) as there:
+        os.pwrite(there, b"W", 3)
+        with truncating(node, path):
+            expect("the size there", os.fstat(there).st_size, 0)
+            for offset in range(1, 11):
+                os.pwrite(there, b"w", offset)
+    expect("the content", (OTHER / path).read_bytes(), b"\0" + b"w" * 10)
+
+
+def other_writers_do_not_split_a_replacement(directory: Path) -> None:
+    """The other one has only replaced and extended the file."""
+    path = old_file(directory)
+    with truncating(OTHER, path) as there:
+        os.write(there, OLD)
+        os.write(there, OLD)
+        began = time.monotonic()
+        with truncating(PLAIN, path):
+            content = (OTHER / path).read_bytes()
+            if time.monotonic() - began > 0.08:
+                raise NotReached("the reader was slow")
+    expect("the content before the first write", content, 2 * OLD)
+
+
+def allocate(path: Path) -> None:
+    with opened(path) as fd:
+        os.posix_fallocate(fd, 0, len(OLD) + 1)
+
+
 def close_never_erases_a_later_change(directory: Path) -> None:
     """The tree cannot tell this change from the old content, so the close fails."""
     path = old_file(directory)
     fd = os.open(PLAIN / path, os.O_WRONLY | os.O_TRUNC)
-    os.truncate(OTHER / path, 2)
+    allocate(OTHER / path)
     error = error_of(os.close, fd)
     content = (OTHER / path).read_bytes()
-    if content == bytes(2):
+    if content == bytes(len(OLD) + 1):
         raise NotReached("the timer has sent the truncation")
-    expect("the close and the content", (error, content), ("EIO", b"ol"))
+    expect("the close and the content", (error, content), ("EIO", OLD + b"\0"))
 
 
 def later_append_stays_over_a_crash(directory: Path) -> None:
@@ -225,8 +274,8 @@ def later_append_stays_over_a_crash(directory: Path) -> None:
 
 
 def make_it_fail(path: Path, fd: int, began: float) -> None:
-    """The tree does not remember what another truncation has left, and fsync can tell that."""
-    os.truncate(OTHER / path, 2)
+    """The tree does not remember what fallocate has left, and fsync can tell that."""
+    allocate(OTHER / path)
     error = error_of(os.fsync, fd)
     if error is None and time.monotonic() >= began + 0.1:
         raise NotReached("the timer has sent the truncation")
@@ -252,11 +301,11 @@ def conflict_is_reported(directory: Path) -> None:
         expect("a copy", error_of(os.copy_file_range, fd, fd, 1, 0, 2), "EIO")
         expect("ftruncate", error_of(os.ftruncate, fd, 1), "EIO")
         expect("a lock, which changes no content", error_of(lock, fd, "flock"), None)
-        expect("the size", os.lseek(fd, 0, os.SEEK_END), 2)
+        expect("the size", os.lseek(fd, 0, os.SEEK_END), len(OLD) + 1)
     finally:
         closed = error_of(os.close, fd)
     expect("close", closed, "EIO")
-    expect("the content", (OTHER / path).read_bytes(), b"ol")
+    expect("the content", (OTHER / path).read_bytes(), OLD + b"\0")
     health = attempt(os.environ["RAFTFSCTL"], "--data", PLAIN.data, "health").stdout
     if f"could not be emptied: /{path}" not in health:
         raise Wrong(f"health does not name the file: {health}")
@@ -270,7 +319,10 @@ play_all([
     *[(case, node) for node in (PLAIN, CONTAINED)
       for case in (this_node_never_sees_the_old_content, fstat_does_not_split_a_replacement,
                    end_of_an_emptied_file_is_its_start, second_descriptor_erases_nothing,
-                   later_append_stays, later_write_in_place_stays)],
+                   later_append_stays, later_write_in_place_stays,
+                   file_that_is_mapped_elsewhere_is_emptied,
+                   file_that_is_written_in_place_elsewhere_is_emptied)],
+    later_resize_stays, other_writers_do_not_split_a_replacement,
     emptied_file_has_a_new_time, hidden_caller_finds_the_new_end,
     python_replaces_in_one_commit, fstat_does_not_empty_the_file_for_sendfile,
     *[(retry_of_a_failed_write, *case) for case in [

@@ -19,6 +19,7 @@ CORE = {
         "no request": "can answer queries from its memory, with stale rows"},
     2: {"one step": "The truncation is committed together with the first write.",
         "deferred": "If no write follows within 0.1 s, the truncation is committed on its own",
+        "undeferred": "the open itself empties the file, as on a local disk.",
         "early size": "A process that has the file open for writing is given the size 0",
         "not emptied": "If that write fails, closing the descriptor does not empty the file."},
     3: {"unknown": "The change may still take effect when the quorum returns, but at most once."},
@@ -54,6 +55,7 @@ EDGE = {
 EXCUSES = {name: words for group in (*CORE.values(), CAUSES, EDGE) for name, words in group.items()}
 WAITS = ("ETIMEDOUT", "EROFS", "ENOMEM")
 MAP_CALLS = ("store", "load")
+LISTED_WRITES_MAX = 8
 
 
 class Excuses:
@@ -206,13 +208,23 @@ class Excuses:
         if not truncation:
             return False
         opening, until = truncation.opening, min(truncation.pending_until, call.end)
-        others = [c for c in self.history.where("write", "truncate", "allocate", "store",
-                                                inode=call.inode)
-                  if c.node != call.node or c.verb == "store"]
-        if self.may_have_lost_lock(opening, opening.begin, until):
-            return True
-        return self.is_soft_outage(opening.begin, until) or any(
-            c.begin <= until and opening.begin <= self.lands_until(c) for c in others)
+        return (self.may_have_lost_lock(opening, opening.begin, until)
+                or self.is_soft_outage(opening.begin, until) or self.may_hide_seen(opening, until))
+
+    def may_hide_seen(self, opening: Call, until: float) -> bool:
+        """Can the changes since this open keep the tree from telling what it has seen?"""
+        history = self.history
+        others = [c for c in history.where("write", "truncate", "allocate", "store",
+                                           inode=opening.inode)
+                  if (c.node != opening.node or c.verb == "store")
+                  and c.begin <= until and opening.begin <= self.lands_until(c)]
+        moves = any(history.appends(c) for c in others) or any(
+            t.opening.inode == opening.inode and t.opening is not opening
+            and t.opening.begin <= until and opening.begin <= t.pending_until
+            for t in self.truncations.values())
+        return (len(others) > LISTED_WRITES_MAX
+                or any(c.verb in ("allocate", "store") for c in others)
+                or (moves and not all(history.appends(c) for c in others)))
 
     # Stores into maps
 

@@ -70,7 +70,8 @@ class FileModel:
             pending = tuple(p for p in state.pending if opening.begin <= p[0].pending_until)
             return File(b"", state.emptied | {truncation}, (*pending, (truncation, state.cells)))
 
-        if not self.is_echo(opening, truncation.carriers):
+        if (not self.is_echo(opening, truncation.carriers)
+                or grant("undeferred", truncation.may_be_undeferred())):
             yield Event(opening, opening.begin, opening.end, apply, after=(opening,),
                         is_optional=grant("not emptied", truncation.may_fail())
                         or grant("one step", truncation.carriers))

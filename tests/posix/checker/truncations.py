@@ -51,6 +51,20 @@ class Truncation:
                                node=opening.node)
         return write.begin <= due and all(self.are_rivals(call, write) for call in between)
 
+    def may_be_undeferred(self) -> bool:
+        """Has another node mapped the file, or opened one for writing that is changed in place?"""
+        history, opening = self.history, self.opening
+        earlier = [c for c in history.where(inode=opening.inode) if c.begin <= opening.end]
+        others = [c for c in earlier if c.node != opening.node]
+        changes = [c for c in earlier if c.verb in FILE_CHANGES and not history.appends(c)
+                   and not ("trunc" in history.opens[c.description].flags
+                            and c in first_writes(history, c.description))]
+        return any(c.verb == "map" for c in others) or (
+            any(c.verb == "open" and c.flags[:1] != ["r"] for c in others)
+            and any(c.verb == "truncate" or c.verb == "write" and any(
+                d is not c and d.verb in FILE_CHANGES and d.begin <= c.end for d in earlier)
+                for c in changes))
+
     def find_confirmation(self) -> float:
         """Return the end of the first call that has waited for the commit."""
         history, opening = self.history, self.opening

@@ -176,6 +176,8 @@ CASES = [  # the common part, the right end, the wrong end, and its finding
      "read has a wrong result"),
     (EMPTIED + "* full;", "b1 write 0 0 1 = ENOSPC; b1 close 0; a2 read 0 = [1,1]",
      "+ 9; b1 write 0 0 1 = ENOSPC; b1 close 0; a2 read 0 = [1,1]", "read has a wrong result"),
+    (EMPTIED, "a2 allocate 0 3; b1 close 0 = EIO", "a2 truncate 0 1; b1 close 0 = EIO",
+     "close gets EIO without a cause"),
 
     # Until a truncation is committed, other nodes see the old content or the new one.
     (EMPTIED, "a2 read 0 = []", "a2 read 0 = [0,0]", "read has a wrong result"),

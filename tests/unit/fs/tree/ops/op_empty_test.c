@@ -324,6 +324,41 @@ FIXTURE_TEST(later_writes_in_place_stay)
 	}
 }
 
+static void resize(uint64_t size)
+{
+	struct fs_op op = {FS_OP_SETATTR, .ino = file, .valid = FS_SET_SIZE,
+			   .size = size};
+
+	assert_int_equal(fixture_apply(&k, &op), 0);
+	assert_sound(&k);
+}
+
+FIXTURE_TEST(a_later_resize_keeps_its_size_and_cuts_the_later_writes)
+{
+	struct fs_op first = open_file(), second, third;
+
+	k.level = FS_LEVEL_UNDO;
+	write_at(1, "abcd");
+	write_at(8, "e");
+	for (uint64_t i = 0; i < 2 * LINEAGE_WRITES_MAX; i++) {
+		resize(100000 - i);
+	}
+	resize(3);
+	assert_leaves_hole(&first, 1, "ab");
+	assert_does_nothing(&first);
+
+	second = open_file();
+	resize(100000);
+	third = open_file();
+	write_at(2, "f");
+	assert_int_equal(fixture_apply(&k, &second), 0);
+	assert_int_equal(k.result.attr.size, 100000);
+	assert_filled(&k, file, 0, 2, 0);
+	assert_filled(&k, file, 2, 1, 'f');
+	assert_filled(&k, file, 3, 100000 - 3, 0);
+	assert_leaves_hole(&third, 2, "f");
+}
+
 FIXTURE_TEST(too_many_writes_cancel_it)
 {
 	struct fs_op op = open_file(), later;
