@@ -75,6 +75,28 @@ file_stays_until_a_signaled_command_has_exited() {
 	must is_absent "$there/f"
 }
 
+signal_reaches_only_the_command() {
+	serve "$here/f" "(trap ': >$here/hit' TERM; echo \$\$ >$CLUSTER_DIR/started
+		until [ -e $here/done ]; do $SLEEP 0.1; done) &
+		trap ': >$here/done; wait; exit 3' TERM; : >$here/ready; wait"
+	must wait_for test -e "$here/ready"
+	kill "$register"
+	ends_with 3
+	must is_absent "$here/hit"
+}
+
+refused_signal_is_reported() {
+	setpriv --bounding-set -kill "$RAFTFSCTL" register "$here/f" mine -- \
+		setpriv --reuid 1234 "$SLEEP" 600 2>"$said" &
+	register=$!
+	must wait_for pgrep --uid 1234 --full "^$SLEEP" >"$CLUSTER_DIR/started"
+	kill "$register"
+	await_lines 1 'not permitted to pass signal 15 on'
+	must has_value "$there/f" mine
+	kill "$(cat "$CLUSTER_DIR/started")"
+	ends_with 143
+}
+
 killed_register_leaves_no_service() {
 	serve "$here/f" "trap '' TERM"
 	kill -KILL "$register"
@@ -259,6 +281,8 @@ cluster_start
 run file_exists_while_the_command_runs
 run without_a_command_a_signal_ends_it
 run file_stays_until_a_signaled_command_has_exited
+run signal_reaches_only_the_command
+run refused_signal_is_reported
 run killed_register_leaves_no_service
 run bad_input_changes_nothing
 run name_of_another_holder_is_refused

@@ -6,7 +6,8 @@ import time
 
 from cases import LONG, NODES, frozen, play_all
 from deadline import SLOW
-from runners import SLEEP, STUBBORN, Runner, is_gone, with_job
+from runners import (AS_NOBODY, IN_A_PID_NAMESPACE, SLEEP, STUBBORN, WITHOUT_CAP_KILL, Runner,
+                     child_of, is_gone, with_job)
 from takeover_client import expect, wait_for
 from tracing import traced
 
@@ -39,6 +40,15 @@ def frozen_daemon_stops_the_command(job, stopped):
     if stopped == "runner":
         first.expect_end(76, "no leader has confirmed")
     await_quorum()
+
+
+@with_job
+def command_that_may_not_be_killed_ends_with_its_container(job):
+    first = job.start_up(f"exec {AS_NOBODY}", "--grace", 0,
+                         prefix=IN_A_PID_NAMESPACE + WITHOUT_CAP_KILL)
+    os.kill(child_of(child_of(first.pid, "raftfsctl"), "raftfs-agent"), signal.SIGSTOP)
+    first.expect_end(76, "it can run beside the next instance")
+    expect("a process of the command is left", job.is_alive(), False)
 
 
 @with_job
@@ -164,6 +174,7 @@ play_all([
     (lock_file_must_keep_its_name, "removed"),
     (lock_file_must_keep_its_name, "renamed"),
     (frozen_daemon_stops_the_command, "nobody"),
+    command_that_may_not_be_killed_ends_with_its_container,
     *([(frozen_daemon_stops_the_command, "runner"),
        (frozen_daemon_stops_the_command, "keeper"),
        command_is_killed_if_all_are_stopped,

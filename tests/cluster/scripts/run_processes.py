@@ -11,7 +11,8 @@ from pathlib import Path
 
 from cases import NODES, frozen, play_all
 from deadline import DEADLINE
-from runners import LAST_SIGNAL, LISTENER, RAFTFSCTL, SLEEP, STUBBORN, is_gone, with_job
+from runners import (AS_NOBODY, IN_A_PID_NAMESPACE, LAST_SIGNAL, LISTENER, RAFTFSCTL, SLEEP,
+                     STUBBORN, WITHOUT_CAP_KILL, is_gone, with_job)
 from takeover_client import expect, wait_for
 
 DAEMON = "(trap '' TERM; setsid sleep 300 &); "
@@ -23,7 +24,6 @@ while os.path.exists("notes") and os.fork() == 0:
     os.setsid()'; """
 KEEPER_DEATHS = 100
 MAIN_PROCESS_OF_A_UNIT = ["sh", "-c", 'export SYSTEMD_EXEC_PID=$$; exec "$@"', "sh"]
-IN_A_PID_NAMESPACE = ["unshare", "--pid", "--kill-child", "--mount-proc"]
 WITH_HIDEPID = ["unshare", "--mount", "sh", "-ec", """mount -t proc -o hidepid=2 proc /proc
     exec setpriv --reuid 65534 --regid 65534 --clear-groups "$@" """, "sh"]
 
@@ -52,11 +52,35 @@ def signals_are_passed_on_once(job):
 
 
 @with_job
-def sigterm_reaches_the_children_of_a_shell(job):
-    runner = job.start_up("trap 'exit 3' TERM; exec 2>&-; sh -c 'echo up >>notes; exec sleep 300'")
+def signal_reaches_only_the_command(job, number):
+    runner = job.start_up(f"""trap 'note command' TERM INT QUIT; trap 'kill -{LAST_SIGNAL} $!' USR1
+        ({LISTENER}) & until wait; do :; done""")
+    runner.send_signal(number)
+    job.await_notes("up", "command")
+    runner.send_signal(signal.SIGUSR1)
+    runner.expect_end(0)
+    expect("the notes", job.notes(), ["up", "command"])
+
+
+@with_job
+def child_of_a_terminated_shell_gets_sigterm(job):
+    runner = job.start_up(f"({POLITE}); note next", "--grace", 300)
     runner.terminate()
-    runner.expect_end(3)
+    runner.expect_end(-signal.SIGTERM)
+    expect("the notes", job.notes(), ["up", "TERM"])
     job.expect_free()
+
+
+@with_job
+def refused_signal_is_reported_and_the_lock_is_kept(job):
+    runner = job.start_up(f"exec {AS_NOBODY}", prefix=WITHOUT_CAP_KILL)
+    try:
+        runner.terminate()
+        runner.await_line("not permitted to pass signal 15 on")
+        job.start("", "--wait", 0, node=NODES[1]).expect_end(75, "not free")
+    finally:
+        os.kill(job.command(), signal.SIGKILL)
+    runner.expect_end(137)
 
 
 @with_job
@@ -238,14 +262,13 @@ def process_that_hidepid_hides_is_stopped(job, victim):
 
 @with_job
 def process_that_may_not_be_killed_keeps_the_lock(job):
-    other_user = "setpriv --reuid 65534 sh -c 'echo $$ >pid; echo up >>notes; exec sleep 300'"
-    first = job.start_up(f"trap 'exit 4' USR1; {other_user} & wait", "--grace", 0,
-                         prefix=["setpriv", "--bounding-set", "-kill"])
+    first = job.start_up(f"trap 'exit 4' USR1; {AS_NOBODY} & wait", "--grace", 0,
+                         prefix=WITHOUT_CAP_KILL)
     survivor = job.command()
     try:
         second = job.start_waiting("note second")
         first.send_signal(signal.SIGUSR1)
-        first.expect_end(4, f"process {survivor} may not be killed")
+        first.expect_end(4, f"process {survivor} may not be killed; nothing is released")
         expect("the notes", job.notes(), ["up"])
     finally:
         os.kill(survivor, signal.SIGKILL)
@@ -288,7 +311,11 @@ def deadline_counts_the_time_of_a_suspend(job):
 
 play_all([
     signals_are_passed_on_once,
-    sigterm_reaches_the_children_of_a_shell,
+    (signal_reaches_only_the_command, signal.SIGTERM),
+    (signal_reaches_only_the_command, signal.SIGINT),
+    (signal_reaches_only_the_command, signal.SIGQUIT),
+    child_of_a_terminated_shell_gets_sigterm,
+    refused_signal_is_reported_and_the_lock_is_kept,
     sigterm_for_the_process_in_locks_is_passed_on,
     (stop_of_a_unit_gives_one_sigterm, "control-group"),
     (stop_of_a_unit_gives_one_sigterm, "mixed"),

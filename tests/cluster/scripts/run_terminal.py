@@ -63,6 +63,17 @@ def ctrl_c_arrives_once(job):
 
 
 @with_job
+def ctrl_c_reaches_the_child_of_a_shell(job):
+    with terminal(job) as t:
+        runner = t.start("RUN", f"trap : INT; ({LISTENER}); :")
+        t.type(CTRL_C)
+        job.await_notes("up", "INT")
+        os.kill(runner, signal.SIGTERM)
+        wait_for("the shell is back", lambda: t.has_foreground(t.leader.pid))
+        job.expect_free()
+
+
+@with_job
 def ctrl_c_reaches_a_command_that_has_left_the_group(job):
     with terminal(job) as t:
         t.start("RUN", "exec timeout 300 sh -c 'echo up >>notes; exec sleep 300'")
@@ -131,6 +142,7 @@ def hangup_reaches_the_command_of_a_session_leader(job):
 
 play_all([
     ctrl_c_arrives_once,
+    ctrl_c_reaches_the_child_of_a_shell,
     ctrl_c_reaches_a_command_that_has_left_the_group,
     ctrl_c_ends_a_loop_of_the_shell,
     ctrl_z_keeps_the_lock_and_fg_goes_on,

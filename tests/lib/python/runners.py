@@ -2,6 +2,7 @@
 """Processes of `raftfsctl run`, for the cases of cases.py."""
 import fcntl
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -15,9 +16,14 @@ from takeover_client import Wrong, expect, wait_for
 RAFTFSCTL = os.environ["RAFTFSCTL"]
 NOBODY = {"user": 65534, "group": 65534, "extra_groups": []}
 
+# Prefixes for Job.start().
+IN_A_PID_NAMESPACE = ["unshare", "--pid", "--kill-child", "--mount-proc"]
+WITHOUT_CAP_KILL = ["setpriv", "--bounding-set", "-kill"]
+
 # Scripts for Job. The first one ends at SIGTERM, and the second one only notes it.
 SLEEP = "note up; exec sleep 300"
 STUBBORN = "trap 'note TERM' TERM; note up; while [ -e notes ]; do sleep 300 & wait; done"
+AS_NOBODY = "setpriv --reuid 65534 sh -c 'echo $$ >pid; echo up >>notes; exec sleep 300'"
 # It notes each signal, and exits at the last one that can be delivered.
 LAST_SIGNAL = signal.SIGRTMIN
 LISTENER = f"""exec {sys.executable} -S -c '
@@ -127,6 +133,14 @@ class Runner(subprocess.Popen):
         with suppress(BlockingIOError):
             return os.read(self.stderr.fileno(), 65536).decode()
         return ""
+
+    def await_line(self, text):
+        """The next line on stderr has the text."""
+        if not select.select([self.stderr], [], [], DEADLINE)[0]:
+            raise Wrong(f"the runner does not say {text!r}")
+        said = self.said()
+        if said.count("\n") != 1 or text not in said:
+            expect("stderr", said, text)
 
     def expect_end(self, code, text=None):
         """A negative code is a signal. With a text, one line on stderr has it."""

@@ -169,27 +169,17 @@ static bool has_arrived(const struct keeper *k, const struct keeper_signal *s)
 	return s->is_from_manager && is_sent_to_all(k, s->number);
 }
 
-/* A shell passes no signal on, so one that asks to end goes to all processes. Others,
- * such as SIGHUP for a reload, are meant for the command itself. */
+/* A service stops its workers in its own order, so they get nothing here. A shell passes
+ * no signal on, but it dies, and the stopper then deals with its children. */
 static void pass_on(struct keeper *k, const struct keeper_signal *s)
 {
-	bool asks_to_end = s->number == SIGTERM || s->number == SIGINT ||
-			   s->number == SIGQUIT;
-
-	if (s->number == SIGTERM) {
-		k->shared->passed_on_ms = clock_ms();
-	}
 	if (has_arrived(k, s)) {
-		return;
-	}
-	if (asks_to_end && k->shared->task.argv != nullptr) {
-		struct pid_set all;
-
-		descendants_list(&k->stopper.processes, &all);
-		descendants_signal(&k->stopper.processes, &all, s->number);
-		pid_set_deinit(&all);
-	} else if (k->command != 0) {
-		(void)kill(k->command, s->number);
+		if (s->number == SIGTERM) {
+			k->shared->manager_stop_ms = clock_ms();
+		}
+	} else if (k->command != 0 && kill(k->command, s->number) != 0) {
+		k->shared->refused_signal = s->number;
+		supervision_send(k->fds.supervisor, MESSAGE_LOOK, -1);
 	}
 }
 

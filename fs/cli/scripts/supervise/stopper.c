@@ -41,16 +41,16 @@ void stopper_check_deadline(struct supervision *shared)
 }
 
 /* Many programs take a second signal as the order to exit at once. So processes
- * that are still reacting to a signal of the user get none. */
+ * that are still reacting to the SIGTERM of systemd get none. */
 static void terminate(struct stopper *s, uint64_t now_ms)
 {
 	struct supervision *shared = s->shared;
-	uint64_t passed_on_ms = shared->passed_on_ms;
+	uint64_t earlier_ms = shared->manager_stop_ms;
 	struct pid_set all;
 
 	descendants_list(&s->processes, &all);
-	if (all.count > 0 && (passed_on_ms == 0 ||
-			      now_ms > passed_on_ms + shared->task.grace_ms)) {
+	if (all.count > 0 &&
+	    (earlier_ms == 0 || now_ms > earlier_ms + shared->task.grace_ms)) {
 		shared->has_leftovers = true;
 		descendants_signal(&s->processes, &all, SIGTERM);
 	}

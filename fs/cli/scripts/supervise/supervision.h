@@ -46,8 +46,11 @@ struct supervision {
 	_Atomic enum supervision_cause cause;
 	_Atomic uint64_t
 		stop_ms; /* when SIGTERM is due; 0: there is no cause */
-	_Atomic uint64_t passed_on_ms; /* when all last got a signal to end */
-	_Atomic bool is_terminated;    /* SIGTERM is not due any more */
+	/* When the manager last sent SIGTERM to all processes; or 0. */
+	_Atomic uint64_t manager_stop_ms;
+	_Atomic int
+		refused_signal; /* not passed on, and not reported yet; or 0 */
+	_Atomic bool is_terminated; /* SIGTERM is not due any more */
 	_Atomic bool has_leftovers; /* they were signaled after CAUSE_EXITED */
 	_Atomic bool is_over;	    /* no process of the command exists */
 };

@@ -112,7 +112,8 @@ static void reap(struct supervisor *s)
 	}
 }
 
-/* As supervision_wait(), but signals and children are dealt with. */
+/* As supervision_wait(), but signals and children are dealt with. The SIGPIPE of this
+ * process's own message is not for the command. */
 static unsigned await(struct supervisor *s, int first, int second,
 		      uint64_t until_ms)
 {
@@ -120,7 +121,8 @@ static unsigned await(struct supervisor *s, int first, int second,
 	struct signalfd_siginfo info;
 
 	while (read(s->waiter.signals, &info, sizeof info) > 0) {
-		if (info.ssi_signo != SIGCHLD) {
+		if (info.ssi_signo != SIGCHLD &&
+		    (pid_t)info.ssi_pid != s->shared->supervisor) {
 			take_signal(s, &info);
 		}
 	}
@@ -271,10 +273,27 @@ static void replace_keeper(struct supervisor *s)
 	pid_set_deinit(&left);
 }
 
+/* A process that may not be killed still ends with its container or unit. So this one
+ * exits by the deadline then. */
 static bool has_lost_patience(const struct supervisor *s)
 {
-	return s->stopper.killed_ms != 0 &&
-	       clock_ms() >= s->stopper.killed_ms + STOPPER_PATIENCE_MS;
+	uint64_t now_ms = clock_ms();
+
+	return (s->stopper.immune != 0 && now_ms >= s->shared->deadline_ms) ||
+	       (s->stopper.killed_ms != 0 &&
+		now_ms >= s->stopper.killed_ms + STOPPER_PATIENCE_MS);
+}
+
+static void report_refused_signal(const struct supervisor *s)
+{
+	int number = atomic_exchange(&s->shared->refused_signal, 0);
+
+	if (number != 0) {
+		error_print("%s %s: not permitted to pass signal %d on, so the "
+			    "command goes on running; if it changes its user, "
+			    "raftfsctl needs CAP_KILL",
+			    s->shared->task.name, s->shared->task.path, number);
+	}
 }
 
 static void watch_command(struct supervisor *s)
@@ -289,6 +308,7 @@ static void watch_command(struct supervisor *s)
 		if (s->keeper.pid == 0 && !s->shared->is_over) {
 			replace_keeper(s);
 		}
+		report_refused_signal(s);
 		if (s->shared->is_over || has_lost_patience(s)) {
 			return;
 		}
@@ -342,12 +362,17 @@ static int report(struct supervisor *s)
 		has_exited ? code_of_status(s, shared->status) : EXIT_LOCK_LOST;
 
 	if (!shared->is_over && s->stopper.immune != 0) {
-		error_print("%s %s: %s, but process %d may not be killed; "
-			    "nothing is released until it exits",
-			    shared->task.name, shared->task.path,
-			    has_exited ? "the command has exited"
-				       : reason_of(shared),
-			    (int)s->stopper.immune);
+		bool is_held = has_exited && clock_ms() < shared->deadline_ms;
+
+		error_print(
+			"%s %s: %s, but process %d may not be killed; %s",
+			shared->task.name, shared->task.path,
+			has_exited ? "the command has exited"
+				   : reason_of(shared),
+			(int)s->stopper.immune,
+			is_held ? "nothing is released until it exits"
+				: "unless it ends with its container or unit, "
+				  "it can run beside the next instance");
 	} else if (!has_exited) {
 		say(s, reason_of(shared), "; the command was stopped", 0);
 	} else if (shared->has_leftovers && s->fatal_signal == 0) {

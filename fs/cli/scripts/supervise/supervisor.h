@@ -2,8 +2,8 @@
 /* supervisor.h - runs a command while something is held in the mount, such as a
  * lock or a registered file.
  *
- *   supervisor     the process that the user has started. It passes signals on,
- *    |             and exits with the command's code.
+ *   supervisor     the process that the user has started. It passes signals on
+ *    |             to the command's first process, and exits with the command's code.
  *    +- agent      makes the calls into the mount (agent.h)
  *    +- keeper     a subreaper; it stops the command in time (keeper.h)
  *        +- command
@@ -14,7 +14,8 @@
  *   SV1  The agent is told that the command has ended only when none of its
  *        processes exists any more.
  *   SV2  Supervisor and keeper both enforce the deadline, so either may be
- *        stopped. While the command runs, neither calls into the mount or prints.
+ *        stopped. While the command runs, neither calls into the mount. Only the
+ *        supervisor prints, and only that a signal could not be passed on.
  *   SV3  If any of the three is killed, the others stop the command.
  *   SV4  With a controlling terminal, the command stays in the supervisor's
  *        process group, so job control works as it would without a supervisor.
