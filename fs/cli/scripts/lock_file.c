@@ -96,7 +96,7 @@ static void interrupt(int)
 }
 
 /* The alarm repeats, because the first one may come before flock(2) is called. */
-int lock_file_wait(const struct lock_file *f, uint64_t wait_ms)
+int lock_file_wait(const struct lock_file *f, int flags, uint64_t wait_ms)
 {
 	struct itimerval timer = {
 		.it_value = {(time_t)(wait_ms / 1000),
@@ -113,7 +113,7 @@ int lock_file_wait(const struct lock_file *f, uint64_t wait_ms)
 		sigprocmask(SIG_UNBLOCK, &alarms, nullptr);
 		setitimer(ITIMER_REAL, &timer, nullptr);
 	}
-	error = flock(f->fd, LOCK_EX) == 0 ? 0 : errno;
+	error = flock(f->fd, LOCK_EX | flags) == 0 ? 0 : errno;
 	setitimer(ITIMER_REAL, &(struct itimerval){}, nullptr);
 	sigprocmask(SIG_BLOCK, &alarms, nullptr);
 	return error;

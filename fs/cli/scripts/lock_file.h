@@ -23,9 +23,10 @@ void lock_file_close(struct lock_file *f);
 
 /* Take the exclusive flock(2) lock. EAGAIN: somebody else has it. */
 [[nodiscard]] int lock_file_try(const struct lock_file *f);
-/* Wait for the lock. EINTR: the time has passed, unless it is UINT64_MAX, or this
- * process was stopped. It uses SIGALRM. */
-[[nodiscard]] int lock_file_wait(const struct lock_file *f, uint64_t wait_ms);
+/* Wait for the lock, or with the flag LOCK_NB only for the daemon's answer. EINTR: the
+ * time has passed, unless it is UINT64_MAX, or this process was stopped. It uses SIGALRM. */
+[[nodiscard]] int lock_file_wait(const struct lock_file *f, int flags,
+				 uint64_t wait_ms);
 
 /* Is it known that the path does not name this file any more? */
 bool lock_file_is_replaced(const struct lock_file *f);

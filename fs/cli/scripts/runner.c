@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -12,6 +14,7 @@
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/exit_codes.h"
 #include "fs/cli/scripts/lock_file.h"
+#include "fs/cli/scripts/standby.h"
 #include "fs/cli/scripts/supervise/agent.h"
 #include "fs/cli/scripts/supervise/supervisor.h"
 
@@ -33,6 +36,7 @@ struct runner {
 	const struct runner_options *options;
 	struct agent *agent;
 	struct lock_file file;
+	struct standby standby;
 	uint64_t give_up_ms;   /* the end of --wait; or RUNNER_FOR_EVER */
 	uint64_t confirmed_ms; /* the time t of runner.h, RN1 */
 	uint64_t fence;
@@ -84,6 +88,15 @@ static uint64_t deadline_ms(const struct runner *r)
 static bool has_waited_enough(const struct runner *r)
 {
 	return clock_ms() >= r->give_up_ms;
+}
+
+static uint64_t time_left_ms(const struct runner *r)
+{
+	uint64_t now_ms = clock_ms();
+
+	return r->give_up_ms == RUNNER_FOR_EVER
+		       ? UINT64_MAX
+		       : r->give_up_ms - MIN(now_ms, r->give_up_ms);
 }
 
 /* The last attempt has had its time, too. */
@@ -148,19 +161,28 @@ static int try_lock(const struct runner *r)
 		       : error;
 }
 
+/* Only a refusal tells another lock owner from a slow cluster. A job with a cooldown is no
+ * standby, and must not make cron send mail. */
+static int wait_for_lock(struct runner *r)
+{
+	if (r->standby.lock_file == nullptr && r->options->cooldown_ms == 0 &&
+	    time_left_ms(r) > STANDBY_QUIET_MS) {
+		int error = lock_file_wait(&r->file, LOCK_NB, time_left_ms(r));
+
+		if (error != EAGAIN) {
+			return error;
+		}
+		standby_start(&r->standby, r->options->lock_file);
+	}
+	return lock_file_wait(&r->file, 0, time_left_ms(r));
+}
+
 static int take_lock(struct runner *r)
 {
-	uint64_t now_ms = clock_ms();
 	int error;
 
 	expect_answer(r);
-	if (r->give_up_ms == RUNNER_FOR_EVER) {
-		error = lock_file_wait(&r->file, UINT64_MAX);
-	} else if (now_ms < r->give_up_ms) {
-		error = lock_file_wait(&r->file, r->give_up_ms - now_ms);
-	} else {
-		error = try_lock(r);
-	}
+	error = has_waited_enough(r) ? try_lock(r) : wait_for_lock(r);
 	r->is_locked = error == 0;
 	return error;
 }
@@ -381,6 +403,7 @@ static int serve(struct agent *agent, void *context)
 
 	r->agent = agent;
 	error = acquire(r);
+	standby_stop(&r->standby, error == 0);
 	if (error != 0) {
 		return explain(r, error);
 	}

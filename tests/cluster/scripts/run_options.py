@@ -6,8 +6,9 @@ import signal
 import subprocess
 import time
 
-from cases import NODES, play_all, run
-from runners import NOBODY, RAFTFSCTL, SLEEP, Runner, with_job
+from cases import NODES, NotReached, play_all, run
+from deadline import DEADLINE
+from runners import NOBODY, RAFTFSCTL, SLEEP, TAKES_OVER, WAITS, Runner, with_job
 from takeover_client import expect, wait_for
 
 
@@ -80,6 +81,34 @@ def waiter_runs_after_the_holder(job, *options):
     first.terminate()
     second.expect_end(0)
     job.await_notes("up", "second")
+
+
+@with_job
+def standby_says_once_that_it_waits_and_then_that_it_runs(job, *options):
+    """A job with a cooldown has waited even longer, and says nothing."""
+    first = job.start_up(SLEEP)
+    cron_job = job.start_waiting("", "--cooldown", "1ms")
+    standby = job.start("", *options, node=NODES[1])
+    standby.await_line(WAITS)
+    first.terminate()
+    cron_job.expect_end(0)
+    standby.may_stand_by = first.may_stand_by = False
+    standby.expect_end(0, TAKES_OVER)
+    first.expect_end(-signal.SIGTERM)
+
+
+@with_job
+def short_wait_is_silent(job):
+    (NODES[0] / job.path.parent).mkdir()
+    with open(NODES[0] / job.path, "wb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        began = time.monotonic()
+        runner = job.start_waiting("")
+    runner.wait(DEADLINE)
+    said = runner.said()
+    if said and time.monotonic() - began >= 1:
+        raise NotReached("the wait took a second")
+    expect("stderr", said, "")
 
 
 @with_job
@@ -216,6 +245,9 @@ play_all([
     wait_ends_with_75,
     waiter_runs_after_the_holder,
     (waiter_runs_after_the_holder, "--wait", "1h"),
+    standby_says_once_that_it_waits_and_then_that_it_runs,
+    (standby_says_once_that_it_waits_and_then_that_it_runs, "--wait", "1h"),
+    short_wait_is_silent,
     same_cron_line_runs_once_and_silently,
     holder_that_begins_no_run_is_no_cooldown,
     cooldown_is_judged_again_at_the_grant,

@@ -2,6 +2,7 @@
 """Processes of `raftfsctl run`, for the cases of cases.py."""
 import fcntl
 import os
+import re
 import select
 import signal
 import subprocess
@@ -15,6 +16,8 @@ from takeover_client import Wrong, expect, wait_for
 
 RAFTFSCTL = os.environ["RAFTFSCTL"]
 NOBODY = {"user": 65534, "group": 65534, "extra_groups": []}
+WAITS = "somebody else has the lock; waiting for it"
+TAKES_OVER = "got the lock; starting the command"
 
 # Prefixes for Job.start().
 IN_A_PID_NAMESPACE = ["unshare", "--pid", "--kill-child", "--mount-proc"]
@@ -120,6 +123,7 @@ class Runner(subprocess.Popen):
     def __init__(self, words, **how):
         super().__init__([str(word) for word in words], stderr=subprocess.PIPE, text=True,
                          **{"stdin": subprocess.DEVNULL, "start_new_session": True, **how})
+        self.may_stand_by = not re.search(" --cooldown | --wait 0 ", " ".join(map(str, words)))
 
     def agent(self):
         return child_of(self.pid, "raftfs-agent")
@@ -143,12 +147,15 @@ class Runner(subprocess.Popen):
             expect("stderr", said, text)
 
     def expect_end(self, code, text=None):
-        """A negative code is a signal. With a text, one line on stderr has it."""
+        """A negative code is a signal. With a text, one line on stderr has it. Whether a
+        waiter prints the lines of a standby depends on time, so those do not count."""
         try:
             self.wait(DEADLINE)
         except subprocess.TimeoutExpired:
             raise Wrong(f"the runner does not exit with {code}: {self.said()!r}") from None
         said = self.said()
+        if self.may_stand_by:
+            said = re.sub(f".*({WAITS}|{TAKES_OVER})\n", "", said)
         expect(f"the exit code, after {said!r}", self.returncode, code)
         if text is None or said.count("\n") != 1 or text not in said:
             expect("stderr", said, text or "")

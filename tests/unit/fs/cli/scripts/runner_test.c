@@ -59,10 +59,10 @@ void lock_file_close(struct lock_file *)
 
 int lock_file_try(const struct lock_file *f)
 {
-	return lock_file_wait(f, 0);
+	return lock_file_wait(f, 0, 0);
 }
 
-int lock_file_wait(const struct lock_file *, uint64_t)
+int lock_file_wait(const struct lock_file *, int, uint64_t)
 {
 	world.is_locked = true;
 	return 0;
