@@ -21,6 +21,7 @@ constexpr pid_t PROC_SELF = INT32_MIN;
 
 /* --- Paths ---------------------------------------------------------------- */
 
+#define PROC_ROOT "/proc" /* for mount(2) */
 /* Followed by the number of a descriptor, this names the open file. */
 #define PROC_OWN_FDS "/proc/self/fd/"
 

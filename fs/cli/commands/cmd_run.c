@@ -4,6 +4,7 @@
 #include "fs/cli/commands/table.h"
 #include "fs/cli/error.h"
 #include "fs/cli/scripts/runner.h"
+#include "fs/cli/scripts/supervise/pid_namespace.h"
 #include "fs/cli/scripts/supervise/supervisor.h"
 
 /* *duration_ms stays if the option was not given. False: a line was printed. */
@@ -39,6 +40,14 @@ static int run_run(const struct arguments *a)
 	if (grace_ms > RUNNER_GRACE_MS_MAX) {
 		return error_usage("--grace can be at most one hour");
 	}
+	options.is_pid_1 = arguments_option(a, "--as-pid-1") != nullptr;
+	if (options.is_pid_1 && !pid_namespace_is_permitted()) {
+		error_print("run %s: --as-pid-1 needs CAP_SYS_ADMIN and "
+			    "CAP_SETPCAP; "
+			    "see raftfsctl-run(8)",
+			    options.lock_file);
+		return EXIT_FAILURE;
+	}
 	options.grace_ms = (uint32_t)grace_ms;
 	return runner_run(&options);
 }
@@ -47,7 +56,7 @@ const struct cli_command cli_run = {
 	.name = "run",
 	.group = CLI_FILES,
 	.usage = "[--wait DURATION] [--grace DURATION] [--cooldown DURATION]\n"
-		 "LOCKFILE -- COMMAND...",
+		 "[--as-pid-1] LOCKFILE -- COMMAND...",
 	.help = "run a command on one node at a time",
 	.examples = {"run --wait 0 --cooldown 20h /mnt/raftfs/report.lock -- "
 		     "report"},
@@ -59,7 +68,9 @@ const struct cli_command cli_run = {
 		     "be stopped (default: 2s)"},
 		    {"--cooldown", required_argument,
 		     "do nothing if the last run on any node began less than "
-		     "this long ago"}},
+		     "this long ago"},
+		    {"--as-pid-1", no_argument,
+		     "make the command process 1 of a new PID namespace"}},
 	.args_max = SIZE_MAX,
 	.works_through_mount = true,
 	.run = run_run,

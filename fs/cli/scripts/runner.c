@@ -452,6 +452,7 @@ int runner_run(const struct runner_options *options)
 					  .path = options->lock_file,
 					  .argv = options->argv,
 					  .grace_ms = options->grace_ms,
+					  .is_pid_1 = options->is_pid_1,
 					  .limit_ms = limit_ms(&r),
 					  .serve = serve,
 					  .prepare = enroll,

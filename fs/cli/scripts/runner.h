@@ -27,6 +27,7 @@ struct runner_options {
 	uint64_t wait_ms;	 /* or RUNNER_FOR_EVER */
 	uint64_t cooldown_ms;	 /* 0: none */
 	uint32_t grace_ms;
+	bool is_pid_1;
 };
 
 /* Return the exit code, under the rules of supervisor_run(). */

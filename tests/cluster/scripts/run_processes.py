@@ -309,6 +309,47 @@ def deadline_counts_the_time_of_a_suspend(job):
         expect("the clocks of its timers", clocks, [f"clockid: {time.CLOCK_BOOTTIME}"])
 
 
+# --- The command as process 1 --------------------------------------------------
+
+
+@with_job
+def pid_1_gets_signals_and_takes_its_processes_along(job):
+    runner = job.start_up("""note $$ $(cat /proc/1/comm); trap 'exit 3' TERM
+        (trap '' TERM; note up; exec sleep 300) & wait""", "--as-pid-1", "--grace", 300)
+    runner.terminate()
+    runner.expect_end(3)
+    expect("the notes", job.notes(), ["1 sh", "up"])
+    job.expect_free()
+
+
+@with_job
+def pid_1_is_killed_when_it_must_stop(job):
+    runner = job.start_up(SLEEP, "--as-pid-1", "--grace", 0)
+    os.kill(runner.agent(), signal.SIGKILL)
+    runner.expect_end(76, "the command was stopped")
+    expect("a process of the command is left", job.is_alive(), False)
+
+
+@with_job
+def pid_1_gains_no_rights_and_leaves_the_mounts_alone(job):
+    """The caller's /proc is covered as in a container, and is shared as under systemd."""
+    engine = ["unshare", "--mount", "sh", "-ec", """mount --bind -o ro /proc/sys /proc/sys
+        mount --bind /dev/null /proc/uptime; mount --make-rshared /proc
+        "$@"; cat /proc/self/comm >>notes""", "sh"]
+    job.start("""note $(wc -c </proc/uptime)
+        [ ! -w /proc/sys/kernel/hostname ] || note writable
+        ! unshare --mount true 2>/dev/null || note admin""",
+              "--as-pid-1", prefix=engine).expect_end(0)
+    expect("the notes", job.notes(), ["0", "cat"])
+
+
+@with_job
+def pid_1_is_refused_before_the_wait(job):
+    job.start_up(SLEEP)
+    job.start("", "--as-pid-1", prefix=["setpriv", "--bounding-set", "-sys_admin"]).expect_end(
+        1, "needs CAP_SYS_ADMIN")
+
+
 play_all([
     signals_are_passed_on_once,
     (signal_reaches_only_the_command, signal.SIGTERM),
@@ -340,4 +381,8 @@ play_all([
     earlier_children_of_the_caller_are_spared,
     stopped_runner_holds_nobody_up,
     deadline_counts_the_time_of_a_suspend,
+    pid_1_gets_signals_and_takes_its_processes_along,
+    pid_1_is_killed_when_it_must_stop,
+    pid_1_gains_no_rights_and_leaves_the_mounts_alone,
+    pid_1_is_refused_before_the_wait,
 ])

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -16,6 +17,7 @@
 #include "base/os/proc.h"
 #include "base/os/process_title.h"
 #include "fs/cli/error.h"
+#include "fs/cli/scripts/supervise/pid_namespace.h"
 #include "fs/cli/scripts/supervise/program.h"
 #include "fs/cli/scripts/supervise/stopper.h"
 
@@ -91,7 +93,8 @@ static void restore_signals(const struct supervision *shared)
 	    getppid() != keeper) {
 		_exit(EXIT_FAILURE);
 	}
-	if ((k->fds.held >= 0 &&
+	if ((shared->task.is_pid_1 && !pid_namespace_set_up()) ||
+	    (k->fds.held >= 0 &&
 	     fcntl(k->fds.held, F_DUPFD, FIRST_FREE_FD) < 0) ||
 	    (shared->variable[0] != '\0' && putenv(shared->variable) != 0)) {
 		fail(k);
@@ -120,10 +123,12 @@ static void kill_group_with_pipe(const int ends[2], pid_t group)
 
 static void start_command(struct keeper *k)
 {
-	pid_t keeper = getpid();
+	bool is_pid_1 = k->shared->task.is_pid_1;
+	pid_t keeper = is_pid_1 ? 0 : getpid(); /* as the command sees it */
 
 	stopper_prepare(k->shared, k->fds.held);
 	if ((k->fds.held >= 0 && (k->fds.held = wrap(k->fds.held)) < 0) ||
+	    (is_pid_1 && unshare(CLONE_NEWPID) != 0) ||
 	    (k->command = fork()) < 0) {
 		fail(k);
 	}

@@ -41,6 +41,7 @@ struct supervisor_task {
 	 * signal. */
 	const char *const *argv;
 	uint32_t grace_ms; /* from SIGTERM to SIGKILL */
+	bool is_pid_1;	   /* pid_namespace.h */
 	/* If the command has not started by this time of clock_ms(), the supervisor
 	 * says that the daemon does not answer, and exits with 69. 0: never. */
 	uint64_t limit_ms;
