@@ -54,7 +54,8 @@ declare -A sets=(
 		db5.3-util python3-bsddb3 nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-arm qemu-system-x86 qemu-user
 		kmod pebble redis-server python3-plyvel podman
-		resource-agents psmisc openssh-client faketime locales gcovr nginx-light'
+		resource-agents psmisc openssh-client faketime locales gcovr nginx-light
+		postgresql rabbitmq-server amqp-tools s6'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
 COMPILER=$(dirname "$0")/compiler.sh
