@@ -8,6 +8,7 @@
 #                                           image of docker/Dockerfile does
 #
 # NAME has a tag, as in raftfs:latest. A PROGRAM is a path, or is searched in $PATH.
+# The paths in $IMAGE_TREES are copied to the same places.
 
 image_fill() { # ROOT PROGRAM...: with their libraries
 	local root=$1 name path paths=()
@@ -24,6 +25,7 @@ image_fill() { # ROOT PROGRAM...: with their libraries
 	done
 	ldd "${paths[@]}" 2>/dev/null | sed -n 's|^\t[^/]*\(/[^ ]*\) (.*|\1|p' | sort -u |
 		xargs --no-run-if-empty cp --dereference --parents -t "$root" || fail "no libraries"
+	for path in ${IMAGE_TREES:-}; do must cp -R --parents -t "$root" "$path"; done
 	must cp /etc/ld.so.cache "$root/etc" # a newer GCC has its runtime in a directory of its own
 }
 
