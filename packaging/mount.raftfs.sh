@@ -12,6 +12,8 @@ usage() {
 [ $# -ge 2 ] || usage
 source=$1 mountpoint=$2 options=defaults is_fake=''
 shift 2
+case $source in -?*) usage ;; esac
+case $mountpoint in -?*) usage ;; esac
 while getopts fnsvo:t:N: flag; do
 	case $flag in
 	f) is_fake=yes ;;

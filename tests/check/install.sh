@@ -37,6 +37,13 @@ expect "$(grep ^ExecStart= "$root/usr/local/lib/systemd/system/raftfs@.service")
 expect "$(grep -h ^After= "$root"/etc/containers/systemd/{container,kube}.d/raftfs.conf | xargs)" \
 	'After=raftfs-containers.target After=raftfs-containers.target'
 
+# With -f, a command line that is accepted starts nothing.
+for operands in 'none /mnt:0' '--bogus /mnt:1' 'none --bogus:1' 'none /mnt --bogus:1'; do
+	# shellcheck disable=SC2086 # they are words
+	"$root/usr/sbin/mount.raftfs" ${operands%:*} -f 2>/dev/null
+	expect "${operands%:*}:$?" "$operands"
+done
+
 # The examples in the file are right.
 sed -i -E '/^#(peers|secret|join)/! s/^#([a-z])/\1/' "$config"
 expect "$(raftfs --data /none --check-config "$config" 2>&1 | sed 's/, kept mount at .*//')" \

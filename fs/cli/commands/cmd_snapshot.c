@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The command snapshot. `save` asks the daemon. The others read a backup, for which
- * this process becomes the program raftfs (fs/control/backup_args.h).
- *
- * Each subcommand has its own options, because `save --json` has always named a file.
- * So they all arrive here as arguments. */
+ * this process becomes the program raftfs (fs/control/backup_args.h). */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -19,23 +16,13 @@
 
 enum { OPERANDS_MAX = 3 };
 
-struct invocation {
-	const struct arguments *a;
-	const struct subcommand *sub;
-	bool has_option;
-	bool is_local; /* only save has this second option */
-	const char *operands[OPERANDS_MAX]; /* nullptr: not given */
-	size_t operand_count;
-};
-
 struct subcommand {
 	const char *name;
 	const char *usage;
-	const char *option; /* "": it has none */
-	bool takes_dashed;  /* an unknown option is an operand */
+	const char *options[2]; /* those of the command that it takes */
 	size_t operands_min;
 	size_t operands_max;
-	int (*run)(const struct invocation *in);
+	int (*run)(const struct arguments *a, const struct subcommand *sub);
 };
 
 static int refuse(const struct subcommand *sub)
@@ -44,27 +31,35 @@ static int refuse(const struct subcommand *sub)
 			   sub->usage);
 }
 
-static int run_save(const struct invocation *in)
+static int run_save(const struct arguments *a, const struct subcommand *sub)
 {
-	if (in->has_option == (in->operand_count > 0)) {
-		return refuse(in->sub);
+	bool to_stdout = arguments_option(a, "--stdout") != nullptr;
+	bool is_local = arguments_option(a, BACKUP_ARGS_LOCAL) != nullptr;
+	const char *file = a->args[1];
+
+	if (to_stdout == (file != nullptr)) {
+		return refuse(sub);
 	}
-	return in->has_option ? snapshot_save_stdout(in->a, in->is_local)
-			      : snapshot_save_file(in->a, in->operands[0],
-						   in->is_local);
+	if (to_stdout) {
+		return snapshot_save_stdout(a, is_local);
+	}
+	return strcmp(file, "-") == 0
+		       ? error_usage("snapshot save: for stdout, give --stdout "
+				     "instead of -")
+		       : snapshot_save_file(a, file, is_local);
 }
 
-static int run_reader(const struct invocation *in)
+static int run_reader(const struct arguments *a, const struct subcommand *sub)
 {
-	const char *path = in->operands[1] != nullptr ? in->operands[1] : "/";
+	const char *path = a->arg_count > 2 ? a->args[2] : "/";
 	const char *args[BACKUP_ARG_COUNT + 1] = {
 		[BACKUP_ARG_MODE] = BACKUP_ARGS_MODE,
-		[BACKUP_ARG_COMMAND] = in->sub->name,
-		[BACKUP_ARG_OPTION] = in->has_option ? in->sub->option : "",
-		[BACKUP_ARG_FILE] = in->operands[0],
+		[BACKUP_ARG_COMMAND] = sub->name,
+		[BACKUP_ARG_OPTION] =
+			a->option_count > 0 ? sub->options[0] : "",
+		[BACKUP_ARG_FILE] = a->args[1],
 		[BACKUP_ARG_PATH] = path,
-		[BACKUP_ARG_DESTINATION] =
-			in->operands[2] != nullptr ? in->operands[2] : "",
+		[BACKUP_ARG_DESTINATION] = a->arg_count > 3 ? a->args[3] : "",
 	};
 	char *program;
 
@@ -76,24 +71,23 @@ static int run_reader(const struct invocation *in)
 	if (descriptors_occupy_standard(O_RDONLY)) {
 		execvp(program, (char **)args);
 	}
-	error_print("snapshot %s: cannot run %s: %s", in->sub->name, program,
+	error_print("snapshot %s: cannot run %s: %s", sub->name, program,
 		    strerror(errno));
 	mem_free(program);
 	return EXIT_FAILURE;
 }
 
 static const struct subcommand subcommands[] = {
-	{"save", "FILE | --stdout [--local]", "--stdout", true, 0, 1, run_save},
-	{"verify", "[--json] FILE", "--json", false, 1, 1, run_reader},
-	{"ls", "[-0] FILE [PATH]", "-0", false, 1, 2, run_reader},
-	{"extract", "FILE PATH DESTINATION", "", false, 3, 3, run_reader},
+	{"save",
+	 "FILE | --stdout [--local]",
+	 {"--stdout", BACKUP_ARGS_LOCAL},
+	 0,
+	 1,
+	 run_save},
+	{"verify", "[--json] FILE", {"--json"}, 1, 1, run_reader},
+	{"ls", "[-0] FILE [PATH]", {"-0"}, 1, 2, run_reader},
+	{"extract", "FILE PATH DESTINATION", {}, 3, 3, run_reader},
 };
-
-static bool looks_like_option(const struct arguments *a, size_t i)
-{
-	return i < a->arg_count - a->dashed_count && a->args[i][0] == '-' &&
-	       a->args[i][1] != '\0';
-}
 
 static const struct subcommand *find_subcommand(const char *name)
 {
@@ -105,48 +99,42 @@ static const struct subcommand *find_subcommand(const char *name)
 	return nullptr;
 }
 
-static int take_argument(struct invocation *in, size_t i)
+static bool takes_option(const struct subcommand *sub, const char *name)
 {
-	const char *text = in->a->args[i];
-	bool is_option = looks_like_option(in->a, i);
-
-	if (is_option && strcmp(text, in->sub->option) == 0) {
-		in->has_option = true;
-	} else if (is_option && in->sub->run == run_save &&
-		   strcmp(text, BACKUP_ARGS_LOCAL) == 0) {
-		in->is_local = true;
-	} else if (is_option && !in->sub->takes_dashed) {
-		return error_usage("no such option: %s", text);
-	} else if (in->operand_count == in->sub->operands_max) {
-		return error_usage("too many arguments: %s", text);
-	} else if (text[0] == '\0') {
-		return refuse(in->sub);
-	} else {
-		in->operands[in->operand_count++] = text;
+	for (size_t i = 0; i < COUNT_OF(sub->options); i++) {
+		if (sub->options[i] != nullptr &&
+		    strcmp(sub->options[i], name) == 0) {
+			return true;
+		}
 	}
-	return EXIT_SUCCESS;
+	return false;
 }
 
 static int run_snapshot(const struct arguments *a)
 {
-	struct invocation in = {.a = a};
-	size_t name_at = 0;
+	const struct subcommand *sub = find_subcommand(a->args[0]);
 
-	while (looks_like_option(a, name_at)) {
-		name_at++;
-	}
-	in.sub = find_subcommand(a->args[name_at]);
-	if (in.sub == nullptr) {
+	if (sub == nullptr) {
 		return error_usage("usage: raftfsctl snapshot save FILE, or "
 				   "snapshot verify|ls|extract FILE ...");
 	}
-	for (size_t i = 0; i < a->arg_count; i++) {
-		if (i != name_at && take_argument(&in, i) != EXIT_SUCCESS) {
-			return EXIT_USAGE;
+	for (size_t i = 0; i < a->option_count; i++) {
+		if (!takes_option(sub, a->options[i].name)) {
+			return error_usage("no such option: %s",
+					   a->options[i].name);
 		}
 	}
-	return in.operand_count < in.sub->operands_min ? refuse(in.sub)
-						       : in.sub->run(&in);
+	for (size_t i = 1; i < a->arg_count; i++) {
+		if (i > sub->operands_max) {
+			return error_usage("too many arguments: %s",
+					   a->args[i]);
+		}
+		if (a->args[i][0] == '\0') {
+			return refuse(sub);
+		}
+	}
+	return a->arg_count <= sub->operands_min ? refuse(sub)
+						 : sub->run(a, sub);
 }
 
 const struct cli_command cli_snapshot = {
@@ -161,17 +149,17 @@ const struct cli_command cli_snapshot = {
 			   "creates a new cluster"},
 		  {"verify", "check that a backup is complete and undamaged"},
 		  {"ls", "list a directory of a backup"},
-		  {"extract", "copy a file or a directory out of a backup"},
-		  {"--stdout", "with save: write the backup to stdout"},
-		  {"--local",
-		   "with save: without a quorum, save this node's copy, "
-		   "which may be old"},
-		  {"--json", "with verify: print JSON instead of text"},
-		  {"-0", "with ls: end each name with a NUL"}},
+		  {"extract", "copy a file or a directory out of a backup"}},
+	.options = {{"--stdout", no_argument,
+		     "with save: write the backup to stdout"},
+		    {BACKUP_ARGS_LOCAL, no_argument,
+		     "with save: without a quorum, save this node's copy, "
+		     "which may be old"},
+		    {"--json", no_argument, "with verify: " CLI_JSON_HELP},
+		    {"-0", no_argument, "with ls: end each name with a NUL"}},
 	.examples = {"snapshot save /var/backups/tree",
 		     "snapshot extract /var/backups/tree /app ./app"},
-	.syntax = CLI_DASHED_ARGS,
-	.args_max = OPERANDS_MAX + 2,
+	.args_max = 1 + OPERANDS_MAX,
 	.timeout_s = CLI_BULK_S,
 	.run = run_snapshot,
 };

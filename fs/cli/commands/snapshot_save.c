@@ -125,11 +125,6 @@ int snapshot_save_file(const struct arguments *a, const char *file,
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = run_send(&run);
 	}
-	if (exit_code == EXIT_SUCCESS && strcmp(file, "-") == 0) {
-		error_print(
-			"snapshot: warning: the backup is in a file named -; "
-			"for stdout, give --stdout");
-	}
 	if (is_interrupted) {
 		(void)raise(SIGINT); /* so that a script ends, too */
 	}

@@ -204,11 +204,6 @@ static int set_mount_options(const struct assignment *a)
 	return mount_options_read(a->options, a->value, a->problem);
 }
 
-static int ignore(const struct assignment *)
-{
-	return 0;
-}
-
 /* --- The table ------------------------------------------------------------ */
 
 #define FIELD(name) offsetof(struct options, name)
@@ -314,9 +309,6 @@ const struct setting options_table[] = {
 	 FIELD(source), nullptr, nullptr},
 	/* raftfsctl recover runs raftfs with this option. */
 	{0, "recover", nullptr, "STEP", 0, set_recover, 0, nullptr, nullptr},
-	/* mount(8) passes these two on; neither means anything here. */
-	{'s', nullptr, nullptr, nullptr, 0, ignore, 0, nullptr, nullptr},
-	{'n', nullptr, nullptr, nullptr, 0, ignore, 0, nullptr, nullptr},
 	{},
 };
 

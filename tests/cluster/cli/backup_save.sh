@@ -75,12 +75,12 @@ a_slow_reader_delays_nothing_else() {
 	node_start 1
 }
 
-names_with_dashes_are_files() {
-	must save - 2>err
-	error_has 'a file named -; for stdout, give --stdout'
-	must save --json
+an_option_is_no_file_name() {
+	mentions 2 'for stdout, give --stdout' save -
+	mentions 2 'no such option: --std-out' save --std-out
+	mentions 2 'no such option: --json' save --json file
 	must save -- --stdout
-	must test -s ./- -a -s ./--json -a -s ./--stdout
+	must test "$(echo ./-*)" = ./--stdout -a ! -e file
 	rm ./--stdout
 }
 
@@ -112,7 +112,7 @@ cd "$CLUSTER_DIR" || exit 1
 head -c 4M /dev/urandom >"${MNT[1]}/large" || fail "cannot write"
 for promise in stdout_gets_only_the_backup a_place_that_cannot_take_it_is_refused \
 	a_dead_reader_ends_the_backup a_slow_reader_delays_nothing_else \
-	names_with_dashes_are_files a_damaged_node_says_so; do
+	an_option_is_no_file_name a_damaged_node_says_so; do
 	note "$promise"
 	"$promise"
 done

@@ -237,7 +237,7 @@ part_join_mistakes() {
 	is_refused n2 "raftfsctl join ${INVITATION%0}" '*10.0.0.1:700:*invitation is complete*'
 	is_refused n2 "raftfsctl join ${INVITATION/$secret/$(rev <<<"$secret")}" '*mistyped*'
 	is_refused n2 "raftfsctl join $INVITATION id=n5" '*is for n2*'
-	is_refused n2 "raftfsctl join --learner $INVITATION" '*it comes first*'
+	is_refused n2 "raftfsctl join --learner $INVITATION" '*no such option: --learner*'
 	is_refused n2 "raftfsctl init $INVITATION" '*raftfsctl join*'
 	type_on n2 'ip rule add ipproto 6 dport 7000 prohibit'
 	is_refused n2 "raftfsctl join $INVITATION" '*firewall closes TCP port 7000*'

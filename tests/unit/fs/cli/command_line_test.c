@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/status.h"
 #include "fs/cli/command_line.h"
+#include "fs/cli/commands/table.h"
 #include "tests/lib/unit.h"
 
 static char *copy;
@@ -92,17 +93,62 @@ TEST(options_stand_anywhere_in_both_forms)
 TEST(arguments_may_begin_with_a_dash)
 {
 	assert_read_as("set /temperature -5", "set | /temperature -5");
-	assert_read_as("set /v --help", "set | /v --help");
+	assert_read_as("set /v -Xmx2g", "set | /v -Xmx2g");
+	assert_read_as("set /v -----BEGIN", "set | /v -----BEGIN");
+	assert_read_as("set /v -- --if-absent", "set | /v --if-absent");
+	assert_read_as("register /f -5 -- ls -l", "register | /f -5 ls -l");
 	assert_read_as("set /v -- --", "set | /v --");
 	assert_read_as("set -- /v -", "set | /v -");
-	assert_read_as("snapshot save -xy", "snapshot | save -xy");
-	assert_read_as("snapshot save --json", "snapshot | save --json");
+	assert_read_as("snapshot save -- -xy", "snapshot | save -xy");
 	assert_read_as("apply -- -d /x", "apply | -d /x");
 	assert_int_equal(a.dashed_count, 2);
 	assert_read_as("apply d -- -h", "apply | d -h");
 	assert_int_equal(a.dashed_count, 1);
 	assert_wrong("get -x", "no such option: -x");
 	assert_wrong("set -5 /v", "no such option: -5");
+}
+
+TEST(an_option_is_never_taken_for_a_value)
+{
+	assert_wrong("set /v --if-absent",
+		     "option --if-absent must come before the path (if it is "
+		     "the value, put -- before it)");
+	assert_wrong("set /v 1 --if-version=3",
+		     "option --if-version=3 must come before the path");
+	assert_wrong(
+		"set /v -f",
+		"no such option: -f (if it is the value, put -- before it)");
+	assert_wrong("register /f --bogus -- ls",
+		     "no such option: --bogus (if it is the value, give - and "
+		     "write it to stdin)");
+}
+
+TEST(every_command_refuses_an_unknown_option)
+{
+	static const char *const rests[] = {"--bogus", "-z", "a --bogus",
+					    "a -z"};
+
+	for (size_t i = 0; cli_commands[i] != nullptr; i++) {
+		for (size_t k = 0; k < COUNT_OF(rests); k++) {
+			char *line = mem_printf("%s %s", cli_commands[i]->name,
+						rests[k]);
+
+			if (parse(line) == 0 ||
+			    strstr(buffer_text(&problem), "no such option") ==
+				    nullptr) {
+				fail_msg("%s: '%s'", line,
+					 buffer_text(&problem));
+			}
+			mem_free(line);
+		}
+	}
+}
+
+TEST(a_refused_option_shows_no_invitation)
+{
+	assert_wrong("join --jion=n2-00112233445566778899aabbccddeeff@h:1",
+		     "no such option: "
+		     "--jion=n2-********************************@h:1");
 }
 
 TEST(all_commands_read_dashes_alike)

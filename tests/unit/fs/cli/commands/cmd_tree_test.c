@@ -203,12 +203,12 @@ FIXTURE_TEST(bad_version_is_a_wrong_command_line)
 	server_fixture_assert_content(w, "/f", "old\n");
 }
 
-FIXTURE_TEST(what_follows_the_path_is_still_the_value)
+FIXTURE_TEST(an_option_is_a_value_only_after_two_dashes)
 {
-	assert_int_equal(ctl("set /f --if-absent"), 0);
-	assert_one_line("warning");
-	server_fixture_assert_content(w, "/f", "--if-absent\n");
+	assert_int_equal(ctl("set /f --if-absent"), 2);
+	server_fixture_assert_content(w, "/f", "old\n");
 	assert_int_equal(ctl("set /f -- --if-absent"), 0);
+	server_fixture_assert_content(w, "/f", "--if-absent\n");
 	assert_string_equal(err, "");
 }
 

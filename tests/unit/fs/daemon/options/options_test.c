@@ -216,7 +216,7 @@ TEST(debugging_stays_in_the_foreground)
 {
 	struct options o;
 
-	GIVEN_PARSED(&o, "-d -s --snapshot-rate 99999 /m");
+	GIVEN_PARSED(&o, "-d --snapshot-rate 99999 /m");
 
 	assert_true(o.debug);
 	assert_int_equal(o.snapshot_rate, 99999ULL << 20);
@@ -272,6 +272,7 @@ TEST(the_later_of_two_opposite_options_counts)
 TEST(unknown_options_are_named)
 {
 	assert_refused("--foo /m", "unknown option '--foo'; see raftfs --help");
+	assert_refused("-n /m", "unknown option '-n'; see raftfs --help");
 	assert_refused("-x /m", "unknown option '-x'; see raftfs --help");
 	assert_refused("-o foo /m",
 		       "unknown mount option 'foo'; see raftfs --help");
