@@ -3,6 +3,15 @@
 #include "fs/cli/commands/table.h"
 #include "fs/cli/run.h"
 
+static int run_adopt(const struct arguments *a)
+{
+	struct run run;
+
+	run_init(&run, a);
+	run.reports_doubt = true;
+	return run_send(&run);
+}
+
 const struct cli_command cli_adopt = {
 	.name = "adopt",
 	.group = CLI_CLUSTER,
@@ -10,5 +19,5 @@ const struct cli_command cli_adopt = {
 	.help = "confirm that this node's data was moved, and is no old copy",
 	.examples = {"adopt"},
 	.timeout_s = CLI_SLOW_S,
-	.run = run_plain,
+	.run = run_adopt,
 };

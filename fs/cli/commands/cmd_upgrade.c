@@ -6,6 +6,7 @@
 
 #include "fs/cli/commands/table.h"
 #include "fs/cli/run.h"
+#include "fs/cli/scripts/exit_codes.h"
 
 enum { RECONNECT_MS = 20 };
 
@@ -19,9 +20,10 @@ static int confirm(struct run *run)
 
 	for (unsigned ms = 0; exit_code == RUN_CLOSED; ms += RECONNECT_MS) {
 		if (ms > run->timeout_s * 1000) {
-			return run_fail(
-				run, ETIMEDOUT,
-				"the new program does not serve; see its log");
+			run_fail(run, ETIMEDOUT,
+				 "the new program does not serve yet; see its "
+				 "log");
+			return EXIT_IN_DOUBT;
 		}
 		(void)poll(nullptr, 0, RECONNECT_MS);
 		if (client_open(run->socket, run->timeout_s, &client) == 0) {
@@ -44,6 +46,7 @@ static int run_upgrade(const struct arguments *a)
 		return error_usage("usage: raftfsctl upgrade [PROGRAM]");
 	}
 	run_init(&run, a);
+	run.reports_doubt = true;
 	run.shows_wait = true;
 	run.expects_close = true;
 	if (program != nullptr) {

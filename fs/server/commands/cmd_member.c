@@ -43,7 +43,10 @@ static void on_changed(void *context, int status, const char *text,
 static enum call_progress answer_change(struct command_call *call)
 {
 	call->response.invitation = *(struct message_invitation *)call->state;
-	return answer_text(call);
+	answer_text(call);
+	call->response.is_in_doubt = call->status == STATUS_UNKNOWN ||
+				     call->status == STATUS_INTERRUPTED;
+	return CALL_ANSWERS;
 }
 
 static enum call_progress start_change(struct command_call *call)

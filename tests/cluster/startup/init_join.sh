@@ -252,6 +252,13 @@ part_join_mistakes() {
 	type_on n1 'echo v >/mnt/raftfs/key && ip rule del to 10.0.0.2 prohibit'
 	gives n2 "raftfsctl join raftfs --join $'\"$INVITATION\"\r' /mnt/raftfs" '*and votes*'
 	is_refused n3 "raftfsctl join $INVITATION" '*used already*'
+
+	note 'A node that is left waiting for its quorum has not failed'
+	type_on n2 "$STOP"
+	type_on n1 "$STOP"
+	# shellcheck disable=SC2016 # expanded on the machine
+	gives n1 'raftfsctl init & until raftfsctl status &>/dev/null; do sleep 0.03; done
+		kill $!; wait $!; echo $?' $'*keeps running*\n74'
 }
 
 part_interruption() {

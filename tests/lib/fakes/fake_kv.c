@@ -631,11 +631,18 @@ void kv_backup_interrupt(struct kv *, const void *)
 {
 }
 
-/* Only a removal is refused. */
-uint64_t kv_change(struct kv *, const struct member_change *change,
+/* A removal is refused, and so is any change while proposals are. */
+uint64_t kv_change(struct kv *kv, const struct member_change *change,
 		   kv_changed changed, void *context)
 {
-	if (change->kind == MEMBER_REMOVE) {
+	int status;
+
+	pthread_mutex_lock(&kv->lock);
+	status = kv->proposal_status;
+	pthread_mutex_unlock(&kv->lock);
+	if (status != 0) {
+		changed(context, status, "", nullptr);
+	} else if (change->kind == MEMBER_REMOVE) {
 		changed(context, STATUS_INVALID, "n1 is the only voter",
 			nullptr);
 	} else {

@@ -287,6 +287,19 @@ FIXTURE_TEST(daemon_that_stops_leaves_the_outcome_unknown)
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 }
 
+FIXTURE_TEST(changes_of_the_cluster_tell_unknown_from_not_begun)
+{
+	static const char *const lines[] = {"member demote n2", "invite n4",
+					    "transfer n2", "level hold"};
+
+	for (size_t i = 0; i < COUNT_OF(lines); i++) {
+		fake_kv_refuse_proposals(w->kv, STATUS_UNKNOWN);
+		assert_int_equal(ctl("%s", lines[i]), 74);
+		fake_kv_refuse_proposals(w->kv, STATUS_TIMED_OUT);
+		assert_int_equal(ctl("%s", lines[i]), 1);
+	}
+}
+
 /* A restore of one file stages a directory, copies the file and then edits. */
 static void *stop_daemon_at_edit(void *unused)
 {
