@@ -21,6 +21,7 @@
 #include "base/os/path_walk.h"
 #include "base/os/proc.h"
 #include "fs/cli/client.h"
+#include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
 #include "fs/control/hard_question.h"
 #include "fs/control/holder_question.h"
@@ -270,22 +271,42 @@ static int socket_of_mount(const struct arguments *a, struct buffer *socket,
 	return held != 0 ? held : rc;
 }
 
-/* A user who has never run a node means that of root, if there is one. */
-static char *meant_data(void)
+static char *data_of_service(void)
 {
-	char *own = default_data_directory();
+	struct config_file file;
+	struct buffer ignored = {};
+	char *data = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
+			     ? config_file_data(&file)
+			     : nullptr;
 
-	if ((own == nullptr || access(own, F_OK) != 0) &&
-	    access(DEFAULT_DATA_OF_ROOT, F_OK) == 0) {
-		mem_free(own);
-		return mem_strdup(DEFAULT_DATA_OF_ROOT);
-	}
-	return own;
+	config_file_deinit(&file);
+	buffer_deinit(&ignored);
+	return data;
 }
 
-static int default_socket(struct buffer *socket, struct buffer *problem)
+char *find_socket_default_data(const struct arguments *a)
 {
-	char *data = meant_data();
+	char *own = default_data_directory();
+	char *data;
+
+	if (geteuid() != 0 && own != nullptr && access(own, F_OK) == 0) {
+		return own;
+	}
+	data = a->has_config ? nullptr : data_of_service();
+	if (data == nullptr && access(DEFAULT_DATA_OF_ROOT, F_OK) == 0) {
+		data = mem_strdup(DEFAULT_DATA_OF_ROOT);
+	}
+	if (data == nullptr) {
+		return own;
+	}
+	mem_free(own);
+	return data;
+}
+
+static int default_socket(const struct arguments *a, struct buffer *socket,
+			  struct buffer *problem)
+{
+	char *data = find_socket_default_data(a);
 
 	if (data == nullptr) {
 		buffer_printf(problem, "no HOME: give --data or --socket");
@@ -305,7 +326,7 @@ int find_socket(const struct arguments *a, struct buffer *socket,
 		return socket_of_mount(a, socket, problem);
 	}
 	if (place == nullptr) {
-		return default_socket(socket, problem);
+		return default_socket(a, socket, problem);
 	}
 	buffer_printf(socket, "%s%s", place,
 		      a->data != nullptr ? "/control" : "");

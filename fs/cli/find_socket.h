@@ -14,6 +14,12 @@
 [[nodiscard]] int find_socket(const struct arguments *a, struct buffer *socket,
 			      struct buffer *problem);
 
+/* Return the data directory that is meant if the command line names none; mem_free() it.
+ * That is the one in CONFIG_FILE_DEFAULT, unless --config has named another file, or else
+ * root's. Other users mean their own if it exists, or if there is no other. nullptr: such a
+ * user has no HOME. */
+char *find_socket_default_data(const struct arguments *a);
+
 /* If path is in a mount for which a holder answers, say so in problem, and return
  * the negated error of fs/control/holder_question.h. Otherwise return 0, within a
  * second. */

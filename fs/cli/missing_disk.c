@@ -5,24 +5,8 @@
 
 #include "base/mem.h"
 #include "base/os/data_disk.h"
-#include "fs/control/config_file.h"
-#include "fs/control/default_data.h"
+#include "fs/cli/find_socket.h"
 #include "fs/control/holder_question.h"
-
-/* A user who names no data directory probably means that of raftfs.service. mem_free()
- * the result, which may be nullptr. */
-static char *usual_data(void)
-{
-	struct config_file file;
-	struct buffer ignored = {};
-	char *data = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
-			     ? config_file_data(&file)
-			     : nullptr;
-
-	config_file_deinit(&file);
-	buffer_deinit(&ignored);
-	return data != nullptr ? data : default_data_directory();
-}
 
 static bool may_lack_disk(const struct arguments *a, int error)
 {
@@ -42,7 +26,8 @@ bool missing_disk_report(const struct arguments *a, int error, struct health *h)
 	if (!may_lack_disk(a, error)) {
 		return false;
 	}
-	data = a->data != nullptr ? mem_strdup(a->data) : usual_data();
+	data = a->data != nullptr ? mem_strdup(a->data)
+				  : find_socket_default_data(a);
 	is_missing = data != nullptr && data[0] == '/' &&
 		     data_disk_is_missing(data, &what);
 	if (is_missing) {

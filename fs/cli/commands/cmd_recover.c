@@ -13,10 +13,11 @@
 #include "fs/cli/commands/table.h"
 #include "fs/cli/daemon_program.h"
 #include "fs/cli/error.h"
+#include "fs/cli/find_socket.h"
 
 /* Return the arguments for raftfs, with a nullptr after the last; mem_free() them. */
 static const char **daemon_args(const struct arguments *a, const char *program,
-				const char *mode)
+				const char *data, const char *mode)
 {
 	const char **args =
 		mem_zalloc((6 + 2 * a->option_count) * sizeof *args);
@@ -25,9 +26,9 @@ static const char **daemon_args(const struct arguments *a, const char *program,
 	*next++ = program;
 	*next++ = "--recover";
 	*next++ = mode;
-	if (a->data != nullptr) {
+	if (data != nullptr) {
 		*next++ = "--data";
-		*next++ = a->data;
+		*next++ = data;
 	}
 	for (size_t i = 0; i < a->option_count; i++) {
 		const struct given_option *given = &a->options[i];
@@ -45,7 +46,9 @@ static const char **daemon_args(const struct arguments *a, const char *program,
 static int run_daemon(const struct arguments *a, const char *mode)
 {
 	char *program = daemon_program();
-	const char **args = daemon_args(a, program, mode);
+	char *data = a->data != nullptr ? mem_strdup(a->data)
+					: find_socket_default_data(a);
+	const char **args = daemon_args(a, program, data, mode);
 	pid_t child = fork();
 	int status = 0;
 
@@ -60,6 +63,7 @@ static int run_daemon(const struct arguments *a, const char *mode)
 		status = -1;
 	}
 	mem_free(args);
+	mem_free(data);
 	mem_free(program);
 	return status != -1 && WIFEXITED(status) ? WEXITSTATUS(status)
 						 : EXIT_FAILURE;

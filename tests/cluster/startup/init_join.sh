@@ -217,6 +217,11 @@ part_odd_paths() {
 	gives n1 "raftfsctl init ${data@Q} ${mountpoint@Q}" '*invite NAME'
 	[[ $SAID != *$'\e'* ]] || fail "init prints an escape sequence"
 	obey n1
+
+	note 'raftfsctl finds the data directory in the configuration'
+	gives n1 'raftfsctl status' 'version: *'
+	gives n1 'raftfsctl recover' "*/var/lib/it?s a*"
+	gives n1 'raftfsctl --config /dev/null status' '*at /var/lib/raftfs/control*'
 	type_on n1 "sed -i '/set up by/d' $CONF"
 	is_refused n1 'raftfsctl init' '*has a node already*umount*mv -T*'
 	obey n1
