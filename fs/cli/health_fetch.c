@@ -42,7 +42,7 @@ static enum health_severity classify(int error, const char **action)
 		*action = "give the mount point";
 		return HEALTH_UNKNOWN;
 	default:
-		*action = "see whether raftfs and raftfsctl are of one version";
+		*action = "see whether raftfs and raftfsctl are of one release";
 		return HEALTH_UNKNOWN;
 	}
 }

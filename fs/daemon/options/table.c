@@ -304,7 +304,7 @@ const struct setting options_table[] = {
 	{'h', "help", nullptr, nullptr, 0, set_action, OPTIONS_HELP,
 	 "this text", nullptr},
 	{'V', "version", nullptr, nullptr, 0, set_action, OPTIONS_VERSION,
-	 "the version", nullptr},
+	 "the release", nullptr},
 	{0, nullptr, "fsname", "SOURCE", SETTING_PATH, set_source,
 	 FIELD(source), nullptr, nullptr},
 	/* raftfsctl recover runs raftfs with this option. */

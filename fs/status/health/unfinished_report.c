@@ -29,7 +29,7 @@ static void check_level(const struct kv_status *s, struct health *h)
 	health_add(h, HEALTH_WARNING, "level",
 		   s->node.level_held
 			   ? "raftfsctl level auto"
-			   : "end the upgrade: install this version on "
+			   : "end the upgrade: install this release on "
 			     "them, or remove who is gone for good",
 		   "the cluster stays at level %s", buffer_text(&text));
 	buffer_deinit(&text);
