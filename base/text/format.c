@@ -50,3 +50,14 @@ void format_size(struct buffer *out, uint64_t bytes,
 		      style == FORMAT_SIZE_SHORT ? "%.4g %ciB" : "%.1f %ciB",
 		      number, *unit);
 }
+
+void format_age(struct buffer *out, uint64_t age_s)
+{
+	if (age_s < 120) {
+		buffer_printf(out, "%" PRIu64 " s ago", age_s);
+	} else if (age_s < 7200) {
+		buffer_printf(out, "%" PRIu64 " min ago", age_s / 60);
+	} else {
+		buffer_printf(out, "%" PRIu64 " h ago", age_s / 3600);
+	}
+}

@@ -11,6 +11,8 @@ enum { FORMAT_TIME_BYTES = 32 };
 const char *format_time(char text[FORMAT_TIME_BYTES], int64_t time_s);
 /* The same with milliseconds, rounded down: "2026-03-01T14:05:00.123Z". */
 const char *format_time_ns(char text[FORMAT_TIME_BYTES], uint64_t time_ns);
+/* Append "5 s ago", "5 min ago" or "5 h ago". */
+void format_age(struct buffer *out, uint64_t age_s);
 
 enum format_size_style {
 	/* Up to four digits: "100 B", "1.001 KiB", "20 GiB". */

@@ -12,6 +12,8 @@
 #define BACKUP_ARGS_MODE "--read-backup"
 /* The option of `snapshot save`, and the last argument of its request to the daemon. */
 #define BACKUP_ARGS_LOCAL "--local"
+/* The request by which raftfsctl says that it has written a streamed backup whole. */
+#define BACKUP_ARGS_CONFIRM "snapshot-done"
 
 /* Indexes in argv. */
 enum {

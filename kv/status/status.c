@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "kv/backup/last_backup.h"
 #include "kv/kv_internal.h"
 #include "kv/status/status.h"
 
@@ -119,6 +120,15 @@ static void set_disk(struct kv_status *s, const struct kv *kv)
 	}
 }
 
+static void set_last_backup(struct kv_status *s, const struct kv *kv)
+{
+	uint64_t now_s = clock_wall_ns() / 1'000'000'000;
+
+	s->last_backup_s = kv_last_backup_s(kv);
+	s->last_backup_age_s =
+		now_s > s->last_backup_s ? now_s - s->last_backup_s : 0;
+}
+
 /* Lock held. */
 static void set_repair_turns(struct kv_status *s, const struct kv *kv)
 {
@@ -166,6 +176,7 @@ void kv_status(struct kv *kv, struct kv_status *status)
 	snprintf(status->name, sizeof status->name, "%s", kv->name);
 	status->state_bytes = kv->store->ops->bytes(kv->store);
 	set_disk(status, kv);
+	set_last_backup(status, kv);
 	status->read_lease_ms = kv_elapsed(now, lease_until);
 	status->applied = atomic_load(&kv->applied);
 	pthread_mutex_lock(&kv->lock);

@@ -42,6 +42,8 @@ struct kv_status {
 	/* When the repair began whose data is in the directory `damaged`, in
 	 * seconds since 1970; 0: there is no such directory. */
 	uint64_t repaired_s;
+	uint64_t last_backup_s;	    /* kv_last_backup_s() */
+	uint64_t last_backup_age_s; /* 0 if that time is in the future */
 	/* What the repair of node.damage waits for, as a phrase that follows "waits
 	 * until" (kv/state/repair_turn.h). nullptr: it does not wait. */
 	const char *repair_obstacle;

@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../.." || exit 1
 
 # The headers by which the layers above use kv and the tree.
 of_kv='^kv/(kv|members|store/batch|apply/machine)\.h$'
-of_kv+=' ^kv/(backup/backup|erasure/erasure|status/(overview|status|trace))\.h$'
+of_kv+=' ^kv/(backup/(last_)?backup|erasure/erasure|status/(overview|status|trace))\.h$'
 of_tree='^fs/tree/(tree|cache_key|read_keys|capacity|census|origin|resources)\.h$'
 of_tree+=' ^fs/tree/(lock/(claim|lock|run|turn)|ops/(overtaken|patch|redundant|registration))\.h$'
 of_tree+=' ^fs/tree/ops/(op_empty|program_marks)\.h$'

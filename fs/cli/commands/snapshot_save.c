@@ -229,6 +229,19 @@ static bool pass_all(struct stream *s)
 	return true;
 }
 
+/* The backup is whole even if the daemon does not record that. */
+static void confirm(struct client *client)
+{
+	static const struct message_request request = {
+		.command = BACKUP_ARGS_CONFIRM};
+	struct message_response ignored;
+
+	if (client_send(client, &request) == 0 &&
+	    client_wait(client, CLI_QUICK_S * 1000)) {
+		(void)!client_receive(client, &ignored);
+	}
+}
+
 static int run_stream(struct run *run, struct client *client)
 {
 	struct stream s = {.client = client, .is_shown = isatty(STDERR_FILENO)};
@@ -241,6 +254,8 @@ static int run_stream(struct run *run, struct client *client)
 			    rc != 0 ? strerror(-rc) : buffer_text(&s.problem));
 	} else if (s.response.reason[0] != '\0') {
 		error_print("snapshot: %s", s.response.reason);
+	} else {
+		confirm(client);
 	}
 	buffer_deinit(&s.problem);
 	return is_saved ? EXIT_SUCCESS : EXIT_FAILURE;

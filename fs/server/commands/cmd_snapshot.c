@@ -4,7 +4,11 @@
  *
  * The backup has everything that was acknowledged before. If the barrier fell back, it
  * is refused, because old backups would replace good ones. With --local, and on a node
- * that has diverged, it is made with a warning. */
+ * that has diverged, it is made with a warning.
+ *
+ * Only a backup without a warning is recorded as the node's last one. A stream counts
+ * when its client confirms it with a further request, because the client's disk may be
+ * full although every byte was sent. */
 #include <errno.h>
 #include <string.h>
 #include <time.h>
@@ -18,6 +22,7 @@
 #include "fs/server/commands/backup_relay.h"
 #include "fs/server/commands/table.h"
 #include "kv/backup/backup.h"
+#include "kv/backup/last_backup.h"
 #include "kv/erasure/erasure.h"
 #include "kv/status/status.h"
 
@@ -119,6 +124,9 @@ static enum call_progress on_saved(struct command_call *call)
 {
 	if (call->status == 0) {
 		add_warnings(call);
+		if (call->response.reason[0] == '\0') {
+			kv_last_backup_record(call->kv);
+		}
 	}
 	return answer_text(call);
 }
@@ -159,6 +167,15 @@ static void interrupt_stream(struct command_call *call)
 	kv_backup_interrupt(call->kv, stream->relay);
 }
 
+static enum call_progress on_confirmed(struct command_call *call)
+{
+	if (strcmp(call->request.command, BACKUP_ARGS_CONFIRM) != 0) {
+		return answer_errno(call, EINVAL);
+	}
+	kv_last_backup_record(call->kv);
+	return answer_done(call);
+}
+
 static enum call_progress send_part(struct command_call *call)
 {
 	struct stream *stream = call->state;
@@ -174,7 +191,9 @@ static enum call_progress send_part(struct command_call *call)
 		return answer_text(call);
 	}
 	add_warnings(call);
-	return answer_done(call);
+	return call->response.reason[0] == '\0'
+		       ? answer_and_listen(call, on_confirmed)
+		       : answer_done(call);
 }
 
 static enum call_progress start_stream(struct command_call *call)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/text/escape.h"
+#include "base/text/format.h"
 #include "fs/control/json_writer.h"
 #include "fs/status/local/hard_report.h"
 #include "fs/status/local/mount_health.h"
@@ -266,6 +267,20 @@ static uint64_t verified_ms(const struct kv_status *s)
 		       : 0;
 }
 
+static void backup_line(const struct kv_status *s, struct buffer *out)
+{
+	char text[FORMAT_TIME_BYTES];
+
+	if (s->last_backup_s == 0) {
+		buffer_printf(out, "last-backup: none\n");
+		return;
+	}
+	buffer_printf(out, "last-backup: %s (",
+		      format_time(text, (int64_t)s->last_backup_s));
+	format_age(out, s->last_backup_age_s);
+	buffer_printf(out, ")\n");
+}
+
 static void clock_line(const struct kv_status *status, struct buffer *out)
 {
 	size_t before;
@@ -496,6 +511,7 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 		 .text = verified_line},
 		{"verified_index", NUMBER(s->verification.index), JSON_ONLY},
 		{"verified_ms", NUMBER(verified_ms(s)), JSON_ONLY},
+		{"last_backup", NUMBER(s->last_backup_s), .text = backup_line},
 		{"clock", STRING(clock), JSON_ONLY},
 		{"advice", STRING(advice), .text = advice_and_clock_lines},
 		{"members", FIELD_MEMBERS, .text = member_lines},

@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 
+#include "base/text/format.h"
+
 const char *verify_report_verdict(enum kv_verdict verdict)
 {
 	static const char *const words[] = {
@@ -72,25 +74,14 @@ const char *verify_report_remedy(const struct kv_status *s)
 	return remedies[s->verification.verdict];
 }
 
-static void add_age(uint64_t ms, struct buffer *out)
-{
-	uint64_t seconds = ms / 1000;
-
-	if (seconds < 120) {
-		buffer_printf(out, "%" PRIu64 " s ago", seconds);
-	} else if (seconds < 7200) {
-		buffer_printf(out, "%" PRIu64 " min ago", seconds / 60);
-	} else {
-		buffer_printf(out, "%" PRIu64 " h ago", seconds / 3600);
-	}
-}
-
 void verify_report_line(const struct kv_status *s, struct buffer *out)
 {
 	kv_verdict_text(s, out);
 	if (s->verification.verdict != KV_VERDICT_NONE) {
 		buffer_printf(out, " (");
-		add_age(kv_status_ms_since(s, s->verification.began_ms), out);
+		format_age(out,
+			   kv_status_ms_since(s, s->verification.began_ms) /
+				   1000);
 		buffer_printf(out, ")");
 	}
 }

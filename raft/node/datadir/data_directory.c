@@ -24,12 +24,12 @@ static const char *const before[] = {
 };
 /* Names that exist later. One that ends in '-' or '.' is a prefix. */
 static const char *const ours[] = {
-	"identity",   "log",	  "promise",   "promise.", "committed",
-	"reserve",    "reserve-", "state",     "state-",   "state.",
-	"snapshot-",  "incoming", "incoming.", "saving",   "saving.",
-	"unfinished", "notes",	  "repair",    "repair.",  "damaged",
-	"damaged.",   "log.",	  "key",       "diverged", "diverged.",
-	"place",      "place.",
+	"identity",   "log",	  "promise",	 "promise.", "committed",
+	"reserve",    "reserve-", "state",	 "state-",   "state.",
+	"snapshot-",  "incoming", "incoming.",	 "saving",   "saving.",
+	"unfinished", "notes",	  "repair",	 "repair.",  "damaged",
+	"damaged.",   "log.",	  "key",	 "diverged", "diverged.",
+	"place",      "place.",	  "last-backup",
 };
 /* Names that do not belong to a node, or that are removed last. */
 static const char *const kept[] = {

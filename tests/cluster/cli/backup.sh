@@ -63,6 +63,7 @@ done
 is_alone() { [[ $(status_of "$f" quorum) == no* ]]; }
 wait_for is_alone || fail "n$f does not miss the others"
 echo good >"$CLUSTER_DIR/late"
+must rm "${DATA[f]}/last-backup"
 mentions 1 'no quorum*--local' ctl "$f" snapshot save "$CLUSTER_DIR/late"
 must grep -qx good "$CLUSTER_DIR/late"
 must wait_for has_logged "$f" "refused a backup to $CLUSTER_DIR/late"
@@ -72,6 +73,7 @@ must "$RAFTFSCTL" snapshot verify "$CLUSTER_DIR/late"
 said=$(ctl "$f" snapshot save --local "$CLUSTER_DIR/late" 2>"$CLUSTER_DIR/err") ||
 	fail "it saves nothing: $(cat "$CLUSTER_DIR/err")"
 [[ $said == "saved up to index "* ]] || fail "it says: $said"
+replies 0 none status_of "$f" last-backup # an old copy does not count
 grep -q "^raftfsctl: snapshot: warning: this node is cut off .* heard at 20" \
 	"$CLUSTER_DIR/err" || fail "no warning: $(cat "$CLUSTER_DIR/err")"
 

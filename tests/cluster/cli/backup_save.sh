@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # backup_save.sh - `snapshot save --stdout` writes a whole backup or fails, whatever its
-# reader does. A node with a damaged table saves nothing, and says why.
+# reader does, and the status tells when it last did. A node with a damaged table saves
+# nothing, and says why.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -13,6 +14,27 @@ saves_again() { save --stdout >/dev/null 2>&1; }
 has_cleaned_up() {
 	wait_for eval '! is_saving' || fail "the checkpoint stays"
 	must saves_again
+}
+
+last_backup() { ctl "$1" status | sed -n 's/^last-backup: //p'; } # N
+
+# The tree is still so small that the daemon has sent it all before a write fails.
+only_a_whole_backup_counts_as_the_last() {
+	replies 0 none last_backup 1
+	save --stdout >/dev/full 2>err && fail "the disk is full"
+	save missing/file 2>err && fail "the directory is missing"
+	replies 0 none last_backup 1
+	must save --stdout >small
+	replies 0 '20*Z (* s ago)' last_backup 1
+	replies 0 none last_backup 2
+
+	must node_stop 1
+	must touch -d '-30 hours' "${DATA[1]}/last-backup"
+	node_start 1
+	replies 0 '20*Z (30 h ago)' last_backup 1
+	must wait_for cluster_is_one
+	must save small
+	replies 0 '20*Z (* s ago)' last_backup 1
 }
 
 stdout_gets_only_the_backup() {
@@ -109,6 +131,7 @@ a_damaged_node_says_so() {
 cluster_begin 3
 cluster_start
 cd "$CLUSTER_DIR" || exit 1
+only_a_whole_backup_counts_as_the_last
 head -c 4M /dev/urandom >"${MNT[1]}/large" || fail "cannot write"
 for promise in stdout_gets_only_the_backup a_place_that_cannot_take_it_is_refused \
 	a_dead_reader_ends_the_backup a_slow_reader_delays_nothing_else \

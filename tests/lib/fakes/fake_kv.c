@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/wait.h"
 #include "kv/backup/backup.h"
+#include "kv/backup/last_backup.h"
 #include "kv/erasure/erasure.h"
 #include "kv/members.h"
 #include "kv/status/status.h"
@@ -621,6 +622,10 @@ bool kv_erasure_is_silent(const struct kv_erasure_member *, uint64_t)
 bool kv_erasure_is_working(const struct kv_erasure_member *, uint64_t)
 {
 	return false;
+}
+
+void kv_last_backup_record(struct kv *)
+{
 }
 
 void kv_backup_damaged(struct kv *)

@@ -85,6 +85,7 @@ TEST(a_healthy_leader_reads_line_by_line)
 		"repair: none\n"
 		"diverged: no\n"
 		"verified: no round has ended yet\n"
+		"last-backup: none\n"
 		"clock: ok\n"
 		"members: 3\n"
 		"member: n1 127.0.0.1:7001 voter leader self\n"
