@@ -32,6 +32,8 @@ only_a_whole_backup_counts_as_the_last() {
 	must touch -d '-30 hours' "${DATA[1]}/last-backup"
 	node_start 1
 	replies 0 '20*Z (30 h ago)' last_backup 1
+	must grep -qx "raftfs_backup_time_seconds $(stat -c %Y "${DATA[1]}/last-backup")" \
+		<(ctl 1 metrics)
 	must wait_for cluster_is_one
 	must save small
 	replies 0 '20*Z (* s ago)' last_backup 1

@@ -6,6 +6,7 @@
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
+. tests/lib/sh/monitoring.sh
 
 health_is() { # CODE PATTERN ARGUMENT...
 	local code=$1 pattern=$2 got
@@ -37,6 +38,13 @@ node_kill9 3
 must_be 1 1 '^WARNING: n3 \(voter, .*\) does not answer \(last heard [0-9]+ s ago\): start'
 health_is 1 '"exit_code": 1' "${MNT[1]}" health --json ||
 	fail "as JSON: $(cat "$CLUSTER_DIR/health")"
+
+note "a new leader does not know the lag of a dead member"
+make_leader 2
+on_terminal "$RAFTFSCTL" --data "${DATA[2]}" health
+shows '^n3 .*no link[^ ]* +[^ ]* +- '
+replies 0 '' metric 2 'member_lag_entries{member="n3"}'
+make_leader 1
 
 node_freeze 2
 must_be 1 2 '^CRITICAL: writes fail: no quorum'
