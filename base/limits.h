@@ -37,6 +37,10 @@ enum { LIMIT_OWNER_NAMES = 4096, LIMIT_OWNER_NAME_BYTES = 64 };
 enum {
 	LIMIT_TAGS = 1024,
 	LIMIT_TAG_NAME_BYTES = 128,
+	/* The reports of named watches, one for each name and node. */
+	LIMIT_RELOADS = 4096,
+	LIMIT_RELOADS_OF_USER = 256,
+	LIMIT_RELOAD_NAME_BYTES = 128,
 };
 
 /* `raftfsctl apply` (fs/tree/ops/staging.h). */
@@ -205,6 +209,7 @@ enum {
 /* What local users make one daemon hold (fs/status/local/holdings.h). */
 enum {
 	LIMIT_WATCHES = 4096,
+	LIMIT_TUNNELS = 2048, /* commands and watches through the mount */
 	LIMIT_COMMANDS =
 		256, /* at a time, without status, health and metrics */
 	/* The texts of open status files: of all users, of one, and what a user

@@ -50,6 +50,7 @@ static bool parse_line(char *text, struct mount_table_line *line)
 	if (dash == nullptr || rest == nullptr) {
 		return false;
 	}
+	line->is_read_only = strncmp(rest, "ro", 2) == 0;
 	m->id = atoi(field[ID]);
 	(void)snprintf(m->device, sizeof m->device, "%s", field[DEVICE]);
 	rest = dash + strlen(" - ");

@@ -38,6 +38,7 @@ struct mount_table_line {
 	const char *root;  /* its directory in its filesystem */
 	const char *place; /* as the reader of the table sees it */
 	const char *type;  /* of its filesystem, such as "fuse.raftfs" */
+	bool is_read_only;
 };
 
 /* Reads one table line by line; for one thread. */

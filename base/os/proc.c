@@ -412,19 +412,33 @@ uint64_t proc_run_time_ns(pid_t pid)
 }
 
 /* Each line has the first ID inside, the first ID here, and a count. */
-bool proc_maps_id(pid_t pid, const char *map, uint32_t id)
+/* A line has the first ID inside, the first one outside, and their number. Find *id in the
+ * column `from`, and replace it by its counterpart. */
+static bool translate_id(pid_t pid, const char *map, size_t from, uint32_t *id)
 {
 	char text[PIECE_BYTES];
 	char *rest = text;
-	uint64_t first, count;
+	uint64_t first[2], count;
 
 	proc_read(pid, map, text, sizeof text);
 	do {
-		take_number(&rest, 10);
-		first = take_number(&rest, 10);
+		first[0] = take_number(&rest, 10);
+		first[1] = take_number(&rest, 10);
 		count = take_number(&rest, 10);
-	} while (count != 0 && (id < first || id - first >= count));
+	} while (count != 0 &&
+		 (*id < first[from] || *id - first[from] >= count));
+	*id = (uint32_t)(*id - first[from] + first[1 - from]);
 	return count != 0;
+}
+
+bool proc_maps_id(pid_t pid, const char *map, uint32_t id)
+{
+	return translate_id(pid, map, 1, &id);
+}
+
+bool proc_map_id_out(pid_t pid, const char *map, uint32_t *id)
+{
+	return translate_id(pid, map, 0, id);
 }
 
 static bool read_descriptor(int fd, struct proc_descriptor *out)
@@ -437,6 +451,7 @@ static bool read_descriptor(int fd, struct proc_descriptor *out)
 	out->flags = (int)proc_number(text, "\nflags:", 8);
 	out->ino = proc_number(text, "\nino:", 10);
 	out->position = proc_number(text, "pos:", 10);
+	out->mount_id = (int)proc_number(text, "\nmnt_id:", 10);
 	out->has_lock = strstr(text, "\nlock:") != nullptr;
 	return true;
 }

@@ -139,11 +139,14 @@ int proc_word_bits(pid_t pid);
 uint64_t proc_run_time_ns(pid_t pid);
 /* Does its user namespace map this ID of ours? `map` is "uid_map" or "gid_map". */
 bool proc_maps_id(pid_t pid, const char *map, uint32_t id);
+/* Replace an ID of that namespace by ours. False: it is not mapped. */
+[[nodiscard]] bool proc_map_id_out(pid_t pid, const char *map, uint32_t *id);
 
 struct proc_descriptor {
 	int flags;    /* of open(2) */
 	uint64_t ino; /* 0 before Linux 5.14 */
 	uint64_t position;
+	int mount_id; /* as in mount_table.h */
 	bool has_lock;
 };
 /* Read the current entry of a list of "fdinfo". */

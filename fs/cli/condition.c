@@ -5,8 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fs/cli/tree_path.h"
-
 static const char *version_text(const struct run *run)
 {
 	return arguments_option(run->a, "--if-version");
@@ -34,25 +32,23 @@ int condition_take(struct run *run)
 				   "other");
 	}
 	if (text != nullptr && !parse_version(text, &request->if_version)) {
-		return error_usage("--if-version takes the version that stat "
-				   "prints, not '%s'",
-				   text);
+		return error_usage(
+			"--if-version takes the version number that stat "
+			"prints, not '%s'",
+			text);
 	}
 	snprintf(request->command, sizeof request->command, "%s-if",
 		 run->a->command->name);
-	run->reports_doubt = true;
 	return EXIT_SUCCESS;
 }
 
-/* A file whose directory is missing has no version either. But a path with a
- * mount point in it would make a script repeat for ever. */
+/* A file whose directory is missing has no version either. */
 static bool has_failed(const struct run *run)
 {
 	if (version_text(run) == nullptr) {
 		return run->request.if_absent && run->error == EEXIST;
 	}
-	return run->error == ECANCELED ||
-	       (run->error == ENOENT && tree_path_is_surely_absent(run));
+	return run->error == ECANCELED || run->error == ENOENT;
 }
 
 int condition_send(struct run *run)

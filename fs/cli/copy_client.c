@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/text/shell_quote.h"
 #include "fs/cli/person.h"
+#include "fs/cli/scripts/exit_codes.h"
 #include "fs/control/names.h"
 
 /* A smaller copy gets no progress bar. */
@@ -23,6 +23,7 @@ static int fail(struct copy_client *c, int error, const char *reason,
 	c->run->request.arg_count = 0; /* the user has not typed these */
 	c->run->outcome = is_in_doubt ? RUN_IN_DOUBT : RUN_UNCHANGED;
 	run_fail(c->run, error, reason);
+	c->exit_code = is_in_doubt ? EXIT_IN_DOUBT : EXIT_FAILURE;
 	return COPY_CLIENT_FAILED;
 }
 
@@ -54,7 +55,7 @@ static int fail_refused(struct copy_client *c,
 	if (response->data.size == 0 || c->directory == nullptr) {
 		return fail(c, response->error,
 			    hint != nullptr ? hint : response->reason,
-			    may_commit && run_is_in_doubt(response));
+			    may_commit && response->is_in_doubt);
 	}
 	local = mem_printf("%s%.*s", c->directory, (int)response->data.size,
 			   response->data.data);
@@ -115,25 +116,6 @@ static void print_lines(struct bytes encoded)
 	buffer_deinit(&name);
 }
 
-/* The daemon does not know how the user has named it, which the undo must repeat. */
-static void print_report(const struct run *run, struct bytes report)
-{
-	char *text = mem_printf("%.*s", (int)report.size, report.data);
-	const char *undo = strstr(text, " To undo: raftfsctl restore ");
-	const char *rest = undo != nullptr ? strstr(undo, "restore") : "";
-	struct buffer place = {};
-
-	if (undo != nullptr && run->a->data != nullptr) {
-		shell_quote_into(&place, "--data {} ", run->a->data);
-	} else if (undo != nullptr && arguments_have_place(run->a)) {
-		shell_quote_into(&place, "--socket {} ", run->socket);
-	}
-	printf("%.*s%s%s", (int)(strlen(text) - strlen(rest)), text,
-	       buffer_text(&place), rest);
-	buffer_deinit(&place);
-	mem_free(text);
-}
-
 /* --- The conversation ----------------------------------------------------- */
 
 static int receive_last(struct copy_client *c,
@@ -166,6 +148,9 @@ int copy_client_exchange(struct copy_client *c, struct bytes data,
 	if (rc != 0) {
 		return fail(c, -rc, "talking to the daemon", may_commit);
 	}
+	if (response.error == ERESTART) {
+		return COPY_CLIENT_RESTARTS;
+	}
 	if (response.error != 0) {
 		return fail_refused(c, &response, may_commit);
 	}
@@ -178,7 +163,7 @@ int copy_client_exchange(struct copy_client *c, struct bytes data,
 				    response.reason);
 		}
 		print_lines(buffer_bytes(&c->lines));
-		print_report(c->run, response.data);
+		run_print_report(c->run, response.data);
 	}
 	return response.exit_code;
 }
@@ -199,7 +184,8 @@ static int converse_once(struct copy_client *c, const char *option,
 	struct message_request *request = &c->run->request;
 	int signal;
 
-	if (run_connect(c->run, &c->client) != EXIT_SUCCESS) {
+	c->exit_code = run_connect(c->run, &c->client);
+	if (c->exit_code != EXIT_SUCCESS) {
 		return COPY_CLIENT_FAILED;
 	}
 	request->arg_count = option != nullptr;
@@ -209,6 +195,21 @@ static int converse_once(struct copy_client *c, const char *option,
 	progress_bar_end(&c->bar);
 	client_close(c->client);
 	return signal;
+}
+
+static int converse_until_settled(struct copy_client *c, const char *option,
+				  int (*converse)(struct copy_client *c))
+{
+	for (int i = 0; i < RUN_RESTARTS_MAX; i++) {
+		int signal = converse_once(c, option, converse);
+
+		if (signal != COPY_CLIENT_RESTARTS) {
+			return signal;
+		}
+		c->run->request.arg_count = 0;
+	}
+	c->exit_code = run_fail_open(c->run, -ERESTART);
+	return COPY_CLIENT_FAILED;
 }
 
 /* A change is made even if its report cannot be written. */
@@ -222,14 +223,14 @@ int copy_client_run(struct run *run, const char *directory,
 	snprintf(run->request.command, sizeof run->request.command, "%s",
 		 directory != nullptr ? COPY_APPLY_COMMAND
 				      : COPY_RESTORE_COMMAND);
-	signal = converse_once(&c,
-			       is_dry_run	       ? COPY_DRY_RUN
-			       : is_confirmed(run->a)  ? COPY_YES
-			       : person_may_be_asked() ? COPY_MAY_ASK
-						       : nullptr,
-			       converse);
+	signal = converse_until_settled(&c,
+					is_dry_run		? COPY_DRY_RUN
+					: is_confirmed(run->a)	? COPY_YES
+					: person_may_be_asked() ? COPY_MAY_ASK
+								: nullptr,
+					converse);
 	if (signal == COPY_ASKS && person_agrees(buffer_text(&c.question))) {
-		signal = converse_once(&c, COPY_YES, converse);
+		signal = converse_until_settled(&c, COPY_YES, converse);
 	} else if (signal == COPY_ASKS) {
 		error_print("%s: " RUN_UNCHANGED "; --yes skips the question",
 			    run->a->command->name);
@@ -237,7 +238,8 @@ int copy_client_run(struct run *run, const char *directory,
 	buffer_deinit(&c.lines);
 	buffer_deinit(&c.question);
 	if (signal != COPY_DONE) {
-		return EXIT_FAILURE;
+		return signal == COPY_CLIENT_FAILED ? c.exit_code
+						    : EXIT_FAILURE;
 	}
 	return is_dry_run ? error_check_stdout() : EXIT_SUCCESS;
 }

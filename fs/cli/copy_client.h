@@ -7,14 +7,20 @@
 #include "fs/cli/run.h"
 #include "fs/control/copy_step.h"
 
-/* In place of an enum copy_signal. The error has been printed. */
-enum { COPY_CLIENT_FAILED = -1 };
+/* In place of an enum copy_signal. */
+enum {
+	COPY_CLIENT_FAILED =
+		-1, /* the error has been printed, and exit_code is set */
+	COPY_CLIENT_RESTARTS =
+		-2, /* the path has changed (fs/control/tunnel.h) */
+};
 
 struct copy_client {
 	struct run *run; /* its request has the path */
 	const char
 		*directory; /* of an apply; nullptr: the command is restore */
 	struct client *client;
+	int exit_code;
 	struct progress_bar bar;
 	struct buffer lines;	/* of a dry run */
 	struct buffer question; /* of COPY_ASKS */

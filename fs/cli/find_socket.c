@@ -20,7 +20,6 @@
 #include "base/os/mount_table.h"
 #include "base/os/path_walk.h"
 #include "base/os/proc.h"
-#include "fs/cli/client.h"
 #include "fs/control/config_file.h"
 #include "fs/control/default_data.h"
 #include "fs/control/hard_question.h"
@@ -342,60 +341,11 @@ int find_socket(const struct arguments *a, struct buffer *socket,
 	return 0;
 }
 
-static bool is_same_file(const char *a, const char *b)
-{
-	struct stat x, y;
-
-	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev &&
-	       x.st_ino == y.st_ino;
-}
-
-/* wanted: the socket that the daemon must have; nullptr: any. */
-static bool is_served(const char *mountpoint, unsigned timeout_s,
-		      const char *wanted)
-{
-	struct buffer socket = {};
-	struct buffer problem = {};
-	bool is_found =
-		ask_mount(mountpoint, timeout_s, &socket, &problem) == 0 &&
-		(wanted == nullptr ||
-		 is_same_file(buffer_text(&socket), wanted));
-
-	buffer_deinit(&socket);
-	buffer_deinit(&problem);
-	return is_found;
-}
-
 bool find_socket_is_served(const char *mountpoint)
 {
-	return is_served(mountpoint, GUESS_S, nullptr);
-}
+	[[gnu::cleanup(buffer_deinit)]] struct buffer ignored = {};
 
-/* Compare the lines of the status from name to cluster. */
-static bool is_same_node(const char *mountpoint, const char *socket)
-{
-	struct answer answer = {};
-	struct buffer status = {};
-	char *path = mem_printf("%s/.raftfs/status.json", mountpoint);
-	int rc = look_by_child(read_file, path, MOUNT_S, &answer);
-	const char *name = strstr(answer.text, "\"name\":");
-	const char *end = strstr(answer.text, "\"role\":");
-	bool is_same = rc == 0 && name != nullptr && end > name &&
-		       client_fetch(socket, MOUNT_S, "status", &status) == 0 &&
-		       memmem(status.data, status.size, name,
-			      (size_t)(end - name)) != nullptr;
-
-	buffer_deinit(&status);
-	mem_free(path);
-	return is_same;
-}
-
-/* Both tests are needed. The socket of a daemon in a container may have the path of another
- * one here, and a copy of a node has the name and the cluster of the original. */
-bool find_socket_is_served_by(const char *mountpoint, const char *socket)
-{
-	return is_served(mountpoint, MOUNT_S, socket) &&
-	       is_same_node(mountpoint, socket);
+	return ask_mount(mountpoint, GUESS_S, &ignored, &ignored) == 0;
 }
 
 /* The paths are compared as texts, because the caller cannot reach the socket. */

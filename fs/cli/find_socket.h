@@ -29,8 +29,6 @@ const char *find_socket_holder_remedy(int error);
 
 /* Is this the mount point of a daemon that answers within a second? */
 bool find_socket_is_served(const char *mountpoint);
-/* Is this the mount point of the daemon with that socket? */
-bool find_socket_is_served_by(const char *mountpoint, const char *socket);
 /* For a user who may not use the socket: append .raftfs/health from a mount of its daemon.
  * False: none was found, or it does not answer. */
 [[nodiscard]] bool find_socket_read_health(const struct arguments *a,

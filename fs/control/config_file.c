@@ -33,10 +33,7 @@ static bool skip(struct bytes *text, const char *head)
 	return true;
 }
 
-/* Move the next line of the text to `line`, without its indentation and its end. Concatenated
- * files may have a byte order mark in any line. A non-breaking blank, which pasted text may
- * contain, becomes an ordinary one. */
-static void take_line(struct bytes *text, struct buffer *line)
+void config_file_take_line(struct bytes *text, struct buffer *line)
 {
 	buffer_reset(line);
 	while (text->size > 0 && !skip(text, "\r\n") && !skip(text, "\n") &&
@@ -159,7 +156,7 @@ int config_file_parse(struct config_file *f, const char *path,
 	while (cause == nullptr && text.size > 0) {
 		struct config_setting s = {.line = ++number};
 
-		take_line(&text, &line);
+		config_file_take_line(&text, &line);
 		cause = parse_line(&line, &s);
 		if (s.value != nullptr && f->count < CONFIG_FILE_SETTINGS) {
 			f->settings[f->count++] = s;
@@ -184,7 +181,7 @@ void config_file_visit(const char *path, struct bytes text,
 		struct config_setting s = {.line = number};
 		const char *cause;
 
-		take_line(&text, &line);
+		config_file_take_line(&text, &line);
 		cause = parse_line(&line, &s);
 		if (cause != nullptr) {
 			char *problem =

@@ -53,6 +53,10 @@ typedef void (*config_file_visitor)(void *context,
 void config_file_visit(const char *path, struct bytes text,
 		       config_file_visitor visit, void *context);
 
+/* Move the next line of the text to `line`, without its indentation and its end. Concatenated
+ * files may have a byte order mark in any line. A non-breaking blank, which pasted text may
+ * contain, becomes an ordinary one. */
+void config_file_take_line(struct bytes *text, struct buffer *line);
 /* Return the key that this spelling stands for; mem_free() it. */
 char *config_file_key(const char *name);
 /* Return the first setting with this key, or nullptr. */

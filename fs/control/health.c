@@ -30,6 +30,7 @@ const struct health_check health_checks[] = {
 	{"guard", nullptr, false},   /* not every daemon has one */
 	{"loss", nullptr, false},
 	{"owners", nullptr, false},
+	{"reload", nullptr, false},
 	{"holder", nullptr, false},
 	{"mount", nullptr, false},
 	{"encrypt", nullptr, false}, /* these three are seldom in progress */

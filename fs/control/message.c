@@ -32,6 +32,8 @@ void message_encode_request(const struct message_request *request,
 	memcpy(m.command, request->command, sizeof request->command);
 	memcpy(m.path.bytes, request->path, path);
 	m.path.size = (pb_size_t)path;
+	m.place.size = (pb_size_t)strlen(request->place);
+	memcpy(m.place.bytes, request->place, m.place.size);
 	m.json = request->json;
 	m.if_version = request->if_version;
 	m.if_absent = request->if_absent;
@@ -83,12 +85,14 @@ int message_decode_request(struct bytes body, struct message_request *request)
 	if (!pb_decode(&stream, control_Request_fields, &m) ||
 	    m.path.size >= LIMIT_PATH_BYTES ||
 	    memchr(m.path.bytes, '\0', m.path.size) ||
+	    m.place.size >= LIMIT_PATH_BYTES ||
 	    data.found.size > LIMIT_WRITE_BYTES) {
 		return STATUS_MALFORMED;
 	}
 	request->data = data.found;
 	memcpy(request->command, m.command, sizeof request->command);
 	memcpy(request->path, m.path.bytes, m.path.size);
+	memcpy(request->place, m.place.bytes, m.place.size);
 	request->json = m.json;
 	request->if_version = m.if_version;
 	request->if_absent = m.if_absent;

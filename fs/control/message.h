@@ -19,7 +19,7 @@ enum {
 	MESSAGE_ARG_BYTES = 255,
 	MESSAGE_CHUNK_BYTES = 256 << 10, /* the content in one response */
 	/* Size of a body: the largest data, and the other fields. */
-	MESSAGE_REQUEST_BYTES = LIMIT_WRITE_BYTES + LIMIT_PATH_BYTES + 4096,
+	MESSAGE_REQUEST_BYTES = LIMIT_WRITE_BYTES + 2 * LIMIT_PATH_BYTES + 4096,
 	MESSAGE_RESPONSE_BYTES = 2 * MESSAGE_CHUNK_BYTES + 1024,
 };
 
@@ -28,7 +28,8 @@ static_assert((int)MESSAGE_REQUEST_BYTES <= (int)LIMIT_FRAME_BYTES,
 
 struct message_request {
 	char command[MESSAGE_COMMAND_BYTES + 1];
-	char path[LIMIT_PATH_BYTES]; /* no NUL within */
+	char path[LIMIT_PATH_BYTES];  /* no NUL within */
+	char place[LIMIT_PATH_BYTES]; /* tunnel.h; the same */
 	bool json;
 	size_t arg_count;
 	char args[MESSAGE_ARGS][MESSAGE_ARG_BYTES + 1];

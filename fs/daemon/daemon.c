@@ -283,6 +283,8 @@ static int open_control(struct daemon *d, struct buffer *problem)
 		.reads = d->options.reads,
 		.timeout_ms = d->options.timeout_ms,
 		.descriptors_max = descriptors_for_control(),
+		.mountpoint =
+			d->options.no_mount ? nullptr : d->options.mountpoint,
 		.upgrade = upgrade_start,
 		.context = &d->upgrade,
 		.find_fence = find_fence,
@@ -377,6 +379,8 @@ static struct mount_config mount_config_of(const struct daemon *d)
 		.debug = o->debug,
 		.takeover_state = d->fd_store.takeover_state,
 		.inherited_device = d->fd_store.device,
+		.serve_tunnel = control_serve_tunnel,
+		.server = d->control,
 	};
 }
 

@@ -184,6 +184,14 @@ void call_close_view(struct command_call *call)
 	}
 }
 
+int call_resolve(struct command_call *call, struct kv_reader *r,
+		 struct fs_attr *attr)
+{
+	int rc = scope_check(call->scope, r);
+
+	return rc != 0 ? rc : fs_resolve(r, call->request.path, attr);
+}
+
 bool call_has_root(const struct command_call *call)
 {
 	struct fs_attr root;

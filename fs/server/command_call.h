@@ -19,6 +19,7 @@
 
 #include "fs/control/message.h"
 #include "fs/server/control.h"
+#include "fs/server/scope/scope.h"
 #include "fs/server/watch_set.h"
 #include "fs/tree/census.h"
 #include "kv/kv.h"
@@ -67,13 +68,23 @@ enum call_hangup {
 	CALL_CANCELS,
 };
 
+/* Who may use a command through a tunnel (fs/control/tunnel.h). */
+enum call_access {
+	CALL_NOT_IN_SCOPE,
+	CALL_IN_SCOPE,	   /* it obeys call->scope */
+	CALL_IN_OLD_SCOPE, /* the same, unless the mount hides the history */
+	CALL_IF_BOUNDLESS, /* root, with the whole tree in a writable mount */
+};
+
 /* One command; commands/table.h lists them all. */
 struct server_command {
 	const char *name;
 	enum call_lane lane;
 	enum call_barrier barrier;
 	enum call_hangup hangup;
-	bool needs_path; /* a request without an absolute path is refused */
+	enum call_access access;
+	bool has_version; /* its path ends with "@..." */
+	bool needs_path;  /* a request without an absolute path is refused */
 	call_step start;
 	size_t state_bytes; /* of call->state, which begins as all zeros */
 	/* Release what the state owns; may be nullptr. It is called after any step,
@@ -96,7 +107,9 @@ struct command_call {
 	const struct server_command *command; /* nullptr: it is unknown */
 	uint32_t uid;			      /* of the user who asks */
 	uint32_t gid;
-	pid_t pid;			/* 0: it has no id here */
+	pid_t pid; /* 0: it has no id here */
+	struct scope
+		*scope; /* owned; nullptr: it has come through the socket */
 	struct fs_caller_fence fence;	/* of the process that asks */
 	struct message_request request; /* its data is in `content` */
 	struct buffer content;
@@ -112,6 +125,7 @@ struct command_call {
 
 	call_step next;	    /* nullptr: the call has ended */
 	bool wants_request; /* `next` is for the connection's next request */
+	bool is_lasting;    /* that request may come at any time */
 	/* While the call waits: makes its call_wake() come soon; or nullptr. */
 	void (*interrupt)(struct command_call *call);
 	uint64_t number; /* by which kv knows what the call waits for */
@@ -166,6 +180,9 @@ void call_renew_deadline(struct command_call *call);
  * reader is lent until then, or until the view is closed or the call ends. */
 struct kv_reader *call_open_view(struct command_call *call);
 void call_close_view(struct command_call *call);
+/* Look up the path of the request in the view r. Errors as for fs_resolve() and scope_check(). */
+[[nodiscard]] int call_resolve(struct command_call *call, struct kv_reader *r,
+			       struct fs_attr *attr);
 /* Has this node received the root directory? */
 bool call_has_root(const struct command_call *call);
 /* Does the path of the request lead through a symbolic link in the tree r? */

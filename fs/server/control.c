@@ -14,7 +14,8 @@
  *        every connection is closed.
  *   CS5  Commands and watches each have a number of places, beyond which they are
  *        refused. There are more connections than places, and the loop closes
- *        idle ones to let a new one in. So `health` always gets through.
+ *        idle ones to let a new one in. So `health` always gets through. Tunnels do
+ *        not count as connections, and those of ordinary users get only half the places.
  *
  * A peer that sends anything other than frames with requests is disconnected,
  * and one line is logged. A connection without progress is closed after
@@ -94,13 +95,17 @@ struct connection {
 	pid_t pid;
 	uint32_t uid;
 	uint32_t gid;
+	bool is_tunnel;
+	struct visitor *visitor; /* of a tunnel, until its only call begins */
 	LIST_ENTRY(connection) all;
 };
 
-/* What another thread tells the loop of a call. */
+/* What another thread tells the loop of a call, or of a new tunnel. */
 struct notice {
 	struct pending_call *pending;
-	enum notice_kind { NOTICE_STEPPED, NOTICE_WOKEN } kind;
+	enum notice_kind { NOTICE_STEPPED, NOTICE_WOKEN, NOTICE_TUNNEL } kind;
+	int fd;
+	struct visitor *visitor;
 	STAILQ_ENTRY(notice) next;
 };
 STAILQ_HEAD(notices, notice);
@@ -136,6 +141,8 @@ struct control {
 };
 
 static void accept_peer(struct control *control);
+static void accept_tunnel(struct control *control, int fd,
+			  struct visitor *visitor);
 static void receive(struct connection *c);
 static void run_step(struct pending_call *pending);
 
@@ -156,11 +163,15 @@ static void divide_places(struct control *control, size_t descriptors)
 	size_t spare = MIN(SPARE_CONNECTIONS, descriptors / 8);
 	size_t commands = MIN(LIMIT_COMMANDS, descriptors / 4);
 	size_t watches = MIN(LIMIT_WATCHES, descriptors - commands - spare);
+	size_t tunnels = MIN(LIMIT_TUNNELS, descriptors / 8);
 
 	holding_set_limits(HOLDING_COMMANDS,
 			   (struct holding_limits){.max = commands});
 	holding_set_limits(HOLDING_WATCHES,
 			   (struct holding_limits){.max = watches});
+	holding_set_limits(HOLDING_TUNNELS,
+			   (struct holding_limits){tunnels, tunnels / 2 + 1,
+						   8});
 	control->connection_count_max = spare + commands + watches;
 }
 
@@ -169,19 +180,22 @@ static bool admit(struct pending_call *pending)
 {
 	struct command_call *call = pending->call;
 	bool is_watch = lane_of(call) == CALL_WATCH;
-	unsigned long long max;
+	struct holding_use use = holding_use(holding_of(call));
+	unsigned long long max = use.limits.max;
 
 	if (lane_of(call) == CALL_AT_ONCE) {
 		return true;
 	}
-	pending->has_place = holding_take(holding_of(call), call->uid, 1);
+	pending->has_place =
+		(scope_is_admin(call->scope) || use.total < max / 2) &&
+		holding_take(holding_of(call), call->uid, 1);
 	if (pending->has_place) {
 		return true;
 	}
-	max = holding_use(holding_of(call)).limits.max;
 	answer_refuse(call, EAGAIN,
 		      "the daemon already serves its maximum of %llu %s; %s",
-		      max, is_watch ? "watches" : "commands",
+		      scope_is_admin(call->scope) ? max : max / 2,
+		      is_watch ? "watches" : "commands",
 		      max < (is_watch ? LIMIT_WATCHES : LIMIT_COMMANDS)
 			      ? "end some, or raise its limit of open files"
 			      : "end some, or try again later");
@@ -223,11 +237,13 @@ static void on_handle_closed(uv_handle_t *handle)
 		return;
 	}
 	LIST_REMOVE(c, all);
-	control->connection_count--;
+	control->connection_count -= !c->is_tunnel;
+	visitor_free(c->visitor);
 	buffer_deinit(&c->in);
 	buffer_deinit(&c->out);
 	mem_free(c);
-	if (uv_is_active((uv_handle_t *)&control->crowded)) {
+	if (uv_is_active((uv_handle_t *)&control->crowded) &&
+	    control->connection_count < control->connection_count_max) {
 		CHECK(uv_timer_stop(&control->crowded) == 0);
 		accept_peer(control);
 	}
@@ -278,7 +294,9 @@ static void on_idle(uv_timer_t *timer)
 
 static void refuse(struct connection *c, const char *reason)
 {
-	log_warn("control: closed a connection: %s", reason);
+	if (!c->is_tunnel) { /* or any user could fill the log */
+		log_warn("control: closed a connection: %s", reason);
+	}
 	connection_close(c);
 }
 
@@ -333,6 +351,8 @@ static void on_written(uv_write_t *request, int status)
 	if (!c->pending_call->call->wants_request) {
 		end_call(c->pending_call);
 		c->pending_call = nullptr;
+	} else if (c->pending_call->call->is_lasting) {
+		watch_idle(c, false);
 	}
 	receive(c);
 }
@@ -470,16 +490,27 @@ static void begin_sleep(struct pending_call *pending)
 
 /* Any thread. The signal is sent under the lock, so that the loop cannot end
  * before it. */
-static void tell_loop(struct pending_call *pending, enum notice_kind kind)
+static void post(struct control *control, struct notice what)
 {
-	struct control *control = pending->control;
-	struct notice *notice = mem_alloc(sizeof *notice);
+	struct notice *notice = mem_copy(&what, sizeof what);
 
-	*notice = (struct notice){.pending = pending, .kind = kind};
 	pthread_mutex_lock(&control->lock);
 	STAILQ_INSERT_TAIL(&control->notices, notice, next);
 	CHECK(uv_async_send(&control->wake) == 0);
 	pthread_mutex_unlock(&control->lock);
+}
+
+static void tell_loop(struct pending_call *pending, enum notice_kind kind)
+{
+	post(pending->control,
+	     (struct notice){.pending = pending, .kind = kind});
+}
+
+void control_serve_tunnel(void *control, int fd, struct visitor *visitor)
+{
+	post(control, (struct notice){.kind = NOTICE_TUNNEL,
+				      .fd = fd,
+				      .visitor = visitor});
 }
 
 static void wake_call(struct command_call *call)
@@ -590,10 +621,14 @@ static void on_wake(uv_async_t *async)
 	while ((notice = STAILQ_FIRST(&notices)) != nullptr) {
 		struct pending_call *pending = notice->pending;
 
-		pending->is_woken |= notice->kind == NOTICE_WOKEN;
-		if (notice->kind == NOTICE_STEPPED ||
-		    pending->phase == PHASE_WAITS) {
-			continue_call(pending);
+		if (notice->kind == NOTICE_TUNNEL) {
+			accept_tunnel(control, notice->fd, notice->visitor);
+		} else {
+			pending->is_woken |= notice->kind == NOTICE_WOKEN;
+			if (notice->kind == NOTICE_STEPPED ||
+			    pending->phase == PHASE_WAITS) {
+				continue_call(pending);
+			}
 		}
 		STAILQ_REMOVE_HEAD(&notices, next);
 		mem_free(notice);
@@ -639,6 +674,8 @@ static void begin_call(struct connection *c,
 	pending->call = dispatch_new(&c->control->env, request, c->uid, c->gid);
 	pending->call->owner = pending;
 	pending->call->pid = c->pid;
+	pending->call->scope = c->is_tunnel ? scope_new(c->visitor) : nullptr;
+	c->visitor = nullptr;
 	LIST_INSERT_HEAD(&c->control->pending_calls, pending, all);
 	c->pending_call = pending;
 	if (!find_fence(c, pending->call)) {
@@ -659,6 +696,8 @@ static void on_request(struct connection *c, struct bytes body)
 	} else if (c->pending_call != nullptr) {
 		dispatch_take_request(c->pending_call->call, request);
 		run_step(c->pending_call);
+	} else if (c->is_tunnel && c->visitor == nullptr) {
+		refuse(c, "a tunnel has only one command");
 	} else {
 		begin_call(c, request);
 	}
@@ -719,9 +758,8 @@ static bool is_peer_allowed(struct connection *c)
 	return peer.uid == 0 || peer.uid == geteuid();
 }
 
-static void accept_peer(struct control *control)
+static struct connection *connection_new(struct control *control)
 {
-	uv_stream_t *listener = (uv_stream_t *)&control->listener;
 	struct connection *c = mem_zalloc(sizeof *c);
 
 	c->control = control;
@@ -731,6 +769,29 @@ static void accept_peer(struct control *control)
 	c->pipe.data = c;
 	c->idle.data = c;
 	LIST_INSERT_HEAD(&control->connections, c, all);
+	return c;
+}
+
+static void accept_tunnel(struct control *control, int fd,
+			  struct visitor *visitor)
+{
+	struct connection *c = connection_new(control);
+
+	c->is_tunnel = true;
+	c->visitor = visitor;
+	c->pid = visitor->process;
+	c->uid = visitor->uid;
+	c->gid = visitor->gid;
+	CHECK(uv_pipe_open(&c->pipe, fd) == 0);
+	watch_idle(c, true);
+	receive(c);
+}
+
+static void accept_peer(struct control *control)
+{
+	uv_stream_t *listener = (uv_stream_t *)&control->listener;
+	struct connection *c = connection_new(control);
+
 	control->connection_count++;
 	if (uv_accept(listener, (uv_stream_t *)&c->pipe) != 0) {
 		connection_close(c);
@@ -750,8 +811,9 @@ static void on_crowded(uv_timer_t *timer)
 	struct connection *c;
 
 	LIST_FOREACH (c, &control->connections, all) {
-		if (c->is_silent && (c->pending_call == nullptr ||
-				     !c->pending_call->has_place)) {
+		if (c->is_silent && !c->is_tunnel &&
+		    (c->pending_call == nullptr ||
+		     !c->pending_call->has_place)) {
 			connection_close(c);
 		}
 		c->is_silent = true;

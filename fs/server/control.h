@@ -4,7 +4,8 @@
  * So raftfsctl needs no mount. The socket carries the messages of control.proto
  * in frames (base/frame.h), and a connection has one request at a time. It is
  * served by a thread of its own (libuv), which never blocks and leaves the work
- * to further threads. The commands are in commands/. */
+ * to further threads. The commands are in commands/. Those on files also come through the
+ * mount (fs/control/tunnel.h). */
 #ifndef FS_SERVER_CONTROL_H
 #define FS_SERVER_CONTROL_H
 
@@ -35,6 +36,7 @@ struct control_use {
 struct control_config {
 	struct kv *kv;	    /* lent until control_stop() */
 	const char *socket; /* path; gets mode 0600 and replaces a stale one */
+	const char *mountpoint; /* lent like kv; nullptr: there is none */
 	enum kv_reads reads;
 	uint32_t timeout_ms;
 	/* How many connections may be open, at least 8; 0: any number. */
@@ -58,12 +60,16 @@ struct control_config {
 };
 
 struct control;
+struct visitor;
 
 /* STATUS_IO, STATUS_DENIED, STATUS_INVALID (the path is too long for a socket).
  * problem: one line. */
 [[nodiscard]] int control_start(const struct control_config *config,
 				struct control **result,
 				struct buffer *problem);
+/* Serve one command for the other end of this socket, within the scope of the visitor. Both are
+ * given. Any thread, before control_stop(). */
+void control_serve_tunnel(void *control, int fd, struct visitor *visitor);
 void control_stop(struct control *control); /* removes the socket; blocks */
 
 #endif

@@ -51,6 +51,37 @@ static enum kv_reads reads_of(const struct command_call *call)
 		       : KV_READS_FRESH;
 }
 
+/* The kernel has just looked the path up, so this node has its inodes without a barrier. False:
+ * the refusal is filled in. */
+static bool enter_scope(struct command_call *call)
+{
+	const struct visitor *v = call->scope->visitor;
+	enum call_access access = call->command->access;
+	int rc;
+
+	if (access == CALL_NOT_IN_SCOPE ||
+	    (access == CALL_IF_BOUNDLESS &&
+	     (!scope_is_boundless(call->scope) ||
+	      scope_require(call->scope, v->proofs[0].ino,
+			    VISITOR_HAS_WRITABLE_MOUNT) != 0))) {
+		answer_refuse(
+			call, EPERM,
+			"only root may do that, and only with the whole tree");
+		return false;
+	}
+	if (access == CALL_IN_OLD_SCOPE && v->hides_history && !v->is_admin) {
+		answer_refuse(call, EACCES, "this mount hides the history");
+		return false;
+	}
+	rc = scope_enter(call->scope, call_open_view(call), &call->request,
+			 call->command->has_version);
+	call_close_view(call);
+	if (rc != 0) {
+		answer_lookup(call, rc);
+	}
+	return rc == 0;
+}
+
 static enum call_progress begin(struct command_call *call)
 {
 	const struct server_command *command = call->command;
@@ -60,6 +91,9 @@ static enum call_progress begin(struct command_call *call)
 	}
 	if (command->needs_path && call->request.path[0] != '/') {
 		return answer_refuse(call, EINVAL, "a path must begin with /");
+	}
+	if (call->scope != nullptr && !enter_scope(call)) {
+		return CALL_ANSWERS;
 	}
 	call_renew_deadline(call);
 	if (command->barrier == CALL_NO_BARRIER) {
@@ -102,6 +136,7 @@ void dispatch_free(struct command_call *call)
 	buffer_deinit(&call->content);
 	buffer_deinit(&call->out);
 	buffer_deinit(&call->text);
+	scope_free(call->scope);
 	mem_free(call->state);
 	mem_free(call);
 }

@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "fs/status/history/event_text.h"
+#include "fs/tree/journal/reloads.h"
 
 enum {
 	/* With this beside its paths, an event counts against both limits of the
@@ -103,6 +104,7 @@ struct scan {
 	struct fs_journal_span span;
 	uint64_t next; /* the events before this one were offered */
 	uint64_t bytes;
+	uint64_t last_question;
 	bool has_failed;
 };
 
@@ -158,6 +160,7 @@ static void settle(struct watch_set *s, const struct scan *scan,
 			w->passed_bytes += scan->bytes;
 		}
 		if (w->is_due || scan->has_failed ||
+		    (w->is_named && w->last_question != scan->last_question) ||
 		    w->passed_bytes >= PASSED_BYTES_MAX) {
 			wake(w);
 		} else {
@@ -172,7 +175,8 @@ bool watch_set_scan(struct watch_set *s, struct kv_reader *r,
 {
 	struct scan scan = {};
 
-	scan.has_failed = fs_journal_span(r, &scan.span) != 0;
+	scan.has_failed = fs_journal_span(r, &scan.span) != 0 ||
+			  fs_reload_last_question(r, &scan.last_question) != 0;
 	if (!scan.has_failed) {
 		scan.next = first_awaited(s, scan.span);
 		offer_events(s, r, &scan);

@@ -9,6 +9,7 @@
  *   WS2  A watch is also woken when an eighth of the journal has passed it. Its
  *        client then learns the new position, and can still continue from there
  *        if the daemon is restarted.
+ *   WS3  A named watch is also woken by any question (fs/tree/journal/reloads.h).
  *
  * One thread. */
 #ifndef FS_SERVER_WATCH_SET_H
@@ -21,6 +22,8 @@ enum { WATCH_SET_SCAN_EVENTS = 512 };
 struct waiting_watch {
 	const char *path;    /* as for event_text_concerns() */
 	uint64_t next_event; /* WS1 */
+	bool is_named;
+	uint64_t last_question; /* WS3 */
 	/* Private to the set. */
 	uint64_t passed_bytes;
 	bool is_due;

@@ -119,6 +119,7 @@ void notification_add_attr(struct change *c, uint64_t ino);
 void notification_add_close(struct change *c, uint64_t ino);
 void notification_add_locks(struct change *c, uint64_t ino);
 void notification_add_turn(struct change *c, uint64_t ino);
+void notification_add_reload(struct change *c);
 void notification_add_store(struct change *c, uint64_t ino);
 void notification_add_registration(struct change *c); /* that of c->op */
 void notification_add_owners(struct change *c);	      /* the same */

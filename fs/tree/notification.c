@@ -60,6 +60,11 @@ void notification_add_turn(struct change *c, uint64_t ino)
 	add(c, FS_NOTIFICATION_TURN, ino, 0, bytes_of(nullptr, 0));
 }
 
+void notification_add_reload(struct change *c)
+{
+	add(c, FS_NOTIFICATION_RELOAD, 0, 0, bytes_of(nullptr, 0));
+}
+
 void notification_add_store(struct change *c, uint64_t ino)
 {
 	add(c, FS_NOTIFICATION_STORE, ino, 0, bytes_of(nullptr, 0));

@@ -10,6 +10,7 @@
 
 #include "fs/tree/history/erasure.h"
 #include "fs/tree/history/history.h"
+#include "fs/tree/journal/reloads.h"
 #include "fs/tree/lock/op_run.h"
 #include "fs/tree/lock/turn.h"
 #include "fs/tree/ops/patch.h"
@@ -219,7 +220,8 @@ static const struct op_row rows[] = {
 			       .fields = OP_HAS_DATA, .flags = FS_IN_TAG,
 			       .adds = OP_ADDS_ALWAYS},
 	[FS_OP_TAG] = {op_tag, .level = FS_LEVEL_UNDO,
-		       .fields = OP_HAS_NAME | OP_HAS_DATA, .flags = FS_QUOTA},
+		       .fields = OP_HAS_NAME | OP_HAS_DATA,
+		       .flags = FS_QUOTA | FS_IF_OWNER},
 	[FS_OP_UNTAG] = {op_untag, .level = FS_LEVEL_UNDO,
 			 .fields = OP_HAS_NAME},
 	[FS_OP_DEFEAT] = {op_lock, .level = FS_LEVEL_UNDO,
@@ -228,6 +230,9 @@ static const struct op_row rows[] = {
 	[FS_OP_PASS_TURN] = {op_turn, .level = FS_LEVEL_UNDO},
 	[FS_OP_EXECUTE] = {op_execute, .level = FS_LEVEL_UNDO,
 			   .flags = FS_UNUSED},
+	[FS_OP_RELOAD] = {op_reload, .level = FS_LEVEL_UNDO,
+			  .fields = OP_HAS_NAME | OP_HAS_NEW_NAME | OP_HAS_DATA,
+			  .flags = FS_EXCL},
 };
 
 const struct op_row *op_table_row(const struct fs_op *op)

@@ -12,7 +12,7 @@ of_kv+=' ^kv/(backup/(last_)?backup|erasure/erasure|status/(overview|status|trac
 of_tree='^fs/tree/(tree|cache_key|read_keys|capacity|census|origin|resources)\.h$'
 of_tree+=' ^fs/tree/(lock/(claim|lock|run|turn)|ops/(overtaken|patch|redundant|registration))\.h$'
 of_tree+=' ^fs/tree/ops/(op_empty|program_marks)\.h$'
-of_tree+=' ^fs/tree/(ops/edits|journal/(closes|journal))\.h$'
+of_tree+=' ^fs/tree/(ops/edits|journal/(closes|journal|reloads))\.h$'
 of_tree+=' ^fs/tree/tags/(tag|tag_walk)\.h$'
 of_tree+=' ^fs/tree/records/(acl|backlink|owners|quota)\.h$'
 of_tree+=' ^fs/tree/history/(erasure|revision_reader)\.h$'
@@ -131,7 +131,7 @@ done <<<"$table"
 # The directories of fs/mount, lowest first (ARCHITECTURE.md, "The floors of the mount").
 # mount.c stands above all. Its header is the interface, which request/ and above may see.
 floors='kernel mountpoint saved common lock registrar handle paths cache owners fence hard inotify'
-floors+=' request append database truncate maps virtual ops ioctl serve mount.c'
+floors+=' request append database truncate maps virtual tunnel ops ioctl serve mount.c'
 declare -A floor_of=()
 for directory in $floors; do floor_of[$directory]=${#floor_of[@]}; done
 floor_of[mount.h]=${floor_of[request]}

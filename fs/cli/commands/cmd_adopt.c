@@ -8,7 +8,7 @@ static int run_adopt(const struct arguments *a)
 	struct run run;
 
 	run_init(&run, a);
-	run.reports_doubt = true;
+	run.changes = true;
 	return run_send(&run);
 }
 

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The commands history and show (raftfsctl-history(8)). */
 #include "fs/cli/commands/table.h"
-#include "fs/cli/tree_path.h"
+#include "fs/cli/paths/tree_path.h"
 
 static int run_history(const struct arguments *a)
 {
-	return tree_path_run(a, TREE_PATH_OLD);
+	return tree_path_run(a, PATH_LOOKS);
 }
 
 static int run_show(const struct arguments *a)
 {
-	return tree_path_run(a, TREE_PATH_VERSIONED);
+	return tree_path_run(a, PATH_FOLLOWS | PATH_VERSIONED);
 }
 
 const struct cli_command cli_history = {

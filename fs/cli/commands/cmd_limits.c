@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "fs/cli/commands/table.h"
-#include "fs/cli/tree_path.h"
+#include "fs/cli/paths/tree_path.h"
 #include "fs/control/limit_args.h"
 
 static int convert_durations(struct run *run)
@@ -38,9 +38,8 @@ static int take_directory(struct run *run, const char *path)
 	bool changes = run->request.arg_count > 0;
 
 	strcpy(run->request.command, changes ? "limits-set" : "limits-of");
-	run->reports_doubt = true;
-	return tree_path_take(run, path,
-			      changes ? TREE_PATH_CHANGED : TREE_PATH_PRESENT);
+	return tree_path_take(
+		run, path, PATH_FOLLOWS | (changes ? PATH_CHANGES_MOUNT : 0));
 }
 
 static int run_limits(const struct arguments *a)
@@ -50,6 +49,7 @@ static int run_limits(const struct arguments *a)
 
 	run_init(&run, a);
 	exit_code = run_add_options(&run);
+	run.changes = run.request.arg_count > 0;
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = convert_durations(&run);
 	}

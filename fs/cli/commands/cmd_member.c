@@ -193,7 +193,7 @@ static int run_change(const struct arguments *a)
 		exit_code = run_add_arg(&run, "--learner");
 	}
 	if (exit_code == EXIT_SUCCESS && !member_args_only_show(&run.request)) {
-		run.reports_doubt = true;
+		run.changes = true;
 		exit_code = check_change(&run.request);
 	}
 	return exit_code == EXIT_SUCCESS ? send_change(&run) : exit_code;

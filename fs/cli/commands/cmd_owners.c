@@ -28,7 +28,7 @@ static int run_owners(const struct arguments *a)
 				   cli_owners.usage);
 	}
 	run_init(&run, a);
-	run.reports_doubt = a->arg_count > 0;
+	run.changes = a->arg_count > 0;
 	for (size_t i = 0; i < a->arg_count && exit_code == EXIT_SUCCESS; i++) {
 		exit_code = run_add_arg(&run, a->args[i]);
 	}

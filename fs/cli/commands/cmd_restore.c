@@ -2,57 +2,77 @@
 /* The command restore (raftfsctl-history(8)). */
 #include <string.h>
 
+#include "base/text/path_text.h"
 #include "fs/cli/commands/table.h"
 #include "fs/cli/copy_client.h"
-#include "fs/cli/tree_path.h"
+#include "fs/cli/paths/tree_path.h"
 
-/* Append the path of each --except, with a NUL. Return an exit code. */
-static int take_excepted(const struct arguments *a, struct buffer *paths)
+/* Append the path of one --except as the daemon takes it, with a NUL. Return an exit code. */
+static int take_exception(const struct run *restore, const char *typed,
+			  struct buffer *paths)
 {
-	int exit_code = EXIT_SUCCESS;
+	[[gnu::cleanup(buffer_deinit)]] struct buffer absolute = {};
+	const char *path = typed;
+	struct run run;
+	int exit_code, rc;
 
-	for (size_t i = 0; exit_code == EXIT_SUCCESS && i < a->option_count;
-	     i++) {
-		struct run run;
-
-		if (strcmp(a->options[i].name, "--except") != 0) {
-			continue;
-		}
-		run_init(&run, a);
-		exit_code = tree_path_take(&run, a->options[i].value,
-					   TREE_PATH_OLD | TREE_PATH_CHANGED);
-		buffer_append(paths, run.request.path,
-			      strlen(run.request.path) + 1);
+	run_init(&run, restore->a);
+	exit_code = tree_path_take(&run, typed, PATH_LOOKS);
+	if (exit_code != EXIT_SUCCESS) {
+		return exit_code;
 	}
-	return exit_code == EXIT_SUCCESS && paths->size > LIMIT_WRITE_BYTES
+	if ((run.ordinary.typed == nullptr) !=
+	    (restore->ordinary.typed == nullptr)) {
+		return error_usage("give --except the same kind of path as the "
+				   "one that is restored: %s",
+				   typed);
+	}
+	if (run.ordinary.typed != nullptr) {
+		rc = ordinary_path_absolute(&run.ordinary, &absolute);
+		path = path_text_below(buffer_text(&absolute),
+				       restore->request.place);
+		if (rc != 0 || path == nullptr) {
+			return rc != 0 ? run_fail_open(&run, rc)
+				       : run_fail(&run, EINVAL,
+						  "--except needs a path below "
+						  "the one that is restored");
+		}
+	}
+	buffer_printf(paths, "%s%c", path[0] != '\0' ? path : "/", '\0');
+	return paths->size > LIMIT_WRITE_BYTES
 		       ? error_usage("too many paths with --except")
-		       : exit_code;
+		       : EXIT_SUCCESS;
 }
 
+/* Ordinary paths are sent from the top on, which only the connection tells. */
 static int converse(struct copy_client *c)
 {
-	return copy_client_exchange(c, c->run->request.data, true);
+	[[gnu::cleanup(buffer_deinit)]] struct buffer excepted = {};
+	const struct arguments *a = c->run->a;
+
+	for (size_t i = 0; i < a->option_count; i++) {
+		if (strcmp(a->options[i].name, "--except") == 0 &&
+		    (c->exit_code = take_exception(c->run, a->options[i].value,
+						   &excepted)) !=
+			    EXIT_SUCCESS) {
+			return COPY_CLIENT_FAILED;
+		}
+	}
+	return copy_client_exchange(c, buffer_bytes(&excepted), true);
 }
 
 static int run_restore(const struct arguments *a)
 {
-	struct buffer excepted = {};
 	struct run run;
 	int exit_code;
 
 	run_init(&run, a);
 	run.outcome = RUN_UNCHANGED;
-	exit_code = tree_path_take(&run, a->args[0],
-				   TREE_PATH_VERSIONED | TREE_PATH_CHANGED);
-	if (exit_code == EXIT_SUCCESS) {
-		exit_code = take_excepted(a, &excepted);
-	}
-	if (exit_code == EXIT_SUCCESS) {
-		run.request.data = buffer_bytes(&excepted);
-		exit_code = copy_client_run(&run, nullptr, converse);
-	}
-	buffer_deinit(&excepted);
-	return exit_code;
+	exit_code =
+		tree_path_take(&run, a->args[0], PATH_VERSIONED | PATH_EDITS);
+	return exit_code == EXIT_SUCCESS
+		       ? copy_client_run(&run, nullptr, converse)
+		       : exit_code;
 }
 
 const struct cli_command cli_restore = {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "fs/cli/commands/table.h"
-#include "fs/cli/tree_path.h"
+#include "fs/cli/paths/tree_path.h"
 #include "fs/control/tag_name.h"
 
 static bool is_either(const char *word, const char *one, const char *other)
@@ -23,16 +23,21 @@ static void begin(struct run *run, const struct arguments *a,
 
 static int list(const struct arguments *a)
 {
+	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
 	struct run run;
+	int exit_code;
 
 	begin(&run, a, "tag_list");
-	return run_send(&run);
+	exit_code = tree_path_take_all(&run, PATH_LOOKS, &place);
+	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }
 
 static int change(const struct arguments *a, bool removes)
 {
 	const char *name = a->args[1];
 	const char *problem = tag_name_problem(name);
+	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
+	[[gnu::cleanup(buffer_deinit)]] struct buffer report = {};
 	struct run run;
 	int exit_code;
 
@@ -41,14 +46,20 @@ static int change(const struct arguments *a, bool removes)
 	}
 	begin(&run, a, removes ? "tag_remove" : "tag");
 	run.task = removes ? PROGRESS_FREE : PROGRESS_COPY;
-	run.shows_wait = true;
+	run.shows_wait = run.changes = true;
+	run.collected = &report;
 	exit_code =
-		removes ? EXIT_SUCCESS
-			: tree_path_take(&run, a->args[0], TREE_PATH_PRESENT);
+		removes ? tree_path_take_all(&run, PATH_CHANGES_MOUNT, &place)
+			: tree_path_take(&run, a->args[0],
+					 PATH_FOLLOWS | PATH_CHANGES_MOUNT);
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = run_add_arg(&run, name);
 	}
-	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
+	if (exit_code == EXIT_SUCCESS) {
+		exit_code = run_send(&run);
+	}
+	run_print_report(&run, buffer_bytes(&report));
+	return exit_code;
 }
 
 static int run_tag(const struct arguments *a)

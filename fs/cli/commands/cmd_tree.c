@@ -7,7 +7,7 @@
 
 #include "fs/cli/commands/table.h"
 #include "fs/cli/condition.h"
-#include "fs/cli/tree_path.h"
+#include "fs/cli/paths/tree_path.h"
 #include "fs/cli/value.h"
 #include "fs/control/names.h"
 
@@ -23,10 +23,7 @@ static int get_or_default(struct run *run, const char *value)
 	if (exit_code != RUN_ABSENT) {
 		return exit_code;
 	}
-	if (!tree_path_is_surely_absent(run)) {
-		return run_fail(run, ENOENT, RUN_MOUNT_HINT);
-	}
-	if (run_names_status_directory(run)) {
+	if (run_explain_absence(run) != nullptr) {
 		return run_fail(run, ENOENT, run_explain_absence(run));
 	}
 	puts(value);
@@ -40,7 +37,7 @@ static int run_get(const struct arguments *a)
 	int exit_code;
 
 	run_init(&run, a);
-	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_PRESENT);
+	exit_code = tree_path_take(&run, a->args[0], PATH_FOLLOWS | PATH_READS);
 	if (exit_code != EXIT_SUCCESS) {
 		return exit_code;
 	}
@@ -64,19 +61,14 @@ const struct cli_command cli_get = {
 
 static int run_stat(const struct arguments *a)
 {
-	struct run run;
-	int exit_code;
-
-	run_init(&run, a);
-	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_PRESENT);
-	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
+	return tree_path_run(a, PATH_LOOKS);
 }
 
 const struct cli_command cli_stat = {
 	.name = "stat",
 	.group = CLI_FILES,
 	.usage = "[--json] PATH",
-	.help = "show the version and the attributes of a file",
+	.help = "show the version number and the attributes of a file",
 	.examples = {"stat /motd"},
 	.options = {{"--json", no_argument, CLI_JSON_HELP}},
 	.args_max = 1,
@@ -86,24 +78,19 @@ const struct cli_command cli_stat = {
 
 /* --- mkdir and rm --------------------------------------------------------- */
 
-/* -p must not copy the path of a mount point into the tree. */
 static int run_mkdir(const struct arguments *a)
 {
 	struct run run;
 	int exit_code;
 
 	run_init(&run, a);
-	run.reports_doubt = true;
+	run.changes = true;
 	run.request.makes_parents = arguments_option(a, "-p") != nullptr ||
 				    arguments_option(a, "--parents") != nullptr;
-	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_CHANGED);
-	if (exit_code != EXIT_SUCCESS) {
-		return exit_code;
-	}
-	if (run.request.makes_parents && tree_path_may_mean_mount(&run)) {
-		return run_fail(&run, ENOENT, RUN_MOUNT_HINT);
-	}
-	return run_send(&run);
+	exit_code = tree_path_take(
+		&run, a->args[0],
+		PATH_CREATES | (run.request.makes_parents ? PATH_FOLLOWS : 0));
+	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }
 
 const struct cli_command cli_mkdir = {
@@ -122,21 +109,22 @@ const struct cli_command cli_mkdir = {
 };
 
 /* Begin the request of set or rm. */
-static int begin_change(struct run *run, const struct arguments *a)
+static int begin_change(struct run *run, const struct arguments *a,
+			enum path_use use)
 {
 	int exit_code;
 
 	run_init(run, a);
+	run->changes = true;
 	exit_code = condition_take(run);
-	return exit_code == EXIT_SUCCESS
-		       ? tree_path_take(run, a->args[0], TREE_PATH_CHANGED)
-		       : exit_code;
+	return exit_code == EXIT_SUCCESS ? tree_path_take(run, a->args[0], use)
+					 : exit_code;
 }
 
 static int run_rm(const struct arguments *a)
 {
 	struct run run;
-	int exit_code = begin_change(&run, a);
+	int exit_code = begin_change(&run, a, PATH_REMOVES);
 
 	return exit_code == EXIT_SUCCESS ? condition_send(&run) : exit_code;
 }
@@ -148,7 +136,8 @@ const struct cli_command cli_rm = {
 	.help = "remove a file or an empty directory",
 	.examples = {"rm /motd"},
 	.options = {{"--if-version", required_argument,
-		     "remove the file only if it still has this version, which "
+		     "remove the file only if it still has this version "
+		     "number, which "
 		     "stat shows"}},
 	.args_max = 1,
 	.timeout_s = CLI_SLOW_S,
@@ -174,25 +163,17 @@ static int send_value(struct run *run, const char *value,
 	return condition_send(run);
 }
 
-/* What follows the path is the value, as it was before set had options. */
-static void warn_of_late_option(const struct arguments *a)
-{
-	if (a->arg_count == 2 && a->dashed_count == 0 &&
-	    arguments_find_option(a->command, a->args[1]) != nullptr) {
-		error_print("set: warning: %s follows the path, so it is the "
-			    "value and not a condition",
-			    a->args[1]);
-	}
-}
-
 static int run_set(const struct arguments *a)
 {
 	struct buffer content = {};
 	struct run run;
-	int exit_code = begin_change(&run, a);
+	int exit_code = begin_change(
+		&run, a,
+		arguments_option(a, "--if-absent") != nullptr
+			? PATH_CREATES
+			: PATH_FOLLOWS | PATH_WRITES | PATH_CREATES);
 
 	if (exit_code == EXIT_SUCCESS) {
-		warn_of_late_option(a);
 		exit_code = send_value(&run, a->args[1], &content);
 	}
 	buffer_deinit(&content);
@@ -206,11 +187,12 @@ const struct cli_command cli_set = {
 	.help = "write VALUE and a newline, or stdin, to a file",
 	.examples = {"set /motd 'Maintenance at noon'",
 		     "set /hosts - </etc/hosts"},
-	.options = {{"--if-version", required_argument,
-		     "write only if the file still has this version, which "
-		     "stat shows"},
-		    {"--if-absent", no_argument,
-		     "write only if the file does not exist"}},
+	.options =
+		{{"--if-version", required_argument,
+		  "write only if the file still has this version number, which "
+		  "stat shows"},
+		 {"--if-absent", no_argument,
+		  "write only if the file does not exist"}},
 	.syntax = CLI_OPTIONS_FIRST,
 	.args_max = 2,
 	.timeout_s = CLI_SLOW_S,
@@ -242,7 +224,7 @@ static int run_ls(const struct arguments *a)
 
 	run_init(&run, a);
 	run.collected = &names;
-	exit_code = tree_path_take(&run, a->args[0], TREE_PATH_PRESENT);
+	exit_code = tree_path_take(&run, a->args[0], PATH_FOLLOWS | PATH_READS);
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = run_send(&run);
 	}

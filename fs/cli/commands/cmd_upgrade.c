@@ -46,7 +46,7 @@ static int run_upgrade(const struct arguments *a)
 		return error_usage("usage: raftfsctl upgrade [PROGRAM]");
 	}
 	run_init(&run, a);
-	run.reports_doubt = true;
+	run.changes = true;
 	run.shows_wait = true;
 	run.expects_close = true;
 	if (program != nullptr) {

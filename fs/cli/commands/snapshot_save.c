@@ -117,7 +117,7 @@ int snapshot_save_file(const struct arguments *a, const char *file,
 	int exit_code;
 
 	run_init(&run, a);
-	run.reports_doubt = true;
+	run.changes = true;
 	run.receive = receive_with_bar;
 	exit_code = add_args(&run, is_local);
 	if (exit_code == EXIT_SUCCESS) {

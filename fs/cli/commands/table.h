@@ -35,6 +35,7 @@
 	X(tag) \
 	X(forget) \
 	X(watch) \
+	X(reloads) \
 	X(log) \
 	X(init) \
 	X(invite) \

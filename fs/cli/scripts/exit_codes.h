@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* exit_codes.h - the exit codes that `run`, `register` and `update` share. The
+/* exit_codes.h - the exit codes that several commands share. The
  * numbers are those of sysexits.h(3head), so that they rarely collide with those of
  * the user's command. */
 #ifndef FS_CLI_SCRIPTS_EXIT_CODES_H

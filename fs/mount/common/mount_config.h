@@ -12,6 +12,8 @@ enum mount_inotify {
 	MOUNT_INOTIFY_OFF
 };
 
+struct visitor;
+
 struct mount_config {
 	struct kv *kv;			 /* lent until mount_close() */
 	struct enrollments *enrollments; /* lent in the same way */
@@ -34,6 +36,10 @@ struct mount_config {
 	/* Continue the mount of this descriptor of /dev/fuse, which is given
 	 * (takeover.h). 0: make a new mount. */
 	int inherited_device;
+	/* Give the server a connection (fs/control/visitor.h). It must not block. nullptr: the
+	 * mount has no tunnels. */
+	void (*serve_tunnel)(void *server, int fd, struct visitor *visitor);
+	void *server;
 };
 
 #endif

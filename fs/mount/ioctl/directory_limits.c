@@ -63,6 +63,9 @@ void directory_limits_set(struct request *r, const void *argument)
 	if (error == 0 && caller->uid != 0 && caller->uid != geteuid()) {
 		error = EPERM;
 	}
+	if (error == 0 && caller_controls_read_only(caller->pid)) {
+		error = EROFS;
+	}
 	if (error == 0 && (limits.bytes_max == FS_QUOTA_KEEP ||
 			   limits.inodes_max == FS_QUOTA_KEEP)) {
 		error = EINVAL;

@@ -7,6 +7,8 @@
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ioctl/run.h"
 #include "fs/mount/ioctl/whole_file.h"
+#include "fs/mount/tunnel/tunnels.h"
+#include "fs/mount/tunnel/visitors.h"
 #include "fs/mount/virtual/status_files.h"
 
 struct ioctl_row {
@@ -28,6 +30,11 @@ static const struct ioctl_row rows[] = {
 	{RAFTFS_RUN_ENROLL, ioctl_run_enroll},
 	{RAFTFS_LIMITS_GET, directory_limits_get},
 	{RAFTFS_LIMITS_SET, directory_limits_set},
+	{TUNNEL_OPEN, visitors_open},
+	{TUNNEL_PROVE, visitors_prove_handle},
+	{TUNNEL_SEND, tunnels_send},
+	{TUNNEL_RECEIVE, tunnels_receive},
+	{TUNNEL_WAIT, tunnels_wait},
 };
 
 static ioctl_handler find_handler(unsigned command)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* dispatch.h - passes the ioctls of fs/control/ioctl.h to their handlers.
+/* dispatch.h - passes the ioctls of fs/control/ioctl.h and tunnel.h to their handlers.
  *
  * The kernel checks no permission for an ioctl, and not whether the mount is
  * read-only. So a handler that changes something relies on an earlier call that

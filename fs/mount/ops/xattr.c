@@ -13,6 +13,7 @@
 #include "fs/mount/request/owner_check.h"
 #include "fs/mount/request/privileges.h"
 #include "fs/mount/truncate/truncate_order.h"
+#include "fs/mount/tunnel/visitors.h"
 #include "fs/mount/virtual/history_directory.h"
 #include "fs/mount/virtual/status_files.h"
 
@@ -149,7 +150,8 @@ void ops_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 			    : refusal(m, ino, name);
 	struct request *r;
 
-	if (status_files_answer_question(req, name)) {
+	if (status_files_answer_question(req, name) ||
+	    visitors_take_xattr(req, ino, name, false)) {
 		return;
 	}
 	if (history_directory_owns(ino)) {
@@ -275,6 +277,9 @@ void ops_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,
 			   .ino = ino,
 			   .data = bytes_of(value, size)};
 
+	if (visitors_take_xattr(req, ino, name, true)) {
+		return;
+	}
 	if (flags & XATTR_CREATE) {
 		op.flags |= FS_EXCL;
 	}

@@ -70,21 +70,28 @@ bool caller_rights_overrides_mode(fuse_req_t req, const struct fs_attr *attr)
 	       proc_status(pid).has_memory;
 }
 
-bool caller_rights_is_admitted(fuse_req_t req, const struct acl_rights *rights)
+void caller_rights_list_groups(fuse_req_t req, struct buffer *out)
 {
 	size_t count;
 	gid_t *gids = groups_of(req, &count);
-	struct acl_user user = {caller_rights_uid(req), gids, count};
-	bool is_admitted;
 
 	for (size_t i = 0; i < count; i++) {
-		if (!counts(req, gids[i] | FS_OWNER_GROUP)) {
-			gids[i] = FS_UID_UNKNOWN;
+		if (counts(req, gids[i] | FS_OWNER_GROUP)) {
+			buffer_append(out, &gids[i], sizeof gids[i]);
 		}
 	}
-	is_admitted = acl_admits(rights, &user);
 	mem_free(gids);
-	return is_admitted;
+}
+
+bool caller_rights_is_admitted(fuse_req_t req, const struct acl_rights *rights)
+{
+	[[gnu::cleanup(buffer_deinit)]] struct buffer gids = {};
+
+	caller_rights_list_groups(req, &gids);
+	return acl_admits(rights,
+			  &(struct acl_user){caller_rights_uid(req),
+					     (const void *)gids.data,
+					     gids.size / sizeof(gid_t)});
 }
 
 /* Set *attr. False also if the inode cannot be read. Most answers need no groups from /proc. */

@@ -9,6 +9,8 @@
 
 /* Return its user, or FS_UID_UNKNOWN if that number is foreign (foreign_owners.h). */
 uint32_t caller_rights_uid(fuse_req_t req);
+/* Append its groups that are not foreign, as gid_t. */
+void caller_rights_list_groups(fuse_req_t req, struct buffer *out);
 bool caller_rights_has_group(fuse_req_t req, gid_t gid);
 /* Is it in the group of the file, or has it CAP_FSETID over that? */
 bool caller_rights_may_keep_setgid(fuse_req_t req, const struct fs_attr *attr);

@@ -85,8 +85,21 @@ static bool claim_owners(struct command_call *call,
 	return s->claim_rc == 0;
 }
 
+/* A caller in a user namespace names the owners by the numbers that they have there. */
+static bool map_owners(const struct visitor *v, struct copy_step *step)
+{
+	if (step->kind == COPY_XATTR) {
+		return strncmp(step->name, "system.", strlen("system.")) != 0;
+	}
+	return (step->kind != COPY_BEGIN && step->kind != COPY_MAKE) ||
+	       (proc_map_id_out(v->process, "uid_map", &step->uid) &&
+		proc_map_id_out(v->process, "gid_map", &step->gid));
+}
+
 static bool take_from_batch(struct command_call *call, struct copy_step *step)
 {
+	const struct visitor *v =
+		call->scope != nullptr ? call->scope->visitor : nullptr;
 	struct apply_state *s = call->state;
 
 	if (s->batch.size == 0) {
@@ -98,7 +111,14 @@ static bool take_from_batch(struct command_call *call, struct copy_step *step)
 		copy_report_error(call, EINVAL, "");
 		return false;
 	}
-	return claim_owners(call, step);
+	if (v != nullptr && v->process != 0 && !v->maps_all_ids &&
+	    !map_owners(v, step)) {
+		answer_refuse(call, EOVERFLOW,
+			      "ACLs and unmapped owners cannot be copied from "
+			      "a user namespace");
+		return false;
+	}
+	return (v != nullptr && v->is_guest) || claim_owners(call, step);
 }
 
 static bool is_dry_run(const struct command_call *call)
@@ -152,6 +172,7 @@ static void deinit_apply(struct command_call *call)
 const struct server_command server_apply = {
 	.name = COPY_APPLY_COMMAND,
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_apply,
 	.state_bytes = sizeof(struct apply_state),

@@ -79,10 +79,15 @@ static void print_json(const struct fs_quota *q, struct bytes path,
 static void print(struct command_call *call, struct kv_reader *r,
 		  const struct fs_quota *q)
 {
+	[[gnu::cleanup(buffer_deinit)]] struct buffer found = {};
 	struct buffer path = {};
 
-	if (q->number != 0 && fs_display_path(r, q->top, &path) != 0) {
-		buffer_printf(&path, "%s", call->request.path);
+	if (q->number != 0) {
+		scope_show(call->scope,
+			   fs_display_path(r, q->top, &found) == 0
+				   ? buffer_text(&found)
+				   : call->request.path,
+			   &path);
 	}
 	if (call->request.json) {
 		print_json(q, bytes_of(path.data, path.size), &call->out);
@@ -157,6 +162,14 @@ static enum call_progress change(struct command_call *call, struct kv_reader *r,
 	    0) {
 		return answer_refuse(call, EINVAL, "%s", buffer_text(problem));
 	}
+	if ((call->uid != 0 && !scope_is_admin(call->scope)) ||
+	    scope_require(call->scope, dir->ino, VISITOR_HAS_WRITABLE_MOUNT) !=
+		    0) {
+		return answer_errno(call, EPERM);
+	}
+	op.flags = scope_is_admin(call->scope)
+			   ? 0
+			   : FS_EXCL; /* as RAFTFS_LIMITS_SET */
 	if (S_ISDIR(dir->mode) && dir->quota == 0 && dir->ino != FS_ROOT &&
 	    !is_limit(op.limits.bytes) && !is_limit(op.limits.inodes)) {
 		return show(call, r, dir->ino);
@@ -175,7 +188,7 @@ static enum call_progress start(struct command_call *call)
 		return CALL_ANSWERS;
 	}
 	r = call_open_view(call);
-	rc = fs_resolve(r, call->request.path, &attr);
+	rc = call_resolve(call, r, &attr);
 	if (rc == -ELOOP || (rc == 0 && S_ISLNK(attr.mode))) {
 		return answer_refuse(call, ELOOP, ANSWER_LINK_HINT);
 	}
@@ -189,6 +202,7 @@ static enum call_progress start(struct command_call *call)
 const struct server_command server_limits_of = {
 	.name = "limits-of",
 	.barrier = CALL_USUAL_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start,
 };
@@ -196,6 +210,7 @@ const struct server_command server_limits_of = {
 const struct server_command server_limits_set = {
 	.name = "limits-set",
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start,
 };

@@ -213,6 +213,7 @@ const struct server_command server_forget = {
 	.name = "forget",
 	/* It must find all versions, also with --reads local. */
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IF_BOUNDLESS,
 	.needs_path = true,
 	.start = start_forget,
 	.state_bytes = sizeof(struct forget_state),

@@ -2,21 +2,48 @@
 /* The command locks. It collects at most LIMIT_LOCKS rows from one view
  * (command_call.h, J3), and sends them in chunks. */
 #include <errno.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text/path_text.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/lock_text.h"
 #include "fs/server/commands/table.h"
 #include "fs/status/local/local_locks.h"
-#include "fs/tree/records/backlink.h"
 
 struct locks_state {
 	struct lock_row *rows;
 	size_t count;
 	size_t capacity;
 	size_t sent_count;
+	uint64_t last_ino;
+	bool is_last_listed;
 	struct json_writer json;
 };
+
+static int find_path(struct command_call *call, uint64_t ino,
+		     struct buffer *path)
+{
+	return scope_find_path(call->scope, &call->view->reader, ino,
+			       call->request.path, path);
+}
+
+/* F_GETLK needs an open file, too. */
+static bool is_listed(struct command_call *call, uint64_t ino)
+{
+	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+	struct kv_reader *r = &call->view->reader;
+	const char *under = call->request.path;
+	struct fs_attr attr;
+
+	return (scope_is_boundless(call->scope) &&
+		under[strspn(under, "/")] == '\0') ||
+	       (find_path(call, ino, &path) == 0 &&
+		fs_getattr(r, ino, &attr) == 0 &&
+		(scope_permits(call->scope, r, &attr, R_OK) ||
+		 scope_permits(call->scope, r, &attr, W_OK)));
+}
 
 /* If the backlinks of the file are not filled in yet, it has no path but is not
  * deleted either. */
@@ -24,7 +51,7 @@ static int print_row(struct command_call *call, struct lock_row *row)
 {
 	struct locks_state *s = call->state;
 	struct buffer found = {};
-	int rc = fs_display_path(&call->view->reader, row->ino, &found);
+	int rc = find_path(call, row->ino, &found);
 	const char *path = rc == 0 ? buffer_text(&found) : nullptr;
 
 	row->is_deleted = rc == -ENOENT;
@@ -42,7 +69,13 @@ static int print_with_run(struct command_call *call, struct lock_row row)
 	struct fs_run run;
 	int rc = 0;
 
-	if (row.lock.flags & FS_LOCK_RUN) {
+	if (!scope_reads_all(call->scope) &&
+	    !(row.lock.has_account &&
+	      scope_is_user(call->scope, row.lock.uid))) {
+		row.lock.has_account = false;
+		row.lock.pid = 0;
+		row.lock.process[0] = '\0';
+	} else if (row.lock.flags & FS_LOCK_RUN) {
 		rc = fs_run_get(&call->view->reader, row.ino, &run);
 		row.run = &run;
 	}
@@ -74,14 +107,22 @@ static enum call_progress send_chunk(struct command_call *call)
 static void add_row(void *context, uint64_t ino, const struct fs_lock *lock,
 		    bool is_waiting)
 {
-	struct locks_state *s = context;
+	struct command_call *call = context;
+	struct locks_state *s = call->state;
 
+	if (ino != s->last_ino) {
+		s->last_ino = ino;
+		s->is_last_listed = is_listed(call, ino);
+	}
+	if (!s->is_last_listed) {
+		return;
+	}
 	s->rows =
 		mem_grow(s->rows, &s->capacity, s->count + 1, sizeof *s->rows);
 	s->rows[s->count++] = (struct lock_row){
 		.ino = ino, .lock = *lock, .is_waiting = is_waiting};
 	if (fs_lock_is_node_lock(lock) && !is_waiting) {
-		local_locks_list(ino, lock, add_row, s);
+		local_locks_list(ino, lock, add_row, call);
 	}
 }
 
@@ -89,11 +130,15 @@ static enum call_progress start_locks(struct command_call *call)
 {
 	struct locks_state *s = call->state;
 	struct kv_reader *r = call_open_view(call);
-	struct fs_attr root;
-	int rc = fs_getattr(r, FS_ROOT, &root);
+	[[gnu::cleanup(buffer_deinit)]] struct buffer plain = {};
+	struct fs_attr top;
+	int rc;
 
+	path_text_append(call->request.path, &plain);
+	strcpy(call->request.path, plain.size > 0 ? buffer_text(&plain) : "/");
+	rc = call_resolve(call, r, &top);
 	if (rc == 0) {
-		rc = fs_locks(r, add_row, s);
+		rc = fs_locks(r, add_row, call);
 	}
 	if (rc != 0) {
 		return answer_lookup(call, rc);
@@ -118,6 +163,7 @@ static void deinit_locks(struct command_call *call)
 const struct server_command server_locks = {
 	.name = "locks",
 	.barrier = CALL_USUAL_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.start = start_locks,
 	.state_bytes = sizeof(struct locks_state),
 	.deinit = deinit_locks,

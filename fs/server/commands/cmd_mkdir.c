@@ -13,6 +13,7 @@ enum { MKDIR_MODE = 0755 };
 struct walk {
 	uint64_t dir;	  /* that the path has led to */
 	const char *rest; /* of the path; it does not begin with a slash */
+	bool has_made;	  /* that directory */
 };
 
 static struct bytes next_name(const struct walk *walk)
@@ -68,8 +69,14 @@ static enum call_progress make_next(struct command_call *call)
 			   .mode = MKDIR_MODE,
 			   .uid = call->uid,
 			   .gid = call->gid};
+	uint64_t start = walk->dir;
 	int rc = follow(kv_newest(call->kv), walk);
 
+	if (call->scope != nullptr && walk->dir != start) {
+		return answer_errno(
+			call,
+			ERESTART); /* the kernel has not judged that directory */
+	}
 	if (rc == 0) {
 		return answer_errno(call, makes_parents ? 0 : EEXIST);
 	}
@@ -78,12 +85,20 @@ static enum call_progress make_next(struct command_call *call)
 	}
 	op.dir = walk->dir;
 	op.name = next_name(walk);
-	return call_propose(call, &op, on_made);
+	rc = walk->has_made
+		     ? 0
+		     : scope_require(call->scope, op.dir, VISITOR_WRITES);
+	if (rc == 0) {
+		rc = scope_prepare_creation(call->scope, &op);
+	}
+	return rc != 0 ? answer_errno(call, -rc)
+		       : call_propose(call, &op, on_made);
 }
 
 /* With -p, a name that somebody else has made meanwhile is looked up again. */
 static enum call_progress on_made(struct command_call *call)
 {
+	struct walk *walk = call->state;
 	int error = call->result.error;
 
 	if (call->status != 0 || !call->request.makes_parents ||
@@ -91,7 +106,8 @@ static enum call_progress on_made(struct command_call *call)
 		return answer_result(call);
 	}
 	if (error == 0) {
-		enter(call->state, call->result.attr.ino);
+		enter(walk, call->result.attr.ino);
+		walk->has_made = true;
 		call_renew_deadline(call);
 	}
 	return make_next(call);
@@ -110,7 +126,10 @@ static enum call_progress start_mkdir(struct command_call *call)
 	const char *path = call->request.path;
 	struct walk *walk = call->state;
 
-	*walk = (struct walk){FS_ROOT, path + strspn(path, "/")};
+	walk->dir = call->scope != nullptr ? call->scope->visitor->proofs[0].ino
+					   : FS_ROOT;
+	path += call->scope != nullptr ? call->scope->base.size : 0;
+	walk->rest = path + strspn(path, "/");
 	return has_long_name(*walk) ? answer_errno(call, ENAMETOOLONG)
 				    : make_next(call);
 }
@@ -118,6 +137,7 @@ static enum call_progress start_mkdir(struct command_call *call)
 const struct server_command server_mkdir = {
 	.name = "mkdir",
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_mkdir,
 	.state_bytes = sizeof(struct walk),

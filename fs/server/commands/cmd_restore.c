@@ -17,7 +17,16 @@ struct restore_state {
 	struct old_tree old;
 	struct buffer omitted; /* the excepted paths, below that of the call */
 	struct tree_walk *walk;
+	uint64_t inos[LIMIT_REPLACE_DEPTH +
+		      1]; /* the last one of the walk at each depth */
 };
+
+/* The result is lent until the answer. */
+static const char *shown(struct command_call *call, const char *path)
+{
+	scope_show(call->scope, path[0] != '\0' ? path : "/", &call->out);
+	return buffer_text(&call->out);
+}
 
 /* --- The source ----------------------------------------------------------- */
 
@@ -42,6 +51,13 @@ static bool take_from_walk(struct command_call *call, struct copy_step *step)
 		tree_walk_skip_content(s->walk);
 	}
 	rc = tree_walk_next(s->walk, step);
+	if (rc == 0 && step->kind == COPY_MAKE) {
+		rc = old_scope_open(&s->old.scope, s->inos[step->depth - 1],
+				    bytes_of_text(step->name), step->source);
+	}
+	if (rc == 0 && (step->kind == COPY_BEGIN || step->kind == COPY_MAKE)) {
+		s->inos[step->depth] = step->source->ino;
+	}
 	if (rc != 0) {
 		copy_report_error(
 			call, rc == -ENOENT || rc == -ESTALE ? ENODATA : -rc,
@@ -83,7 +99,7 @@ static bool keeps_database_whole(struct command_call *call, const char *path)
 			call, EINVAL,
 			"a database and its WAL or journal can only be "
 			"restored together; except all of them or none: %s",
-			path);
+			shown(call, path));
 	} else {
 		return true;
 	}
@@ -99,7 +115,9 @@ static bool names_something(struct command_call *call, const char *path)
 	struct restore_state *s = call->state;
 	struct fs_version then = {.state = FS_VERSION_KEPT};
 	struct fs_attr now;
-	int rc = fs_resolve(&call->view->reader, path, &now);
+	int rc = scope_reaches(call->scope, &call->view->reader, path, &now)
+			 ? fs_resolve(&call->view->reader, path, &now)
+			 : -EACCES;
 
 	if (rc == -ENOENT || rc == -ENOTDIR) {
 		rc = old_tree_find(&s->old, path, &then);
@@ -108,9 +126,10 @@ static bool names_something(struct command_call *call, const char *path)
 		return true;
 	}
 	answer_refuse(call, rc == 0 || rc == -ELOOP ? EINVAL : -rc,
-		      "--except %s: %s", path,
-		      rc == -ELOOP
-			      ? ANSWER_LINK_HINT
+		      "--except %s: %s", shown(call, path),
+		      rc == -ELOOP ? ANSWER_LINK_HINT
+		      : rc == -EACCES
+			      ? "you may not look it up"
 			      : "it exists neither now nor in that version");
 	return false;
 }
@@ -133,7 +152,8 @@ static bool accepts_paths(struct command_call *call)
 /* --- The request ---------------------------------------------------------- */
 
 /* False: they are malformed. */
-static bool take_excepted(struct bytes paths, struct buffer *excepted)
+static bool take_excepted(struct scope *scope, struct bytes paths,
+			  struct buffer *excepted)
 {
 	const char *all = (const char *)paths.data;
 
@@ -142,7 +162,7 @@ static bool take_excepted(struct bytes paths, struct buffer *excepted)
 	}
 	for (size_t pos = 0; pos < paths.size; pos += strlen(all + pos) + 1) {
 		if (all[pos] != '/' ||
-		    !copy_call_add_path(all + pos, excepted)) {
+		    !scope_join(scope, all + pos, excepted)) {
 			return false;
 		}
 		buffer_append(excepted, "", 1);
@@ -167,7 +187,7 @@ static bool find_omitted(struct command_call *call)
 				call, EINVAL,
 				"--except needs a path below the one that is "
 				"restored, not %s",
-				path[0] != '\0' ? path : "/");
+				shown(call, path));
 			return false;
 		}
 		buffer_append(&s->omitted, path + top.size,
@@ -198,7 +218,7 @@ static enum call_progress start_restore(struct command_call *call)
 {
 	struct restore_state *s = call->state;
 
-	if (!take_excepted(call->request.data, &s->old.excepted)) {
+	if (!take_excepted(call->scope, call->request.data, &s->old.excepted)) {
 		return answer_refuse(
 			call, EINVAL,
 			"give --except an absolute path without . and ..");
@@ -230,6 +250,8 @@ static void deinit_restore(struct command_call *call)
 const struct server_command server_restore = {
 	.name = COPY_RESTORE_COMMAND,
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IN_OLD_SCOPE,
+	.has_version = true,
 	.needs_path = true,
 	.hangup = CALL_GOES_ON,
 	.start = start_restore,

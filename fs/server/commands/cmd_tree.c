@@ -26,7 +26,7 @@ static int open_file(struct command_call *call)
 	int rc;
 
 	stream->r = call_open_view(call);
-	rc = fs_resolve(stream->r, call->request.path, &stream->attr);
+	rc = call_resolve(call, stream->r, &stream->attr);
 	if (rc == 0 && S_ISDIR(stream->attr.mode)) {
 		rc = -EISDIR;
 	} else if (rc == 0 && S_ISLNK(stream->attr.mode)) {
@@ -34,11 +34,16 @@ static int open_file(struct command_call *call)
 	} else if (rc == 0 && !S_ISREG(stream->attr.mode)) {
 		rc = -EINVAL;
 	}
-	return rc;
+	return rc != 0 ? rc
+		       : scope_require(call->scope, stream->attr.ino,
+				       VISITOR_READS);
 }
 
 static enum call_progress answer_get(struct command_call *call, int rc)
 {
+	if (rc == -ERESTART) {
+		return answer_errno(call, -rc);
+	}
 	outage_guard_read(call, rc == 0);
 	return answer_mark_stale(call, rc != 0 ? answer_lookup(call, rc)
 					       : send_content(call));
@@ -52,6 +57,7 @@ static enum call_progress start_get(struct command_call *call)
 const struct server_command server_get = {
 	.name = "get",
 	.barrier = CALL_USUAL_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_get,
 	.state_bytes = sizeof(struct file_stream),
@@ -95,6 +101,7 @@ static enum call_progress start_get_default(struct command_call *call)
 const struct server_command server_get_default = {
 	.name = "get-default",
 	.barrier = CALL_USUAL_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_get_default,
 	.state_bytes = sizeof(struct file_stream),
@@ -135,14 +142,17 @@ static enum call_progress answer_ls(struct command_call *call)
 {
 	struct listing *listing = call->state;
 	struct kv_reader *r = call_open_view(call);
-	const char *path = call->request.path;
 	struct fs_attr attr;
-	int rc = fs_resolve(r, path, &attr);
+	int rc = call_resolve(call, r, &attr);
 
 	outage_guard_read(call, rc == 0 && S_ISDIR(attr.mode));
 	if (rc == 0 && !S_ISDIR(attr.mode)) { /* a file lists as itself */
-		buffer_append(&call->out, path, strlen(path) + 1);
+		scope_show(call->scope, call->request.path, &call->out);
+		buffer_append(&call->out, "", 1);
 		return answer_done(call);
+	}
+	if (rc == 0) {
+		rc = scope_require(call->scope, attr.ino, VISITOR_READS);
 	}
 	if (rc == 0) {
 		listing->dir = attr.ino;
@@ -159,6 +169,7 @@ static enum call_progress start_ls(struct command_call *call)
 const struct server_command server_ls = {
 	.name = "ls",
 	.barrier = CALL_USUAL_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_ls,
 	.state_bytes = sizeof(struct listing),
@@ -198,6 +209,104 @@ static int split(struct kv_reader *r, const char *path, struct fs_op *op)
 	return rc;
 }
 
+/* The name could get another file before the operation is applied. So a set in a scope changes the
+ * inode that the caller has opened, or else creates a file. */
+static int confine_set(struct command_call *call, const struct fs_attr *file,
+		       struct fs_op *op)
+{
+	int rc;
+
+	if (file == nullptr) {
+		rc = (op->flags & FS_IF_VERSION) != 0
+			     ? -ECANCELED
+			     : scope_require(call->scope, op->dir,
+					     VISITOR_WRITES);
+		op->flags = FS_EXCL;
+		return rc != 0 ? rc : scope_prepare_creation(call->scope, op);
+	}
+	if ((op->flags & FS_EXCL) != 0 || !S_ISREG(file->mode)) {
+		return (op->flags & FS_EXCL) != 0 ? -EEXIST
+		       : S_ISDIR(file->mode)	  ? -EISDIR
+						  : -EINVAL;
+	}
+	*op = (struct fs_op){.kind = FS_OP_WRITE,
+			     .flags = op->flags | FS_TRUNCATE,
+			     .ino = file->ino,
+			     .data = op->data,
+			     .if_version = op->if_version};
+	if (call->uid != 0) {
+		op->flags |=
+			FS_KILLPRIV | (scope_has_group(call->scope, file->gid)
+					       ? 0
+					       : FS_KILL_SETGID);
+	}
+	return scope_require(call->scope, file->ino, VISITOR_WRITES);
+}
+
+static int confine_removal(struct command_call *call,
+			   const struct fs_attr *file, const struct fs_op *op)
+{
+	struct fs_attr dir;
+	int rc;
+
+	if (file == nullptr) {
+		return (op->flags & FS_IF_VERSION) != 0 ? -ECANCELED : -ENOENT;
+	}
+	rc = scope_require(call->scope, op->dir, VISITOR_WRITES);
+	if (rc == 0) {
+		rc = fs_getattr(&call->view->reader, op->dir, &dir);
+	}
+	return rc == 0 && !scope_passes_sticky(call->scope, &dir, file) ? -EPERM
+									: rc;
+}
+
+/* Aim the operation at the path of the request, in call->view. */
+static int aim(struct command_call *call, struct fs_op *op)
+{
+	struct kv_reader *r = &call->view->reader;
+	struct fs_attr attr;
+	int rc = scope_check(call->scope, r);
+
+	if (rc == 0) {
+		rc = split(r, call->request.path, op);
+	}
+	if (rc != 0 || call->scope == nullptr) {
+		return rc;
+	}
+	rc = fs_lookup(r, op->dir, op->name, &attr);
+	if (rc != 0 && rc != -ENOENT) {
+		return rc;
+	}
+	return op->kind == FS_OP_SET
+		       ? confine_set(call, rc == 0 ? &attr : nullptr, op)
+		       : confine_removal(call, rc == 0 ? &attr : nullptr, op);
+}
+
+static enum call_progress answer_change(struct command_call *call);
+
+static enum call_progress refuse_condition(struct command_call *call)
+{
+	return answer_refuse(
+		call, ECANCELED,
+		"the file is missing, or its version is not %" PRIu64,
+		call->request.if_version);
+}
+
+/* If call->view is open, the operation was chosen by that. */
+static enum call_progress propose(struct command_call *call, struct fs_op op)
+{
+	int rc;
+
+	if (call->view == nullptr) {
+		call_open_view(call);
+	}
+	rc = aim(call, &op);
+	call_close_view(call);
+	return rc == -ECANCELED ? refuse_condition(call)
+	       : rc != 0	? answer_lookup(call, rc)
+				: call_propose(call, &op, answer_change);
+}
+
 static struct fs_op op_of_set(const struct command_call *call)
 {
 	return (struct fs_op){.kind = FS_OP_SET,
@@ -223,8 +332,24 @@ static bool waits_for_program(struct command_call *call)
 	return clock_ms() < *due_ms;
 }
 
-static enum call_progress answer_set(struct command_call *call)
+/* Has another program created or removed the file that confine_set() has judged? */
+static bool has_lost_race(const struct command_call *call)
 {
+	int error = call->result.error;
+
+	return call->scope != nullptr && call->status == 0 &&
+	       (error == ESTALE ||
+		(error == EEXIST && !call->request.if_absent));
+}
+
+static enum call_progress answer_change(struct command_call *call)
+{
+	if (call->status == 0 && call->result.error == ECANCELED) {
+		return refuse_condition(call);
+	}
+	if (has_lost_race(call)) {
+		return answer_errno(call, ERESTART);
+	}
 	return waits_for_program(call) ? call_pause(call, PROGRAM_PAUSE_MS,
 						    call->command->start)
 				       : answer_result(call);
@@ -232,11 +357,7 @@ static enum call_progress answer_set(struct command_call *call)
 
 static enum call_progress propose_set(struct command_call *call)
 {
-	struct fs_op op = op_of_set(call);
-	int rc = split(kv_newest(call->kv), call->request.path, &op);
-
-	return rc != 0 ? answer_lookup(call, rc)
-		       : call_propose(call, &op, answer_set);
+	return propose(call, op_of_set(call));
 }
 
 static enum call_progress start_set(struct command_call *call)
@@ -247,6 +368,7 @@ static enum call_progress start_set(struct command_call *call)
 const struct server_command server_set = {
 	.name = "set",
 	.barrier = CALL_WRITE_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_set,
 	.state_bytes = sizeof(uint64_t),
@@ -263,7 +385,6 @@ static void cut_trailing_slashes(char *path)
 
 static enum call_progress propose_rm(struct command_call *call)
 {
-	struct kv_reader *r = kv_newest(call->kv);
 	struct fs_op op = {.kind = FS_OP_UNLINK};
 	char *path = call->request.path;
 	struct fs_attr attr;
@@ -272,7 +393,7 @@ static enum call_progress propose_rm(struct command_call *call)
 	if (is_root(path)) {
 		return answer_errno(call, EBUSY);
 	}
-	rc = fs_resolve(r, path, &attr);
+	rc = call_resolve(call, call_open_view(call), &attr);
 	if (rc != 0) {
 		return answer_lookup(call, rc);
 	}
@@ -280,11 +401,7 @@ static enum call_progress propose_rm(struct command_call *call)
 		op.kind = FS_OP_RMDIR;
 		cut_trailing_slashes(path);
 	}
-	rc = split(r, path, &op);
-	if (rc != 0) {
-		return answer_lookup(call, rc == -EISDIR ? -ENOTDIR : rc);
-	}
-	return call_propose(call, &op, answer_result);
+	return propose(call, op);
 }
 
 static enum call_progress start_rm(struct command_call *call)
@@ -295,28 +412,16 @@ static enum call_progress start_rm(struct command_call *call)
 const struct server_command server_rm = {
 	.name = "rm",
 	.barrier = CALL_WRITE_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_rm,
 };
 
 /* --- set-if and rm-if ----------------------------------------------------- */
 
-static enum call_progress answer_condition(struct command_call *call)
-{
-	if (call->status == 0 && call->result.error == ECANCELED) {
-		return answer_refuse(call, ECANCELED,
-				     "the file is missing, or its version is "
-				     "not %" PRIu64,
-				     call->request.if_version);
-	}
-	return answer_set(call);
-}
-
-/* Only the directory is looked up here. The condition is judged at apply. */
+/* The condition is judged when the operation is applied. */
 static enum call_progress propose_if(struct command_call *call, struct fs_op op)
 {
-	int rc;
-
 	if (!answer_unless_root(call)) {
 		return CALL_ANSWERS;
 	}
@@ -326,10 +431,7 @@ static enum call_progress propose_if(struct command_call *call, struct fs_op op)
 		op.flags = FS_IF_VERSION;
 		op.if_version = call->request.if_version;
 	}
-	rc = split(call_open_view(call), call->request.path, &op);
-	call_close_view(call);
-	return rc != 0 ? answer_lookup(call, rc)
-		       : call_propose(call, &op, answer_condition);
+	return propose(call, op);
 }
 
 static enum call_progress start_set_if(struct command_call *call)
@@ -345,6 +447,7 @@ static enum call_progress start_rm_if(struct command_call *call)
 const struct server_command server_set_if = {
 	.name = "set-if",
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_set_if,
 	.state_bytes = sizeof(uint64_t),
@@ -353,6 +456,7 @@ const struct server_command server_set_if = {
 const struct server_command server_rm_if = {
 	.name = "rm-if",
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IN_SCOPE,
 	.needs_path = true,
 	.start = start_rm_if,
 };

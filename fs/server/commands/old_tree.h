@@ -5,8 +5,10 @@
 #define FS_SERVER_COMMANDS_OLD_TREE_H
 
 #include "fs/server/command_call.h"
-#include "fs/tree/tags/tag.h"
+#include "fs/server/scope/old_scope.h"
 #include "fs/tree/undo/whole_search.h"
+
+#define OLD_TREE_ONLY_OWNER "only root and its owner can read an old version"
 
 /* It begins as all zeros. */
 struct old_tree {
@@ -16,6 +18,7 @@ struct old_tree {
 
 	/* These are valid after OLD_TREE_FOUND. */
 	struct kv_reader *reader; /* of the old content, in the call's view */
+	struct old_scope scope;	  /* which may read `top` */
 	struct fs_attr top;	  /* what PATH named there */
 	struct buffer title;	  /* such as "version 17 of TIME" */
 	struct buffer warning;	  /* for the user; may be empty */

@@ -17,6 +17,7 @@
 	X(overview) \
 	X(trace) \
 	X(upgrade) \
+	X(locate) \
 	X(get) \
 	X(get_default) \
 	X(set) \
@@ -41,6 +42,8 @@
 	X(forget) \
 	X(watch) \
 	X(log) \
+	X(reloader) \
+	X(reloads) \
 	X(member) \
 	X(invite) \
 	X(transfer) \

@@ -153,8 +153,9 @@ static enum call_progress look_for_users(struct command_call *call)
 	buffer_deinit(&c->in_use.text);
 	c->in_use = (struct path_list){};
 	if (rc == 0) {
-		rc = files_in_use(r, buffer_bytes(&c->plan->victims),
-				  &c->in_use, PLAN_LIST_BYTES);
+		rc = files_in_use(call->scope, r,
+				  buffer_bytes(&c->plan->victims), &c->in_use,
+				  PLAN_LIST_BYTES);
 	}
 	close_view(call);
 	if (rc != 0) {
@@ -498,7 +499,8 @@ static enum call_progress begin_plan(struct command_call *call)
 	struct plan_request request = {.path = buffer_text(&c->path),
 				       .excepted = c->excepted,
 				       .sets_top_rights = c->title != nullptr,
-				       .lists = c->is_dry_run};
+				       .lists = c->is_dry_run,
+				       .scope = call->scope};
 	struct kv_reader *r;
 	int rc;
 

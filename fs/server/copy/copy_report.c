@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/text/shell_quote.h"
 #include "fs/control/names.h"
 #include "fs/server/answer.h"
 #include "fs/server/copy/copy_call.h"
@@ -57,6 +56,13 @@ static const char *reason_of(int error)
 		return ANSWER_LINK_HINT;
 	case EPERM:
 		return "the name .raftfs is reserved in the root";
+	case EACCES:
+		return "you could not make that change through the mount, or "
+		       "may not read the old version";
+	case EBUSY:
+		return SCOPE_COVERED;
+	case ESRCH:
+		return SCOPE_COVERS_HIDDEN;
 	default:
 		return "";
 	}
@@ -69,6 +75,7 @@ enum call_progress copy_report_error(struct command_call *call, int error,
 	const struct copy_call *c = call->state;
 	bool has_file =
 		strlen(below) > 1 && error != ENOSPC && error != ECANCELED;
+	bool is_local = !is_restore(c) && error != EACCES;
 	const char *reason;
 	struct path_list blamed = {};
 
@@ -78,17 +85,18 @@ enum call_progress copy_report_error(struct command_call *call, int error,
 	reason = error == ENAMETOOLONG && has_file
 			 ? "directories nest too deeply"
 			 : reason_of(error);
-	if (has_file && is_restore(c)) {
+	if (has_file && !is_local) {
 		path_list_add(&blamed, below + 1, BLAMED_BYTES);
 		buffer_printf(&blamed.text, "%s",
 			      reason[0] != '\0' ? ": " : "");
 	}
 	answer_refuse(call,
 		      error == ENOTUNIQ ? EBUSY
+		      : error == ESRCH	? EPERM
 		      : error == E2BIG	? EFBIG
 					: error,
 		      "%s%s", buffer_text(&blamed.text), reason);
-	if (has_file && !is_restore(c)) {
+	if (has_file && is_local) {
 		buffer_printf(&call->out, "%s", below);
 		call->response.data = buffer_bytes(&call->out);
 	}
@@ -102,7 +110,8 @@ enum call_progress copy_report_full_quota(struct command_call *call,
 	struct path_list blamed = {};
 
 	if (fs_display_path(r, top, &call->out) == 0) {
-		path_list_add(&blamed, buffer_text(&call->out), BLAMED_BYTES);
+		path_list_add_shown(&blamed, call->scope,
+				    buffer_text(&call->out), BLAMED_BYTES);
 	}
 	answer_refuse(
 		call, ENOSPC,
@@ -214,6 +223,7 @@ static void warn(struct command_call *call)
 /* The command is the end of the line. raftfsctl adds where the daemon is. */
 static void print_undo(struct copy_call *c, struct buffer *out)
 {
+	struct scope *scope = c->plan->request.scope;
 	const char *excepted = (const char *)c->plan->staying.data;
 
 	if (!c->plan->top_exists) {
@@ -229,9 +239,11 @@ static void print_undo(struct copy_call *c, struct buffer *out)
 	buffer_printf(out, " To undo: raftfsctl restore ");
 	for (size_t pos = 0; pos < c->plan->staying.size;
 	     pos += strlen(excepted + pos) + 1) {
-		shell_quote_into(out, "--except {} ", excepted + pos);
+		buffer_printf(out, "--except ");
+		scope_quote(scope, excepted + pos, out);
+		buffer_printf(out, " ");
 	}
-	shell_quote(path_of(c), out);
+	scope_quote(scope, path_of(c), out);
 	buffer_printf(out, "@%" PRIu64, c->undo_revision);
 }
 
@@ -239,12 +251,14 @@ static void print_outcome(struct copy_call *c, struct buffer *out)
 {
 	const size_t *counts = c->plan->counts;
 	bool has_edits = plan_edit_count(c->plan) > 0;
+	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
 
 	buffer_printf(out, !has_edits		 ? "Nothing to change in "
 			   : is_restore(c)	 ? "Restored "
 			   : c->plan->top_exists ? "Replaced "
 						 : "Created ");
-	names_escape(path_of(c), out);
+	scope_show(c->plan->request.scope, path_of(c), &path);
+	names_escape(buffer_text(&path), out);
 	if (is_restore(c)) {
 		buffer_printf(out, has_edits ? " from %s" : ", which equals %s",
 			      c->title);

@@ -7,7 +7,6 @@
 
 #include "fs/tree/journal/closes.h"
 #include "fs/tree/lock/lock.h"
-#include "fs/tree/records/backlink.h"
 
 static void on_lock(void *context, uint64_t ino, const struct fs_lock *lock,
 		    bool is_waiting)
@@ -38,11 +37,11 @@ static int by_number(const void *a, const void *b)
 }
 
 /* A file that has lost its name meanwhile is not replaced. */
-static int add_path(struct kv_reader *r, uint64_t ino, struct path_list *found,
-		    size_t bytes_max)
+static int add_path(struct scope *scope, struct kv_reader *r, uint64_t ino,
+		    struct path_list *found, size_t bytes_max)
 {
 	struct buffer path = {};
-	int rc = fs_display_path(r, ino, &path);
+	int rc = scope_find_path(scope, r, ino, "", &path);
 
 	if (rc == 0) {
 		path_list_add(found, buffer_text(&path), bytes_max);
@@ -51,7 +50,7 @@ static int add_path(struct kv_reader *r, uint64_t ino, struct path_list *found,
 	return rc == -EIO || rc == -EUCLEAN ? rc : 0;
 }
 
-int files_in_use(struct kv_reader *r, struct bytes inos,
+int files_in_use(struct scope *scope, struct kv_reader *r, struct bytes inos,
 		 struct path_list *found, size_t bytes_max)
 {
 	struct buffer used = {};
@@ -69,7 +68,7 @@ int files_in_use(struct kv_reader *r, struct bytes inos,
 		memcpy(&ino, inos.data + pos, sizeof ino);
 		if (bsearch(&ino, used.data, used.size / sizeof ino, sizeof ino,
 			    by_number) != nullptr) {
-			rc = add_path(r, ino, found, bytes_max);
+			rc = add_path(scope, r, ino, found, bytes_max);
 		}
 	}
 	buffer_deinit(&used);

@@ -12,8 +12,9 @@
 
 /* Add the paths of those among inos, an array of uint64_t, as path_list_add() does. r must
  * not change. Return 0, -EIO or -EUCLEAN. */
-[[nodiscard]] int files_in_use(struct kv_reader *r, struct bytes inos,
-			       struct path_list *found, size_t bytes_max);
+[[nodiscard]] int files_in_use(struct scope *scope, struct kv_reader *r,
+			       struct bytes inos, struct path_list *found,
+			       size_t bytes_max);
 /* Does a file that is named like shared memory belong to an open database? */
 [[nodiscard]] int files_in_use_is_database_memory(struct kv_reader *r,
 						  uint64_t ino, bool *is);

@@ -18,6 +18,15 @@ void path_list_add(struct path_list *l, const char *path, size_t bytes_max)
 	l->count++;
 }
 
+void path_list_add_shown(struct path_list *l, struct scope *scope,
+			 const char *path, size_t bytes_max)
+{
+	[[gnu::cleanup(buffer_deinit)]] struct buffer shown = {};
+
+	scope_show(scope, path, &shown);
+	path_list_add(l, buffer_text(&shown), bytes_max);
+}
+
 void path_list_describe(struct path_list *l, const char *before,
 			const char *after, struct buffer *out)
 {

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "fs/server/copy/file_compare.h"
@@ -142,9 +143,12 @@ static int edit_name(struct plan *p, const struct plan_level *dir,
 		     uint32_t item, uint64_t old)
 {
 	const struct fs_attr *attr = dir != nullptr ? &dir->old : &p->parent;
+	int rc = plan_is_above(p, buffer_bytes(&p->staying))
+			 ? -ENOTEMPTY
+			 : plan_may_edit(p, attr, old);
 
-	if (plan_is_above(p, buffer_bytes(&p->staying))) {
-		return -ENOTEMPTY;
+	if (rc != 0) {
+		return rc;
 	}
 	plan_add_edit(p,
 		      (struct plan_edit){.dir = attr->ino,
@@ -318,7 +322,7 @@ static int keep_closed(struct plan *p, struct plan_level *l)
 		rc = keep_xattr(p, l, all + pos);
 	}
 	l->has_other_rights |= names.size != l->xattr_name_bytes;
-	path_list_add(&p->closed, plan_path(p), PLAN_LIST_BYTES);
+	plan_list(p, &p->closed);
 	buffer_deinit(&names);
 	return rc;
 }
@@ -334,6 +338,9 @@ static int edit_rights(struct plan *p, struct plan_level *l)
 
 	if (rc == 0 && opens) {
 		rc = keep_closed(p, l);
+	}
+	if (rc == 0 && l->has_other_rights) {
+		rc = plan_may_give_rights(p, l, false);
 	}
 	if (rc != 0 || !l->has_other_rights) {
 		return rc;
@@ -368,6 +375,7 @@ static int leave_kept_directory(struct plan *p, struct plan_level *l)
 	}
 	p->path.size = l->path_size;
 	n->is_pinned |= l->old.is_quota_top ||
+			!scope_is_admin(p->request.scope) ||
 			plan_is_above(p, buffer_bytes(&p->staying));
 	plan_node_at(p, n->parent)->is_pinned |= n->is_pinned;
 	return l->has_other_rights &&
@@ -404,8 +412,11 @@ static int leave_copy(struct plan *p, struct plan_level *l)
 {
 	struct plan_level *dir = l->node > 0 ? l - 1 : nullptr;
 	struct plan_node *n = plan_node_at(p, l->node);
-	int rc = 0;
+	int rc = plan_may_give_rights(p, l, true);
 
+	if (rc != 0) {
+		return rc;
+	}
 	if (S_ISREG(l->mode) && l->stored_bytes > p->file_bytes_max) {
 		return -EFBIG;
 	}
@@ -483,8 +494,11 @@ static int take_xattr(struct plan *p, struct plan_level *l, struct bytes name,
 		      struct bytes value)
 {
 	struct buffer old = {};
-	int rc = fs_edits_add_xattr(&l->xattrs, l->mode, name, value);
+	int rc = plan_may_set_xattr(p, name);
 
+	if (rc == 0) {
+		rc = fs_edits_add_xattr(&l->xattrs, l->mode, name, value);
+	}
 	l->xattr_name_bytes += name.size + 1;
 	if (rc == 0 && may_be_same_file(l)) {
 		rc = fs_getxattr(p->r, l->old.ino, name, &old);
@@ -502,6 +516,9 @@ static int take_limits(struct plan *p, struct plan_level *l,
 	int rc = l->old.is_quota_top ? fs_quota_limits(p->r, l->old.ino, &old)
 				     : 0;
 
+	if (!scope_is_admin(p->request.scope)) {
+		return is_kept(p, l) ? 0 : -EACCES;
+	}
 	l->limits = limits;
 	if (is_kept(p, l)) {
 		plan_quota_of(p, l->quota)->is_exempt = true;
@@ -509,7 +526,7 @@ static int take_limits(struct plan *p, struct plan_level *l,
 	if (S_ISDIR(l->old.mode) &&
 	    (old.bytes != limits.bytes || old.inodes != limits.inodes)) {
 		l->has_other_rights = l->has_other_limits = true;
-		path_list_add(&p->relimited, plan_path(p), PLAN_LIST_BYTES);
+		plan_list(p, &p->relimited);
 	}
 	return rc;
 }
@@ -576,12 +593,15 @@ static int begin_directory(struct plan *p, struct plan_level *l,
 
 	if (has_limits && !l->old.is_quota_top) { /* PL2 */
 		if (S_ISDIR(l->old.mode)) {
-			path_list_add(&p->renewed, plan_path(p),
-				      PLAN_LIST_BYTES);
+			plan_list(p, &p->renewed);
 		}
 		l->has_other_content = true;
 	}
 	n->is_copied = l->has_other_content;
+	if (!n->is_copied &&
+	    !scope_permits(p->request.scope, p->r, &l->old, R_OK | X_OK)) {
+		return -EACCES;
+	}
 	if (!n->is_copied) {
 		l->quota = l->old.quota;
 	} else if (has_limits) {
@@ -605,6 +625,7 @@ static int enter(struct plan *p, const struct copy_step *step,
 		.uid = step->uid,
 		.gid = step->gid,
 		.limits = {FS_QUOTA_KEEP, FS_QUOTA_KEEP},
+		.is_in_tree = source != nullptr,
 		.old = *old,
 		.has_other_content = old->ino == 0 || old->is_registered ||
 				     ((old->mode ^ step->mode) & S_IFMT) != 0 ||
@@ -619,6 +640,9 @@ static int enter(struct plan *p, const struct copy_step *step,
 	if (node.is_dir) {
 		return begin_directory(p, l, step);
 	}
+	l->has_other_content |=
+		S_ISREG(old->mode) &&
+		!scope_permits(p->request.scope, p->r, old, R_OK);
 	l->source_ino = source != nullptr ? source->ino : 0;
 	l->is_shared = source != nullptr && source->nlink > 1;
 	return S_ISREG(l->mode)	  ? begin_file(p, l, step)
@@ -714,6 +738,9 @@ static int enter_top(struct plan *p, const struct copy_step *step)
 	}
 	if (rc == 0) {
 		rc = find_top(p, &top);
+	}
+	if (rc == 0) {
+		rc = plan_may_begin(p, &top);
 	}
 	if (rc != 0) {
 		return rc;

@@ -19,6 +19,8 @@
  *        files. Otherwise old and new programs would write to one of them together.
  *   PL6  A directory above an excepted file keeps its rights if those of the source might
  *        admit more users. They were never meant for what that file holds now.
+ *   PL7  In a scope, the plan reads and edits only what the caller could by system calls. A file
+ *        that it may not read is never kept, and no directory is rebuilt or gets limits.
  *
  * Functions return 0 or a negative errno. After an error, plan_path() names its file, and
  * only plan_free() may follow. */
@@ -37,7 +39,8 @@ struct plan_request {
 	struct bytes
 		excepted; /* paths that stay as they are, each with a NUL */
 	bool sets_top_rights;
-	bool lists; /* fill plan.listing */
+	bool lists;	     /* fill plan.listing */
+	struct scope *scope; /* may be nullptr */
 };
 
 /* A name of the source. They are numbered in the order of their steps. */
@@ -92,6 +95,7 @@ struct plan_level {
 	uint64_t size, stored_bytes; /* so far */
 	uint64_t source_ino;	     /* of a file in the tree; else 0 */
 	bool is_shared;		     /* that has several names */
+	bool is_in_tree;	     /* the source is */
 
 	struct fs_attr old; /* what has the path now; all zeros: nothing */
 	bool has_other_content, has_other_rights, has_other_limits;
@@ -188,12 +192,30 @@ void plan_drop_pairs(struct plan *p);
 void plan_add_edit(struct plan *p, struct plan_edit edit, struct bytes text);
 /* A copy of this size is made in a directory of this quota. */
 void plan_add_copy(struct plan *p, uint64_t quota, uint64_t bytes);
+/* Add the present path to a list for the user. */
+void plan_list(struct plan *p, struct path_list *list);
 /* Count and list the present path. */
 void plan_note(struct plan *p, enum copy_effect effect, uint32_t mode,
 	       bool is_loss);
 /* The inode loses the present path, and so does all that is below it. */
 [[nodiscard]] int plan_take_away(struct plan *p, uint64_t ino,
 				 enum copy_effect effect);
+
+/* --- plan_rights.c: PL7. -EACCES: the caller may not do it ----------------- */
+
+/* top is all zeros if it does not exist. Also the errors of scope_check() and
+ * scope_require_uncovered(). */
+[[nodiscard]] int plan_may_begin(struct plan *p, const struct fs_attr *top);
+/* Add a name to a kept directory, or remove `old` there unless that is 0. */
+[[nodiscard]] int plan_may_edit(struct plan *p, const struct fs_attr *dir,
+				uint64_t old);
+/* Remove a file or directory that is inside a removed one. */
+[[nodiscard]] int plan_may_take(struct plan *p, uint64_t dir,
+				const struct fs_attr *attr);
+/* Give the rights of the source to a copy, or to the kept directory l->old. */
+[[nodiscard]] int
+plan_may_give_rights(struct plan *p, const struct plan_level *l, bool is_copy);
+[[nodiscard]] int plan_may_set_xattr(struct plan *p, struct bytes name);
 
 /* --- plan_finish.c -------------------------------------------------------- */
 

@@ -136,7 +136,8 @@ static int add_rebuilt_item(struct plan *p, uint32_t node)
 			      fs_name_text(&name));
 		rc = fs_display_path(p->r, n->ino, &path);
 	}
-	path_list_add(&p->renewed, buffer_text(&path), PLAN_LIST_BYTES);
+	path_list_add_shown(&p->renewed, p->request.scope, buffer_text(&path),
+			    PLAN_LIST_BYTES);
 	buffer_deinit(&path);
 	return rc;
 }

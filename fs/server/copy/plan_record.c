@@ -97,17 +97,26 @@ void plan_add_copy(struct plan *p, uint64_t quota, uint64_t bytes)
 	p->added.inodes++;
 }
 
+void plan_list(struct plan *p, struct path_list *list)
+{
+	path_list_add_shown(list, p->request.scope, plan_path(p),
+			    PLAN_LIST_BYTES);
+}
+
 void plan_note(struct plan *p, enum copy_effect effect, uint32_t mode,
 	       bool is_loss)
 {
 	p->counts[effect]++;
 	if (is_loss && p->undo_room.is_on) {
-		path_list_add(&p->losses, plan_path(p), PLAN_LIST_BYTES);
+		plan_list(p, &p->losses);
 	}
 	if (p->request.lists) {
+		[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+
+		scope_show(p->request.scope, buffer_text(&p->path), &path);
 		copy_line_encode(&(struct copy_line){effect, S_ISDIR(mode),
 						     is_loss,
-						     buffer_text(&p->path)},
+						     buffer_text(&path)},
 				 &p->listing);
 	}
 }
@@ -168,6 +177,9 @@ static int take(struct descent *d, uint64_t ino, enum copy_effect effect)
 	uint64_t bytes;
 	int rc = fs_quota_charge(d->p->r, ino, &attr, &bytes);
 
+	if (rc == 0 && d->stack.size > 0) {
+		rc = plan_may_take(d->p, deepest(d)->dir, &attr);
+	}
 	if (rc == 0) {
 		take_inode(d, &attr, bytes, effect);
 	}

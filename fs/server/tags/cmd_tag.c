@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text/format.h"
-#include "base/text/shell_quote.h"
 #include "fs/control/names.h"
 #include "fs/control/tag_name.h"
 #include "fs/server/answer.h"
@@ -50,6 +49,9 @@ static const char *reason_of(int error)
 	case EBUSY:
 		return "the directory was replaced meanwhile; run the command "
 		       "again";
+	case EACCES:
+		return "you must own the directory, and be able to read all "
+		       "that is in it";
 	case ENOSPC:
 	case EFBIG:
 		return "no tag was made; see raftfsctl limits";
@@ -102,6 +104,7 @@ static enum call_progress on_tagged(struct command_call *call)
 {
 	struct tag_state *s = call->state;
 	const char *name = call->request.args[0];
+	[[gnu::cleanup(buffer_deinit)]] struct buffer shown = {};
 
 	if (call->status != 0 || call->result.error != 0) {
 		return call->status != 0 ? answer_result(call)
@@ -109,11 +112,12 @@ static enum call_progress on_tagged(struct command_call *call)
 	}
 	s->copy.feed.is_used = true;
 	buffer_printf(&call->out, "Tagged ");
-	names_escape(buffer_text(&s->path), &call->out);
+	scope_show(call->scope, buffer_text(&s->path), &shown);
+	names_escape(buffer_text(&shown), &call->out);
 	buffer_printf(&call->out, " as %s, which takes ", name);
 	format_size(&call->out, s->walk.size.bytes, FORMAT_SIZE_SHORT);
 	buffer_printf(&call->out, ".\nTo go back to it: raftfsctl restore ");
-	shell_quote(buffer_text(&s->path), &call->out);
+	scope_quote(call->scope, buffer_text(&s->path), &call->out);
 	buffer_printf(&call->out, "@%s\n", name);
 	return answer_done(call);
 }
@@ -133,6 +137,10 @@ static enum call_progress give_name(struct command_call *call)
 		.limits = s->copy.limits,
 	};
 
+	if (!scope_is_admin(call->scope)) {
+		op.flags |= FS_IF_OWNER;
+		op.uid = call->uid;
+	}
 	call_renew_deadline(call);
 	return call_propose(call, &op, on_tagged);
 }
@@ -269,12 +277,46 @@ static enum call_progress measure_more(struct command_call *call)
 /* Find the source in a new view. */
 static int freeze(struct command_call *call, struct fs_attr *source)
 {
-	int rc = fs_resolve(call_open_view(call), call->request.path, source);
+	int rc = call_resolve(call, call_open_view(call), source);
 
 	if (rc == 0 && !S_ISDIR(source->mode)) {
 		return S_ISLNK(source->mode) ? -ELOOP : -ENOTDIR;
 	}
-	return rc;
+	if (rc == 0 && !scope_owns(call->scope, source)) {
+		return -EACCES;
+	}
+	return rc != 0 ? rc
+		       : scope_require(call->scope, source->ino,
+				       VISITOR_HAS_WRITABLE_MOUNT);
+}
+
+static bool count_owned(void *count, const struct fs_tag *tag)
+{
+	*(size_t *)count += tag->has_owner;
+	return true;
+}
+
+/* Half of the names are kept for root. False: the refusal is filled in. */
+static bool is_in_scope(struct command_call *call)
+{
+	int rc = scope_require_uncovered(call->scope, call->request.path);
+	size_t count = 0;
+
+	if (rc != 0) {
+		answer_refuse(call, rc == -EBUSY ? EBUSY : EPERM,
+			      rc == -EBUSY ? SCOPE_COVERED
+					   : SCOPE_COVERS_HIDDEN);
+		return false;
+	}
+	if (!scope_is_admin(call->scope) &&
+	    fs_tag_each(&call->view->reader, count_owned, &count) == 0 &&
+	    count >= LIMIT_TAGS / 2) {
+		answer_refuse(call, ENOSPC,
+			      "users may have %d tags; remove one",
+			      LIMIT_TAGS / 2);
+		return false;
+	}
+	return true;
 }
 
 static enum call_progress on_staged(struct command_call *call)
@@ -330,6 +372,9 @@ static enum call_progress start_tag(struct command_call *call)
 	if (rc != 0) {
 		return fail(call, -rc);
 	}
+	if (!is_in_scope(call)) {
+		return CALL_ANSWERS;
+	}
 	proposal_set_open(call);
 	f->queue.flags = FS_IN_TAG;
 	if (s->source.quota == 0) {
@@ -352,6 +397,7 @@ static void deinit_tag(struct command_call *call)
 const struct server_command server_tag = {
 	.name = "tag",
 	.barrier = CALL_CHANGE_BARRIER,
+	.access = CALL_IN_OLD_SCOPE,
 	.needs_path = true,
 	.start = start_tag,
 	.state_bytes = sizeof(struct tag_state),

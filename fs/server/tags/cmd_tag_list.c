@@ -10,7 +10,7 @@
 #include "fs/control/tag_name.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
-#include "fs/tree/tags/tag.h"
+#include "fs/server/scope/old_scope.h"
 
 /* --- list ----------------------------------------------------------------- */
 
@@ -23,12 +23,12 @@ struct list_state {
 };
 
 static void print_json(struct json_writer *w, const struct fs_tag *tag,
-		       const char *time)
+		       const char *path, const char *time)
 {
 	json_begin_object(w, nullptr, JSON_ONE_LINE);
 	json_put_text(w, "name", tag->name);
-	json_put_name(w, "path", bytes_of_text(tag->path), 0);
-	json_put_name_hex(w, "path_hex", bytes_of_text(tag->path));
+	json_put_name(w, "path", bytes_of_text(path), 0);
+	json_put_name_hex(w, "path_hex", bytes_of_text(path));
 	json_put_text(w, "time", time);
 	json_put_uint(w, "bytes", tag->size.bytes);
 	json_put_uint(w, "inodes", tag->size.inodes);
@@ -36,7 +36,7 @@ static void print_json(struct json_writer *w, const struct fs_tag *tag,
 }
 
 static void print_text(const struct list_state *s, const struct fs_tag *tag,
-		       const char *time, struct buffer *out)
+		       const char *path, const char *time, struct buffer *out)
 {
 	struct buffer size = {};
 
@@ -48,7 +48,7 @@ static void print_text(const struct list_state *s, const struct fs_tag *tag,
 	format_size(&size, tag->size.bytes, FORMAT_SIZE_SHORT);
 	buffer_printf(out, "%-*s  %s  %9s %7" PRIu64 "  ", s->name_columns,
 		      tag->name, time, buffer_text(&size), tag->size.inodes);
-	names_escape(tag->path, out);
+	names_escape(path, out);
 	buffer_printf(out, "\n");
 	buffer_deinit(&size);
 }
@@ -57,16 +57,19 @@ static bool print_tag(void *context, const struct fs_tag *tag)
 {
 	struct command_call *call = context;
 	struct list_state *s = call->state;
+	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
 	char time[FORMAT_TIME_BYTES];
 
-	if (strcmp(tag->name, s->last) <= 0) {
+	if (strcmp(tag->name, s->last) <= 0 ||
+	    !old_scope_sees_tag(call->scope, &call->view->reader, tag)) {
 		return true;
 	}
+	scope_show(call->scope, tag->path, &path);
 	format_time(time, tag->time_ns / 1000000000);
 	if (call->request.json) {
-		print_json(&s->json, tag, time);
+		print_json(&s->json, tag, buffer_text(&path), time);
 	} else {
-		print_text(s, tag, time, &call->out);
+		print_text(s, tag, buffer_text(&path), time, &call->out);
 	}
 	memcpy(s->last, tag->name, sizeof s->last);
 	return call->out.size < PART_BYTES;
@@ -120,6 +123,7 @@ static enum call_progress start_list(struct command_call *call)
 const struct server_command server_tag_list = {
 	.name = "tag_list",
 	.barrier = CALL_USUAL_BARRIER,
+	.access = CALL_IN_OLD_SCOPE,
 	.start = start_list,
 	.state_bytes = sizeof(struct list_state),
 };
@@ -164,20 +168,53 @@ static enum call_progress poll_top(struct command_call *call)
 	return answer_done(call);
 }
 
+static enum call_progress refuse_name(struct command_call *call)
+{
+	return answer_refuse(call, ENOENT,
+			     "there is no such tag; see raftfsctl tag list");
+}
+
 static enum call_progress on_removed(struct command_call *call)
 {
 	struct remove_state *s = call->state;
 
 	if (call->status == 0 && call->result.error == ENOENT) {
-		return answer_refuse(
-			call, ENOENT,
-			"there is no such tag; see raftfsctl tag list");
+		return refuse_name(call);
 	}
 	if (call->status != 0 || call->result.error != 0) {
 		return answer_result(call);
 	}
 	s->top = call->result.attr.ino;
 	return poll_top(call);
+}
+
+/* False: the refusal is filled in. */
+static bool may_remove(struct command_call *call, const char *name)
+{
+	struct scope *scope = call->scope;
+	struct kv_reader *r;
+	struct fs_tag tag;
+	bool may = false;
+
+	if (scope == nullptr) {
+		return true;
+	}
+	r = call_open_view(call);
+	if (fs_tag_get(r, name, &tag) != 0 ||
+	    !old_scope_sees_tag(scope, r, &tag)) {
+		refuse_name(call);
+	} else if (scope_require(scope, scope->visitor->top,
+				 VISITOR_HAS_WRITABLE_MOUNT) != 0 ||
+		   !(scope_is_admin(scope) ||
+		     (tag.has_owner && scope_is_user(scope, tag.owner)))) {
+		answer_refuse(call, EPERM,
+			      "only root and the user who has made a tag may "
+			      "remove it");
+	} else {
+		may = true;
+	}
+	call_close_view(call);
+	return may;
 }
 
 static enum call_progress start_remove(struct command_call *call)
@@ -191,7 +228,8 @@ static enum call_progress start_remove(struct command_call *call)
 				     tag_name_problem(name));
 	}
 	return answer_unless_root(call) &&
-			       answer_unless_level(call, FS_LEVEL_UNDO)
+			       answer_unless_level(call, FS_LEVEL_UNDO) &&
+			       may_remove(call, name)
 		       ? call_propose(call, &op, on_removed)
 		       : CALL_ANSWERS;
 }
@@ -199,6 +237,7 @@ static enum call_progress start_remove(struct command_call *call)
 const struct server_command server_tag_remove = {
 	.name = "tag_remove",
 	.barrier = CALL_WRITE_BARRIER,
+	.access = CALL_IN_OLD_SCOPE,
 	.start = start_remove,
 	.state_bytes = sizeof(struct remove_state),
 };

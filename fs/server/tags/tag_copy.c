@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/server/tags/tag_copy.h"
 
+#include <errno.h>
 #include <search.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 
@@ -74,6 +76,22 @@ static bool queue_step(struct tag_copy *c, struct copy_step *step)
 	return true;
 }
 
+static int take_step(struct command_call *call, struct tag_copy *c)
+{
+	int rc = tree_walk_next(c->walk, &c->step);
+	uint32_t mode = c->step.mode;
+
+	if (rc != 0 ||
+	    (c->step.kind != COPY_BEGIN && c->step.kind != COPY_MAKE) ||
+	    !(S_ISDIR(mode) || S_ISREG(mode))) {
+		return rc;
+	}
+	return scope_permits(call->scope, &call->view->reader, c->step.source,
+			     S_ISDIR(mode) ? R_OK | X_OK : R_OK)
+		       ? 0
+		       : -EACCES;
+}
+
 enum tag_copy_progress tag_copy_advance(struct command_call *call,
 					struct tag_copy *c)
 {
@@ -85,7 +103,7 @@ enum tag_copy_progress tag_copy_advance(struct command_call *call,
 			return TAG_COPY_FAILS;
 		}
 		if (c->step.kind == 0) {
-			f->error = -tree_walk_next(c->walk, &c->step);
+			f->error = -take_step(call, c);
 		}
 		if (f->error != 0) {
 			buffer_printf(&f->blamed, "%s",

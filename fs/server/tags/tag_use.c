@@ -16,12 +16,12 @@ static void refuse_path(struct command_call *call, const struct fs_tag *tag,
 	struct buffer path = {};
 
 	names_escape(tag->path, &path);
-	if (rc == -EXDEV) {
+	if (rc == -EXDEV && scope_is_boundless(call->scope)) {
 		answer_refuse(call, ENOENT, "the tag %s has only what is in %s",
 			      tag->name, buffer_text(&path));
-	} else if (rc == -ENOENT || rc == -ENOTDIR) {
-		answer_refuse(call, -rc, "the tag %s does not have that path",
-			      tag->name);
+	} else if (rc == -ENOENT || rc == -ENOTDIR || rc == -EXDEV) {
+		answer_refuse(call, rc == -EXDEV ? ENOENT : -rc,
+			      "the tag %s does not have that path", tag->name);
 	} else if (rc == -ELOOP) {
 		answer_refuse(call, ENOENT, ANSWER_LINK_HINT);
 	} else if (rc == -EINVAL) {

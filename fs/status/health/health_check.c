@@ -14,6 +14,7 @@
 #include "fs/status/health/lost_locks.h"
 #include "fs/status/health/owner_report.h"
 #include "fs/status/health/progress_report.h"
+#include "fs/status/health/reload_report.h"
 #include "fs/status/health/tree_report.h"
 #include "fs/status/health/unfinished_report.h"
 #include "fs/status/local/covered_report.h"
@@ -360,6 +361,7 @@ void health_of_daemon(struct kv *kv, const struct kv_status *status,
 			   "%s", data_danger);
 	}
 	owner_report_health(kv, h);
+	(void)reload_report_health(kv, status, h);
 	holdings_report_health(h);
 	mount_health_report(h);
 	loss_report_health(names, h);

@@ -27,7 +27,8 @@ static bool is_within(struct bytes path, struct bytes top)
 
 bool event_text_moves_subtree(const struct fs_event *e)
 {
-	return e->old_dir != 0 || e->kind == FS_EVENT_REPLACE;
+	return e->old_dir != 0 || e->kind == FS_EVENT_REPLACE ||
+	       (S_ISLNK(e->type) && e->kind != FS_EVENT_ATTRIB);
 }
 
 /* An unknown path matches every wanted one. */
@@ -120,20 +121,14 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 	buffer_deinit(&position_text);
 }
 
-int event_text(struct kv_reader *r, uint64_t number, const char *path,
-	       bool is_json, struct buffer *out)
+int event_text(struct kv_reader *r, const struct fs_event *e, bool is_json,
+	       struct buffer *out)
 {
-	struct buffer memory = {};
 	struct fs_position position;
-	struct fs_event e;
-	int rc = fs_journal_get(r, number, &memory, &e);
+	int rc = fs_journal_position(r, e->number, &position);
 
-	if (rc == 0 && event_text_concerns(&e, path)) {
-		rc = fs_journal_position(r, number, &position);
-		if (rc == 0) {
-			(is_json ? print_json : print_line)(&e, position, out);
-		}
+	if (rc == 0) {
+		(is_json ? print_json : print_line)(e, position, out);
 	}
-	buffer_deinit(&memory);
 	return rc;
 }

@@ -13,10 +13,8 @@ bool event_text_concerns(const struct fs_event *e, const char *path);
 bool event_text_moves_subtree(const struct fs_event *e);
 /* Return "file", "directory", "symlink" or "other" for the type in a mode. */
 const char *event_text_type(uint32_t mode);
-/* Append the line of the event with this number, unless the event does not
- * concern `path`. Errors as for fs_journal_get(). */
-[[nodiscard]] int event_text(struct kv_reader *r, uint64_t number,
-			     const char *path, bool is_json,
-			     struct buffer *out);
+/* Append the line of an event of r. Errors as for fs_journal_get(). */
+[[nodiscard]] int event_text(struct kv_reader *r, const struct fs_event *e,
+			     bool is_json, struct buffer *out);
 
 #endif

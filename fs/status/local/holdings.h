@@ -23,6 +23,7 @@ enum holding {
 	HOLDING_LOCK_WAITS,    /* lock requests that may wait */
 	HOLDING_WATCHES,       /* requests of `raftfsctl watch` */
 	HOLDING_COMMANDS,      /* other requests on the control socket */
+	HOLDING_TUNNELS,       /* fs/mount/tunnel/tunnels.h */
 	HOLDING_DRAFT_BYTES,   /* fs/mount/handle/drafts.h */
 	HOLDING_ENROLLMENTS,   /* fs/mount/fence/enrollments.h */
 	HOLDING_FILE_FENCES,   /* fs/mount/handle/handle_fence.h */

@@ -41,6 +41,7 @@
 #include "fs/tree/fsck/subject.h"
 #include "fs/tree/fsck/tracked_reader.h"
 #include "fs/tree/journal/journal.h"
+#include "fs/tree/journal/reloads.h"
 #include "fs/tree/ops/program_marks.h"
 #include "fs/tree/ops/staging.h"
 #include "fs/tree/records/owners.h"
@@ -120,7 +121,7 @@ bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 
 static bool is_known_prefix(const struct check *k, unsigned byte)
 {
-	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarLMTOUX";
+	static const char prefixes[] = "vtuidcebgoflkxmsnjhqwzpyarLMTOUXR";
 
 	return memchr(prefixes, (int)byte, sizeof prefixes - 1) != nullptr ||
 	       (byte == KEY_QUOTA && k->counters.has_quotas);
@@ -192,6 +193,7 @@ static void check_all(struct check *k)
 	check_part(k, "the journal", check_journal);
 	check_part(k, "the journal of closes", check_closes);
 	check_part(k, "a running program", program_marks_check);
+	check_part(k, "a named watch", reloads_check);
 	lock_check(k);
 	registration_check(k);
 	run_check(k);

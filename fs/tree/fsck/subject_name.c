@@ -329,6 +329,8 @@ static const char *table_text(uint64_t first_byte)
 		return "the record of what is forgotten";
 	case KEY_TAG:
 		return "the list of tags";
+	case KEY_RELOAD:
+		return "the reports of named watches";
 	case KEY_OWNERS:
 		return "the names of the owners";
 	case 'm':

@@ -31,6 +31,7 @@
  *   T [name]        the last removal of a tag; a tag (tag.h)
  *   O ino           the origin of an inode of a tag
  *   U               the names of user and group numbers (owners.h)
+ *   R [name node]   the last question to watches; the report of one (reloads.h)
  *   v session id    the registration of the registrant `id` (registration.h)
  *   z               what is forgotten and must be erased (erasure.c)
  *
@@ -74,6 +75,7 @@ enum key_prefix {
 	KEY_TAG = 'T',
 	KEY_ORIGIN = 'O',
 	KEY_OWNERS = 'U',
+	KEY_RELOAD = 'R',
 	KEY_LOCKS = 'l',
 	KEY_DORMANT = 'L',
 	KEY_TURN = 'M',

@@ -156,6 +156,8 @@ int op_tag(struct change *c)
 		.size = {op->size, op->inode_count},
 		.is_limited = (op->flags & FS_QUOTA) != 0,
 		.limits = op->limits,
+		.has_owner = (op->flags & FS_IF_OWNER) != 0,
+		.owner = op->uid,
 	};
 	struct staging top;
 	int rc;

@@ -36,6 +36,9 @@ struct fs_tag {
 	/* The top is charged to the quota of its source, so it cannot have the limits. */
 	bool is_limited;
 	struct usage_part limits;
+	/* A user has made it through a mount, and may remove it. Otherwise only root may. */
+	bool has_owner;
+	uint32_t owner;
 };
 
 /* -ENOENT. */

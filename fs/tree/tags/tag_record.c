@@ -4,8 +4,9 @@
  *   of a tag                    of an origin           of the last removal
  *    0  1  version               0  1  version          0  1  version
  *    1  1  is limited            1  7  zero             1  7  zero
- *    2  6  zero                  8  8  top              8  8  log index
- *    8  8  top                  16  8  source
+ *    2  2  has an owner          8  8  top              8  8  log index
+ *    4  4  that owner           16  8  source
+ *    8  8  top
  *   16  8  time
  *   24 16  bytes and inodes
  *   40 16  limits of both
@@ -43,6 +44,8 @@ static int decode(struct bytes key, struct bytes value, struct fs_tag *tag)
 	}
 	*tag = (struct fs_tag){
 		.is_limited = v[1] != 0,
+		.has_owner = get_le16(v + 2) != 0,
+		.owner = get_le32(v + 4),
 		.top = get_le64(v + 8),
 		.time_ns = (int64_t)get_le64(v + 16),
 		.size = {get_le64(v + 24), get_le64(v + 32)},
@@ -60,6 +63,8 @@ void tag_record_put(struct kv_batch *b, const struct fs_tag *tag)
 	struct bytes path = bytes_of_text(tag->path);
 	struct key key;
 
+	put_le16(v + 2, tag->has_owner);
+	put_le32(v + 4, tag->owner);
 	put_le64(v + 8, tag->top);
 	put_le64(v + 16, (uint64_t)tag->time_ns);
 	put_le64(v + 24, tag->size.bytes);

@@ -42,6 +42,11 @@ static int require_search(const struct fs_old_rights *o, struct kv_reader *r,
 
 /* --- The present tree ----------------------------------------------------- */
 
+static bool is_top(const struct fs_old_rights *o, uint64_t ino)
+{
+	return ino == (o->top != 0 ? o->top : FS_ROOT);
+}
+
 /* Replace the number of an old inode by the one that it has or had in the tree. */
 static int find_source(const struct fs_old_rights *o, uint64_t *ino)
 {
@@ -127,8 +132,8 @@ static int reach_directory(const struct fs_old_rights *o, uint64_t ino)
 		if (verdict == 0) {
 			verdict = require_search(o, o->present, &dir);
 		}
-		if (ino == FS_ROOT) {
-			return verdict;
+		if (is_top(o, ino) || ino == FS_ROOT) {
+			return is_top(o, ino) ? verdict : -EACCES;
 		}
 		rc = fs_parent(o->present, ino, &ino);
 		if (rc != 0) {
@@ -158,6 +163,9 @@ static int reach_file(const struct fs_old_rights *o, uint64_t ino)
 	struct way w = {o, -ENOENT};
 	int rc = find_source(o, &ino);
 
+	if (rc == 0 && is_top(o, ino)) {
+		return 0;
+	}
 	if (rc == 0) {
 		rc = fs_names(o->present, ino, on_name, &w);
 	}
@@ -177,8 +185,8 @@ static int test_last_place(const struct fs_old_rights *o, uint64_t ino)
 		if (rc == 0 && verdict == 0) {
 			verdict = require_search(o, last.r, &last.attr);
 		}
-		if (rc == 0 && ino == FS_ROOT) {
-			return verdict;
+		if (rc == 0 && (is_top(o, ino) || ino == FS_ROOT)) {
+			return is_top(o, ino) ? verdict : -EACCES;
 		}
 		rc = rc != 0 ? rc : fs_parent(last.r, ino, &ino);
 		if (rc != 0) {
@@ -245,6 +253,7 @@ static int enter_tagged_path(const struct fs_old_rights *o, uint64_t top,
 {
 	struct fs_tag tag;
 	char *rest;
+	bool is_inside = is_top(o, FS_ROOT);
 	int rc = fs_tag_of_top(o->present, top, &tag);
 
 	if (rc == 0) {
@@ -252,9 +261,10 @@ static int enter_tagged_path(const struct fs_old_rights *o, uint64_t top,
 	}
 	for (const char *name = strtok_r(tag.path, "/", &rest);
 	     rc == 0 && name != nullptr; name = strtok_r(nullptr, "/", &rest)) {
-		rc = enter(o, bytes_of_text(name), at);
+		rc = (is_inside ? enter : descend)(o, bytes_of_text(name), at);
+		is_inside |= is_top(o, at->ino);
 	}
-	return rc;
+	return rc == 0 && !is_inside ? -EACCES : rc;
 }
 
 /* Go up from an old directory to the first one that is still in the tree, or to the top of

@@ -33,6 +33,8 @@ struct fs_old_rights {
 	bool (*acts_as_owner)(void *user, const struct fs_attr *attr);
 	bool (*is_admitted)(void *user, const struct acl_rights *rights);
 	void *user;
+	/* The user's way begins at this present inode, as it does in a bind mount. 0: the root. */
+	uint64_t top;
 };
 
 /* attr and dir are inodes of the old tree. */

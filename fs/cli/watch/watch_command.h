@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* watch_command.h - runs the command of `raftfsctl watch --exec`. */
-#ifndef FS_CLI_COMMANDS_WATCH_COMMAND_H
-#define FS_CLI_COMMANDS_WATCH_COMMAND_H
+#ifndef FS_CLI_WATCH_WATCH_COMMAND_H
+#define FS_CLI_WATCH_WATCH_COMMAND_H
 
-/* Run the command with /bin/sh, wait for it, and report a failure on stderr. A
+/* Run the command with /bin/sh, wait for it, and return its status (fs/tree/journal/reloads.h). A
  * signal that would terminate the process meanwhile is passed on to the command, and
  * terminates the process after the command. The process must have only one thread. */
-void watch_command_run(const char *command);
+unsigned watch_command_run(const char *command);
 
 #endif

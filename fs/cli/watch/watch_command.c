@@ -2,7 +2,7 @@
 /* The command gets a process group of its own, because the shell does not pass a
  * signal on to its children. In the foreground of a terminal it stays in the group
  * of the watch, so that it can ask for a password and gets Ctrl-C and Ctrl-Z. */
-#include "fs/cli/commands/watch_command.h"
+#include "fs/cli/watch/watch_command.h"
 
 #include <signal.h>
 #include <spawn.h>
@@ -12,6 +12,9 @@
 #include <unistd.h>
 
 #include "fs/cli/error.h"
+#include "fs/tree/journal/reloads.h"
+
+enum { EXIT_NOT_RUN = 127 }; /* as in a shell */
 
 static bool is_in_foreground(void)
 {
@@ -92,7 +95,7 @@ static int await(pid_t pid, bool has_group, const sigset_t *signals)
 	return status;
 }
 
-void watch_command_run(const char *command)
+unsigned watch_command_run(const char *command)
 {
 	bool has_group = !is_in_foreground();
 	sigset_t signals, mask;
@@ -109,11 +112,9 @@ void watch_command_run(const char *command)
 	sigprocmask(SIG_SETMASK, &mask, nullptr);
 	if (error != 0) {
 		error_print("watch: cannot run /bin/sh: %s", strerror(error));
-	} else if (status != 0) {
-		error_print("watch: '%s' ended with %s %d; it runs again "
-			    "after the next change",
-			    command, WIFEXITED(status) ? "exit code" : "signal",
-			    WIFEXITED(status) ? WEXITSTATUS(status)
-					      : WTERMSIG(status));
+		return EXIT_NOT_RUN;
 	}
+	return (unsigned)(WIFEXITED(status)
+				  ? WEXITSTATUS(status)
+				  : FS_RELOAD_SIGNAL + WTERMSIG(status));
 }

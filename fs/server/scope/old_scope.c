@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "fs/server/scope/old_scope.h"
+
+#include <errno.h>
+#include <linux/capability.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/text/path_text.h"
+#include "fs/tree/undo/old_rights.h"
+
+static bool acts_as_owner(void *s, const struct fs_attr *attr)
+{
+	return scope_is_user(s, attr->uid) ||
+	       scope_is_capable(s, CAP_DAC_OVERRIDE, attr->uid, attr->gid) ||
+	       scope_is_capable(s, CAP_DAC_READ_SEARCH, attr->uid, attr->gid);
+}
+
+static bool is_admitted(void *s, const struct acl_rights *rights)
+{
+	struct acl_user user = scope_user(s);
+
+	return acl_admits(rights, &user);
+}
+
+static struct fs_old_rights rights_of(const struct old_scope *o)
+{
+	return (struct fs_old_rights){
+		o->old,	     o->present, o->tag != nullptr,	acts_as_owner,
+		is_admitted, o->scope,	 o->scope->visitor->top};
+}
+
+static int require_open(const struct old_scope *o, const struct fs_attr *attr)
+{
+	struct fs_old_rights rights = rights_of(o);
+
+	return S_ISLNK(attr->mode) ||
+			       scope_permits(o->scope, o->old, attr, R_OK)
+		       ? fs_old_rights_open(&rights, attr)
+		       : -EACCES;
+}
+
+static int require_look_up(const struct old_scope *o, uint64_t dir,
+			   struct bytes name, const struct fs_attr *attr)
+{
+	struct fs_old_rights rights = rights_of(o);
+	int rc = fs_old_rights_search(&rights, dir);
+
+	return rc != 0 ? rc : fs_old_rights_look_up(&rights, dir, name, attr);
+}
+
+int old_scope_open(const struct old_scope *o, uint64_t dir, struct bytes name,
+		   const struct fs_attr *attr)
+{
+	int rc;
+
+	if (scope_reads_all(o->scope)) {
+		return 0;
+	}
+	rc = require_look_up(o, dir, name, attr);
+	return rc != 0 ? rc : require_open(o, attr);
+}
+
+static bool is_top(const struct old_scope *o, uint64_t ino)
+{
+	struct fs_tag_origin origin = {.source = ino};
+
+	return (o->tag == nullptr ||
+		fs_tag_origin(o->present, ino, &origin) == 0) &&
+	       origin.source == o->scope->visitor->top;
+}
+
+/* Inode numbers rise, so they tell whether the tag is younger than the top. */
+static bool is_tag_below_top(const struct old_scope *o)
+{
+	const char *below =
+		path_text_below(o->tag->path, buffer_text(&o->scope->top));
+
+	return below != nullptr && below[0] != '\0' &&
+	       o->tag->top > o->scope->visitor->top;
+}
+
+int old_scope_reach(const struct old_scope *o, const char *path, bool opens)
+{
+	const char *rest =
+		path_text_below(path, o->tag != nullptr ? o->tag->path : "");
+	bool is_inside, is_checked = !scope_reads_all(o->scope);
+	struct fs_attr at;
+	int rc;
+
+	if (scope_is_boundless(o->scope)) {
+		return 0;
+	}
+	rc = rest != nullptr
+		     ? fs_getattr(o->old,
+				  o->tag != nullptr ? o->tag->top : FS_ROOT,
+				  &at)
+		     : -EACCES;
+	is_inside = rc == 0 && (is_top(o, at.ino) ||
+				(o->tag != nullptr && is_tag_below_top(o)));
+	while (rc == 0 && rest[0] != '\0' && rest[1] != '\0') {
+		struct bytes name = bytes_of(rest + 1, strcspn(rest + 1, "/"));
+		struct fs_attr dir = at;
+
+		rest += 1 + name.size;
+		rc = is_inside && !scope_permits(o->scope, o->old, &dir, X_OK)
+			     ? -EACCES
+			     : fs_lookup(o->old, dir.ino, name, &at);
+		if (rc == 0 && is_inside && is_checked) {
+			rc = require_look_up(o, dir.ino, name, &at);
+		}
+		is_inside |= rc == 0 && is_top(o, at.ino);
+	}
+	if (rc != 0 || !is_inside) {
+		return rc != 0 ? rc : -EACCES;
+	}
+	return opens && is_checked ? require_open(o, &at) : 0;
+}
+
+bool old_scope_sees_tag(struct scope *s, struct kv_reader *r,
+			const struct fs_tag *tag)
+{
+	return scope_reaches(s, r, tag->path, &(struct fs_attr){}) &&
+	       old_scope_reach(&(struct old_scope){s, r, r, tag}, tag->path,
+			       true) == 0;
+}
