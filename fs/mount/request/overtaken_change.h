@@ -13,9 +13,9 @@
  *        changed the target, or if the caller holds a lock on the file.
  *   OC3  Otherwise it is logged, and all later writes through its descriptor fail too.
  *   OC4  A write that carries the truncation of its open replaces the whole content, and is
- *        exempt unless more seems to follow. If that open was overtaken, any other write that
- *        carries its truncation fails. If none comes in time, the file is emptied, because no
- *        call would tell the program otherwise (truncate/truncate_order.h, TO9).
+ *        exempt unless more seems to follow. If that open was overtaken, its truncation fails
+ *        unless such a write or the close comes at once. `: >file` replaces the whole content
+ *        too, and its shell would ignore a failed close (truncate/truncate_order.h, TO9).
  *   OC5  An append to a shared log is exempt. A log is shared if the descriptor was never synced,
  *        or if another node has appended to it while the descriptor was open, before the outage.
  *

@@ -109,12 +109,6 @@ def rewrite(f: Path, delay_s: float, data: bytes) -> None:
     os.close(fd)
 
 
-def empty_and_keep_open(f: Path) -> None:
-    os.open(f, os.O_WRONLY | os.O_TRUNC)
-    wait_for("another node finds the file empty",
-             lambda: not (OTHER / f.relative_to(f.parents[2])).read_bytes())
-
-
 def in_known_outage(call: Call) -> Call:
     def wait_and_call() -> None:
         wait_for("the outage is noticed", lambda: HARD.status("quorum") != "yes")
@@ -180,9 +174,9 @@ BYSTANDERS_OF_A_CUT = {
     # A daemon learns at its next append that a log is shared.
     "just-shared": Program(lambda f: append_to_journal(f, True), extend, None, "old+newM"),
     "echo": Program(rewriting(0, b"M"), extend, None, "M"),
-    "slow-echo": Program(rewriting(1, b"M"), extend, None, "M"),
+    "slow-echo": Program(rewriting(1, b"M"), extend, "EIO", "oldnew"),
     "empty": Program(rewriting(0, b""), extend, None, ""),
-    "empty-slowly": Program(rewriting(1, b""), extend, None, ""),
+    "empty-slowly": Program(rewriting(1, b""), extend, "EIO", "oldnew"),
 }
 # Before a cut is noticed, this open would succeed, and so precede the other node's change.
 UNANSWERED = {
@@ -324,15 +318,6 @@ def refusal_is_logged_once(directory: Path) -> None:
         expect("after a new open", p.f.read_text(), "oMdnew")
 
 
-def emptied_file_is_empty_before_its_close(directory: Path) -> None:
-    program = Program(lambda f: in_known_outage(lambda: empty_and_keep_open(f)), extend, None, "")
-    with running(HARD, directory, {"kept-open": program}) as (p,):
-        with cut(HARD):
-            call_and_overtake([p])
-        p.expect(None)
-        p.expect_content()
-
-
 def idle_writer_of_another_program_goes_on(directory: Path) -> None:
     with running(HARD, directory, {"write": BY_DESCRIPTOR["write"]}) as (p,):
         own_write = write_in_place(HARD / directory / "write/f")
@@ -448,7 +433,7 @@ if os.environ.get("IS_HIDDEN"):
     play_all([hidden_change_fails_after_a_long_catching_up])
 play_all([
     refusal_is_logged_once, idle_writer_of_another_program_goes_on,
-    repetition_of_a_successful_write_is_new, emptied_file_is_empty_before_its_close,
+    repetition_of_a_successful_write_is_new,
     *[(overtaken_changes_fail, name) for name in OUTAGES],
     change_of_a_killed_caller_never_lands, soft_change_neither_lands_nor_can_be_repeated,
     change_of_leader_is_no_outage, *[own_changes_pass_after_the_journal_has_overflowed] * LONG,
