@@ -116,7 +116,8 @@ static const struct op_row rows[] = {
 			 .changes = OP_CHANGES_CONTENT, .event = FS_EVENT_WRITE,
 			 .adds = OP_ADDS_ITS_DATA},
 	[FS_OP_SET] = {op_set, .fields = OP_HAS_NAME | OP_HAS_DATA,
-		       .flags = FS_EXCL | FS_IF_VERSION | FS_IN_TAG,
+		       .flags = FS_EXCL | FS_IF_VERSION | FS_IN_TAG |
+				FS_TRUNCATE | KILL_FLAGS,
 		       .changes = OP_CHANGES_NAME | OP_CHANGES_NAMED,
 		       .event = FS_EVENT_WRITE, .adds = OP_ADDS_ALWAYS},
 	[FS_OP_SETATTR] = {op_setattr,
@@ -270,6 +271,8 @@ uint32_t fs_op_level(const struct fs_op *op)
 	     (FS_IN_TAG | END_FLAGS | FS_CHECK_GROUP | FS_IF_OWNER)) ||
 	    op->wait.since != 0 ||
 	    (op->kind == FS_OP_COPY && op->version != 0) ||
+	    (op->kind == FS_OP_SET &&
+	     (op->flags & (FS_TRUNCATE | KILL_FLAGS))) ||
 	    (op->kind == FS_OP_CLOSE && op->flags != 0)) {
 		return FS_LEVEL_UNDO;
 	}

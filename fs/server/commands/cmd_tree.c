@@ -3,6 +3,7 @@
  * Symbolic links are not followed: a path through one gives ELOOP. */
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/capability.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -209,8 +210,26 @@ static int split(struct kv_reader *r, const char *path, struct fs_op *op)
 	return rc;
 }
 
-/* The name could get another file before the operation is applied. So a set in a scope changes the
- * inode that the caller has opened, or else creates a file. */
+/* Clear setuid and setgid as a write through the mount does (fs/mount/request/privileges.h). The
+ * capabilities of a hidden caller are not known. */
+static uint32_t privilege_flags(const struct command_call *call,
+				const struct fs_attr *file)
+{
+	const struct scope *s = call->scope;
+
+	if (call->uid == 0) {
+		return call->pid == 0 || scope_is_capable(s, CAP_FSETID,
+							  file->uid, file->gid)
+			       ? 0
+			       : FS_KILLPRIV;
+	}
+	return FS_KILLPRIV |
+	       (scope_has_group(s, file->gid) ? 0 : FS_KILL_SETGID);
+}
+
+/* The name could get another file before the operation is applied. So a set in a scope changes
+ * only the inode that the caller has opened, or else creates a file. Below FS_LEVEL_UNDO it also
+ * changes that inode after a rename, as write(2) does. */
 static int confine_set(struct command_call *call, const struct fs_attr *file,
 		       struct fs_op *op)
 {
@@ -229,17 +248,15 @@ static int confine_set(struct command_call *call, const struct fs_attr *file,
 		       : S_ISDIR(file->mode)	  ? -EISDIR
 						  : -EINVAL;
 	}
-	*op = (struct fs_op){.kind = FS_OP_WRITE,
-			     .flags = op->flags | FS_TRUNCATE,
-			     .ino = file->ino,
-			     .data = op->data,
-			     .if_version = op->if_version};
-	if (call->uid != 0) {
-		op->flags |=
-			FS_KILLPRIV | (scope_has_group(call->scope, file->gid)
-					       ? 0
-					       : FS_KILL_SETGID);
+	if (kv_level(call->kv) < FS_LEVEL_UNDO) {
+		*op = (struct fs_op){.kind = FS_OP_WRITE,
+				     .flags = op->flags,
+				     .data = op->data,
+				     .if_version = op->if_version};
 	}
+	op->flags |= FS_TRUNCATE;
+	op->ino = file->ino;
+	op->flags |= privilege_flags(call, file);
 	return scope_require(call->scope, file->ino, VISITOR_WRITES);
 }
 
@@ -332,7 +349,7 @@ static bool waits_for_program(struct command_call *call)
 	return clock_ms() < *due_ms;
 }
 
-/* Has another program created or removed the file that confine_set() has judged? */
+/* Has another program created, moved or removed the file that confine_set() has judged? */
 static bool has_lost_race(const struct command_call *call)
 {
 	int error = call->result.error;

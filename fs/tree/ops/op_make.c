@@ -299,6 +299,7 @@ static int set_new(struct change *c, struct inode *dir)
 	return rc;
 }
 
+/* With FS_TRUNCATE, the name must still be one of `ino`, or else the result is ESTALE. */
 int op_set(struct change *c)
 {
 	struct inode dir = {};
@@ -313,7 +314,10 @@ int op_set(struct change *c)
 	}
 	if (rc == 0) {
 		rc = dentry_get(c->r, c->op->dir, c->op->name, &entry);
-		if (rc == -ENOENT) {
+		if ((c->op->flags & FS_TRUNCATE) &&
+		    (rc == -ENOENT || (rc == 0 && entry.ino != c->op->ino))) {
+			rc = -ESTALE;
+		} else if (rc == -ENOENT) {
 			rc = set_new(c, &dir);
 		} else if (rc == 0) {
 			rc = set_existing(c, &entry);

@@ -268,6 +268,25 @@ FIXTURE_TEST(conditions_need_level_5)
 	}
 }
 
+FIXTURE_TEST(set_of_an_inode_needs_its_name)
+{
+	struct fs_op op = {.kind = FS_OP_SET,
+			   .flags = FS_TRUNCATE,
+			   .dir = app,
+			   .name = bytes_of_text("other"),
+			   .ino = file,
+			   .data = bytes_of_text("mine")};
+
+	k.level = FS_LEVEL_UNDO;
+	assert_int_equal(fs_op_level(&op), 8);
+	assert_int_equal(fixture_apply(&k, &op), ESTALE);
+	assert_int_equal(set_if_absent("other"), 0);
+	assert_int_equal(fixture_apply(&k, &op), ESTALE);
+	op.name = bytes_of_text("file");
+	assert_int_equal(fixture_apply(&k, &op), 0);
+	assert_content(&k, file, "mine");
+}
+
 FIXTURE_TEST(change_needs_exactly_the_version)
 {
 	const uint64_t version = version_of(file);
