@@ -77,6 +77,7 @@ static bool open_above(struct inode_at *above, const struct inode_at *below,
 static int open_last(struct site *s)
 {
 	char path[PATH_MAX];
+	const char *slash;
 	int rc;
 
 	memcpy(path, s->walk.done, sizeof path);
@@ -93,10 +94,14 @@ static int open_last(struct site *s)
 	s->missing =
 		s->walk.done + (strcmp(path, "/") == 0 ? s->walk.done[1] == '\0'
 						       : strlen(path));
-	if (S_ISDIR(s->last.st.stx_mode)) {
-		(void)open_above(&s->above, &s->last, s->last.fd, "..");
-	} else {
-		s->name = s->walk.done + (strrchr(path, '/') - path);
+	if (S_ISDIR(s->last.st.stx_mode) &&
+	    open_above(&s->above, &s->last, s->last.fd, "..")) {
+		return 0;
+	}
+	/* A directory that the user may not search has no "..", so it is treated like a file. */
+	slash = strrchr(path, '/');
+	if (slash != nullptr && strcmp(slash, "/..") != 0) {
+		s->name = s->walk.done + (slash - path);
 		(void)link_walk_cut_name(path);
 		(void)open_above(&s->above, &s->last, AT_FDCWD, path);
 	}
@@ -221,7 +226,7 @@ static int open_highest(const struct inode_at *start)
 	bool goes_on = true;
 
 	while (goes_on) {
-		struct inode_at above;
+		struct inode_at above = {};
 
 		goes_on = open_above(&above, &at, at.fd, "..");
 		if (eaccess(proc_fd_path(PROC_SELF, at.fd).text, R_OK) == 0) {
@@ -238,16 +243,15 @@ static int open_highest(const struct inode_at *start)
 /* A file is the top itself if it is a mount of its own, or if no directory can be read. */
 static int open_top(struct site *s)
 {
-	bool is_directory = S_ISDIR(s->last.st.stx_mode);
-	int fd = is_directory	    ? open_highest(&s->last)
-		 : s->above.fd >= 0 ? open_highest(&s->above)
-				    : -EACCES;
+	mode_t mode = s->last.st.stx_mode;
+	int fd = s->above.fd >= 0 ? open_highest(&s->above) : -EACCES;
 
-	if (fd == -EACCES && S_ISREG(s->last.st.stx_mode)) {
+	if (fd == -EACCES && S_ISREG(mode)) {
 		inode_close(&s->above);
-		fd = reopen(&s->last, O_RDONLY);
 	}
-	return fd;
+	return fd == -EACCES && (S_ISREG(mode) || S_ISDIR(mode))
+		       ? reopen(&s->last, O_RDONLY)
+		       : fd;
 }
 
 /* --- Proofs --------------------------------------------------------------- */

@@ -125,11 +125,17 @@ static enum call_progress start_mkdir(struct command_call *call)
 {
 	const char *path = call->request.path;
 	struct walk *walk = call->state;
+	struct fs_attr base;
 
 	walk->dir = call->scope != nullptr ? call->scope->visitor->proofs[0].ino
 					   : FS_ROOT;
 	path += call->scope != nullptr ? call->scope->base.size : 0;
 	walk->rest = path + strspn(path, "/");
+	if (fs_getattr(kv_newest(call->kv), walk->dir, &base) == 0 &&
+	    !S_ISDIR(base.mode)) {
+		return answer_errno(
+			call, EEXIST); /* the file is a mount of its own */
+	}
 	return has_long_name(*walk) ? answer_errno(call, ENAMETOOLONG)
 				    : make_next(call);
 }

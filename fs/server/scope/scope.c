@@ -77,9 +77,19 @@ int scope_require(const struct scope *s, uint64_t ino, enum visitor_right right)
 	return s == nullptr ? 0 : -EACCES;
 }
 
+/* No proof shows that a name is missing, so the modes decide who may learn that. The groups and
+ * capabilities of a hidden caller are not known, so it is not refused. */
+static bool may_search(const struct scope *s, struct kv_reader *r,
+		       const struct fs_attr *dir)
+{
+	return s->visitor->process == 0 ||
+	       scope_require(s, dir->ino, VISITOR_WRITES) == 0 ||
+	       scope_permits(s, r, dir, X_OK);
+}
+
 int scope_check(struct scope *s, struct kv_reader *r)
 {
-	struct fs_attr at;
+	struct fs_attr at, file;
 	const char *name;
 	int rc;
 
@@ -94,14 +104,19 @@ int scope_check(struct scope *s, struct kv_reader *r)
 		return 0;
 	}
 	name = buffer_text(&s->rest) + 1;
-	rc = fs_lookup(r, at.ino, bytes_of(name, strcspn(name, "/")), &at);
-	if (rc != 0) {
-		return rc == -ENOENT ? 0 : rc;
+	rc = fs_lookup(r, at.ino, bytes_of(name, strcspn(name, "/")), &file);
+	if (rc == 0 && !S_ISDIR(file.mode) &&
+	    scope_require(s, file.ino, VISITOR_REACHES) == 0) {
+		return 0;
 	}
-	return S_ISDIR(at.mode) ||
-			       scope_require(s, at.ino, VISITOR_REACHES) != 0
-		       ? -ERESTART
-		       : 0;
+	if (rc != 0 && rc != -ENOENT) {
+		return rc;
+	}
+	if (!may_search(s, r, &at)) {
+		return -EACCES;
+	}
+	/* If the name is missing, a second proof is that of a file that has just lost it. */
+	return rc == 0 || s->visitor->proofs[1].ino != 0 ? -ERESTART : 0;
 }
 
 /* A slash at the end stays, because it asks for a directory. */
@@ -126,12 +141,14 @@ int scope_enter(struct scope *s, struct kv_reader *r,
 	}
 	path_text_append(request->place, &s->place);
 	rc = scope_find_top(s, r);
-	if (rc == 0) {
-		rc = find_path(r, s->visitor->proofs[0].ino, &s->base);
+	if (rc != 0) {
+		return rc;
 	}
+	/* If the base has gone, another directory may have its path now. */
+	rc = find_path(r, s->visitor->proofs[0].ino, &s->base);
 	if (rc != 0 || path_text_below(buffer_text(&s->base),
 				       buffer_text(&s->top)) == nullptr) {
-		return rc != 0 ? rc : -ENOENT;
+		return rc != 0 && rc != -ENOENT ? rc : -ERESTART;
 	}
 	buffer_printf(&path, "%s%s%s%s", buffer_text(&s->base),
 		      buffer_text(&s->rest),

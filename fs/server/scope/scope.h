@@ -49,7 +49,8 @@ void scope_free(struct scope *s);
 [[nodiscard]] int scope_enter(struct scope *s, struct kv_reader *r,
 			      struct message_request *request,
 			      bool has_version);
-/* Does that path still lead where the proofs say? -ERESTART: it does not. */
+/* Does that path still lead where the proofs say? -ERESTART: it does not; -EACCES: the caller
+ * may not look it up. */
 [[nodiscard]] int scope_check(struct scope *s, struct kv_reader *r);
 /* -EACCES: no proof gives this right to the inode. */
 [[nodiscard]] int scope_require(const struct scope *s, uint64_t ino,
