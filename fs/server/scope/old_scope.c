@@ -41,24 +41,41 @@ static int require_open(const struct old_scope *o, const struct fs_attr *attr)
 		       : -EACCES;
 }
 
-static int require_look_up(const struct old_scope *o, uint64_t dir,
-			   struct bytes name, const struct fs_attr *attr)
+/* Replace *at, a directory in the top, by what has this name in it. The rights come first, so
+ * that an error does not tell whether a closed directory had the name. */
+static int descend(const struct old_scope *o, struct bytes name,
+		   struct fs_attr *at)
 {
 	struct fs_old_rights rights = rights_of(o);
-	int rc = fs_old_rights_search(&rights, dir);
+	bool is_checked = !scope_reads_all(o->scope);
+	uint64_t dir = at->ino;
+	int rc = !S_ISDIR(at->mode)			      ? -ENOTDIR
+		 : !scope_permits(o->scope, o->old, at, X_OK) ? -EACCES
+		 : is_checked ? fs_old_rights_search(&rights, dir)
+			      : 0;
 
-	return rc != 0 ? rc : fs_old_rights_look_up(&rights, dir, name, attr);
+	if (rc == 0) {
+		rc = fs_lookup(o->old, dir, name, at);
+	}
+	return rc == 0 && is_checked
+		       ? fs_old_rights_look_up(&rights, dir, name, at)
+		       : rc;
 }
 
 int old_scope_open(const struct old_scope *o, uint64_t dir, struct bytes name,
 		   const struct fs_attr *attr)
 {
+	struct fs_old_rights rights;
 	int rc;
 
 	if (scope_reads_all(o->scope)) {
 		return 0;
 	}
-	rc = require_look_up(o, dir, name, attr);
+	rights = rights_of(o);
+	rc = fs_old_rights_search(&rights, dir);
+	if (rc == 0) {
+		rc = fs_old_rights_look_up(&rights, dir, name, attr);
+	}
 	return rc != 0 ? rc : require_open(o, attr);
 }
 
@@ -85,7 +102,7 @@ int old_scope_reach(const struct old_scope *o, const char *path, bool opens)
 {
 	const char *rest =
 		path_text_below(path, o->tag != nullptr ? o->tag->path : "");
-	bool is_inside, is_checked = !scope_reads_all(o->scope);
+	bool is_inside;
 	struct fs_attr at;
 	int rc;
 
@@ -96,26 +113,23 @@ int old_scope_reach(const struct old_scope *o, const char *path, bool opens)
 		     ? fs_getattr(o->old,
 				  o->tag != nullptr ? o->tag->top : FS_ROOT,
 				  &at)
-		     : -EACCES;
+		     : -EXDEV;
 	is_inside = rc == 0 && (is_top(o, at.ino) ||
 				(o->tag != nullptr && is_tag_below_top(o)));
 	while (rc == 0 && rest[0] != '\0' && rest[1] != '\0') {
 		struct bytes name = bytes_of(rest + 1, strcspn(rest + 1, "/"));
-		struct fs_attr dir = at;
 
 		rest += 1 + name.size;
-		rc = is_inside && !scope_permits(o->scope, o->old, &dir, X_OK)
-			     ? -EACCES
-			     : fs_lookup(o->old, dir.ino, name, &at);
-		if (rc == 0 && is_inside && is_checked) {
-			rc = require_look_up(o, dir.ino, name, &at);
-		}
+		rc = is_inside ? descend(o, name, &at)
+			       : fs_lookup(o->old, at.ino, name, &at);
 		is_inside |= rc == 0 && is_top(o, at.ino);
 	}
-	if (rc != 0 || !is_inside) {
-		return rc != 0 ? rc : -EACCES;
+	if (!is_inside && rc != -EIO && rc != -EUCLEAN) {
+		return -EXDEV;
 	}
-	return opens && is_checked ? require_open(o, &at) : 0;
+	return rc == 0 && opens && !scope_reads_all(o->scope)
+		       ? require_open(o, &at)
+		       : rc;
 }
 
 bool old_scope_sees_tag(struct scope *s, struct kv_reader *r,

@@ -19,7 +19,8 @@ struct old_scope {
 	const struct fs_tag *tag; /* nullptr: `old` reads a revision */
 };
 
-/* May the caller look up this absolute path in the old tree? With `opens`, also read it. */
+/* May the caller look up this absolute path in the old tree? With `opens`, also read it.
+ * -EXDEV: the path does not lead through the top there, whether it exists or not. */
 [[nodiscard]] int old_scope_reach(const struct old_scope *o, const char *path,
 				  bool opens);
 /* May it read the file that has this name in an old directory, which it may read? */

@@ -94,9 +94,14 @@ static enum call_progress send_tags(struct command_call *call)
 
 static bool widen(void *context, const struct fs_tag *tag)
 {
-	int *columns = context, size = (int)strlen(tag->name);
+	struct command_call *call = context;
+	struct list_state *s = call->state;
+	int size = (int)strlen(tag->name);
 
-	*columns = size > *columns ? size : *columns;
+	if (size > s->name_columns &&
+	    old_scope_sees_tag(call->scope, &call->view->reader, tag)) {
+		s->name_columns = size;
+	}
 	return true;
 }
 
@@ -109,7 +114,7 @@ static enum call_progress start_list(struct command_call *call)
 		return CALL_ANSWERS;
 	}
 	s->name_columns = (int)strlen("NAME");
-	rc = fs_tag_each(call_open_view(call), widen, &s->name_columns);
+	rc = fs_tag_each(call_open_view(call), widen, call);
 	if (rc != 0) {
 		return answer_errno(call, -rc);
 	}
