@@ -101,7 +101,7 @@ mount ^fs/mount/
 	library fuse uthash xxhash
 server ^fs/server/
 	project ^(fs/server|fs/status|fs/control|proto|base)/ '"$of_tree $of_kv"'
-	library uv pb jansson xxhash
+	library uv pb jansson openssl xxhash
 daemon ^fs/daemon/
 	project ^(fs/(daemon|mount|server|status|control)|proto|base)/ '"$of_tree $of_kv"'
 	project ^raft/node/(node|datadir/data_directory)\.h$ ^kv/backup/contents\.h$

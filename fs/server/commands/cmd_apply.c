@@ -2,10 +2,11 @@
 /* The command apply (copy_call.h), whose steps arrive in batches (fs/control/copy_step.h).
  *
  * raftfsctl reads its directory again for each pass. A batch that differs from that of the first
- * pass ends the command, so the tree only ever gets a state that the directory has had. */
+ * pass ends the command, so the tree only ever gets a state that the directory has had. Only
+ * the first pass is checked against the caller's rights, so the hash must resist collisions. */
 #include <errno.h>
+#include <openssl/sha.h>
 #include <string.h>
-#include <xxhash.h>
 
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
@@ -30,12 +31,13 @@ static enum call_progress on_batch(struct command_call *call)
 {
 	struct apply_state *s = call->state;
 	struct bytes batch = call->request.data;
-	XXH128_hash_t hash = XXH3_128bits(batch.data, batch.size);
+	uint8_t hash[SHA256_DIGEST_LENGTH];
 
+	CHECK(SHA256(batch.data, batch.size, hash) != nullptr);
 	if (!s->has_first_pass) {
-		buffer_append(&s->hashes, &hash, sizeof hash);
+		buffer_append(&s->hashes, hash, sizeof hash);
 	} else if (s->pos == s->hashes.size ||
-		   memcmp(s->hashes.data + s->pos, &hash, sizeof hash) != 0) {
+		   memcmp(s->hashes.data + s->pos, hash, sizeof hash) != 0) {
 		return copy_report_error(call, ENOTUNIQ, "");
 	}
 	s->pos += sizeof hash;

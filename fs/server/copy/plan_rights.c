@@ -60,23 +60,33 @@ int plan_may_take(struct plan *p, uint64_t dir, const struct fs_attr *attr)
 				 scope_passes_sticky(s, &above, attr));
 }
 
-/* A file may keep a group that the caller is not in, as it does when its owner overwrites it. */
+/* A file may keep a group that the caller is not in, as it does when its owner overwrites it. A
+ * restored copy gets its old group back. But only a directory that was setgid stays so. */
+static bool keeps_group(const struct plan_level *l, bool is_copy)
+{
+	bool is_setgid = (l->mode & S_ISGID) != 0;
+
+	if (is_setgid && !S_ISDIR(l->mode)) {
+		return false;
+	}
+	return (is_copy && l->is_in_tree) ||
+	       (l->old.ino != 0 && l->old.gid == l->gid &&
+		(!is_setgid || (!is_copy && (l->old.mode & S_ISGID) != 0)));
+}
+
 int plan_may_give_rights(struct plan *p, const struct plan_level *l,
 			 bool is_copy)
 {
 	const struct scope *s = p->request.scope;
 	bool may_chown = scope_is_capable(s, CAP_CHOWN, l->uid, l->gid) &&
 			 scope_is_capable(s, CAP_FOWNER, l->uid, l->gid);
-	bool keeps_group =
-		(l->is_in_tree || (l->old.ino != 0 && l->old.gid == l->gid)) &&
-		(S_ISDIR(l->mode) || (l->mode & S_ISGID) == 0);
 	bool is_device = S_ISCHR(l->mode) || S_ISBLK(l->mode);
 
-	return require(
-		(is_copy || scope_owns(s, &l->old)) &&
-		(may_chown || (scope_is_user(s, l->uid) &&
-			       (keeps_group || scope_has_group(s, l->gid)))) &&
-		(!is_device || scope_is_admin(s)));
+	return require((is_copy || scope_owns(s, &l->old)) &&
+		       (may_chown || (scope_is_user(s, l->uid) &&
+				      (keeps_group(l, is_copy) ||
+				       scope_has_group(s, l->gid)))) &&
+		       (!is_device || scope_is_admin(s)));
 }
 
 int plan_may_set_xattr(struct plan *p, struct bytes name)
