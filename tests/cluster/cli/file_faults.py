@@ -2,6 +2,7 @@
 """The cases of file_faults.sh. n2 has a hard mount, which a holder keeps."""
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -15,7 +16,7 @@ from deadline import DEADLINE
 from tunnel_client import Tunnel
 
 N1, N2, N3 = NODES
-TUNNEL_WAIT = "0x4008d784"
+TUNNEL_WAIT, ANY_TUNNEL_CALL = "0x4008d784", "0x....d78."
 
 
 @contextmanager
@@ -31,10 +32,10 @@ def cut_off(node):
     wait_for(f"{node} has a quorum again", lambda: node.status("quorum") == "yes")
 
 
-def waits(process):
-    """Does it wait for the answer of the daemon?"""
+def waits(process, call=TUNNEL_WAIT):
+    """Does it wait in that ioctl?"""
     with suppress(ProcessLookupError):
-        return Path(f"/proc/{process.pid}/syscall").read_text().split()[2:3] == [TUNNEL_WAIT]
+        return re.match(rf"\d+ \S+ {call} ", Path(f"/proc/{process.pid}/syscall").read_text())
     return False
 
 
@@ -115,15 +116,15 @@ def compare_and_swap_loses_no_increment(d):
 
 
 def a_set_never_changes_a_file_that_has_lost_its_name(d, removes):
-    """A consumer takes the file whenever a set waits for its commit."""
+    """A consumer takes the file while a set presents its proofs, or waits for its commit."""
     raced_count = 0
     N3.lead()
     with ExitStack() as files:
-        for i in range(25):
+        for i, call in enumerate([TUNNEL_WAIT, ANY_TUNNEL_CALL] * 10):
             (N3 / d / "f").write_text("old\n")
             file = files.enter_context(open(N3 / d / "f", "rb", buffering=0))
             with ROOT.started(RAFTFSCTL, "set", N1 / d / "f", "new") as setter:
-                while setter.poll() is None and not waits(setter):
+                while setter.poll() is None and not waits(setter, call):
                     pass
                 if removes:
                     os.unlink(N3 / d / "f")

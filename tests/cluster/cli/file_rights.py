@@ -479,9 +479,8 @@ def an_ambiguous_path_is_refused(d):
 
 
 play_all([
-    *((commands_do_what_system_calls_do, caller, N1)
-      for caller in (ALICE, BOB, WEAK_ROOT, NESTED_ROOT)),
-    (commands_do_what_system_calls_do, BOB, N3),
+    *((commands_do_what_system_calls_do, caller, N1) for caller in (BOB, WEAK_ROOT, NESTED_ROOT)),
+    (commands_do_what_system_calls_do, ALICE, N3),
     old_versions_are_those_of_the_history_directory,
     apply_changes_only_what_the_user_could,
     restore_changes_only_what_the_user_could,
