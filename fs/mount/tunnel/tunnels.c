@@ -9,6 +9,7 @@
 #include <sys/param.h>
 #include <sys/random.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 #include <uthash.h>
 
@@ -275,8 +276,8 @@ void tunnels_receive(struct request *r, const void *)
 {
 	struct tunnel *t = lock_tunnel(r);
 	struct tunnel_part part;
-	ssize_t size =
-		t != nullptr ? recv(t->fd, part.data, sizeof part.data, 0) : 0;
+	struct iovec room = {part.data, sizeof part.data};
+	ssize_t size = t != nullptr ? readv(t->fd, &room, 1) : 0;
 	bool has_ended = size == 0 || (size < 0 && errno != EAGAIN);
 
 	if (size > 0) {

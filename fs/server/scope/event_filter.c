@@ -11,7 +11,8 @@
 
 enum { LINKS_MAX = 40 }; /* as in path_resolution(7) */
 
-#define FOR_EACH_PATH(path, list)                                              \
+/* It declares `path`. */
+#define FOR_EACH_PATH(list)                                                    \
 	for (const char *path = (const char *)(list).data;                     \
 	     path != nullptr &&                                                \
 	     path < (const char *)(list).data + (list).size;                   \
@@ -136,7 +137,7 @@ static bool has_link(struct kv_reader *r, const char *path)
 int event_filter_aim(struct event_filter *f, struct kv_reader *r,
 		     const char *mountpoint)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+	[[gnu::cleanup(buffer_deinit)]] struct buffer joined = {};
 	struct fs_journal_span span = {};
 	int rc = scope_find_top(f->scope, r);
 
@@ -148,16 +149,16 @@ int event_filter_aim(struct event_filter *f, struct kv_reader *r,
 	f->is_settled_exact = false;
 	buffer_reset(&f->paths);
 	buffer_reset(&f->above);
-	FOR_EACH_PATH(named, f->named)
+	FOR_EACH_PATH(f->named)
 	{
-		buffer_reset(&path);
-		if (rc != 0 || !scope_join(f->scope, named, &path)) {
+		buffer_reset(&joined);
+		if (rc != 0 || !scope_join(f->scope, path, &joined)) {
 			return rc != 0 ? rc : -EINVAL;
 		}
-		if (f->scope == nullptr && has_link(r, buffer_text(&path))) {
-			rc = follow_links(f, buffer_text(&path), mountpoint);
+		if (f->scope == nullptr && has_link(r, buffer_text(&joined))) {
+			rc = follow_links(f, buffer_text(&joined), mountpoint);
 		} else {
-			select_path(f, &path);
+			select_path(f, &joined);
 		}
 	}
 	return rc;
@@ -165,7 +166,7 @@ int event_filter_aim(struct event_filter *f, struct kv_reader *r,
 
 static bool is_selected(const struct event_filter *f, const struct fs_event *e)
 {
-	FOR_EACH_PATH(path, f->paths)
+	FOR_EACH_PATH(f->paths)
 	{
 		if (event_text_concerns(e, path)) {
 			return true;
@@ -212,7 +213,7 @@ static bool is_after_top_move(struct event_filter *f, uint64_t number)
 
 static bool is_named(const struct event_filter *f, struct bytes name)
 {
-	FOR_EACH_PATH(path, f->paths)
+	FOR_EACH_PATH(f->paths)
 	{
 		if (is_at_or_above(name, path)) {
 			return true;

@@ -182,7 +182,7 @@ static void add_covers(struct scope *s, const struct mount_table_line *own)
 	mount_table_close(&table);
 }
 
-/* It is not known through which of its mounts the caller has come, so all that have the top count. */
+/* The caller may have come through any of its mounts that have the top, so all of them count. */
 static void read_covers(struct scope *s)
 {
 	struct mount_table table;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* scope_rights.c - the checks of the kernel's generic_permission(), for a visitor (scope.h, SC2). */
+/* scope_rights.c - the kernel's generic_permission(), for a visitor (scope.h, SC2). */
 #include <errno.h>
 #include <linux/capability.h>
 #include <sys/stat.h>
