@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The command reloader, by which a watch reports about its command (fs/control/reload_protocol.h). */
+/* The command reloader, by which a watch reports about its command
+ * (fs/control/reload_protocol.h). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
