@@ -170,13 +170,25 @@ static void settle(struct watch_set *s, const struct scan *scan,
 	s->count = kept_count;
 }
 
+static bool has_named_watch(const struct watch_set *s)
+{
+	for (size_t i = 0; i < s->count; i++) {
+		if (s->watches[i]->is_named) {
+			return true;
+		}
+	}
+	return false;
+}
+
 bool watch_set_scan(struct watch_set *s, struct kv_reader *r,
 		    void (*wake)(struct waiting_watch *watch))
 {
 	struct scan scan = {};
 
-	scan.has_failed = fs_journal_span(r, &scan.span) != 0 ||
-			  fs_reload_last_question(r, &scan.last_question) != 0;
+	scan.has_failed =
+		fs_journal_span(r, &scan.span) != 0 ||
+		(has_named_watch(s) &&
+		 fs_reload_last_question(r, &scan.last_question) != 0);
 	if (!scan.has_failed) {
 		scan.next = first_awaited(s, scan.span);
 		offer_events(s, r, &scan);

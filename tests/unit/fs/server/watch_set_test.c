@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "fs/server/watch_set.h"
+#include "fs/tree/journal/reloads.h"
 #include "tests/lib/fakes/counting_reader.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
@@ -124,6 +125,25 @@ FIXTURE_TEST(an_event_is_read_once_for_1000_watches)
 	assert_string_equal(scan(counting_reader_init(&c, fixture_reader(k))),
 			    "[/f12]");
 	assert_int_equal(c.read_count, 2); /* the span and the event */
+}
+
+FIXTURE_TEST(a_question_wakes_only_named_watches)
+{
+	const struct bytes name = bytes_of_text("a");
+	struct waiting_watch plain, named;
+
+	k->level = FS_LEVEL_UNDO;
+	add(&plain, "/plain");
+	add(&named, "/named");
+	named.is_named = true;
+	assert_string_equal(scan(fixture_reader(k)), "");
+	assert_int_equal(fixture_apply(k, &(struct fs_op){FS_OP_RELOAD,
+							  .mode = FS_RELOAD_ASK,
+							  .name = name,
+							  .new_name = name}),
+			 0);
+
+	assert_string_equal(scan(fixture_reader(k)), "[/named]");
 }
 
 FIXTURE_TEST(a_watch_is_woken_long_before_its_position_is_lost)
