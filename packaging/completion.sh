@@ -11,7 +11,7 @@ _raftfs_offer() { # WORD: offers the lines of stdin that begin with it
 	done
 }
 
-_raftfs_options() { grep -oE -- '--[a-z][a-z-]+|\[-[0-9a-z]\]' | tr -d '[]' | sort -u; }
+_raftfs_options() { grep -oE -- '--[a-z][a-z0-9-]+|\[-[0-9a-z]\]' | tr -d '[]' | sort -u; }
 
 _raftfs() { # PROGRAM WORD PREVIOUS
 	COMPREPLY=()
@@ -50,6 +50,9 @@ _raftfsctl_words() { # PROGRAM WORD PREVIOUS: prints what may come next
 		tag) printf '%s\n' list remove ;;
 		'tag remove' | 'tag rm')
 			timeout 2 "${COMP_WORDS[@]:0:i}" tag list 2>/dev/null | sed '1d; s/ .*//'
+			;;
+		reloads)
+			timeout 2 "${COMP_WORDS[@]:0:i}" reloads 2>/dev/null | sed '1d; s/ .*//' | uniq
 			;;
 		level) printf '%s\n' now hold auto ;;
 		snapshot) printf '%s\n' save verify ls extract ;;

@@ -74,8 +74,9 @@ expect "$(offered raftfsctl ls -)" -0
 expect "$(offered raftfsctl set --if)" '--if-absent --if-version'
 expect "$(offered raftfsctl get -)" --default
 expect "$(offered raftfsctl mkdir -)" -p
-expect "$(offered raftfsctl run -)" '--cooldown --grace --wait'
-expect "$(offered raftfsctl run lock -- raftfsct)" raftfsctl
+expect "$(offered raftfsctl run -)" '--as-pid-1 --cooldown --grace --wait'
+expect "$(offered raftfsctl reloads -)" '--forget --json --nodes --wait'
+expect "$(offered raftfsctl run lock -- mktem)" mktemp
 expect "$(offered raftfsctl run lock -- ls -)" ''
 expect "$(offered raftfsctl snapshot '')" 'save verify ls extract'
 expect "$(offered raftfsctl snapshot save -)" '--local --stdout'
