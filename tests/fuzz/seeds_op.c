@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* seeds_op.c - write an input for fuzz_op that sets, inherits and removes
  * extended attributes, patches and closes a file, and reclaims a lock; and one that
- * fills and replaces a limited directory. Others edit and tag. The fuzzer
+ * fills and replaces a limited directory. Others edit, tag and report reloads. The fuzzer
  * would hardly find a valid ACL, patch, lock or list of edits by itself. */
 #include <stdio.h>
 
+#include "fs/tree/journal/reloads.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/ops/edits.h"
 #include "fs/tree/tags/tag_record.h"
@@ -173,8 +174,8 @@ static void write_tag_seed(FILE *file)
 		{FS_OP_SET, FS_IN_TAG, .dir = 2, .name = name, .data = name},
 		{FS_OP_MARK_COPIES, FS_IN_TAG, .staging_dir = 2,
 		 .data = buffer_bytes(&mark)},
-		{FS_OP_TAG, .name = name, .staging_dir = 2,
-		 .data = bytes_of_text("/")},
+		{FS_OP_TAG, FS_IF_OWNER, .uid = 7, .name = name,
+		 .staging_dir = 2, .data = bytes_of_text("/")},
 		{FS_OP_UNTAG, .name = name},
 		{FS_OP_ASK_TURN, .ino = 2},
 		{FS_OP_PASS_TURN, .ino = 2},
@@ -190,6 +191,33 @@ static void write_tag_seed(FILE *file)
 		write_entry(file, &ops[i]);
 	}
 	buffer_deinit(&mark);
+}
+
+/* The second node is refused its turn. */
+static void write_reload_seed(FILE *file)
+{
+	const struct bytes a = bytes_of_text("a"), b = bytes_of_text("b");
+	struct buffer report = {};
+
+	fs_reload_encode(&(struct fs_reload){.phase = FS_RELOAD_RUNNING,
+					     .path = "/"},
+			 &report);
+	const struct fs_op ops[] = {
+		{FS_OP_RELOAD, FS_EXCL, .new_name = a,
+		 .data = buffer_bytes(&report)},
+		{FS_OP_RELOAD, FS_EXCL, .new_name = b,
+		 .data = buffer_bytes(&report)},
+		{FS_OP_RELOAD, .mode = FS_RELOAD_ASK, .new_name = b},
+		{FS_OP_RELOAD, .mode = FS_RELOAD_FORGET, .new_name = a},
+	};
+
+	for (size_t i = 0; i < COUNT_OF(ops); i++) {
+		struct fs_op op = ops[i];
+
+		op.name = a;
+		write_entry(file, &op);
+	}
+	buffer_deinit(&report);
 }
 
 static int write_seed(const char *directory, const char *name,
@@ -218,5 +246,6 @@ int main(int argc, char **argv)
 	       write_seed(argv[1], "op-quota", write_quota_seed) ||
 	       write_seed(argv[1], "op-emptying", write_emptying_seed) ||
 	       write_seed(argv[1], "op-edit", write_edit_seed) ||
-	       write_seed(argv[1], "op-tag", write_tag_seed);
+	       write_seed(argv[1], "op-tag", write_tag_seed) ||
+	       write_seed(argv[1], "op-reload", write_reload_seed);
 }

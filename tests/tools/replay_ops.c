@@ -5,6 +5,7 @@
 
 #include "fs/tree/capacity.h"
 #include "fs/tree/history/erasure.h"
+#include "fs/tree/journal/reloads.h"
 #include "fs/tree/lock/dormant.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/lock/run.h"
@@ -712,8 +713,8 @@ static struct fs_op tag_step(struct replay_ops *g)
 	case 0:
 		return (struct fs_op){FS_OP_UNTAG, .name = name};
 	case 1:
-		return (struct fs_op){FS_OP_TAG, .name = name,
-				      .staging_dir = g->tag_top,
+		return (struct fs_op){FS_OP_TAG, maybe(g, FS_IF_OWNER),
+				      .name = name, .staging_dir = g->tag_top,
 				      .data = bytes_of_text("/a")};
 	case 2:
 		(void)!fs_lookup(g->state, g->tag_top, name, &copy);
@@ -739,6 +740,27 @@ static struct fs_op use_step(struct replay_ops *g)
 
 	op.ino = any_file(g);
 	op.flags = op.kind == FS_OP_EXECUTE ? maybe(g, FS_UNUSED) : 0;
+	return op;
+}
+
+/* Return an operation that stores, asks or forgets the report of a named watch. */
+static struct fs_op reload_step(struct replay_ops *g)
+{
+	struct fs_op op = {FS_OP_RELOAD, .name = any_short_name(g)};
+	struct fs_reload report = {.path = "/a"};
+
+	op.new_name = any_short_name(g);
+	if (below(g, 3) == 0) {
+		op.mode = below(g, 2) == 0 ? FS_RELOAD_ASK : FS_RELOAD_FORGET;
+		return op;
+	}
+	report.phase = (enum fs_reload_phase)below(g, FS_RELOAD_DONE + 1);
+	report.status = (uint16_t)maybe(g, 1);
+	report.answered = below(g, 5);
+	buffer_reset(&g->data);
+	fs_reload_encode(&report, &g->data);
+	op.flags = maybe(g, FS_EXCL);
+	op.data = buffer_bytes(&g->data);
 	return op;
 }
 
@@ -811,8 +833,8 @@ struct fs_op replay_ops_next(struct replay_ops *g, struct kv_reader *state,
 			       ? edit_step(g, op.dir != 0 ? op.dir : FS_ROOT)
 			       : tag_step(g);
 	}
-	if (level >= FS_LEVEL_UNDO && below(g, 30) == 0) {
-		return use_step(g);
+	if (level >= FS_LEVEL_UNDO && below(g, 15) == 0) {
+		return below(g, 2) == 0 ? use_step(g) : reload_step(g);
 	}
 	op.umask = maybe(g, 027);
 	if (below(g, 5) < 2) {

@@ -12,6 +12,7 @@
 #include "fs/tree/history/revision_reader.h"
 #include "fs/tree/journal/closes.h"
 #include "fs/tree/journal/journal.h"
+#include "fs/tree/journal/reloads.h"
 #include "fs/tree/lock/claim.h"
 #include "fs/tree/lock/lock.h"
 #include "fs/tree/lock/run.h"
@@ -235,6 +236,21 @@ static void read_journal(void)
 	ASSERT_EIO(fs_journal_find(r, position, &number));
 }
 
+static void skip_report(void *, const struct fs_reload *)
+{
+}
+
+static void read_reloads(void)
+{
+	const struct fs_reload own = {.name = "a", .node = "b"};
+	struct fs_reload found;
+
+	ASSERT_EIO(fs_reload_get(r, own.name, own.node, &found));
+	ASSERT_EIO(fs_reload_each(r, "", skip_report, nullptr));
+	ASSERT_EIO(fs_reload_blocker(r, &own, &found));
+	ASSERT_EIO(fs_reload_last_question(r, &(uint64_t){}));
+}
+
 static void read_summaries(void)
 {
 	struct fs_registration registration;
@@ -266,6 +282,7 @@ static void read_all(void)
 	}
 	read_history();
 	read_journal();
+	read_reloads();
 	read_summaries();
 }
 

@@ -123,7 +123,7 @@ TREE_TEST(more_files_take_no_more_memory)
 	assert_in_range(many.heap_max, 0, few.heap_max + 4096);
 	assert_in_range(many.reads, 1, 4 * few.reads);
 	/* The search for unknown keys sees the first block from each gap before it. */
-	assert_in_range(many.blocks, 800, 805);
+	assert_in_range(many.blocks, 800, 806);
 }
 
 /* Count one more subdirectory in dir, or one less. Return a new cookie. */

@@ -48,6 +48,7 @@ TREE_TEST(every_level_is_accepted)
 	assert_true(g.succeeded >> FS_OP_EMPTY & 1);
 	assert_true(g.succeeded >> FS_OP_EDIT & 1);
 	assert_true(g.succeeded >> FS_OP_UNTAG & 1);
+	assert_true(g.succeeded >> FS_OP_RELOAD & 1);
 	replay_ops_deinit(&g);
 }
 
