@@ -75,20 +75,18 @@ changes ctl 1 restore "/app/etc/f@$revision"
 must rm "$file"
 changes ctl 1 set /app/etc/f same
 
-note "a path in a mount that is not understood is neither absent nor made"
+note "conditions concern the file in the mount, even if the tree has the first name of its path"
 must ln -s "${MNT[1]}" "$CLUSTER_DIR/link"
-hint='*without the mount point*'
-replies 0 x ctl 1 get --default x "${MNT[1]}/missing"
-replies 1 "$hint" ctl 1 get --default x "$CLUSTER_DIR/link/counter"
-replies 1 "$hint" ctl 1 set --if-version 1 "$CLUSTER_DIR/link/counter" 0
-replies 1 "$hint" ctl 1 mkdir -p "$CLUSTER_DIR/link/a/b"
-replies 0 $'app\ncounter' ctl 1 ls /
-
-note "nor is its file absent once the tree has the first name of the mount point"
 must ctl 1 mkdir "/$(cut -d / -f 2 <<<"${MNT[1]}")"
-replies 0 x ctl 1 get --default x "${MNT[1]}/missing"
-replies 1 "$hint" ctl 1 get --default x "${MNT[1]}/counter"
-replies 1 "$hint" ctl 1 set --if-version "$(version 1 /counter)" "${MNT[1]}/counter" 0
+for top in "${MNT[1]}" "$CLUSTER_DIR/link"; do
+	replies 0 x ctl 1 get --default x "$top/missing"
+	replies 0 30 ctl 1 get --default x "$top/counter"
+	before=$(version 1 /counter)
+	must ctl 1 set --if-version "$before" "$top/counter" 30
+	replies 4 '*' ctl 1 set --if-version "$before" "$top/counter" 0
+done
+must ctl 1 mkdir -p "$CLUSTER_DIR/link/a/b"
+replies 0 b ctl 1 ls /a
 
 note "without a quorum, reads warn"
 warns() { [[ $(ctl "$1" get /counter 2>&1) = *'warning: '*'no quorum'*$'\n30' ]]; }

@@ -46,9 +46,11 @@ one_path_leads_to_a_file_of_each_node() {
 
 default_does_not_hide_a_setting() {
 	local path
-	for path in /.raftfs/local/port //.raftfs/name "$A/.raftfs/local/port"; do
+	for path in /.raftfs/local/port //.raftfs/name; do
 		prints '*only in a mount*' "$RAFTFSCTL" "$A" get --default 80 "$path"
 	done
+	prints '*no part of the tree*' "$RAFTFSCTL" get --default 80 "$A/.raftfs/name"
+	prints 8001 "$RAFTFSCTL" get --default 80 "$A/.raftfs/local/port"
 	prints 80 "$RAFTFSCTL" "$A" get --default 80 /.raftfs2/port
 }
 

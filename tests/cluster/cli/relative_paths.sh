@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# relative_paths.sh - inside a mount, the commands that only read take a relative path. They
-# answer for the file that the shell would open, or they fail.
+# relative_paths.sh - raftfsctl takes a relative path that leads into a mount. It acts on the file
+# that the shell would open, or it fails.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -51,7 +51,7 @@ replies 0 'of n2' ctl_in "${MNT[2]}/app" --data "${DATA[2]}" get conf
 mentions 1 'does not serve this mount' ctl_in "${MNT[2]}" --data "${DATA[1]}" get conf
 mentions 1 'does not serve this mount' ctl_in "${MNT[2]}" "$M" get --default 4 none
 # As for the mount of a container, the socket that it names is another daemon's here.
-mentions 1 'does not serve this mount' in_namespace \
+replies 0 'top of n2' in_namespace \
 	"mount --bind ${DATA[1]@Q} ${DATA[2]@Q} && "'cd "$2" && "$0" get conf'
 
 note "links and bind mounts"
@@ -61,34 +61,35 @@ replies 0 'top of n1' ctl_in "$CLUSTER_DIR/link" get ../conf
 bind='mount --bind "$2/app" "$3" && cd "$3/sub"'
 replies 0 'of n2' in_namespace "$bind"' && "$0" get ../conf'
 replies 2 '*must begin with /*' in_namespace "$bind"' && "$0" get ../../conf'
-replies 2 '*as in /app/conf;*' in_namespace "$bind"' && umount -l "$2" && "$0" get ../conf'
+replies 0 'of n2' in_namespace "$bind"' && umount -l "$2" && "$0" get ../conf'
 
 note "the path leads elsewhere than it seems"
 must in_time ln -s app/sub "$M/deep"
-mentions 1 'follows a link' ctl_in "$M" get deep/../conf
-mentions 1 'follows a link' ctl_in "$M" ls deep/
+replies 0 'of n1' ctl_in "$M" get deep/../conf
+replies 0 '' ctl_in "$M" ls deep/
 mentions 1 'Not a directory' ctl_in "$M" get conf/
 replies 0 $'conf\nsub' ctl_in "$M" ls app/
 mentions 1 'No such file' ctl_in "$M" get --default 4 none/../none
 replies 2 '*must begin with /*' in_namespace \
 	'mount -t tmpfs none "$1/app" && cd "$1" && "$0" get app/conf'
-mentions 1 'has moved' in_namespace 'cd "$3" && mount --bind "$2" "$3" && "$0" get conf'
+replies 2 '*must begin with /*' in_namespace 'cd "$3" && mount --bind "$2" "$3" && "$0" get conf'
 
-note "a refusal says what to type"
-replies 2 '*must begin with /: conf; give it from the root of the tree, as in /conf;*' \
+note "the working directory is outside the tree"
+replies 0 'top of n1' ctl_in "$CLUSTER_DIR" get n1/conf
+mentions 2 'must begin with /, unless it leads into a mount of raftfs: conf;' \
 	ctl_in "$CLUSTER_DIR" get conf
-replies 2 '*must begin with /*' ctl_in "$CLUSTER_DIR" get n1/conf
 replies 2 '*must begin with /*' ctl_in "$M" ls ..
 replies 2 '*must begin with /*' ctl_in "$M" ls ''
-for command in 'set conf new' 'rm conf' 'forget conf' 'mkdir conf' 'limits conf --bytes 1M'; do
-	# shellcheck disable=SC2086 # the words of a command
-	mentions 2 "use raftfsctl $M ${command%% *} with the path /app/conf;" \
-		ctl_in "$M/app" $command
-done
-mentions 2 "use raftfsctl $M restore with the path /app@$version;" \
-	ctl_in "$M/app" restore ".@$version"
-mentions 0 Restored ctl_in "$M/app" "$M" restore "/app@$version"
-replies 0 old ctl_in "$M/app" get gone
+
+note "each command that changes something"
+mentions 0 Restored ctl_in "$M/app" restore ".@$version"
+replies 0 old ctl 1 get /app/gone
+must ctl_in "$M/app" set conf new
+replies 0 new ctl 1 get /app/conf
+must ctl_in "$M/app" rm conf
+mentions 0 'Forgot 2 old versions' ctl_in "$M/app" forget conf
+must ctl_in "$M/app" mkdir conf
+replies 0 $'directory: /app/conf\nbytes: 1 MiB*' ctl_in "$M/app" limits conf --bytes 1M
 
 note "run, update and register name the path in the mount"
 only_n1='findmnt -rn -t fuse.raftfs -o TARGET | grep -vxF "$1" |
@@ -111,5 +112,6 @@ END
 RAFTFS=$CLUSTER_DIR/isolated PEERS=n1=${ADDR[1]} node_start 2 --id n1
 await_serving 1 2
 mentions 1 'does not serve this mount' ctl_in "$M" --data "${DATA[2]}" get conf
-mentions 1 'No such file' ctl 2 rm "$M/conf"
+mentions 1 'does not serve this mount' ctl 2 rm "$M/conf"
+replies 0 'top of n1' ctl 1 get /conf
 replies 0 'top of n1' ctl 2 get /conf

@@ -62,7 +62,7 @@ note "what is refused or killed changes nothing and leaves nothing"
 is_refused 'usage: raftfsctl apply' apply "$many"
 is_refused 'No such file' apply "$many/missing" /app
 is_refused 'the directory above it must exist' apply "$many" /no/app
-is_refused 'without the mount point' apply "$many" "$app"
+is_refused 'does not serve this mount' apply "$many" "$app"
 is_refused 'Not a directory' apply "$many" /app/old
 must mkfifo "$many/fifo"
 is_refused 'fifo: Operation not supported' apply "$many" /app

@@ -57,7 +57,7 @@ note "a tag is exact, on every node, and raises no event"
 replies 0 '' ctl 1 tag
 replies 0 '[[]]' ctl 1 tag --json
 events=$(ctl 1 log /)
-mentions 0 'Tagged /app as v1, which takes 4.*restore /app@v1' ctl 1 tag "$APP/" v1
+mentions 0 "Tagged /app as v1, which takes 4.*restore $APP@v1" ctl 1 tag "$APP/" v1
 must test "$(ctl 1 log /)" = "$events"
 replies 0 v1 in_time ls "$TAGS"
 must in_time test ! -e "$TAGS/v1/registered"

@@ -60,7 +60,7 @@ expect "$(paths)" 'path:/b/??233,old_path:/b/??233,path_hex:2f622f9b,old_path_he
 expect "$(answer log /none)" '*the tree has no such path now'
 expect "$(answer log /.raftfs/local)" '*now; .raftfs exists only in a mount*'
 must ln -s "$M" "$CLUSTER_DIR/to-mount"
-expect "$(answer log "$CLUSTER_DIR/to-mount/b")" '*without the mount point'
+expect "$(answer log "$CLUSTER_DIR/to-mount/b")" "$(ctl 1 log /b | sed 's/\\/&&/g')"
 expect "$(as_nobody cat "$M/.raftfs/events" 2>&1)" '*Permission denied'
 for words in 'log a' 'log /a/..' 'log --count 0' 'log --exec x' 'watch /a /b' \
 	'watch --since' 'watch --since -1' 'watch --since 1.' 'watch --at-start'; do

@@ -104,7 +104,7 @@ arguments() { # values that look like options, "--", and names with newlines
 	usage_of 'too many arguments: y' set /v x y
 	usage_of 'no such option: --json' get --json /v
 	usage_of 'no path given to get' get
-	usage_of 'a path must begin with /: x' get x
+	usage_of 'a path must begin with /, unless it leads into a mount of raftfs: x' get x
 	usage_of 'usage: raftfsctl snapshot save FILE' snapshot save
 	usage_of 'usage: raftfsctl snapshot save FILE' snapshot load x
 	usage_of 'secret writes to stdout' secret -

@@ -88,9 +88,10 @@ gone() { # the daemon exits while raftfsctl waits for an answer
 	node_kill9 1
 	wait "$asker" || rc=$?
 	umount -l "${MNT[1]}"
-	[ "$rc" = 1 ] || fail "exit code $rc"
+	[ "$rc" = 74 ] || fail "exit code $rc"
 	[ "$(cat "$CLUSTER_DIR/err")" = "raftfsctl: member remove n3: Connection \
-reset by peer (the daemon is stopping, or has exited)" ] || fail "$(cat "$CLUSTER_DIR/err")"
+reset by peer (the daemon has not answered; it may still take effect)" ] ||
+		fail "$(cat "$CLUSTER_DIR/err")"
 	cat "$CLUSTER_DIR/err"
 }
 is_asked() { # a connection waits at the control socket

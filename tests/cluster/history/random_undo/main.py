@@ -176,7 +176,7 @@ class Story:
         found = self.present()
         if done.returncode == 0:
             must_equal("the tree after that", found, expected)
-        elif done.returncode != 1 or not self.killers or found != expected:
+        elif done.returncode != 74 or not self.killers or found != expected:
             must_equal("the tree after that failure", found, self.tree)
         undo = re.search(rb"raftfsctl restore \S+@(\w+)", done.stdout)
         if undo and top in self.tree:

@@ -257,8 +257,8 @@ FIXTURE_TEST(unknown_outcome_exits_with_74)
 	assert_one_line("may still take effect");
 	assert_int_equal(ctl("rm --if-version 1 /f"), 74);
 	assert_int_equal(ctl("mkdir /d"), 74);
-	assert_int_equal(ctl("set /g x"), 1);
-	assert_int_equal(ctl("rm /f"), 1);
+	assert_int_equal(ctl("set /g x"), 74);
+	assert_int_equal(ctl("rm /f"), 74);
 	fake_kv_refuse_proposals(w->kv, STATUS_TIMED_OUT);
 	assert_int_equal(ctl("set --if-absent /g x"), 1);
 	fake_kv_refuse_barriers(w->kv, STATUS_NO_QUORUM);
@@ -327,7 +327,7 @@ FIXTURE_TEST(failed_restore_says_whether_it_changed_anything)
 			 0);
 	exit_code = ctl("restore /f@%" PRIu64, revisions.present);
 	pthread_join(thread, nullptr);
-	assert_int_equal(exit_code, 1);
+	assert_int_equal(exit_code, 74);
 	assert_one_line("; the outcome is unknown");
 }
 

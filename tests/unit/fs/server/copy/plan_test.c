@@ -79,7 +79,8 @@ static struct tree_walk *new_walk(void)
 
 static int compare(void)
 {
-	struct plan_request request = {"/app", with_nul(excepted), true, true};
+	struct plan_request request = {"/app", with_nul(excepted), true,
+				       .lists = true};
 	struct tree_walk *w = new_walk();
 	struct copy_step step;
 	int rc;
