@@ -25,6 +25,7 @@ extra:
       - Comparison: docs/comparison.md
       - docs/programs.md
       - docs/recipes.md
+      - Key-value store: docs/key-value.md
       - docs/docker.md
       - The Compose files: docker/README.md
       - docs/kubernetes.md

@@ -119,6 +119,7 @@ def search_finds_guides_and_manuals(page: Reader) -> None:
     page.load(SITE / "man/raftfs.7.html")
     assert "man/raftfs.8.html#keep-mount" in search(page, "--keep-mount")[:3]
     assert "recipes.html#run-a-cron-job-on-one-node" in search(page, "Cron job")[:3]
+    assert search(page, "key-value")[0] == "key-value.html"
     assert search(page, "raftfsctl-run(8)")[0] == "man/raftfsctl-run.8.html"
     assert any(url.startswith("programs.html#Item-") for url in search(page, "postfix")[:3])
     assert search(page, "<b>[(*\\ xyzzy") == []
