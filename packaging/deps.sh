@@ -48,13 +48,13 @@ declare -A sets=(
 	[test]='python3 iproute2 util-linux jq curl acl attr sqlite3 xxd file
 		e2fsprogs libinih-dev'
 	[more]='libclang-rt-22-dev vim ed rsync man-db python3-lmdb debootstrap iptables tmux
-		btrfs-progs xfsprogs haproxy rust-coreutils'
+		btrfs-progs xfsprogs haproxy rust-coreutils nginx-light openssl'
 	[long]='inotify-tools prometheus prometheus-node-exporter
-		certbot logrotate openssl php-cli rrdtool sudo lintian systemd-container
+		certbot logrotate php-cli rrdtool sudo lintian systemd-container
 		db5.3-util python3-bsddb3 nfs-ganesha nfs-ganesha-vfs rpcbind libnfs-utils
 		qemu-system-arm qemu-system-x86 qemu-user
 		kmod pebble redis-server python3-plyvel podman
-		resource-agents psmisc openssh-client faketime locales gcovr nginx-light
+		resource-agents psmisc openssh-client faketime locales gcovr
 		postgresql rabbitmq-server amqp-tools s6'
 	[kubernetes]='containernetworking-plugins etcd-server'
 )
