@@ -93,10 +93,7 @@ static int await(struct run *run, uint64_t end_ms)
 	if (response.exit_code == RELOADS_DONE) {
 		return EXIT_SUCCESS;
 	}
-	error_print("reloads %s: %s", run->a->args[0],
-		    response.exit_code == RELOADS_FAILED
-			    ? "the command has failed on a node"
-			    : "not all nodes have reloaded in time");
+	error_print("reloads %s: %s", run->a->args[0], response.reason);
 	return response.exit_code == RELOADS_FAILED ? EXIT_FAILURE : EXIT_BUSY;
 }
 

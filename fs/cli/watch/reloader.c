@@ -123,10 +123,10 @@ static int report(struct reloader *r, enum fs_reload_phase phase)
 		r->logged_error = 0;
 		return 0;
 	}
-	if (error == EBUSY) {
-		log_refusal(r, &response, "waiting for its turn");
-	} else {
+	if (error != EBUSY) {
 		reloader_disconnect(r);
+	} else if (response.reason[0] != '\0') {
+		log_refusal(r, &response, "waiting for its turn");
 	}
 	if (is_unsupported(error) && r->name[0] != '\0') {
 		log_refusal(r, &response, "its results are not published yet");

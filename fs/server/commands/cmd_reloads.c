@@ -13,16 +13,20 @@
 #include "fs/control/reload_protocol.h"
 #include "fs/server/answer.h"
 #include "fs/server/commands/table.h"
+#include "fs/server/copy/path_list.h"
 #include "fs/status/health/reload_report.h"
+
+enum { NODES_BYTES = 300 };
 
 struct reloads_state {
 	struct kv_status *status;
 	uint64_t question; /* 0: none */
 	/* Of the reports that the caller sees. */
-	size_t count, answered_count, failed_count, unasked_count;
+	size_t count, unasked_count;
 	int name_columns, node_columns;
 	struct json_writer json;
 	struct buffer text;
+	struct path_list failed, silent; /* their nodes */
 	size_t sent_bytes;
 };
 
@@ -50,8 +54,10 @@ static void count_report(void *context, const struct fs_reload *report)
 
 	if (is_shown(call, report)) {
 		s->count++;
-		s->answered_count += has_answered;
-		s->failed_count += has_answered && report->status != 0;
+		if (!has_answered || report->status != 0) {
+			path_list_add(has_answered ? &s->failed : &s->silent,
+				      report->node, NODES_BYTES);
+		}
 		s->unasked_count += report->asked < s->question;
 		s->name_columns =
 			MAX(s->name_columns, (int)strlen(report->name));
@@ -117,20 +123,37 @@ static void print_report(void *context, const struct fs_reload *report)
 		      buffer_text(&failure));
 }
 
+/* Unless all have reloaded, the warning says who has not. */
+static enum reloads_outcome judge(struct command_call *call)
+{
+	struct reloads_state *s = call->state;
+
+	if (s->failed.count > 0) {
+		answer_warn(call, "the command has failed on %s",
+			    buffer_text(&s->failed.text));
+		return RELOADS_FAILED;
+	}
+	if (s->silent.count > 0) {
+		answer_warn(call, "not reloaded in time on %s",
+			    buffer_text(&s->silent.text));
+	} else if (s->count <
+		   strtoull(arg(call, RELOADS_ARG_NODES), nullptr, 10)) {
+		answer_warn(call, "not enough nodes have that watch");
+	} else {
+		return RELOADS_DONE;
+	}
+	return RELOADS_PENDING;
+}
+
 static enum call_progress send_text(struct command_call *call)
 {
 	struct reloads_state *s = call->state;
 	size_t size = MIN(s->text.size - s->sent_bytes, MESSAGE_CHUNK_BYTES);
-	uint64_t wanted = MAX(s->count, strtoull(arg(call, RELOADS_ARG_NODES),
-						 nullptr, 10));
 
 	buffer_append(&call->out, s->text.data + s->sent_bytes, size);
 	s->sent_bytes += size;
-	call->response.exit_code = s->question == 0	 ? RELOADS_DONE
-				   : s->failed_count > 0 ? RELOADS_FAILED
-				   : s->answered_count < wanted
-					   ? RELOADS_PENDING
-					   : RELOADS_DONE;
+	call->response.exit_code =
+		(int)(s->question != 0 ? judge(call) : RELOADS_DONE);
 	return answer_part(call,
 			   s->sent_bytes < s->text.size ? send_text : nullptr);
 }
@@ -191,6 +214,8 @@ static enum call_progress look(struct command_call *call)
 	bool waits = arg(call, RELOADS_ARG_QUESTION)[0] != '\0';
 	int rc;
 
+	buffer_deinit(&s->failed.text);
+	buffer_deinit(&s->silent.text);
 	*s = (struct reloads_state){s->status, s->question, .name_columns = 4,
 				    .node_columns = 4};
 	rc = fs_reload_each(call_open_view(call), arg(call, RELOADS_ARG_NAME),
@@ -259,6 +284,8 @@ static void deinit_reloads(struct command_call *call)
 
 	mem_free(s->status);
 	buffer_deinit(&s->text);
+	buffer_deinit(&s->failed.text);
+	buffer_deinit(&s->silent.text);
 }
 
 const struct server_command server_reloads = {
