@@ -664,6 +664,9 @@ static int enter_name(struct plan *p, const struct copy_step *step)
 		if (rc == 0) {
 			buffer_append(&dir->met, step->name, name.size + 1);
 		}
+		if (rc == 0 && ++dir->met_count > dir->old.size) {
+			return -EINVAL; /* repeated names would fill the memory */
+		}
 	}
 	if (rc != 0 && rc != -ENOENT) {
 		return rc;

@@ -102,6 +102,7 @@ struct plan_level {
 	bool ignores_content; /* the steps of its content tell nothing new */
 	struct buffer
 		met; /* the names that the source has too, each with a NUL */
+	uint64_t met_count;
 	struct buffer databases; /* the names for PL5, each with a NUL */
 };
 

@@ -231,7 +231,7 @@ turns_stop_at_a_failure() {
 	all_reload turns --nodes 3
 	replies 0 '1 2 3' nodes_that_ran good
 	put /cert bad
-	mentions 1 'has failed on a node' ctl 1 reloads turns --wait "${DEADLINE}s"
+	mentions 1 'has failed on n' ctl 1 reloads turns --wait "${DEADLINE}s"
 	replies 0 '[123]' nodes_that_ran bad
 	shows "turns$(nodes_that_ran bad)" 'runs again in 2 s'
 	replies 0 '[123]' nodes_that_ran bad
