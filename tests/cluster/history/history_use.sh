@@ -80,7 +80,7 @@ for command in history forget show restore; do
 	[[ $command = show || $command = restore ]] && path=/cur/f@$old || path=/cur/f
 	mentions 1 'links in the path are not followed' ctl 1 "$command" "$path"
 done
-mentions 0 'links in the path are not followed' ctl 1 log /cur/f
+mentions 0 'create /private/f' ctl 1 log /cur/f # it follows the link
 mentions 2 "bad --history-days 'x'" ctl 1 limits --history-days x
 mentions 2 "bad --history-days '36h': expected whole days" ctl 1 limits --history-days 36h
 mentions 0 'history-days: 14' ctl 1 limits --history-days 2w

@@ -204,7 +204,7 @@ the_wait_outlives_an_election_and_a_restart() {
 
 a_stopped_watch_is_awaited_until_it_is_forgotten() {
 	stop web2
-	mentions 75 'not all nodes have reloaded' ctl 1 reloads web --wait 0.2s
+	mentions 75 'not reloaded in time on' ctl 1 reloads web --wait 0.2s
 	await_states web 'n1=ok n2=pending n3=ok'
 	must ctl 1 reloads web --forget n2
 	all_reload web

@@ -27,7 +27,8 @@ make_image() {
 	must install -d -o 1000 "$OUT"
 	must touch "$IMAGE/dev/null"
 	must cp "$(command -v busybox)" "$IMAGE/bin/busybox"
-	must cp "$RAFTFS_BUILD/raftfsctl-static" "$IMAGE/bin/raftfsctl"
+	must make --silent BUILD="$BUILD" static >/dev/null
+	must cp "$BUILD/raftfsctl-static" "$IMAGE/bin/raftfsctl"
 	chroot "$IMAGE" /bin/busybox --install -s /bin || skip "needs a static busybox"
 	add_program bin/set-and-get "$(commands_of 'Set and Get')"
 	add_program bin/increment "$(commands_of Compare-and-swap)"

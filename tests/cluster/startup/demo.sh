@@ -47,7 +47,8 @@ must make --no-print-directory BUILD="$BUILD" DESTDIR="$CLUSTER_DIR/root" \
 	fail "raftfs does not say its version"
 [[ "$("$CLUSTER_DIR/root/usr/bin/raftfsctl" --version)" =~ ^raftfsctl\ [0-9.]+$ ]] ||
 	fail "raftfsctl does not say its version"
-must diff <(find "$CLUSTER_DIR/root" -type f -printf '%P\n' | sort) <(
+# raftfsctl-static is installed only if it has been built, which another test may have done.
+must diff <(find "$CLUSTER_DIR/root" -type f ! -name raftfsctl-static -printf '%P\n' | sort) <(
 	printf '%s\n' etc/raftfs/raftfs.conf usr/sbin/mount.raftfs usr/include/raftfs/ioctl.h \
 		usr/{bin,share/bash-completion/completions}/raftfs{,ctl} \
 		usr/lib/systemd/system/raftfs{,@,-watch@}.service \

@@ -342,8 +342,8 @@ static bool admits_all(void *, const struct acl_rights *)
 /* Return the first error of a series of reads that all succeed in a healthy store. */
 static int read_all(struct kv_reader *r)
 {
-	struct fs_old_rights rights = {r,	 r,	     true,
-				       owns_all, admits_all, nullptr};
+	struct fs_old_rights rights = {r,	   r,	    true,   owns_all,
+				       admits_all, nullptr, FS_ROOT};
 	struct fs_tag_walk walk = {};
 	struct fs_tag_reader t;
 	struct fs_attr attr;
