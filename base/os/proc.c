@@ -68,6 +68,11 @@ int proc_open_memory(pid_t pid)
 		       : -1;
 }
 
+int proc_reopen(int fd, int flags)
+{
+	return open(proc_fd_path(PROC_SELF, fd).text, flags | O_CLOEXEC);
+}
+
 FILE *proc_open_stream(pid_t pid, const char *name)
 {
 	return can_name(pid) ? fopen(proc_path(pid, name).text, "re") : nullptr;

@@ -39,6 +39,8 @@ struct proc_path proc_fd_path(pid_t pid, int fd);
 [[nodiscard]] int proc_open(pid_t pid, const char *name);
 /* The same for the file "mem", which is opened for writing too. */
 [[nodiscard]] int proc_open_memory(pid_t pid);
+/* Open the file of one of our own descriptors again, with these flags. */
+[[nodiscard]] int proc_reopen(int fd, int flags);
 /* Like proc_open(), as a stream, or nullptr. */
 [[nodiscard]] FILE *proc_open_stream(pid_t pid, const char *name);
 /* Read the beginning of the file as a string, with a single read(2) and no allocation.

@@ -183,14 +183,13 @@ int ordinary_path_identify(const struct ordinary_path *p, dev_t *device,
 /* The kernel's own path of an open file, which is "" for the root. */
 static int append_path(int fd, struct buffer *out)
 {
-	char path[PATH_MAX];
-	ssize_t size =
-		readlink(proc_fd_path(PROC_SELF, fd).text, path, sizeof path);
+	char name[sizeof "fd/-2147483648"], path[PATH_MAX];
 
-	if (size < 0 || size == sizeof path) {
-		return size < 0 ? -errno : -ENAMETOOLONG;
+	(void)snprintf(name, sizeof name, "fd/%d", fd);
+	if (!proc_read_link(PROC_SELF, name, path, sizeof path)) {
+		return -errno;
 	}
-	buffer_append(out, path, size > 1 ? (size_t)size : 0);
+	buffer_printf(out, "%s", strcmp(path, "/") != 0 ? path : "");
 	return 0;
 }
 
@@ -211,8 +210,7 @@ int ordinary_path_absolute(const struct ordinary_path *p, struct buffer *out)
 /* The kernel checks the rights as for a path. */
 static int reopen(const struct inode_at *i, int flags)
 {
-	int fd = open(proc_fd_path(PROC_SELF, i->fd).text,
-		      flags | O_NONBLOCK | O_CLOEXEC);
+	int fd = proc_reopen(i->fd, flags | O_NONBLOCK);
 
 	return fd >= 0 ? fd : -errno;
 }
