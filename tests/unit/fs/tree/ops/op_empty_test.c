@@ -340,7 +340,7 @@ FIXTURE_TEST(a_later_resize_keeps_its_size_and_cuts_the_later_writes)
 	k.level = FS_LEVEL_UNDO;
 	write_at(1, "abcd");
 	write_at(8, "e");
-	for (uint64_t i = 0; i < 2 * LINEAGE_WRITES_MAX; i++) {
+	for (uint64_t i = 0; i < UINT64_C(2) * LINEAGE_WRITES_MAX; i++) {
 		resize(100000 - i);
 	}
 	resize(3);
