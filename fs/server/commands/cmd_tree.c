@@ -228,8 +228,9 @@ static uint32_t privilege_flags(const struct command_call *call,
 }
 
 /* The name could get another file before the operation is applied. So a set in a scope changes
- * only the inode that the caller has opened, or else creates a file. Below FS_LEVEL_UNDO it also
- * changes that inode after a rename, as write(2) does. */
+ * only the inode that the caller has opened, or else creates a file. No operation below
+ * FS_LEVEL_UNDO can check both a name and an inode. There, only a caller that may change any file
+ * can replace one, and others get -EOPNOTSUPP. */
 static int confine_set(struct command_call *call, const struct fs_attr *file,
 		       struct fs_op *op)
 {
@@ -248,16 +249,14 @@ static int confine_set(struct command_call *call, const struct fs_attr *file,
 		       : S_ISDIR(file->mode)	  ? -EISDIR
 						  : -EINVAL;
 	}
-	if (kv_level(call->kv) < FS_LEVEL_UNDO) {
-		*op = (struct fs_op){.kind = FS_OP_WRITE,
-				     .flags = op->flags,
-				     .data = op->data,
-				     .if_version = op->if_version};
+	rc = scope_require(call->scope, file->ino, VISITOR_WRITES);
+	if (rc != 0 || kv_level(call->kv) < FS_LEVEL_UNDO) {
+		return rc != 0 || scope_is_admin(call->scope) ? rc
+							      : -EOPNOTSUPP;
 	}
-	op->flags |= FS_TRUNCATE;
+	op->flags |= FS_TRUNCATE | privilege_flags(call, file);
 	op->ino = file->ino;
-	op->flags |= privilege_flags(call, file);
-	return scope_require(call->scope, file->ino, VISITOR_WRITES);
+	return 0;
 }
 
 static int confine_removal(struct command_call *call,
@@ -319,6 +318,9 @@ static enum call_progress propose(struct command_call *call, struct fs_op op)
 	}
 	rc = aim(call, &op);
 	call_close_view(call);
+	if (rc == -EOPNOTSUPP && !answer_unless_level(call, FS_LEVEL_UNDO)) {
+		return CALL_ANSWERS;
+	}
 	return rc == -ECANCELED ? refuse_condition(call)
 	       : rc != 0	? answer_lookup(call, rc)
 				: call_propose(call, &op, answer_change);

@@ -299,7 +299,6 @@ static int set_new(struct change *c, struct inode *dir)
 	return rc;
 }
 
-/* With FS_TRUNCATE, the name must still be one of `ino`, or else the result is ESTALE. */
 int op_set(struct change *c)
 {
 	struct inode dir = {};

@@ -100,6 +100,16 @@ opens "the data folder again"
 must change
 node_kill9 1
 opens "the data folder after a SIGKILL"
+must chmod 755 "$CLUSTER_DIR"
+must install "$RAFTFSCTL" "$CLUSTER_DIR/raftfsctl"
+must install -o 1234 /dev/null "${MNT[1]}/key"
+set_by_user() {
+	setpriv --reuid 1234 --regid 1234 --clear-groups "$CLUSTER_DIR/raftfsctl" set "${MNT[1]}/key" user
+}
+must in_time "$RAFTFSCTL" set "${MNT[1]}/key" root
+[[ $(set_by_user 2>&1) = *'needs level 8'* && $(<"${MNT[1]}/key") = root ]] ||
+	fail "at level 7, a user's set may write to a file that has just lost its name"
+must rm "${MNT[1]}/key"
 must ctl 1 level now
 must test "$(status_of 1 level)" = 8
 holds "the data folder at level 8" "$CLUSTER_DIR/tree"
