@@ -416,7 +416,6 @@ uint64_t proc_run_time_ns(pid_t pid)
 	return strtoull(text, nullptr, 10);
 }
 
-/* Each line has the first ID inside, the first ID here, and a count. */
 /* A line has the first ID inside, the first one outside, and their number. Find *id in the
  * column `from`, and replace it by its counterpart. */
 static bool translate_id(pid_t pid, const char *map, size_t from, uint32_t *id)

@@ -10,13 +10,14 @@
  *   call                                    proves that the caller
  *   getxattr(2) of TUNNEL_XATTR + token     reaches the inode, past all modes and mounts
  *   setxattr(2) of the same                 also has it in a writable mount
+ *   a look-up of the token as a name        may search the directory
  *   mknod(2) with the token as the name     may add and remove names in the directory
  *   TUNNEL_PROVE                            has opened the file for reading or for writing
  *
- * Each of them fails with EINPROGRESS if it has counted, and changes nothing. The path of the
- * request begins at the inode of the first proof. Its first name, if that exists, needs a proof
- * too. If the tree has changed so that a proof is missing, the command changes nothing and fails
- * with ERESTART. Other paths of a request begin at the top.
+ * They change nothing. The look-up fails with ENOENT, and each of the others with EINPROGRESS if
+ * it has counted. The path of the request begins at the inode of the first proof. Its first name,
+ * if that exists, needs a proof too. If the tree has changed so that a proof is missing, the
+ * command changes nothing and fails with ERESTART. Other paths of a request begin at the top.
  *
  * Unlike ioctl.h, this is only for raftfsctl, and may change. ECONNRESET from any call means that
  * the tunnel is gone, as after a takeover. */

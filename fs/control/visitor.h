@@ -20,6 +20,7 @@ enum visitor_right : unsigned {
 	VISITOR_WRITES =
 		1 << 2, /* the content of a file, or the names of a directory */
 	VISITOR_HAS_WRITABLE_MOUNT = 1 << 3,
+	VISITOR_SEARCHES = 1 << 4,
 };
 
 struct visitor_proof {

@@ -274,6 +274,14 @@ static int prove_reach(const struct site *s, const struct inode_at *i,
 			       : getxattr(path.text, name, nullptr, 0));
 }
 
+static int prove_search(const struct site *s, const struct inode_at *dir)
+{
+	int rc = outcome(fstatat(dir->fd, s->token.text, &(struct stat){},
+				 AT_SYMLINK_NOFOLLOW));
+
+	return rc == -ENOENT ? 0 : rc;
+}
+
 /* A mount point has no name that could be changed. */
 static int prove_names(const struct site *s, const struct inode_at *dir)
 {
@@ -341,6 +349,9 @@ static int prove(const struct ordinary_path *p, const struct site *s,
 	}
 	if (rc == 0) {
 		rc = prove_reach(s, &s->last, changes_mount);
+	}
+	if (rc == 0 && rest[0] != '\0') {
+		rc = prove_search(s, begins_above ? &s->above : &s->last);
 	}
 	return rc != 0 ? rc : prove_use(s, p->use);
 }

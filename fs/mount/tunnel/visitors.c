@@ -119,6 +119,16 @@ bool visitors_take_xattr(fuse_req_t req, uint64_t ino, const char *name,
 	return true;
 }
 
+bool visitors_take_lookup(fuse_req_t req, uint64_t dir, const char *name)
+{
+	if (!is_token(name) ||
+	    prove(req, name, dir, VISITOR_SEARCHES) != EINPROGRESS) {
+		return false;
+	}
+	fuse_reply_err(req, ENOENT);
+	return true;
+}
+
 static int take_creator(struct visitor *v, const void *argument)
 {
 	const struct visitor *creator = argument;

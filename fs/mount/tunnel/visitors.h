@@ -14,6 +14,7 @@ void visitors_prove_handle(struct request *r, const void *argument);
 /* If the name in this request makes it a proof, answer it and return true. */
 bool visitors_take_xattr(fuse_req_t req, uint64_t ino, const char *name,
 			 bool sets);
+bool visitors_take_lookup(fuse_req_t req, uint64_t dir, const char *name);
 bool visitors_take_mknod(fuse_req_t req, uint64_t dir, const char *name);
 
 #endif

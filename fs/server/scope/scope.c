@@ -77,16 +77,6 @@ int scope_require(const struct scope *s, uint64_t ino, enum visitor_right right)
 	return s == nullptr ? 0 : -EACCES;
 }
 
-/* No proof shows that a name is missing, so the modes decide who may learn that. The groups and
- * capabilities of a hidden caller are not known, so it is not refused. */
-static bool may_search(const struct scope *s, struct kv_reader *r,
-		       const struct fs_attr *dir)
-{
-	return s->visitor->process == 0 ||
-	       scope_require(s, dir->ino, VISITOR_WRITES) == 0 ||
-	       scope_permits(s, r, dir, X_OK);
-}
-
 int scope_check(struct scope *s, struct kv_reader *r)
 {
 	struct fs_attr at, file;
@@ -112,7 +102,7 @@ int scope_check(struct scope *s, struct kv_reader *r)
 	if (rc != 0 && rc != -ENOENT) {
 		return rc;
 	}
-	if (!may_search(s, r, &at)) {
+	if (scope_require(s, at.ino, VISITOR_SEARCHES) != 0) {
 		return -EACCES;
 	}
 	/* If the name is missing, a second proof is that of a file that has just lost it. */

@@ -43,6 +43,10 @@ class Tunnel:
     def reach(self, path):
         return self.prove(os.getxattr, path, "system." + self.token)
 
+    def search(self, directory):
+        os.path.lexists(directory / self.token)
+        return self
+
     def may_name(self, directory):
         return self.prove(os.mknod, directory / self.token)
 
