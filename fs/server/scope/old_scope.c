@@ -88,14 +88,14 @@ static bool is_top(const struct old_scope *o, uint64_t ino)
 	       origin.source == o->scope->visitor->top;
 }
 
-/* Inode numbers rise, so they tell whether the tag is younger than the top. */
+/* Another directory may have had the path of the top when the tag was made. */
 static bool is_tag_below_top(const struct old_scope *o)
 {
 	const char *below =
 		path_text_below(o->tag->path, buffer_text(&o->scope->top));
 
 	return below != nullptr && below[0] != '\0' &&
-	       o->tag->top > o->scope->visitor->top;
+	       fs_tag_was_below(o->present, o->tag, o->scope->visitor->top);
 }
 
 int old_scope_reach(const struct old_scope *o, const char *path, bool opens)

@@ -147,8 +147,28 @@ static bool take_text(struct bytes text, char *to, size_t size)
 	return true;
 }
 
+/* A source that was removed during the copy has no ancestors. A path has no more names
+ * than half its bytes. */
+static int list_ancestors(struct change *c, uint64_t top, struct buffer *out)
+{
+	struct fs_tag_origin origin;
+	uint8_t encoded[sizeof origin.source];
+	int rc = fs_tag_origin(c->r, top, &origin);
+
+	for (size_t i = 0; rc == 0 && i < LIMIT_PATH_BYTES / 2; i++) {
+		rc = fs_parent(c->r, origin.source, &origin.source);
+		if (rc != 0 || origin.source == FS_ROOT) {
+			break;
+		}
+		put_le64(encoded, origin.source);
+		buffer_append(out, encoded, sizeof encoded);
+	}
+	return record_failed(rc) ? rc : 0;
+}
+
 int op_tag(struct change *c)
 {
+	[[gnu::cleanup(buffer_deinit)]] struct buffer ancestors = {};
 	const struct fs_op *op = c->op;
 	struct fs_tag tag = {
 		.top = op->staging_dir,
@@ -171,13 +191,16 @@ int op_tag(struct change *c)
 	if (rc == 0) {
 		rc = fs_tag_require_free(c->r, op->name);
 	}
+	if (rc == 0) {
+		rc = list_ancestors(c, tag.top, &ancestors);
+	}
 	if (rc == 0) { /* the last versions tell who owns a deleted source */
 		rc = history_cut_after(c);
 	}
 	if (rc == 0) {
 		top.state = STAGING_TAGGED;
 		staging_put(c->b, &top);
-		tag_record_put(c->b, &tag);
+		tag_record_put(c->b, &tag, buffer_bytes(&ancestors));
 	}
 	return rc;
 }

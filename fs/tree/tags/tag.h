@@ -46,6 +46,9 @@ struct fs_tag {
 			     struct fs_tag *tag);
 [[nodiscard]] int fs_tag_of_top(struct kv_reader *r, uint64_t top,
 				struct fs_tag *tag);
+/* Was its source below this directory when the tag got its name? If a read fails: no. */
+bool fs_tag_was_below(struct kv_reader *r, const struct fs_tag *tag,
+		      uint64_t dir);
 /* Visit the tags in the order of their names, until visit returns false. */
 typedef bool (*fs_tag_visit)(void *context, const struct fs_tag *tag);
 [[nodiscard]] int fs_tag_each(struct kv_reader *r, fs_tag_visit visit,

@@ -10,7 +10,8 @@
  *   16  8  time
  *   24 16  bytes and inodes
  *   40 16  limits of both
- *   56  -  path
+ *   56  -  path and a NUL
+ *    -  -  each directory between the source and the root, with 8 bytes
  *
  * A mark has the fields of its struct, each with 8 bytes. */
 #include "fs/tree/tags/tag_record.h"
@@ -33,13 +34,19 @@ static struct bytes key_of(struct key *key, struct bytes name)
 	return bytes_of(key->data, 1 + name.size);
 }
 
+static size_t path_size(struct bytes value)
+{
+	return strnlen((const char *)value.data + TAG_BYTES,
+		       value.size - TAG_BYTES);
+}
+
 static int decode(struct bytes key, struct bytes value, struct fs_tag *tag)
 {
 	const uint8_t *v = value.data;
 
 	if (key.size > sizeof tag->name ||
 	    record_check(value, TAG_BYTES + 1) != 0 ||
-	    value.size - TAG_BYTES >= sizeof tag->path) {
+	    path_size(value) >= sizeof tag->path) {
 		return -EUCLEAN;
 	}
 	*tag = (struct fs_tag){
@@ -52,15 +59,15 @@ static int decode(struct bytes key, struct bytes value, struct fs_tag *tag)
 		.limits = {get_le64(v + 40), get_le64(v + 48)},
 	};
 	memcpy(tag->name, key.data + 1, key.size - 1);
-	memcpy(tag->path, v + TAG_BYTES, value.size - TAG_BYTES);
+	memcpy(tag->path, v + TAG_BYTES, path_size(value));
 	return 0;
 }
 
-void tag_record_put(struct kv_batch *b, const struct fs_tag *tag)
+void tag_record_put(struct kv_batch *b, const struct fs_tag *tag,
+		    struct bytes ancestors)
 {
-	uint8_t v[TAG_BYTES + sizeof tag->path] = {RECORD_VERSION,
-						   tag->is_limited};
-	struct bytes path = bytes_of_text(tag->path);
+	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	uint8_t v[TAG_BYTES] = {RECORD_VERSION, tag->is_limited};
 	struct key key;
 
 	put_le16(v + 2, tag->has_owner);
@@ -71,9 +78,10 @@ void tag_record_put(struct kv_batch *b, const struct fs_tag *tag)
 	put_le64(v + 32, tag->size.inodes);
 	put_le64(v + 40, tag->limits.bytes);
 	put_le64(v + 48, tag->limits.inodes);
-	memcpy(v + TAG_BYTES, path.data, path.size);
-	kv_put(b, key_of(&key, bytes_of_text(tag->name)),
-	       bytes_of(v, TAG_BYTES + path.size));
+	buffer_append(&value, v, sizeof v);
+	buffer_append(&value, tag->path, strlen(tag->path) + 1);
+	buffer_append_bytes(&value, ancestors);
+	kv_put(b, key_of(&key, bytes_of_text(tag->name)), buffer_bytes(&value));
 }
 
 void tag_record_remove(struct kv_batch *b, const struct fs_tag *tag,
@@ -121,6 +129,25 @@ int fs_tag_get(struct kv_reader *r, const char *name, struct fs_tag *tag)
 	}
 	buffer_deinit(&value);
 	return rc;
+}
+
+bool fs_tag_was_below(struct kv_reader *r, const struct fs_tag *tag,
+		      uint64_t dir)
+{
+	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	struct key key;
+
+	if (record_get(r, key_of(&key, bytes_of_text(tag->name)), TAG_BYTES,
+		       &value, -ENOENT) != 0) {
+		return false;
+	}
+	for (size_t pos = TAG_BYTES + path_size(buffer_bytes(&value)) + 1;
+	     pos + sizeof dir <= value.size; pos += sizeof dir) {
+		if (get_le64(value.data + pos) == dir) {
+			return true;
+		}
+	}
+	return dir == FS_ROOT;
 }
 
 struct visitor {

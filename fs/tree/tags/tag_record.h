@@ -7,7 +7,9 @@
 
 #include "fs/tree/tags/tag.h"
 
-void tag_record_put(struct kv_batch *b, const struct fs_tag *tag);
+/* `ancestors` are encoded as in the record. */
+void tag_record_put(struct kv_batch *b, const struct fs_tag *tag,
+		    struct bytes ancestors);
 /* index is that of the entry. */
 void tag_record_remove(struct kv_batch *b, const struct fs_tag *tag,
 		       uint64_t index);

@@ -311,6 +311,21 @@ def a_volume_shows_no_name_from_outside(d, caller):
         N1.ctl("tag", "remove", name)
 
 
+def an_older_volume_gets_no_tag_with_its_new_path(d):
+    top = N1 / d
+    shell(top, "mkdir older v v/secret; echo secret >v/secret/f")
+    ROOT.ctl("tag", top / "v/secret", "other")
+    shell(top, "rm -r v; mv older v; mkdir -p v/a/b; echo own >v/a/b/f")
+    ROOT.ctl("tag", top / "v/a/b", "own")
+    shell(top, "rm -r v/a")
+    with bound(top / "v") as v:
+        expect("the content", CONTAINER_ROOT.attempt(RAFTFSCTL, "show",
+                                                     f"{v}/secret/f@other").stdout, "")
+        CONTAINER_ROOT.ctl("show", f"{v}/a/b/f@own", says="^own")
+    for name in "own", "other":
+        N1.ctl("tag", "remove", name)
+
+
 def a_lost_version_names_no_file_of_an_earlier_volume(d):
     top = N1 / d
     shell(top, "mkdir v; head -c 3000000 /dev/urandom >v/secret; chown -R 1234 v")
@@ -419,8 +434,8 @@ def a_hidden_caller_gets_no_more(d):
     discreet(ALICE.ctl("log", top, says="own/f"))
 
 
-def the_daemon_demands_the_proofs(d):
-    top = N1 / d
+def the_daemon_demands_the_proofs(d, node):
+    top = node / d
     shell(top, """
         mkdir -m 700 shut; mkdir v; mkdir -m 777 v/open; echo secret >shut/f; echo secret >v/f
         chmod 600 v/f""")
@@ -438,14 +453,16 @@ def the_daemon_demands_the_proofs(d):
                 ("show", "/../shut/f@1", "EINVAL"), ("set", "/new", "EACCES"),
                 ("mkdir", "/new", "EACCES"), ("status", "/", "EPERM"), ("locate", "/", "EPERM"),
                 ("snapshot_stream", "/", "EPERM EINVAL"), ("forget", "/", "EPERM")):
-            got = Tunnel(v).reach(v).ask(command, path)
+            got = Tunnel(v).reach(v).search(v).ask(command, path)
             expect(f"{command} {path} gives {got}", got in error.split(), True)
         for command in "get", "set", "rm":
             expect(command, Tunnel(v).reach(v).reach(v / "f").ask(command, "/f"), "EACCES")
         expect("a proof outside the top", Tunnel(v).reach(top).ask("stat", "/"), "ERESTART")
         for name in "/f", "/missing":
             expect(f"{name} in a closed directory",
-                   Tunnel(top).reach(top / "shut").ask("stat", name), "EACCES")
+                   Tunnel(top).reach(top / "shut").search(top / "shut").ask("stat", name), "EACCES")
+        if node is N3:
+            return  # it applies nothing for hidden callers
         commit = step(COMMIT)
         for what, steps in (
                 ("a file of root", step(MAKE, 1, 0o100644, 0, b"f")),
@@ -490,12 +507,13 @@ play_all([
     only_root_sets_limits,
     reloads_are_those_of_paths_that_the_user_reaches,
     *((a_volume_shows_no_name_from_outside, caller) for caller in (ALICE, CONTAINER_ROOT)),
+    an_older_volume_gets_no_tag_with_its_new_path,
     a_lost_version_names_no_file_of_an_earlier_volume,
     a_volume_may_be_a_single_file,
     a_mount_on_a_subdirectory_hides_it,
     a_read_only_mount_changes_nothing,
     a_hidden_history_is_only_for_root,
     a_hidden_caller_gets_no_more,
-    the_daemon_demands_the_proofs,
+    *((the_daemon_demands_the_proofs, node) for node in (N1, N3)),
     an_ambiguous_path_is_refused,
 ])

@@ -400,7 +400,7 @@ TAG_TEST(the_check_finds_a_tag_without_its_directory)
 
 	k.batch_size = 256;
 	GIVEN_FILE(&k, FS_ROOT, "opens-a-batch");
-	tag_record_put(k.batch, &stray);
+	tag_record_put(k.batch, &stray, bytes_of("", 0));
 	assert_int_equal(fs_check(fixture_reader(&k), &problem), -EUCLEAN);
 	assert_memory_equal(problem.data, "TG1", 3);
 	tag_record_remove(k.batch, &stray, k.index);
