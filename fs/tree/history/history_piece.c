@@ -51,17 +51,29 @@ static bool on_minor(void *context, struct bytes, struct bytes value)
 }
 
 /* Look for minor versions with a body since the newest major one. A file without a chain has
- * only these to tell which chunks they need. */
+ * only these to tell which chunks they need. The last one decides, and a busy file has that in the
+ * newest revision. A scan costs far more than that look-up. */
 static int find_minors(struct history *h, struct bytes object)
 {
+	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
 	struct minor_search s = {.file = &h->file};
 	struct history_key key;
 	struct bytes from = history_key_version(&key, HISTORY_MINOR_VERSION,
-						object, h->file.chain.newest);
-	int rc = kv_scan(h->c->r, from,
-			 bytes_of(from.data, from.size - sizeof(uint64_t)),
-			 on_minor, &s);
+						object, h->summary.newest);
+	int rc = record_get(h->c->r, from, 1, &value, -ENOENT);
 
+	if (rc == 0) {
+		(void)on_minor(&s, from, buffer_bytes(&value));
+		rc = s.rc;
+	}
+	if (record_failed(rc) || h->file.has_minor) {
+		return rc;
+	}
+	from = history_key_version(&key, HISTORY_MINOR_VERSION, object,
+				   h->file.chain.newest);
+	rc = kv_scan(h->c->r, from,
+		     bytes_of(from.data, from.size - sizeof(uint64_t)),
+		     on_minor, &s);
 	return rc != 0 ? record_error(rc) : s.rc;
 }
 
@@ -245,33 +257,49 @@ static int save(struct history *h, struct due *d, struct piece piece)
 
 /* --- Blocks --------------------------------------------------------------- */
 
+struct ration {
+	unsigned left_count;
+	uint64_t last; /* the revision of the last copy */
+};
+
+static bool on_copy(void *context, struct bytes key, struct bytes)
+{
+	struct ration *ration = context;
+
+	ration->last = get_be64(key.data + key.size - sizeof ration->last);
+	return --ration->left_count > 0;
+}
+
 /* PC3. -ENOENT: a gap takes the place of a minor copy. */
 static int ration_copies(struct history *h, const struct due *d)
 {
 	const struct history_summary *s = &h->summary;
+	bool has_major = d->chain.newest >= s->minute.first;
 	unsigned count_max = d->inode->attr.size > LIMIT_HISTORY_SMALL_BYTES
 				     ? 1
 				     : SMALL_COPIES_MAX;
-	unsigned count = d->chain.newest >= s->minute.first;
-	uint64_t last = count > 0 ? d->chain.newest : s->minute.first - 1;
-	struct version copy;
+	struct ration ration = {count_max - has_major,
+				has_major ? d->chain.newest
+					  : s->minute.first - 1};
+	struct history_key key;
+	struct bytes from = history_key_version(&key, HISTORY_MINOR_VERSION,
+						d->object, ration.last + 1);
 	int rc = 0;
 
 	if (d->inode->attr.nlink == 0) {
 		rc = lose(h, NEED_MINOR);
 		return rc != 0 ? rc : -ENOENT;
 	}
-	while (count < count_max &&
-	       (rc = history_version_get(h->c->r, HISTORY_MINOR_VERSION,
-					 d->object, last + 1, &copy,
-					 nullptr)) == 0) {
-		last = copy.revision;
-		count++;
+	if (ration.left_count > 0) {
+		rc = record_error(kv_scan(
+			h->c->r, from,
+			bytes_of(from.data, from.size - sizeof ration.last),
+			on_copy, &ration));
 	}
-	if (rc != 0) {
-		return rc == -ENOENT ? 0 : rc;
+	if (rc != 0 || ration.left_count > 0) {
+		return rc;
 	}
-	rc = add_gap(h, last);
+	rc = add_gap(h, ration.last);
 	return rc != 0 ? rc : -ENOENT;
 }
 
