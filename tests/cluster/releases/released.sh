@@ -104,7 +104,8 @@ must chmod 755 "$CLUSTER_DIR"
 must install "$RAFTFSCTL" "$CLUSTER_DIR/raftfsctl"
 must install -o 1234 /dev/null "${MNT[1]}/key"
 set_by_user() {
-	setpriv --reuid 1234 --regid 1234 --clear-groups "$CLUSTER_DIR/raftfsctl" set "${MNT[1]}/key" user
+	setpriv --reuid 1234 --regid 1234 --clear-groups \
+		"$CLUSTER_DIR/raftfsctl" set "${MNT[1]}/key" user
 }
 must in_time "$RAFTFSCTL" set "${MNT[1]}/key" root
 [[ $(set_by_user 2>&1) = *'needs level 8'* && $(<"${MNT[1]}/key") = root ]] ||
