@@ -45,7 +45,7 @@ enum status {
 	/* The system has failed. */
 	STATUS_IO = -22, /* a system call failed */
 
-	/* This node serves nothing (raft/extensions/divergence.c). Never sent to another
+	/* This node serves nothing (raft/core/extensions/divergence.c). Never sent to another
 	 * node. */
 	STATUS_DIVERGED = -23,
 	/* A proposal was bound to a session that has ended, and was not applied

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* read_lease.h - which reads this node's read lease covers (raft/extensions/read_lease.h).
+/* read_lease.h - which reads this node's read lease covers (raft/core/extensions/read_lease.h).
  *
  * An entry that this node has appended may be visible on other nodes before it
  * is applied here. So the lease covers a read only if no such entry changes one

@@ -7,7 +7,7 @@
  * SE1), and the node would answer them with the results of the forgotten ones.
  *
  *   RB1  The node drops its session as soon as it learns of the rollback. Normally the
- *        first greeting of a peer shows it (raft/extensions/acked_index.h), before any
+ *        first greeting of a peer shows it (raft/core/extensions/acked_index.h), before any
  *        entry arrives.
  *   RB2  If no peer remembers an acknowledgment that the node has forgotten, the session
  *        itself shows the rollback: it has an operation that this process has not

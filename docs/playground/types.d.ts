@@ -22,7 +22,7 @@ interface RaftNode {
 	membersIndex: number; voters: number; outgoing: number; learners: number;
 }
 
-/** See raft/message.h. `index` and `logTerm` are its `pos`. */
+/** See raft/core/message.h. `index` and `logTerm` are its `pos`. */
 interface Message {
 	handle: number; kind: string; from: number; to: number;
 	term: number; index: number; logTerm: number; last: number; reject: number;

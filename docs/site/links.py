@@ -70,7 +70,7 @@ class Site:
                 self.errors.append(f"{path}: the picture {tag['src']} is on another host")
 
     def link_code(self, path: str) -> None:
-        """Links `man 7 raftfs`, `make playground` and `raft/extensions/repair.c`."""
+        """Links `man 7 raftfs`, `make playground` and `raft/core/extensions/repair.c`."""
         for code in self.pages[path].body.select("code, .Pa"):
             target = mentioned_file(one_line(code.text), self.manuals)
             if target and target != path and can_link(code):

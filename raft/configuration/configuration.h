@@ -11,7 +11,7 @@
 #include "base/invitation.h"
 #include "raft/configuration/level.h"
 #include "raft/configuration/pin.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 enum { WIRE_CLUSTER_BYTES = 16 };
 

@@ -2,13 +2,13 @@
 /* acked_index_file.h - the file `notes`: how far members have acknowledged the
  * log.
  *
- * The core's acked indexes (raft/extensions/acked_index.h) survive a restart in this file.
+ * The core's acked indexes (raft/core/extensions/acked_index.h) survive a restart in this file.
  * It also has the time of its last write, which tells how old the disk's
  * content is.
  *
  *   NF1  The file is written in place and seldom synced. A power cut can lose
  *        the newest acked indexes. That is safe, because a missing acked index
- *        restricts no node (raft/extensions/acked_index.h). The file is synced when an
+ *        restricts no node (raft/core/extensions/acked_index.h). The file is synced when an
  *        acked index shows that this node itself has lost entries, and when an
  *        old disk gets its first date. Other writes wait while a snapshot is
  *        made or loaded, so a crash in that time loses acked indexes, too.
@@ -21,8 +21,8 @@
 #ifndef RAFT_LOG_ACKED_INDEX_FILE_H
 #define RAFT_LOG_ACKED_INDEX_FILE_H
 
+#include "raft/core/raft.h"
 #include "raft/log/disk.h"
-#include "raft/raft.h"
 
 struct acked_index_file {
 	struct disk *disk;

@@ -14,8 +14,8 @@
 #ifndef RAFT_LOG_COMMITTED_FILE_H
 #define RAFT_LOG_COMMITTED_FILE_H
 
+#include "raft/core/raft.h"
 #include "raft/log/disk.h"
-#include "raft/raft.h"
 
 struct committed_file {
 	struct disk *disk;

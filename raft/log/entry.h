@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 
 #include "base/bytes.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 enum entry_kind : uint32_t {
 	ENTRY_NOOP = 1,	   /* a new leader's first, or see stamper.h */

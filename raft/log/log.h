@@ -30,9 +30,9 @@
 #ifndef RAFT_LOG_LOG_H
 #define RAFT_LOG_LOG_H
 
+#include "raft/core/raft.h"
 #include "raft/log/disk.h"
 #include "raft/log/entry.h"
-#include "raft/raft.h"
 
 struct log;
 

@@ -21,7 +21,7 @@
 #ifndef RAFT_LOG_RETENTION_H
 #define RAFT_LOG_RETENTION_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 enum {
 	RETENTION_TAIL_ENTRIES = 4096,

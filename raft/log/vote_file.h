@@ -17,8 +17,8 @@
 #ifndef RAFT_LOG_VOTE_FILE_H
 #define RAFT_LOG_VOTE_FILE_H
 
+#include "raft/core/raft.h"
 #include "raft/log/disk.h"
-#include "raft/raft.h"
 
 struct vote_file {
 	struct disk *disk;

@@ -4,7 +4,7 @@
  * These are the newest configuration in its log, which is in force, and the one
  * before it, which applies again if the newest is truncated. The earlier one is
  * committed, because a leader proposes no other configuration before that
- * (raft/raft.h). So two are enough. Plain memory; event loop only. */
+ * (raft/core/raft.h). So two are enough. Plain memory; event loop only. */
 #ifndef RAFT_MEMBERSHIP_ACTIVE_CONFIGURATION_H
 #define RAFT_MEMBERSHIP_ACTIVE_CONFIGURATION_H
 

@@ -5,7 +5,7 @@
 #define RAFT_MEMBERSHIP_CONFIGURATION_ENTRY_H
 
 #include "base/bytes.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 /* Return the level in force according to a payload of ENTRY_MEMBERS; 0: it is
  * not one. */

@@ -22,7 +22,7 @@
 
 #include <stdatomic.h>
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 struct node;
 

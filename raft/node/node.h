@@ -14,10 +14,10 @@
 
 #include "raft/configuration/level.h"
 #include "raft/configuration/member_change.h"
+#include "raft/core/raft.h"
 #include "raft/log/entry.h"
 #include "raft/membership/configuration_entry.h"
 #include "raft/node/node_status.h"
-#include "raft/raft.h"
 #include "raft/snapshot/snap_info.h"
 
 struct node;
@@ -43,7 +43,7 @@ struct node_client {
 	 * disk. */
 	void (*commit)(void *context, struct entry **entries, size_t count);
 	/* These entries now end the log, and the client begins to revoke them
-	 * (raft/extensions/read_lease.h). They are borrowed, and may be truncated later.
+	 * (raft/core/extensions/read_lease.h). They are borrowed, and may be truncated later.
 	 * Both callbacks may be nullptr if the client never wants a read lease. */
 	void (*appended)(void *context, struct entry *const *entries,
 			 size_t count);
@@ -63,8 +63,9 @@ struct node_client {
 	/* The role, the term or the leader has changed. */
 	void (*role)(void *context, const struct raft_status *status);
 	/* This node had acknowledged the entries up to `lost`, and lacks them
-	 * (raft/extensions/acked_index.h). It is called before they are delivered, and again if a
-	 * peer knows of later ones. The process may exit right after it. nullptr: not wanted. */
+	 * (raft/core/extensions/acked_index.h). It is called before they are delivered, and again
+	 * if a peer knows of later ones. The process may exit right after it. nullptr: not
+	 * wanted. */
 	void (*went_back)(void *context, raft_index lost);
 	/* Answers node_change(). text is a line for the user. If a node has been invited,
 	 * `invited` is not nullptr, and text is only a remark or empty. */
@@ -340,7 +341,7 @@ raft_index node_erased(const struct node *node);
  * also if it is refused. lease: the leader may answer by its leader lease. */
 void node_read_index(struct node *node, uint64_t ticket, bool lease);
 /* (any) Is this node the leader, with a valid leader lease now, and can no
- * follower have committed more (raft/extensions/early_commit.c)? Then *index is set: a read
+ * follower have committed more (raft/core/extensions/early_commit.c)? Then *index is set: a read
  * is linearizable once that entry is applied. Otherwise *index is not changed.
  * This needs no message and no lock. */
 bool node_leader_lease(const struct node *node, raft_index *index);

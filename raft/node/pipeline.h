@@ -21,14 +21,15 @@ enum {
 	FORWARD_BYTES_MAX = 8 << 20,
 	GATHER_MS = 5, /* propose.c, NP6 */
 	GATHER_BYTES = 64 << 10,
-	NOTICE_MS = 3,	  /* raft/extensions/commit_notice.c */
+	NOTICE_MS = 3,	  /* raft/core/extensions/commit_notice.c */
 	SLOW_SAVE_MS = 2, /* even a fast save can span one tick of the clock */
-	/* raft/extensions/idle_learner.c. With the sync of a batch, a watch lags by up to 20 ms. */
+	/* raft/core/extensions/idle_learner.c. With the sync of a batch, a watch lags by up to 20
+	 * ms. */
 	LEARNER_BATCH_MS = 15,
 	REOPEN_FULL_MS = 20,
 	REOPEN_REFUSED_MS = 500,
-	/* A limit that references have inflated is long gone by then (raft/extensions/flight.h,
-	 * FL3). */
+	/* A limit that references have inflated is long gone by then
+	 * (raft/core/extensions/flight.h, FL3). */
 	REFERRED_MS = 30 * FLIGHT_KEPT_MS,
 };
 

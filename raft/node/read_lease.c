@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* read_lease.c - connects the core's read lease (raft/extensions/read_lease.h) with the
+/* read_lease.c - connects the core's read lease (raft/core/extensions/read_lease.h) with the
  * client, which wants it and revokes entries. */
 #include "base/clock.h"
 #include "raft/node/node_internal.h"

@@ -7,7 +7,7 @@ enum {
 	/* An election may cost the cluster clock so much, which saves most
 	 * elections a second no-op. */
 	UNCOUNTED_MS_MAX = 10000,
-	/* Two leaders of one term must differ in their stamps (raft/extensions/divergence.c),
+	/* Two leaders of one term must differ in their stamps (raft/core/extensions/divergence.c),
 	 * even if their clocks are coarse. This is a prime. */
 	UNKNOWN_NS_MAX = 999983,
 };

@@ -8,7 +8,7 @@
 #define RAFT_NODE_STEP_LOG_H
 
 #include "base/bytes.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 void step_log_event(struct buffer *out, const struct raft_event *ev);
 void step_log_action(struct buffer *out, const struct raft_action *action);

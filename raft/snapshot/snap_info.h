@@ -5,7 +5,7 @@
 #define RAFT_SNAPSHOT_SNAP_INFO_H
 
 #include "base/bytes.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 struct snap_info {
 	struct raft_pos pos; /* the last entry applied in it */

@@ -4,7 +4,7 @@
 #ifndef RAFT_SNAPSHOT_SNAP_PACE_H
 #define RAFT_SNAPSHOT_SNAP_PACE_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 struct snap_pace {
 	uint64_t rate;	 /* bytes a second, above 0 */

@@ -2,7 +2,7 @@
 /* snap_window.h - how much of a snapshot may be unacknowledged. Pure.
  *
  * A snapshot has a connection of its own, but waits in the same buffer of the sender's modem as
- * heartbeats do. So it keeps the rule of appends (raft/extensions/flight.h), and the ACK of
+ * heartbeats do. So it keeps the rule of appends (raft/core/extensions/flight.h), and the ACK of
  * a chunk serves as the answer to a mark. All senders of a node measure the delay of that
  * buffer, and so share the uplink. The one with the smaller slack gives way.
  *
@@ -11,7 +11,7 @@
 #ifndef RAFT_SNAPSHOT_SNAP_WINDOW_H
 #define RAFT_SNAPSHOT_SNAP_WINDOW_H
 
-#include "raft/extensions/flight.h"
+#include "raft/core/extensions/flight.h"
 #include "raft/snapshot/snap_wire.h"
 
 enum { SNAP_WINDOW_CHUNKS = SNAP_WINDOW_BYTES / SNAP_CHUNK_BYTES };

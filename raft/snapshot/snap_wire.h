@@ -26,7 +26,7 @@
 #define RAFT_SNAPSHOT_SNAP_WIRE_H
 
 #include "base/bytes.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 /* Above every enum wire_kind; see enum bulk_queue_kind. */
 enum snap_kind {

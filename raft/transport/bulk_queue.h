@@ -3,7 +3,7 @@
  *
  * A connection is one stream: behind an entry of 1 MiB, a heartbeat waits 8 s
  * at 1 Mbit/s. So the sender gives the stream no more data than the link
- * carries in a short time (raft/extensions/flight.h). Further data waits in the bulk
+ * carries in a short time (raft/core/extensions/flight.h). Further data waits in the bulk
  * queue, and a long frame is sent in parts. Other frames are sent between the
  * parts.
  *
@@ -31,7 +31,7 @@
 #define RAFT_TRANSPORT_BULK_QUEUE_H
 
 #include "base/frame.h"
-#include "raft/extensions/flight.h"
+#include "raft/core/extensions/flight.h"
 
 /* These numbers are above those of enum wire_kind. They overlap with enum
  * snap_kind, which is safe because a connection for snapshots has no bulk

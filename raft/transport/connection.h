@@ -21,7 +21,7 @@
 #include <uv.h>
 
 #include "base/frame.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 #include "raft/transport/bulk_queue.h"
 #include "raft/transport/tls.h"
 

@@ -29,27 +29,27 @@ proto ^proto/
 	project ^proto/ ^base/(bytes|check)\.h$
 	library pb
 log ^raft/log/
-	project ^raft/log/ ^raft/raft\.h$ ^base/
+	project ^raft/log/ ^raft/core/raft\.h$ ^base/
 	library xxhash
 configuration ^raft/configuration/
-	project ^raft/configuration/ ^raft/raft\.h$ ^base/
+	project ^raft/configuration/ ^raft/core/raft\.h$ ^base/
 transport ^raft/transport/
-	project ^raft/(transport|configuration)/ ^raft/log/entry\.h$ ^raft/raft\.h$
-	project ^raft/extensions/flight\.h$ ^(proto|base)/
+	project ^raft/(transport|configuration)/ ^raft/log/entry\.h$ ^raft/core/raft\.h$
+	project ^raft/core/extensions/flight\.h$ ^(proto|base)/
 	library uv pb openssl xxhash
 membership ^raft/membership/
-	project ^raft/(membership|transport|configuration)/ ^raft/log/disk\.h$ ^raft/raft\.h$
+	project ^raft/(membership|transport|configuration)/ ^raft/log/disk\.h$ ^raft/core/raft\.h$
 	project ^(proto|base)/
 	library pb
 snapshot ^raft/snapshot/
-	project ^raft/snapshot/ ^raft/log/disk\.h$ ^raft/transport/wire\.h$ ^raft/raft\.h$
-	project ^raft/extensions/flight\.h$ ^(proto|base)/
+	project ^raft/snapshot/ ^raft/log/disk\.h$ ^raft/transport/wire\.h$ ^raft/core/raft\.h$
+	project ^raft/core/extensions/flight\.h$ ^(proto|base)/
 	library pb xxhash
 node ^raft/node/
 	project ^(raft|proto|base)/
 	library uv pb uthash xxhash
-core ^raft/
-	project ^raft/(extensions/)?[^/]*$ ^base/(bytes|check|limits|status)\.h$
+core ^raft/core/
+	project ^raft/core/ ^base/(bytes|check|limits|status)\.h$
 	system ^(time|stdio|stdlib|pthread|unistd|errno|fcntl|threads)\.h$
 	system ^(signal|poll|sys/.*|arpa/.*|netinet/.*|uv|rocksdb.*)
 store ^kv/store/
@@ -63,7 +63,7 @@ syscalls ^kv/(backup/archive[a-z_]*|state/state_file)\.c$
 	project ^(kv|proto|base)/
 	library pb
 kv ^kv/
-	project ^(kv|proto|base)/ ^raft/node/node\.h$ ^raft/log/entry\.h$ ^raft/raft\.h$
+	project ^(kv|proto|base)/ ^raft/node/node\.h$ ^raft/log/entry\.h$ ^raft/core/raft\.h$
 	project ^raft/configuration/member_change\.h$ ^raft/node/node_status\.h$
 	library pb uthash xxhash
 	system ^errno\.h$
@@ -235,12 +235,12 @@ planted() { # FILE LINE: must be reported
 	echo "a planted breach was not found: $1 with $2"
 	rc=1
 }
-planted base/bytes.c '#include "raft/raft.h"'
-planted raft/step.c '#include <time.h>'
-planted raft/step.c '#include <stdlib.h>'
-planted raft/step.c '#include "raft/node/node.h"'
-planted raft/step.c '#include "base/log.h"'
-planted raft/step.c '#include "proto/raft.pb.h"'
+planted base/bytes.c '#include "raft/core/raft.h"'
+planted raft/core/step.c '#include <time.h>'
+planted raft/core/step.c '#include <stdlib.h>'
+planted raft/core/step.c '#include "raft/node/node.h"'
+planted raft/core/step.c '#include "base/log.h"'
+planted raft/core/step.c '#include "proto/raft.pb.h"'
 planted raft/log/log.c '#include <rocksdb/c.h>'
 planted raft/log/log.c '#include "kv/kv.h"'
 planted raft/configuration/level.c '#include "raft/transport/wire.h"'
@@ -254,7 +254,7 @@ planted kv/apply/apply.c '# include	"raft/log/log.h"'
 planted fs/tree/op.c '#include <fuse_lowlevel.h>'
 planted fs/tree/op.c '#include "kv/kv.h"'
 planted fs/tree/op.c '#include <pthread.h>'
-planted fs/mount/mount.c '#include "raft/raft.h"'
+planted fs/mount/mount.c '#include "raft/core/raft.h"'
 planted fs/server/socket.c '#include <fuse_lowlevel.h>'
 planted kv/store/batch.c '#include "kv/kv.h"'
 planted kv/apply/feed.c '#include "kv/kv.h"'

@@ -46,7 +46,7 @@ if [ -n "$found" ]; then
 fi
 
 {
-	cat raft/random.c
+	cat raft/core/random.c
 	echo '#include <time.h>'
 	echo 'static uint64_t planted;'
 	echo 'uint64_t random_clock(void);'

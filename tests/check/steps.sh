@@ -12,7 +12,8 @@ trap 'rm -rf "$scratch"' EXIT
 cp -r --parents Makefile man packaging fs/control/ioctl.h tests/{tests.mk,lib/links.sh} \
 	tests/check/steps.py "$scratch" || exit 1
 cd "$scratch" || exit 1
-mkdir -p base kv proto raft/node fs/{daemon,server,mount,status,cli,volumes,tree} tests/runner bin
+mkdir -p base kv proto raft/{core,node} fs/{daemon,server,mount,status,cli,volumes,tree} \
+	tests/runner bin
 for source in daemon/raftfs cli/raftfsctl volumes/raftfs_volumes; do
 	echo 'int main(void) { return 0; }' >"fs/$source.c"
 done

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # losses.sh - within small bounds, no committed entry is lost when a log is repaired
-# (raft/extensions/repair.c) or a disk goes back in time (raft/extensions/acked_index.h),
+# (raft/core/extensions/repair.c) or a disk goes back in time (raft/core/extensions/acked_index.h),
 # even if nodes crash.
 # long half
 set -u
@@ -34,7 +34,7 @@ run "$safe" OPENING=3 REWINDS=1 TERMS=3 CRASHES=2 RECENT=1 LAG=2 ENTRIES=2
 # No leader is left within these bounds, so the node cannot recover.
 run ' [1-9][0-9]* states at risk, 0 recovered.complete: nothing is broken' \
 	OPENING=4 REWINDS=1 TERMS=2 CRASHES=1 PROPOSALS=1 EXPIRY=1 ACKED_INDEXES=1 HEARTBEATS=1
-# The search finds two cases that raft/extensions/acked_index.h lists as not covered.
+# The search finds two cases that raft/core/extensions/acked_index.h lists as not covered.
 run 'broken: E1' REWINDS=1 CRASHES=1 EXPIRY=1 NOTES=0
 run 'broken: E1' OPENING=5 REWINDS=1 TERMS=2 CRASHES=1 EXPIRY=1 NEAREST=1
 [ -n "${LONG:-}" ] || exit "$rc"

@@ -31,7 +31,7 @@
 
 #include <stdio.h>
 
-#include "raft/raft_internal.h"
+#include "raft/core/raft_internal.h"
 #include "tests/explore/intern.h"
 
 enum {
@@ -64,7 +64,7 @@ struct bounds {
 	 * expired. */
 	bool promises;
 	/* If true, all messages carry their sender's acked indexes
-	 * (raft/extensions/acked_index.h). Otherwise only the greetings of rewind.h do. */
+	 * (raft/core/extensions/acked_index.h). Otherwise only the greetings of rewind.h do. */
 	bool acked_indexes;
 	/* The number of disks that go back in time (rewind.h). */
 	uint32_t rewinds;
@@ -74,14 +74,14 @@ struct bounds {
 	/* If true, acked indexes survive a crash. Otherwise they are lost, as in
 	 * a power cut (restart.h). */
 	bool notes;
-	/* How often a node loses its log and is repaired (raft/extensions/repair.c). It
+	/* How often a node loses its log and is repaired (raft/core/extensions/repair.c). It
 	 * cannot be combined with rewinds, because the two together can destroy
 	 * all copies of an entry unnoticed. */
 	uint32_t repairs;
 	/* If false, a node stands only in a term that no node has reached. */
 	bool rivals;
 	/* If true, every proposal comes from all followers, which then commit
-	 * early (raft/extensions/early_commit.c). */
+	 * early (raft/core/extensions/early_commit.c). */
 	bool offers;
 	bool symmetry; /* permuting the nodes gives no new state */
 };

@@ -12,7 +12,7 @@
  *
  * By default the driver notices that the disk is old, and the node's wait for
  * the others never runs out. That wait hides the other rules of
- * raft/extensions/acked_index.h, so two variants take it away. Each leaves out the cases
+ * raft/core/extensions/acked_index.h, so two variants take it away. Each leaves out the cases
  * that acked_index.h and voter_wait.h list as not covered.
  *
  *   expiry  The wait may run out once all nodes have greeted, so that only AI3

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # rewind.sh - within small bounds, a voter whose disk goes back in time does no
-# harm (raft/extensions/acked_index.h). Some minutes on one core.
+# harm (raft/core/extensions/acked_index.h). Some minutes on one core.
 # long
 set -u
 cd "$(dirname "$0")/../.." || exit 1

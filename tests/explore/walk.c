@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "raft/random.h"
+#include "raft/core/random.h"
 #include "tests/explore/node.h"
 #include "tests/explore/packet.h"
 #include "tests/explore/print_step.h"

@@ -12,7 +12,7 @@
  *
  * Nodes, time and disks:
  *   cluster 3 [learners=1] [others=1]  a new cluster; others are non-members
- *       [entries=8] [inflight=4] [uncommitted=9999]  limits, see raft/raft.h
+ *       [entries=8] [inflight=4] [uncommitted=9999]  limits, see raft/core/raft.h
  *   boot A [term=2] [vote=B] [log=1,1,2] [commit=1] [voters=AB]
  *                          A restarts with this disk
  *   crash A; start A [fresh]  A loses what is not saved

@@ -13,7 +13,7 @@
 #ifndef TESTS_SIM_DURABLE_LOG_H
 #define TESTS_SIM_DURABLE_LOG_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 struct durable_log_save {
 	raft_seq seq;

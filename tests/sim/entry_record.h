@@ -8,7 +8,7 @@
 #ifndef TESTS_SIM_ENTRY_RECORD_H
 #define TESTS_SIM_ENTRY_RECORD_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 void entries_reset(void);
 /* The node has this entry; before is the term of the previous one. */

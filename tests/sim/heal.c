@@ -206,7 +206,7 @@ static uint64_t slow_scans_ns(uint64_t earlier_repairs)
 }
 
 /* Does a healed node without a leader wait for voters because its disk may be old
- * (raft/extensions/voter_wait.h)? */
+ * (raft/core/extensions/voter_wait.h)? */
 static bool is_voter_awaited(void)
 {
 	bool waits = false;

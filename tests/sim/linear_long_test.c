@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "raft/random.h"
+#include "raft/core/random.h"
 #include "tests/lib/unit.h"
 #include "tests/sim/linear.h"
 

@@ -7,7 +7,7 @@
  * wall clock minutes ahead. It has forgotten what it acknowledged in between.
  * So it counts as lost (quorums.h) until its log has reached its former end.
  *
- * raft/extensions/voter_wait.h guarantees that no data is lost, provided that the node reaches
+ * raft/core/extensions/voter_wait.h guarantees that no data is lost, provided that the node reaches
  * the other members. So they are all healed when it starts, and no fault is
  * injected until it has caught up and the other voters have connected to it.
  * Nor may the frames of its dead connections block a slow link meanwhile.
@@ -24,7 +24,7 @@
  * Then only the voters' records of the move show that the disk is outdated.
  *
  * Members may have joined, left or changed their role since the image. Two such cases are not
- * covered (raft/extensions/voter_wait.h), and are avoided. If only voters that have joined
+ * covered (raft/core/extensions/voter_wait.h), and are avoided. If only voters that have joined
  * know what the node has forgotten, no candidate may ask it before they connect. And the image
  * of an only voter is not restored after a change, because that node waits only briefly. */
 #include <string.h>
@@ -419,7 +419,7 @@ static void await_voters(int node, raft_id id)
 }
 
 /* Heal all links after a drawn delay. The node may have begun to answer by then
- * (raft/extensions/voter_wait.h, VW3). */
+ * (raft/core/extensions/voter_wait.h, VW3). */
 static void meet_all(void)
 {
 	if (rewind_state.replaced >= 0) {

@@ -4,7 +4,7 @@
 #ifndef TESTS_SIM_OLD_DISKS_H
 #define TESTS_SIM_OLD_DISKS_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 void old_disks_begin(void); /* call it when the fault phase begins */
 /* Is a restored node still catching up? No other fault is injected

@@ -16,7 +16,7 @@
  *   RI7  Each read that a core has accepted is answered once, unless the node
  *        dies.
  *   RI8  No node suspects another of contradicting its committed entries
- *        (raft/extensions/divergence.c, DV1).
+ *        (raft/core/extensions/divergence.c, DV1).
  *
  * What a boot must find on the disk is in tests/sim/durable_log.h. An invariant
  * that does not hold ends the run (sim_fail). All memory is the world's. */

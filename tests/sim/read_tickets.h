@@ -5,7 +5,7 @@
 #ifndef TESTS_SIM_READ_TICKETS_H
 #define TESTS_SIM_READ_TICKETS_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 enum { TICKETS_MAX = 256 };
 

@@ -43,7 +43,7 @@
 #define TESTS_SIM_SIM_H
 
 #include "kv/kv.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 #include "tests/sim/coverage_marks.h"
 #include "tests/sim/run_features.h"
 

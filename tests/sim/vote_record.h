@@ -7,7 +7,7 @@
 #ifndef TESTS_SIM_VOTE_RECORD_H
 #define TESTS_SIM_VOTE_RECORD_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 void votes_reset(void);
 void votes_new_member(int node);

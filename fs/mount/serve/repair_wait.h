@@ -15,7 +15,7 @@
  *        gave count as unknown, and the kernel's pages are dropped. A dirty
  *        page is refused with EIO.
  *   RW4  Cached names and attributes expire with the read lease of the last
- *        daemon, before the session can be opened (raft/extensions/read_lease.h, RL4).
+ *        daemon, before the session can be opened (raft/core/extensions/read_lease.h, RL4).
  *
  * The takeover state records the wait, so it continues under any daemon. */
 #ifndef FS_MOUNT_SERVE_REPAIR_WAIT_H

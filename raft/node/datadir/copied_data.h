@@ -2,7 +2,7 @@
 /* copied_data.h - a node whose data directory is a copy (place_file.h).
  *
  * The original may have acknowledged writes since the copy was made, and may still run. So
- * the core waits for all voters (raft/extensions/voter_wait.h, VW6). The directory becomes
+ * the core waits for all voters (raft/core/extensions/voter_wait.h, VW6). The directory becomes
  * the original when that wait is over, or when the user confirms that it was only moved
  * (node.h, node_confirm_move()).
  *

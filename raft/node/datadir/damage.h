@@ -4,7 +4,7 @@
  *
  *           damage_want()        set aside, cleared        whole again
  *   (whole) ------------> WANTED -----------------> BEGUN ------------> (whole)
- *                            ^                        |   raft/extensions/repair.c
+ *                            ^                        |   raft/core/extensions/repair.c
  *                            '----- damaged again ----'
  *
  * The file `repair` has the phase. It is durable before anything is moved and

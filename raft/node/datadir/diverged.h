@@ -3,7 +3,7 @@
  * cluster.
  *
  * The core finds out that the node's committed entries contradict those of the
- * majority (raft/extensions/divergence.c). The node may then have the only copy of
+ * majority (raft/core/extensions/divergence.c). The node may then have the only copy of
  * acknowledged writes.
  *
  *   DG1  The file `diverged` records it. Only its existence counts; its text is
@@ -24,7 +24,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "raft/message.h"
+#include "raft/core/message.h"
 
 struct diverged {
 	atomic_bool is_certain; /* any thread may read it */

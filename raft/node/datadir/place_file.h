@@ -24,7 +24,7 @@
 #ifndef RAFT_NODE_DATADIR_PLACE_FILE_H
 #define RAFT_NODE_DATADIR_PLACE_FILE_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 /* The numbers are stored in the file. */
 enum place_verdict {

@@ -9,7 +9,7 @@
 #define RAFT_NODE_MEMBERS_ELECTION_EVENTS_H
 
 #include "base/limits.h"
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 struct node;
 

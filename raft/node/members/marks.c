@@ -8,8 +8,8 @@
  *        to unmark such a member. A mark stays when the member stops asking.
  *        If an unmark won, any restart of the member would undo it unnoticed.
  *
- * A marked voter stands late (raft/election.c) and is the last choice for a
- * transfer (raft/transfer.c). If it leads, the client has it hand over. */
+ * A marked voter stands late (raft/core/election.c) and is the last choice for a
+ * transfer (raft/core/transfer.c). If it leads, the client has it hand over. */
 #include <string.h>
 
 #include "raft/node/node_internal.h"

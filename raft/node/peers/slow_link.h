@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* slow_link.h - gives a peer behind a slow line more time before it counts as silent.
  *
- * The limit of raft/extensions/flight.h follows a line only after a round trip. If several
+ * The limit of raft/core/extensions/flight.h follows a line only after a round trip. If several
  * connections begin to send at once, the modem's buffer overflows. If the other direction
  * fills, TCP slows down with much data queued. Either can hold heartbeats up for longer
  * than an election timeout.

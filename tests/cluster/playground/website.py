@@ -168,7 +168,7 @@ def link_back_covers_nothing_in_the_playground(page: Reader) -> None:
 def build_with(root: Path, readme: str) -> subprocess.CompletedProcess[str]:
     """Builds a site of this README and one manual."""
     shutil.copytree("docs/site", root / "docs/site")
-    for name in "man/raftfs.7", "raft/raft.h", "docker/secret":
+    for name in "man/raftfs.7", "raft/core/raft.h", "docker/secret":
         (root / name).parent.mkdir()
         (root / name).write_text("#include <stdint.h>")
     (root / "man/raftfs.7").write_text(
@@ -185,9 +185,11 @@ def mentions_become_links(page: Reader) -> None:
     with tempfile.TemporaryDirectory(prefix="raftfs-test.") as root:
         site = Path(root, "site")
         built = build_with(Path(root), "# A\n- raftfs(7), open(2), `man raftfs`, `docker/secret`\n"
-                           "  - OLD\n    READS in raftfs(7), `raft/raft.h` <!-- raftfs(9) -->\n")
+                           "  - OLD\n    READS in raftfs(7), `raft/core/raft.h` "
+                           "<!-- raftfs(9) -->\n")
         assert built.returncode == 0, built.stdout
-        manual, source = (site / "man/raftfs.7.html").as_uri(), site / "source/raft/raft.h.html"
+        manual = (site / "man/raftfs.7.html").as_uri()
+        source = site / "source/raft/core/raft.h.html"
         page.load(site / "index.html")
         assert hrefs(page, "main > ul > li > a") == [manual, manual]
         assert hrefs(page, "main li li a") == [f"{manual}#OLD_READS", source.as_uri()]

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* leases.pml - a model for Spin of read leases (raft/extensions/read_lease.h), early commit
- * (raft/extensions/early_commit.c), the leader lease (raft/read_index.c) and their use by the
+/* leases.pml - a model for Spin of read leases (raft/core/extensions/read_lease.h), early commit
+ * (raft/core/extensions/early_commit.c), the leader lease (raft/core/read_index.c) and their use by the
  * caches (kv/read_lease.h). tests/explore/README.md says what it leaves out.
  *
  * There are three voters. A leads term 1, and index 0 is its committed no-op. Any

@@ -30,7 +30,7 @@
  *        same and is not joint.
  *   RP10 While a start of a node may rely on a read lease, every entry that any
  *        node has committed is one that this start has revoked
- *        (raft/extensions/read_lease.h). That holds even after the process has ended.
+ *        (raft/core/extensions/read_lease.h). That holds even after the process has ended.
  *
  * "A majority of the voters" is one of the configuration in force at the node
  * that decides. While that is a joint one, it means a majority of the old
@@ -42,7 +42,7 @@
 #ifndef TESTS_LIB_MODELS_RAFT_PROPERTIES_H
 #define TESTS_LIB_MODELS_RAFT_PROPERTIES_H
 
-#include "raft/raft.h"
+#include "raft/core/raft.h"
 
 struct committed_entry {
 	raft_term term;

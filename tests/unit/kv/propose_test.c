@@ -110,7 +110,7 @@ static void assert_only_the_first_is_in_the_background(struct told *t)
 
 /* --- Promises ------------------------------------------------------------- */
 
-/* No read lease is charged for it (raft/extensions/read_lease.h, RL5). */
+/* No read lease is charged for it (raft/core/extensions/read_lease.h, RL5). */
 TEST(a_proposal_without_a_callback_is_in_the_background)
 {
 	struct told t;

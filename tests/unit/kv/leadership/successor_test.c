@@ -197,7 +197,7 @@ KV_FIXTURE_TEST(a_voter_without_a_majority_does_not_offer_itself)
 	assert_false(says_it_can_lead(fixture));
 }
 
-/* It would ignore the leader's request to stand (raft/extensions/voter_wait.h). */
+/* It would ignore the leader's request to stand (raft/core/extensions/voter_wait.h). */
 KV_FIXTURE_TEST(a_voter_that_waits_for_others_does_not_offer_itself)
 {
 	struct kv_fixture *fixture = *state;

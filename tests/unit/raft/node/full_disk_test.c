@@ -206,7 +206,7 @@ static bool has_saved(const struct node_status *status, uint64_t index)
 }
 
 /* An offer that the follower never takes would keep all reads waiting
- * (raft/extensions/early_commit.c, EC5). */
+ * (raft/core/extensions/early_commit.c, EC5). */
 NODES_TEST(a_change_on_a_full_follower_holds_up_no_read, GIVEN_THREE)
 {
 	struct fixture *fixture = *state;

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "raft/node/node_internal.h"
 #include "tests/lib/unit.h"
-#include "tests/unit/raft/single_core.h"
+#include "tests/unit/raft/core/single_core.h"
 
 TEST(an_open_offer_suspends_reads_by_the_leader_lease)
 {

@@ -7,7 +7,7 @@
 #include <linux/posix_acl.h>
 
 #include "fs/tree/ops/redundant.h"
-#include "raft/random.h"
+#include "raft/core/random.h"
 #include "tests/lib/unit.h"
 #include "tests/unit/fs/tree/tree_fixture.h"
 

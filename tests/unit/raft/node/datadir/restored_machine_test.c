@@ -12,8 +12,8 @@
 #include "raft/node/node_internal.h"
 #include "tests/lib/fakes/scaled_clock.h"
 #include "tests/lib/unit.h"
+#include "tests/unit/raft/core/single_core.h"
 #include "tests/unit/raft/node/cluster_fixture.h"
-#include "tests/unit/raft/single_core.h"
 
 /* The cluster is n1 to n4, all stopped; the fifth is a copy of n4. */
 static void GIVEN_COPY(struct fixture *fixture)
