@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* check.h - assertions for contracts.
+/* check.h - assertions for contracts, and the few macros that C lacks.
  *
  * CHECK states a condition that only a bug in this program can break. Every
  * build has it. If the condition is false, it prints one line and aborts. Never
@@ -18,6 +18,10 @@
 /* The struct of this type that has `pointer` as the address of `member`. */
 #define CONTAINER_OF(pointer, type, member)                                    \
 	((type *)(void *)((char *)(pointer) - offsetof(type, member)))
+
+/* Before the declaration of a local: call release() with its address when it goes out of scope.
+ * That follows the evaluation of a result. The local must be initialized where it is declared. */
+#define CLEANUP(release) [[gnu::cleanup(release)]]
 
 [[noreturn]] void check_failed(const char *condition, const char *file,
 			       int line);

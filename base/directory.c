@@ -121,7 +121,7 @@ static int remove_now(const char *path)
 
 int directory_remove(const char *path)
 {
-	char *gone = mem_printf("%s.gone", path);
+	CLEANUP(mem_release) char *gone = mem_printf("%s.gone", path);
 	int rc = remove_now(gone); /* left by a crash during a removal */
 
 	if (rc == 0 && rename(path, gone) != 0) {
@@ -131,7 +131,6 @@ int directory_remove(const char *path)
 		rc = rc == 0 ? remove_now(gone) : rc;
 		rc = rc == 0 ? directory_sync_name(gone) : rc;
 	}
-	mem_free(gone);
 	return rc;
 }
 
@@ -162,7 +161,7 @@ static int read_names(const char *path, struct buffer *names)
 int directory_list(const char *path,
 		   int (*visit)(void *context, const char *name), void *context)
 {
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 	int rc = read_names(path, &names);
 
 	for (size_t at = 0; rc == 0 && at < names.size;) {
@@ -171,17 +170,14 @@ int directory_list(const char *path,
 		rc = visit(context, name);
 		at += strlen(name) + 1;
 	}
-	buffer_deinit(&names);
 	return rc;
 }
 
 bool directory_has(const char *path, const char *name)
 {
-	char *joined = mem_printf("%s/%s", path, name);
-	bool has = access(joined, F_OK) == 0;
+	CLEANUP(mem_release) char *joined = mem_printf("%s/%s", path, name);
 
-	mem_free(joined);
-	return has;
+	return access(joined, F_OK) == 0;
 }
 
 int directory_space(const char *path, uint64_t *unused, uint64_t *total)

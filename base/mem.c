@@ -103,3 +103,8 @@ void mem_free(void *block)
 {
 	free(block);
 }
+
+void mem_release(void *pointer)
+{
+	mem_free(*(void **)pointer);
+}

@@ -9,6 +9,8 @@
 #include <stdarg.h>
 #include <stddef.h>
 
+#include "base/check.h"
+
 void *mem_alloc(size_t size);  /* contents undefined */
 void *mem_zalloc(size_t size); /* all zero */
 void *mem_realloc(void *block, size_t size);
@@ -23,6 +25,8 @@ char *mem_printf(const char *format, ...);
 [[gnu::format(printf, 1, 0)]]
 char *mem_vprintf(const char *format, va_list args);
 void mem_free(void *block); /* block may be nullptr */
+/* For CLEANUP(): free the block that a pointer at this address has. */
+void mem_release(void *pointer);
 
 enum { MEM_LARGE_BYTES = 64 << 10 };
 

@@ -187,22 +187,21 @@ static int start_node(struct kv *kv)
 {
 	const struct repair_turn *turn = &kv->repair_turn;
 	struct node_state state = {.applied = kv->applier.applied.index};
-	struct buffer members = {};
+	CLEANUP(buffer_deinit) struct buffer members = {};
 	int rc = membership_load(&kv->store->reader, &state.members_index,
 				 &members);
 
-	if (rc == 0) {
-		state.members = buffer_bytes(&members);
-		if (turn->is_awaited) {
-			state.applied = turn->applied;
-			state.members = buffer_bytes(&turn->members);
-			state.members_index = turn->members_index;
-		}
-		kv_read_lease_start(kv);
-		rc = node_start(kv->node, &state);
+	if (rc != 0) {
+		return rc;
 	}
-	buffer_deinit(&members);
-	return rc;
+	state.members = buffer_bytes(&members);
+	if (turn->is_awaited) {
+		state.applied = turn->applied;
+		state.members = buffer_bytes(&turn->members);
+		state.members_index = turn->members_index;
+	}
+	kv_read_lease_start(kv);
+	return node_start(kv->node, &state);
 }
 
 static int start(struct kv *kv, struct buffer *problem)
@@ -445,7 +444,7 @@ static void end_waiting(struct kv *kv)
 /* If this fails, the next start applies the entries from the log again. */
 static void flush_last(struct kv *kv)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc = flusher_flush(kv, &problem);
 
 	if (rc == STATUS_NO_SPACE) {
@@ -453,7 +452,6 @@ static void flush_last(struct kv *kv)
 	} else if (rc != 0) {
 		log_error("%s", buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 }
 
 void kv_close(struct kv *kv)

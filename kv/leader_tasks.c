@@ -65,7 +65,7 @@ static bool add_live(void *context, const struct session *s)
 /* Propose the root if it is missing. Return whether it exists. */
 static bool propose_root(struct kv *kv, uint64_t now)
 {
-	struct buffer operation = {};
+	CLEANUP(buffer_deinit) struct buffer operation = {};
 	bool has_root;
 	bool due;
 
@@ -82,7 +82,6 @@ static bool propose_root(struct kv *kv, uint64_t now)
 		pthread_mutex_unlock(&kv->lock);
 		node_wake(kv->node);
 	}
-	buffer_deinit(&operation);
 	return has_root;
 }
 
@@ -243,7 +242,8 @@ static void on_propose(const struct kv_gc *t, struct bytes operation)
 /* Is a disk nearly full, by what the members have last reported? */
 static bool is_any_disk_low(struct kv *kv)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 	bool is_low;
 
 	node_status(kv->node, status);
@@ -258,7 +258,6 @@ static bool is_any_disk_low(struct kv *kv)
 				    report != nullptr && report->low);
 	}
 	pthread_mutex_unlock(&kv->lock);
-	mem_free(status);
 	return is_low;
 }
 

@@ -45,8 +45,9 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 		.sent_ms = a->sent_ms,
 		.session_ms = kv->session_ms,
 	};
-	struct buffer reply = {};
-	struct node_status *status = mem_alloc(sizeof *status);
+	CLEANUP(buffer_deinit) struct buffer reply = {};
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 	struct kv_space_due due = {false, 0};
 	bool heard_it;
 	bool log = false;
@@ -75,13 +76,11 @@ static void on_alive(struct kv *kv, raft_id from, const struct alive *a)
 	heard.full = kv->space.is_full;
 	heard.has_margin = kv->space.cluster_has_margin;
 	pthread_mutex_unlock(&kv->lock);
-	mem_free(status);
 	kv_space_do(kv, &due);
 	if ((heard_it || a->session == 0) && kv_leads_quorum(kv)) {
 		heard_encode(&heard, &reply);
 		node_send(kv->node, from, buffer_bytes(&reply));
 	}
-	buffer_deinit(&reply);
 	if (log) {
 		kv_log_clocks(kv);
 	}
@@ -398,7 +397,8 @@ static raft_ms on_tick(void *context, raft_ms now)
 	struct barrier_list barriers = TAILQ_HEAD_INITIALIZER(barriers);
 	struct buffer message = {};
 	bool quorum = kv->leading && kv_leads_quorum(kv);
-	struct node_status *status = mem_alloc(sizeof *status);
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 	struct kv_space_due space;
 	bool was_cut_off, is_cut_off;
 	bool silent, wake;
@@ -440,7 +440,6 @@ static raft_ms on_tick(void *context, raft_ms now)
 	pthread_mutex_unlock(&kv->lock);
 	verifier_tick(kv, status, now);
 	status_events_tick(kv, status, now);
-	mem_free(status);
 
 	if (silent) {
 		log_warn("no contact with a leader that has a quorum: the "

@@ -159,7 +159,7 @@ void kv_give_up_continued_session(struct kv *kv)
 static void settle_from(struct kv_reader *r, raft_id self,
 			struct kv_saved_result *saved)
 {
-	struct buffer result = {};
+	CLEANUP(buffer_deinit) struct buffer result = {};
 	struct session kept;
 	int rc;
 
@@ -173,7 +173,6 @@ static void settle_from(struct kv_reader *r, raft_id self,
 	} else if (rc == STATUS_NOT_FOUND) {
 		saved->outcome = KV_NOT_APPLIED;
 	}
-	buffer_deinit(&result);
 }
 
 /* The opening of the session in use has ended all earlier ones (session.h, SE3).
@@ -211,7 +210,8 @@ void kv_restart_resume_point(struct kv *kv,
 
 bool kv_cluster(struct kv *kv, uint8_t cluster[16])
 {
-	struct node_status *status = mem_alloc(sizeof *status);
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 	bool has;
 
 	node_status(kv->node, status);
@@ -219,19 +219,16 @@ bool kv_cluster(struct kv *kv, uint8_t cluster[16])
 	if (has) {
 		memcpy(cluster, status->cluster, sizeof status->cluster);
 	}
-	mem_free(status);
 	return has;
 }
 
 static bool is_only_voter(struct kv *kv)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
-	bool is;
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 
 	node_status(kv->node, status);
-	is = status->raft.voters == 1 && status->raft.role == RAFT_LEADER;
-	mem_free(status);
-	return is;
+	return status->raft.voters == 1 && status->raft.role == RAFT_LEADER;
 }
 
 /* The id of a session is the index of its opening, and a new one follows all
@@ -264,27 +261,24 @@ static void ignore_answer(void *, int, const char *,
  * yet? That election may need this node's vote. */
 static bool is_needed(struct kv *kv)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
-	bool is;
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 
 	node_status(kv->node, status);
-	is = status->raft.voters > 1 &&
-	     (status->raft.role == RAFT_LEADER || status->raft.leader == 0);
-	mem_free(status);
-	return is;
+	return status->raft.voters > 1 &&
+	       (status->raft.role == RAFT_LEADER || status->raft.leader == 0);
 }
 
 void kv_prepare_exit(struct kv *kv)
 {
 	static const struct member_change transfer = {.kind = MEMBER_TRANSFER};
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	uint64_t until_ms;
 
 	atomic_store(&kv->read_lease.is_declined, true);
 	if (flusher_flush(kv, &problem) != 0) {
 		log_warn("%s; nothing is lost", buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	if (kv_leads_quorum(kv) && is_needed(kv)) {
 		(void)kv_change(kv, &transfer, ignore_answer, nullptr);
 	}

@@ -237,7 +237,7 @@ static void tell(struct kv *kv)
 	struct heard heard[KEEPALIVES_SESSIONS];
 	raft_id to[KEEPALIVES_SESSIONS];
 	const struct keepalives_entry *at;
-	struct buffer message = {};
+	CLEANUP(buffer_deinit) struct buffer message = {};
 	size_t count = 0;
 
 	pthread_mutex_lock(&kv->lock);
@@ -259,7 +259,6 @@ static void tell(struct kv *kv)
 		heard_encode(&heard[i], &message);
 		node_send(kv->node, to[i], buffer_bytes(&message));
 	}
-	buffer_deinit(&message);
 }
 
 void kv_space_do(struct kv *kv, const struct kv_space_due *due)

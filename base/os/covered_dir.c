@@ -106,7 +106,8 @@ static bool is_measured(int fd, const struct covered_dir *dir)
 static int open_below(const char *mountpoint)
 {
 	const char *name = strrchr(mountpoint, '/') + 1;
-	char *parent = mem_printf("%.*s", (int)(name - mountpoint), mountpoint);
+	CLEANUP(mem_release) char *parent =
+		mem_printf("%.*s", (int)(name - mountpoint), mountpoint);
 	int clone = (int)syscall(SYS_open_tree, AT_FDCWD, parent,
 				 OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
 	int fd = -1;
@@ -115,7 +116,6 @@ static int open_below(const char *mountpoint)
 		fd = openat(clone, name, OPEN_FLAGS | O_NOFOLLOW);
 		close(clone);
 	}
-	mem_free(parent);
 	return fd;
 }
 

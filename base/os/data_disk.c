@@ -31,7 +31,7 @@ static bool is_below(const char *path, const char *directory)
  * the end is left out. */
 static void resolve_existing(const char *path, char real[PATH_MAX])
 {
-	char *part = mem_strdup(path);
+	CLEANUP(mem_release) char *part = mem_strdup(path);
 	char *slash;
 
 	while (realpath(part, real) == nullptr) {
@@ -42,7 +42,6 @@ static void resolve_existing(const char *path, char real[PATH_MAX])
 		}
 		*slash = '\0';
 	}
-	mem_free(part);
 }
 
 /* Without a table of mounts, nothing is known to be missing. */
@@ -82,7 +81,7 @@ static bool find_in_fstab(const char *data, char place[PATH_MAX])
 /* The record of /srv/a-b is named srv-a%-b. mem_free() the path. */
 static char *record_of(const char *data)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	char *copy;
 
 	buffer_printf(&path, DATA_DISK_RECORDS "/");
@@ -96,7 +95,6 @@ static char *record_of(const char *data)
 		}
 	}
 	copy = mem_strdup(buffer_text(&path));
-	buffer_deinit(&path);
 	return copy;
 }
 
@@ -163,7 +161,8 @@ void data_disk_record(const char *data)
 {
 	char real[PATH_MAX], recorded[PATH_MAX];
 	char *record = record_of(data);
-	struct buffer place = {}; /* empty for the root filesystem */
+	CLEANUP(buffer_deinit) struct buffer place =
+		{}; /* empty for the root filesystem */
 
 	resolve_existing(data, real);
 	(void)mount_table_above(bytes_of_text(real), &place);
@@ -175,6 +174,5 @@ void data_disk_record(const char *data)
 			 "disk, a start will not wait for it",
 			 record, strerror(errno));
 	}
-	buffer_deinit(&place);
 	mem_free(record);
 }

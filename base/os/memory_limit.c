@@ -93,11 +93,8 @@ uint64_t memory_limit_of_groups(const char *groups, const char *root)
 
 uint64_t memory_limit_bytes(void)
 {
-	struct buffer groups = {};
-	uint64_t bytes;
+	CLEANUP(buffer_deinit) struct buffer groups = {};
 
 	proc_read_all(PROC_SELF, "cgroup", &groups);
-	bytes = memory_limit_of_groups(buffer_text(&groups), "/sys/fs/cgroup");
-	buffer_deinit(&groups);
-	return bytes;
+	return memory_limit_of_groups(buffer_text(&groups), "/sys/fs/cgroup");
 }

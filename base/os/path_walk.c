@@ -79,13 +79,13 @@ static void follow(struct walk *w, int link)
 static void step(struct walk *w)
 {
 	size_t size = strcspn(w->rest, "/");
-	char *name = mem_printf("%.*s", (int)size, w->rest);
+	CLEANUP(mem_release) char *name =
+		mem_printf("%.*s", (int)size, w->rest);
 	struct statx st;
 	int next;
 
 	memmove(w->rest, w->rest + size, strlen(w->rest + size) + 1);
 	next = openat(w->fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-	mem_free(name);
 	if (next >= 0 &&
 	    statx(next, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE,
 		  &st) == 0 &&

@@ -292,7 +292,7 @@ static struct proc_status parse_status(const char *text)
  * last one is short. */
 struct proc_status proc_status_of_file(int fd)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	struct proc_status status;
 	ssize_t count;
 
@@ -302,7 +302,6 @@ struct proc_status proc_status_of_file(int fd)
 		buffer_grow(&text, count > 0 ? (size_t)count : 0);
 	} while (count == PIECE_BYTES);
 	status = parse_status(count >= 0 ? buffer_text(&text) : "");
-	buffer_deinit(&text);
 	return status;
 }
 

@@ -6,6 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/text/format.h"
 
@@ -61,7 +62,7 @@ static void add_percentage(struct progress p, struct buffer *out)
 
 void progress_text(struct progress p, size_t columns, struct buffer *out)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	buffer_printf(&line, "%s ", labels[p.task]);
 	if (p.total > 0) {
@@ -74,14 +75,13 @@ void progress_text(struct progress p, size_t columns, struct buffer *out)
 		format_size(&line, p.done, FORMAT_SIZE_FIXED);
 	}
 	buffer_printf(out, "%.*s", (int)columns - 1, buffer_text(&line));
-	buffer_deinit(&line);
 }
 
 void progress_bar_draw(struct progress_bar *bar, struct progress p)
 {
 	bool is_complete = p.total > 0 && p.done >= p.total;
 	uint64_t now_ms = clock_ms();
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	if ((now_ms < bar->drawn_ms + REDRAW_MS &&
 	     is_complete == bar->is_complete) ||
@@ -91,7 +91,6 @@ void progress_bar_draw(struct progress_bar *bar, struct progress p)
 	progress_text(p, progress_columns(STDERR_FILENO), &line);
 	fprintf(stderr, "\r%-*s", (int)bar->drawn_columns, buffer_text(&line));
 	*bar = (struct progress_bar){line.size, now_ms, is_complete};
-	buffer_deinit(&line);
 }
 
 void progress_bar_end(struct progress_bar *bar)

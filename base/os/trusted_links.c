@@ -102,7 +102,7 @@ static int enter(struct resolution *r, int dir, const char *name)
 
 static int resolve(struct resolution *r, int start, const char *path)
 {
-	char *names = mem_strdup(path);
+	CLEANUP(mem_release) char *names = mem_strdup(path);
 	char *rest = names;
 	const char *name;
 	int fd = path[0] == '\0'
@@ -117,7 +117,6 @@ static int resolve(struct resolution *r, int start, const char *path)
 			close(dir);
 		}
 	}
-	mem_free(names);
 	return fd;
 }
 

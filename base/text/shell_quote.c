@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/text/escape.h"
 
 void shell_quote(const char *text, struct buffer *out)
@@ -10,7 +11,7 @@ void shell_quote(const char *text, struct buffer *out)
 	static const char plain[] =
 		"abcdefghijklmnopqrstuvwxyz"
 		"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+@:";
-	struct buffer escaped = {};
+	CLEANUP(buffer_deinit) struct buffer escaped = {};
 
 	if (text[strspn(text, plain)] == '\0') {
 		buffer_printf(out, "%s", text);
@@ -24,7 +25,6 @@ void shell_quote(const char *text, struct buffer *out)
 		buffer_printf(out, "%s%c", *c == '\'' ? "\\" : "", *c);
 	}
 	buffer_printf(out, "'");
-	buffer_deinit(&escaped);
 }
 
 void shell_quote_into(struct buffer *out, const char *command, const char *word)

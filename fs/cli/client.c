@@ -150,7 +150,7 @@ static int errno_of_peer(int error)
 
 int client_send(struct client *client, const struct message_request *request)
 {
-	struct buffer out = {};
+	CLEANUP(buffer_deinit) struct buffer out = {};
 	size_t at = 0;
 	int rc = 0;
 
@@ -169,7 +169,6 @@ int client_send(struct client *client, const struct message_request *request)
 			break;
 		}
 	}
-	buffer_deinit(&out);
 	return rc;
 }
 

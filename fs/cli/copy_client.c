@@ -95,7 +95,7 @@ static void print_lines(struct bytes encoded)
 {
 	static const char *const verbs[COPY_EFFECTS] = {"add", "change",
 							"remove"};
-	struct buffer lines = {}, name = {};
+	CLEANUP(buffer_deinit) struct buffer lines = {}, name = {};
 	struct copy_line line, *all;
 
 	while (copy_line_decode(&encoded, &line)) {
@@ -112,8 +112,6 @@ static void print_lines(struct bytes encoded)
 		       buffer_text(&name), all[i].is_dir ? "/" : "",
 		       all[i].is_loss ? " (no undo)" : "");
 	}
-	buffer_deinit(&lines);
-	buffer_deinit(&name);
 }
 
 /* --- The conversation ----------------------------------------------------- */

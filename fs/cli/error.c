@@ -16,13 +16,11 @@ static const char *usage_advice;
 static void print_line(const char *suffix, const char *format,
 		       va_list arguments)
 {
-	char *text = mem_vprintf(format, arguments);
-	struct buffer line = {};
+	CLEANUP(mem_release) char *text = mem_vprintf(format, arguments);
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	names_escape(text, &line);
 	fprintf(stderr, "raftfsctl: %s%s\n", buffer_text(&line), suffix);
-	buffer_deinit(&line);
-	mem_free(text);
 }
 
 void error_print(const char *format, ...)
@@ -41,7 +39,7 @@ void error_set_usage_advice(const char *advice)
 
 int error_usage(const char *format, ...)
 {
-	struct buffer suffix = {};
+	CLEANUP(buffer_deinit) struct buffer suffix = {};
 	va_list arguments;
 
 	if (usage_advice != nullptr) {
@@ -51,18 +49,16 @@ int error_usage(const char *format, ...)
 	va_start(arguments, format);
 	print_line(buffer_text(&suffix), format, arguments);
 	va_end(arguments);
-	buffer_deinit(&suffix);
 	return EXIT_USAGE;
 }
 
 void error_warn_of_address(const char *address)
 {
-	struct buffer warning = {};
+	CLEANUP(buffer_deinit) struct buffer warning = {};
 
 	if (ip_typo_warn(address, &warning)) {
 		error_print("warning: %s", buffer_text(&warning));
 	}
-	buffer_deinit(&warning);
 }
 
 int error_check_stdout(void)

@@ -65,7 +65,8 @@ static bool is_holder_answer(int error)
 static int ask_path(const char *path, const char *question,
 		    bool (*is_answer)(int error))
 {
-	char *prefix = mem_printf("%s%s/", path[0] == '/' ? "" : "./", path);
+	CLEANUP(mem_release) char *prefix =
+		mem_printf("%s%s/", path[0] == '/' ? "" : "./", path);
 	int answer = 0;
 
 	for (char *end = strchr(prefix + 1, '/'); end != nullptr && answer == 0;
@@ -77,7 +78,6 @@ static int ask_path(const char *path, const char *question,
 		}
 		*end = '/';
 	}
-	mem_free(prefix);
 	return answer;
 }
 
@@ -209,20 +209,19 @@ const char *find_socket_holder_remedy(int error)
 
 static bool is_in_mount(const char *path)
 {
-	char *absolute = mem_printf(
+	CLEANUP(mem_release) char *absolute = mem_printf(
 		"%s/%s", path[0] == '/' ? "" : proc_path(PROC_SELF, "cwd").text,
 		path);
-	bool is_in = path_walk_enters(absolute, MOUNT_TABLE_OWN_TYPE);
 
-	mem_free(absolute);
-	return is_in;
+	return path_walk_enters(absolute, MOUNT_TABLE_OWN_TYPE);
 }
 
 static int ask_mount(const char *mountpoint, unsigned timeout_s,
 		     struct buffer *socket, struct buffer *problem)
 {
 	struct answer answer = {};
-	char *path = mem_printf("%s/.raftfs/socket", mountpoint);
+	CLEANUP(mem_release) char *path =
+		mem_printf("%s/.raftfs/socket", mountpoint);
 	int rc = look_by_child(read_file, path, timeout_s, &answer);
 
 	answer.text[strcspn(answer.text, "\n")] = '\0';
@@ -248,7 +247,6 @@ static int ask_mount(const char *mountpoint, unsigned timeout_s,
 	} else {
 		buffer_printf(socket, "%s", answer.text);
 	}
-	mem_free(path);
 	return rc;
 }
 
@@ -256,7 +254,7 @@ static int ask_mount(const char *mountpoint, unsigned timeout_s,
 static int socket_of_mount(const struct arguments *a, struct buffer *socket,
 			   struct buffer *problem)
 {
-	struct buffer cause = {};
+	CLEANUP(buffer_deinit) struct buffer cause = {};
 	int rc = ask_mount(a->mountpoint, MIN(a->command->timeout_s, MOUNT_S),
 			   socket, &cause);
 	int held = rc == -ETIMEDOUT || rc == -ENOMEM
@@ -266,20 +264,18 @@ static int socket_of_mount(const struct arguments *a, struct buffer *socket,
 	if (held == 0) {
 		buffer_append_bytes(problem, buffer_bytes(&cause));
 	}
-	buffer_deinit(&cause);
 	return held != 0 ? held : rc;
 }
 
 static char *data_of_service(void)
 {
 	struct config_file file;
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	char *data = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
 			     ? config_file_data(&file)
 			     : nullptr;
 
 	config_file_deinit(&file);
-	buffer_deinit(&ignored);
 	return data;
 }
 
@@ -343,7 +339,7 @@ int find_socket(const struct arguments *a, struct buffer *socket,
 
 bool find_socket_is_served(const char *mountpoint)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 
 	return ask_mount(mountpoint, GUESS_S, &ignored, &ignored) == 0;
 }
@@ -352,8 +348,8 @@ bool find_socket_is_served(const char *mountpoint)
 static bool find_mount(const char *socket, unsigned timeout_s,
 		       struct buffer *place)
 {
-	struct buffer named = {};
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer named = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	struct mount_table table;
 	struct mount_table_line line;
 
@@ -367,8 +363,6 @@ static bool find_mount(const char *socket, unsigned timeout_s,
 		}
 	}
 	mount_table_close(&table);
-	buffer_deinit(&named);
-	buffer_deinit(&ignored);
 	return place->size > 0;
 }
 
@@ -377,7 +371,7 @@ bool find_socket_read_health(const struct arguments *a, const char *socket,
 {
 	struct answer answer = {};
 	unsigned timeout_s = a->command->timeout_s;
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	bool is_read = false;
 
 	if (a->mountpoint != nullptr) {
@@ -391,7 +385,6 @@ bool find_socket_read_health(const struct arguments *a, const char *socket,
 	if (is_read) {
 		buffer_printf(out, "%s", answer.text);
 	}
-	buffer_deinit(&path);
 	return is_read;
 }
 

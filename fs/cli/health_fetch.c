@@ -51,21 +51,20 @@ static enum health_severity classify(int error, const char **action)
  * that was typed. */
 static void add_line(const struct health *h, struct buffer *out)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	health_text(h, &line);
 	line.size--;
 	names_escape(buffer_text(&line), out);
 	buffer_append(out, "\n", 1);
-	buffer_deinit(&line);
 }
 
 enum health_severity health_fetch_failed(const struct arguments *a, int error,
 					 const char *problem,
 					 struct buffer *out)
 {
-	struct health *h = mem_zalloc(sizeof *h);
-	struct buffer advice = {};
+	CLEANUP(mem_release) struct health *h = mem_zalloc(sizeof *h);
+	CLEANUP(buffer_deinit) struct buffer advice = {};
 	const char *action;
 	enum health_severity severity = classify(error, &action);
 
@@ -86,8 +85,6 @@ enum health_severity health_fetch_failed(const struct arguments *a, int error,
 		add_line(h, out);
 	}
 	health_deinit(h);
-	mem_free(h);
-	buffer_deinit(&advice);
 	return severity;
 }
 
@@ -126,7 +123,7 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 		.keeps_letters = a->keeps_letters,
 	};
 	struct message_response response = {.error = 0};
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	enum health_severity severity;
 	int rc = client_ask(socket, timeout_s, &request, &response, out);
 
@@ -141,6 +138,5 @@ enum health_severity health_fetch(const struct arguments *a, const char *socket,
 		explain(socket, rc, timeout_s, &text);
 		severity = health_fetch_failed(a, rc, buffer_text(&text), out);
 	}
-	buffer_deinit(&text);
 	return severity;
 }

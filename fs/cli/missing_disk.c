@@ -19,7 +19,7 @@ static bool may_lack_disk(const struct arguments *a, int error)
 
 bool missing_disk_report(const struct arguments *a, int error, struct health *h)
 {
-	struct buffer what = {};
+	CLEANUP(buffer_deinit) struct buffer what = {};
 	bool is_missing;
 	char *data;
 
@@ -37,7 +37,6 @@ bool missing_disk_report(const struct arguments *a, int error, struct health *h)
 			   "of /etc/fstab or that record",
 			   "%s", buffer_text(&what));
 	}
-	buffer_deinit(&what);
 	mem_free(data);
 	return is_missing;
 }

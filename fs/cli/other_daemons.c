@@ -29,8 +29,8 @@ static void name_status_file(const struct arguments *a, const char *mountpoint,
 
 bool other_daemons_may_be_meant(const struct arguments *a, int error)
 {
-	struct buffer place = {};
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer place = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	bool may =
 		error == -ENOENT && !arguments_have_place(a) && geteuid() != 0;
 
@@ -38,17 +38,14 @@ bool other_daemons_may_be_meant(const struct arguments *a, int error)
 		may = find_socket_ask_holder(buffer_text(&place), &ignored) ==
 		      0;
 	}
-	may = may && place.size > 0;
-	buffer_deinit(&place);
-	buffer_deinit(&ignored);
-	return may;
+	return may && place.size > 0;
 }
 
 /* A node that is merely started creates a cluster of its own, unless it was set up. */
 static bool is_set_up(void)
 {
 	char *data = default_data_directory();
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	struct config_file file;
 	bool is = config_file_read(&file, CONFIG_FILE_DEFAULT, &ignored) == 0
 			  ? config_edit_first_edit(&file) != 0
@@ -56,7 +53,6 @@ static bool is_set_up(void)
 
 	is = is || (data != nullptr && access(data, F_OK) == 0);
 	config_file_deinit(&file);
-	buffer_deinit(&ignored);
 	mem_free(data);
 	return is;
 }
@@ -102,7 +98,7 @@ static void advise_on_absence(const struct arguments *a, const char *only,
 bool other_daemons_advise(const struct arguments *a, int error,
 			  struct buffer *out)
 {
-	struct buffer place = {};
+	CLEANUP(buffer_deinit) struct buffer place = {};
 	const char *only =
 		mount_table_find_only(&place) ? buffer_text(&place) : nullptr;
 	bool is_absent = error == -ENOENT && !arguments_have_place(a);
@@ -122,6 +118,5 @@ bool other_daemons_advise(const struct arguments *a, int error,
 	} else if (is_absent) {
 		advise_on_absence(a, only, out);
 	}
-	buffer_deinit(&place);
 	return has_no_node;
 }

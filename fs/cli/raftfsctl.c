@@ -13,7 +13,7 @@
 int main(int argc, char **argv)
 {
 	struct arguments a = {};
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int exit_code;
 	int rc;
 
@@ -29,7 +29,6 @@ int main(int argc, char **argv)
 			exit_code = a.command->usage_exit_code;
 		}
 	}
-	buffer_deinit(&problem);
 	arguments_deinit(&a);
 	return exit_code;
 }

@@ -148,14 +148,13 @@ static bool is_same(const char *typed, const char *word)
 static bool has_word(const char *words, const char *typed,
 		     bool (*fits)(const char *typed, const char *word))
 {
-	char *copy = mem_strdup(words);
+	CLEANUP(mem_release) char *copy = mem_strdup(words);
 	char *rest = copy;
 	bool has = false;
 
 	while (!has && rest != nullptr) {
 		has = fits(typed, strsep(&rest, " "));
 	}
-	mem_free(copy);
 	return has;
 }
 

@@ -148,7 +148,7 @@ static void setting_deinit(struct config_setting *s)
 int config_file_parse(struct config_file *f, const char *path,
 		      struct bytes text, struct buffer *problem)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 	const char *cause = nullptr;
 	int number = 0;
 
@@ -166,7 +166,6 @@ int config_file_parse(struct config_file *f, const char *path,
 			setting_deinit(&s);
 		}
 	}
-	buffer_deinit(&line);
 	return cause != nullptr ? status_invalid(problem, "%s:%d: %s", path,
 						 number, cause)
 				: 0;
@@ -175,7 +174,7 @@ int config_file_parse(struct config_file *f, const char *path,
 void config_file_visit(const char *path, struct bytes text,
 		       config_file_visitor visit, void *context)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	for (int number = 1; text.size > 0; number++) {
 		struct config_setting s = {.line = number};
@@ -194,7 +193,6 @@ void config_file_visit(const char *path, struct bytes text,
 		}
 		setting_deinit(&s);
 	}
-	buffer_deinit(&line);
 }
 
 /* Return 0 or an errno. */
@@ -229,15 +227,13 @@ int config_file_load(const char *path, struct buffer *text,
 int config_file_read(struct config_file *f, const char *path,
 		     struct buffer *problem)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	int rc = config_file_load(path, &text, problem);
 
 	*f = (struct config_file){.path = path};
-	if (rc == 0) {
-		rc = config_file_parse(f, path, buffer_bytes(&text), problem);
-	}
-	buffer_deinit(&text);
-	return rc;
+	return rc != 0 ? rc
+		       : config_file_parse(f, path, buffer_bytes(&text),
+					   problem);
 }
 
 void config_file_deinit(struct config_file *f)
@@ -263,14 +259,13 @@ const struct config_setting *config_file_find(const struct config_file *f,
  * CONFIG_FILE_DIRECTORY? */
 static bool is_of_service(const char *path, const char *name)
 {
-	char *directory = mem_printf("%.*s.", (int)(name - path), path);
+	CLEANUP(mem_release) char *directory =
+		mem_printf("%.*s.", (int)(name - path), path);
 	char real[PATH_MAX], wanted[PATH_MAX];
-	bool is = realpath(directory, real) != nullptr &&
-		  realpath(CONFIG_FILE_DIRECTORY, wanted) != nullptr &&
-		  strcmp(real, wanted) == 0;
 
-	mem_free(directory);
-	return is;
+	return realpath(directory, real) != nullptr &&
+	       realpath(CONFIG_FILE_DIRECTORY, wanted) != nullptr &&
+	       strcmp(real, wanted) == 0;
 }
 
 char *config_file_data(const struct config_file *f)

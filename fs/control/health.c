@@ -172,13 +172,12 @@ struct json_report {
  * question marks, which scripts rely on. */
 static void put_text(struct json_report *r, const char *key, const char *text)
 {
-	struct buffer safe = {};
+	CLEANUP(buffer_deinit) struct buffer safe = {};
 
 	escape_append(&safe, bytes_of_text(text),
 		      (r->keeps_letters ? 0 : ESCAPE_NON_ASCII) |
 			      ESCAPE_KEEP_BACKSLASHES | ESCAPE_QUESTION_MARKS);
 	json_put_text(&r->writer, key, buffer_text(&safe));
-	buffer_deinit(&safe);
 }
 
 static void put_problem(void *context, const struct health_problem *p)

@@ -139,26 +139,24 @@ void json_put_name(struct json_writer *w, const char *key, struct bytes name,
 		   unsigned escape_flags)
 {
 	json_t *string = json_stringn((const char *)name.data, name.size);
-	struct buffer escaped = {};
+	CLEANUP(buffer_deinit) struct buffer escaped = {};
 
 	if (string == nullptr && name.data != nullptr) {
 		escape_append(&escaped, name, escape_flags | ESCAPE_NON_ASCII);
 		string = json_string(buffer_text(&escaped));
 	}
 	put_string(w, key, string);
-	buffer_deinit(&escaped);
 }
 
 void json_put_name_hex(struct json_writer *w, const char *key,
 		       struct bytes name)
 {
 	json_t *string = json_stringn((const char *)name.data, name.size);
-	struct buffer hex = {};
+	CLEANUP(buffer_deinit) struct buffer hex = {};
 
 	if (string == nullptr) {
 		buffer_append_hex(&hex, name.data, name.size);
 	}
 	json_put_text(w, key, hex.size > 0 ? buffer_text(&hex) : nullptr);
 	json_decref(string);
-	buffer_deinit(&hex);
 }

@@ -522,7 +522,7 @@ static int serve(struct daemon *d)
 
 int daemon_run(struct daemon *d)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc;
 
 	log_on_fatal(on_fatal, d);
@@ -551,7 +551,6 @@ int daemon_run(struct daemon *d)
 	if (rc != 0) {
 		daemonize_failed(&d->daemonize, buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -612,7 +611,7 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 {
 	const struct options *o = &d->options;
 	struct mount_config mount = mount_config_of(d);
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	int rc = o->no_mount || d->fd_store.keeping.origin == ORIGIN_HOLDER
 			 ? 0
 			 : mount_prepare(&mount, problem);
@@ -627,7 +626,6 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 	if (rc == STATUS_NOT_FOUND && o->config == nullptr) {
 		advise_raftfsctl(o, problem);
 	}
-	buffer_deinit(&ignored);
 	return rc;
 }
 

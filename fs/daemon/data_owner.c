@@ -67,13 +67,12 @@ static void take_locked(struct data_owner *d, int fd, const char *path)
 
 static bool has_shared_parent(const char *data)
 {
-	char *parent = mem_printf("%.*s", (int)(basename(data) - data), data);
+	CLEANUP(mem_release) char *parent =
+		mem_printf("%.*s", (int)(basename(data) - data), data);
 	struct stat st;
-	bool has = stat(parent, &st) == 0 &&
-		   (st.st_uid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0);
 
-	mem_free(parent);
-	return has;
+	return stat(parent, &st) == 0 &&
+	       (st.st_uid != 0 || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0);
 }
 
 void data_owner_take(struct data_owner *d, const struct options *o)
@@ -123,7 +122,7 @@ static bool is_writable(const char *path)
  * group of /var/local or whoever runs sudo, so this is no problem of `health`. */
 static void check_above(const char *data)
 {
-	char *path = mem_strdup(data);
+	CLEANUP(mem_release) char *path = mem_strdup(data);
 	char *slash;
 
 	while ((slash = strrchr(path, '/')) != nullptr && slash != path) {
@@ -135,7 +134,6 @@ static void check_above(const char *data)
 			break;
 		}
 	}
-	mem_free(path);
 }
 
 void data_owner_report(struct data_owner *d, const struct options *o)

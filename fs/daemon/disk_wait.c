@@ -28,14 +28,13 @@ int disk_wait_briefly(struct daemon *d, struct buffer *problem)
 	uint64_t until_ms = d->readiness.limit_ms != 0
 				    ? d->readiness.limit_ms
 				    : clock_ms() + d->options.timeout_ms;
-	struct buffer what = {};
+	CLEANUP(buffer_deinit) struct buffer what = {};
 
 	if (is_missing(d, &what)) {
 		print_line(stderr, "raftfs: %s; waiting for it",
 			   buffer_text(&what));
 		watchdog_set_status("%s", buffer_text(&what));
 	}
-	buffer_deinit(&what);
 	while (clock_ms() < until_ms && is_missing(d, nullptr)) {
 		(void)poll(nullptr, 0, POLL_MS);
 	}
@@ -53,13 +52,10 @@ void disk_wait_prepare(struct options *o)
 
 bool disk_wait_delays_holder(const struct options *o)
 {
-	char *parent = mem_strdup(o->mountpoint);
-	bool is_late;
+	CLEANUP(mem_release) char *parent = mem_strdup(o->mountpoint);
 
 	strrchr(parent, '/')[1] = '\0';
-	is_late = data_disk_is_missing(parent, nullptr);
-	mem_free(parent);
-	return is_late;
+	return data_disk_is_missing(parent, nullptr);
 }
 
 static int cover_mount_point(struct fd_store *s, struct buffer *problem)
@@ -87,7 +83,7 @@ static void uncover_mount_point(const struct fd_store *s)
 
 static void report(struct daemon *d)
 {
-	struct buffer what = {};
+	CLEANUP(buffer_deinit) struct buffer what = {};
 
 	(void)is_missing(d, &what);
 	watchdog_set_status("%s", buffer_text(&what));
@@ -95,7 +91,6 @@ static void report(struct daemon *d)
 	daemonize_ready(&d->daemonize,
 			"the node starts only when its data disk is mounted");
 	watchdog_report_ready();
-	buffer_deinit(&what);
 }
 
 /* False: the shutdown has begun. */
@@ -134,7 +129,7 @@ static int start_again(const struct daemon *d)
 
 int disk_wait_run(struct daemon *d)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc;
 
 	shutdown_catch_signals();
@@ -149,7 +144,6 @@ int disk_wait_run(struct daemon *d)
 	} else if (rc != 0) {
 		daemonize_failed(&d->daemonize, buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	if (rc == 0) {
 		return start_again(d);
 	}

@@ -81,7 +81,7 @@ static int pid_of(const struct previous_daemon *p)
  * daemon may just have been started from a shell in one. */
 static bool advise_systemctl(int pid, struct buffer *advice)
 {
-	struct buffer groups = {};
+	CLEANUP(buffer_deinit) struct buffer groups = {};
 	const char *unit;
 	int size = 0;
 
@@ -96,14 +96,13 @@ static bool advise_systemctl(int pid, struct buffer *advice)
 				      : "",
 			      size, unit + 1);
 	}
-	buffer_deinit(&groups);
 	return size > 0;
 }
 
 static bool configures_mountpoint(const char *path, const char *place)
 {
 	const struct config_setting *s = nullptr;
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	struct config_file file;
 	bool does;
 
@@ -112,7 +111,6 @@ static bool configures_mountpoint(const char *path, const char *place)
 	}
 	does = s != nullptr && strcmp(s->value, place) == 0;
 	config_file_deinit(&file);
-	buffer_deinit(&ignored);
 	return does;
 }
 
@@ -136,7 +134,7 @@ static bool names_mountpoint(struct buffer *command_line, const char *place)
 
 static bool advise_umount(int pid, struct buffer *advice)
 {
-	struct buffer command_line = {};
+	CLEANUP(buffer_deinit) struct buffer command_line = {};
 	struct mount_table_line line;
 	struct mount_table table;
 	bool is_found = false;
@@ -152,7 +150,6 @@ static bool advise_umount(int pid, struct buffer *advice)
 				 line.place);
 	}
 	mount_table_close(&table);
-	buffer_deinit(&command_line);
 	return is_found;
 }
 
@@ -225,7 +222,8 @@ int previous_daemon_wait(const char *data, struct buffer *problem)
 bool previous_daemon_is_restarted(const char *data)
 {
 	struct previous_daemon p = {.control = mem_printf("%s/control", data)};
-	struct buffer own = {}, theirs = {}, environment = {};
+	CLEANUP(buffer_deinit) struct buffer own = {}, theirs = {},
+					     environment = {};
 	int pid = pid_of(&p);
 	bool is;
 
@@ -234,9 +232,6 @@ bool previous_daemon_is_restarted(const char *data)
 	proc_read_all(pid, "environ", &environment);
 	is = reexec_is_restart(buffer_text(&environment)) &&
 	     bytes_equal(buffer_bytes(&own), buffer_bytes(&theirs));
-	buffer_deinit(&own);
-	buffer_deinit(&theirs);
-	buffer_deinit(&environment);
 	mem_free(p.control);
 	return is;
 }

@@ -8,7 +8,7 @@
 
 void print_line(FILE *to, const char *format, ...)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 	va_list arguments;
 	char *text;
 
@@ -17,6 +17,5 @@ void print_line(FILE *to, const char *format, ...)
 	va_end(arguments);
 	escape_append(&line, bytes_of_text(text), ESCAPE_KEEP_BACKSLASHES);
 	(void)fprintf(to, "%s\n", buffer_text(&line));
-	buffer_deinit(&line);
 	mem_free(text);
 }

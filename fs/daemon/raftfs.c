@@ -145,7 +145,7 @@ static int print(const char *text)
 
 static int parse_and_act(struct daemon *d, int argc, char **argv)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc = options_parse(&d->options, argc, argv, &problem);
 
 	if (rc == 0 && d->options.lacks_disk && !d->options.is_successor) {
@@ -185,7 +185,6 @@ static int parse_and_act(struct daemon *d, int argc, char **argv)
 	} else {
 		rc = daemonize_and_run(d);
 	}
-	buffer_deinit(&problem);
 	return rc;
 }
 

@@ -240,8 +240,9 @@ static bool await_start(const struct readiness *r)
 static void *report(void *context)
 {
 	struct readiness *r = context;
-	struct kv_status *status = mem_zalloc(sizeof *status);
-	struct buffer remark = {};
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_zalloc(sizeof *status);
+	CLEANUP(buffer_deinit) struct buffer remark = {};
 	bool has_started = await_start(r);
 	bool is_shutting_down = false;
 
@@ -267,8 +268,6 @@ static void *report(void *context)
 		}
 	}
 	watchdog_disarm(); /* the shutdown may be slow */
-	buffer_deinit(&remark);
-	mem_free(status);
 	return nullptr;
 }
 

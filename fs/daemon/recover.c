@@ -82,7 +82,7 @@ int recover_run(const struct options *o, const struct kv_config *config)
 {
 	bool is_confirmed = o->action == OPTIONS_RECOVER;
 	struct kv_survivor s;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc;
 
 	log_setup(o->id != nullptr ? o->id : "recover", LOG_LEVEL_WARN);
@@ -109,6 +109,5 @@ int recover_run(const struct options *o, const struct kv_config *config)
 		print_line(stderr, "raftfsctl: recover: %s",
 			   buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

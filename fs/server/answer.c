@@ -97,11 +97,10 @@ enum call_progress answer_refuse(struct command_call *call, int error,
 static enum call_progress blame_quorum(struct command_call *call, int error,
 				       const char *reason)
 {
-	struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
 	bool is_known = !status->quorum && status->why[0] != '\0';
 
 	answer_refuse(call, error, "%s", is_known ? status->why : reason);
-	mem_free(status);
 	return CALL_ANSWERS;
 }
 

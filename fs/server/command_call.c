@@ -106,19 +106,17 @@ static void interrupt_proposal(struct command_call *call)
 static struct fs_origin origin_of(const struct command_call *call)
 {
 	struct fs_origin origin = {.uid = call->uid, .process = "raftfsctl"};
-	struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
 
 	memcpy(origin.node, status->name, sizeof origin.node);
-	mem_free(status);
 	return origin;
 }
 
 uint64_t call_send_proposal(struct command_call *call, const struct fs_op *op,
 			    kv_done done, void *context)
 {
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 	struct fs_op attributed = *op;
-	uint64_t number;
 
 	if (call->origin.node[0] == '\0') {
 		call->origin = origin_of(call);
@@ -126,10 +124,8 @@ uint64_t call_send_proposal(struct command_call *call, const struct fs_op *op,
 	attributed.origin = call->origin;
 	attributed.caller_fence = call->fence;
 	fs_op_encode(&attributed, &encoded);
-	number = kv_propose(call->kv, buffer_bytes(&encoded), call->deadline_ms,
-			    done, context);
-	buffer_deinit(&encoded);
-	return number;
+	return kv_propose(call->kv, buffer_bytes(&encoded), call->deadline_ms,
+			  done, context);
 }
 
 enum call_progress call_propose(struct command_call *call,

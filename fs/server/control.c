@@ -689,7 +689,8 @@ static void begin_call(struct connection *c,
 
 static void on_request(struct connection *c, struct bytes body)
 {
-	struct message_request *request = mem_alloc(sizeof *request);
+	CLEANUP(mem_release) struct message_request *request =
+		mem_alloc(sizeof *request);
 
 	if (message_decode_request(body, request) != 0) {
 		refuse(c, "not a request");
@@ -701,7 +702,6 @@ static void on_request(struct connection *c, struct bytes body)
 	} else {
 		begin_call(c, request);
 	}
-	mem_free(request);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *piece)

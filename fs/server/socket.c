@@ -35,12 +35,11 @@ static const char *name_of(const char *path)
 static int open_directory(const char *path)
 {
 	size_t size = (size_t)(name_of(path) - path);
-	char *directory = size == 0 ? mem_strdup(".")
-				    : mem_printf("%.*s", (int)size, path);
-	int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	CLEANUP(mem_release) char *directory =
+		size == 0 ? mem_strdup(".")
+			  : mem_printf("%.*s", (int)size, path);
 
-	mem_free(directory);
-	return fd;
+	return open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 /* Remove the socket of an earlier run. This daemon has locked the data

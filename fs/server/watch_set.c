@@ -129,7 +129,7 @@ static void offer_events(struct watch_set *s, struct kv_reader *r,
 			 struct scan *scan)
 {
 	uint64_t end = scan->next + WATCH_SET_SCAN_EVENTS;
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_event e;
 
 	for (; scan->next < end && scan->next < scan->span.next; scan->next++) {
@@ -143,7 +143,6 @@ static void offer_events(struct watch_set *s, struct kv_reader *r,
 		}
 		scan->bytes += EVENT_BYTES + e.path.size + e.old_path.size;
 	}
-	buffer_deinit(&memory);
 }
 
 /* Move the watches on, and take out those that are due. */

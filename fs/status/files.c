@@ -28,45 +28,44 @@ void status_set_socket(const char *path)
 
 static void file_status(struct kv *kv, enum kv_reads reads, struct buffer *out)
 {
-	struct kv_status *status = mem_zalloc(sizeof *status);
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_zalloc(sizeof *status);
 
 	kv_status(kv, status);
 	status_text_lines(status, reads, out);
-	mem_free(status);
 }
 
 static void file_status_json(struct kv *kv, enum kv_reads reads,
 			     struct buffer *out)
 {
-	struct kv_status *status = mem_zalloc(sizeof *status);
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_zalloc(sizeof *status);
 
 	kv_status(kv, status);
 	status_json(status, reads, out);
-	mem_free(status);
 }
 
 static void file_health(struct kv *kv, enum kv_reads, struct buffer *out)
 {
-	struct kv_status *status = mem_zalloc(sizeof *status);
-	struct health *health = mem_zalloc(sizeof *health);
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_zalloc(sizeof *status);
+	CLEANUP(mem_release) struct health *health = mem_zalloc(sizeof *health);
 
 	kv_status(kv, status);
 	health_of_daemon(kv, status, nullptr, health);
 	health_text(health, out);
 	health_deinit(health);
-	mem_free(health);
-	mem_free(status);
 }
 
 static void file_leader(struct kv *kv, enum kv_reads, struct buffer *out)
 {
-	struct kv_status *status = mem_zalloc(sizeof *status);
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_zalloc(sizeof *status);
 
 	kv_status(kv, status);
 	if (status->leader[0]) {
 		buffer_printf(out, "%s\n", status->leader);
 	}
-	mem_free(status);
 }
 
 static void file_socket(struct kv *, enum kv_reads, struct buffer *out)
@@ -80,11 +79,11 @@ static void file_socket(struct kv *, enum kv_reads, struct buffer *out)
 
 static void append_name(struct kv *kv, struct buffer *out)
 {
-	struct kv_status *status = mem_zalloc(sizeof *status);
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_zalloc(sizeof *status);
 
 	kv_status(kv, status);
 	buffer_printf(out, "%s", status->name);
-	mem_free(status);
 }
 
 static void file_name(struct kv *kv, enum kv_reads, struct buffer *out)

@@ -87,14 +87,13 @@ void notification_add_owners(struct change *c)
 	struct bytes node = bytes_of_text(c->op->origin.node);
 	uint8_t head[HEAD_BYTES] = {FS_NOTIFICATION_OWNERS,
 				    [17] = (uint8_t)node.size};
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	put_le64(head + 9, c->op->mode);
 	buffer_append(&text, head, sizeof head);
 	buffer_append_bytes(&text, node);
 	buffer_append_bytes(&text, c->op->owners);
 	kv_notify(c->b, buffer_bytes(&text));
-	buffer_deinit(&text);
 }
 
 int fs_notification_decode(struct bytes encoded,

@@ -15,7 +15,7 @@ void fs_resource_consider(struct fs_resource *resource, uint32_t uid,
 
 static int read_deleted(struct kv_reader *r, struct fs_resources *all)
 {
-	struct ledger l = {};
+	CLEANUP(ledger_deinit) struct ledger l = {};
 	int rc = ledger_get(r, LEDGER_ORPHANS, &l);
 
 	all->deleted_bytes.max = all->usage.bytes_max;
@@ -29,13 +29,12 @@ static int read_deleted(struct kv_reader *r, struct fs_resources *all)
 		fs_resource_consider(&all->deleted_inodes, a->uid,
 				     a->inode_count);
 	}
-	ledger_deinit(&l);
 	return rc;
 }
 
 static int read_locks(struct kv_reader *r, struct fs_resources *all)
 {
-	struct lock_summary s = {};
+	CLEANUP(lock_summary_deinit) struct lock_summary s = {};
 	int rc = lock_summary_get(r, &s);
 
 	all->locks = (struct fs_resource){.used = s.count, .max = LIMIT_LOCKS};
@@ -48,13 +47,12 @@ static int read_locks(struct kv_reader *r, struct fs_resources *all)
 		fs_resource_consider(&all->contended_files, a->uid,
 				     a->waiting_count);
 	}
-	lock_summary_deinit(&s);
 	return rc;
 }
 
 static int read_registrations(struct kv_reader *r, struct fs_resources *all)
 {
-	struct ledger l = {};
+	CLEANUP(ledger_deinit) struct ledger l = {};
 	int rc = ledger_get(r, LEDGER_REGISTRATIONS, &l);
 
 	all->registrations.max = LIMIT_REGISTRATIONS;
@@ -63,14 +61,13 @@ static int read_registrations(struct kv_reader *r, struct fs_resources *all)
 		fs_resource_consider(&all->registrations, l.at[i].uid,
 				     l.at[i].amount);
 	}
-	ledger_deinit(&l);
 	return rc;
 }
 
 static int read_history(struct kv_reader *r, struct fs_resources *all)
 {
 	struct history_summary s;
-	struct ledger l = {};
+	CLEANUP(ledger_deinit) struct ledger l = {};
 	int rc = history_summary_get(r, &s);
 
 	all->history_bytes.used = s.bytes;
@@ -84,7 +81,6 @@ static int read_history(struct kv_reader *r, struct fs_resources *all)
 				     l.at[i].amount);
 		all->history_owner_count += l.at[i].amount > 0 ? 1 : 0;
 	}
-	ledger_deinit(&l);
 	return rc;
 }
 

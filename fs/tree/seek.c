@@ -100,7 +100,7 @@ int fs_seek_dense(uint64_t size, enum fs_seek what, uint64_t *offset)
 int fs_seek(struct kv_reader *r, uint64_t ino, enum fs_seek what,
 	    uint64_t *offset)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get_file(r, ino, &inode);
 
 	if (rc == 0) {
@@ -110,6 +110,5 @@ int fs_seek(struct kv_reader *r, uint64_t ino, enum fs_seek what,
 			     ? search_file(r, &inode, what, offset)
 			     : fs_seek_dense(size, what, offset);
 	}
-	inode_deinit(&inode);
 	return rc;
 }

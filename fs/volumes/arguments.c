@@ -101,7 +101,7 @@ static const char *parse_options(struct arguments *a, int argc, char **argv)
 static char *mountpoint_in(const char *config)
 {
 	const struct config_setting *setting;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct config_file file;
 	char *mountpoint;
 
@@ -115,7 +115,6 @@ static char *mountpoint_in(const char *config)
 	}
 	mountpoint = mem_strdup(setting->value);
 	config_file_deinit(&file);
-	buffer_deinit(&problem);
 	return mountpoint;
 }
 

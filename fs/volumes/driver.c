@@ -22,7 +22,7 @@ static atomic_bool is_stopping;
 
 json_t *driver_error(const char *format, ...)
 {
-	struct buffer escaped = {};
+	CLEANUP(buffer_deinit) struct buffer escaped = {};
 	json_t *answer;
 	va_list args;
 	char *text;
@@ -32,7 +32,6 @@ json_t *driver_error(const char *format, ...)
 	va_end(args);
 	escape_append(&escaped, bytes_of_text(text), 0);
 	answer = json_pack("{s:s}", "Err", buffer_text(&escaped));
-	buffer_deinit(&escaped);
 	mem_free(text);
 	return answer;
 }
@@ -109,12 +108,11 @@ json_t *driver_serve_without_tree(const struct plugin *p,
 static json_t *tree_failure(const struct plugin *p,
 			    const struct volume_request *r, int rc)
 {
-	struct buffer cause = {};
+	CLEANUP(buffer_deinit) struct buffer cause = {};
 	json_t *answer;
 
 	layout_explain(&p->place, rc, &cause);
 	answer = driver_serve_without_tree(p, r, buffer_text(&cause));
-	buffer_deinit(&cause);
 	return answer;
 }
 
@@ -237,7 +235,7 @@ static json_t *serve_create(const struct plugin *p, const struct layout *l,
 static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 			    const struct volume_request *r)
 {
-	struct buffer host = {};
+	CLEANUP(buffer_deinit) struct buffer host = {};
 	json_t *answer;
 	int rc = -EBUSY;
 
@@ -264,7 +262,6 @@ static json_t *serve_remove(const struct plugin *p, const struct layout *l,
 	} else {
 		answer = failure(p, r, rc);
 	}
-	buffer_deinit(&host);
 	return answer;
 }
 

@@ -72,11 +72,10 @@ static int wrap(int handle)
 /* If systemd polled the socket, it would drop it, because the other end is closed. */
 static int store(const char *file, int wrapper)
 {
-	char *message = mem_printf("FDSTORE=1\nFDPOLL=0\nFDNAME=" PREFIX "%s",
-				   strrchr(file, '@'));
+	CLEANUP(mem_release) char *message = mem_printf(
+		"FDSTORE=1\nFDPOLL=0\nFDNAME=" PREFIX "%s", strrchr(file, '@'));
 	int rc = sd_pid_notify_with_fds(0, 0, message, &wrapper, 1);
 
-	mem_free(message);
 	close(wrapper);
 	return rc;
 }

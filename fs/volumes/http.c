@@ -117,7 +117,7 @@ static enum MHD_Result finish(const struct plugin *p,
 			      struct exchange *e)
 {
 	unsigned status = MHD_HTTP_BAD_REQUEST;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	json_t *answer;
 
 	if (e->is_too_large) {
@@ -134,7 +134,6 @@ static enum MHD_Result finish(const struct plugin *p,
 	} else {
 		answer = driver_error("%s", buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	return reply(connection, status, answer);
 }
 

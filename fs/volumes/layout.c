@@ -166,7 +166,7 @@ bool layout_is_away(int rc)
 static bool is_on_raftfs(const char *path)
 {
 	struct raftfs_info info = {};
-	char *copy = mem_strdup(path);
+	CLEANUP(mem_release) char *copy = mem_strdup(path);
 	char *at = copy;
 	int fd;
 
@@ -176,7 +176,6 @@ static bool is_on_raftfs(const char *path)
 	}
 	(void)ioctl(fd, RAFTFS_INFO, &info);
 	descriptors_close_one(&fd);
-	mem_free(copy);
 	return info.session_ms != 0;
 }
 
@@ -192,12 +191,12 @@ bool layout_contains(const struct layout_place *place, const char *path)
 
 bool layout_lacks_keep_mount(const struct layout_place *place)
 {
-	char *path = mem_printf("%s/.raftfs/status", place->mount);
+	CLEANUP(mem_release) char *path =
+		mem_printf("%s/.raftfs/status", place->mount);
 	FILE *status = fopen(path, "re");
 	bool is_lacking = false;
 	char line[256];
 
-	mem_free(path);
 	if (status == nullptr) {
 		return false;
 	}

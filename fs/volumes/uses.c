@@ -123,7 +123,7 @@ static int save(const struct uses *u, const char *key, unsigned long count,
 struct uses *uses_open(int directory)
 {
 	struct uses *u = mem_zalloc(sizeof *u);
-	struct listing records = {};
+	CLEANUP(listing_deinit) struct listing records = {};
 	int rc = proc_sysctl("kernel/random/boot_id", u->boot_id,
 			     sizeof u->boot_id)
 			 ? 0
@@ -137,7 +137,6 @@ struct uses *uses_open(int directory)
 	for (size_t i = 0; i < records.count && rc == 0; i++) {
 		rc = load(u, records.names[i]);
 	}
-	listing_deinit(&records);
 	errno = -rc;
 	return rc == 0 ? u : nullptr;
 }
@@ -333,7 +332,7 @@ static int restore(struct uses *u, const struct layout *l,
  * not just too new. An Unmount changes the table before it removes the file. */
 int uses_restore(struct uses *u, const struct layout *l)
 {
-	struct listing files = {};
+	CLEANUP(listing_deinit) struct listing files = {};
 	size_t count;
 	struct use *copies = copy_table(u, &count);
 	int rc = count == 0 ? 0 : listing_read(&files, l->uses, LISTING_ALL);
@@ -346,7 +345,6 @@ int uses_restore(struct uses *u, const struct layout *l)
 		pthread_mutex_unlock(&u->lock);
 		rc = restore(u, l, &copies[i], has_file);
 	}
-	listing_deinit(&files);
 	mem_free(copies);
 	return rc;
 }

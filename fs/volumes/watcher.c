@@ -90,7 +90,7 @@ static int look(struct watcher *w)
 
 static void report(struct watcher *w, int rc)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	if (rc != 0 && rc != w->last_rc) {
 		layout_explain(&w->plugin->place, rc, &problem);
@@ -101,7 +101,6 @@ static void report(struct watcher *w, int rc)
 		log_info("volumes are available again");
 	}
 	w->last_rc = rc;
-	buffer_deinit(&problem);
 }
 
 static void check_keep_mount(struct watcher *w)

@@ -102,7 +102,7 @@ static bool decode(struct bytes value, const pb_msgdesc_t *fields, void *record)
 int applied_load(struct kv_reader *r, struct applied *a)
 {
 	struct record_key key = record_applied();
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	kv_Applied record = kv_Applied_init_zero;
 	int rc = kv_get(r, record_bytes(&key), &value);
 
@@ -121,7 +121,6 @@ int applied_load(struct kv_reader *r, struct applied *a)
 				  record.is_after_bridge},
 		};
 	}
-	buffer_deinit(&value);
 	return rc == STATUS_NOT_FOUND ? 0 : rc;
 }
 
@@ -161,7 +160,7 @@ int membership_load(struct kv_reader *r, uint64_t *index,
 {
 	struct record_key key = record_members();
 	struct record_key at = members_at();
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	int rc = kv_get(r, record_bytes(&at), &value);
 
 	*index = 0;
@@ -172,7 +171,6 @@ int membership_load(struct kv_reader *r, uint64_t *index,
 	} else if (rc == 0) {
 		rc = STATUS_CORRUPT;
 	}
-	buffer_deinit(&value);
 	if (rc == STATUS_NOT_FOUND && *index == 0) {
 		return 0;
 	}
@@ -198,14 +196,10 @@ static int session_decode(struct bytes value, uint64_t id, struct session *s)
 static int load_session(struct kv_reader *r, struct record_key key, uint64_t id,
 			struct session *s)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	int rc = kv_get(r, record_bytes(&key), &value);
 
-	if (rc == 0) {
-		rc = session_decode(buffer_bytes(&value), id, s);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : session_decode(buffer_bytes(&value), id, s);
 }
 
 int session_load(struct kv_reader *r, uint64_t id, struct session *s)

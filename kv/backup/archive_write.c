@@ -135,7 +135,8 @@ static int write_content(struct writer *w, int fd, const char *path,
 
 static int write_file(struct writer *w, const char *name)
 {
-	char *path = mem_printf("%s/%s", w->directory, name);
+	CLEANUP(mem_release) char *path =
+		mem_printf("%s/%s", w->directory, name);
 	kv_BackupFile record = {.size = 0};
 	struct stat at = {.st_size = 0};
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -157,21 +158,20 @@ static int write_file(struct writer *w, const char *name)
 	descriptors_close_one(&fd);
 	w->archive->files++;
 	w->archive->bytes += record.size;
-	mem_free(path);
 	return rc;
 }
 
 static int add_name(void *context, const char *name)
 {
 	struct writer *w = context;
-	char *path = mem_printf("%s/%s", w->directory, name);
+	CLEANUP(mem_release) char *path =
+		mem_printf("%s/%s", w->directory, name);
 	struct stat at;
 
 	if (stat(path, &at) == 0) { /* write_file() reports a failure */
 		w->size_bytes += (uint64_t)at.st_size;
 	}
 	buffer_append(&w->names, name, strlen(name) + 1);
-	mem_free(path);
 	return 0;
 }
 
@@ -294,7 +294,7 @@ static int open_partial(const char *partial, struct buffer *problem, int *fd)
 int archive_save(const char *path, const char *directory, struct archive *a,
 		 const atomic_bool *cancelled, struct buffer *problem)
 {
-	char *partial = mem_printf("%s.partial", path);
+	CLEANUP(mem_release) char *partial = mem_printf("%s.partial", path);
 	struct writer w = {
 		.path = partial,
 		.directory = directory,
@@ -318,9 +318,5 @@ int archive_save(const char *path, const char *directory, struct archive *a,
 			(void)unlink(partial);
 		}
 	}
-	if (rc == 0) {
-		rc = put_in_place(partial, path, problem);
-	}
-	mem_free(partial);
-	return rc;
+	return rc != 0 ? rc : put_in_place(partial, path, problem);
 }

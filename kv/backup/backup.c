@@ -25,8 +25,9 @@ enum { TURN_MS = 2000, TURN_POLL_MS = 10 };
 static void describe(struct kv *kv, const struct snap_info *info,
 		     struct archive *a)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
-	struct buffer requires = {};
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
+	CLEANUP(buffer_deinit) struct buffer requires = {};
 
 	node_status(kv->node, status);
 	level_needs_unless_first(
@@ -40,15 +41,13 @@ static void describe(struct kv *kv, const struct snap_info *info,
 	(void)snprintf(a->requirement, sizeof a->requirement, "%s",
 		       buffer_text(&requires));
 	memcpy(a->cluster, status->cluster, sizeof a->cluster);
-	buffer_deinit(&requires);
-	mem_free(status);
 }
 
 /* Is the path in the data directory, where the backup might replace a file of
  * the node? A directory that does not exist is not in it. */
 static bool is_own(const struct kv *kv, const char *path)
 {
-	char *copy = mem_strdup(path);
+	CLEANUP(mem_release) char *copy = mem_strdup(path);
 	char *slash = strrchr(copy, '/');
 	char *data = realpath(kv->data, nullptr);
 	size_t size = data != nullptr ? strlen(data) : 0;
@@ -63,7 +62,6 @@ static bool is_own(const struct kv *kv, const char *path)
 	      (parent[size] == '\0' || parent[size] == '/');
 	free(parent);
 	free(data);
-	mem_free(copy);
 	return own;
 }
 
@@ -92,13 +90,11 @@ static int check_place(const struct kv *kv, struct buffer *text)
 
 static bool is_only_member(struct kv *kv)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
-	bool is_only;
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 
 	node_status(kv->node, status);
-	is_only = status->member_count == 1;
-	mem_free(status);
-	return is_only;
+	return status->member_count == 1;
 }
 
 static void explain(struct kv *kv, int rc, struct buffer *text)
@@ -171,19 +167,18 @@ static int save(struct kv *kv, const char *directory, struct buffer *text)
 static void *run(void *context)
 {
 	struct kv *kv = context;
-	char *directory = mem_printf("%s/saving", kv->data);
+	CLEANUP(mem_release) char *directory =
+		mem_printf("%s/saving", kv->data);
 	kv_saved saved = kv->backup.request.saved;
 	void *asked_by = kv->backup.request.context;
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	int rc = save(kv, directory, &text);
 
-	mem_free(directory);
 	mem_free(kv->backup.request.path);
 	pthread_mutex_lock(&kv->lock);
 	kv->backup.is_running = false;
 	pthread_mutex_unlock(&kv->lock);
 	saved(asked_by, rc, buffer_text(&text));
-	buffer_deinit(&text);
 	return nullptr;
 }
 

@@ -9,7 +9,7 @@
 static int open_store(struct backup_contents *c, const char *name,
 		      const char *directory, struct buffer *problem)
 {
-	struct buffer why = {};
+	CLEANUP(buffer_deinit) struct buffer why = {};
 	int rc = store_peek_rocksdb(directory, &c->store, &why);
 
 	if (rc != 0) {
@@ -18,32 +18,28 @@ static int open_store(struct backup_contents *c, const char *name,
 						   : "cannot be read",
 			      buffer_text(&why));
 	}
-	buffer_deinit(&why);
 	return rc;
 }
 
 /* A configuration that does not decode is that of a newer release. */
 static int read_level(struct backup_contents *c)
 {
-	struct buffer members = {};
+	CLEANUP(buffer_deinit) struct buffer members = {};
 	uint64_t index;
 	int rc = membership_load(&c->store->reader, &index, &members);
 
 	c->level = members.size > 0 ? config_entry_level(buffer_bytes(&members))
 				    : LEVEL_FIRST;
 	c->release = c->level > 0 ? level_release(c->level) : nullptr;
-	buffer_deinit(&members);
 	return rc == 0 && c->release == nullptr ? STATUS_VERSION : rc;
 }
 
 static int find_root(struct kv_reader *r)
 {
 	struct record_key key = record_has_root();
-	struct buffer value = {};
-	int rc = kv_get(r, record_bytes(&key), &value);
+	CLEANUP(buffer_deinit) struct buffer value = {};
 
-	buffer_deinit(&value);
-	return rc;
+	return kv_get(r, record_bytes(&key), &value);
 }
 
 /* Does this build know the state, and does that match the header? */

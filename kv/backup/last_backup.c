@@ -13,7 +13,7 @@
 
 void kv_last_backup_record(struct kv *kv)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int fd = openat(kv->directory, FILE_NAME,
 			O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 
@@ -22,7 +22,6 @@ void kv_last_backup_record(struct kv *kv)
 			&problem, "record the time of the backup in", kv->data);
 		log_warn("%s", buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	descriptors_close_one(&fd);
 }
 

@@ -20,7 +20,7 @@ static bool add_key(void *context, struct bytes key, struct bytes)
 static int remove_sessions(struct kv_batch *b)
 {
 	const struct bytes prefix = bytes_of_text("s");
-	struct buffer keys = {};
+	CLEANUP(buffer_deinit) struct buffer keys = {};
 	int rc = kv_scan(&b->reader, prefix, prefix, add_key, &keys);
 
 	for (size_t at = 0; at < keys.size && rc == 0;) {
@@ -29,7 +29,6 @@ static int remove_sessions(struct kv_batch *b)
 		kv_remove(b, bytes_of(keys.data + at + 4, size));
 		at += 4 + (size_t)size;
 	}
-	buffer_deinit(&keys);
 	return rc;
 }
 
@@ -44,7 +43,7 @@ static bool add_session(void *context, const struct session *s)
 
 static int end_sessions(struct kv *kv, struct kv_batch *b)
 {
-	struct buffer ids = {};
+	CLEANUP(buffer_deinit) struct buffer ids = {};
 	int rc = session_each(&b->reader, add_session, &ids);
 
 	for (size_t at = 0; at < ids.size && rc == 0; at += 8) {
@@ -58,7 +57,6 @@ static int end_sessions(struct kv *kv, struct kv_batch *b)
 		rc = applier_forget_sessions(&kv->applier, b,
 					     buffer_bytes(&ids));
 	}
-	buffer_deinit(&ids);
 	return rc == 0 ? remove_sessions(b) : rc;
 }
 
@@ -84,7 +82,7 @@ int new_cluster_found(struct kv *kv, const char *address,
 		.index = kv->applier.applied.index,
 		.term = kv->applier.applied.term,
 	};
-	struct buffer record = {};
+	CLEANUP(buffer_deinit) struct buffer record = {};
 	struct state_file next = kv->state_file;
 	int rc;
 
@@ -100,11 +98,7 @@ int new_cluster_found(struct kv *kv, const char *address,
 		next.members_index = 0; /* the configuration is another one */
 		rc = state_file_save(kv->directory, kv->data, &next, problem);
 	}
-	if (rc == 0) {
-		rc = node_begin_alone(kv->node, pos, problem);
-	}
-	buffer_deinit(&record);
-	return rc;
+	return rc != 0 ? rc : node_begin_alone(kv->node, pos, problem);
 }
 
 const char *new_cluster_address(const struct kv_config *config)

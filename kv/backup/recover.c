@@ -11,7 +11,7 @@
 static int inspect(struct kv *kv, struct kv_survivor *s, struct buffer *problem)
 {
 	struct node_state state = {.applied = kv->applier.applied.index};
-	struct buffer members = {};
+	CLEANUP(buffer_deinit) struct buffer members = {};
 	raft_index base;
 	int rc = membership_load(&kv->store->reader, &state.members_index,
 				 &members);
@@ -32,7 +32,6 @@ static int inspect(struct kv *kv, struct kv_survivor *s, struct buffer *problem)
 		buffer_printf(problem, "the state cannot be read: %s",
 			      status_text(rc));
 	}
-	buffer_deinit(&members);
 	return rc;
 }
 

@@ -55,7 +55,7 @@ static int remove_name(void *context, const char *name)
  * remains and keeps daemons out. */
 static void undo(const char *data, bool made)
 {
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 
 	if (directory_list(data, remove_name, &data) == 0) {
 		(void)unfinished_remove(data, &ignored);
@@ -63,7 +63,6 @@ static void undo(const char *data, bool made)
 			(void)rmdir(data);
 		}
 	}
-	buffer_deinit(&ignored);
 }
 
 static int make_directory(const char *data, bool *made, struct buffer *problem)
@@ -166,7 +165,7 @@ int kv_restore_on(const struct kv_config *config,
 		  struct kv_backup_info *info, struct buffer *problem)
 {
 	struct archive a = {.index = 0};
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	bool made;
 	int rc = make_directory(config->data, &made, problem);
 
@@ -185,7 +184,6 @@ int kv_restore_on(const struct kv_config *config,
 	} else if (rc != 0 && rc != STATUS_BUSY) {
 		undo(config->data, made);
 	}
-	buffer_deinit(&ignored);
 	describe(&a, info);
 	return rc;
 }

@@ -207,7 +207,7 @@ static void announce(struct kv *kv, uint64_t index)
  * repeat the work. */
 static void record_erased(struct kv *kv)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	uint64_t index;
 
 	pthread_mutex_lock(&kv->state_file_lock);
@@ -221,7 +221,6 @@ static void record_erased(struct kv *kv)
 		announce(kv, index);
 	}
 	pthread_mutex_unlock(&kv->state_file_lock);
-	buffer_deinit(&problem);
 }
 
 /* --- The thread ----------------------------------------------------------- */
@@ -423,7 +422,8 @@ static enum kv_erasure_phase phase_of(const struct kv *kv, uint64_t index)
 
 struct kv_erasure_report eraser_report(struct kv *kv, uint64_t index)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 	struct kv_erasure_report r;
 
 	node_status(kv->node, status);
@@ -439,7 +439,6 @@ struct kv_erasure_report eraser_report(struct kv *kv, uint64_t index)
 	r.activity += status->snapshots.bytes_taken;
 	r.activity += process_metrics.backup.done_bytes;
 	r.activity += r.phase == KV_ERASURE_BEHIND ? kv_applied(kv) : 0;
-	mem_free(status);
 	return r;
 }
 

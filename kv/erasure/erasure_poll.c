@@ -11,12 +11,11 @@
 static void send_to(struct kv *kv, raft_id to, const kv_Erasure *message)
 {
 	kv_ErasurePeer peer = {.has_erasure = true, .erasure = *message};
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	codec_encode(&encoded, kv_ErasurePeer_fields, &peer,
 		     kv_ErasurePeer_size);
 	node_send(kv->node, to, buffer_bytes(&encoded));
-	buffer_deinit(&encoded);
 }
 
 /* --- Asking --------------------------------------------------------------- */
@@ -34,7 +33,7 @@ static struct kv_erasure_member *find_member(struct kv_erasure *e, raft_id id)
 /* A node that is only invited has no data. */
 static void list_members(struct kv_erasure *e, const struct node_status *status)
 {
-	struct kv_erasure *before = mem_copy(e, sizeof *e);
+	CLEANUP(mem_release) struct kv_erasure *before = mem_copy(e, sizeof *e);
 	uint64_t now = clock_ms();
 
 	e->member_count = 0;
@@ -51,13 +50,13 @@ static void list_members(struct kv_erasure *e, const struct node_status *status)
 				known != nullptr ? *known : first;
 		}
 	}
-	mem_free(before);
 }
 
 void kv_erasure_poll(struct kv *kv, struct kv_erasure *e,
 		     void (*done)(void *context), void *context)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 	const kv_Erasure question = {.index = e->index};
 
 	node_status(kv->node, status);
@@ -74,7 +73,6 @@ void kv_erasure_poll(struct kv *kv, struct kv_erasure *e,
 			send_to(kv, status->members[i].id, &question);
 		}
 	}
-	mem_free(status);
 }
 
 /* End the poll `wanted`, or one that is due. Return whether there was one. */

@@ -93,12 +93,11 @@ bool kv_record_damage(struct kv *kv, struct buffer *problem)
 
 void kv_repair_now(struct kv *kv, const char *what)
 {
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 
 	if (node_want_repair(kv->node, what, &ignored) == 0) {
 		node_exit_for_repair(kv->node, what);
 	}
-	buffer_deinit(&ignored);
 }
 
 /* If a node that waits already finds damage, another wait would find it again. */
@@ -135,12 +134,12 @@ void kv_exit_if_damaged(struct kv *kv, int rc, const char *what)
 void kv_on_damage(void *context, const char *path)
 {
 	struct kv *kv = context;
-	char *what = mem_printf("the state database in %s is damaged: it does "
-				"not read",
-				path);
+	CLEANUP(mem_release) char *what =
+		mem_printf("the state database in %s is damaged: it does "
+			   "not read",
+			   path);
 
 	kv_damaged(kv, STATUS_CORRUPT, what);
-	mem_free(what);
 }
 
 /* --- Searching for damage ------------------------------------------------- */

@@ -14,11 +14,10 @@ static uint64_t hash_of(struct bytes members)
 
 int members_check_record(struct kv_reader *r, struct state_file *file)
 {
-	struct buffer members = {};
+	CLEANUP(buffer_deinit) struct buffer members = {};
 	int rc = membership_load(r, &file->members_index, &members);
 
 	file->members_hash = hash_of(buffer_bytes(&members));
-	buffer_deinit(&members);
 	return rc;
 }
 

@@ -153,7 +153,7 @@ static bool is_shutting_down(const struct kv *kv)
 
 int kv_replay(struct kv *kv, raft_index commit, struct buffer *problem)
 {
-	struct entry **entries =
+	CLEANUP(mem_release) struct entry **entries =
 		mem_alloc(LIMIT_APPLY_ENTRIES * sizeof entries[0]);
 	uint64_t from = kv->applier.applied.index;
 	int rc = 0;
@@ -171,7 +171,6 @@ int kv_replay(struct kv *kv, raft_index commit, struct buffer *problem)
 			entry_unref(entries[i]);
 		}
 	}
-	mem_free(entries);
 	if (rc != 0) {
 		buffer_printf(problem,
 			      "the log cannot be replayed after index %" PRIu64
@@ -209,10 +208,9 @@ static int replay(struct kv *kv, raft_index commit, struct buffer *problem)
 static int load_has_root(struct kv *kv, struct buffer *problem)
 {
 	struct record_key key = record_has_root();
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	int rc = kv_get(&kv->store->reader, record_bytes(&key), &value);
 
-	buffer_deinit(&value);
 	kv->has_root = rc == 0;
 	if (rc != 0 && rc != STATUS_NOT_FOUND) {
 		buffer_printf(problem, "the state database does not read: %s",
@@ -225,15 +223,13 @@ static int load_has_root(struct kv *kv, struct buffer *problem)
 /* A state from before this node joined may lack anything (barrier.h, B4). */
 static bool has_had_state(struct kv *kv)
 {
-	struct buffer members = {};
+	CLEANUP(buffer_deinit) struct buffer members = {};
 	uint64_t index;
-	bool has = kv->has_root &&
-		   membership_load(&kv->store->reader, &index, &members) == 0 &&
-		   config_entry_has_member(buffer_bytes(&members),
-					   kv->identity.self);
 
-	buffer_deinit(&members);
-	return has;
+	return kv->has_root &&
+	       membership_load(&kv->store->reader, &index, &members) == 0 &&
+	       config_entry_has_member(buffer_bytes(&members),
+				       kv->identity.self);
 }
 
 static int fit_to_log(struct kv *kv, struct buffer *problem)

@@ -46,12 +46,11 @@ bool repair_turn_mark(struct kv *kv, const char *what)
 /* A mark that stays costs a needless repair. */
 static void remove_mark(struct kv *kv)
 {
-	char *path = mem_printf("%s/" MARK, kv->data);
+	CLEANUP(mem_release) char *path = mem_printf("%s/" MARK, kv->data);
 
 	if (unlink(path) != 0 || directory_sync(kv->data) != 0) {
 		log_warn("cannot remove %s", path);
 	}
-	mem_free(path);
 }
 
 void repair_turn_load(struct kv *kv)
@@ -117,7 +116,7 @@ static bool is_worth_waiting(const struct kv *kv, uint64_t until_ms)
 bool repair_turn_await(struct kv *kv)
 {
 	uint64_t until_ms = clock_ms() + OPENING_MS;
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	bool has_come = false;
 
 	while (!has_come && is_worth_waiting(kv, until_ms)) {
@@ -128,7 +127,6 @@ bool repair_turn_await(struct kv *kv)
 	}
 	has_come = has_come && node_want_repair(kv->node, kv->repair_turn.what,
 						&ignored) == 0;
-	buffer_deinit(&ignored);
 	pthread_mutex_lock(&kv->lock);
 	kv->repair_turn.is_opening = has_come;
 	pthread_cond_signal(&kv->verifier.wake);

@@ -18,7 +18,7 @@
 static int read_info(struct kv *kv, const char *directory, bool verify,
 		     struct snap_info *info)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct applied applied = {};
 	struct store *store;
 	int rc = kv->backend.store_peek(kv->backend.context, directory, &store,
@@ -43,7 +43,6 @@ static int read_info(struct kv *kv, const char *directory, bool verify,
 			  problem.size > 0 ? buffer_text(&problem)
 					   : status_text(rc));
 	}
-	buffer_deinit(&problem);
 	return rc;
 }
 
@@ -119,7 +118,7 @@ int kv_on_verify(void *context, const char *directory, store_pace goes_on,
 		 void *caller)
 {
 	struct kv *kv = context;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct store *store;
 	int rc = kv->backend.store_peek(kv->backend.context, directory, &store,
 					&problem);
@@ -131,7 +130,6 @@ int kv_on_verify(void *context, const char *directory, store_pace goes_on,
 		log_error("the received snapshot does not open: %s",
 			  buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	return rc;
 }
 
@@ -175,7 +173,7 @@ static int take_directory(struct kv *kv, const char *directory,
 			  const char *path, const struct state_file *next,
 			  struct store **store)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	bool waited = false;
 	int rc = directory_remove(path);
 
@@ -198,7 +196,6 @@ static int take_directory(struct kv *kv, const char *directory,
 			  problem.size > 0 ? buffer_text(&problem)
 					   : status_text(rc));
 	}
-	buffer_deinit(&problem);
 	return rc;
 }
 
@@ -304,7 +301,7 @@ static bool find_own(void *context, const struct session *s)
 static int find_results(struct kv_reader *r, uint64_t session, uint64_t low,
 			uint64_t next, struct outcomes *f)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	int rc = 0;
 
 	f->results = mem_alloc((next - low + 1) * sizeof f->results[0]);
@@ -319,7 +316,6 @@ static int find_results(struct kv_reader *r, uint64_t session, uint64_t low,
 		}
 		rc = rc == STATUS_NOT_FOUND ? 0 : rc;
 	}
-	buffer_deinit(&value);
 	return rc;
 }
 
@@ -329,7 +325,7 @@ static int find_outcomes(struct kv *kv, struct outcomes *f)
 {
 	struct kv_reader *r = &kv->store->reader;
 	struct record_key has_root = record_has_root();
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	uint64_t session;
 	uint64_t low;
 	uint64_t next;
@@ -360,7 +356,6 @@ static int find_outcomes(struct kv *kv, struct outcomes *f)
 	if (rc == 0 && (f->live || f->is_kept)) {
 		rc = find_results(r, session, low, next, f);
 	}
-	buffer_deinit(&value);
 	return rc;
 }
 

@@ -49,7 +49,7 @@ static int parse(struct bytes file, struct state_file *m)
 int state_file_load(int directory, const char *data, struct state_file *m,
 		    struct buffer *problem)
 {
-	char *path = mem_printf("%s/state", data);
+	CLEANUP(mem_release) char *path = mem_printf("%s/state", data);
 	uint8_t bytes[FILE_BYTES_MAX];
 	int fd = openat(directory, "state", O_RDONLY | O_CLOEXEC);
 	ssize_t size = -1;
@@ -78,7 +78,6 @@ int state_file_load(int directory, const char *data, struct state_file *m,
 		}
 	}
 	descriptors_close_one(&fd);
-	mem_free(path);
 	return rc;
 }
 
@@ -119,8 +118,8 @@ int state_file_save(int directory, const char *data, const struct state_file *m,
 {
 	static const char name[] = "state";
 	static const char next[] = "state.new";
-	char *path = mem_printf("%s/%s", data, name);
-	struct buffer file = {};
+	CLEANUP(mem_release) char *path = mem_printf("%s/%s", data, name);
+	CLEANUP(buffer_deinit) struct buffer file = {};
 	int rc = 0;
 
 	encode(m, &file);
@@ -131,8 +130,6 @@ int state_file_save(int directory, const char *data, const struct state_file *m,
 		rc = status_failed(problem, "write", path);
 		(void)unlinkat(directory, next, 0);
 	}
-	buffer_deinit(&file);
-	mem_free(path);
 	return rc;
 }
 

@@ -30,11 +30,10 @@ struct broadcast {
 
 static void send_to(struct kv *kv, raft_id to, const struct trace_message *m)
 {
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	trace_message_encode(m, &encoded);
 	node_send(kv->node, to, buffer_bytes(&encoded));
-	buffer_deinit(&encoded);
 }
 
 static void broadcast_prepare(struct broadcast *b, const struct kv_trace *t,
@@ -92,7 +91,8 @@ static void finish(struct trace_call *call)
 
 static void list_members(struct kv *kv, struct kv_trace *t)
 {
-	struct node_status *status = mem_alloc(sizeof *status);
+	CLEANUP(mem_release) struct node_status *status =
+		mem_alloc(sizeof *status);
 
 	node_status(kv->node, status);
 	t->node_count = status->founded ? status->member_count : 0;
@@ -104,7 +104,6 @@ static void list_members(struct kv *kv, struct kv_trace *t)
 		node->is_leader = m->id != 0 && m->id == status->raft.leader;
 		node->id = m->connected ? m->id : 0;
 	}
-	mem_free(status);
 }
 
 void kv_trace_start(struct kv *kv, struct kv_trace *trace, kv_traced done,

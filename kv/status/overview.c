@@ -11,11 +11,10 @@
 
 static void send_to(struct kv *kv, raft_id to, const struct overview_message *m)
 {
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	overview_message_encode(m, clock_ms(), &encoded);
 	node_send(kv->node, to, buffer_bytes(&encoded));
-	buffer_deinit(&encoded);
 }
 
 /* nullptr: it was no member at the last question. Lock held. */
@@ -45,7 +44,7 @@ struct kv_overview kv_overview_of(struct kv *kv, uint64_t id)
 
 void kv_overview_ask(struct kv *kv)
 {
-	struct node_status *s = mem_alloc(sizeof *s);
+	CLEANUP(mem_release) struct node_status *s = mem_alloc(sizeof *s);
 	struct overview_message question = {.is_answer = false};
 	struct kv_overview asked[LIMIT_PEERS] = {};
 
@@ -54,7 +53,6 @@ void kv_overview_ask(struct kv *kv)
 		asked[i] = kv_overview_of(kv, s->members[i].id);
 		asked[i].is_awaited = s->members[i].connected;
 	}
-	mem_free(s);
 	pthread_mutex_lock(&kv->lock);
 	memcpy(kv->overviews, asked, sizeof asked);
 	pthread_mutex_unlock(&kv->lock);
@@ -68,7 +66,7 @@ void kv_overview_ask(struct kv *kv)
 static void fill_answer(struct kv *kv, struct overview_message *m)
 {
 	const struct metric_transfer *snapshot = &process_metrics.snapshot;
-	struct node_status *s = mem_alloc(sizeof *s);
+	CLEANUP(mem_release) struct node_status *s = mem_alloc(sizeof *s);
 
 	node_status(kv->node, s);
 	m->is_answer = true;
@@ -85,7 +83,6 @@ static void fill_answer(struct kv *kv, struct overview_message *m)
 		m->log.snapshot_size_bytes = snapshot->size_bytes;
 	}
 	m->event_count = recent_list(m->events);
-	mem_free(s);
 }
 
 static void take_answer(struct kv *kv, raft_id from,

@@ -149,8 +149,9 @@ static void set_repair_turns(struct kv_status *s, const struct kv *kv)
 
 void kv_log_clocks(struct kv *kv)
 {
-	struct kv_status *status = mem_alloc(sizeof *status);
-	struct buffer text = {};
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_alloc(sizeof *status);
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	kv_status(kv, status);
 	kv_clocks_text(status, &text);
@@ -161,8 +162,6 @@ void kv_log_clocks(struct kv *kv)
 	} else {
 		log_info("wall clocks agree again");
 	}
-	buffer_deinit(&text);
-	mem_free(status);
 }
 
 void kv_status(struct kv *kv, struct kv_status *status)

@@ -15,12 +15,11 @@ enum { OUTAGE_MS = 2000 };
 
 void status_events_hand_over(struct kv *kv, const char *why)
 {
-	struct node_status *s = mem_alloc(sizeof *s);
+	CLEANUP(mem_release) struct node_status *s = mem_alloc(sizeof *s);
 
 	node_status(kv->node, s);
 	recent_did(RECENT_STEP_DOWN, s->raft.term, "%s wants to hand over: %s",
 		   kv->name, why);
-	mem_free(s);
 }
 
 /* --- Members -------------------------------------------------------------- */

@@ -168,13 +168,14 @@ static rocksdb_readoptions_t *scan_options(const struct rocks_source *s,
 int rocks_scan(const struct rocks_source *s, struct bytes from,
 	       struct bytes prefix, kv_visit visit, void *context)
 {
-	struct buffer end = {};
+	CLEANUP(buffer_deinit) struct buffer end = {};
 	rocksdb_readoptions_t *read = scan_options(s, prefix, &end);
 	struct merge m = {.stored = rocksdb_create_iterator(s->rocks->db, read),
 			  .prefix = prefix,
 			  .visit = visit,
 			  .context = context};
-	struct buffer first = {}; /* visit() may change the caller's bytes */
+	CLEANUP(buffer_deinit) struct buffer first =
+		{}; /* visit() may change the caller's bytes */
 
 	buffer_append_bytes(&first,
 			    bytes_compare(from, prefix) < 0 ? prefix : from);
@@ -186,8 +187,6 @@ int rocks_scan(const struct rocks_source *s, struct bytes from,
 	}
 	rocksdb_iter_destroy(m.stored);
 	rocksdb_readoptions_destroy(read);
-	buffer_deinit(&first);
-	buffer_deinit(&end);
 	return m.error == nullptr ? 0 : rocks_unreadable("scan", m.error);
 }
 

@@ -185,17 +185,14 @@ static int verify_entries(struct table *t, struct bytes entries, bool is_index)
 /* Verify the index or the metaindex, and the blocks that it lists. */
 static int verify_list(struct table *t, bool is_index)
 {
-	struct buffer list = {};
+	CLEANUP(buffer_deinit) struct buffer list = {};
 	struct bytes entries;
 	int rc = load_block(t, is_index ? t->index : t->metaindex, &list);
 
-	if (rc == 0) {
-		rc = find_entries(buffer_bytes(&list), &entries)
-			     ? verify_entries(t, entries, is_index)
-			     : STATUS_VERSION;
-	}
-	buffer_deinit(&list);
-	return rc;
+	return rc != 0 ? rc
+	       : find_entries(buffer_bytes(&list), &entries)
+		       ? verify_entries(t, entries, is_index)
+		       : STATUS_VERSION;
 }
 
 /* --- The footer ----------------------------------------------------------- */

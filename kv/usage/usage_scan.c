@@ -118,7 +118,7 @@ static void on_staged_if(struct kv_usage_scan *calls,
 {
 	struct scan *run = CONTAINER_OF(calls, struct scan, calls);
 	struct usage_scan *u = &run->kv->usage;
-	struct buffer list = {};
+	CLEANUP(buffer_deinit) struct buffer list = {};
 	struct kv_view *view;
 	const uint64_t *ids;
 
@@ -141,7 +141,6 @@ static void on_staged_if(struct kv_usage_scan *calls,
 		}
 	}
 	kv_view_close(run->kv, view);
-	buffer_deinit(&list);
 }
 
 /* Return whether all objects were visited. */

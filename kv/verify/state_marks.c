@@ -38,8 +38,8 @@ static int create(const char *path)
 
 static void set_mark(const char *directory, const char *name, bool is_set)
 {
-	char *path = mem_printf("%s/%s", directory, name);
-	struct buffer problem = {};
+	CLEANUP(mem_release) char *path = mem_printf("%s/%s", directory, name);
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	if (directory_has(directory, name) != is_set &&
 	    ((is_set ? create(path) : unlink(path)) != 0 ||
@@ -48,8 +48,6 @@ static void set_mark(const char *directory, const char *name, bool is_set)
 				    path);
 		log_warn("%s", buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
-	mem_free(path);
 }
 
 void state_marks_save(const char *data, const struct state_file *state,

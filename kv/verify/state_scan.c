@@ -144,14 +144,13 @@ static void scrub(struct state_scan *s)
 
 static void check(struct state_scan *s, struct scan_result *result)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	if (s->machine->check != nullptr) {
 		(void)s->machine->check(&s->paced, &problem);
 	}
 	(void)snprintf(result->inconsistency, sizeof result->inconsistency,
 		       "%s", buffer_text(&problem));
-	buffer_deinit(&problem);
 }
 
 void state_scan_run(struct state_scan *s, struct state_hash *hash,

@@ -546,7 +546,7 @@ bool verifier_receive(struct kv *kv, raft_id from, struct bytes message)
 	struct round *r = &kv->verifier.round;
 	struct round_report report;
 	struct round_member *m;
-	struct buffer answer = {};
+	CLEANUP(buffer_deinit) struct buffer answer = {};
 	struct bytes sketch;
 
 	if (round_report_decode(message, &report, &sketch) != 0) {
@@ -566,6 +566,5 @@ bool verifier_receive(struct kv *kv, raft_id from, struct bytes message)
 	if (answer.size > 0) {
 		node_send(kv->node, from, buffer_bytes(&answer));
 	}
-	buffer_deinit(&answer);
 	return true;
 }

@@ -238,9 +238,9 @@ static void add_name(void *context, struct bytes name)
 
 void verifier_log(struct kv *kv)
 {
-	struct kv_status *s = mem_alloc(sizeof *s);
+	CLEANUP(mem_release) struct kv_status *s = mem_alloc(sizeof *s);
 	const struct kv_verification *v = &s->verification;
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	kv_status(kv, s);
 	kv_verdict_text(s, &text);
@@ -256,6 +256,4 @@ void verifier_log(struct kv *kv)
 		log_error("verification failed at index %" PRIu64 ": %s",
 			  v->index, buffer_text(&text));
 	}
-	buffer_deinit(&text);
-	mem_free(s);
 }

@@ -295,10 +295,9 @@ static void encode(struct log *log, const struct log_record *record,
 static int write_zeros(struct log *log, struct disk_file *file, uint32_t at,
 		       uint32_t size)
 {
-	uint8_t *zeros = mem_zalloc(size);
+	CLEANUP(mem_release) uint8_t *zeros = mem_zalloc(size);
 	int rc = log->disk->ops->write(file, at, zeros, size);
 
-	mem_free(zeros);
 	return rc == 0 ? log->disk->ops->sync(file) : rc;
 }
 

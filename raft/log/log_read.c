@@ -15,7 +15,7 @@ static int read_place(struct log *log, const struct segment *s,
 		      const struct place *place, raft_index index,
 		      struct entry **entry)
 {
-	uint8_t *bytes = mem_alloc(place->size);
+	CLEANUP(mem_release) uint8_t *bytes = mem_alloc(place->size);
 	struct record_entry e;
 	int rc = log->disk->ops->read(s->file, place->at, bytes, place->size);
 
@@ -32,7 +32,6 @@ static int read_place(struct log *log, const struct segment *s,
 		(*entry)->term = e.term;
 		(*entry)->time_ns = e.time_ns;
 	}
-	mem_free(bytes);
 	return rc == STATUS_SHORT ? STATUS_CORRUPT : rc;
 }
 

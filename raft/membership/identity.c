@@ -44,7 +44,7 @@ uint64_t random_id(void)
 
 int identity_lock(const char *directory, int *fd, struct buffer *problem)
 {
-	char *path = mem_printf("%s/lock", directory);
+	CLEANUP(mem_release) char *path = mem_printf("%s/lock", directory);
 	int rc = 0;
 
 	*fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
@@ -61,7 +61,6 @@ int identity_lock(const char *directory, int *fd, struct buffer *problem)
 		close(*fd);
 		*fd = -1;
 	}
-	mem_free(path);
 	return rc;
 }
 
@@ -235,7 +234,7 @@ int identity_load(struct disk *disk, uint32_t newest, struct identity *id,
 static void encode(struct buffer *out, const struct identity *id)
 {
 	raft_Identity message = raft_Identity_init_zero;
-	struct buffer pinned = {};
+	CLEANUP(buffer_deinit) struct buffer pinned = {};
 	struct bytes pinned_bytes;
 	size_t start;
 
@@ -263,7 +262,6 @@ static void encode(struct buffer *out, const struct identity *id)
 	memcpy(message.founding.bytes, id->record, id->record_size);
 
 	codec_encode(out, raft_Identity_fields, &message, FILE_BYTES_MAX);
-	buffer_deinit(&pinned);
 	frame_seal(out, start, FILE_KIND, 0);
 	CHECK(out->size <= FILE_BYTES_MAX);
 }
@@ -271,7 +269,7 @@ static void encode(struct buffer *out, const struct identity *id)
 int identity_save(struct disk *disk, const struct identity *id,
 		  struct buffer *problem)
 {
-	struct buffer data = {};
+	CLEANUP(buffer_deinit) struct buffer data = {};
 	int rc;
 
 	CHECK(id->self != 0 && id->boot != 0);
@@ -281,6 +279,5 @@ int identity_save(struct disk *disk, const struct identity *id,
 		buffer_printf(problem, "cannot write the file %s: %s",
 			      FILE_NAME, disk_status_text(rc));
 	}
-	buffer_deinit(&data);
 	return rc;
 }

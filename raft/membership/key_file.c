@@ -28,13 +28,10 @@ int key_file_load(struct disk *disk, struct node_key *key)
 
 int key_file_save(struct disk *disk, const struct node_key *key)
 {
-	struct buffer data = {};
+	CLEANUP(buffer_deinit) struct buffer data = {};
 	size_t start = frame_begin(&data);
-	int rc;
 
 	buffer_append(&data, key->private_key, KEY_BYTES);
 	frame_seal(&data, start, FILE_KIND, 0);
-	rc = disk_replace(disk, "key", "key.new", buffer_bytes(&data));
-	buffer_deinit(&data);
-	return rc;
+	return disk_replace(disk, "key", "key.new", buffer_bytes(&data));
 }

@@ -19,7 +19,7 @@ void fail_node(struct node *n, const char *line)
 void fail_foreign_cluster(struct node *n, const char *address,
 			  const uint8_t *cluster)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 	char own[33], other[33];
 
 	founding_cluster_text(n->identity.founding.cluster, own);
@@ -35,5 +35,4 @@ void fail_foreign_cluster(struct node *n, const char *address,
 			      n->files.path, own, address, other);
 	}
 	fail_node(n, buffer_text(&line));
-	buffer_deinit(&line);
 }

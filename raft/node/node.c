@@ -373,7 +373,7 @@ static void start_sweeping(struct node *n)
 int node_start(struct node *n, const struct node_state *state)
 {
 	raft_index applied = state->applied;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct log_state log;
 	int rc;
 
@@ -388,7 +388,6 @@ int node_start(struct node *n, const struct node_state *state)
 	if (problem.size > 0) {
 		log_error("%s", buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	if (rc != 0) {
 		return rc;
 	}

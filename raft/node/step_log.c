@@ -173,7 +173,7 @@ void step_log_action(struct buffer *out, const struct raft_action *action)
 void step_log_write(const struct raft_event *ev, int rc,
 		    const struct raft_out *actions)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	step_log_event(&text, ev);
 	if (rc != 0) {
@@ -185,5 +185,4 @@ void step_log_write(const struct raft_event *ev, int rc,
 		step_log_action(&text, &actions->actions[i]);
 		log_debug("  %s", buffer_text(&text));
 	}
-	buffer_deinit(&text);
 }

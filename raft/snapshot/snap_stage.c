@@ -114,7 +114,7 @@ static int by_name(const void *name, const void *file)
 
 static int remove_strays(struct snap_stage *s)
 {
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 	int rc = s->disk->ops->list(s->disk, add_name, &names);
 	size_t at = 0;
 
@@ -127,7 +127,6 @@ static int remove_strays(struct snap_stage *s)
 		}
 		at += strlen(name) + 1;
 	}
-	buffer_deinit(&names);
 	return rc;
 }
 

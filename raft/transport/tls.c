@@ -270,7 +270,7 @@ static struct tls_proof proof_of(const struct tls *t, bool by_caller,
 				 const char *purpose, struct bytes secret)
 {
 	struct tls_proof proof = {.is_given = true};
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	CHECK(t->is_established && secret.size > 0);
 	buffer_printf(&text, "%s\n%s\n", purpose,
@@ -280,7 +280,6 @@ static struct tls_proof proof_of(const struct tls *t, bool by_caller,
 	buffer_append(&text, t->is_caller ? &t->peer : &t->own, sizeof t->own);
 	CHECK(HMAC(EVP_sha256(), secret.data, (int)secret.size, text.data,
 		   text.size, proof.bytes, nullptr) != nullptr);
-	buffer_deinit(&text);
 	return proof;
 }
 

@@ -19,18 +19,16 @@ static int convert_durations(struct run *run)
 
 static int check_options(const struct run *run)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct fs_capacity of_tree;
 	struct usage_part of_directory;
 	int rc = run->a->arg_count == 0
 			 ? limit_args_parse(&run->request, &of_tree, &problem)
 			 : limit_args_parse_directory(&run->request,
 						      &of_directory, &problem);
-	int exit_code = rc == 0 ? EXIT_SUCCESS
-				: error_usage("%s", buffer_text(&problem));
 
-	buffer_deinit(&problem);
-	return exit_code;
+	return rc == 0 ? EXIT_SUCCESS
+		       : error_usage("%s", buffer_text(&problem));
 }
 
 static int take_directory(struct run *run, const char *path)

@@ -5,7 +5,7 @@
 
 static int run_locks(const struct arguments *a)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
+	CLEANUP(buffer_deinit) struct buffer place = {};
 	struct run run;
 	int exit_code;
 

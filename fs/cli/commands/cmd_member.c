@@ -85,7 +85,7 @@ static const char *address_in(const json_t *status, const char *id)
 /* Call json_decref() on *status in any case. */
 static int fetch_status(const struct arguments *a, json_t **status)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	struct run ask;
 	int exit_code;
 
@@ -95,7 +95,6 @@ static int fetch_status(const struct arguments *a, json_t **status)
 	ask.collected = &text;
 	exit_code = run_send(&ask);
 	*status = json_loads(buffer_text(&text), 0, nullptr);
-	buffer_deinit(&text);
 	return exit_code;
 }
 
@@ -165,7 +164,7 @@ static void print_for_terminal(const char *line,
 
 static int send_change(struct run *run)
 {
-	struct buffer answer = {};
+	CLEANUP(buffer_deinit) struct buffer answer = {};
 	int exit_code;
 
 	if (!isatty(STDOUT_FILENO)) {
@@ -175,7 +174,6 @@ static int send_change(struct run *run)
 	exit_code = run_send(run);
 	run->collected = nullptr;
 	print_for_terminal(buffer_text(&answer), &run->invitation);
-	buffer_deinit(&answer);
 	return exit_code == EXIT_SUCCESS ? error_check_stdout() : exit_code;
 }
 

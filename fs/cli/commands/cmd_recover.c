@@ -45,9 +45,10 @@ static const char **daemon_args(const struct arguments *a, const char *program,
 /* Run raftfs with --recover MODE, and return its exit code. */
 static int run_daemon(const struct arguments *a, const char *mode)
 {
-	char *program = daemon_program();
-	char *data = a->data != nullptr ? mem_strdup(a->data)
-					: find_socket_default_data(a);
+	CLEANUP(mem_release) char *program = daemon_program();
+	CLEANUP(mem_release) char *data = a->data != nullptr
+						  ? mem_strdup(a->data)
+						  : find_socket_default_data(a);
 	const char **args = daemon_args(a, program, data, mode);
 	pid_t child = fork();
 	int status = 0;
@@ -63,8 +64,6 @@ static int run_daemon(const struct arguments *a, const char *mode)
 		status = -1;
 	}
 	mem_free(args);
-	mem_free(data);
-	mem_free(program);
 	return status != -1 && WIFEXITED(status) ? WEXITSTATUS(status)
 						 : EXIT_FAILURE;
 }

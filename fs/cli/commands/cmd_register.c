@@ -31,8 +31,7 @@ static int register_value(const struct arguments *a, struct buffer *content)
 
 static int run_register(const struct arguments *a)
 {
-	struct buffer content = {};
-	int exit_code;
+	CLEANUP(buffer_deinit) struct buffer content = {};
 
 	if (a->arg_count - a->dashed_count != OWN_ARGS) {
 		return error_usage("register takes FILE and VALUE, and a "
@@ -41,9 +40,7 @@ static int run_register(const struct arguments *a)
 	if (a->has_dashes && a->dashed_count == 0) {
 		return error_usage("register: the command after -- is missing");
 	}
-	exit_code = register_value(a, &content);
-	buffer_deinit(&content);
-	return exit_code;
+	return register_value(a, &content);
 }
 
 const struct cli_command cli_register = {

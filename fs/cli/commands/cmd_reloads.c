@@ -68,7 +68,7 @@ static bool may_pass(const struct run *run,
 
 static int await(struct run *run, uint64_t end_ms)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer answer = {};
+	CLEANUP(buffer_deinit) struct buffer answer = {};
 	struct message_response response;
 	struct bytes list;
 	int error;
@@ -99,7 +99,7 @@ static int await(struct run *run, uint64_t end_ms)
 
 static int send_once(struct run *run)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer answer = {};
+	CLEANUP(buffer_deinit) struct buffer answer = {};
 	int exit_code;
 
 	run->collected = &answer;
@@ -142,7 +142,7 @@ static int check_options(const struct arguments *a, uint64_t *wait_ms)
 
 static int run_reloads(const struct arguments *a)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
+	CLEANUP(buffer_deinit) struct buffer place = {};
 	const char *forget = arguments_option(a, "--forget");
 	uint64_t began_ms = clock_ms(), wait_ms = 0;
 	int exit_code = check_options(a, &wait_ms);

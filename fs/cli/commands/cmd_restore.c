@@ -11,7 +11,7 @@
 static int take_exception(const struct run *restore, const char *typed,
 			  struct buffer *paths)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer absolute = {};
+	CLEANUP(buffer_deinit) struct buffer absolute = {};
 	const char *path = typed;
 	struct run run;
 	int exit_code, rc;
@@ -47,7 +47,7 @@ static int take_exception(const struct run *restore, const char *typed,
 /* Ordinary paths are sent from the top on, which only the connection tells. */
 static int converse(struct copy_client *c)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer excepted = {};
+	CLEANUP(buffer_deinit) struct buffer excepted = {};
 	const struct arguments *a = c->run->a;
 
 	for (size_t i = 0; i < a->option_count; i++) {

@@ -19,7 +19,7 @@
 /* Return 0 or an errno. */
 static int write_secret(int fd)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	uint8_t secret[32];
 	struct stat st;
 	int error = 0;
@@ -33,7 +33,6 @@ static int write_secret(int fd)
 	    (S_ISREG(st.st_mode) && fsync(fd) != 0)) {
 		error = errno;
 	}
-	buffer_deinit(&text);
 	return error;
 }
 

@@ -25,9 +25,9 @@ const struct cli_command cli_status = {
  * monitoring expects. */
 static int run_health(const struct arguments *a)
 {
-	struct buffer socket = {};
-	struct buffer problem = {};
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer socket = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	enum health_severity severity = HEALTH_UNKNOWN;
 	int rc = find_socket(a, &socket, &problem);
 
@@ -48,9 +48,6 @@ static int run_health(const struct arguments *a)
 	if (error_check_stdout() != EXIT_SUCCESS) {
 		severity = HEALTH_UNKNOWN;
 	}
-	buffer_deinit(&socket);
-	buffer_deinit(&problem);
-	buffer_deinit(&text);
 	return (int)severity;
 }
 

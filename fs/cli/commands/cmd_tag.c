@@ -23,7 +23,7 @@ static void begin(struct run *run, const struct arguments *a,
 
 static int list(const struct arguments *a)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
+	CLEANUP(buffer_deinit) struct buffer place = {};
 	struct run run;
 	int exit_code;
 
@@ -36,8 +36,8 @@ static int change(const struct arguments *a, bool removes)
 {
 	const char *name = a->args[1];
 	const char *problem = tag_name_problem(name);
-	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer report = {};
+	CLEANUP(buffer_deinit) struct buffer place = {};
+	CLEANUP(buffer_deinit) struct buffer report = {};
 	struct run run;
 	int exit_code;
 

@@ -6,7 +6,7 @@
 
 static int run_trace(const struct arguments *a)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	uint32_t seconds = 0;
 	struct run run;
 	int exit_code;
@@ -21,7 +21,6 @@ static int run_trace(const struct arguments *a)
 	    trace_args_parse(&run.request, &seconds, &problem) != 0) {
 		exit_code = error_usage("%s", buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	run.timeout_s += seconds; /* the daemon is silent while it observes */
 	return exit_code == EXIT_SUCCESS ? run_send(&run) : exit_code;
 }

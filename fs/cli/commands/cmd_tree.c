@@ -165,7 +165,7 @@ static int send_value(struct run *run, const char *value,
 
 static int run_set(const struct arguments *a)
 {
-	struct buffer content = {};
+	CLEANUP(buffer_deinit) struct buffer content = {};
 	struct run run;
 	int exit_code = begin_change(
 		&run, a,
@@ -176,7 +176,6 @@ static int run_set(const struct arguments *a)
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = send_value(&run, a->args[1], &content);
 	}
-	buffer_deinit(&content);
 	return exit_code;
 }
 
@@ -203,22 +202,19 @@ const struct cli_command cli_set = {
 
 static int print_names(const struct run *run, const struct buffer *names)
 {
-	struct buffer text = {};
-	int exit_code;
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	names_print(buffer_bytes(names),
 		    arguments_option(run->a, "-0") != nullptr ? NAMES_NUL
 		    : isatty(STDOUT_FILENO)		      ? NAMES_TERMINAL
 							      : NAMES_LINES,
 		    &text);
-	exit_code = run_print(run, buffer_bytes(&text));
-	buffer_deinit(&text);
-	return exit_code;
+	return run_print(run, buffer_bytes(&text));
 }
 
 static int run_ls(const struct arguments *a)
 {
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 	struct run run;
 	int exit_code;
 
@@ -231,7 +227,6 @@ static int run_ls(const struct arguments *a)
 	if (exit_code == EXIT_SUCCESS) {
 		exit_code = print_names(&run, &names);
 	}
-	buffer_deinit(&names);
 	return exit_code;
 }
 

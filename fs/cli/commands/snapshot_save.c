@@ -27,14 +27,13 @@ enum { POLL_MS = 200 };
 static bool draw(struct progress_bar *bar, const char *socket, bool is_saved)
 {
 	struct progress p = {.task = PROGRESS_BACKUP};
-	struct buffer metrics = {};
+	CLEANUP(buffer_deinit) struct buffer metrics = {};
 	int rc = client_fetch(socket, CLI_AT_ONCE_S, "metrics", &metrics);
 
 	if (rc == 0 &&
 	    (metrics_transfer(buffer_text(&metrics), &p) || is_saved)) {
 		progress_bar_draw(bar, p);
 	}
-	buffer_deinit(&metrics);
 	return rc == 0;
 }
 

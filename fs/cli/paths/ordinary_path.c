@@ -172,7 +172,7 @@ static int find(const struct ordinary_path *p, struct site *s)
 int ordinary_path_identify(const struct ordinary_path *p, dev_t *device,
 			   ino_t *ino)
 {
-	[[gnu::cleanup(site_deinit)]] struct site s = SITE_INIT;
+	CLEANUP(site_deinit) struct site s = SITE_INIT;
 	int rc = find(p, &s);
 
 	*device = device_of(&s.last);
@@ -195,7 +195,7 @@ static int append_path(int fd, struct buffer *out)
 
 int ordinary_path_absolute(const struct ordinary_path *p, struct buffer *out)
 {
-	[[gnu::cleanup(site_deinit)]] struct site s = SITE_INIT;
+	CLEANUP(site_deinit) struct site s = SITE_INIT;
 	int rc = find(p, &s);
 
 	if (rc == 0) {
@@ -218,8 +218,8 @@ static int reopen(const struct inode_at *i, int flags)
 /* Return the highest directory from `start` on that opens, or a negative errno. */
 static int open_highest(const struct inode_at *start)
 {
-	[[gnu::cleanup(inode_close)]] struct inode_at best = {.fd = -1};
-	[[gnu::cleanup(inode_close)]] struct inode_at at = {
+	CLEANUP(inode_close) struct inode_at best = {.fd = -1};
+	CLEANUP(inode_close) struct inode_at at = {
 		.fd = fcntl(start->fd, F_DUPFD_CLOEXEC, 0), .st = start->st};
 	bool goes_on = true;
 
@@ -360,8 +360,8 @@ int ordinary_path_connect(const struct ordinary_path *p, unsigned silence_s,
 			  struct message_request *request,
 			  struct client **client)
 {
-	[[gnu::cleanup(site_deinit)]] struct site s = SITE_INIT;
-	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
+	CLEANUP(site_deinit) struct site s = SITE_INIT;
+	CLEANUP(buffer_deinit) struct buffer place = {};
 	int rc = find(p, &s);
 	int top;
 

@@ -56,8 +56,8 @@ struct location {
 static bool locate(const struct arguments *a, const char *path,
 		   struct location *at)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer socket = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer socket = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	struct message_request request = {.command = "locate"};
 	struct message_response response = {};
 	char *rest;
@@ -94,7 +94,7 @@ bool tree_path_is_probably_local(const struct run *run)
 
 static bool begins_with_mount_point(const char *path)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer place = {};
+	CLEANUP(buffer_deinit) struct buffer place = {};
 	struct statx st;
 
 	return mount_table_above(bytes_of_text(path), &place) &&
@@ -190,8 +190,8 @@ int tree_path_take(struct run *run, const char *path, enum path_use use)
 /* A daemon that hangs or has stopped is still the one that is meant. */
 static bool lacks_socket(struct run *run)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer socket = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer socket = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc = find_socket(run->a, &socket, &problem);
 
 	if (rc != 0) {
@@ -220,7 +220,7 @@ static bool find_mount(const struct arguments *a, struct buffer *place)
 
 int tree_path_take_all(struct run *run, enum path_use use, struct buffer *place)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	const struct arguments *a = run->a;
 
 	if (a->data != nullptr || a->socket != nullptr || a->has_config ||
@@ -242,7 +242,7 @@ void tree_path_remove_dots(struct run *run)
 	struct message_request dotted = {.command = "ls"};
 	struct message_response response = {};
 	char *path = run->request.path;
-	struct buffer plain = {};
+	CLEANUP(buffer_deinit) struct buffer plain = {};
 
 	memcpy(dotted.path, path, path_text_append(path, &plain));
 	if (run->ordinary.typed == nullptr && dotted.path[0] != '\0' &&
@@ -251,7 +251,6 @@ void tree_path_remove_dots(struct run *run)
 	    response.error == 0) {
 		strcpy(path, plain.size > 0 ? buffer_text(&plain) : "/");
 	}
-	buffer_deinit(&plain);
 }
 
 int tree_path_run(const struct arguments *a, enum path_use use)

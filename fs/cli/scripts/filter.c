@@ -95,7 +95,7 @@ static int start(struct child *c, const sigset_t *signals, struct bytes input)
  * listed first, because they get another parent. */
 static void signal_all(const struct child *c, int number)
 {
-	struct pid_set below = {};
+	CLEANUP(pid_set_deinit) struct pid_set below = {};
 
 	if (c->pid == 0) {
 		return;
@@ -107,7 +107,6 @@ static void signal_all(const struct child *c, int number)
 	for (size_t i = 0; i < below.count; i++) {
 		(void)kill(below.at[i], number);
 	}
-	pid_set_deinit(&below);
 }
 
 static void reap(struct child *c, int flags)

@@ -16,13 +16,12 @@ enum { POLL_MS = 50, PATIENCE_MS = 15000, SLOW_MS = 3000 };
 /* nullptr: the daemon has exited, or is too busy to answer. */
 static json_t *fetch_status(const char *socket, struct arrival *a)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	int rc = client_fetch(socket, CLI_QUICK_S, "status", &text);
 	json_t *status =
 		rc == 0 ? json_loads(buffer_text(&text), 0, nullptr) : nullptr;
 
 	a->has_exited = rc == -ENOENT || rc == -ECONNREFUSED;
-	buffer_deinit(&text);
 	return status;
 }
 

@@ -170,11 +170,10 @@ static int try_each(const struct addrinfo *list, bool listens)
 static const char *listen_obstacle(const char *address,
 				   const struct addrinfo *list)
 {
-	struct buffer host = {};
+	CLEANUP(buffer_deinit) struct buffer host = {};
 	bool is_callable = append_host(list->ai_addr, "", &host);
 	int error = try_each(list, true);
 
-	buffer_deinit(&host);
 	if (error == EADDRINUSE) {
 		return "another program has that port; stop it, or give "
 		       "another: raftfsctl init ADDRESS:PORT";

@@ -54,7 +54,7 @@ static void describe_command(const struct plan_request *r, const char *address,
 static enum precedent find_precedent(const struct plan *p,
 				     const struct plan_request *r)
 {
-	struct buffer own = {};
+	CLEANUP(buffer_deinit) struct buffer own = {};
 	enum precedent found;
 
 	if (p->origin == nullptr) {
@@ -66,7 +66,6 @@ static enum precedent find_precedent(const struct plan *p,
 	    (found == OTHER_INIT && strcmp(buffer_text(&own), "init ") == 0)) {
 		found = SAME_COMMAND;
 	}
-	buffer_deinit(&own);
 	return found;
 }
 
@@ -75,7 +74,7 @@ static enum precedent find_precedent(const struct plan *p,
 /* Append the command that moves a file or a directory to an unused name. */
 static int advise_move(const char *path, struct buffer *problem)
 {
-	struct buffer to = {};
+	CLEANUP(buffer_deinit) struct buffer to = {};
 
 	buffer_printf(&to, "%s.old", path);
 	for (int i = 2; access(buffer_text(&to), F_OK) == 0; i++) {
@@ -84,7 +83,6 @@ static int advise_move(const char *path, struct buffer *problem)
 	}
 	shell_quote_into(problem, "mv -T {} ", path);
 	shell_quote(buffer_text(&to), problem);
-	buffer_deinit(&to);
 	return STATUS_INVALID;
 }
 
@@ -287,7 +285,7 @@ static char *read_origin(const struct buffer *text)
 {
 	char *origin = config_edit_get_origin(text);
 	struct invitation used;
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	if (origin != nullptr && invitation_find(origin, &used) == 0) {
 		describe_command(&(struct plan_request){.invitation = &used},
@@ -295,7 +293,6 @@ static char *read_origin(const struct buffer *text)
 		mem_free(origin);
 		origin = mem_strdup(buffer_text(&line));
 	}
-	buffer_deinit(&line);
 	return origin;
 }
 
@@ -321,7 +318,7 @@ static int take_setting(struct plan *p, const char *setting,
 			struct buffer *problem)
 {
 	int size = (int)strcspn(setting, "=");
-	char *name = mem_printf("%.*s", size, setting);
+	CLEANUP(mem_release) char *name = mem_printf("%.*s", size, setting);
 	char *key = config_file_key(name);
 	int rc = 0;
 
@@ -338,7 +335,6 @@ static int take_setting(struct plan *p, const char *setting,
 				    setting);
 	}
 	mem_free(key);
-	mem_free(name);
 	return rc;
 }
 
@@ -387,7 +383,7 @@ static int choose_address(struct plan *p, const char *given,
 {
 	const char *listen = config_file_value(&p->given, "listen", nullptr);
 	struct address parts = {.port = NETWORK_PORT};
-	struct buffer host = {};
+	CLEANUP(buffer_deinit) struct buffer host = {};
 	int rc = 0;
 
 	if (given == nullptr && listen != nullptr &&
@@ -409,7 +405,6 @@ static int choose_address(struct plan *p, const char *given,
 	if (rc == 0 && listen == nullptr && !plan_has_data(p->data)) {
 		rc = network_try_listen(buffer_text(&p->address), problem);
 	}
-	buffer_deinit(&host);
 	return rc;
 }
 
@@ -428,9 +423,10 @@ static int find_address(struct plan *p, const char *given,
 static int add_cluster(struct plan *p, const struct plan_request *r,
 		       struct buffer *problem)
 {
-	struct buffer origin = {};
-	struct buffer invitation = {};
-	char *peers = mem_printf("%s=%s", p->name, buffer_text(&p->address));
+	CLEANUP(buffer_deinit) struct buffer origin = {};
+	CLEANUP(buffer_deinit) struct buffer invitation = {};
+	CLEANUP(mem_release) char *peers =
+		mem_printf("%s=%s", p->name, buffer_text(&p->address));
 	bool joins = r->invitation != nullptr;
 
 	if (joins && was_named(p, p->name)) {
@@ -446,9 +442,6 @@ static int add_cluster(struct plan *p, const struct plan_request *r,
 	}
 	config_edit_set(&p->text, "join",
 			joins ? buffer_text(&invitation) : nullptr);
-	buffer_deinit(&invitation);
-	buffer_deinit(&origin);
-	mem_free(peers);
 	if (!name_valid(p->name)) {
 		return status_invalid(problem,
 				      "'%s' cannot name a node; give id=NAME, "
@@ -462,7 +455,7 @@ static int add_cluster(struct plan *p, const struct plan_request *r,
 static int check_and_add_secret(struct plan *p, const char *directory,
 				struct buffer *problem)
 {
-	char *own = mem_printf("%ssecret", directory);
+	CLEANUP(mem_release) char *own = mem_printf("%ssecret", directory);
 	const char *path = config_file_value(&p->given, "secret", own);
 	int rc;
 
@@ -473,7 +466,6 @@ static int check_and_add_secret(struct plan *p, const char *directory,
 			p->secret != nullptr ? nullptr : path);
 	rc = service_check(buffer_bytes(&p->text), problem);
 	config_edit_set(&p->text, "secret", path);
-	mem_free(own);
 	return rc;
 }
 

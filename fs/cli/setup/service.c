@@ -38,7 +38,7 @@ bool service_has_systemd(void)
 /* The rule is that of packaging/install.sh. */
 static char *directory_of_prefix(void)
 {
-	char *prefix = daemon_program();
+	CLEANUP(mem_release) char *prefix = daemon_program();
 	char *bin = strstr(prefix, "/bin/raftfs");
 	char *directory;
 
@@ -52,7 +52,6 @@ static char *directory_of_prefix(void)
 		mem_free(directory);
 		directory = mem_strdup(CONFIG_FILE_DIRECTORY);
 	}
-	mem_free(prefix);
 	return directory;
 }
 
@@ -134,25 +133,23 @@ static bool quote_line(struct buffer *text, const char *head,
 static int run_daemon(const char *const *options, struct bytes input,
 		      struct buffer *problem)
 {
-	char *program = daemon_program();
+	CLEANUP(mem_release) char *program = daemon_program();
 	const char *argv[] = {program, options[0], options[1], options[2],
 			      nullptr};
-	struct buffer out = {};
+	CLEANUP(buffer_deinit) struct buffer out = {};
 	bool is_done = run(argv, input, &out);
 
 	if (!is_done && !quote_line(&out, DAEMON_PREFIX, problem) &&
 	    !quote_line(&out, "", problem)) {
 		buffer_printf(problem, "%s has failed", program);
 	}
-	buffer_deinit(&out);
-	mem_free(program);
 	return is_done ? 0 : STATUS_INVALID;
 }
 
 static int systemctl(const char *verb, struct buffer *problem)
 {
 	const char *argv[] = {"systemctl", verb, "raftfs", nullptr};
-	struct buffer out = {};
+	CLEANUP(buffer_deinit) struct buffer out = {};
 	bool is_done = run(argv, bytes_of_text(""), &out);
 
 	if (!is_done && problem != nullptr) {
@@ -160,7 +157,6 @@ static int systemctl(const char *verb, struct buffer *problem)
 			      (int)strcspn(buffer_text(&out), "\n"),
 			      buffer_text(&out));
 	}
-	buffer_deinit(&out);
 	return is_done ? 0 : STATUS_INVALID;
 }
 
@@ -179,7 +175,7 @@ static bool show_unit(struct buffer *out)
 
 char *service_config_directory(struct buffer *problem)
 {
-	struct buffer out = {};
+	CLEANUP(buffer_deinit) struct buffer out = {};
 	char *directory = nullptr;
 	const char *path, *name;
 
@@ -196,7 +192,6 @@ char *service_config_directory(struct buffer *problem)
 			      "raftfs.conf; install raftfs first, or see: "
 			      "systemctl status raftfs");
 	}
-	buffer_deinit(&out);
 	return directory;
 }
 
@@ -204,7 +199,7 @@ char *service_config_directory(struct buffer *problem)
 int service_check(struct bytes text, struct buffer *problem)
 {
 	const char *options[] = {"--check-config", INPUT_PATH, "--insecure"};
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 	int rc = run_daemon(options, text, &line);
 	const char *cause = buffer_text(&line);
 
@@ -213,14 +208,13 @@ int service_check(struct bytes text, struct buffer *problem)
 		cause += strspn(cause, ":0123456789 ");
 	}
 	buffer_printf(problem, "%s", cause);
-	buffer_deinit(&line);
 	return rc;
 }
 
 /* 0: no daemon has its socket there. */
 static pid_t find_daemon(const char *data)
 {
-	char *socket = mem_printf("%s/control", data);
+	CLEANUP(mem_release) char *socket = mem_printf("%s/control", data);
 	struct ucred peer = {};
 	socklen_t size = sizeof peer;
 	struct client *client;
@@ -230,40 +224,36 @@ static pid_t find_daemon(const char *data)
 				 &peer, &size);
 		client_close(client);
 	}
-	mem_free(socket);
 	return peer.pid;
 }
 
 bool service_runs_elsewhere(const char *data)
 {
-	struct buffer out = {};
+	CLEANUP(buffer_deinit) struct buffer out = {};
 	bool is_active =
 		show_unit(&out) &&
 		strstr(buffer_text(&out), "ActiveState=active") != nullptr;
 
-	buffer_deinit(&out);
 	return is_active && find_daemon(data) == 0;
 }
 
 static bool quote_journal(struct buffer *problem)
 {
-	char *since = mem_printf("--since=@%llu.%06llu", started_us / 1000000,
-				 started_us % 1000000);
+	CLEANUP(mem_release) char *since =
+		mem_printf("--since=@%llu.%06llu", started_us / 1000000,
+			   started_us % 1000000);
 	const char *argv[] = {"journalctl", "--unit=raftfs", "--output=cat",
 			      since, nullptr};
-	struct buffer out = {};
-	bool has_line = run(argv, bytes_of_text(""), &out) &&
-			quote_line(&out, DAEMON_PREFIX, problem);
+	CLEANUP(buffer_deinit) struct buffer out = {};
 
-	buffer_deinit(&out);
-	mem_free(since);
-	return has_line;
+	return run(argv, bytes_of_text(""), &out) &&
+	       quote_line(&out, DAEMON_PREFIX, problem);
 }
 
 int service_start(const char *config, const char *data, struct buffer *problem)
 {
 	const char *options[] = {"--config", config, nullptr};
-	struct buffer refusal = {};
+	CLEANUP(buffer_deinit) struct buffer refusal = {};
 	int rc;
 
 	started_us = clock_wall_ns() / 1000;
@@ -278,7 +268,6 @@ int service_start(const char *config, const char *data, struct buffer *problem)
 	if (rc != 0 && !quote_journal(problem)) {
 		buffer_append_bytes(problem, buffer_bytes(&refusal));
 	}
-	buffer_deinit(&refusal);
 	return rc;
 }
 
@@ -300,10 +289,9 @@ int service_enable(struct buffer *problem)
 
 static void await_lock(const char *data)
 {
-	char *path = mem_printf("%s/lock", data);
+	CLEANUP(mem_release) char *path = mem_printf("%s/lock", data);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-	mem_free(path);
 	if (fd < 0) {
 		return;
 	}

@@ -57,14 +57,13 @@ static void lay_out(void *context, struct page *page)
 static void print_frame(struct top *t)
 {
 	struct page page = {.columns = progress_columns(STDOUT_FILENO)};
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	(void)poll(nullptr, 0, FRAME_MS);
 	advance(t);
 	lay_out(t, &page);
 	page_render(&page, false, &text);
 	fputs(buffer_text(&text), stdout);
-	buffer_deinit(&text);
 	buffer_deinit(&page.text);
 }
 

@@ -114,7 +114,7 @@ static const char *verb_of(const json_t *change)
 static void add_name(struct buffer *out, const char *name, long columns)
 {
 	size_t width_max = (size_t)MAX(columns, NAME_COLUMNS_MIN), width;
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	struct bytes rest;
 
 	letters_escape(&text, bytes_of_text(name[0] != '\0' ? name : "?"));
@@ -131,7 +131,6 @@ static void add_name(struct buffer *out, const char *name, long columns)
 		rest = bytes_of(rest.data + l.size, rest.size - l.size);
 	}
 	buffer_append_bytes(out, rest);
-	buffer_deinit(&text);
 }
 
 static void add_change(struct event_list *list, const json_t *change,
@@ -140,7 +139,7 @@ static void add_change(struct event_list *list, const json_t *change,
 	struct buffer *out =
 		&begin_event(list, time_of_change(change), rank)->lines.text;
 	const char *old_path = sample_text(change, "old_path");
-	struct buffer index = {};
+	CLEANUP(buffer_deinit) struct buffer index = {};
 	long end;
 
 	buffer_printf(&index, " (index %.0f)\n",
@@ -155,7 +154,6 @@ static void add_change(struct event_list *list, const json_t *change,
 	add_name(out, sample_text(change, "path"),
 		 end - (long)letters_columns(buffer_bytes(out)));
 	buffer_append_bytes(out, buffer_bytes(&index));
-	buffer_deinit(&index);
 }
 
 static bool has_same(const json_t *a, const json_t *b, const char *key)

@@ -7,6 +7,7 @@
 #include <wchar.h>
 #include <wctype.h>
 
+#include "base/check.h"
 #include "base/text/escape.h"
 
 /* The user's locale is ignored, as in the other commands: `docker exec` passes none, and ssh may
@@ -67,7 +68,7 @@ void letters_escape(struct buffer *out, struct bytes text)
 /* Only \200 to \377 are decoded, so an escaped backslash or separator stays as it is. */
 void letters_restore(struct buffer *out, const char *message)
 {
-	struct buffer raw = {};
+	CLEANUP(buffer_deinit) struct buffer raw = {};
 
 	for (const char *at = message; *at != '\0'; at++) {
 		uint8_t byte = (uint8_t)*at;
@@ -81,5 +82,4 @@ void letters_restore(struct buffer *out, const char *message)
 		buffer_append(&raw, &byte, 1);
 	}
 	letters_escape(out, buffer_bytes(&raw));
-	buffer_deinit(&raw);
 }

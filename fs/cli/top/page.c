@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "fs/cli/top/letters.h"
 
 bool page_is_tone(int byte)
@@ -29,7 +30,7 @@ void page_cell(struct page *p, enum tone tone, int width, const char *text)
 
 void page_wrap(struct page *p, size_t indent, const char *text)
 {
-	struct buffer shown = {};
+	CLEANUP(buffer_deinit) struct buffer shown = {};
 	size_t column = indent;
 
 	letters_restore(&shown, text);
@@ -50,7 +51,6 @@ void page_wrap(struct page *p, size_t indent, const char *text)
 		text += size + strspn(text + size, " ");
 	}
 	buffer_append(&p->text, "\n", 1);
-	buffer_deinit(&shown);
 }
 
 bool page_has_terminal(void)

@@ -27,7 +27,7 @@ void sample_take(struct sample *s, const struct arguments *a,
 {
 	unsigned timeout_s = a->command->timeout_s;
 	struct arguments as_json = *a;
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	as_json.json = true;
 	as_json.keeps_letters = letters_are_enabled();
@@ -40,7 +40,6 @@ void sample_take(struct sample *s, const struct arguments *a,
 	}
 	s->metrics = mem_strdup(buffer_text(&text));
 	s->taken_ms = clock_ms();
-	buffer_deinit(&text);
 }
 
 static json_t *fetch_overview(const char *socket, unsigned timeout_s, bool asks)
@@ -49,14 +48,13 @@ static json_t *fetch_overview(const char *socket, unsigned timeout_s, bool asks)
 					  .args = {"ask"},
 					  .arg_count = asks ? 1 : 0};
 	struct message_response response = {};
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	json_t *overview = nullptr;
 
 	if (client_ask(socket, timeout_s, &request, &response, &text) == 0 &&
 	    response.error == 0) {
 		overview = consume_json(&text);
 	}
-	buffer_deinit(&text);
 	return overview;
 }
 

@@ -110,7 +110,7 @@ static void add_last_round(const struct sample *s, struct buffer *text)
 static void add_ok(struct page *p, const struct sample *s,
 		   const struct health_check *c)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	buffer_printf(&text, "%s", c->passed);
 	if (strcmp(c->about, "replica") == 0) {
@@ -120,7 +120,6 @@ static void add_ok(struct page *p, const struct sample *s,
 		buffer_printf(&text, "; " HEALTH_REPAIRED_TEXT);
 	}
 	add_check(p, c->about, "ok", buffer_text(&text));
-	buffer_deinit(&text);
 }
 
 static void add_passed(struct page *p, const struct sample *s)

@@ -181,7 +181,7 @@ uint64_t reloader_due_ms(const struct reloader *r)
 
 static void run_command(struct reloader *r)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer cause = {};
+	CLEANUP(buffer_deinit) struct buffer cause = {};
 	bool had_failed = r->status != 0;
 
 	r->pause_ms = had_failed && r->first_change_ms == 0

@@ -129,7 +129,7 @@ static const char *take_value(struct reader *r, enum watch_setting setting,
 static enum watch_setting take_key(struct reader *r)
 {
 	size_t size = strcspn(r->at, BLANKS "=:");
-	char *name = mem_printf("%.*s", (int)size, r->at);
+	CLEANUP(mem_release) char *name = mem_printf("%.*s", (int)size, r->at);
 	enum watch_setting setting = 0;
 
 	for (char *dash = strchr(name, '-'); dash != nullptr;
@@ -140,14 +140,13 @@ static enum watch_setting take_key(struct reader *r)
 	       strcasecmp(name, keys[setting]) != 0) {
 		setting++;
 	}
-	mem_free(name);
 	r->at += size + strspn(r->at + size, BLANKS);
 	return setting;
 }
 
 static const char *take_setting(struct reader *r, struct watch_file *f)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	enum watch_setting setting;
 	const char *cause;
 
@@ -188,7 +187,7 @@ int watch_file_parse(struct watch_file *f, const char *path, struct bytes text,
 int watch_file_read(struct watch_file *f, const char *path,
 		    struct buffer *problem)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	int rc;
 
 	for (size_t i = 0; i < WATCH_FILE_SETTINGS; i++) {

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/check.h"
 #include "base/os/proc.h"
 
 enum { TEXT_BYTES = 2048 };
@@ -36,7 +37,7 @@ static bool counts(pid_t process)
 
 bool activity_below(pid_t process)
 {
-	struct buffer list = {};
+	CLEANUP(buffer_deinit) struct buffer list = {};
 	const pid_t *children;
 	bool is_found = false;
 
@@ -45,6 +46,5 @@ bool activity_below(pid_t process)
 	for (size_t i = 0; !is_found && i < list.size / sizeof *children; i++) {
 		is_found = counts(children[i]) && activity_in_tree(children[i]);
 	}
-	buffer_deinit(&list);
 	return is_found;
 }

@@ -133,14 +133,13 @@ static void send_to_guard(const struct fd_store *s, char message)
 	bool is_held = s->keeping.keeper == KEEPER_HOLDER || !s->is_stored;
 	struct descriptors stored =
 		is_held ? (struct descriptors){} : fd_store_descriptors(s);
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	buffer_printf(&text, "%c%u %s", message, successor_ms(s),
 		      s->reexec->program);
 	if (!descriptors_send(s->reexec->guard, buffer_bytes(&text), &stored)) {
 		log_warn("the guard has exited: nothing restarts this daemon");
 	}
-	buffer_deinit(&text);
 }
 
 /* The device comes last, so that it is never stored without its takeover state.

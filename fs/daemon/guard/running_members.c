@@ -17,16 +17,12 @@ static bool send_request(int fd, const char *data)
 {
 	static const struct message_request request = {.command = "member"};
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	struct buffer out = {};
-	bool is_sent;
+	CLEANUP(buffer_deinit) struct buffer out = {};
 
 	snprintf(address.sun_path, sizeof address.sun_path, "%s/control", data);
 	message_encode_request(&request, 0, &out);
-	is_sent =
-		connect(fd, (struct sockaddr *)&address, sizeof address) == 0 &&
-		send(fd, out.data, out.size, MSG_NOSIGNAL) == (ssize_t)out.size;
-	buffer_deinit(&out);
-	return is_sent;
+	return connect(fd, (struct sockaddr *)&address, sizeof address) == 0 &&
+	       send(fd, out.data, out.size, MSG_NOSIGNAL) == (ssize_t)out.size;
 }
 
 /* The data of the response points into `in`. */
@@ -54,7 +50,7 @@ size_t running_members_count(const char *data)
 {
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct message_response response;
-	struct buffer in = {};
+	CLEANUP(buffer_deinit) struct buffer in = {};
 	size_t count = 0;
 
 	if (send_request(fd, data) && receive_response(fd, &in, &response)) {
@@ -62,7 +58,6 @@ size_t running_members_count(const char *data)
 			count += response.data.data[i] == '\n' ? 1 : 0;
 		}
 	}
-	buffer_deinit(&in);
 	descriptors_close_one(&fd);
 	return count;
 }

@@ -48,13 +48,11 @@ static const char *find_obstacle(const struct fd_store *s, const char *program)
 /* The state of a node that awaits its repair is empty, so only its log has the level. */
 static uint32_t level_of(struct kv *kv)
 {
-	struct kv_status *status = mem_alloc(sizeof *status);
-	uint32_t level;
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_alloc(sizeof *status);
 
 	kv_status(kv, status);
-	level = MAX(kv_level(kv), status->node.level);
-	mem_free(status);
-	return level;
+	return MAX(kv_level(kv), status->node.level);
 }
 
 /* Execute the next program. This returns only if nothing has changed, with the
@@ -92,7 +90,7 @@ static void try_upgrade(struct upgrade *u, const char *program,
 {
 	struct reexec next = *u->fd_store->reexec;
 	const char *why = "another upgrade is in progress";
-	struct buffer answer = {};
+	CLEANUP(buffer_deinit) struct buffer answer = {};
 
 	next.cause = REEXEC_UPGRADE;
 	next.program = mem_strdup(program[0] != '\0' ? program : next.program);
@@ -105,7 +103,6 @@ static void try_upgrade(struct upgrade *u, const char *program,
 		      "nothing has changed, because %s cannot take over: %s",
 		      next.program, why);
 	log_warn("upgrade refused: %s", buffer_text(line));
-	buffer_deinit(&answer);
 	mem_free(next.program);
 }
 
@@ -124,7 +121,7 @@ static int confirm(const struct fd_store *s, struct buffer *line)
 static void *run(void *context)
 {
 	struct attempt *a = context;
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 	int rc = STATUS_INVALID;
 
 	if (!readiness_await(a->upgrade->readiness)) {
@@ -136,7 +133,6 @@ static void *run(void *context)
 		try_upgrade(a->upgrade, a->request.program, &line);
 	}
 	a->request.done(a->request.context, rc, buffer_text(&line));
-	buffer_deinit(&line);
 	mem_free(a);
 	return nullptr;
 }

@@ -119,14 +119,12 @@ static bool is_too_old(pid_t pid)
 {
 	struct proc_path program = proc_path(pid, "exe");
 	const char *argv[] = {program.text, "--version", nullptr};
-	struct buffer line = {};
-	bool is;
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
-	is = run((void *)argv, environ, &line) == 0 &&
-	     strncmp(buffer_text(&line), "raftfs ", strlen("raftfs ")) == 0 &&
-	     strverscmp(buffer_text(&line), "raftfs " LEVEL_OLDEST_RELEASE) < 0;
-	buffer_deinit(&line);
-	return is;
+	return run((void *)argv, environ, &line) == 0 &&
+	       strncmp(buffer_text(&line), "raftfs ", strlen("raftfs ")) == 0 &&
+	       strverscmp(buffer_text(&line), "raftfs " LEVEL_OLDEST_RELEASE) <
+		       0;
 }
 
 /* Without --keep-mount, the new daemon dismisses any holder. */
@@ -134,7 +132,7 @@ static bool keeps_old_holder(const struct options *o)
 {
 	struct ucred holder = {};
 	socklen_t size = sizeof holder;
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	int fd;
 
 	if (o->keeps_mount &&
@@ -142,7 +140,6 @@ static bool keeps_old_holder(const struct options *o)
 		(void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &holder, &size);
 		close(fd);
 	}
-	buffer_deinit(&ignored);
 	return holder.pid > 0 && is_too_old(holder.pid);
 }
 
@@ -150,10 +147,9 @@ static bool keeps_old_holder(const struct options *o)
 static bool is_in_cluster(const struct options *o)
 {
 	char name[LIMIT_NODE_NAME_BYTES + 1];
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	int rc = node_name_in(o->data, name, &ignored);
 
-	buffer_deinit(&ignored);
 	return rc != STATUS_NOT_READY;
 }
 
@@ -218,7 +214,7 @@ static void check(char **argv, const struct options *o, struct buffer *line)
 int upgrade_check_main(int argc, char **argv)
 {
 	struct options o = {.is_successor = true};
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	if (argc < OWN) {
 		fputs("raftfs: " UPGRADE_CHECK_OPTION
@@ -234,7 +230,6 @@ int upgrade_check_main(int argc, char **argv)
 			"; the next start would fail too, so correct this now");
 	}
 	puts(buffer_text(&line));
-	buffer_deinit(&line);
 	options_deinit(&o);
 	return 0;
 }
@@ -253,7 +248,7 @@ bool upgrade_check_run(const struct reexec *next, const struct options *o,
 	const char *head[SETTINGS] = {next->program, UPGRADE_CHECK_OPTION,
 				      format_text, level_text};
 	char **environment = reexec_environment_new(next);
-	struct buffer args = {};
+	CLEANUP(buffer_deinit) struct buffer args = {};
 	int error;
 
 	snprintf(format_text, sizeof format_text, "%d", TAKEOVER_STATE_FORMAT);
@@ -268,7 +263,6 @@ bool upgrade_check_run(const struct reexec *next, const struct options *o,
 	add_arg(&args, nullptr);
 	error = run((void *)args.data, environment, why);
 	reexec_environment_free(environment);
-	buffer_deinit(&args);
 	if (why->size == 0) {
 		buffer_printf(why, "%s",
 			      error != 0 ? strerror(error)

@@ -69,9 +69,9 @@ static int mount_at(struct held_mount *m, const char *place,
  * False: that is not possible here. */
 static bool replace_dead_mount(struct held_mount *m, const struct options *o)
 {
-	char *named = mem_printf("%s.new", o->holder);
+	CLEANUP(mem_release) char *named = mem_printf("%s.new", o->holder);
 	char *place = path_resolved(named);
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 
 	(void)mkdir(place, 0700);
 	if (mount_at(m, place, o, &ignored) == 0) {
@@ -85,9 +85,7 @@ static bool replace_dead_mount(struct held_mount *m, const struct options *o)
 		}
 	}
 	(void)rmdir(place);
-	buffer_deinit(&ignored);
 	mem_free(place);
-	mem_free(named);
 	return m->state != nullptr;
 }
 

@@ -278,7 +278,7 @@ static int serve(struct holder *h, int client, struct holder_message *m,
 /* Serve one request if there is one. Return what holder_receive() does. */
 static int read_client(struct holder *h, int client)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct holder_message m;
 	int received = holder_receive(client, &m);
 	int rc = 0;
@@ -293,7 +293,6 @@ static int read_client(struct holder *h, int client)
 				  buffer_text(&problem), nullptr);
 	}
 	descriptors_close(&m.mount);
-	buffer_deinit(&problem);
 	return received;
 }
 
@@ -337,7 +336,7 @@ static void accept_client(struct holder *h)
 /* Without its socket, no daemon could ever take the mount over. */
 static void check_socket(struct holder *h)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc;
 
 	if (holder_socket_is_reachable(&h->socket)) {
@@ -351,7 +350,6 @@ static void check_socket(struct holder *h)
 		buffer_printf(&h->failure, "%s", buffer_text(&problem));
 		leave(h);
 	}
-	buffer_deinit(&problem);
 }
 
 enum { STOP, DEVICE, TABLE, PROBE, DAEMON, LISTENER, CLIENTS };
@@ -432,7 +430,7 @@ static bool replace_stand_in(struct holder *h)
 {
 	struct pollfd reply = {.events = POLLIN};
 	struct holder_message m = {};
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	if (holder_socket_connect(h->options->holder, &reply.fd, &problem) ==
 	    0) {
@@ -449,7 +447,6 @@ static bool replace_stand_in(struct holder *h)
 		held_mount_close(&h->mount);
 	}
 	descriptors_close(&m.mount);
-	buffer_deinit(&problem);
 	return m.letter != HOLDER_REFUSED;
 }
 

@@ -74,7 +74,7 @@ int holder_main(const struct options *o, const struct reexec *r)
 {
 	bool is_stand_in = getenv(HOLDER_STAND_IN) != nullptr;
 	struct daemonize daemonize = {};
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc;
 
 	daemonize_drop_inherited(r, nullptr);
@@ -96,7 +96,6 @@ int holder_main(const struct options *o, const struct reexec *r)
 	if (rc != 0) {
 		daemonize_failed(&daemonize, buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -119,7 +118,7 @@ static bool is_from_systemd(const char *variable)
 /* The path of the program may lead to another release by now, or to none. */
 static int spawn(char **argv, int output, pid_t *pid)
 {
-	struct buffer environment = {};
+	CLEANUP(buffer_deinit) struct buffer environment = {};
 	posix_spawn_file_actions_t actions;
 	int error;
 
@@ -135,7 +134,6 @@ static int spawn(char **argv, int output, pid_t *pid)
 	error = posix_spawn(pid, proc_path(PROC_SELF, "exe").text, &actions,
 			    nullptr, argv, (void *)environment.data);
 	posix_spawn_file_actions_destroy(&actions);
-	buffer_deinit(&environment);
 	return error;
 }
 
@@ -182,8 +180,8 @@ static int run(char **argv, struct buffer *problem)
 
 void holder_main_start_stand_in(const struct options *o, struct buffer *problem)
 {
-	char *timeout = mem_printf("%u.%03u", o->timeout_ms / 1000,
-				   o->timeout_ms % 1000);
+	CLEANUP(mem_release) char *timeout = mem_printf(
+		"%u.%03u", o->timeout_ms / 1000, o->timeout_ms % 1000);
 	const char *options = o->fuse_options != nullptr ? o->fuse_options : "";
 	const char *argv[] = {TITLE,	   "--hold",  "--holder",    o->holder,
 			      "--timeout", timeout,   "-o",	     options,
@@ -194,5 +192,4 @@ void holder_main_start_stand_in(const struct options *o, struct buffer *problem)
 		buffer_printf(problem, "cannot start a holder: %s",
 			      strerror(error));
 	}
-	mem_free(timeout);
 }

@@ -86,7 +86,7 @@ static bool leads_to(const char *path, const struct stat *file)
 /* In /tmp, another user may have made the directory first. */
 static int make_directory(const char *path, struct buffer *problem)
 {
-	char *directory =
+	CLEANUP(mem_release) char *directory =
 		mem_printf("%.*s", (int)(strrchr(path, '/') - path), path);
 	struct stat st = {};
 	int rc = 0;
@@ -102,7 +102,6 @@ static int make_directory(const char *path, struct buffer *problem)
 			      directory);
 		rc = STATUS_DENIED;
 	}
-	mem_free(directory);
 	return rc;
 }
 
@@ -176,7 +175,7 @@ static int listen_at(struct holder_socket *s, struct buffer *problem)
 
 static void unlock(struct holder_socket *s, bool removes)
 {
-	char *name = mem_printf("%s.pid", s->path);
+	CLEANUP(mem_release) char *name = mem_printf("%s.pid", s->path);
 	struct stat st;
 
 	if (removes && fstat(s->lock, &st) == 0 && leads_to(name, &st)) {
@@ -186,13 +185,12 @@ static void unlock(struct holder_socket *s, bool removes)
 		close(s->lock);
 	}
 	s->lock = -1;
-	mem_free(name);
 }
 
 int holder_socket_open(struct holder_socket *s, const char *path,
 		       struct buffer *problem)
 {
-	char *name = mem_printf("%s.pid", path);
+	CLEANUP(mem_release) char *name = mem_printf("%s.pid", path);
 	int rc = make_directory(path, problem);
 	bool is_locked;
 
@@ -211,7 +209,6 @@ int holder_socket_open(struct holder_socket *s, const char *path,
 	if (rc != 0) {
 		unlock(s, is_locked);
 	}
-	mem_free(name);
 	return rc;
 }
 

@@ -136,7 +136,7 @@ struct waiting_calls *waiting_calls_new(struct takeover_state *state,
 {
 	const struct takeover_state_head *head = takeover_state_head(state);
 	struct waiting_calls *w = mem_zalloc(sizeof *w);
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 	struct pending *left;
 	size_t count;
 
@@ -158,7 +158,6 @@ struct waiting_calls *waiting_calls_new(struct takeover_state *state,
 		call.is_inherited = true;
 		enqueue(w, &call, 0);
 	}
-	buffer_deinit(&request);
 	mem_free(left);
 	return w;
 }
@@ -262,7 +261,7 @@ void waiting_calls_add(struct waiting_calls *w, struct bytes request,
 /* A program cannot exit before the pages of its maps are written back. */
 static bool has_killed_mapper(const struct waiting_calls *w, uint64_t ino)
 {
-	struct buffer processes = {};
+	CLEANUP(buffer_deinit) struct buffer processes = {};
 	bool has = false;
 	pid_t process;
 
@@ -272,7 +271,6 @@ static bool has_killed_mapper(const struct waiting_calls *w, uint64_t ino)
 		memcpy(&process, processes.data + pos, sizeof process);
 		has = caller_is_killed(process);
 	}
-	buffer_deinit(&processes);
 	return has;
 }
 
@@ -292,7 +290,7 @@ static bool holds_up_exit(const struct waiting_calls *w, struct call *call,
 uint64_t waiting_calls_expire(struct waiting_calls *w, uint64_t now_ms)
 {
 	struct buffer all = w->calls;
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 	bool lets_wait;
 
 	if (now_ms < w->next_due_ms) {
@@ -318,7 +316,6 @@ uint64_t waiting_calls_expire(struct waiting_calls *w, uint64_t now_ms)
 	if (w->mappers_due_ms <= now_ms) {
 		w->mappers_due_ms = now_ms + MAPPERS_POLL_MS;
 	}
-	buffer_deinit(&request);
 	buffer_deinit(&all);
 	return w->next_due_ms;
 }

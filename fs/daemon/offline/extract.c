@@ -34,12 +34,11 @@ int extract_fail(struct extract *x, const struct tree_walk_entry *entry)
 void extract_omit(struct extract *x, const struct tree_walk_entry *entry,
 		  const char *what)
 {
-	char *line = mem_printf("%s: %s is left out: %s", entry->path, what,
-				strerror(errno));
+	CLEANUP(mem_release) char *line = mem_printf(
+		"%s: %s is left out: %s", entry->path, what, strerror(errno));
 
 	x->omitted_count++;
 	x->omitted(x->context, line);
-	mem_free(line);
 }
 
 /* EEXIST: the filesystem ignores case. ENOENT, EINVAL: it forbids a character. */
@@ -372,7 +371,7 @@ static char *without_last_slashes(const char *path)
 int extract_open(struct extract *x, const char *destination,
 		 struct buffer *problem)
 {
-	char *copy = mem_strdup(destination);
+	CLEANUP(mem_release) char *copy = mem_strdup(destination);
 	struct stat existing;
 	int rc;
 
@@ -388,7 +387,6 @@ int extract_open(struct extract *x, const char *destination,
 	if (rc != 0) {
 		mem_free(x->destination);
 	}
-	mem_free(copy);
 	return rc;
 }
 

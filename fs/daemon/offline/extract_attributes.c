@@ -78,7 +78,7 @@ static int set_xattr(struct extract *x, const struct tree_walk_entry *entry,
 static int set_xattrs(struct extract *x, const struct tree_walk_entry *entry,
 		      mode_t *mode)
 {
-	struct buffer keys = {};
+	CLEANUP(buffer_deinit) struct buffer keys = {};
 	bool has_acl = false;
 	int rc = fs_listxattr(x->r, entry->attr.ino, &keys) == 0
 			 ? 0
@@ -94,7 +94,6 @@ static int set_xattrs(struct extract *x, const struct tree_walk_entry *entry,
 		}
 		at += strlen(key) + 1;
 	}
-	buffer_deinit(&keys);
 	return rc == 0 && has_acl ? set_xattr(x, entry, FS_ACL_ACCESS, mode)
 				  : rc;
 }

@@ -43,13 +43,12 @@ typedef int (*reading_work)(struct reading *r);
 static void print_line(void *context, const char *text)
 {
 	struct reading *r = context;
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	progress_bar_end(&r->bar);
 	names_escape(text, &line);
 	fprintf(stderr, "raftfsctl: snapshot %s: %s\n", r->command,
 		buffer_text(&line));
-	buffer_deinit(&line);
 }
 
 /* --- Opening the backup --------------------------------------------------- */
@@ -186,7 +185,7 @@ static bool add_tag(void *names, const struct fs_tag *tag)
 static int list(struct reading *r)
 {
 	struct kv_reader *tree = &r->contents.store->reader;
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 	struct fs_attr attr;
 	int error = tree_walk_resolve(tree, r->path, &attr);
 
@@ -204,7 +203,6 @@ static int list(struct reading *r)
 		    : isatty(STDOUT_FILENO) ? NAMES_TERMINAL
 					    : NAMES_LINES,
 		    &r->out);
-	buffer_deinit(&names);
 	return error == 0 ? 0 : tree_walk_explain(error, r->path, &r->problem);
 }
 

@@ -53,11 +53,10 @@ static int resolve_in_tag(struct kv_reader *r, const char *path,
 			  struct fs_attr *attr)
 {
 	size_t size = strcspn(path, "/");
-	char *name = mem_printf("%.*s", (int)size, path);
+	CLEANUP(mem_release) char *name = mem_printf("%.*s", (int)size, path);
 	struct fs_tag tag;
 	int rc = fs_tag_get(r, name, &tag);
 
-	mem_free(name);
 	strcpy(tag.path, "/");
 	rc = rc != 0 ? rc : fs_tag_resolve(r, &tag, path + size, attr);
 	return rc == -EINVAL ? -ENOENT : rc;

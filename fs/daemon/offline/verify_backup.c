@@ -84,7 +84,7 @@ static int check_checksums(struct check *c, struct store *store,
 static int check_tree(struct kv_reader *r, const char *name,
 		      struct buffer *problem)
 {
-	struct buffer violation = {};
+	CLEANUP(buffer_deinit) struct buffer violation = {};
 	int error = fs_check(r, &violation);
 
 	if (error == -EUCLEAN && violation.size > 0) {
@@ -96,7 +96,6 @@ static int check_tree(struct kv_reader *r, const char *name,
 			      "%s is damaged: its database does not read",
 			      name);
 	}
-	buffer_deinit(&violation);
 	return error == 0 ? 0 : STATUS_CORRUPT;
 }
 
@@ -176,7 +175,7 @@ void verify_backup_describe(const struct backup_contents *c,
 			    struct buffer *out)
 {
 	char time[FORMAT_TIME_BYTES];
-	struct buffer cluster = {};
+	CLEANUP(buffer_deinit) struct buffer cluster = {};
 
 	format_time(time, (int64_t)(c->archive.made_ns / NS_PER_S));
 	buffer_append_hex(&cluster, c->archive.cluster,
@@ -186,5 +185,4 @@ void verify_backup_describe(const struct backup_contents *c,
 	} else {
 		describe_as_text(c, counts, time, buffer_text(&cluster), out);
 	}
-	buffer_deinit(&cluster);
 }

@@ -291,7 +291,7 @@ struct holder_reader {
 /* line: 0 if the cause is not in a single line, or names its place itself. */
 static void warn_holder(struct options *o, int line, const char *cause)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	if (line > 0) {
 		buffer_printf(&text, "%s:%d: ", o->config, line);
@@ -303,15 +303,14 @@ static void warn_holder(struct options *o, int line, const char *cause)
 	if (o->warnings.size < WARNINGS_BYTES) {
 		buffer_printf(&o->warnings, "%s%c", buffer_text(&text), '\0');
 	}
-	buffer_deinit(&text);
 }
 
 /* A bad item must not take ro or noexec with it. */
 static void set_good_mount_options(struct options *o,
 				   const struct config_setting *s)
 {
-	struct buffer good = {}, cause = {};
-	char *copy = mem_strdup(s->value);
+	CLEANUP(buffer_deinit) struct buffer good = {}, cause = {};
+	CLEANUP(mem_release) char *copy = mem_strdup(s->value);
 	char *rest = copy;
 	char *item;
 
@@ -327,9 +326,6 @@ static void set_good_mount_options(struct options *o,
 		options_deinit(&trial);
 	}
 	(void)set_mount_options(o, buffer_text(&good), &cause);
-	buffer_deinit(&good);
-	buffer_deinit(&cause);
-	mem_free(copy);
 }
 
 /* Of a repeated key, the first line counts, because it was probably in force before
@@ -339,7 +335,7 @@ static void set_for_holder(struct options *o, const struct config_setting *s,
 			   char **first)
 {
 	bool is_keep_mount = strcmp(s->key, "keep-mount") == 0;
-	struct buffer cause = {};
+	CLEANUP(buffer_deinit) struct buffer cause = {};
 
 	if (*first != nullptr) {
 		warn_holder(o, s->line, "this key is already set");
@@ -354,7 +350,6 @@ static void set_for_holder(struct options *o, const struct config_setting *s,
 	if (*first == nullptr && cause.size == 0) {
 		*first = mem_strdup(s->value);
 	}
-	buffer_deinit(&cause);
 }
 
 static void read_for_holder(void *context, const struct config_setting *s,
@@ -383,7 +378,7 @@ static void read_for_holder(void *context, const struct config_setting *s,
 static void drop_conflicts(struct options *o, const struct command_line *line,
 			   bool had_auto_unmount)
 {
-	struct buffer cause = {};
+	CLEANUP(buffer_deinit) struct buffer cause = {};
 
 	if (o->no_mount && o->mountpoint != nullptr && o->keeps_mount) {
 		warn_holder(o, 0, "no-mount takes no mount point");
@@ -400,7 +395,6 @@ static void drop_conflicts(struct options *o, const struct command_line *line,
 		mem_free(o->holder);
 		o->holder = nullptr;
 	}
-	buffer_deinit(&cause);
 }
 
 static int apply_for_holder(struct options *o, struct buffer *problem)
@@ -427,7 +421,7 @@ static int apply_for_holder(struct options *o, struct buffer *problem)
 
 int options_file_read(struct options *o, struct buffer *problem)
 {
-	struct config_file file = {};
+	CLEANUP(config_file_deinit) struct config_file file = {};
 	int rc = 0;
 
 	if (!o->has_config_text) {
@@ -447,7 +441,6 @@ int options_file_read(struct options *o, struct buffer *problem)
 	    !o->has_config_text) { /* else it may be in the own mount */
 		warnings_check_mode(o, &file);
 	}
-	config_file_deinit(&file);
 	return rc;
 }
 

@@ -145,7 +145,7 @@ static int read_item(struct options *o, const char *item,
 int mount_options_read(struct options *o, const char *list,
 		       struct buffer *problem)
 {
-	char *copy = mem_strdup(list);
+	CLEANUP(mem_release) char *copy = mem_strdup(list);
 	char *rest = peer_list_trim(copy);
 	char *item;
 	int rc = 0;
@@ -156,6 +156,5 @@ int mount_options_read(struct options *o, const char *list,
 			rc = read_item(o, item, problem);
 		}
 	}
-	mem_free(copy);
 	return rc;
 }

@@ -202,7 +202,7 @@ static int parse(struct options *o, int argc, char **argv,
 		 struct buffer *problem)
 {
 	struct option names[SETTINGS_MAX + 1] = {};
-	struct buffer letters = {};
+	CLEANUP(buffer_deinit) struct buffer letters = {};
 	int code;
 	int rc = 0;
 
@@ -214,7 +214,6 @@ static int parse(struct options *o, int argc, char **argv,
 				   nullptr)) != -1) {
 		rc = read_option(o, argc, argv, code, problem);
 	}
-	buffer_deinit(&letters);
 	if (rc != 0 || only_prints(o)) {
 		return rc;
 	}

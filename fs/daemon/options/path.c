@@ -117,7 +117,7 @@ char *path_resolved(const char *path)
 
 int path_make_parents(const char *path, struct buffer *problem)
 {
-	char *copy = mem_strdup(path);
+	CLEANUP(mem_release) char *copy = mem_strdup(path);
 	char *slash = copy;
 	int rc = 0;
 
@@ -132,17 +132,14 @@ int path_make_parents(const char *path, struct buffer *problem)
 		}
 		*slash = '/';
 	}
-	mem_free(copy);
 	return rc;
 }
 
 int path_make_directory(const char *path, struct buffer *problem)
 {
-	char *inside = mem_printf("%s/", path);
-	int rc = path_make_parents(inside, problem);
+	CLEANUP(mem_release) char *inside = mem_printf("%s/", path);
 
-	mem_free(inside);
-	return rc;
+	return path_make_parents(inside, problem);
 }
 
 bool path_is_within(const char *path, const char *directory)

@@ -39,10 +39,9 @@ static int check_id(const struct options *o, struct buffer *problem)
 char *options_owner_of(const char *data)
 {
 	char name[LIMIT_NODE_NAME_BYTES + 1] = "";
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	int rc = node_name_in(data, name, &ignored);
 
-	buffer_deinit(&ignored);
 	return (rc == 0 || rc == STATUS_NOT_READY) && name[0] != '\0'
 		       ? mem_strdup(name)
 		       : nullptr;
@@ -308,7 +307,7 @@ static bool continues_node(const struct options *o)
  * successor would skip it. */
 static int check_disk(struct options *o, struct buffer *problem)
 {
-	struct buffer what = {};
+	CLEANUP(buffer_deinit) struct buffer what = {};
 	int rc = 0;
 
 	o->lacks_disk = o->looks_for_disk && o->action == OPTIONS_RUN &&
@@ -318,7 +317,6 @@ static int check_disk(struct options *o, struct buffer *problem)
 		rc = status_invalid(problem, "%s; mount it first",
 				    buffer_text(&what));
 	}
-	buffer_deinit(&what);
 	return rc;
 }
 
@@ -326,7 +324,7 @@ static int check_disk(struct options *o, struct buffer *problem)
 static int check_founding(struct options *o, struct buffer *problem)
 {
 	char name[LIMIT_NODE_NAME_BYTES + 1];
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	int rc;
 
 	if (!o->never_founds || o->action != OPTIONS_RUN ||
@@ -334,7 +332,6 @@ static int check_founding(struct options *o, struct buffer *problem)
 		return 0;
 	}
 	rc = node_name_in(o->data, name, &ignored);
-	buffer_deinit(&ignored);
 	if (rc != STATUS_NOT_FOUND && rc != STATUS_NOT_READY) {
 		return 0;
 	}

@@ -14,13 +14,11 @@
 
 static bool has_item(const char *list, const char *item)
 {
-	char *all = mem_printf(",%s,", list != nullptr ? list : "");
-	char *one = mem_printf(",%s,", item);
-	bool has = strstr(all, one) != nullptr;
+	CLEANUP(mem_release) char *all =
+		mem_printf(",%s,", list != nullptr ? list : "");
+	CLEANUP(mem_release) char *one = mem_printf(",%s,", item);
 
-	mem_free(all);
-	mem_free(one);
-	return has;
+	return strstr(all, one) != nullptr;
 }
 
 /* These return the name of what the piece would have added, or nullptr. */
@@ -53,7 +51,7 @@ static char *lost_mount_option(const struct options *o, const char *piece)
 static char *lost_key(const struct config_file *f, const char *piece)
 {
 	size_t size = strcspn(piece, " \t=");
-	char *name = mem_printf("%.*s", (int)size, piece);
+	CLEANUP(mem_release) char *name = mem_printf("%.*s", (int)size, piece);
 	char *key = config_file_key(name);
 	const struct setting *setting = options_table_find(key);
 	bool is_key = setting != nullptr
@@ -61,7 +59,6 @@ static char *lost_key(const struct config_file *f, const char *piece)
 			      : strcmp(key, "mountpoint") == 0 ||
 					strcmp(key, "options") == 0;
 
-	mem_free(name);
 	if (is_key && piece[size + strspn(piece + size, " \t")] == '=' &&
 	    config_file_find(f, key) == nullptr) {
 		return key;
@@ -101,14 +98,13 @@ static bool check_piece(struct options *o, const struct config_file *f,
 void warnings_check_comment(struct options *o, const struct config_file *f,
 			    const struct config_setting *s)
 {
-	char *copy = mem_strdup(s->comment);
+	CLEANUP(mem_release) char *copy = mem_strdup(s->comment);
 	char *rest = copy;
 	char *piece;
 
 	while ((piece = strsep(&rest, ",;#")) != nullptr &&
 	       !check_piece(o, f, s, peer_list_trim(piece))) {
 	}
-	mem_free(copy);
 }
 
 void warnings_check_mode(struct options *o, const struct config_file *f)

@@ -71,10 +71,9 @@ static ssize_t take(struct request *r, struct caller_memory *c,
 static void visit(void *context, struct caller_memory *c)
 {
 	struct request *r = context;
-	struct buffer call = {};
+	CLEANUP(buffer_deinit) struct buffer call = {};
 	ssize_t rest_bytes = take(r, c, &call);
 
-	buffer_deinit(&call);
 	r->write.taken(r, rest_bytes);
 }
 

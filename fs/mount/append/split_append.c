@@ -68,14 +68,13 @@ static bool has_successor(const struct request *r)
 static bool repeats_rest(const struct request *r, const struct append_call *c)
 {
 	struct kv_view *view = kv_view_open(r->mount->kv);
-	struct buffer found = {};
+	CLEANUP(buffer_deinit) struct buffer found = {};
 	bool repeats =
 		fs_read(&view->reader, r->ino, c->file_size - c->rest_bytes,
 			r->size, &found, nullptr) == 0 &&
 		bytes_equal(buffer_bytes(&found), r->op.data);
 
 	kv_view_close(r->mount->kv, view);
-	buffer_deinit(&found);
 	return repeats;
 }
 

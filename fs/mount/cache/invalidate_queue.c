@@ -78,7 +78,7 @@ static void list_callers(const struct drop_queue *drops, struct buffer *callers)
 /* Append the callers of waiters that are killed. The lock is released meanwhile. */
 static void find_killed(struct invalidate_queue *q, struct buffer *killed)
 {
-	struct buffer callers = {};
+	CLEANUP(buffer_deinit) struct buffer callers = {};
 	pid_t caller;
 
 	list_callers(&q->running, &callers);
@@ -90,7 +90,6 @@ static void find_killed(struct invalidate_queue *q, struct buffer *killed)
 			buffer_append(killed, &caller, sizeof caller);
 		}
 	}
-	buffer_deinit(&callers);
 	pthread_mutex_lock(&q->lock);
 }
 

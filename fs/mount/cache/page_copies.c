@@ -458,7 +458,7 @@ struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 				      struct buffer *data)
 {
 	struct page_patch patch = {.is_empty = true};
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	const struct file *f;
 
 	content.size = MIN(content.size, FS_PATCH_BYTES_MAX);
@@ -495,7 +495,6 @@ struct page_patch page_copies_compare(struct page_copies *c, uint64_t ino,
 		}
 	}
 	pthread_mutex_unlock(&c->lock);
-	buffer_deinit(&memory);
 	return patch;
 }
 

@@ -176,13 +176,12 @@ bool berkeley_leave(fuse_req_t req, struct handle *handle, request_next cleared)
 static bool is_database(const struct request *r)
 {
 	struct kv_view *view = kv_view_open(r->mount->kv);
-	struct buffer head = {};
+	CLEANUP(buffer_deinit) struct buffer head = {};
 	bool is = fs_read(&view->reader, r->ino, 0, DATABASE_HEAD_BYTES, &head,
 			  nullptr) == 0 &&
 		  database_file_is_berkeley_data(buffer_bytes(&head));
 
 	kv_view_close(r->mount->kv, view);
-	buffer_deinit(&head);
 	return is;
 }
 

@@ -112,7 +112,7 @@ int databases_fenced_read_error(const struct request *r)
 static bool inherit_fence(struct request *r)
 {
 	struct mount *m = r->mount;
-	struct buffer source = {};
+	CLEANUP(buffer_deinit) struct buffer source = {};
 	struct kernel_name name;
 	uint64_t fence = 0;
 
@@ -127,7 +127,6 @@ static bool inherit_fence(struct request *r)
 					   find_file(m, name.dir,
 						     buffer_bytes(&source)));
 	}
-	buffer_deinit(&source);
 	if (fence != 0) {
 		locker_set_fence(m->locker, r->ino, r->pending.unique, fence,
 				 request_locking_process(r->req));
@@ -368,7 +367,7 @@ static bool keeps_memory(const struct request *r)
  * lock that may come back counts. */
 static bool is_memory_in_use(struct mount *m, uint64_t ino)
 {
-	struct buffer ids = {};
+	CLEANUP(buffer_deinit) struct buffer ids = {};
 	bool is_used = false;
 	uint64_t id;
 
@@ -380,7 +379,6 @@ static bool is_memory_in_use(struct mount *m, uint64_t ino)
 		fence = locker_fence(m->locker, ino, id);
 		is_used = fence != 0 && !locker_has_lost(m->locker, ino, id);
 	}
-	buffer_deinit(&ids);
 	return is_used;
 }
 
@@ -404,7 +402,7 @@ static bool is_memory_outdated(const struct request *r)
 {
 	struct database_memory *memory = r->handle->inode->memory;
 	struct kv_view *view = kv_view_open(r->mount->kv);
-	struct buffer head = {};
+	CLEANUP(buffer_deinit) struct buffer head = {};
 	struct fs_attr attr;
 	bool is = fs_read(&view->reader, r->ino, 0, DATABASE_HEAD_BYTES, &head,
 			  &attr) != 0;
@@ -413,12 +411,10 @@ static bool is_memory_outdated(const struct request *r)
 	if (!is && memory != nullptr) {
 		database_memory_read(memory, 0, &head);
 	}
-	is = is ||
-	     (database_file_is_built(r->handle->kind, buffer_bytes(&head)) &&
-	      (memory == nullptr ||
-	       database_memory_version(memory) != attr.version));
-	buffer_deinit(&head);
-	return is;
+	return is ||
+	       (database_file_is_built(r->handle->kind, buffer_bytes(&head)) &&
+		(memory == nullptr ||
+		 database_memory_version(memory) != attr.version));
 }
 
 /* DB5. The process must have lost the lock on the database too, or it could read that without
@@ -617,7 +613,7 @@ static enum blocker find_blocker(const struct request *r)
 {
 	enum blocker found = BLOCKER_NONE;
 	uint8_t locks = conflicting_locks(r);
-	struct buffer ids = {};
+	CLEANUP(buffer_deinit) struct buffer ids = {};
 	uint64_t id;
 
 	if (locks != 0) {
@@ -631,7 +627,6 @@ static enum blocker find_blocker(const struct request *r)
 		each = judge_blocker(r, id);
 		found = each > found ? each : found;
 	}
-	buffer_deinit(&ids);
 	return found;
 }
 

@@ -98,7 +98,7 @@ static void adopt(struct wal_transaction *t, struct request *r,
 		  const struct fs_origin *origin)
 {
 	struct kv_view *view = kv_view_open(r->mount->kv);
-	struct buffer header = {};
+	CLEANUP(buffer_deinit) struct buffer header = {};
 	struct fs_attr attr;
 
 	if (fs_read(&view->reader, r->ino, 0, WAL_HEADER_BYTES, &header,
@@ -114,7 +114,6 @@ static void adopt(struct wal_transaction *t, struct request *r,
 		r->handle->has_written = true;
 	}
 	kv_view_close(r->mount->kv, view);
-	buffer_deinit(&header);
 }
 
 /* r's own bytes stay out of the takeover state, which has the request. */

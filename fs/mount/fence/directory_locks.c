@@ -276,7 +276,7 @@ static void poll_run(struct work *work)
 	struct directory_locks *d =
 		CONTAINER_OF(work, struct directory_locks, poll);
 	struct flock_scan scan = {};
-	struct buffer all = {};
+	CLEANUP(buffer_deinit) struct buffer all = {};
 	struct sighting s;
 	bool goes_on, has_skipped;
 
@@ -305,7 +305,6 @@ static void poll_run(struct work *work)
 		look(d, &s, &scan);
 	}
 	flock_scan_deinit(&scan);
-	buffer_deinit(&all);
 	if (goes_on) {
 		workers_submit_later(&d->common->workers, work);
 	} else {
@@ -487,7 +486,7 @@ static void log_refusal(struct directory_locks *d, const struct sighting *s,
 {
 	static struct log_limit limit;
 	char name[FS_PROCESS_BYTES + 1];
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	int rc =
 		fs_display_path(kv_newest(d->common->kv), s->search.ino, &path);
 
@@ -501,7 +500,6 @@ static void log_refusal(struct directory_locks *d, const struct sighting *s,
 			       : "the cluster has not granted that lock",
 		       (int)s->search.process, name,
 		       rc == 0 ? buffer_text(&path) : "?");
-	buffer_deinit(&path);
 }
 
 /* DK4. Return the index from which on a thread of the caller or the opener may have read under

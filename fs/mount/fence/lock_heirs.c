@@ -119,7 +119,7 @@ static bool is_lock_of_family(const struct heir_query *q,
 static bool may_have_lost(const struct heir_query *q, const struct family *f,
 			  struct descriptor kind, size_t count)
 {
-	struct buffer candidates = {};
+	CLEANUP(buffer_deinit) struct buffer candidates = {};
 	bool has_lost = false, has_orphan = false;
 	size_t accounted = 0, of_family = 0;
 	struct candidate c;
@@ -138,7 +138,6 @@ static bool may_have_lost(const struct heir_query *q, const struct family *f,
 			of_family++;
 		}
 	}
-	buffer_deinit(&candidates);
 	return has_lost && count > accounted + (has_orphan ? 0 : of_family);
 }
 
@@ -225,7 +224,7 @@ bool lock_heirs_has_file(const struct heir_query *q, uint64_t ino)
 void lock_heirs_note_close(const struct heir_query *q, struct handle *handle)
 {
 	uint64_t ino = handle->inode->ino;
-	struct buffer children = {};
+	CLEANUP(buffer_deinit) struct buffer children = {};
 	pid_t child;
 
 	if (q->handles->lost_lock_count == 0 || q->thread == 0 ||
@@ -239,5 +238,4 @@ void lock_heirs_note_close(const struct heir_query *q, struct handle *handle)
 		memcpy(&child, children.data + pos, sizeof child);
 		handle_add_sharer(q->handles, handle, child, false);
 	}
-	buffer_deinit(&children);
 }

@@ -68,7 +68,7 @@ void handles_list_memory_users(struct handles *h, uint64_t ino, bool any_role,
  * newest fence counts. */
 uint64_t memory_users_fence(struct handles *h, struct locker *l, uint64_t ino)
 {
-	struct buffer ids = {};
+	CLEANUP(buffer_deinit) struct buffer ids = {};
 	uint64_t newest = 0;
 	uint64_t id;
 
@@ -80,7 +80,6 @@ uint64_t memory_users_fence(struct handles *h, struct locker *l, uint64_t ino)
 		fence = locker_fence(l, ino, id);
 		newest = fence > newest ? fence : newest;
 	}
-	buffer_deinit(&ids);
 	return newest;
 }
 

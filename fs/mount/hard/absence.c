@@ -220,7 +220,7 @@ struct pending *absence_unanswered(const struct absence *a, size_t *count)
 struct absence *absence_begin(struct takeover_state *state, int device)
 {
 	struct absence *a = mem_zalloc(sizeof *a);
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 	uint32_t slot = 0;
 
 	a->state = state;
@@ -234,7 +234,6 @@ struct absence *absence_begin(struct takeover_state *state, int device)
 	for (uint64_t i = 0; takeover_state_kept(state, i, &request); i++) {
 		(void)add_refused(a, buffer_bytes(&request));
 	}
-	buffer_deinit(&request);
 	return a;
 }
 

@@ -88,7 +88,7 @@ void close_queue_propose(struct close_queue *q, struct fs_op *op, kv_done done,
 			 void *context)
 {
 	struct mount_common *c = q->common;
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	op->kind = FS_OP_CLOSE;
 	op->origin =
@@ -97,7 +97,6 @@ void close_queue_propose(struct close_queue *q, struct fs_op *op, kv_done done,
 	fs_op_encode(op, &encoded);
 	(void)kv_propose(c->kv, buffer_bytes(&encoded),
 			 clock_ms() + c->config->timeout_ms, done, context);
-	buffer_deinit(&encoded);
 }
 
 static bool send_some(struct close_queue *q)
@@ -214,7 +213,7 @@ void close_queue_free(struct close_queue *q)
 void close_queue_resume(struct close_queue *q)
 {
 	struct mount_common *c = q->common;
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	uint64_t ino;
 	int rc = fs_unclosed(kv_newest(c->kv), kv_session(c->kv), &inos);
 
@@ -224,5 +223,4 @@ void close_queue_resume(struct close_queue *q)
 			close_queue_add(q, ino);
 		}
 	}
-	buffer_deinit(&inos);
 }

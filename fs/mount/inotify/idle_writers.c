@@ -154,7 +154,7 @@ static void run(struct work *work)
 	uint64_t session = may_mark ? kv_session_in_use(c->kv) : 0, ino;
 	bool waits = may_mark &&
 		     (session == 0 || !kv_session_is_confirmed(c->kv, session));
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 
 	pthread_mutex_lock(&w->handles->lock);
 	if (!waits && session != w->session) {
@@ -174,7 +174,6 @@ static void run(struct work *work)
 		memcpy(&ino, inos.data + pos, sizeof ino);
 		send_mark(w, ino);
 	}
-	buffer_deinit(&inos);
 	mount_done(c);
 }
 

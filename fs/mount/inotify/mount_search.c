@@ -82,9 +82,8 @@ static bool search_rows(const struct mount_row *rows, size_t count,
 static bool search_table(const struct search *s, struct mount_table *table,
 			 bool *is_suspect)
 {
-	struct buffer rows = {};
+	CLEANUP(buffer_deinit) struct buffer rows = {};
 	struct mount_table_line line;
-	bool found;
 
 	while (mount_table_next(table, &line)) {
 		struct mount_row row = {line.mount.id,
@@ -97,11 +96,9 @@ static bool search_table(const struct search *s, struct mount_table *table,
 
 		buffer_append(&rows, &row, sizeof row);
 	}
-	found = rows.size > 0 &&
-		search_rows((const void *)rows.data,
-			    rows.size / sizeof(struct mount_row), is_suspect);
-	buffer_deinit(&rows);
-	return found;
+	return rows.size > 0 &&
+	       search_rows((const void *)rows.data,
+			   rows.size / sizeof(struct mount_row), is_suspect);
 }
 
 /* Processes with the same namespace and the same root have the same table.
@@ -190,11 +187,9 @@ static bool search_all(const struct search *s)
 
 bool mount_search_name(const char *device, const char *name)
 {
-	struct buffer tables = {};
-	bool found = search_all(&(struct search){device, name, &tables});
+	CLEANUP(buffer_deinit) struct buffer tables = {};
 
-	buffer_deinit(&tables);
-	return found;
+	return search_all(&(struct search){device, name, &tables});
 }
 
 /* --- The cache ------------------------------------------------------------ */

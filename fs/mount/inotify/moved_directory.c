@@ -51,7 +51,7 @@ bool moved_directories_collect(struct inotify *inotify, uint64_t first,
 			       uint64_t end)
 {
 	size_t before = inotify->moved.moves.size;
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_event e;
 
 	for (uint64_t number = first; number < end; number++) {
@@ -69,7 +69,6 @@ bool moved_directories_collect(struct inotify *inotify, uint64_t first,
 			}
 		}
 	}
-	buffer_deinit(&memory);
 	return inotify->moved.moves.size > before;
 }
 
@@ -169,7 +168,7 @@ static bool is_needed(struct inotify *inotify, const struct move *move)
  * mount, or for its new parent, which the kernel still has below it. */
 static void follow_all(struct inotify *inotify)
 {
-	struct buffer all = {};
+	CLEANUP(buffer_deinit) struct buffer all = {};
 	struct kernel_name current;
 	size_t before;
 
@@ -187,7 +186,6 @@ static void follow_all(struct inotify *inotify)
 		}
 		all.size = kept * sizeof *inos;
 	} while (all.size < before);
-	buffer_deinit(&all);
 }
 
 bool moved_directories_follow_one(struct inotify *inotify, uint64_t ino)

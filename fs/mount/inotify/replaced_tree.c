@@ -58,7 +58,7 @@ void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
 			 .event = {.kind = FS_EVENT_DELETE,
 				   .index = replace->index,
 				   .ino = replace->ino}};
-	struct buffer above = {}; /* struct level */
+	CLEANUP(buffer_deinit) struct buffer above = {}; /* struct level */
 	uint64_t emptied = 0;
 
 	while (!inotify->is_stopping) {
@@ -88,6 +88,5 @@ void replaced_tree_each(struct inotify *inotify, const struct fs_event *replace,
 		w.event.dir = 0;
 		visit(inotify, &w.event, context);
 	}
-	buffer_deinit(&above);
 	buffer_deinit(&w.name);
 }

@@ -34,10 +34,9 @@ bool rules_may_be_watched(struct inotify *inotify, const struct fs_event *e)
 
 bool rules_is_in_tree(struct inotify *inotify, uint64_t ino)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	int rc = fs_display_path(kv_newest(inotify->kv), ino, &path);
 
-	buffer_deinit(&path);
 	return rc != -ENOENT;
 }
 

@@ -91,7 +91,7 @@ static bool resolve(struct inotify *inotify, struct unknown_outcome *u,
 void unknown_outcomes_resolve(struct inotify *inotify)
 {
 	struct buffer *all = &inotify->unknown_outcomes;
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct unknown_outcome u;
 	size_t kept = 0;
 
@@ -109,5 +109,4 @@ void unknown_outcomes_resolve(struct inotify *inotify)
 		}
 	}
 	all->size = kept;
-	buffer_deinit(&memory);
 }

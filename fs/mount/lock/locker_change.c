@@ -286,7 +286,7 @@ static void end_proposals(struct kv *kv, struct bytes endings)
 void changes_advance(struct locker *l)
 {
 	struct change_queue due = STAILQ_HEAD_INITIALIZER(due);
-	struct buffer endings = {};
+	CLEANUP(buffer_deinit) struct buffer endings = {};
 	struct kv *kv = l->config.kv;
 	uint64_t session = 0;
 	struct change *c;
@@ -301,7 +301,6 @@ void changes_advance(struct locker *l)
 	}
 	locker_unlock_and_act(l);
 	end_proposals(kv, buffer_bytes(&endings));
-	buffer_deinit(&endings);
 	while ((c = STAILQ_FIRST(&due)) != nullptr) {
 		STAILQ_REMOVE_HEAD(&due, tick_link);
 		if (c->status != 0) {

@@ -266,13 +266,12 @@ static void expire(struct lock_file *f, struct lock_command *c, uint64_t now_ms)
 static void encode_lock(struct fs_op op, const struct fs_lock *lock,
 			struct buffer *out)
 {
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	fs_lock_encode(lock, &encoded);
 	op.uid = lock->uid;
 	op.data = buffer_bytes(&encoded);
 	fs_op_encode(&op, out);
-	buffer_deinit(&encoded);
 }
 
 static void encode(const struct lock_file *f, const struct lock_command *c,
@@ -546,7 +545,7 @@ static void find_granted(struct lock_file *f)
 {
 	struct kv *kv = f->locker->config.kv;
 	struct lock_command *c = TAILQ_FIRST(&f->waiting);
-	struct buffer tickets = {};
+	CLEANUP(buffer_deinit) struct buffer tickets = {};
 	bool has_delayed = false;
 	size_t count;
 
@@ -576,7 +575,6 @@ static void find_granted(struct lock_file *f)
 		}
 	}
 	f->has_changed = f->has_changed || has_delayed;
-	buffer_deinit(&tickets);
 }
 
 static void withdraw_if_interrupted(struct lock_file *f, struct lock_command *c,

@@ -51,7 +51,7 @@ void holder_free_locks(struct lock_file *f, struct holder *h)
 
 void loss_log(const struct lock_file *f, const struct holder *h)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	bool has_path = fs_display_path(kv_newest(f->locker->config.kv), f->ino,
 					&path) == 0;
 
@@ -61,7 +61,6 @@ void loss_log(const struct lock_file *f, const struct holder *h)
 		       "with EIO until it closes the locked files: pid=%" PRIu32
 		       " inode=%" PRIu64 " path=%s",
 		       h->pid, f->ino, has_path ? buffer_text(&path) : "?");
-	buffer_deinit(&path);
 }
 
 void holder_give_up(struct lock_file *f, struct holder *h)

@@ -284,10 +284,9 @@ static bool needs_name(struct claimant c, const struct claim *claim)
 static bool add_claimant(struct attempt *a, struct claimant c)
 {
 	const struct claim_file *file = c.file->claimed;
-	struct claim claim = {};
+	CLEANUP(claim_deinit) struct claim claim = {};
 	bool is_nameless;
 	bool needs_waiver;
-	bool may_go_on;
 
 	begin_claim(a, c, &claim);
 	is_nameless = !file->has_name && !needs_name(c, &claim);
@@ -303,9 +302,7 @@ static bool add_claimant(struct attempt *a, struct claimant c)
 		fs_reclaim_waive(&a->data, c.file->ino, is_nameless,
 				 claim_file_defeats(file, a->source));
 	}
-	may_go_on = judge(c, &claim);
-	claim_deinit(&claim);
-	return may_go_on;
+	return judge(c, &claim);
 }
 
 /* Nothing comes back, but what the process has freed still does not fence it. An

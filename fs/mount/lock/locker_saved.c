@@ -102,7 +102,7 @@ static void restore_holder(struct lock_file *f, struct holder_record record,
 static uint64_t restore_freed_ms(struct locker *l, uint32_t slot,
 				 uint64_t otherwise)
 {
-	struct buffer attachment = {};
+	CLEANUP(buffer_deinit) struct buffer attachment = {};
 	uint64_t freed_ms = otherwise;
 
 	takeover_state_attachment(l->config.takeover_state,
@@ -110,7 +110,6 @@ static uint64_t restore_freed_ms(struct locker *l, uint32_t slot,
 	if (attachment.size == sizeof freed_ms) {
 		memcpy(&freed_ms, attachment.data, sizeof freed_ms);
 	}
-	buffer_deinit(&attachment);
 	return freed_ms;
 }
 

@@ -167,7 +167,7 @@ static void advance(struct request *r)
 {
 	struct mount *m = r->mount;
 	struct page_patch patch = {.is_empty = true};
-	struct buffer data = {};
+	CLEANUP(buffer_deinit) struct buffer data = {};
 
 	while (patch.is_empty &&
 	       (r->done_bytes += patch.size) < r->write_back.pages.size) {
@@ -189,7 +189,6 @@ static void advance(struct request *r)
 		   take_turn(&m->handles, r)) {
 		propose(r, &data);
 	}
-	buffer_deinit(&data);
 }
 
 static void passed(struct request *r, int error)

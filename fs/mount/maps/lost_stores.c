@@ -90,7 +90,7 @@ static pid_t find_keeper(struct handles *h, uint64_t ino)
 {
 	const struct open_inode *inode;
 	const struct handle *handle;
-	struct buffer pids = {};
+	CLEANUP(buffer_deinit) struct buffer pids = {};
 	pid_t keeper = 0;
 
 	pthread_mutex_lock(&h->lock);
@@ -110,7 +110,6 @@ static pid_t find_keeper(struct handles *h, uint64_t ino)
 				 ? caller_process(keeper)
 				 : 0;
 	}
-	buffer_deinit(&pids);
 	return keeper;
 }
 

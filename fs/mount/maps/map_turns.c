@@ -146,7 +146,7 @@ static void wake(struct turn *t, enum when when)
 
 static void propose(struct turn *t, const struct step *s, enum fs_op_kind kind)
 {
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	t->proposed = kind;
 	t->proposed_ms = s->now_ms;
@@ -156,7 +156,6 @@ static void propose(struct turn *t, const struct step *s, enum fs_op_kind kind)
 			    s->now_ms + s->mount->config.timeout_ms, nullptr,
 			    nullptr, nullptr);
 	kv_wake(s->mount->kv);
-	buffer_deinit(&encoded);
 }
 
 static void let_pass(struct turn *t, struct step *s, bool fills, bool changes)
@@ -620,7 +619,7 @@ static void on_foreign_store(struct turn *t)
 
 static void on_gap(struct map_turns *all)
 {
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	uint64_t ino;
 
 	for (struct turn *t = all->by_ino; t != nullptr; t = t->hh.next) {
@@ -632,7 +631,6 @@ static void on_gap(struct map_turns *all)
 		memcpy(&ino, inos.data + pos, sizeof ino);
 		on_queue(all, ino);
 	}
-	buffer_deinit(&inos);
 }
 
 static void on_store(struct map_turns *all, const struct fs_notification *n)

@@ -133,7 +133,7 @@ static void visit(void *context, struct caller_memory *c)
 {
 	struct request *r = context;
 	const struct caller_buffers *b;
-	struct buffer maps = {};
+	CLEANUP(buffer_deinit) struct buffer maps = {};
 	int rc = find_maps(r->mount, fuse_req_ctx(r->req)->pid, &maps);
 
 	if (rc == 0 && maps.size > 0) {
@@ -144,7 +144,6 @@ static void visit(void *context, struct caller_memory *c)
 			rc = 0; /* MR3 */
 		}
 	}
-	buffer_deinit(&maps);
 	if (rc != 0) {
 		request_reply_error(r, EIO);
 	} else {

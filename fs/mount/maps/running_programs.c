@@ -100,20 +100,19 @@ static void propose(struct program *program)
 	struct fs_op op = {.kind = FS_OP_EXECUTE,
 			   .flags = program->is_marking ? 0 : FS_UNUSED,
 			   .ino = program->ino};
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	fs_op_encode(&op, &encoded);
 	mount_busy(&m->common);
 	(void)kv_propose(m->kv, buffer_bytes(&encoded),
 			 clock_ms() + m->config.timeout_ms, on_applied,
 			 program);
-	buffer_deinit(&encoded);
 }
 
 static void inherit_marks_locked(struct running_programs *p, uint64_t session)
 {
 	struct kv_reader *state = kv_newest(p->mount->kv);
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	const uint64_t *all;
 
 	p->inherits_marks = fs_program_list(state, &inos) != 0;
@@ -123,7 +122,6 @@ static void inherit_marks_locked(struct running_programs *p, uint64_t session)
 			add_locked(p, all[i])->may_have_mark = true;
 		}
 	}
-	buffer_deinit(&inos);
 }
 
 /* RP1 and RP2. Return whether an operation was prepared. */
@@ -159,7 +157,7 @@ static void tick(struct work *work)
 		CONTAINER_OF(work, struct running_programs, tick);
 	uint64_t session = marking_session(p->mount);
 	struct program *program, *next;
-	struct buffer due = {};
+	CLEANUP(buffer_deinit) struct buffer due = {};
 
 	pthread_mutex_lock(&p->lock);
 	if (p->inherits_marks && session != 0) {
@@ -179,7 +177,6 @@ static void tick(struct work *work)
 	for (size_t i = 0; i < due.size / sizeof(void *); i++) {
 		propose(((void **)(void *)due.data)[i]);
 	}
-	buffer_deinit(&due);
 	mount_done(&p->mount->common);
 }
 
@@ -189,12 +186,11 @@ static void tick(struct work *work)
 static bool is_elf(struct mount *m, uint64_t ino, struct fs_attr *attr)
 {
 	struct kv_view *view = kv_view_open(m->kv);
-	struct buffer head = {};
+	CLEANUP(buffer_deinit) struct buffer head = {};
 	bool is = fs_read(&view->reader, ino, 0, SELFMAG, &head, attr) == 0 &&
 		  bytes_equal(buffer_bytes(&head), bytes_of_text(ELFMAG));
 
 	kv_view_close(m->kv, view);
-	buffer_deinit(&head);
 	return is;
 }
 

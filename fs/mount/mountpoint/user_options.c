@@ -69,7 +69,8 @@ static int check_option(const struct mount_user *user, const char *option,
 int user_options_check(const struct mount_user *user, const char *options,
 		       struct buffer *problem)
 {
-	char *copy = mem_strdup(options != nullptr ? options : "");
+	CLEANUP(mem_release) char *copy =
+		mem_strdup(options != nullptr ? options : "");
 	char *rest = copy;
 	char *option;
 	int rc = 0;
@@ -77,6 +78,5 @@ int user_options_check(const struct mount_user *user, const char *options,
 	while (rc == 0 && (option = strsep(&rest, ",")) != nullptr) {
 		rc = check_option(user, option, problem);
 	}
-	mem_free(copy);
 	return rc;
 }

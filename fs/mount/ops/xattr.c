@@ -99,7 +99,7 @@ static void reply_from_history(fuse_req_t req, uint64_t node, const char *name,
 			       size_t size)
 {
 	struct request *r = request_new(req);
-	struct buffer answer = {};
+	CLEANUP(buffer_deinit) struct buffer answer = {};
 	int error = -history_directory_xattr(
 		req, node, name, name != nullptr ? &answer : &r->text);
 
@@ -110,12 +110,11 @@ static void reply_from_history(fuse_req_t req, uint64_t node, const char *name,
 		error = error_of_reading(r->mount, name, error);
 	}
 	reply(r, error, &answer);
-	buffer_deinit(&answer);
 }
 
 static void get_ready(struct request *r, int error)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 
 	error = late_refusal(r, error);
 	if (error == 0) {
@@ -127,7 +126,6 @@ static void get_ready(struct request *r, int error)
 	}
 	reply(r, error_of_reading(r->mount, buffer_text(&r->text), error),
 	      &value);
-	buffer_deinit(&value);
 }
 
 /* The kernel itself asks for the ACL in a permission check, and for the
@@ -175,7 +173,7 @@ void ops_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 
 static void list_ready(struct request *r, int error)
 {
-	struct buffer visible = {};
+	CLEANUP(buffer_deinit) struct buffer visible = {};
 
 	error = late_refusal(r, error);
 	if (error == 0) {
@@ -186,7 +184,6 @@ static void list_ready(struct request *r, int error)
 		keep_visible(r, &visible);
 	}
 	reply(r, error, &visible);
-	buffer_deinit(&visible);
 }
 
 void ops_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)

@@ -137,7 +137,7 @@ static void log_refusal(struct foreign_owners *f, pid_t caller, uint64_t ino,
 {
 	static struct log_limit limit;
 	char process[FS_PROCESS_BYTES + 1];
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 
 	caller_name(caller, process, sizeof process);
 	if (fs_path(kv_newest(f->kv), ino, name, &path) != 0) {
@@ -146,21 +146,18 @@ static void log_refusal(struct foreign_owners *f, pid_t caller, uint64_t ino,
 	(void)log_limit_warn(&limit, clock_ms(),
 			     "refused %s to process %d (%s): %s",
 			     buffer_text(&path), caller, process, problem);
-	buffer_deinit(&path);
 }
 
 void foreign_owners_log(struct foreign_owners *f, pid_t caller, uint64_t ino,
 			fs_owner_id id)
 {
-	struct fs_owners claims = {};
-	struct buffer problem = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners claims = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	pthread_mutex_lock(&f->lock);
 	(void)!host_names_claim(&f->host, &f->record, id, &claims, &problem);
 	pthread_mutex_unlock(&f->lock);
 	log_refusal(f, caller, ino, bytes_of("", 0), buffer_text(&problem));
-	fs_owners_deinit(&claims);
-	buffer_deinit(&problem);
 }
 
 /* --- Claims --------------------------------------------------------------- */

@@ -38,7 +38,7 @@ struct judgement {
 static void read_groups(struct judgement *j)
 {
 	static const char key[] = "\nGroups:";
-	struct buffer status = {};
+	CLEANUP(buffer_deinit) struct buffer status = {};
 	const char *at;
 
 	buffer_append(&j->gids, &j->caller->gid, sizeof(uint32_t));
@@ -55,7 +55,6 @@ static void read_groups(struct judgement *j)
 		buffer_append(&j->gids, &gid, sizeof gid);
 		at = end;
 	}
-	buffer_deinit(&status);
 }
 
 static struct acl_user user_of(struct judgement *j)

@@ -19,13 +19,12 @@ static struct cover cover_of(const struct mount_table_line *line)
 {
 	size_t size = strcmp(line->place, "/") == 0 ? 0 : strlen(line->place);
 	struct cover cover = {line->mount.id, line->parent, size, 0};
-	struct buffer file = {};
+	CLEANUP(buffer_deinit) struct buffer file = {};
 
 	buffer_printf(&file, "%s %s%s", line->mount.device,
 		      strcmp(line->root, "/") == 0 ? "" : line->root,
 		      passwd + size);
 	cover.file = XXH3_64bits(file.data, file.size);
-	buffer_deinit(&file);
 	return cover;
 }
 

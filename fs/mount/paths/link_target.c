@@ -65,14 +65,12 @@ static bool resolve_target(struct walk *w, uint64_t dir, const char *target,
 
 static bool follow(struct walk *w, uint64_t dir, struct fs_attr *attr)
 {
-	struct buffer target = {};
-	bool is_found = !S_ISLNK(attr->mode) ||
-			(++w->link_count <= LINKS_MAX &&
-			 fs_readlink(w->state, attr->ino, &target) == 0 &&
-			 resolve_target(w, dir, buffer_text(&target), attr));
+	CLEANUP(buffer_deinit) struct buffer target = {};
 
-	buffer_deinit(&target);
-	return is_found;
+	return !S_ISLNK(attr->mode) ||
+	       (++w->link_count <= LINKS_MAX &&
+		fs_readlink(w->state, attr->ino, &target) == 0 &&
+		resolve_target(w, dir, buffer_text(&target), attr));
 }
 
 struct fs_attr link_target(struct kv_reader *state, uint64_t dir,

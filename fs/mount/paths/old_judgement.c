@@ -75,8 +75,9 @@ static void add_event(struct judgement *j, const struct fs_event *e,
 static void read_journal(struct judgement *j, struct kv *kv,
 			 uint64_t since_index)
 {
-	struct kv_status *status = mem_zalloc(sizeof *status);
-	struct buffer memory = {};
+	CLEANUP(mem_release) struct kv_status *status =
+		mem_zalloc(sizeof *status);
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_event e;
 	uint64_t number = 0;
 
@@ -87,8 +88,6 @@ static void read_journal(struct judgement *j, struct kv *kv,
 	while (fs_journal_get(j->state, number++, &memory, &e) == 0) {
 		add_event(j, &e, strcmp(e.origin.node, status->name) != 0);
 	}
-	buffer_deinit(&memory);
-	mem_free(status);
 }
 
 /* --- Stale files ---------------------------------------------------------- */
@@ -169,7 +168,7 @@ static bool push_entry(void *stack, const struct fs_dirent *entry)
 static void mark_tree(struct judgement *j, uint64_t ino, uint64_t cookie,
 		      enum knowledge knowledge)
 {
-	struct buffer stack = {};
+	CLEANUP(buffer_deinit) struct buffer stack = {};
 	struct fs_attr attr;
 	uint64_t end;
 
@@ -192,7 +191,6 @@ static void mark_tree(struct judgement *j, uint64_t ino, uint64_t cookie,
 	if (stack.size > 0) {
 		lose(j, knowledge, true);
 	}
-	buffer_deinit(&stack);
 }
 
 /* --- Notes ---------------------------------------------------------------- */

@@ -408,7 +408,7 @@ static int refuse(struct old_reads *o, struct old_reader reader,
 	static struct log_limit limit;
 	char name[FS_PROCESS_BYTES + 1];
 	struct kv_reader *tree = kv_newest(o->kv);
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	pid_t process;
 	int rc;
 
@@ -434,7 +434,6 @@ static int refuse(struct old_reads *o, struct old_reader reader,
 			  "the "
 			  "command",
 		(int)process, name, buffer_text(&path));
-	buffer_deinit(&path);
 	return verdict.error;
 }
 

@@ -238,7 +238,7 @@ void stale_files_check_below(struct stale_files s, uint64_t dir,
 			     struct stale_change change,
 			     struct stale_verdict *verdict)
 {
-	struct buffer stack = {};
+	CLEANUP(buffer_deinit) struct buffer stack = {};
 	struct fs_attr attr;
 	uint64_t ino, end;
 
@@ -257,5 +257,4 @@ void stale_files_check_below(struct stale_files s, uint64_t dir,
 			break;
 		}
 	}
-	buffer_deinit(&stack);
 }

@@ -160,7 +160,7 @@ static void learn(struct registrar *g, uint64_t handle)
 static void scan(struct registrar *g)
 {
 	struct kv *kv = g->config.kv;
-	struct buffer handles = {};
+	CLEANUP(buffer_deinit) struct buffer handles = {};
 	uint64_t handle;
 
 	g->needs_scan = false;
@@ -172,7 +172,6 @@ static void scan(struct registrar *g)
 		memcpy(&handle, handles.data + pos, sizeof handle);
 		learn(g, handle);
 	}
-	buffer_deinit(&handles);
 }
 
 /* --- Waits ---------------------------------------------------------------- */

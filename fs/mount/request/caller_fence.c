@@ -43,7 +43,7 @@ void caller_fence_end(struct mount *m, uint64_t handle)
 static void find_fence_of_write_back(struct request *r)
 {
 	struct fs_caller_fence *fence = &r->caller_fence;
-	struct buffer locks = {};
+	CLEANUP(buffer_deinit) struct buffer locks = {};
 	struct fs_run_lock lock;
 
 	handle_fence_list_mapped(&r->mount->handles, r->handle, &locks);
@@ -57,7 +57,6 @@ static void find_fence_of_write_back(struct request *r)
 			fence->locks[0] = lock;
 		}
 	}
-	buffer_deinit(&locks);
 }
 
 const struct fs_caller_fence *caller_fence_of(struct request *r)
@@ -94,7 +93,7 @@ bool caller_fence_is_lost(struct request *r)
 bool caller_fence_refuses_stores(const struct request *r)
 {
 	struct fs_caller_fence fence = {.count = 1};
-	struct buffer locks = {};
+	CLEANUP(buffer_deinit) struct buffer locks = {};
 	bool refuses = false;
 
 	if (r->mount->maps_direct_io) {
@@ -105,7 +104,6 @@ bool caller_fence_refuses_stores(const struct request *r)
 		memcpy(fence.locks, locks.data + pos, sizeof fence.locks[0]);
 		refuses = check(r->mount, &fence) != 0;
 	}
-	buffer_deinit(&locks);
 	return refuses;
 }
 

@@ -85,7 +85,7 @@ void caller_rights_list_groups(fuse_req_t req, struct buffer *out)
 
 bool caller_rights_is_admitted(fuse_req_t req, const struct acl_rights *rights)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer gids = {};
+	CLEANUP(buffer_deinit) struct buffer gids = {};
 
 	caller_rights_list_groups(req, &gids);
 	return acl_admits(rights,
@@ -99,22 +99,19 @@ static bool has_permission(fuse_req_t req, uint64_t ino, uint32_t permission,
 			   struct fs_attr *attr)
 {
 	struct kv_view *view = kv_view_open(mount_of(req)->kv);
-	struct buffer acl = {};
+	CLEANUP(buffer_deinit) struct buffer acl = {};
 	int rc = fs_getattr(&view->reader, ino, attr);
 	struct acl_rights rights = {attr->mode, attr->uid, attr->gid,
 				    .permissions = permission};
-	bool is_admitted;
 
 	if (rc == 0 && fs_getxattr(&view->reader, ino,
 				   bytes_of_text(FS_ACL_ACCESS), &acl) == 0) {
 		rights.acl = buffer_bytes(&acl);
 	}
 	kv_view_close(mount_of(req)->kv, view);
-	is_admitted = (rights.acl.size == 0 &&
-		       (attr->mode & attr->mode >> 3 & permission) != 0) ||
-		      caller_rights_is_admitted(req, &rights);
-	buffer_deinit(&acl);
-	return is_admitted;
+	return (rights.acl.size == 0 &&
+		(attr->mode & attr->mode >> 3 & permission) != 0) ||
+	       caller_rights_is_admitted(req, &rights);
 }
 
 bool caller_rights_may_write(fuse_req_t req, uint64_t ino)

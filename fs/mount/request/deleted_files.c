@@ -54,7 +54,7 @@ static void remove_file(struct deleted_files *d, uint64_t ino)
 static void propose(struct deleted_files *d, const struct fs_op *op)
 {
 	struct mount *m = d->mount;
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	for (size_t i = 0; i < op->ino_count; i++) {
 		remove_file(d, op->inos[i]);
@@ -62,7 +62,6 @@ static void propose(struct deleted_files *d, const struct fs_op *op)
 	fs_op_encode(op, &encoded);
 	(void)kv_propose(m->kv, buffer_bytes(&encoded),
 			 clock_ms() + m->config.timeout_ms, nullptr, nullptr);
-	buffer_deinit(&encoded);
 }
 
 static void make_room(struct deleted_files *d)

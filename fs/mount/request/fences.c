@@ -136,7 +136,7 @@ static void log_refusal(pid_t thread, struct lock_family_verdict verdict,
 {
 	static struct log_limit limit;
 	char name[FS_PROCESS_BYTES + 1];
-	struct buffer cause = {};
+	CLEANUP(buffer_deinit) struct buffer cause = {};
 
 	if (verdict.role == LOCK_FAMILY_MEMBER) {
 		buffer_printf(&cause,
@@ -155,7 +155,6 @@ static void log_refusal(pid_t thread, struct lock_family_verdict verdict,
 		&limit, clock_ms(),
 		"a call is refused, because %s: pid=%d process=%s path=%s",
 		buffer_text(&cause), (int)caller_process(thread), name, path);
-	buffer_deinit(&cause);
 }
 
 /* A program that repeats a call would use up the lines of all others. */
@@ -177,7 +176,7 @@ void fences_explain(struct request *r)
 	struct bytes name =
 		bytes_of(r->text.data,
 			 r->op.name.size != 0 ? r->op.name.size : r->text.size);
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	int rc;
 
 	caller_fence_explain(r);
@@ -188,5 +187,4 @@ void fences_explain(struct request *r)
 			 : fs_display_path(tree, r->ino, &path);
 	log_refusal(fuse_req_ctx(r->req)->pid, judge_caller(r),
 		    rc == 0 ? buffer_text(&path) : "?");
-	buffer_deinit(&path);
 }

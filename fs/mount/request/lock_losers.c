@@ -48,7 +48,7 @@ static bool list_heirs(struct mount *m, uint64_t ino, struct buffer *losers)
 static void list_losers(void *context, struct buffer *losers)
 {
 	struct mount *m = context;
-	struct buffer losses = {};
+	CLEANUP(buffer_deinit) struct buffer losses = {};
 	struct locker_loss loss;
 
 	locker_list_losses(m->locker, &losses);
@@ -65,7 +65,6 @@ static void list_losers(void *context, struct buffer *losers)
 				      sizeof(struct lost_lock));
 		}
 	}
-	buffer_deinit(&losses);
 }
 
 const struct lost_locks_source lock_losers_source = {list_losers,

@@ -114,7 +114,7 @@ static void mark_if_open(struct handles *h, struct mapper mapper)
 static void mark_handles_of_family(struct mount *m,
 				   const struct open_inode *inode)
 {
-	struct buffer mappers = {};
+	CLEANUP(buffer_deinit) struct buffer mappers = {};
 	struct mapper mapper;
 
 	list_sharers(&m->handles, inode, &mappers);
@@ -125,7 +125,6 @@ static void mark_handles_of_family(struct mount *m,
 			invalidate_queue_add(&m->invalidations, inode->ino);
 		}
 	}
-	buffer_deinit(&mappers);
 }
 
 /* --- Questions ------------------------------------------------------------ */

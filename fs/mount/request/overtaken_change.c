@@ -126,7 +126,7 @@ static void log_refusal(const struct request *r, pid_t process)
 	struct kv_reader *state = kv_newest(r->mount->kv);
 	const struct fs_op *op = &r->op;
 	char name[FS_PROCESS_BYTES + 1];
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	int rc = op->kind == FS_OP_RENAME
 			 ? fs_path(state, op->new_dir, op->new_name, &path)
 		 : op->dir != 0 ? fs_path(state, op->dir, op->name, &path)
@@ -141,7 +141,6 @@ static void log_refusal(const struct request *r, pid_t process)
 		"the file again: "
 		"pid=%d process=%s path=%s",
 		(int)process, name, rc == 0 ? buffer_text(&path) : "?");
-	buffer_deinit(&path);
 }
 
 /* OC3 and OC4 */

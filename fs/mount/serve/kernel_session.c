@@ -73,7 +73,7 @@ static void append_escaped(struct buffer *out, const char *text)
 static struct fuse_session *session_new(struct mount *m)
 {
 	const struct mount_config *config = &m->config;
-	struct buffer options = {};
+	CLEANUP(buffer_deinit) struct buffer options = {};
 	struct fuse_args args = FUSE_ARGS_INIT(0, nullptr);
 	struct fuse_session *session = nullptr;
 
@@ -95,7 +95,6 @@ static struct fuse_session *session_new(struct mount *m)
 					   m);
 	}
 	fuse_opt_free_args(&args);
-	buffer_deinit(&options);
 	return session;
 }
 
@@ -112,7 +111,7 @@ int mount_prepare(const struct mount_config *config, struct buffer *problem)
 		.fuse_conf = "/etc/fuse.conf",
 	};
 	struct mount probe = {.config = *config};
-	struct buffer messages = {};
+	CLEANUP(buffer_deinit) struct buffer messages = {};
 	struct fuse_session *session;
 	int rc = user_options_check(&user, config->options, problem);
 
@@ -130,7 +129,6 @@ int mount_prepare(const struct mount_config *config, struct buffer *problem)
 		append_messages(problem, &messages);
 		rc = STATUS_INVALID;
 	}
-	buffer_deinit(&messages);
 	return rc == 0 ? mount_point_prepare(config->mountpoint,
 					     config->timeout_ms, problem)
 		       : rc;
@@ -178,7 +176,7 @@ static int connect_device(struct fuse_session *session,
 /* Create the session and mount it. problem: one line, from libfuse or errno. */
 static int mount_now(struct mount *m, struct buffer *problem)
 {
-	struct buffer messages = {};
+	CLEANUP(buffer_deinit) struct buffer messages = {};
 	int rc = 0;
 
 	captured = &messages;
@@ -202,7 +200,6 @@ static int mount_now(struct mount *m, struct buffer *problem)
 		}
 	}
 	captured = nullptr;
-	buffer_deinit(&messages);
 	return rc;
 }
 
@@ -302,7 +299,8 @@ void kernel_session_close(struct mount *m)
 /* INIT is the first request, and the kernel has sent it during the mount. */
 static int answer_init(struct mount *m)
 {
-	void *inbox = mem_alloc(TAKEOVER_STATE_INBOX_BYTES);
+	CLEANUP(mem_release) void *inbox =
+		mem_alloc(TAKEOVER_STATE_INBOX_BYTES);
 	ssize_t size;
 	int rc;
 
@@ -318,7 +316,6 @@ static int answer_init(struct mount *m)
 	} else {
 		rc = size == 0 ? -ENODEV : (int)size;
 	}
-	mem_free(inbox);
 	return rc;
 }
 

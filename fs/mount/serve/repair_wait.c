@@ -187,7 +187,7 @@ bool repair_wait_takes(struct repair_wait *w, struct bytes request,
 static void release(struct mount *m, const struct waiter *waiter, int error)
 {
 	struct pending p = waiter->pending;
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 
 	takeover_state_attachment(m->config.takeover_state,
 				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
@@ -203,7 +203,6 @@ static void release(struct mount *m, const struct waiter *waiter, int error)
 	if (error == 0 && waiter->is_interrupted) { /* tell the handler */
 		(void)kernel_request_is_awaited(mount_device(m), p.unique);
 	}
-	buffer_deinit(&request);
 }
 
 /* Release the requests that are due by until_ms. */

@@ -165,19 +165,18 @@ enum takeover_fit takeover_fit(const struct takeover_state *state,
 
 static void refuse_kept_writes(struct mount *m)
 {
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 
 	for (uint64_t i = 0;
 	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
 		request_record_failure(m, buffer_bytes(&request));
 	}
-	buffer_deinit(&request);
 }
 
 /* AB5. The ticket and the owner are those of ops/lock.c. */
 static void withdraw_failed_lock(struct mount *m, struct pending p)
 {
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 	struct fuse_lk_in in;
 
 	if (p.record->opcode != FUSE_SETLK && p.record->opcode != FUSE_SETLKW) {
@@ -194,13 +193,12 @@ static void withdraw_failed_lock(struct mount *m, struct pending p)
 					  .owner = in.owner,
 					  .ticket = p.unique});
 	}
-	buffer_deinit(&request);
 }
 
 /* The kernel ignores the replies. */
 static void serve_kept_releases(struct mount *m)
 {
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 
 	for (uint64_t i = 0;
 	     takeover_state_kept(m->config.takeover_state, i, &request); i++) {
@@ -218,7 +216,6 @@ static void serve_kept_releases(struct mount *m)
 			request_serve(m, &buf, unrecorded);
 		}
 	}
-	buffer_deinit(&request);
 }
 
 static void end_absence(struct takeover_state *state)
@@ -254,7 +251,7 @@ static bool may_fail(const struct pending_record *record)
 /* libfuse needs INIT before any other request. The kernel ignores the reply. */
 static void replay(struct mount *m, struct pending p)
 {
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 
 	takeover_state_attachment(m->config.takeover_state,
 				  TAKEOVER_STATE_REQUESTS, p.slot, &request);
@@ -269,14 +266,13 @@ static void replay(struct mount *m, struct pending p)
 						 .size = request.size},
 			      p);
 	}
-	buffer_deinit(&request);
 }
 
 /* A write may be applied already, and a write-back may be replayed before it. */
 static void announce_replays(struct mount *m, const struct pending *all,
 			     size_t count)
 {
-	struct buffer request = {};
+	CLEANUP(buffer_deinit) struct buffer request = {};
 
 	for (size_t i = 0; i < count; i++) {
 		takeover_state_attachment(m->config.takeover_state,
@@ -284,7 +280,6 @@ static void announce_replays(struct mount *m, const struct pending *all,
 					  &request);
 		mapped_files_on_request(m, buffer_bytes(&request));
 	}
-	buffer_deinit(&request);
 }
 
 static bool is_open(void *context, uint64_t handle)

@@ -79,8 +79,8 @@ static void print_json(const struct fs_quota *q, struct bytes path,
 static void print(struct command_call *call, struct kv_reader *r,
 		  const struct fs_quota *q)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer found = {};
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer found = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 
 	if (q->number != 0) {
 		scope_show(call->scope,
@@ -94,7 +94,6 @@ static void print(struct command_call *call, struct kv_reader *r,
 	} else {
 		print_text(q, buffer_text(&path), &call->out);
 	}
-	buffer_deinit(&path);
 }
 
 static enum call_progress show(struct command_call *call, struct kv_reader *r,

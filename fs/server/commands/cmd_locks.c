@@ -32,7 +32,7 @@ static int find_path(struct command_call *call, uint64_t ino,
 /* F_GETLK needs an open file, too. */
 static bool is_listed(struct command_call *call, uint64_t ino)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	struct kv_reader *r = &call->view->reader;
 	const char *under = call->request.path;
 	struct fs_attr attr;
@@ -50,7 +50,7 @@ static bool is_listed(struct command_call *call, uint64_t ino)
 static int print_row(struct command_call *call, struct lock_row *row)
 {
 	struct locks_state *s = call->state;
-	struct buffer found = {};
+	CLEANUP(buffer_deinit) struct buffer found = {};
 	int rc = find_path(call, row->ino, &found);
 	const char *path = rc == 0 ? buffer_text(&found) : nullptr;
 
@@ -60,7 +60,6 @@ static int print_row(struct command_call *call, struct lock_row *row)
 	} else {
 		lock_text_line(row, path, &call->out);
 	}
-	buffer_deinit(&found);
 	return rc == -ENOENT || rc == -EAGAIN ? 0 : rc;
 }
 
@@ -130,7 +129,7 @@ static enum call_progress start_locks(struct command_call *call)
 {
 	struct locks_state *s = call->state;
 	struct kv_reader *r = call_open_view(call);
-	[[gnu::cleanup(buffer_deinit)]] struct buffer plain = {};
+	CLEANUP(buffer_deinit) struct buffer plain = {};
 	struct fs_attr top;
 	int rc;
 

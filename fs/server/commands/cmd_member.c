@@ -24,7 +24,7 @@ static void on_changed(void *context, int status, const char *text,
 {
 	struct command_call *call = context;
 	struct message_invitation *invitation = call->state;
-	struct buffer word = {}, line = {};
+	CLEANUP(buffer_deinit) struct buffer word = {}, line = {};
 
 	if (invited != nullptr) {
 		invited_word(invited, &word);
@@ -36,8 +36,6 @@ static void on_changed(void *context, int status, const char *text,
 	}
 	call_wake_with_text(call, status,
 			    invited != nullptr ? buffer_text(&line) : text);
-	buffer_deinit(&word);
-	buffer_deinit(&line);
 }
 
 static enum call_progress answer_change(struct command_call *call)

@@ -34,7 +34,7 @@ static void put_member(struct json_writer *w, const char *name,
 
 static void put_members(struct json_writer *w, struct command_call *call)
 {
-	struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
 	bool is_awaited = false;
 
 	json_begin_array(w, "members", JSON_ONE_LINE);
@@ -49,7 +49,6 @@ static void put_members(struct json_writer *w, struct command_call *call)
 	}
 	json_end(w);
 	json_put_bool(w, "awaited", is_awaited);
-	mem_free(status);
 }
 
 /* Times are given since 1970. */

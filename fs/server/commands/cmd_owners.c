@@ -21,7 +21,7 @@ static void print_name(const char *before, const char *name, struct buffer *out)
 static enum call_progress show(struct command_call *call,
 			       const struct fs_owners *known)
 {
-	struct host_names host = {};
+	CLEANUP(host_names_deinit) struct host_names host = {};
 	struct fs_owner_span span;
 
 	(void)host_names_refresh(&host);
@@ -44,7 +44,6 @@ static enum call_progress show(struct command_call *call,
 		}
 		buffer_printf(&call->out, "\n");
 	}
-	host_names_deinit(&host);
 	return answer_done(call);
 }
 
@@ -89,7 +88,7 @@ static enum call_progress change(struct command_call *call,
 {
 	bool forgets = strcmp(call->request.args[0], "forget") == 0;
 	struct fs_op op = {.kind = FS_OP_CLOSE};
-	struct fs_owners list = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners list = {};
 
 	if (forgets && !answer_unless_level(call, FS_LEVEL_UNDO)) {
 		return CALL_ANSWERS;
@@ -99,7 +98,6 @@ static enum call_progress change(struct command_call *call,
 						     known->at[i].id, &list);
 	}
 	fs_owners_encode(&list, &call->out);
-	fs_owners_deinit(&list);
 	if (call->out.size == 0) {
 		return answer_refuse(call, ENOENT,
 				     "the tree has no such name; raftfsctl "
@@ -111,7 +109,7 @@ static enum call_progress change(struct command_call *call,
 
 static enum call_progress start_owners(struct command_call *call)
 {
-	struct fs_owners known = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners known = {};
 	enum call_progress progress;
 	int rc;
 
@@ -126,7 +124,6 @@ static enum call_progress start_owners(struct command_call *call)
 	} else {
 		progress = change(call, &known);
 	}
-	fs_owners_deinit(&known);
 	return progress;
 }
 

@@ -45,7 +45,7 @@ static enum call_progress propose(struct command_call *call,
 				  enum fs_reload_action action,
 				  const struct fs_reload *report)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer data = {};
+	CLEANUP(buffer_deinit) struct buffer data = {};
 	struct fs_op op = {.kind = FS_OP_RELOAD,
 			   .mode = action,
 			   .flags = report->phase == FS_RELOAD_RUNNING ? FS_EXCL

@@ -98,8 +98,8 @@ static void print_json(struct reloads_state *s, const struct fs_reload *report,
 
 static void print_report(void *context, const struct fs_reload *report)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer failure = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer failure = {};
 	struct command_call *call = context;
 	struct reloads_state *s = call->state;
 	char time[FORMAT_TIME_BYTES];

@@ -58,9 +58,9 @@ static enum call_progress refuse_old(struct command_call *call,
 
 static void warn_of_age(struct command_call *call)
 {
-	struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
 	char heard[FORMAT_TIME_BYTES];
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	if (status->quorum) {
 		buffer_printf(&text, "lags behind its cluster");
@@ -81,14 +81,12 @@ static void warn_of_age(struct command_call *call)
 			      format_time(heard, time(nullptr) - ago_s));
 	}
 	answer_warn(call, "warning: this node %s", buffer_text(&text));
-	buffer_deinit(&text);
-	mem_free(status);
 }
 
 static void add_warnings(struct command_call *call)
 {
 	const char *forgotten = kv_erasure_backup_warning(call->kv);
-	struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
 	char *age;
 
 	if (kv_has_diverged(call->kv)) {
@@ -100,7 +98,6 @@ static void add_warnings(struct command_call *call)
 	} else if (call->fell_back) {
 		warn_of_age(call);
 	}
-	mem_free(status);
 	if (forgotten != nullptr) {
 		age = mem_strdup(call->response.reason);
 		answer_warn(call, "warning: the backup %s%s%s", forgotten,

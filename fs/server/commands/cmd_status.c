@@ -11,7 +11,7 @@
 
 static enum call_progress start_status(struct command_call *call)
 {
-	struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
 	enum kv_reads reads = call->env->config.reads;
 
 	if (call->request.json) {
@@ -19,7 +19,6 @@ static enum call_progress start_status(struct command_call *call)
 	} else {
 		status_text_lines(status, reads, &call->out);
 	}
-	mem_free(status);
 	return answer_done(call);
 }
 
@@ -31,8 +30,8 @@ const struct server_command server_status = {
 
 static enum call_progress start_health(struct command_call *call)
 {
-	struct kv_status *status = call_node_status(call);
-	struct health *health = mem_zalloc(sizeof *health);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct health *health = mem_zalloc(sizeof *health);
 	struct kv_reader *view = call_open_view(call);
 
 	health_of_daemon(call->kv, status, view, health);
@@ -47,8 +46,6 @@ static enum call_progress start_health(struct command_call *call)
 	}
 	call->response.exit_code = (int)health_severity(health);
 	health_deinit(health);
-	mem_free(health);
-	mem_free(status);
 	return answer_done(call);
 }
 

@@ -145,7 +145,7 @@ static bool has_open_files(const struct erasure_wait *w, struct kv *kv)
 static enum call_progress send_result(struct command_call *call,
 				      const struct erasure_wait *w)
 {
-	struct buffer missing = {};
+	CLEANUP(buffer_deinit) struct buffer missing = {};
 	bool is_one = w->kept_count == 1;
 
 	if (has_open_files(w, call->kv)) {
@@ -166,7 +166,6 @@ static enum call_progress send_result(struct command_call *call,
 			    buffer_text(&missing));
 		call->response.exit_code = ERASURE_WAIT_EXIT_INCOMPLETE;
 	}
-	buffer_deinit(&missing);
 	return answer_done(call);
 }
 

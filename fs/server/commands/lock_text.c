@@ -102,8 +102,8 @@ void lock_text_line(const struct lock_row *row, const char *path,
 		    struct buffer *out)
 {
 	const struct fs_lock *lock = &row->lock;
-	struct buffer node = {};
-	struct buffer process = {};
+	CLEANUP(buffer_deinit) struct buffer node = {};
+	CLEANUP(buffer_deinit) struct buffer process = {};
 	char pid[FIELD_BYTES];
 	char range[FIELD_BYTES];
 	char since[FORMAT_TIME_BYTES];
@@ -123,8 +123,6 @@ void lock_text_line(const struct lock_row *row, const char *path,
 		append_run(row, out);
 	}
 	buffer_printf(out, "\n");
-	buffer_deinit(&node);
-	buffer_deinit(&process);
 }
 
 void lock_text_json(const struct lock_row *row, const char *path,

@@ -250,8 +250,7 @@ static enum call_progress propose_edit(struct command_call *call)
 			   .dir = c->plan->anchor,
 			   .staging_dir = first_staging(c),
 			   .version = c->rival_index};
-	struct buffer list = {};
-	enum call_progress progress;
+	CLEANUP(buffer_deinit) struct buffer list = {};
 
 	close_view(call);
 	if (c->claims.count > 0) {
@@ -261,9 +260,7 @@ static enum call_progress propose_edit(struct command_call *call)
 	op.data = buffer_bytes(&list);
 	call_renew_deadline(call);
 	call->deadline_ms += plan_edit_count(c->plan) * PATIENCE_MS_PER_EDIT;
-	progress = call_propose(call, &op, on_edited);
-	buffer_deinit(&list);
-	return progress;
+	return call_propose(call, &op, on_edited);
 }
 
 /* An EDIT that came before the first staging directory has not set its rival_index. */
@@ -281,7 +278,7 @@ static bool must_plan_again(const struct copy_call *c)
 /* An EDIT names inodes. After `mv app app.old` it would change app.old. */
 static bool has_moved(const struct copy_call *c, struct kv_reader *r)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	struct fs_attr attr;
 	bool is_in_place;
 
@@ -293,7 +290,6 @@ static bool has_moved(const struct copy_call *c, struct kv_reader *r)
 	}
 	is_in_place = fs_resolve(r, buffer_text(&path), &attr) == 0 &&
 		      attr.ino == c->plan->anchor;
-	buffer_deinit(&path);
 	return !is_in_place;
 }
 

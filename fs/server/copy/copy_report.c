@@ -191,7 +191,7 @@ static void describe_directories(struct path_list *l, const char *what,
 static void warn(struct command_call *call)
 {
 	struct copy_call *c = call->state;
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	buffer_append_bytes(&text, c->warning);
 	if (plan_edit_count(c->plan) > 0) {
@@ -217,7 +217,6 @@ static void warn(struct command_call *call)
 	if (text.size > 0) {
 		answer_warn(call, "warning: %s", buffer_text(&text));
 	}
-	buffer_deinit(&text);
 }
 
 /* The command is the end of the line. raftfsctl adds where the daemon is. */
@@ -251,7 +250,7 @@ static void print_outcome(struct copy_call *c, struct buffer *out)
 {
 	const size_t *counts = c->plan->counts;
 	bool has_edits = plan_edit_count(c->plan) > 0;
-	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 
 	buffer_printf(out, !has_edits		 ? "Nothing to change in "
 			   : is_restore(c)	 ? "Restored "

@@ -41,7 +41,7 @@ static bool is_used(struct survey *s, enum part part, struct kv_reader *r,
 		    const struct fs_attr *file)
 {
 	struct bytes magic = bytes_of_text(parts[part].magic);
-	struct buffer head = {};
+	CLEANUP(buffer_deinit) struct buffer head = {};
 	bool has_magic;
 
 	if (!S_ISREG(file->mode)) {
@@ -50,7 +50,6 @@ static bool is_used(struct survey *s, enum part part, struct kv_reader *r,
 	has_magic = succeeds(s, fs_read(r, file->ino, 0, magic.size, &head,
 					nullptr)) &&
 		    bytes_equal(buffer_bytes(&head), magic);
-	buffer_deinit(&head);
 	s->has_magic |= has_magic;
 	return has_magic || part == PART_DATABASE;
 }
@@ -59,8 +58,7 @@ static bool is_used(struct survey *s, enum part part, struct kv_reader *r,
 static bool is_unchanged(struct survey *s, const struct fs_attr *then,
 			 const struct fs_attr *now)
 {
-	struct buffer x = {}, y = {};
-	bool are_equal;
+	CLEANUP(buffer_deinit) struct buffer x = {}, y = {};
 
 	if (then->ino == now->ino && then->version == now->version) {
 		return true;
@@ -68,14 +66,11 @@ static bool is_unchanged(struct survey *s, const struct fs_attr *then,
 	if (then->size != now->size || now->size > LIMIT_HISTORY_SMALL_BYTES) {
 		return false;
 	}
-	are_equal = succeeds(s, fs_read(s->scope->old, then->ino, 0, then->size,
-					&x, nullptr)) &&
-		    succeeds(s, fs_read(s->scope->present, now->ino, 0,
-					now->size, &y, nullptr)) &&
-		    bytes_equal(buffer_bytes(&x), buffer_bytes(&y));
-	buffer_deinit(&x);
-	buffer_deinit(&y);
-	return are_equal;
+	return succeeds(s, fs_read(s->scope->old, then->ino, 0, then->size, &x,
+				   nullptr)) &&
+	       succeeds(s, fs_read(s->scope->present, now->ino, 0, now->size,
+				   &y, nullptr)) &&
+	       bytes_equal(buffer_bytes(&x), buffer_bytes(&y));
 }
 
 static bool is_within(const char *path, const char *top)
@@ -128,8 +123,8 @@ static void examine(struct survey *s, enum part part, const char *path)
 /* Programs that have the database open would go on with its WAL and shared memory. */
 static void examine_users(struct survey *s, const char *path, int size)
 {
-	char *memory = mem_printf("%.*s-shm", size, path);
-	char *wal = mem_printf("%.*s-wal", size, path);
+	CLEANUP(mem_release) char *memory = mem_printf("%.*s-shm", size, path);
+	CLEANUP(mem_release) char *wal = mem_printf("%.*s-wal", size, path);
 	struct kv_reader *r = s->scope->present;
 	bool is_open = false;
 	struct fs_attr now;
@@ -141,8 +136,6 @@ static void examine_users(struct survey *s, const char *path, int size)
 	    is_open) {
 		s->state |= DATABASE_STATE_LEFT;
 	}
-	mem_free(memory);
-	mem_free(wal);
 }
 
 /* Examine the database of which the path is the part with this suffix, if it has that. */

@@ -14,7 +14,7 @@ static bool is_zeros(const struct buffer *b)
 static int compare_zeros(struct kv_reader *r, uint64_t ino, uint64_t from,
 			 uint64_t end, bool *is_same)
 {
-	struct buffer piece = {};
+	CLEANUP(buffer_deinit) struct buffer piece = {};
 	int rc = 0;
 
 	*is_same = true;
@@ -29,20 +29,18 @@ static int compare_zeros(struct kv_reader *r, uint64_t ino, uint64_t from,
 			from += piece.size;
 		}
 	}
-	buffer_deinit(&piece);
 	return rc == -ENXIO ? 0 : rc;
 }
 
 int file_compare(struct kv_reader *r, uint64_t ino, uint64_t from,
 		 uint64_t offset, struct bytes data, bool *is_same)
 {
-	struct buffer piece = {};
+	CLEANUP(buffer_deinit) struct buffer piece = {};
 	int rc = compare_zeros(r, ino, from, offset, is_same);
 
 	if (rc == 0 && *is_same && data.size > 0) {
 		rc = fs_read(r, ino, offset, data.size, &piece, nullptr);
 		*is_same = bytes_equal(buffer_bytes(&piece), data);
 	}
-	buffer_deinit(&piece);
 	return rc;
 }

@@ -40,20 +40,19 @@ static int by_number(const void *a, const void *b)
 static int add_path(struct scope *scope, struct kv_reader *r, uint64_t ino,
 		    struct path_list *found, size_t bytes_max)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	int rc = scope_find_path(scope, r, ino, "", &path);
 
 	if (rc == 0) {
 		path_list_add(found, buffer_text(&path), bytes_max);
 	}
-	buffer_deinit(&path);
 	return rc == -EIO || rc == -EUCLEAN ? rc : 0;
 }
 
 int files_in_use(struct scope *scope, struct kv_reader *r, struct bytes inos,
 		 struct path_list *found, size_t bytes_max)
 {
-	struct buffer used = {};
+	CLEANUP(buffer_deinit) struct buffer used = {};
 	uint64_t ino;
 	int rc = inos.size > 0 ? fs_locks(r, on_lock, &used) : 0;
 
@@ -71,6 +70,5 @@ int files_in_use(struct scope *scope, struct kv_reader *r, struct bytes inos,
 			rc = add_path(scope, r, ino, found, bytes_max);
 		}
 	}
-	buffer_deinit(&used);
 	return rc;
 }

@@ -19,7 +19,7 @@ int interference_update(struct interference *i, struct kv_reader *r,
 			const char *path)
 {
 	struct fs_journal_span span = {};
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_event e;
 	int rc = fs_journal_span(r, &span);
 
@@ -35,6 +35,5 @@ int interference_update(struct interference *i, struct kv_reader *r,
 				e.kind == FS_EVENT_ATTRIB && S_ISDIR(e.type);
 		}
 	}
-	buffer_deinit(&memory);
 	return rc;
 }

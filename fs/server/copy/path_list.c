@@ -21,7 +21,7 @@ void path_list_add(struct path_list *l, const char *path, size_t bytes_max)
 void path_list_add_shown(struct path_list *l, struct scope *scope,
 			 const char *path, size_t bytes_max)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer shown = {};
+	CLEANUP(buffer_deinit) struct buffer shown = {};
 
 	scope_show(scope, path, &shown);
 	path_list_add(l, buffer_text(&shown), bytes_max);

@@ -99,13 +99,12 @@ static bool ends_with(struct bytes name, const char *suffix)
 static int find_part(struct plan *p, uint64_t dir, struct bytes database,
 		     const char *suffix, struct fs_attr *attr)
 {
-	struct buffer name = {};
+	CLEANUP(buffer_deinit) struct buffer name = {};
 	int rc;
 
 	buffer_append_bytes(&name, database);
 	buffer_printf(&name, "%s", suffix);
 	rc = fs_lookup(p->r, dir, buffer_bytes(&name), attr);
-	buffer_deinit(&name);
 	if (rc != 0 || !S_ISREG(attr->mode)) {
 		*attr = (struct fs_attr){};
 	}
@@ -265,13 +264,12 @@ static int find_opening(struct plan *p, const struct plan_level *l, bool *opens)
 	struct acl_rights new = {l->mode, l->uid, l->gid, {}, S_IXOTH};
 	struct acl_rights old = {
 		l->old.mode, l->old.uid, l->old.gid, {}, S_IXOTH};
-	struct buffer acl = {};
+	CLEANUP(buffer_deinit) struct buffer acl = {};
 	int rc = fs_getxattr(p->r, l->old.ino, access, &acl);
 
 	(void)fs_edits_find_xattr(&l->xattrs, access, &new.acl);
 	old.acl = buffer_bytes(&acl);
 	*opens = acl_admits_more(&new, &old);
-	buffer_deinit(&acl);
 	return rc == -ENODATA ? 0 : rc;
 }
 
@@ -279,7 +277,7 @@ static int find_opening(struct plan *p, const struct plan_level *l, bool *opens)
 static int keep_xattr(struct plan *p, struct plan_level *l, const char *text)
 {
 	struct bytes name = bytes_of_text(text), then;
-	struct buffer now = {};
+	CLEANUP(buffer_deinit) struct buffer now = {};
 	int rc = fs_getxattr(p->r, l->old.ino, name, &now);
 
 	if (rc == 0 && (strcmp(text, FS_ACL_ACCESS) == 0 ||
@@ -291,7 +289,6 @@ static int keep_xattr(struct plan *p, struct plan_level *l, const char *text)
 		   !bytes_equal(buffer_bytes(&now), then)) {
 		l->has_other_rights = true;
 	}
-	buffer_deinit(&now);
 	return rc;
 }
 
@@ -300,7 +297,7 @@ static int keep_xattr(struct plan *p, struct plan_level *l, const char *text)
 static int keep_closed(struct plan *p, struct plan_level *l)
 {
 	static const char *const acls[] = {FS_ACL_ACCESS, FS_ACL_DEFAULT};
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 	struct bytes value;
 	int rc = fs_listxattr(p->r, l->old.ino, &names);
 	const char *all = (const char *)names.data;
@@ -323,14 +320,13 @@ static int keep_closed(struct plan *p, struct plan_level *l)
 	}
 	l->has_other_rights |= names.size != l->xattr_name_bytes;
 	plan_list(p, &p->closed);
-	buffer_deinit(&names);
 	return rc;
 }
 
 static int edit_rights(struct plan *p, struct plan_level *l)
 {
 	struct fs_edited_directory d;
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 	bool opens = false;
 	int rc = plan_is_above(p, buffer_bytes(&p->staying))
 			 ? find_opening(p, l, &opens)
@@ -358,7 +354,6 @@ static int edit_rights(struct plan *p, struct plan_level *l)
 					 .is_rights = true},
 		      buffer_bytes(&encoded));
 	plan_note(p, COPY_CHANGES, l->mode, false);
-	buffer_deinit(&encoded);
 	return rc;
 }
 
@@ -394,7 +389,7 @@ static bool may_be_same_file(const struct plan_level *l)
 /* The view may have more content or more attributes than the steps have compared. */
 static int compare_ends(struct plan *p, struct plan_level *l)
 {
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 	int rc = 0;
 
 	if (S_ISREG(l->mode) && !l->ignores_content) {
@@ -404,7 +399,6 @@ static int compare_ends(struct plan *p, struct plan_level *l)
 		rc = fs_listxattr(p->r, l->old.ino, &names);
 		l->has_other_rights = names.size != l->xattr_name_bytes;
 	}
-	buffer_deinit(&names);
 	return rc;
 }
 
@@ -493,7 +487,7 @@ static int take_content(struct plan *p, struct plan_level *l, uint64_t offset,
 static int take_xattr(struct plan *p, struct plan_level *l, struct bytes name,
 		      struct bytes value)
 {
-	struct buffer old = {};
+	CLEANUP(buffer_deinit) struct buffer old = {};
 	int rc = plan_may_set_xattr(p, name);
 
 	if (rc == 0) {
@@ -505,7 +499,6 @@ static int take_xattr(struct plan *p, struct plan_level *l, struct bytes name,
 		l->has_other_rights =
 			rc != 0 || !bytes_equal(buffer_bytes(&old), value);
 	}
-	buffer_deinit(&old);
 	return rc == -ENODATA ? 0 : rc;
 }
 
@@ -576,12 +569,11 @@ static int begin_file(struct plan *p, struct plan_level *l,
 
 static int begin_link(struct plan *p, struct plan_level *l, struct bytes target)
 {
-	struct buffer old = {};
+	CLEANUP(buffer_deinit) struct buffer old = {};
 	int rc = may_be_same_file(l) ? fs_readlink(p->r, l->old.ino, &old) : 0;
 
 	l->has_other_content |= !bytes_equal(buffer_bytes(&old), target);
 	l->stored_bytes = target.size;
-	buffer_deinit(&old);
 	return rc;
 }
 

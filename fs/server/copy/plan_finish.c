@@ -107,7 +107,8 @@ static uint64_t mark_rebuilt(struct plan *p, uint64_t threshold,
 /* Return whether the list is short enough then. */
 static bool choose_rebuilt(struct plan *p)
 {
-	uint64_t *weights = mem_alloc(plan_node_count(p) * sizeof *weights);
+	CLEANUP(mem_release) uint64_t *weights =
+		mem_alloc(plan_node_count(p) * sizeof *weights);
 	uint64_t threshold = FS_EDITS_BYTES_MAX;
 	uint64_t weight;
 
@@ -116,14 +117,13 @@ static bool choose_rebuilt(struct plan *p)
 	       threshold > WEIGHT_MIN) {
 		threshold /= 2;
 	}
-	mem_free(weights);
 	return weight <= FS_EDITS_BYTES_MAX;
 }
 
 static int add_rebuilt_item(struct plan *p, uint32_t node)
 {
 	const struct plan_node *n = plan_node_at(p, node);
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	struct fs_name name;
 	int rc = fs_names(p->r, n->ino, fs_name_take, &name);
 
@@ -138,7 +138,6 @@ static int add_rebuilt_item(struct plan *p, uint32_t node)
 	}
 	path_list_add_shown(&p->renewed, p->request.scope, buffer_text(&path),
 			    PLAN_LIST_BYTES);
-	buffer_deinit(&path);
 	return rc;
 }
 

@@ -111,7 +111,7 @@ void plan_note(struct plan *p, enum copy_effect effect, uint32_t mode,
 		plan_list(p, &p->losses);
 	}
 	if (p->request.lists) {
-		[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+		CLEANUP(buffer_deinit) struct buffer path = {};
 
 		scope_show(p->request.scope, buffer_text(&p->path), &path);
 		copy_line_encode(&(struct copy_line){effect, S_ISDIR(mode),

@@ -100,13 +100,12 @@ static void discard(struct command_call *call, const struct step_feed *f,
 	struct fs_op op = {.kind = FS_OP_DISCARD,
 			   .flags = f->queue.flags,
 			   .staging_dir = staging};
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	fs_op_encode(&op, &encoded);
 	call_renew_deadline(call);
 	(void)kv_propose(call->kv, buffer_bytes(&encoded), call->deadline_ms,
 			 ignore_result, nullptr);
-	buffer_deinit(&encoded);
 }
 
 void step_feed_deinit(struct command_call *call, struct step_feed *f)

@@ -68,7 +68,7 @@ static int follow_link(struct event_filter *f, uint64_t ino,
 		       const char *mountpoint, struct buffer *done,
 		       struct buffer *rest, size_t pos)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer target = {};
+	CLEANUP(buffer_deinit) struct buffer target = {};
 	int rc = fs_readlink(f->r, ino, &target);
 	const char *text;
 
@@ -89,8 +89,8 @@ static int follow_link(struct event_filter *f, uint64_t ino,
 static int follow_links(struct event_filter *f, const char *path,
 			const char *mountpoint)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer done = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer rest = {};
+	CLEANUP(buffer_deinit) struct buffer done = {};
+	CLEANUP(buffer_deinit) struct buffer rest = {};
 	unsigned link_count = 0;
 	size_t pos = 0;
 	int rc = 0;
@@ -137,7 +137,7 @@ static bool has_link(struct kv_reader *r, const char *path)
 int event_filter_aim(struct event_filter *f, struct kv_reader *r,
 		     const char *mountpoint)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer joined = {};
+	CLEANUP(buffer_deinit) struct buffer joined = {};
 	struct fs_journal_span span = {};
 	int rc = scope_find_top(f->scope, r);
 
@@ -198,7 +198,7 @@ static bool moves_top(struct event_filter *f, const struct fs_event *e)
 /* EV3. The journal is read backward, and each event at most once. */
 static bool is_after_top_move(struct event_filter *f, uint64_t number)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_event e;
 
 	while (f->scope->top.size > 0 && !f->is_settled_exact &&
@@ -233,7 +233,7 @@ static bool is_trusted(const struct event_filter *f, const struct fs_event *e)
 static bool show_name(struct event_filter *f, const struct fs_event *e,
 		      struct bytes name, uint64_t dir, struct buffer *shown)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	struct fs_attr now;
 	bool is_shown;
 

@@ -114,8 +114,8 @@ int scope_enter(struct scope *s, struct kv_reader *r,
 		struct message_request *request, bool has_version)
 {
 	char *at = strrchr(request->path, has_version ? '@' : '\0');
-	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer end = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer end = {};
 	int rc;
 
 	if (at == nullptr || request->path[0] != '/' ||
@@ -297,7 +297,7 @@ void scope_show(struct scope *s, const char *path, struct buffer *out)
 
 void scope_quote(struct scope *s, const char *path, struct buffer *out)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer own = {};
+	CLEANUP(buffer_deinit) struct buffer own = {};
 
 	if (s != nullptr) {
 		append_own_path(s, path, &own);

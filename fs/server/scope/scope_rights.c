@@ -78,7 +78,7 @@ bool scope_owns(const struct scope *s, const struct fs_attr *attr)
 static bool mode_permits(const struct scope *s, struct kv_reader *r,
 			 const struct fs_attr *attr, unsigned permissions)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer acl = {};
+	CLEANUP(buffer_deinit) struct buffer acl = {};
 	struct acl_user user = scope_user(s);
 	bool permits;
 	int rc;

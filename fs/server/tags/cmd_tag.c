@@ -104,7 +104,7 @@ static enum call_progress on_tagged(struct command_call *call)
 {
 	struct tag_state *s = call->state;
 	const char *name = call->request.args[0];
-	[[gnu::cleanup(buffer_deinit)]] struct buffer shown = {};
+	CLEANUP(buffer_deinit) struct buffer shown = {};
 
 	if (call->status != 0 || call->result.error != 0) {
 		return call->status != 0 ? answer_result(call)
@@ -235,13 +235,12 @@ static bool fits(struct command_call *call, const struct fs_usage *u,
 /* As for statfs(2), the database may need twice the size of its content. */
 static bool fits_on_disk(struct command_call *call)
 {
-	struct kv_status *status = call_node_status(call);
+	CLEANUP(mem_release) struct kv_status *status = call_node_status(call);
 	struct fs_usage disk = {.bytes_max = status->disk_bytes > 0
 						     ? status->disk_free / 2
 						     : UINT64_MAX,
 				.inodes_max = INT64_MAX};
 
-	mem_free(status);
 	return fits(call, &disk, "the data disk of this node",
 		    "free some space there");
 }

@@ -38,7 +38,7 @@ static void print_json(struct json_writer *w, const struct fs_tag *tag,
 static void print_text(const struct list_state *s, const struct fs_tag *tag,
 		       const char *path, const char *time, struct buffer *out)
 {
-	struct buffer size = {};
+	CLEANUP(buffer_deinit) struct buffer size = {};
 
 	if (s->last[0] == '\0') {
 		buffer_printf(out, "%-*s  %-20s  %9s %7s  PATH\n",
@@ -50,14 +50,13 @@ static void print_text(const struct list_state *s, const struct fs_tag *tag,
 		      tag->name, time, buffer_text(&size), tag->size.inodes);
 	names_escape(path, out);
 	buffer_printf(out, "\n");
-	buffer_deinit(&size);
 }
 
 static bool print_tag(void *context, const struct fs_tag *tag)
 {
 	struct command_call *call = context;
 	struct list_state *s = call->state;
-	[[gnu::cleanup(buffer_deinit)]] struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	char time[FORMAT_TIME_BYTES];
 
 	if (strcmp(tag->name, s->last) <= 0 ||

@@ -13,7 +13,7 @@
 static void refuse_path(struct command_call *call, const struct fs_tag *tag,
 			int rc)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 
 	names_escape(tag->path, &path);
 	if (rc == -EXDEV && scope_is_boundless(call->scope)) {
@@ -29,7 +29,6 @@ static void refuse_path(struct command_call *call, const struct fs_tag *tag,
 	} else {
 		answer_errno(call, -rc);
 	}
-	buffer_deinit(&path);
 }
 
 bool tag_use_open(struct command_call *call, struct fs_tag_reader *tag,
@@ -71,7 +70,7 @@ static bool note_tag(void *has_tags, const struct fs_tag *)
 static int find_holder(struct kv_reader *r, const char *path,
 		       struct fs_tag *tag)
 {
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	bool has_tags = false;
 	int rc = fs_tag_each(r, note_tag, &has_tags);
 
@@ -81,7 +80,6 @@ static int find_holder(struct kv_reader *r, const char *path,
 	if (rc == 0 || rc == -ENOENT) {
 		rc = fs_tag_find_holder(r, path, &inos, tag);
 	}
-	buffer_deinit(&inos);
 	return rc;
 }
 

@@ -40,7 +40,7 @@ bool health_awaits_address(const struct kv_status *status)
 
 static void check_quorum(const struct kv_status *s, struct health *h)
 {
-	struct buffer remedy = {};
+	CLEANUP(buffer_deinit) struct buffer remedy = {};
 
 	if (!s->quorum) {
 		link_report_quorum_remedy(s, &remedy);
@@ -56,7 +56,6 @@ static void check_quorum(const struct kv_status *s, struct health *h)
 			   "writes wait: this node has no session "
 			   "with its cluster yet");
 	}
-	buffer_deinit(&remedy);
 }
 
 bool health_is_down(const struct kv_status *status, const struct node_member *m)
@@ -180,7 +179,7 @@ static void check_lag(const struct kv_status *s, struct health *h)
 
 static void check_clocks(const struct kv_status *s, struct health *h)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	kv_clocks_text(s, &text);
 	if (text.size > 0) {
@@ -191,7 +190,6 @@ static void check_clocks(const struct kv_status *s, struct health *h)
 			   "stamps all files: %s",
 			   buffer_text(&text));
 	}
-	buffer_deinit(&text);
 }
 
 /* The cluster has an address for this node, but the node was started without a
@@ -251,7 +249,7 @@ static void note_read_lease(const struct kv_status *s, struct health *h)
 /* A node without a quorum knows too little of the others. */
 static void note_tolerance(const struct kv_status *s, struct health *h)
 {
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 
 	if (!s->quorum) {
 		return;
@@ -267,7 +265,6 @@ static void note_tolerance(const struct kv_status *s, struct health *h)
 		    s->tolerated_failures,
 		    s->tolerated_failures == 1 ? "" : "s", buffer_text(&names),
 		    names.size > 0 ? ")" : "");
-	buffer_deinit(&names);
 }
 
 /* Describe a cluster without problems. A node that was invited and has not
@@ -275,7 +272,7 @@ static void note_tolerance(const struct kv_status *s, struct health *h)
 static void summarize(const struct kv_status *s, struct health *h)
 {
 	bool leads = strcmp(s->leader, s->name) == 0;
-	struct buffer rest = {};
+	CLEANUP(buffer_deinit) struct buffer rest = {};
 	size_t count = 0;
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
@@ -292,7 +289,6 @@ static void summarize(const struct kv_status *s, struct health *h)
 		mem_printf("%s %s%s; members: %zu, all there%s", s->name,
 			   leads ? "leads" : "follows ", leads ? "" : s->leader,
 			   count, buffer_text(&rest));
-	buffer_deinit(&rest);
 }
 
 void health_check_status(const struct kv_status *status, struct health *h)

@@ -329,8 +329,8 @@ void link_report_member(const struct kv_status *s, const struct node_member *m,
 			struct health *h)
 {
 	const struct node_member *telling = most_telling(s);
-	struct buffer what = {};
-	struct buffer action = {};
+	CLEANUP(buffer_deinit) struct buffer what = {};
+	CLEANUP(buffer_deinit) struct buffer action = {};
 
 	if (!s->quorum && telling != nullptr && telling->foreign) {
 		return; /* starting it could revive the old cluster */
@@ -343,8 +343,6 @@ void link_report_member(const struct kv_status *s, const struct node_member *m,
 	}
 	health_add(h, HEALTH_WARNING, "member", buffer_text(&action), "%s",
 		   buffer_text(&what));
-	buffer_deinit(&what);
-	buffer_deinit(&action);
 }
 
 /* --- The quorum ----------------------------------------------------------- */

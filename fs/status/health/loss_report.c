@@ -211,7 +211,7 @@ static bool matters(const struct loss *l)
 static void warn(struct kv_reader *r, const struct loss *l, struct health *h)
 {
 	int32_t keeper = file_of(l->ino, true).keeper;
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	describe(r, l, &text);
 	if (keeper > 0 && keeper != l->pid) {
@@ -219,7 +219,6 @@ static void warn(struct kv_reader *r, const struct loss *l, struct health *h)
 	}
 	health_add(h, HEALTH_WARNING, "loss", wordings[l->kind].action, "%s",
 		   buffer_text(&text));
-	buffer_deinit(&text);
 }
 
 /* Return all losses, those of `latest` first; mem_free() them. */

@@ -52,7 +52,7 @@ static void describe_process(pid_t process, struct buffer *out)
 static void warn(struct kv_reader *names, struct lost_lock lost,
 		 struct health *h)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	describe_process(lost.process, &text);
 	buffer_printf(&text, " has lost its lock on ");
@@ -63,12 +63,11 @@ static void warn(struct kv_reader *names, struct lost_lock lost,
 		   "restart it, because another node may be doing its work, "
 		   "and its changes fail",
 		   "%s", buffer_text(&text));
-	buffer_deinit(&text);
 }
 
 void lost_locks_report_health(struct kv_reader *names, struct health *h)
 {
-	struct buffer losers = {};
+	CLEANUP(buffer_deinit) struct buffer losers = {};
 	struct lost_lock lost;
 	size_t count;
 
@@ -87,5 +86,4 @@ void lost_locks_report_health(struct kv_reader *names, struct health *h)
 			   "restart those above, and ask again",
 			   "further processes have lost their locks");
 	}
-	buffer_deinit(&losers);
 }

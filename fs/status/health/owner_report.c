@@ -11,7 +11,7 @@ enum { SHOWN_MAX = 4 }; /* `raftfsctl owners` lists them all */
 static void add_conflict(const struct fs_owners *known,
 			 const struct fs_owner *local, struct health *h)
 {
-	struct buffer what = {}, remedy = {};
+	CLEANUP(buffer_deinit) struct buffer what = {}, remedy = {};
 
 	host_names_conflict_text(known, local, &what);
 	host_names_remedy_text(fs_owners_find(known, local->id).at->name,
@@ -20,8 +20,6 @@ static void add_conflict(const struct fs_owners *known,
 		   "%s, so %s gets no rights from that number, and cannot "
 		   "create files",
 		   buffer_text(&what), local->name);
-	buffer_deinit(&what);
-	buffer_deinit(&remedy);
 }
 
 static void add_dispute(struct fs_owner_span span, bool is_recorded,
@@ -29,7 +27,7 @@ static void add_dispute(struct fs_owner_span span, bool is_recorded,
 {
 	const struct fs_owner *open = span.at;
 	const struct fs_owner *other;
-	struct buffer what = {}, remedy = {};
+	CLEANUP(buffer_deinit) struct buffer what = {}, remedy = {};
 
 	while (open->role == FS_OWNER_SAME) {
 		open++;
@@ -52,16 +50,14 @@ static void add_dispute(struct fs_owner_span span, bool is_recorded,
 		   fs_owner_kind(open->id), (uint32_t)open->id,
 		   buffer_text(&what),
 		   is_recorded ? "" : ", and the level does not rise");
-	buffer_deinit(&what);
-	buffer_deinit(&remedy);
 }
 
 void owner_report_health(struct kv *kv, struct health *h)
 {
 	bool is_recorded = kv_level(kv) >= FS_LEVEL_UNDO;
 	size_t count_max = h->count + SHOWN_MAX;
-	struct fs_owners known = {};
-	struct host_names host = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners known = {};
+	CLEANUP(host_names_deinit) struct host_names host = {};
 	struct fs_owner_span span;
 
 	if (owner_survey_names(kv, &known) != 0) {
@@ -81,6 +77,4 @@ void owner_report_health(struct kv *kv, struct health *h)
 			add_dispute(span, is_recorded, h);
 		}
 	}
-	fs_owners_deinit(&known);
-	host_names_deinit(&host);
 }

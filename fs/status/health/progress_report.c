@@ -75,7 +75,7 @@ void progress_report_stalled(const struct kv_status *s, struct health *h)
 
 void progress_report_slow(const struct kv_status *s, struct health *h)
 {
-	struct buffer slow = {};
+	CLEANUP(buffer_deinit) struct buffer slow = {};
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
@@ -92,5 +92,4 @@ void progress_report_slow(const struct kv_status *s, struct health *h)
 		health_note(h, "slow", "behind, but advancing: %s",
 			    buffer_text(&slow));
 	}
-	buffer_deinit(&slow);
 }

@@ -33,7 +33,7 @@ bool reload_report_is_of_member(const struct kv_status *status,
 
 static void examine(void *context, const struct fs_reload *report)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer cause = {};
+	CLEANUP(buffer_deinit) struct buffer cause = {};
 	struct survey *s = context;
 	bool is_stuck =
 		report->phase == FS_RELOAD_RUNNING &&

@@ -44,7 +44,7 @@ static void check_use(const char *unit, uint64_t used,
 {
 	const char *action =
 		"remove files, or raise the limit: raftfsctl limits";
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	struct health_problem *problem;
 
 	if (!is_above(used, deleted->max, WARNING_PERCENT)) {
@@ -72,7 +72,6 @@ static void check_use(const char *unit, uint64_t used,
 	if (problem != nullptr) {
 		problem->unit = unit;
 	}
-	buffer_deinit(&text);
 }
 
 /* what follows the two numbers, and top the number of the user who has most. */

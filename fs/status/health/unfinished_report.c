@@ -9,7 +9,7 @@ static void check_level(const struct kv_status *s, struct health *h)
 {
 	bool waits = s->node.level < s->node.level_newest &&
 		     (s->node.level_held || s->node.level_missing[0] != '\0');
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	if (s->node.level == 0) {
 		return;
@@ -32,7 +32,6 @@ static void check_level(const struct kv_status *s, struct health *h)
 			   : "end the upgrade: install this release on "
 			     "them, or remove who is gone for good",
 		   "the cluster stays at level %s", buffer_text(&text));
-	buffer_deinit(&text);
 }
 
 static void check_encryption(const struct kv_status *s, struct health *h)
@@ -60,7 +59,7 @@ bool unfinished_report_is_joining(const struct node_member *m)
 static void note_joining(const struct kv_status *s, enum wire_standing standing,
 			 const char *title, struct health *h)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	for (size_t i = 0; i < s->node.member_count; i++) {
 		const struct node_member *m = &s->node.members[i];
@@ -74,7 +73,6 @@ static void note_joining(const struct kv_status *s, enum wire_standing standing,
 	if (text.size > 0) {
 		health_note(h, "joining", "%s", buffer_text(&text));
 	}
-	buffer_deinit(&text);
 }
 
 static void check_joining(const struct kv_status *s, struct health *h)

@@ -29,7 +29,7 @@ struct survey {
 
 bool usage_report_path(struct kv_reader *r, uint64_t ino, struct buffer *out)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	bool is_found = fs_display_path(r, ino, &path) == 0;
 	size_t cut =
 		path.size > PATH_BYTES_MAX ? path.size - PATH_BYTES_MAX : 0;
@@ -43,14 +43,13 @@ bool usage_report_path(struct kv_reader *r, uint64_t ino, struct buffer *out)
 				      ESCAPE_NON_ASCII);
 		}
 	}
-	buffer_deinit(&path);
 	return is_found;
 }
 
 static void add_full(struct survey *s, uint64_t dir, uint64_t used,
 		     uint64_t max, const char *unit)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 
 	if (max == 0 || !tree_report_is_full(used, max)) {
 		return;
@@ -64,18 +63,16 @@ static void add_full(struct survey *s, uint64_t dir, uint64_t used,
 			      s->note.size == 0 ? "the directory" : ",",
 			      buffer_text(&path), used, max, unit);
 	}
-	buffer_deinit(&path);
 }
 
 static void consider(struct kv_reader *r, struct largest *l, uint64_t dir,
 		     uint64_t used)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 
 	if (used > l->used && fs_display_path(r, dir, &path) == 0) {
 		*l = (struct largest){dir, used};
 	}
-	buffer_deinit(&path);
 }
 
 static bool on_quota(void *context, const struct fs_quota *q)
@@ -108,7 +105,7 @@ static void name_top(struct kv_reader *r, const struct fs_resource *owner,
 		     bool is_complete, struct largest l, uint64_t used,
 		     char **what)
 {
-	struct buffer text = {}, path = {};
+	CLEANUP(buffer_deinit) struct buffer text = {}, path = {};
 
 	buffer_printf(&text, "%s", *what);
 	if (owner->top_used > 0) {
@@ -124,8 +121,6 @@ static void name_top(struct kv_reader *r, const struct fs_resource *owner,
 	}
 	mem_free(*what);
 	*what = mem_strdup(buffer_text(&text));
-	buffer_deinit(&text);
-	buffer_deinit(&path);
 }
 
 /* Find the text of the problem that the tree is full of "bytes" or of "inodes". nullptr:

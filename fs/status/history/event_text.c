@@ -95,7 +95,7 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 		       struct buffer *out)
 {
 	struct json_writer w = {.out = out};
-	struct buffer position_text = {};
+	CLEANUP(buffer_deinit) struct buffer position_text = {};
 	char time[FORMAT_TIME_BYTES];
 
 	watch_position_print(position, &position_text);
@@ -118,7 +118,6 @@ static void print_json(const struct fs_event *e, struct fs_position position,
 	json_put_name_hex(&w, "path_hex", e->path);
 	json_put_name_hex(&w, "old_path_hex", e->old_path);
 	json_end(&w);
-	buffer_deinit(&position_text);
 }
 
 int event_text(struct kv_reader *r, const struct fs_event *e, bool is_json,

@@ -166,7 +166,7 @@ void advice_give(const struct kv_status *status, struct buffer *out)
 
 void advice_health(const struct kv_status *status, struct health *h)
 {
-	struct buffer missing = {};
+	CLEANUP(buffer_deinit) struct buffer missing = {};
 
 	if (began_unconfigured(status) &&
 	    describe_missing(status, &missing) > 0) {
@@ -175,5 +175,4 @@ void advice_health(const struct kv_status *status, struct health *h)
 			   "take them out of --peers",
 			   "%s", buffer_text(&missing));
 	}
-	buffer_deinit(&missing);
 }

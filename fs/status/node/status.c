@@ -294,13 +294,12 @@ static void clock_line(const struct kv_status *status, struct buffer *out)
 /* The line is left out if there is no advice. */
 static void advice_line(const struct kv_status *status, struct buffer *out)
 {
-	struct buffer advice = {};
+	CLEANUP(buffer_deinit) struct buffer advice = {};
 
 	advice_give(status, &advice);
 	if (advice.size > 0) {
 		buffer_printf(out, "advice: %s\n", buffer_text(&advice));
 	}
-	buffer_deinit(&advice);
 }
 
 static void advice_and_clock_lines(const struct kv_status *status,
@@ -562,15 +561,13 @@ static void print_fields(const struct kv_status *s, enum kv_reads reads,
 static void print_status(const struct kv_status *status, enum kv_reads reads,
 			 status_format format, struct buffer *out)
 {
-	struct buffer clock = {};
-	struct buffer advice = {};
+	CLEANUP(buffer_deinit) struct buffer clock = {};
+	CLEANUP(buffer_deinit) struct buffer advice = {};
 
 	kv_clocks_text(status, &clock);
 	advice_give(status, &advice);
 	print_fields(status, reads, buffer_text(&clock), buffer_text(&advice),
 		     format, out);
-	buffer_deinit(&advice);
-	buffer_deinit(&clock);
 }
 
 void status_text_lines(const struct kv_status *status, enum kv_reads reads,

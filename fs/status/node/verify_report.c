@@ -140,7 +140,7 @@ void verify_report_health(const struct kv_status *s, struct health *h)
 {
 	const struct kv_verification *v = &s->verification;
 	enum health_severity severity = severity_of(s);
-	struct buffer what = {};
+	CLEANUP(buffer_deinit) struct buffer what = {};
 
 	h->verdict = verify_report_verdict(v->verdict);
 	h->verdict_age_ms = kv_status_ms_since(s, v->began_ms);
@@ -162,5 +162,4 @@ void verify_report_health(const struct kv_status *s, struct health *h)
 			   "an earlier round found that the tree of "
 			   "this node differs from another's");
 	}
-	buffer_deinit(&what);
 }

@@ -107,7 +107,7 @@ static void take_list(const struct fs_notification *n,
 static void on_notification(void *, uint64_t, struct bytes encoded)
 {
 	struct fs_notification n;
-	struct fs_owners list = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners list = {};
 	bool is_gap = fs_notification_decode(encoded, &n) != 0;
 
 	if (is_gap || (n.kind == FS_NOTIFICATION_OWNERS &&
@@ -120,7 +120,6 @@ static void on_notification(void *, uint64_t, struct bytes encoded)
 		}
 		pthread_mutex_unlock(&survey.lock);
 	}
-	fs_owners_deinit(&list);
 }
 
 static bool is_member(const struct kv_status *status, const char *node)
@@ -242,7 +241,7 @@ static void propose(struct surveyor *s, uint32_t mode)
 			   .mode = mode,
 			   .owners = buffer_bytes(&s->reported),
 			   .origin.uid = FS_UID_UNKNOWN};
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 
 	memcpy(op.origin.node, s->status.name, sizeof op.origin.node);
 	fs_op_encode(&op, &encoded);
@@ -252,7 +251,6 @@ static void propose(struct surveyor *s, uint32_t mode)
 	(void)kv_propose(survey.kv, buffer_bytes(&encoded),
 			 clock_ms() + PROPOSAL_MS, on_done, nullptr);
 	pthread_mutex_lock(&survey.lock);
-	buffer_deinit(&encoded);
 }
 
 /* Replace s->reported, and return whether that has changed it. */
@@ -273,7 +271,7 @@ static bool set_report(struct surveyor *s, const struct fs_owners *list)
 static void report(struct surveyor *s)
 {
 	bool is_first = survey.needs_reports || survey.has_failed;
-	struct fs_owners list = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners list = {};
 
 	if (s->used == nullptr) {
 		return;
@@ -283,7 +281,6 @@ static void report(struct surveyor *s)
 	if (set_report(s, &list) || is_first || survey.owes_report) {
 		propose(s, is_first ? FIRST_REPORT : REPORT);
 	}
-	fs_owners_deinit(&list);
 }
 
 static void survey_round(struct surveyor *s)
@@ -346,7 +343,7 @@ static void record(struct surveyor *s)
  * cluster has left long ago, and must not add its names. */
 static void *run(void *)
 {
-	struct surveyor *s = mem_zalloc(sizeof *s);
+	CLEANUP(mem_release) struct surveyor *s = mem_zalloc(sizeof *s);
 	bool has_risen;
 
 	kv_watch(survey.kv, on_notification, nullptr);
@@ -373,7 +370,6 @@ static void *run(void *)
 	clear_used(s);
 	host_names_deinit(&s->host);
 	buffer_deinit(&s->reported);
-	mem_free(s);
 	return nullptr;
 }
 

@@ -231,7 +231,7 @@ static int block_write(struct change *c, const struct chunk *chunk,
 static int span_write(struct change *c, struct inode *inode,
 		      const struct span *s)
 {
-	struct buffer scratch = {};
+	CLEANUP(buffer_deinit) struct buffer scratch = {};
 	struct chunk chunk = {};
 	int rc = 0;
 
@@ -258,7 +258,6 @@ static int span_write(struct change *c, struct inode *inode,
 			chunk_put(c, inode, n / CHUNK_BLOCKS, &chunk);
 		}
 	}
-	buffer_deinit(&scratch);
 	return rc;
 }
 

@@ -109,11 +109,10 @@ void check_table(struct check *k, enum key_prefix prefix, kv_visit visit,
 
 bool check_has_key(struct check *k, enum key_prefix prefix, uint64_t number)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = kv_get(k->r, key_number(&key, prefix, number), &value);
 
-	buffer_deinit(&value);
 	return rc == 0;
 }
 
@@ -201,17 +200,16 @@ static void check_all(struct check *k)
 
 static void name_subject(struct check *k)
 {
-	struct buffer name = {};
+	CLEANUP(buffer_deinit) struct buffer name = {};
 
 	fs_name_subjects(k->r, &k->subject, 1, &name);
 	buffer_printf(&k->violation, ": ");
 	buffer_append_bytes(&k->violation, buffer_bytes(&name));
-	buffer_deinit(&name);
 }
 
 int fs_check(struct kv_reader *r, struct buffer *problem)
 {
-	struct check *k = mem_zalloc(sizeof *k);
+	CLEANUP(mem_release) struct check *k = mem_zalloc(sizeof *k);
 	struct tracked_reader tracked;
 	int rc;
 
@@ -232,6 +230,5 @@ int fs_check(struct kv_reader *r, struct buffer *problem)
 	}
 	buffer_deinit(&k->violation);
 	buffer_deinit(&k->empty_ids);
-	mem_free(k);
 	return rc;
 }

@@ -126,9 +126,8 @@ bool chunk_check_owned(struct check *k, const struct inode *inode, uint64_t n,
 static bool on_chunk(void *context, struct bytes key, struct bytes value)
 {
 	struct check *k = context;
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	struct chunk chunk;
-	bool is_sound;
 
 	if (key.size != CHECK_PAIR_KEY_BYTES || key_second(key) == 0 ||
 	    chunk_of_record(value, &chunk) != 0) {
@@ -136,13 +135,10 @@ static bool on_chunk(void *context, struct bytes key, struct bytes value)
 					 "a bad record of a chunk");
 	}
 	balance_add(&k->stored, key_first(key), 0, (int64_t)(0 - chunk.stored));
-	is_sound =
-		inode_get(k->r, key_first(key), &file) == 0 && file.in_blocks
-			? chunk_check_owned(k, &file, key_second(key), &chunk)
-			: check_fail_record(k, key, value,
-					    "T11: a chunk of no such file");
-	inode_deinit(&file);
-	return is_sound;
+	return inode_get(k->r, key_first(key), &file) == 0 && file.in_blocks
+		       ? chunk_check_owned(k, &file, key_second(key), &chunk)
+		       : check_fail_record(k, key, value,
+					   "T11: a chunk of no such file");
 }
 
 static bool on_detached(void *context, struct bytes key, struct bytes value)

@@ -52,12 +52,11 @@ static const char *judge_dormant(struct check *k, const struct dormant *d)
 
 static bool on_dormant(void *context, struct bytes key, struct bytes value)
 {
-	struct dormant d = {};
+	CLEANUP(dormant_deinit) struct dormant d = {};
 	const char *violation = dormant_decode(key, value, &d) == 0
 					? judge_dormant(context, &d)
 					: "a bad record of dormant locks";
 
-	dormant_deinit(&d);
 	return violation == nullptr ||
 	       check_fail_record(context, key, value, violation);
 }

@@ -42,14 +42,13 @@ static uint64_t entry_detail(uint64_t dir, struct bytes name,
 
 static bool enter(struct listing *l, uint64_t dir)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	bool is_sound = inode_get(l->k->r, dir, &inode) == 0 &&
 			inode_is_dir(&inode) && inode.attr.nlink > 0;
 
 	l->dir = dir;
 	l->cookie_max = inode.cookie;
 	l->quota = inode.attr.quota;
-	inode_deinit(&inode);
 	return is_sound || check_fail(l->k, check_inode(dir),
 				      "T7: entries in what is no directory");
 }

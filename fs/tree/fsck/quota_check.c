@@ -74,7 +74,7 @@ static bool on_quota(void *context, struct bytes key, struct bytes value)
 /* Return the subject of a quota that is miscounted, or 0. */
 static uint64_t find_miscounted(struct check *k)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct fs_quota q = {};
 	struct key memory;
 	struct bytes key;
@@ -83,7 +83,6 @@ static uint64_t find_miscounted(struct check *k)
 	key = key_number(&memory, KEY_QUOTA, q.number);
 	is_found = is_found && kv_get(k->r, key, &value) == 0 &&
 		   quota_decode(key, buffer_bytes(&value), &q) == 0;
-	buffer_deinit(&value);
 	return is_found ? check_inode(q.top) : 0;
 }
 

@@ -18,7 +18,7 @@ static bool agrees(const struct fs_lock *lock, const struct fs_run *run)
 static bool on_run(void *context, struct bytes key, struct bytes value)
 {
 	struct search *s = context;
-	struct lock_table table = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	const char *violation = nullptr;
 	struct fs_run run;
 
@@ -31,7 +31,6 @@ static bool on_run(void *context, struct bytes key, struct bytes value)
 	} else if (run.fence > s->last_fence) {
 		violation = "RU3: the fence of a run is above the last one";
 	}
-	lock_table_deinit(&table);
 	return violation == nullptr ||
 	       check_fail_record(s->k, key, value, violation);
 }

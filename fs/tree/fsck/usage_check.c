@@ -64,14 +64,12 @@ bool usage_check_inode(struct check *k, struct bytes key, struct bytes value)
 static bool is_count_of(struct kv_reader *r, uint64_t ino,
 			const struct orphan_count *count)
 {
-	struct inode inode = {};
-	bool is = inode_get(r, ino, &inode) == 0 && inode.attr.nlink == 0 &&
-		  count->bytes == inode.stored + inode.xattr_bytes &&
-		  count->uncharged_bytes == count->bytes - inode.charged &&
-		  count->quota == fs_quota_charged(&inode.attr);
+	CLEANUP(inode_deinit) struct inode inode = {};
 
-	inode_deinit(&inode);
-	return is;
+	return inode_get(r, ino, &inode) == 0 && inode.attr.nlink == 0 &&
+	       count->bytes == inode.stored + inode.xattr_bytes &&
+	       count->uncharged_bytes == count->bytes - inode.charged &&
+	       count->quota == fs_quota_charged(&inode.attr);
 }
 
 static bool on_counted(void *context, struct bytes key, struct bytes value)

@@ -134,7 +134,7 @@ static bool is_freed(const struct kv_gc *t, struct request request)
 void erasure_gc(const struct kv_gc *t)
 {
 	struct fs_op op = {.kind = FS_OP_ERASE};
-	struct buffer encoded = {};
+	CLEANUP(buffer_deinit) struct buffer encoded = {};
 	struct erasure e;
 
 	if (get(t->reader, &e) != 0 || !is_waiting(&e)) {
@@ -149,7 +149,6 @@ void erasure_gc(const struct kv_gc *t)
 	}
 	fs_op_encode(&op, &encoded);
 	t->propose(t, buffer_bytes(&encoded));
-	buffer_deinit(&encoded);
 }
 
 /* A purge may have detached chunks since the leader has looked. If the request

@@ -134,7 +134,7 @@ static int save_for_inode(struct history *h, struct link link)
 static int find_in_version(struct history *h, struct bytes name_key,
 			   const struct link *link)
 {
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct dentry entry = {};
 	struct version version;
 	struct chain chain;
@@ -153,7 +153,6 @@ static int find_in_version(struct history *h, struct bytes name_key,
 	if (rc == 0 && body.size > 0) {
 		rc = dentry_of_name(buffer_bytes(&body), &entry);
 	}
-	buffer_deinit(&body);
 	return rc == 0 && entry.ino != link->entry.ino ? -ENOENT : rc;
 }
 
@@ -303,7 +302,7 @@ struct bytes former_name_revision_body(const struct history *h)
 /* FN4. */
 static int is_marked(struct kv_reader *r, uint64_t revision, bool *is)
 {
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct history_key key;
 	int64_t since_s;
 	int rc;
@@ -312,7 +311,6 @@ static int is_marked(struct kv_reader *r, uint64_t revision, bool *is)
 	rc = history_record_seek(r, &key, key.size, &since_s, sizeof since_s,
 				 &body);
 	*is = rc == 0 && body.size > 0;
-	buffer_deinit(&body);
 	return rc == -ENOENT ? 0 : rc;
 }
 

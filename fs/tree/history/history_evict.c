@@ -85,7 +85,7 @@ static int require_owned(const struct victim *v, uint64_t ino,
 static int require_owned_now(struct history *h, const struct victim *v,
 			     uint64_t ino)
 {
-	struct buffer record = {};
+	CLEANUP(buffer_deinit) struct buffer record = {};
 	struct key key;
 	int rc = record_get(h->c->r, key_number(&key, KEY_INODE, ino), 1,
 			    &record, -ENOENT);
@@ -93,7 +93,6 @@ static int require_owned_now(struct history *h, const struct victim *v,
 	if (rc == 0) {
 		rc = require_owned(v, ino, buffer_bytes(&record));
 	}
-	buffer_deinit(&record);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -102,7 +101,7 @@ static int require_owned_now(struct history *h, const struct victim *v,
 static int require_hidden(struct history *h, const struct victim *v,
 			  uint64_t ino)
 {
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct version oldest;
 	struct key key;
 	int rc = history_version_get(h->c->r, HISTORY_VERSION,
@@ -116,7 +115,6 @@ static int require_hidden(struct history *h, const struct victim *v,
 	} else if (rc == 0 && body.size > 0) {
 		rc = require_owned(v, ino, buffer_bytes(&body));
 	}
-	buffer_deinit(&body);
 	return rc;
 }
 
@@ -136,7 +134,7 @@ static int require_hidden_name(struct history *h, const struct victim *v,
 static int require_hidden_now(struct history *h, const struct victim *v)
 {
 	struct bytes object = buffer_bytes(&v->object);
-	struct buffer record = {};
+	CLEANUP(buffer_deinit) struct buffer record = {};
 	int rc;
 
 	if (object.data[0] != KEY_ENTRY) {
@@ -148,7 +146,6 @@ static int require_hidden_now(struct history *h, const struct victim *v)
 	if (rc == 0) {
 		rc = require_hidden_name(h, v, buffer_bytes(&record));
 	}
-	buffer_deinit(&record);
 	return rc == -ENOENT ? 0 : rc;
 }
 

@@ -40,13 +40,12 @@ static int forget_major(struct history *h, struct bytes object, uint64_t *count)
 
 static int forget_minor(struct history *h, struct bytes object, uint64_t *count)
 {
-	struct buffer body = {}, next_body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {}, next_body = {};
 	struct version first, next;
 	int rc = history_version_get(h->c->r, HISTORY_MINOR_VERSION, object, 0,
 				     &first, &body);
 
 	if (rc != 0) {
-		buffer_deinit(&body);
 		return rc;
 	}
 	rc = history_version_get(h->c->r, HISTORY_MINOR_VERSION, object,
@@ -64,8 +63,6 @@ static int forget_minor(struct history *h, struct bytes object, uint64_t *count)
 		rc = rc != 0 ? rc
 			     : history_minor_add(h, object, &first, nothing);
 	}
-	buffer_deinit(&body);
-	buffer_deinit(&next_body);
 	return rc;
 }
 

@@ -175,7 +175,7 @@ static bool ends_content_of_ino(const struct fs_op *op)
  * change, too. */
 static int consider_cut(struct history *h, uint64_t ino)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	int rc = inode_get(h->c->r, ino, &file);
 
 	h->wants_minor_cut = rc == 0 && !inode_is_dir(&file) &&
@@ -183,7 +183,6 @@ static int consider_cut(struct history *h, uint64_t ino)
 			     !file.attr.is_registered &&
 			     MAX(file.change_index, file.attr.version) >=
 				     h->summary.first_index;
-	inode_deinit(&file);
 	return rc;
 }
 
@@ -212,7 +211,7 @@ int history_interval_prepare(struct history *h)
 {
 	const struct fs_op *op = h->c->op;
 	struct dentry entry = {.ino = op->ino};
-	struct buffer record = {};
+	CLEANUP(buffer_deinit) struct buffer record = {};
 	struct key key;
 	struct bytes object = ended_name(op, &key);
 	int rc;
@@ -233,6 +232,5 @@ int history_interval_prepare(struct history *h)
 	if (rc == 0 && history_summary_is_on(&h->summary)) {
 		rc = prepare(h, object, entry.ino);
 	}
-	buffer_deinit(&record);
 	return record_failed(rc) ? rc : 0;
 }

@@ -48,19 +48,16 @@ int history_minor_at(struct kv_reader *r, struct bytes object,
 		     uint64_t revision, struct version *version,
 		     struct buffer *body)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct history_key key;
 	int rc = record_get(r,
 			    history_key_version(&key, HISTORY_MINOR_VERSION,
 						object, revision),
 			    1, &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = history_record_decode(buffer_bytes(&value), version,
-					   sizeof *version, body);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc
+		       : history_record_decode(buffer_bytes(&value), version,
+					       sizeof *version, body);
 }
 
 int history_minor_find(struct kv_reader *r, uint64_t ino, uint64_t revision)
@@ -148,7 +145,7 @@ static int save_name(struct history *h, struct bytes object,
 		     const struct chain *chain, const struct version *version)
 {
 	struct dentry entry = {.ino = UINT64_MAX};
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	int rc = history_get_name(h, object, &body);
 
 	if (rc == 0) {
@@ -159,7 +156,6 @@ static int save_name(struct history *h, struct bytes object,
 	    (chain->count > 0 || entry.ino < h->summary.first_ino)) { /* MI4 */
 		rc = history_minor_add(h, object, version, buffer_bytes(&body));
 	}
-	buffer_deinit(&body);
 	return rc;
 }
 
@@ -180,7 +176,7 @@ static int find_busy(struct history *h, struct bytes object)
 static int save_inode(struct history *h, struct bytes object,
 		      struct chain *chain, struct version *version, bool skips)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = history_get_inode(h, key_first(object), &inode);
 	bool is_bare = false;
 
@@ -205,7 +201,6 @@ static int save_inode(struct history *h, struct bytes object,
 		rc = history_minor_add(h, object, version,
 				       buffer_bytes(&inode.record));
 	}
-	inode_deinit(&inode);
 	return rc;
 }
 
@@ -250,7 +245,7 @@ int history_minor_keep(struct history *h, struct bytes object,
 int history_minor_drop(struct history *h, struct bytes object,
 		       uint64_t revision)
 {
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct history_key key;
 	struct version version;
 	int rc = history_minor_at(h->c->r, object, revision, &version, &memory);
@@ -272,7 +267,6 @@ int history_minor_drop(struct history *h, struct bytes object,
 			kv_remove(h->b, bytes_of(key.data, key.size));
 		}
 	}
-	buffer_deinit(&memory);
 	return rc == -ENOENT ? -EUCLEAN : rc;
 }
 

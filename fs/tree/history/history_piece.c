@@ -37,7 +37,7 @@ static bool on_minor(void *context, struct bytes, struct bytes value)
 {
 	struct minor_search *s = context;
 	struct chain *chain = &s->file->chain;
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct version version;
 
 	s->rc = history_record_decode(value, &version, sizeof version, &body);
@@ -46,7 +46,6 @@ static bool on_minor(void *context, struct bytes, struct bytes value)
 		chain->minor_id_end =
 			chain->count > 0 ? chain->minor_id_end : version.id_end;
 	}
-	buffer_deinit(&body);
 	return s->rc == 0 && !(s->file->has_minor && chain->count > 0);
 }
 
@@ -55,7 +54,7 @@ static bool on_minor(void *context, struct bytes, struct bytes value)
  * newest revision. A scan costs far more than that look-up. */
 static int find_minors(struct history *h, struct bytes object)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct minor_search s = {.file = &h->file};
 	struct history_key key;
 	struct bytes from = history_key_version(&key, HISTORY_MINOR_VERSION,
@@ -238,21 +237,19 @@ static int save_major(struct history *h, struct due *d,
 
 static int save(struct history *h, struct due *d, struct piece piece)
 {
-	struct buffer body = {};
-	int rc;
+	CLEANUP(buffer_deinit) struct buffer body = {};
 
 	piece.is_large = d->need == NEED_MAJOR &&
 			 MAX(h->file.chain.size, piece.chunk.stored) >
 				 LIMIT_HISTORY_SMALL_BYTES;
 	history_piece_encode(&piece, &body);
-	rc = d->need == NEED_MAJOR
-		     ? save_major(h, d, &piece, buffer_bytes(&body))
-		     : history_minor_add(
-			       h, d->object,
-			       &(struct version){.revision = h->summary.newest},
-			       buffer_bytes(&body));
-	buffer_deinit(&body);
-	return rc;
+	return d->need == NEED_MAJOR
+		       ? save_major(h, d, &piece, buffer_bytes(&body))
+		       : history_minor_add(
+				 h, d->object,
+				 &(struct version){.revision =
+							   h->summary.newest},
+				 buffer_bytes(&body));
 }
 
 /* --- Blocks --------------------------------------------------------------- */
@@ -308,7 +305,7 @@ static int keep_block(struct history *h, const struct inode *inode, uint64_t id,
 {
 	uint64_t offset = number * LIMIT_BLOCK_BYTES;
 	struct due d = {.inode = inode};
-	struct buffer block = {};
+	CLEANUP(buffer_deinit) struct buffer block = {};
 	int rc = offset < inode->attr.size ? open_file(h, inode) : -ENOENT;
 
 	if (rc != 0) {
@@ -328,16 +325,11 @@ static int keep_block(struct history *h, const struct inode *inode, uint64_t id,
 		rc = block_get(h->c->r, &(struct chunk){.id = id},
 			       number % CHUNK_BLOCKS, &block);
 	}
-	if (rc == 0) {
-		rc = is_bounded && !history_share_allows_copy(h, inode,
-							      block.size)
-			     ? lose(h, d.need)
-			     : save(h, &d,
-				    (struct piece){
-					    .block = buffer_bytes(&block)});
-	}
-	buffer_deinit(&block);
-	return rc;
+	return rc != 0 ? rc
+	       : is_bounded && !history_share_allows_copy(h, inode, block.size)
+		       ? lose(h, d.need)
+		       : save(h, &d,
+			      (struct piece){.block = buffer_bytes(&block)});
 }
 
 /* The write stages the block anyway, so the copy at most doubles its work. */
@@ -524,7 +516,7 @@ int history_piece_drop_first(struct history *h, enum history_table table,
 int history_piece_evict(struct history *h)
 {
 	struct history_summary *s = &h->summary;
-	struct buffer object = {};
+	CLEANUP(buffer_deinit) struct buffer object = {};
 	struct history_key key;
 	uint64_t revision = 0;
 	int rc;
@@ -544,6 +536,5 @@ int history_piece_evict(struct history *h)
 			     ? -EUCLEAN
 			     : history_expiry_drop(h, buffer_bytes(&object), 0);
 	}
-	buffer_deinit(&object);
 	return rc == -ENOENT ? -EUCLEAN : rc;
 }

@@ -137,21 +137,18 @@ int history_record_decode(struct bytes value, void *fields, size_t size,
 int history_record_get(struct kv_reader *r, struct bytes key, void *fields,
 		       size_t size)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	int rc = record_get(r, key, 1, &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = history_record_decode(buffer_bytes(&value), fields, size,
-					   nullptr);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc
+		       : history_record_decode(buffer_bytes(&value), fields,
+					       size, nullptr);
 }
 
 void history_record_put(struct kv_batch *b, struct bytes key,
 			const void *fields, size_t size, struct bytes body)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	uint8_t *at = buffer_reserve(&value, NUMBER_BYTES + size + body.size);
 
 	put_le64(at, RECORD_VERSION);
@@ -164,7 +161,6 @@ void history_record_put(struct kv_batch *b, struct bytes key,
 	buffer_grow(&value, NUMBER_BYTES + size);
 	buffer_append_bytes(&value, body);
 	kv_put(b, key, buffer_bytes(&value));
-	buffer_deinit(&value);
 }
 
 struct seek {
@@ -218,7 +214,7 @@ static int decode_start(struct bytes value, void *fields, size_t size_min,
 
 int history_summary_get(struct kv_reader *r, struct history_summary *s)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct history_key key;
 	int rc;
 
@@ -238,7 +234,6 @@ int history_summary_get(struct kv_reader *r, struct history_summary *s)
 				  offsetof(struct history_summary, clock_s),
 				  sizeof *s);
 	}
-	buffer_deinit(&value);
 	if (s->minute.first_s == 0) {
 		s->minute.first = s->newest;
 		s->minute_first_ino = s->first_ino;
@@ -319,7 +314,7 @@ int history_chain_decode(struct bytes value, struct chain *chain)
 int history_chain_get(struct kv_reader *r, struct bytes object,
 		      struct chain *chain)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct history_key key;
 	int rc = record_get(r, history_key_chain(&key, object), 1, &value,
 			    -ENOENT);
@@ -328,7 +323,6 @@ int history_chain_get(struct kv_reader *r, struct bytes object,
 	if (rc == 0) {
 		rc = history_chain_decode(buffer_bytes(&value), chain);
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -387,18 +381,15 @@ int history_version_at(struct kv_reader *r, struct bytes object,
 		       uint64_t revision, struct version *version,
 		       struct buffer *body)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct history_key key;
 	int rc = record_get(
 		r, history_key_version(&key, HISTORY_VERSION, object, revision),
 		1, &value, -EUCLEAN);
 
-	if (rc == 0) {
-		rc = history_record_decode(buffer_bytes(&value), version,
-					   sizeof *version, body);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc
+		       : history_record_decode(buffer_bytes(&value), version,
+					       sizeof *version, body);
 }
 
 uint64_t history_version_cost(struct bytes object, size_t body_size)

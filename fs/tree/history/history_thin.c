@@ -46,7 +46,7 @@ static int find_only_version(struct history *h, struct bytes object,
  * had another, nothing leads to it any more. */
 static int drop_replaced(struct history *h, uint64_t revision, uint64_t ino)
 {
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct inode old = {};
 	struct fs_attr now;
 	struct key key;
@@ -60,7 +60,6 @@ static int drop_replaced(struct history *h, uint64_t revision, uint64_t ino)
 	if (rc == 0 && body.size > 0) {
 		rc = inode_of_head(buffer_bytes(&body), &old);
 	}
-	buffer_deinit(&body);
 	if (rc == 0 && old.attr.nlink <= 1) {
 		rc = history_forget_deleted(h, ino);
 	}
@@ -69,7 +68,7 @@ static int drop_replaced(struct history *h, uint64_t revision, uint64_t ino)
 
 static int drop(struct history *h, struct bytes object, uint64_t from)
 {
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct version version = {};
 	struct dentry entry;
 	uint32_t owner = HISTORY_NO_OWNER;
@@ -84,7 +83,6 @@ static int drop(struct history *h, struct bytes object, uint64_t from)
 			rc = former_name_after_trim(h, object, &entry, owner);
 		}
 	}
-	buffer_deinit(&body);
 	return rc;
 }
 

@@ -131,7 +131,7 @@ static int get_body(const struct piece_reader *p, struct bytes object,
 		    struct buffer *body)
 {
 	struct version major = {.revision = UINT64_MAX}, minor = major;
-	struct buffer other = {};
+	CLEANUP(buffer_deinit) struct buffer other = {};
 	int rc = history_version_get(p->present, HISTORY_VERSION, object,
 				     p->file.revision, &major, body);
 
@@ -148,7 +148,6 @@ static int get_body(const struct piece_reader *p, struct bytes object,
 			buffer_append_bytes(body, buffer_bytes(&other));
 		}
 	}
-	buffer_deinit(&other);
 	return rc;
 }
 
@@ -161,7 +160,7 @@ int piece_reader_get(const struct piece_reader *p, struct bytes key,
 						is_block ? key_first(key) : 0,
 						key_second(key));
 	uint8_t record[CHUNK_RECORD_BYTES];
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct piece piece = {};
 	int rc = get_body(p, object, &body);
 
@@ -173,7 +172,6 @@ int piece_reader_get(const struct piece_reader *p, struct bytes key,
 	buffer_append_bytes(value, piece.chunk.id != 0
 					   ? chunk_record(record, &piece.chunk)
 					   : piece.block);
-	buffer_deinit(&body);
 	if (rc != 0) {
 		rc = rc == -ENOENT ? kv_get(p->present, key, value)
 				   : record_status(rc);
@@ -245,7 +243,7 @@ static int find_chunks(const struct piece_reader *p, struct bytes from,
 int piece_reader_scan(const struct piece_reader *p, struct bytes from,
 		      kv_visit visit, void *context)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct numbers n = {};
 	const uint64_t *all;
 	int rc = 0;
@@ -272,6 +270,5 @@ int piece_reader_scan(const struct piece_reader *p, struct bytes from,
 		rc = rc == STATUS_NOT_FOUND ? 0 : rc;
 	}
 	buffer_deinit(&n.all);
-	buffer_deinit(&value);
 	return rc;
 }

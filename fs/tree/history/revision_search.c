@@ -90,7 +90,7 @@ static int cut_span(struct kv_reader *r, int64_t time_s,
 		    struct fs_journal_span *span)
 {
 	uint64_t low = span->first;
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_event e = {};
 	int rc = 0;
 
@@ -104,7 +104,6 @@ static int cut_span(struct kv_reader *r, int64_t time_s,
 			span->next = middle;
 		}
 	}
-	buffer_deinit(&memory);
 	return rc;
 }
 

@@ -23,7 +23,7 @@ static int find_major(struct kv_reader *r, const struct history_summary *s,
 		      uint64_t *revision, struct history_time *time,
 		      struct history_minute *ended)
 {
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct history_key key;
 	int rc;
 
@@ -57,7 +57,6 @@ static int find_major(struct kv_reader *r, const struct history_summary *s,
 						 get_le64(at + 16),
 						 get_le64(at + 24)};
 	}
-	buffer_deinit(&body);
 	return rc;
 }
 
@@ -114,7 +113,7 @@ void history_time_put(struct kv_batch *b, uint64_t revision,
 		      const struct history_minute *ended)
 {
 	uint8_t minute[MINUTE_BYTES], clock[CLOCK_BYTES];
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct history_key key;
 
 	buffer_append_bytes(&body, mark);
@@ -135,5 +134,4 @@ void history_time_put(struct kv_batch *b, uint64_t revision,
 			   history_key_number(&key, HISTORY_REVISION, revision),
 			   &time->since_s, sizeof time->since_s,
 			   buffer_bytes(&body));
-	buffer_deinit(&body);
 }

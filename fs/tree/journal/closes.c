@@ -55,7 +55,7 @@ static size_t read_list(struct change *c, uint64_t ino, struct buffer *list)
 static void mark(struct change *c, uint64_t ino)
 {
 	static const uint8_t version[] = {RECORD_VERSION};
-	struct buffer list = {};
+	CLEANUP(buffer_deinit) struct buffer list = {};
 	uint8_t number[8];
 	struct key key;
 
@@ -73,12 +73,11 @@ static void mark(struct change *c, uint64_t ino)
 		}
 		kv_put(c->b, list_key(&key, c), buffer_bytes(&list));
 	}
-	buffer_deinit(&list);
 }
 
 static void unmark(struct change *c, uint64_t ino)
 {
-	struct buffer list = {};
+	CLEANUP(buffer_deinit) struct buffer list = {};
 	size_t pos = read_list(c, ino, &list);
 	struct key key;
 
@@ -90,7 +89,6 @@ static void unmark(struct change *c, uint64_t ino)
 		memmove(list.data + pos, list.data + pos + 8, list.size - pos);
 		kv_put(c->b, list_key(&key, c), buffer_bytes(&list));
 	}
-	buffer_deinit(&list);
 }
 
 static void close_file(struct change *c, uint64_t ino)
@@ -144,7 +142,7 @@ int fs_unclosed(struct kv_reader *r, uint64_t session, struct buffer *inos)
 int closes_end_session(struct change *c)
 {
 	static const struct fs_op without_origin = {.kind = FS_OP_CLOSE};
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	struct key key;
 	uint64_t ino;
 	int rc = c->at->level >= FS_LEVEL_CONDITIONS
@@ -161,6 +159,5 @@ int closes_end_session(struct change *c)
 		kv_remove(c->b, list_key(&key, c));
 	}
 	c->op = nullptr;
-	buffer_deinit(&inos);
 	return rc;
 }

@@ -32,7 +32,7 @@ struct head {
 static int head_get(struct kv_reader *r, enum key_prefix ring,
 		    struct head *head)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc =
 		record_get(r, key_all(&key, ring), HEAD_BYTES, &value, -ENOENT);
@@ -49,7 +49,6 @@ static int head_get(struct kv_reader *r, enum key_prefix ring,
 	if (head->span.next - head->span.first > LIMIT_JOURNAL_EVENTS) {
 		rc = -EUCLEAN;
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -143,7 +142,7 @@ int fs_journal_get(struct kv_reader *r, uint64_t number, struct buffer *memory,
 int fs_journal_position(struct kv_reader *r, uint64_t number,
 			struct fs_position *position)
 {
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_event event;
 	int rc = fs_journal_get(r, number + 1, &memory, &event);
 	bool is_last = rc != 0 || event.part == 1;
@@ -155,7 +154,6 @@ int fs_journal_position(struct kv_reader *r, uint64_t number,
 		position->index = event.index;
 		position->part = is_last ? 0 : event.part;
 	}
-	buffer_deinit(&memory);
 	return rc;
 }
 
@@ -168,7 +166,7 @@ static bool is_after(const struct fs_event *event, struct fs_position p)
 int fs_journal_find(struct kv_reader *r, struct fs_position position,
 		    uint64_t *number)
 {
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_journal_span span;
 	int rc = fs_journal_span(r, &span);
 	uint64_t low = span.first, high = span.next;
@@ -184,7 +182,6 @@ int fs_journal_find(struct kv_reader *r, struct fs_position position,
 			low = middle + 1;
 		}
 	}
-	buffer_deinit(&memory);
 	*number = low;
 	return rc == 0 && low == span.first && low > 0 ? -ERANGE : rc;
 }
@@ -248,7 +245,7 @@ static int trim(struct change *c, enum key_prefix ring, struct head *head,
 int journal_append(struct change *c, enum key_prefix ring,
 		   const struct fs_event *event)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct head head;
 	struct key key;
 	int rc = head_get(c->r, ring, &head);
@@ -266,7 +263,6 @@ int journal_append(struct change *c, enum key_prefix ring,
 	head.next_pos += value.size;
 	rc = trim(c, ring, &head, &value);
 	head_put(c->b, ring, &head);
-	buffer_deinit(&value);
 	return rc;
 }
 

@@ -49,7 +49,7 @@ static bool find_path(struct change *c, uint64_t dir, struct bytes name,
 void journal_event(struct change *c, struct fs_event event, struct bytes name,
 		   struct bytes old_name)
 {
-	struct buffer path = {}, old_path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {}, old_path = {};
 	bool has_path;
 
 	if (c->at->level < FS_LEVEL_HISTORY) {
@@ -65,8 +65,6 @@ void journal_event(struct change *c, struct fs_event event, struct bytes name,
 	if (has_path) {
 		change_keep_failure(c, journal_append(c, KEY_JOURNAL, &event));
 	}
-	buffer_deinit(&path);
-	buffer_deinit(&old_path);
 }
 
 static bool collect(void *context, uint64_t dir, struct bytes text)

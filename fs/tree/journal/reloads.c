@@ -101,7 +101,7 @@ void fs_reload_encode(const struct fs_reload *report, struct buffer *out)
 
 static void put(struct kv_batch *b, const struct fs_reload *report)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 
 	fs_reload_encode(report, &value);
@@ -114,7 +114,7 @@ static void put(struct kv_batch *b, const struct fs_reload *report)
 int fs_reload_get(struct kv_reader *r, const char *name, const char *node,
 		  struct fs_reload *report)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_of(&memory, name, node);
 	int rc = record_get(r, key, REPORT_BYTES, &value, -ENOENT);
@@ -188,7 +188,7 @@ int fs_reload_blocker(struct kv_reader *r, const struct fs_reload *report,
 
 int fs_reload_last_question(struct kv_reader *r, uint64_t *number)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_RELOAD), QUESTION_BYTES,
 			    &value, -ENOENT);
@@ -271,7 +271,7 @@ static void collect(void *all, const struct fs_reload *report)
 
 static int ask(struct change *c, const char *name)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer all = {};
+	CLEANUP(buffer_deinit) struct buffer all = {};
 	uint8_t value[QUESTION_BYTES] = {RECORD_VERSION};
 	struct key key;
 	uint64_t number;

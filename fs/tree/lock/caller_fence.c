@@ -32,17 +32,14 @@ void fs_caller_fence_add(struct fs_caller_fence *fence, struct fs_run_lock lock)
 /* Whoever opens the path of a deleted lock file gets another lock. */
 static int check(struct kv_reader *r, uint64_t session, struct fs_run_lock lock)
 {
-	struct lock_table table = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	int rc = lock_table_get(r, lock.ino, &table);
 	const struct fs_lock *own = run_find_own(&table, session, lock.handle);
 
-	if (rc == 0) {
-		rc = own != nullptr && own->type == FS_EXCLUSIVE
-			     ? run_require_name(r, lock.ino)
-			     : -ECANCELED;
-	}
-	lock_table_deinit(&table);
-	return rc;
+	return rc != 0 ? rc
+	       : own != nullptr && own->type == FS_EXCLUSIVE
+		       ? run_require_name(r, lock.ino)
+		       : -ECANCELED;
 }
 
 int fs_caller_fence_check(struct kv_reader *r, uint64_t session,

@@ -33,14 +33,13 @@ uint64_t claim_file_defeats(const struct claim_file *file, uint64_t session)
 int claim_find_conflict(struct kv_reader *r, uint64_t ino,
 			const struct fs_lock *wanted, bool *is_found)
 {
-	struct dormant d = {};
+	CLEANUP(dormant_deinit) struct dormant d = {};
 	int rc = dormant_get(r, ino, &d);
 
 	*is_found = false;
 	for (size_t i = 0; i < d.intact.count && rc == 0 && !*is_found; i++) {
 		*is_found = lock_conflicts(&d.intact.at[i], wanted);
 	}
-	dormant_deinit(&d);
 	return rc;
 }
 

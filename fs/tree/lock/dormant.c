@@ -24,7 +24,7 @@ int dormant_decode(struct bytes key, struct bytes value, struct dormant *d)
 
 int dormant_get(struct kv_reader *r, uint64_t ino, struct dormant *d)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_DORMANT, ino);
 	int rc = record_get(r, key, 1, &value, -ENOENT);
@@ -33,7 +33,6 @@ int dormant_get(struct kv_reader *r, uint64_t ino, struct dormant *d)
 	if (rc == 0) {
 		rc = dormant_decode(key, buffer_bytes(&value), d);
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -50,13 +49,12 @@ void dormant_put(struct kv_batch *b, struct dormant *d)
 int fs_dormant_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
 			void *context)
 {
-	struct dormant d = {};
+	CLEANUP(dormant_deinit) struct dormant d = {};
 	int rc = dormant_get(r, ino, &d);
 
 	for (size_t i = 0; i < d.intact.count && rc == 0; i++) {
 		visit(context, ino, &d.intact.at[i], false);
 	}
-	dormant_deinit(&d);
 	return rc;
 }
 
@@ -80,7 +78,7 @@ int dormant_find_name(struct kv_reader *r, uint64_t ino, bool *has_name)
 
 int dormant_keep(struct change *c, const struct lock_table *t)
 {
-	struct dormant d = {};
+	CLEANUP(dormant_deinit) struct dormant d = {};
 	int rc;
 
 	if (c->at->level < FS_LEVEL_HARD_MOUNTS) {
@@ -99,7 +97,6 @@ int dormant_keep(struct change *c, const struct lock_table *t)
 	if (rc == 0) {
 		dormant_put(c->b, &d);
 	}
-	dormant_deinit(&d);
 	return rc;
 }
 
@@ -157,7 +154,7 @@ static bool is_defeated(const struct fs_lock *lock,
 
 int dormant_defeat(struct change *c, const struct lock_table *t)
 {
-	struct dormant d = {};
+	CLEANUP(dormant_deinit) struct dormant d = {};
 	bool has_changed = false;
 	int rc;
 
@@ -180,7 +177,6 @@ int dormant_defeat(struct change *c, const struct lock_table *t)
 	if (has_changed) {
 		dormant_put(c->b, &d);
 	}
-	dormant_deinit(&d);
 	return rc;
 }
 
@@ -212,14 +208,13 @@ struct search {
 static bool collect(void *context, struct bytes key, struct bytes value)
 {
 	struct search *s = context;
-	struct dormant d = {};
+	CLEANUP(dormant_deinit) struct dormant d = {};
 
 	s->rc = dormant_decode(key, value, &d);
 	if (unlock_session(&d, s->session)) {
 		put_le64(buffer_reserve(&s->inos, sizeof d.ino), d.ino);
 		buffer_grow(&s->inos, sizeof d.ino);
 	}
-	dormant_deinit(&d);
 	return s->rc == 0;
 }
 

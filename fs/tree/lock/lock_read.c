@@ -61,7 +61,7 @@ static struct fs_lock lowest_of(struct lock_table *t, struct fs_lock owner,
 int fs_lock_test(struct kv_reader *r, uint64_t ino,
 		 const struct fs_lock *wanted, struct fs_lock *found)
 {
-	struct lock_table table = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 	const struct fs_lock *blocker = lock_blocker(&table, wanted);
 
@@ -73,20 +73,18 @@ int fs_lock_test(struct kv_reader *r, uint64_t ino,
 	    found->session != wanted->session) {
 		found->type = FS_EXCLUSIVE; /* as other nodes see it */
 	}
-	lock_table_deinit(&table);
 	return rc;
 }
 
 int fs_lock_waits(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
 		  void *context)
 {
-	struct lock_table table = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 
 	for (size_t i = 0; i < table.waiting.count && rc == 0; i++) {
 		visit(context, ino, &table.waiting.at[i], true);
 	}
-	lock_table_deinit(&table);
 	return rc;
 }
 
@@ -132,12 +130,11 @@ int fs_locks(struct kv_reader *r, fs_lock_visit visit, void *context)
 int fs_locks_of(struct kv_reader *r, uint64_t ino, fs_lock_visit visit,
 		void *context)
 {
-	struct lock_table table = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 
 	if (rc == 0) {
 		list_table(&(struct listing){visit, context}, &table);
 	}
-	lock_table_deinit(&table);
 	return rc;
 }

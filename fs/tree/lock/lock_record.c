@@ -202,7 +202,7 @@ void lock_lists_put(struct kv_batch *b, struct bytes key,
 		    const struct lock_list *first,
 		    const struct lock_list *second)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 
 	if (first->count + second->count == 0) {
 		kv_remove(b, key);
@@ -217,7 +217,6 @@ void lock_lists_put(struct kv_batch *b, struct bytes key,
 		fs_lock_encode(&second->at[i], &value);
 	}
 	kv_put(b, key, buffer_bytes(&value));
-	buffer_deinit(&value);
 }
 
 /* --- The summary ---------------------------------------------------------- */
@@ -230,7 +229,7 @@ void lock_summary_deinit(struct lock_summary *s)
 
 int lock_summary_get(struct kv_reader *r, struct lock_summary *s)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_LOCK_SUMMARY), HEAD_BYTES,
 			    &value, -ENOENT);
@@ -250,13 +249,12 @@ int lock_summary_get(struct kv_reader *r, struct lock_summary *s)
 	if (rc == 0 && value.data[1] != 0) {
 		rc = ledger_get(r, LEDGER_LOCKS, &s->accounts);
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
 void lock_summary_put(struct kv_batch *b, const struct lock_summary *s)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 
 	if (s->accounts.count > 0) {
@@ -273,7 +271,6 @@ void lock_summary_put(struct kv_batch *b, const struct lock_summary *s)
 		buffer_grow(&value, INO_BYTES);
 	}
 	kv_put(b, key_all(&key, KEY_LOCK_SUMMARY), buffer_bytes(&value));
-	buffer_deinit(&value);
 }
 
 /* Return contended_count if ino is not listed. */
@@ -365,7 +362,7 @@ static int decode_table(struct bytes value, struct lock_table *t)
 
 int lock_table_get(struct kv_reader *r, uint64_t ino, struct lock_table *t)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_LOCKS, ino), HEAD_BYTES,
 			    &value, -ENOENT);
@@ -374,7 +371,6 @@ int lock_table_get(struct kv_reader *r, uint64_t ino, struct lock_table *t)
 	if (rc == 0) {
 		rc = decode_table(buffer_bytes(&value), t);
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -397,14 +393,13 @@ struct walk {
 static bool on_table(void *context, struct bytes key, struct bytes value)
 {
 	struct walk *w = context;
-	struct lock_table t = {};
+	CLEANUP(lock_table_deinit) struct lock_table t = {};
 
 	t.ino = key_first(key);
 	w->rc = key.size == 1 + INO_BYTES ? decode_table(value, &t) : -EUCLEAN;
 	if (w->rc == 0) {
 		w->visit(w->context, &t);
 	}
-	lock_table_deinit(&t);
 	return w->rc == 0;
 }
 

@@ -152,8 +152,8 @@ static int decode_request(const struct change *c, const struct lock_summary *s,
 
 int op_lock(struct change *c)
 {
-	struct lock_summary summary = {};
-	struct lock_table table = {};
+	CLEANUP(lock_summary_deinit) struct lock_summary summary = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	struct fs_lock lock = {};
 	int rc = lock_summary_get(c->r, &summary);
 
@@ -169,15 +169,14 @@ int op_lock(struct change *c)
 	if (rc == 0) {
 		rc = op_run_put_loss(c, &table);
 	}
-	if (rc == 0) {
-		rc = grant_and_put(c, &table, &summary);
-		lock_summary_put(c->b, &summary);
-		c->result->session = c->at->session;
-		c->result->waits = has(&table.waiting, same_ticket, &lock);
-		c->result->holds = has(&table.held, lock_same_owner, &lock);
+	if (rc != 0) {
+		return rc;
 	}
-	lock_table_deinit(&table);
-	lock_summary_deinit(&summary);
+	rc = grant_and_put(c, &table, &summary);
+	lock_summary_put(c->b, &summary);
+	c->result->session = c->at->session;
+	c->result->waits = has(&table.waiting, same_ticket, &lock);
+	c->result->holds = has(&table.held, lock_same_owner, &lock);
 	return rc;
 }
 
@@ -202,7 +201,7 @@ static void collect(void *context, struct lock_table *t)
 int op_lock_end_session(struct change *c)
 {
 	struct session_locks e = {.like.session = c->at->session};
-	struct lock_summary summary = {};
+	CLEANUP(lock_summary_deinit) struct lock_summary summary = {};
 	int rc = lock_summary_get(c->r, &summary);
 
 	if (rc == 0 && summary.count > 0) {
@@ -230,7 +229,6 @@ int op_lock_end_session(struct change *c)
 		lock_summary_put(c->b, &summary);
 	}
 	buffer_deinit(&e.inos);
-	lock_summary_deinit(&summary);
 	return rc;
 }
 
@@ -240,27 +238,24 @@ static void gc_file(const struct kv_gc *t, uint64_t ino)
 {
 	struct fs_op op = {.kind = FS_OP_GRANT, .ino = ino};
 	struct kv_at at = {.time_ns = t->now_ns};
-	struct buffer operation = {};
-	struct lock_table table = {};
+	CLEANUP(buffer_deinit) struct buffer operation = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 
 	if (lock_table_get(t->reader, ino, &table) == 0 &&
 	    lock_grant_waiting(&table, &at)) {
 		fs_op_encode(&op, &operation);
 		t->propose(t, buffer_bytes(&operation));
 	}
-	buffer_deinit(&operation);
-	lock_table_deinit(&table);
 }
 
 /* Errors are ignored, as in orphan_gc(). */
 void op_lock_gc(const struct kv_gc *t)
 {
-	struct lock_summary summary = {};
+	CLEANUP(lock_summary_deinit) struct lock_summary summary = {};
 
 	if (lock_summary_get(t->reader, &summary) == 0) {
 		for (size_t i = 0; i < summary.contended_count; i++) {
 			gc_file(t, summary.contended[i]);
 		}
 	}
-	lock_summary_deinit(&summary);
 }

@@ -226,37 +226,33 @@ static int end(struct change *c, struct lock_table *t)
 
 static int change_table(struct change *c, struct lock_table *t)
 {
-	struct lock_summary summary = {};
+	CLEANUP(lock_summary_deinit) struct lock_summary summary = {};
 	int rc = lock_summary_get(c->r, &summary);
 
 	if (rc == 0) {
 		rc = c->op->kind == FS_OP_RUN_BEGIN ? begin(c, t) : end(c, t);
 	}
-	if (rc == 0) {
-		(void)lock_grant_waiting(t, c->at);
-		lock_table_put(c->b, t, &summary);
-		lock_summary_put(c->b, &summary);
-		notification_add_locks(c, t->ino);
-		c->result->session = c->at->session;
-		c->result->holds = run_find_own(t, c->at->session,
-						c->op->handle) != nullptr;
-		rc = dormant_defeat(c, t);
+	if (rc != 0) {
+		return rc;
 	}
-	lock_summary_deinit(&summary);
-	return rc;
+	(void)lock_grant_waiting(t, c->at);
+	lock_table_put(c->b, t, &summary);
+	lock_summary_put(c->b, &summary);
+	notification_add_locks(c, t->ino);
+	c->result->session = c->at->session;
+	c->result->holds =
+		run_find_own(t, c->at->session, c->op->handle) != nullptr;
+	return dormant_defeat(c, t);
 }
 
 int op_run(struct change *c)
 {
-	struct lock_table table = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	int rc = lock_table_get(c->r, c->op->ino, &table);
 
-	if (rc == 0) {
-		rc = c->op->kind == FS_OP_RUN_CHECK ? check(c, &table)
-						    : change_table(c, &table);
-	}
-	lock_table_deinit(&table);
-	return rc;
+	return rc != 0				? rc
+	       : c->op->kind == FS_OP_RUN_CHECK ? check(c, &table)
+						: change_table(c, &table);
 }
 
 /* --- The loss ------------------------------------------------------------- */
@@ -327,12 +323,11 @@ static void propose_expiry(struct search *s, uint64_t ino,
 			   .ino = ino,
 			   .lost_index = run->lost_index,
 			   .delay_ms = run->delay_ms};
-	struct buffer operation = {};
+	CLEANUP(buffer_deinit) struct buffer operation = {};
 
 	fs_op_encode(&op, &operation);
 	s->timers->propose(s->timers, buffer_bytes(&operation));
 	s->proposed_count++;
-	buffer_deinit(&operation);
 }
 
 static bool on_run(void *context, struct bytes key, struct bytes value)

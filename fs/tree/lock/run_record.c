@@ -63,7 +63,7 @@ int run_require_name(struct kv_reader *r, uint64_t ino)
 int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
 		   uint64_t handle)
 {
-	struct lock_table table = {};
+	CLEANUP(lock_table_deinit) struct lock_table table = {};
 	int rc = lock_table_get(r, ino, &table);
 	const struct fs_lock *own = run_find_own(&table, session, handle);
 
@@ -73,7 +73,6 @@ int fs_run_confirm(struct kv_reader *r, uint64_t ino, uint64_t session,
 		rc = own->flags & FS_LOCK_RUN ? run_require_name(r, ino)
 					      : -ENOLCK;
 	}
-	lock_table_deinit(&table);
 	return rc;
 }
 
@@ -97,16 +96,12 @@ int run_decode(struct bytes value, struct fs_run *run)
 
 int fs_run_get(struct kv_reader *r, uint64_t ino, struct fs_run *run)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_RUN, ino), RUN_BYTES,
 			    &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = run_decode(buffer_bytes(&value), run);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : run_decode(buffer_bytes(&value), run);
 }
 
 void run_put(struct kv_batch *b, uint64_t ino, const struct fs_run *run)
@@ -161,7 +156,7 @@ int run_decode_begin(struct bytes value, struct run_begin *begin)
 
 int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_LAST_RUN), NUMBER_BYTES,
 			    &value, -ENOENT);
@@ -170,23 +165,18 @@ int run_get_last_fence(struct kv_reader *r, uint64_t *fence)
 	if (rc == 0) {
 		rc = run_decode_number(buffer_bytes(&value), fence);
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
 int run_get_begin(struct kv_reader *r, uint64_t ino, struct run_begin *begin)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_LAST_RUN, ino),
 			    NUMBER_BYTES, &value, -ENOENT);
 
 	*begin = (struct run_begin){};
-	if (rc == 0) {
-		rc = run_decode_begin(buffer_bytes(&value), begin);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : run_decode_begin(buffer_bytes(&value), begin);
 }
 
 void run_put_begin(struct kv_batch *b, uint64_t ino, struct run_begin begin,

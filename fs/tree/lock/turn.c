@@ -41,7 +41,7 @@ static size_t find(const struct buffer *queue, uint64_t session)
 int fs_turn_get(struct kv_reader *r, uint64_t ino, uint64_t session,
 		struct fs_turn *turn)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer queue = {};
+	CLEANUP(buffer_deinit) struct buffer queue = {};
 	int rc = read_queue(r, ino, &queue);
 
 	turn->count = (queue.size - SESSIONS_POS) / SESSION_BYTES;
@@ -67,7 +67,7 @@ int fs_turn_files(struct kv_reader *r, struct buffer *inos)
 
 static int change_queue(struct change *c, uint64_t ino, bool joins)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer queue = {};
+	CLEANUP(buffer_deinit) struct buffer queue = {};
 	int rc = read_queue(c->r, ino, &queue);
 	size_t pos = find(&queue, c->at->session);
 	struct key key;
@@ -100,7 +100,7 @@ int op_turn(struct change *c)
 
 int turn_end_session(struct change *c)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	int rc = fs_turn_files(c->r, &inos);
 	uint64_t ino;
 

@@ -25,7 +25,7 @@ static uint64_t version_of(const struct inode *file)
 
 int fs_file_version(struct kv_reader *r, uint64_t ino, uint64_t *version)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	int rc = inode_get_file(r, ino, &file);
 
 	if (rc == 0) {
@@ -33,7 +33,6 @@ int fs_file_version(struct kv_reader *r, uint64_t ino, uint64_t *version)
 	} else if (rc == -EINVAL && inode_is_link(&file)) {
 		rc = -ELOOP;
 	}
-	inode_deinit(&file);
 	return rc;
 }
 

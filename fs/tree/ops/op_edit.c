@@ -237,7 +237,7 @@ static struct kv_batch *unwatched(const struct editor *e)
 static int attach(struct editor *e, struct inode *dir, struct bytes name,
 		  const struct dentry *entry)
 {
-	struct inode moved = {};
+	CLEANUP(inode_deinit) struct inode moved = {};
 	int rc;
 
 	backlink_add(e->c, entry->ino, dir->attr.ino, name);
@@ -251,7 +251,6 @@ static int attach(struct editor *e, struct inode *dir, struct bytes name,
 		moved.parent = dir->attr.ino;
 		inode_put(e->c->b, &moved);
 	}
-	inode_deinit(&moved);
 	return rc;
 }
 
@@ -288,7 +287,7 @@ static int retire(struct editor *e, struct bytes old_name, struct dentry old)
 /* ED2 */
 static int dispose(struct editor *e, struct bytes name, struct dentry old)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	int rc;
 
 	if (S_ISDIR(old.type) || e->unlink_count == FS_EDITS_UNLINKS_MAX) {
@@ -300,7 +299,6 @@ static int dispose(struct editor *e, struct bytes name, struct dentry old)
 		change_unlink(e->c, &file);
 		notification_add_attr(e->c, old.ino);
 	}
-	inode_deinit(&file);
 	return rc;
 }
 

@@ -15,12 +15,10 @@
 
 static bool is_changed_in_place(struct kv_reader *r, uint64_t ino)
 {
-	struct inode file = {};
-	bool is = inode_get_file(r, ino, &file) == 0 &&
-		  file.lineage.write_count > 0;
+	CLEANUP(inode_deinit) struct inode file = {};
 
-	inode_deinit(&file);
-	return is;
+	return inode_get_file(r, ino, &file) == 0 &&
+	       file.lineage.write_count > 0;
 }
 
 bool fs_empty_is_contended(struct kv_reader *r, uint64_t ino, uint64_t session)
@@ -45,7 +43,7 @@ static int empty(struct change *c, struct inode *file)
 static int trim(struct change *c, struct inode *file, uint64_t bytes)
 {
 	struct lineage lineage = file->lineage;
-	struct buffer appended = {};
+	CLEANUP(buffer_deinit) struct buffer appended = {};
 	int rc;
 
 	if (bytes > file->attr.size ||
@@ -57,7 +55,6 @@ static int trim(struct change *c, struct inode *file, uint64_t bytes)
 	if (rc == 0) {
 		rc = content_write(c, file, true, 0, buffer_bytes(&appended));
 	}
-	buffer_deinit(&appended);
 	lineage_trim(&lineage, c->at->index, c->op->version, bytes);
 	return rc != 0 ? rc : op_write_finish_with(c, file, &lineage);
 }
@@ -145,7 +142,7 @@ static int remove_seen(struct change *c, struct inode *file)
 
 int op_empty(struct change *c)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	int rc = program_marks_get_writable(c, c->op->ino, &file);
 
 	if (rc == 0) {
@@ -154,6 +151,5 @@ int op_empty(struct change *c)
 	if (rc == 0) {
 		change_result(c, &file);
 	}
-	inode_deinit(&file);
 	return rc;
 }

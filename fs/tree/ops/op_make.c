@@ -13,11 +13,10 @@
 
 int op_init_root(struct change *c)
 {
-	struct inode root = {};
+	CLEANUP(inode_deinit) struct inode root = {};
 	int rc = inode_get(c->r, FS_ROOT, &root);
 
 	if (rc != -ESTALE) {
-		inode_deinit(&root);
 		return rc == 0 ? -EEXIST : rc;
 	}
 	counters_init(&c->counters);
@@ -37,7 +36,6 @@ int op_init_root(struct change *c)
 	inode_put(c->b, &root);
 	notification_add_attr(c, FS_ROOT);
 	change_result(c, &root);
-	inode_deinit(&root);
 	/* There are no entries yet, so this completes the backfill. */
 	return c->at->level >= FS_LEVEL_HISTORY ? backlink_backfill(c) : 0;
 }
@@ -65,31 +63,31 @@ static int get_free_name(struct change *c, struct inode *dir)
 static int make(struct change *c, struct inode *dir, uint32_t type,
 		uint32_t rdev, struct bytes content)
 {
-	struct inode made = {};
+	CLEANUP(inode_deinit) struct inode made = {};
 	int rc = change_make(c, dir, type, &made);
 
 	if (rc == 0) {
 		made.attr.rdev = rdev;
 		rc = change_charge(c, &made, content.size);
 	}
-	if (rc == 0) {
-		if (content.size > 0) {
-			made.attr.size = content.size;
-			memcpy(inode_content_resize(&made, content.size),
-			       content.data, content.size);
-		}
-		change_link(c, dir, c->op->name, &made);
-		change_result(c, &made);
-		c->result->created = true;
+	if (rc != 0) {
+		return rc;
 	}
-	inode_deinit(&made);
-	return rc;
+	if (content.size > 0) {
+		made.attr.size = content.size;
+		memcpy(inode_content_resize(&made, content.size), content.data,
+		       content.size);
+	}
+	change_link(c, dir, c->op->name, &made);
+	change_result(c, &made);
+	c->result->created = true;
+	return 0;
 }
 
 /* CREATE for a file that exists. */
 static int open_existing(struct change *c, uint64_t ino)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	int rc = inode_get(c->r, ino, &file);
 
 	if (rc == 0 && (c->op->flags & FS_TRUNCATE) && inode_is_file(&file)) {
@@ -106,57 +104,52 @@ static int open_existing(struct change *c, uint64_t ino)
 	if (rc == 0) {
 		change_result(c, &file);
 	}
-	inode_deinit(&file);
 	return rc == -ESTALE ? -EUCLEAN : rc;
 }
 
 int op_create(struct change *c)
 {
 	bool excl = (c->op->flags & FS_EXCL) != 0;
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	struct dentry entry;
 	int rc = change_dir(c, c->op->dir, c->op->name, &dir);
 
 	if (rc == 0 && name_is_dots(c->op->name)) {
 		rc = excl ? -EEXIST : -EISDIR;
 	}
-	if (rc == 0) {
-		rc = dentry_get(c->r, c->op->dir, c->op->name, &entry);
-		if (rc == -ENOENT) {
-			rc = make(c, &dir, S_IFREG, 0, bytes_of(nullptr, 0));
-		} else if (rc == 0 && excl) {
-			rc = -EEXIST;
-		} else if (rc == 0 && S_ISDIR(entry.type)) {
-			rc = -EISDIR;
-		} else if (rc == 0 && S_ISLNK(entry.type)) {
-			rc = -ELOOP; /* a link has appeared since the lookup */
-		} else if (rc == 0) {
-			rc = open_existing(c, entry.ino);
-		}
+	if (rc != 0) {
+		return rc;
 	}
-	inode_deinit(&dir);
+	rc = dentry_get(c->r, c->op->dir, c->op->name, &entry);
+	if (rc == -ENOENT) {
+		rc = make(c, &dir, S_IFREG, 0, bytes_of(nullptr, 0));
+	} else if (rc == 0 && excl) {
+		rc = -EEXIST;
+	} else if (rc == 0 && S_ISDIR(entry.type)) {
+		rc = -EISDIR;
+	} else if (rc == 0 && S_ISLNK(entry.type)) {
+		rc = -ELOOP; /* a link has appeared since the lookup */
+	} else if (rc == 0) {
+		rc = open_existing(c, entry.ino);
+	}
 	return rc;
 }
 
 int op_mkdir(struct change *c)
 {
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	int rc = get_free_name(c, &dir);
 
 	if (rc == 0 && dir.attr.nlink >= LIMIT_LINKS) {
 		rc = -EMLINK;
 	}
-	if (rc == 0) {
-		rc = make(c, &dir, S_IFDIR, 0, bytes_of(nullptr, 0));
-	}
-	inode_deinit(&dir);
-	return rc;
+	return rc != 0 ? rc : make(c, &dir, S_IFDIR, 0, bytes_of(nullptr, 0));
 }
 
 int op_symlink(struct change *c)
 {
 	struct bytes target = c->op->data;
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	int rc;
 
 	if (target.size == 0) {
@@ -169,18 +162,14 @@ int op_symlink(struct change *c)
 		return -EINVAL;
 	}
 	rc = get_free_name(c, &dir);
-	if (rc == 0) {
-		rc = make(c, &dir, S_IFLNK, 0, target);
-	}
-	inode_deinit(&dir);
-	return rc;
+	return rc != 0 ? rc : make(c, &dir, S_IFLNK, 0, target);
 }
 
 int op_mknod(struct change *c)
 {
 	uint32_t type = c->op->mode & S_IFMT;
 	bool is_device = S_ISCHR(type) || S_ISBLK(type);
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	int rc;
 
 	if (S_ISDIR(type)) {
@@ -191,12 +180,9 @@ int op_mknod(struct change *c)
 		return -EINVAL;
 	}
 	rc = get_free_name(c, &dir);
-	if (rc == 0) {
-		rc = make(c, &dir, type, is_device ? c->op->rdev : 0,
-			  bytes_of(nullptr, 0));
-	}
-	inode_deinit(&dir);
-	return rc;
+	return rc != 0 ? rc
+		       : make(c, &dir, type, is_device ? c->op->rdev : 0,
+			      bytes_of(nullptr, 0));
 }
 
 /* overhead.h, OV1. After an upgrade each new link advances the count, so only a
@@ -221,8 +207,8 @@ static int count_link(struct change *c, const struct inode *inode)
 
 int op_link(struct change *c)
 {
-	struct inode dir = {};
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get(c->r, c->op->ino, &inode);
 
 	if (rc == 0) {
@@ -249,14 +235,12 @@ int op_link(struct change *c)
 		change_link(c, &dir, c->op->name, &inode);
 		change_result(c, &inode);
 	}
-	inode_deinit(&dir);
-	inode_deinit(&inode);
 	return rc;
 }
 
 static int set_existing(struct change *c, const struct dentry *entry)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	int rc;
 
 	if (S_ISDIR(entry->type)) {
@@ -278,13 +262,12 @@ static int set_existing(struct change *c, const struct dentry *entry)
 		notification_add_content(c, entry->ino);
 		change_result(c, &file);
 	}
-	inode_deinit(&file);
 	return rc == -ESTALE ? -EUCLEAN : rc;
 }
 
 static int set_new(struct change *c, struct inode *dir)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	int rc = change_make(c, dir, S_IFREG, &file);
 
 	if (rc == 0) {
@@ -295,13 +278,12 @@ static int set_new(struct change *c, struct inode *dir)
 		change_result(c, &file);
 		c->result->created = true;
 	}
-	inode_deinit(&file);
 	return rc;
 }
 
 int op_set(struct change *c)
 {
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	struct dentry entry;
 	int rc = condition_check_name(c);
 
@@ -311,17 +293,17 @@ int op_set(struct change *c)
 	if (rc == 0 && name_is_dots(c->op->name)) {
 		rc = -EISDIR;
 	}
-	if (rc == 0) {
-		rc = dentry_get(c->r, c->op->dir, c->op->name, &entry);
-		if ((c->op->flags & FS_TRUNCATE) &&
-		    (rc == -ENOENT || (rc == 0 && entry.ino != c->op->ino))) {
-			rc = -ESTALE;
-		} else if (rc == -ENOENT) {
-			rc = set_new(c, &dir);
-		} else if (rc == 0) {
-			rc = set_existing(c, &entry);
-		}
+	if (rc != 0) {
+		return rc;
 	}
-	inode_deinit(&dir);
+	rc = dentry_get(c->r, c->op->dir, c->op->name, &entry);
+	if ((c->op->flags & FS_TRUNCATE) &&
+	    (rc == -ENOENT || (rc == 0 && entry.ino != c->op->ino))) {
+		rc = -ESTALE;
+	} else if (rc == -ENOENT) {
+		rc = set_new(c, &dir);
+	} else if (rc == 0) {
+		rc = set_existing(c, &entry);
+	}
 	return rc;
 }

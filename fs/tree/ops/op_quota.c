@@ -65,7 +65,7 @@ static int set(struct change *c, struct inode *dir)
 
 int op_quota(struct change *c)
 {
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	int rc = change_dir(c, c->op->ino, bytes_of("", 0), &dir);
 
 	if (rc == 0) {
@@ -74,6 +74,5 @@ int op_quota(struct change *c)
 	if (rc == 0) {
 		change_result(c, &dir);
 	}
-	inode_deinit(&dir);
 	return rc;
 }

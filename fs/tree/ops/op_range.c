@@ -65,7 +65,7 @@ static int find_part(struct change *c, const struct inode *inode,
 static int store_part(struct change *c, struct inode *inode, uint64_t from,
 		      size_t size)
 {
-	struct buffer content = {};
+	CLEANUP(buffer_deinit) struct buffer content = {};
 	int rc = 0;
 
 	if (c->op->kind == FS_OP_ALLOCATE && from < inode->attr.size) {
@@ -80,7 +80,6 @@ static int store_part(struct change *c, struct inode *inode, uint64_t from,
 		rc = content_write(c, inode, false, from,
 				   buffer_bytes(&content));
 	}
-	buffer_deinit(&content);
 	return rc;
 }
 
@@ -168,7 +167,7 @@ static int change_range(struct change *c, struct inode *inode)
 
 int op_range(struct change *c)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = program_marks_get_writable(c, c->op->ino, &inode);
 
 	if (rc == 0) {
@@ -177,7 +176,6 @@ int op_range(struct change *c)
 	if (rc == 0) {
 		change_result(c, &inode);
 	}
-	inode_deinit(&inode);
 	return rc;
 }
 
@@ -189,8 +187,8 @@ size_t op_copy_bytes_max(const struct fs_op *op)
 int op_copy(struct change *c)
 {
 	const struct fs_op *op = c->op;
-	struct buffer data = {};
-	struct inode source = {};
+	CLEANUP(buffer_deinit) struct buffer data = {};
+	CLEANUP(inode_deinit) struct inode source = {};
 	int rc = op->version != 0 ? inode_get_file(c->r, op->source, &source)
 				  : 0;
 	bool is_replaced = op->version < source.lineage.gone_below;
@@ -203,10 +201,5 @@ int op_copy(struct change *c)
 		rc = fs_read(c->r, op->source, op->source_offset,
 			     op_copy_bytes_max(op), &data, nullptr);
 	}
-	inode_deinit(&source);
-	if (rc == 0) {
-		rc = op_write_data(c, buffer_bytes(&data));
-	}
-	buffer_deinit(&data);
-	return rc;
+	return rc != 0 ? rc : op_write_data(c, buffer_bytes(&data));
 }

@@ -45,8 +45,8 @@ static int get_name(struct change *c, struct inode *dir, struct dentry *entry,
 
 int op_unlink(struct change *c)
 {
-	struct inode dir = {};
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	struct dentry entry;
 	int rc = condition_check_name(c);
 
@@ -65,16 +65,14 @@ int op_unlink(struct change *c)
 	if (rc == 0) {
 		remove_name(c, &dir, &entry, &inode);
 	}
-	inode_deinit(&dir);
-	inode_deinit(&inode);
 	return rc;
 }
 
 int op_rmdir(struct change *c)
 {
 	struct bytes name = c->op->name;
-	struct inode dir = {};
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	struct dentry entry;
 	int rc = change_dir(c, c->op->dir, name, &dir);
 
@@ -93,7 +91,5 @@ int op_rmdir(struct change *c)
 	if (rc == 0) {
 		remove_name(c, &dir, &entry, &inode);
 	}
-	inode_deinit(&dir);
-	inode_deinit(&inode);
 	return rc;
 }

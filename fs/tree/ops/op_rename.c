@@ -80,7 +80,7 @@ static int get_names(struct change *c, struct rename *m)
  * way up may also end in a staging directory (staging.h). */
 static int check_loop(struct change *c, uint64_t dir, uint64_t above)
 {
-	struct inode step = {};
+	CLEANUP(inode_deinit) struct inode step = {};
 	int rc = 0;
 
 	for (unsigned i = 0; dir != FS_ROOT && dir != 0 && rc == 0; i++) {
@@ -94,7 +94,6 @@ static int check_loop(struct change *c, uint64_t dir, uint64_t above)
 			dir = step.parent;
 		}
 	}
-	inode_deinit(&step);
 	return rc;
 }
 

@@ -185,7 +185,7 @@ static void take_out(struct change *c, struct side *s)
 
 static void set_parent(struct change *c, uint64_t ino, uint64_t parent)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get(c->r, ino, &inode);
 
 	if (rc == 0) {
@@ -193,7 +193,6 @@ static void set_parent(struct change *c, uint64_t ino, uint64_t parent)
 		inode_put(c->b, &inode);
 	}
 	change_keep_failure(c, rc == -ESTALE ? -EUCLEAN : rc);
-	inode_deinit(&inode);
 }
 
 static void put_in(struct change *c, const struct side *from, struct inode *dir)

@@ -77,7 +77,7 @@ static int check_end(const struct fs_op *op, const struct inode *inode)
 
 int fs_tail(struct kv_reader *r, uint64_t ino, struct fs_tail *tail)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	const struct lineage *l = &file.lineage;
 	int rc = inode_get_file(r, ino, &file);
 
@@ -88,7 +88,6 @@ int fs_tail(struct kv_reader *r, uint64_t ino, struct fs_tail *tail)
 			       (l->run_count == 0 ||
 				l->runs[l->run_count - 1].to < file.attr.size),
 		.is_unfinished = file.is_unfinished};
-	inode_deinit(&file);
 	return rc;
 }
 
@@ -98,7 +97,7 @@ int op_write_data(struct change *c, struct bytes data)
 	bool cut = (op->flags & FS_TRUNCATE) != 0;
 	uint64_t offset = op->offset;
 	uint64_t old_size = 0;
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = program_marks_get_writable(c, op->ino, &inode);
 
 	if (rc == 0) {
@@ -119,7 +118,6 @@ int op_write_data(struct change *c, struct bytes data)
 		c->result->offset = offset;
 		change_result(c, &inode);
 	}
-	inode_deinit(&inode);
 	return rc;
 }
 
@@ -176,7 +174,7 @@ int op_setattr(struct change *c)
 {
 	const struct fs_op *op = c->op;
 	bool sizes = (op->valid & FS_SET_SIZE) != 0;
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = sizes ? program_marks_get_writable(c, op->ino, &inode)
 		       : inode_get(c->r, op->ino, &inode);
 	uint64_t old_size = inode.attr.size;
@@ -199,24 +197,24 @@ int op_setattr(struct change *c)
 		inode.is_unfinished = false;
 		inode_put(c->b, &inode);
 	}
-	if (rc == 0) {
-		if (op->valid != 0) {
-			if (sizes) {
-				touch_resized(c, &inode, old_size);
-				notification_add_content(c, op->ino);
-			} else {
-				notification_add_attr(c, op->ino);
-			}
-			set_plain(c, &inode);
-			inode_put(c->b, &inode);
-		}
-		if (op->valid & (inode_is_dir(&inode)
-					 ? FS_SET_MODE | FS_SET_UID | FS_SET_GID
-					 : FS_SET_UID)) {
-			history_note_rights(c, op->ino);
-		}
-		change_result(c, &inode);
+	if (rc != 0) {
+		return rc;
 	}
-	inode_deinit(&inode);
-	return rc;
+	if (op->valid != 0) {
+		if (sizes) {
+			touch_resized(c, &inode, old_size);
+			notification_add_content(c, op->ino);
+		} else {
+			notification_add_attr(c, op->ino);
+		}
+		set_plain(c, &inode);
+		inode_put(c->b, &inode);
+	}
+	if (op->valid &
+	    (inode_is_dir(&inode) ? FS_SET_MODE | FS_SET_UID | FS_SET_GID
+				  : FS_SET_UID)) {
+		history_note_rights(c, op->ino);
+	}
+	change_result(c, &inode);
+	return 0;
 }

@@ -81,7 +81,7 @@ static int unset(const struct fs_op *op, struct inode *inode)
 int op_xattr(struct change *c)
 {
 	const struct fs_op *op = c->op;
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get(c->r, op->ino, &inode);
 
 	if (rc == 0) {
@@ -97,17 +97,17 @@ int op_xattr(struct change *c)
 	if (rc == 0) {
 		rc = charge(c, &inode);
 	}
-	if (rc == 0) {
-		change_touch(c, &inode);
-		inode_put(c->b, &inode);
-		if (inode_is_dir(&inode)) {
-			history_note_rights(c, op->ino);
-		}
-		notification_add_attr(c, op->ino);
-		change_result(c, &inode);
+	if (rc != 0) {
+		return rc;
 	}
-	inode_deinit(&inode);
-	return rc;
+	change_touch(c, &inode);
+	inode_put(c->b, &inode);
+	if (inode_is_dir(&inode)) {
+		history_note_rights(c, op->ino);
+	}
+	notification_add_attr(c, op->ino);
+	change_result(c, &inode);
+	return 0;
 }
 
 int op_xattr_inherit(struct change *c, struct inode *dir, struct inode *made)

@@ -31,7 +31,7 @@ static int find_changed(struct kv_reader *r, const struct fs_op *op,
 	uint64_t dir = renames ? op->new_dir : op->dir;
 	struct bytes name = renames ? op->new_name : op->name;
 	struct dentry entry = {.ino = op->ino};
-	struct inode target = {};
+	CLEANUP(inode_deinit) struct inode target = {};
 	bool has = false;
 	int rc = name.size > 0 ? dentry_get(r, dir, name, &entry) : 0;
 
@@ -42,7 +42,6 @@ static int find_changed(struct kv_reader *r, const struct fs_op *op,
 		rc = has_changed(r, dir, &target, since, &has);
 	}
 	*attr = rc == 0 && has ? target.attr : (struct fs_attr){};
-	inode_deinit(&target);
 	return record_failed(rc) ? rc : 0;
 }
 
@@ -80,7 +79,7 @@ static int search_journal(struct kv_reader *r, const struct fs_attr *target,
 			  uint64_t since, const char *node, bool is_by_path,
 			  bool *is_mentioned)
 {
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct fs_journal_span span = {};
 	struct fs_event event;
 	uint64_t number = 0;
@@ -98,7 +97,6 @@ static int search_journal(struct kv_reader *r, const struct fs_attr *target,
 		*is_mentioned |= rc == 0 && (event.ino == target->ino ||
 					     event.dir == target->ino);
 	}
-	buffer_deinit(&memory);
 	return rc == -ERANGE ? -FS_OVERTAKEN : rc;
 }
 

@@ -126,7 +126,7 @@ static int patch(struct change *c, struct inode *inode)
 {
 	struct extent extent = extent_in(c->op, inode);
 	uint64_t offset = c->op->offset + extent.pos;
-	struct buffer content = {};
+	CLEANUP(buffer_deinit) struct buffer content = {};
 	int rc;
 
 	if (extent.size == 0) {
@@ -136,17 +136,14 @@ static int patch(struct change *c, struct inode *inode)
 	if (rc == 0) {
 		rc = require_digest(c, overlay(c->op, extent, content.data));
 	}
-	if (rc == 0) {
-		rc = content_write(c, inode, false, offset,
-				   buffer_bytes(&content));
-	}
-	buffer_deinit(&content);
-	return rc;
+	return rc != 0 ? rc
+		       : content_write(c, inode, false, offset,
+				       buffer_bytes(&content));
 }
 
 bool op_patch_fills_no_hole(struct kv_reader *r, const struct fs_op *op)
 {
-	struct inode file = {};
+	CLEANUP(inode_deinit) struct inode file = {};
 	uint64_t more = 0;
 	int rc = is_well_formed(op) ? inode_get_file(r, op->ino, &file)
 				    : -EINVAL;
@@ -157,13 +154,12 @@ bool op_patch_fills_no_hole(struct kv_reader *r, const struct fs_op *op)
 		rc = content_measure_write(r, &file, op->offset + extent.pos,
 					   extent.size, &more);
 	}
-	inode_deinit(&file);
 	return rc == 0 && more == 0;
 }
 
 int op_patch(struct change *c)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = is_well_formed(c->op)
 			 ? program_marks_get_writable(c, c->op->ino, &inode)
 			 : -EINVAL;
@@ -182,6 +178,5 @@ int op_patch(struct change *c)
 		c->result->written = c->op->length;
 		change_result(c, &inode);
 	}
-	inode_deinit(&inode);
 	return rc;
 }

@@ -37,23 +37,20 @@ static int get_others(struct kv_reader *r, uint64_t ino, uint64_t session,
 
 int fs_program_find_mark(struct kv_reader *r, uint64_t ino, uint64_t session)
 {
-	struct buffer others = {};
-	int rc = get_others(r, ino, session, &others);
+	CLEANUP(buffer_deinit) struct buffer others = {};
 
-	buffer_deinit(&others);
-	return rc;
+	return get_others(r, ino, session, &others);
 }
 
 int fs_program_require_unmarked(struct kv_reader *r, uint64_t ino,
 				uint64_t session)
 {
-	struct buffer others = {};
+	CLEANUP(buffer_deinit) struct buffer others = {};
 	int rc = get_others(r, ino, session, &others);
 
 	if (!record_failed(rc)) {
 		rc = others.size > HEAD_BYTES ? -ETXTBSY : 0;
 	}
-	buffer_deinit(&others);
 	return rc;
 }
 
@@ -61,14 +58,13 @@ int fs_program_require_unmarked(struct kv_reader *r, uint64_t ino,
 static int count_unclosed(struct kv_reader *r, uint64_t ino, uint64_t session,
 			  size_t *count)
 {
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	int rc = fs_unclosed(r, session, &inos);
 	const uint64_t *all = (void *)inos.data;
 
 	for (size_t i = 0; i < inos.size / sizeof *all; i++) {
 		*count += all[i] == ino;
 	}
-	buffer_deinit(&inos);
 	return rc;
 }
 
@@ -142,7 +138,7 @@ int program_marks_get_writable(struct change *c, uint64_t ino,
 
 static int set_mark(struct change *c, uint64_t ino, bool is_marked)
 {
-	struct buffer record = {};
+	CLEANUP(buffer_deinit) struct buffer record = {};
 	struct key key;
 	int rc = get_others(c->r, ino, c->at->session, &record);
 
@@ -156,7 +152,6 @@ static int set_mark(struct change *c, uint64_t ino, bool is_marked)
 		kv_put(c->b, key_number(&key, KEY_PROGRAM, ino),
 		       buffer_bytes(&record));
 	}
-	buffer_deinit(&record);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -172,7 +167,7 @@ int op_execute(struct change *c)
 
 int program_marks_end_session(struct change *c)
 {
-	struct buffer inos = {};
+	CLEANUP(buffer_deinit) struct buffer inos = {};
 	int rc = c->at->level >= FS_LEVEL_UNDO ? fs_program_list(c->r, &inos)
 					       : 0;
 	const uint64_t *all = (void *)inos.data;
@@ -180,6 +175,5 @@ int program_marks_end_session(struct change *c)
 	for (size_t i = 0; rc == 0 && i < inos.size / sizeof *all; i++) {
 		rc = set_mark(c, all[i], false);
 	}
-	buffer_deinit(&inos);
 	return rc;
 }

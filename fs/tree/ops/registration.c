@@ -43,17 +43,14 @@ int registration_decode(struct bytes key, struct bytes value,
 static int get(struct kv_reader *r, uint64_t session, uint64_t registrant,
 	       struct registration_record *record)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key =
 		key_pair(&memory, KEY_REGISTRATION, session, registrant);
 	int rc = record_get(r, key, RECORD_BYTES, &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = registration_decode(key, buffer_bytes(&value), record);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc
+		       : registration_decode(key, buffer_bytes(&value), record);
 }
 
 static void put(struct change *c, const struct registration_record *record)
@@ -76,13 +73,12 @@ static void put(struct change *c, const struct registration_record *record)
 static int find_place(struct kv_reader *r, uint64_t dir, struct bytes name,
 		      uint64_t *place)
 {
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	uint64_t top = FS_ROOT;
 	int rc = fs_shallow_path(r, dir, name, LIMIT_REGISTRATION_DEPTH, &path);
 
 	*place = rc == 0 ? XXH3_64bits(path.data, path.size)
 			 : XXH3_64bits_withSeed(name.data, name.size, dir);
-	buffer_deinit(&path);
 	if (rc == -EAGAIN) {
 		rc = staging_find_top(r, dir, &top);
 	}
@@ -158,11 +154,10 @@ struct fs_op fs_registration_end(const struct fs_registration *registration)
 
 static int require_free_name(struct change *c)
 {
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	struct dentry entry;
 	int rc = change_dir(c, c->op->dir, c->op->name, &dir);
 
-	inode_deinit(&dir);
 	if (rc != 0 || name_is_dots(c->op->name)) {
 		return rc != 0 ? rc : -EEXIST;
 	}
@@ -206,7 +201,7 @@ static int admit(struct change *c, struct ledger *accounts, uint32_t *account)
 int op_register(struct change *c)
 {
 	struct registration_record record = {};
-	struct ledger accounts = {};
+	CLEANUP(ledger_deinit) struct ledger accounts = {};
 	int rc = require_new_registrant(c);
 
 	if (rc == 0) {
@@ -227,7 +222,6 @@ int op_register(struct change *c)
 		ledger_put(c->b, &accounts);
 		notification_add_registration(c);
 	}
-	ledger_deinit(&accounts);
 	return rc;
 }
 
@@ -263,7 +257,7 @@ int op_unregister(struct change *c)
 {
 	struct registration_record record;
 	struct fs_registration found;
-	struct ledger accounts = {};
+	CLEANUP(ledger_deinit) struct ledger accounts = {};
 	int rc = find(c->r, c->at->session, c->op->holder, &record, &found);
 
 	if (rc != 0) {
@@ -279,7 +273,6 @@ int op_unregister(struct change *c)
 	if (rc == 0) {
 		ledger_put(c->b, &accounts);
 	}
-	ledger_deinit(&accounts);
 	return rc;
 }
 
@@ -310,8 +303,8 @@ static int end_for_session(struct change *c, uint64_t registrant,
 
 int registration_end_session(struct change *c)
 {
-	struct buffer registrants = {};
-	struct ledger accounts = {};
+	CLEANUP(buffer_deinit) struct buffer registrants = {};
+	CLEANUP(ledger_deinit) struct ledger accounts = {};
 	uint64_t registrant;
 	int rc =
 		fs_registration_registrants(c->r, c->at->session, &registrants);
@@ -331,7 +324,5 @@ int registration_end_session(struct change *c)
 	if (rc == 0) {
 		change_stage_sums(c);
 	}
-	ledger_deinit(&accounts);
-	buffer_deinit(&registrants);
 	return rc;
 }

@@ -52,16 +52,12 @@ static int decode(struct bytes key, struct bytes value, struct staging *record)
 
 int staging_get(struct kv_reader *r, uint64_t ino, struct staging *record)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_STAGING, ino);
 	int rc = record_get(r, key, STAGING_BYTES, &value, -ECANCELED);
 
-	if (rc == 0) {
-		rc = decode(key, buffer_bytes(&value), record);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : decode(key, buffer_bytes(&value), record);
 }
 
 void staging_put(struct kv_batch *b, const struct staging *record)
@@ -163,8 +159,8 @@ int staging_require_discarded(struct kv_reader *r, uint64_t dir)
 
 int op_stage(struct change *c)
 {
-	struct inode nowhere = {};
-	struct inode directory = {};
+	CLEANUP(inode_deinit) struct inode nowhere = {};
+	CLEANUP(inode_deinit) struct inode directory = {};
 	struct fs_attr target = {};
 	int rc = c->op->flags & FS_QUOTA ? fs_getattr(c->r, c->op->dir, &target)
 					 : 0;
@@ -173,20 +169,18 @@ int op_stage(struct change *c)
 	if (rc == 0) {
 		rc = change_make(c, &nowhere, S_IFDIR, &directory);
 	}
-	if (rc == 0) {
-		inode_put(c->b, &directory);
-		staging_put(c->b,
-			    &(struct staging){
-				    .ino = directory.attr.ino,
-				    .state = STAGING_FILLING,
-				    .is_tag = (c->op->flags & FS_IN_TAG) != 0,
-				    .index = c->at->index,
-				    .time_ns = kv_at_stamp_ns(c->at)});
-		change_result(c, &directory);
+	if (rc != 0) {
+		return rc;
 	}
-	inode_deinit(&nowhere);
-	inode_deinit(&directory);
-	return rc;
+	inode_put(c->b, &directory);
+	staging_put(c->b,
+		    &(struct staging){.ino = directory.attr.ino,
+				      .state = STAGING_FILLING,
+				      .is_tag = (c->op->flags & FS_IN_TAG) != 0,
+				      .index = c->at->index,
+				      .time_ns = kv_at_stamp_ns(c->at)});
+	change_result(c, &directory);
+	return 0;
 }
 
 /* The proposer names the target that it knows of. If a REPLACE is applied
@@ -194,7 +188,7 @@ int op_stage(struct change *c)
  * old content. */
 int op_discard(struct change *c)
 {
-	struct inode directory = {};
+	CLEANUP(inode_deinit) struct inode directory = {};
 	struct staging record;
 	int rc = staging_get(c->r, c->op->staging_dir, &record);
 
@@ -215,7 +209,6 @@ int op_discard(struct change *c)
 		record.state = STAGING_DISCARDED;
 		staging_put(c->b, &record);
 	}
-	inode_deinit(&directory);
 	return rc == -ESTALE ? -EUCLEAN : rc;
 }
 
@@ -223,13 +216,12 @@ int op_discard(struct change *c)
 
 int staging_get_boundary(struct kv_reader *r, uint64_t dir, uint64_t *cookie)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_BOUNDARY, dir),
 			    BOUNDARY_BYTES, &value, -ENOENT);
 
 	*cookie = rc == 0 ? get_le64(value.data + 8) : 0;
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -484,13 +476,12 @@ struct check {
 static bool check_directory(void *context, const struct staging *record)
 {
 	struct check *k = context;
-	struct inode directory = {};
+	CLEANUP(inode_deinit) struct inode directory = {};
 
 	k->ino = record->ino;
 	k->is_sound = inode_get(k->r, record->ino, &directory) == 0 &&
 		      inode_is_dir(&directory) && directory.attr.nlink > 0 &&
 		      directory.parent == 0;
-	inode_deinit(&directory);
 	return k->is_sound;
 }
 

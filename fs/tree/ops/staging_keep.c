@@ -31,7 +31,7 @@ struct bytes fs_keep_name(char memory[FS_KEEP_NAME_BYTES], uint64_t copy)
 static int make_claim(struct kv_reader *r, uint64_t file, uint64_t copy,
 		      uint8_t claim[FS_CLAIM_BYTES])
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get_file(r, file, &inode);
 
 	if (rc == 0) {
@@ -40,7 +40,6 @@ static int make_claim(struct kv_reader *r, uint64_t file, uint64_t copy,
 	put_le64(claim, copy);
 	put_le64(claim + 8, inode.attr.version);
 	put_le64(claim + 16, XXH3_64bits(inode.xattrs.data, inode.xattrs.size));
-	inode_deinit(&inode);
 	return rc;
 }
 
@@ -78,7 +77,7 @@ int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair, uint64_t dir,
 		 struct bytes name, struct buffer *path, uint64_t *twin)
 {
 	struct dentry entry = {.ino = pair.to};
-	struct buffer names = {};
+	CLEANUP(buffer_deinit) struct buffer names = {};
 	struct fs_name last;
 	int rc;
 
@@ -99,7 +98,6 @@ int fs_find_twin(struct kv_reader *r, struct fs_dir_pair pair, uint64_t dir,
 		}
 	}
 	*twin = rc == 0 ? entry.ino : 0;
-	buffer_deinit(&names);
 	return rc;
 }
 
@@ -155,7 +153,7 @@ static int verify(struct change *c, const uint8_t *claim,
 	const struct fs_dir_pair pair = {c->op->staging_dir, c->op->dir};
 	const struct fs_attr *a = &link->attr, *b = &copy->attr;
 	uint8_t now[FS_CLAIM_BYTES];
-	struct buffer path = {};
+	CLEANUP(buffer_deinit) struct buffer path = {};
 	uint64_t twin = 0;
 	int rc = make_claim(c->r, a->ino, b->ino, now);
 
@@ -163,7 +161,6 @@ static int verify(struct change *c, const uint8_t *claim,
 		rc = fs_find_twin(c->r, pair, copy->name.dir,
 				  fs_name_text(&copy->name), &path, &twin);
 	}
-	buffer_deinit(&path);
 	if (rc == 0 &&
 	    (twin != a->ino || a->mode != b->mode || a->uid != b->uid ||
 	     a->gid != b->gid || a->quota != b->quota ||

@@ -68,7 +68,7 @@ static int count(struct measure *m, const struct inode *inode)
 
 static int count_pending(struct measure *m)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = 0;
 
 	while (rc == 0 && m->pending.size > 0) {
@@ -81,7 +81,6 @@ static int count_pending(struct measure *m)
 			rc = count(m, &inode);
 		}
 	}
-	inode_deinit(&inode);
 	return rc;
 }
 

@@ -68,16 +68,12 @@ static int decode_primary(uint64_t ino, struct bytes value,
 
 static int get_primary(struct kv_reader *r, uint64_t ino, struct backlink *link)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_number(&key, KEY_BACKLINK, ino), HEAD_BYTES,
 			    &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = decode_primary(ino, buffer_bytes(&value), link);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : decode_primary(ino, buffer_bytes(&value), link);
 }
 
 static void put_primary(struct kv_batch *b, const struct backlink *link)
@@ -96,7 +92,7 @@ static void put_primary(struct kv_batch *b, const struct backlink *link)
 static int set_other(struct change *c, struct backlink *primary, uint64_t dir,
 		     struct bytes name, bool exists)
 {
-	struct buffer key = {}, value = {};
+	CLEANUP(buffer_deinit) struct buffer key = {}, value = {};
 	struct key pair;
 	int rc;
 
@@ -112,15 +108,13 @@ static int set_other(struct change *c, struct backlink *primary, uint64_t dir,
 		primary->other_count--;
 	}
 	put_primary(c->b, primary);
-	buffer_deinit(&key);
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
 /* Append the key at which the backfill continues, unless it is complete. */
 static int get_cursor(struct kv_reader *r, struct buffer *cursor)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_BACKLINK), 1, &value, -ENOENT);
 
@@ -130,21 +124,16 @@ static int get_cursor(struct kv_reader *r, struct buffer *cursor)
 		buffer_append_bytes(cursor, key_all(&key, KEY_ENTRY));
 		rc = 0;
 	}
-	buffer_deinit(&value);
 	return rc;
 }
 
 /* Return what a missing backlink means: -ENOENT or -EAGAIN. */
 static int absence(struct kv_reader *r)
 {
-	struct buffer cursor = {};
+	CLEANUP(buffer_deinit) struct buffer cursor = {};
 	int rc = get_cursor(r, &cursor);
 
-	if (rc == 0) {
-		rc = cursor.size == 0 ? -ENOENT : -EAGAIN;
-	}
-	buffer_deinit(&cursor);
-	return rc;
+	return rc != 0 ? rc : cursor.size == 0 ? -ENOENT : -EAGAIN;
 }
 
 /* --- Reading -------------------------------------------------------------- */
@@ -407,19 +396,18 @@ static int backfill_from(struct change *c, struct bytes cursor)
 
 int backlink_backfill(struct change *c)
 {
-	struct buffer cursor = {};
+	CLEANUP(buffer_deinit) struct buffer cursor = {};
 	int rc = get_cursor(c->r, &cursor);
 
 	if (rc == 0 && cursor.size > 0) {
 		rc = backfill_from(c, buffer_bytes(&cursor));
 	}
-	buffer_deinit(&cursor);
 	return rc;
 }
 
 void backlink_gc(const struct kv_gc *t)
 {
-	struct buffer operation = {};
+	CLEANUP(buffer_deinit) struct buffer operation = {};
 	struct fs_usage usage;
 
 	if (absence(t->reader) != -EAGAIN || fs_usage(t->reader, &usage) != 0) {
@@ -431,7 +419,6 @@ void backlink_gc(const struct kv_gc *t)
 	     i++) {
 		t->propose(t, buffer_bytes(&operation));
 	}
-	buffer_deinit(&operation);
 }
 
 int backlink_is_complete(struct kv_reader *r, bool *is_complete)

@@ -54,7 +54,7 @@ static int decode_parts(struct bytes value, struct counters *counters)
 
 int counters_get(struct kv_reader *r, struct counters *counters)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_COUNTERS), COUNTERS_BYTES,
 			    &value, -ESTALE);
@@ -73,7 +73,6 @@ int counters_get(struct kv_reader *r, struct counters *counters)
 			rc = decode_parts(buffer_bytes(&value), counters);
 		}
 	}
-	buffer_deinit(&value);
 	return rc;
 }
 

@@ -20,16 +20,12 @@ enum { NAME_RECORD_BYTES = 24, COOKIE_HEAD_BYTES = 16 };
 int dentry_get(struct kv_reader *r, uint64_t dir, struct bytes name,
 	       struct dentry *entry)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_entry(&key, dir, name), NAME_RECORD_BYTES,
 			    &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = dentry_of_name(buffer_bytes(&value), entry);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : dentry_of_name(buffer_bytes(&value), entry);
 }
 
 static void put_head(uint8_t *value, const struct dentry *entry)

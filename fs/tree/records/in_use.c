@@ -40,12 +40,11 @@ static bool on_staging(void *context, const struct staging *record)
  * determined, it counts as one. */
 static enum kv_staging classify(struct kv_reader *r, uint64_t ino)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get(r, ino, &inode);
 	bool is_dir = rc == 0 && inode_is_dir(&inode);
 	uint64_t top = 0;
 
-	inode_deinit(&inode);
 	if (rc == 0 && !is_dir) {
 		return KV_NEVER_STAGED;
 	}

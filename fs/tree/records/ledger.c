@@ -37,7 +37,7 @@ static int decode(struct bytes value, struct ledger *l)
 int ledger_get(struct kv_reader *r, enum ledger_kind kind, struct ledger *l)
 {
 	const uint8_t key[] = {KEY_LEDGER, (uint8_t)kind};
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	int rc = record_get(r, bytes_of(key, sizeof key), HEAD_BYTES, &value,
 			    -ENOENT);
 
@@ -46,7 +46,6 @@ int ledger_get(struct kv_reader *r, enum ledger_kind kind, struct ledger *l)
 	if (rc == 0) {
 		rc = decode(buffer_bytes(&value), l);
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -69,7 +68,7 @@ void ledger_put(struct kv_batch *b, const struct ledger *l)
 {
 	const uint8_t key[] = {KEY_LEDGER, (uint8_t)l->kind};
 	uint8_t at[ACCOUNT_BYTES] = {RECORD_VERSION};
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 
 	buffer_append(&value, at, HEAD_BYTES);
 	for (size_t i = 0; i < l->count; i++) {
@@ -88,7 +87,6 @@ void ledger_put(struct kv_batch *b, const struct ledger *l)
 	} else {
 		kv_put(b, bytes_of(key, sizeof key), buffer_bytes(&value));
 	}
-	buffer_deinit(&value);
 }
 
 /* Find the index that the account has, or would have. */

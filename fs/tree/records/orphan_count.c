@@ -37,16 +37,13 @@ int orphan_count_decode(struct bytes key, struct bytes value,
 /* -ENOENT: ino is not counted. */
 static int get(struct kv_reader *r, uint64_t ino, struct orphan_count *count)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_COUNTED, ino);
 	int rc = record_get(r, key, COUNT_BYTES, &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = orphan_count_decode(key, buffer_bytes(&value), count);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc
+		       : orphan_count_decode(key, buffer_bytes(&value), count);
 }
 
 /* --- Counting ------------------------------------------------------------- */
@@ -115,7 +112,7 @@ static int recount(struct change *c, const struct orphan_count *old,
 		   const struct inode *inode)
 {
 	struct orphan_count count = {.index = c->at->index};
-	struct ledger l = {};
+	CLEANUP(ledger_deinit) struct ledger l = {};
 	int rc = change_counters(c);
 
 	if (rc == 0) {
@@ -134,20 +131,18 @@ static int recount(struct change *c, const struct orphan_count *old,
 	if (rc == 0) {
 		ledger_put(c->b, &l);
 	}
-	ledger_deinit(&l);
 	return rc;
 }
 
 static int count_inode(struct change *c, const struct orphan_count *old,
 		       uint64_t ino)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get(c->r, ino, &inode);
 
 	if (rc == 0 && inode.attr.nlink == 0) {
 		rc = recount(c, old, &inode);
 	}
-	inode_deinit(&inode);
 	return rc == -ESTALE ? 0 : rc;
 }
 
@@ -207,14 +202,13 @@ struct search {
 
 static void propose(struct search *s)
 {
-	struct buffer operation = {};
+	CLEANUP(buffer_deinit) struct buffer operation = {};
 
 	if (s->op.ino_count > 0) {
 		fs_op_encode(&s->op, &operation);
 		s->t->propose(s->t, buffer_bytes(&operation));
 		s->op.ino_count = 0;
 	}
-	buffer_deinit(&operation);
 }
 
 static bool found(struct search *s, uint64_t ino)

@@ -132,7 +132,7 @@ int op_count(struct change *c)
 /* Errors are ignored, as in orphan_gc(). */
 void overhead_gc(const struct kv_gc *t)
 {
-	struct buffer operation = {};
+	CLEANUP(buffer_deinit) struct buffer operation = {};
 	struct counters counters;
 
 	if (counters_get(t->reader, &counters) != 0 ||
@@ -145,5 +145,4 @@ void overhead_gc(const struct kv_gc *t)
 	     i++) {
 		t->propose(t, buffer_bytes(&operation));
 	}
-	buffer_deinit(&operation);
 }

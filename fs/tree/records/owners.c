@@ -162,7 +162,7 @@ bool fs_owners_decode(struct bytes encoded, struct fs_owners *list)
 
 int fs_owners_get(struct kv_reader *r, struct fs_owners *list)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_OWNERS), HEAD_BYTES + 1,
 			    &value, -ENOENT);
@@ -173,13 +173,12 @@ int fs_owners_get(struct kv_reader *r, struct fs_owners *list)
 					 list)) {
 		rc = -EUCLEAN;
 	}
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
 static void put(struct kv_batch *b, const struct fs_owners *list)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 
 	if (list->count == 0) {
@@ -189,7 +188,6 @@ static void put(struct kv_batch *b, const struct fs_owners *list)
 	buffer_append(&value, &(uint8_t){RECORD_VERSION}, HEAD_BYTES);
 	fs_owners_encode(list, &value);
 	kv_put(b, key_all(&key, KEY_OWNERS), buffer_bytes(&value));
-	buffer_deinit(&value);
 }
 
 /* --- The ids in use ------------------------------------------------------- */
@@ -292,7 +290,7 @@ static int merge(struct fs_owners *record, const struct fs_owners *list)
 
 static int apply_with_list(struct change *c, int (*apply)(struct change *c))
 {
-	struct fs_owners record = {}, list = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners record = {}, list = {};
 	bool records = c->at->level >= FS_LEVEL_UNDO;
 	int rc = records ? fs_owners_get(c->r, &record) : 0;
 
@@ -310,8 +308,6 @@ static int apply_with_list(struct change *c, int (*apply)(struct change *c))
 	if (rc == 0) {
 		notification_add_owners(c);
 	}
-	fs_owners_deinit(&record);
-	fs_owners_deinit(&list);
 	return rc;
 }
 
@@ -332,7 +328,7 @@ static bool on_key(void *is_sound, struct bytes key, struct bytes)
 
 int owners_check(struct kv_reader *r, struct buffer *)
 {
-	struct fs_owners record = {};
+	CLEANUP(fs_owners_deinit) struct fs_owners record = {};
 	struct key key;
 	struct bytes all = key_all(&key, KEY_OWNERS);
 	bool is_sound = true;
@@ -344,6 +340,5 @@ int owners_check(struct kv_reader *r, struct buffer *)
 	for (size_t i = 0; i < record.count; i++) {
 		is_sound = is_sound && record.at[i].role <= FS_OWNER_SAME;
 	}
-	fs_owners_deinit(&record);
 	return rc == 0 && !is_sound ? -EUCLEAN : rc;
 }

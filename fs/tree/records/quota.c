@@ -33,16 +33,12 @@ int quota_decode(struct bytes key, struct bytes value, struct fs_quota *quota)
 static int get(struct kv_reader *r, uint64_t number, int absent,
 	       struct fs_quota *quota)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_QUOTA, number);
 	int rc = record_get(r, key, QUOTA_BYTES, &value, absent);
 
-	if (rc == 0) {
-		rc = quota_decode(key, buffer_bytes(&value), quota);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : quota_decode(key, buffer_bytes(&value), quota);
 }
 
 /* Unless r is a view, the last inode may be purged between the two reads. */
@@ -59,23 +55,21 @@ int fs_quota_of(struct kv_reader *r, uint64_t ino, struct fs_quota *quota)
 
 int fs_quota_limits(struct kv_reader *r, uint64_t top, struct usage_part *max)
 {
-	struct inode dir = {};
+	CLEANUP(inode_deinit) struct inode dir = {};
 	int rc = inode_get(r, top, &dir);
 
 	*max = dir.quota_max;
-	inode_deinit(&dir);
 	return rc;
 }
 
 int fs_quota_charge(struct kv_reader *r, uint64_t ino, struct fs_attr *attr,
 		    uint64_t *bytes)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	int rc = inode_get(r, ino, &inode);
 
 	*attr = inode.attr;
 	*bytes = inode.charged + inode.xattr_bytes;
-	inode_deinit(&inode);
 	return rc;
 }
 

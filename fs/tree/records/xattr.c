@@ -191,7 +191,7 @@ bool xattr_is_sound(const struct inode *inode)
 int fs_getxattr(struct kv_reader *r, uint64_t ino, struct bytes name,
 		struct buffer *out)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	struct bytes value;
 	int rc = inode_get(r, ino, &inode);
 
@@ -208,13 +208,12 @@ int fs_getxattr(struct kv_reader *r, uint64_t ino, struct bytes name,
 			acl_set_mode(out, inode.attr.mode);
 		}
 	}
-	inode_deinit(&inode);
 	return rc;
 }
 
 int fs_listxattr(struct kv_reader *r, uint64_t ino, struct buffer *out)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	size_t pos = FIRST_POS;
 	struct xattr xattr;
 	int rc = inode_get(r, ino, &inode);
@@ -226,6 +225,5 @@ int fs_listxattr(struct kv_reader *r, uint64_t ino, struct buffer *out)
 		buffer_append_bytes(out, xattr.name);
 		buffer_append(out, "", 1);
 	}
-	inode_deinit(&inode);
 	return rc;
 }

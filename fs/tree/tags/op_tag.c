@@ -104,7 +104,7 @@ static int check_marks(struct change *c)
 
 static int put_mark(struct change *c, struct tag_mark mark)
 {
-	struct inode copy = {};
+	CLEANUP(inode_deinit) struct inode copy = {};
 	int rc = inode_get(c->r, mark.copy, &copy);
 
 	if (rc == 0) {
@@ -117,7 +117,6 @@ static int put_mark(struct change *c, struct tag_mark mark)
 				      (struct fs_tag_origin){c->op->staging_dir,
 							     mark.source});
 	}
-	inode_deinit(&copy);
 	return rc == -ESTALE ? -EUCLEAN : rc;
 }
 
@@ -168,7 +167,7 @@ static int list_ancestors(struct change *c, uint64_t top, struct buffer *out)
 
 int op_tag(struct change *c)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer ancestors = {};
+	CLEANUP(buffer_deinit) struct buffer ancestors = {};
 	const struct fs_op *op = c->op;
 	struct fs_tag tag = {
 		.top = op->staging_dir,

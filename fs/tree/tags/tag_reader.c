@@ -14,7 +14,7 @@ static struct fs_tag_reader *tag_reader_of(struct kv_reader *r)
 
 static int get_limited_top(struct fs_tag_reader *t, struct buffer *value)
 {
-	struct inode top = {};
+	CLEANUP(inode_deinit) struct inode top = {};
 	int rc = inode_get(t->present, t->tag.top, &top);
 
 	if (rc == 0) {
@@ -23,7 +23,6 @@ static int get_limited_top(struct fs_tag_reader *t, struct buffer *value)
 		buffer_reset(value);
 		buffer_append_bytes(value, inode_encode(&top));
 	}
-	inode_deinit(&top);
 	return rc == 0 ? 0 : record_status(rc == -ESTALE ? -EUCLEAN : rc);
 }
 

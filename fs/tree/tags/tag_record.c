@@ -66,7 +66,7 @@ static int decode(struct bytes key, struct bytes value, struct fs_tag *tag)
 void tag_record_put(struct kv_batch *b, const struct fs_tag *tag,
 		    struct bytes ancestors)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	uint8_t v[TAG_BYTES] = {RECORD_VERSION, tag->is_limited};
 	struct key key;
 
@@ -102,19 +102,18 @@ bool fs_tag_lingers(struct kv_reader *r, uint64_t top)
 
 int fs_tag_last_removal(struct kv_reader *r, uint64_t *index)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 	int rc = record_get(r, key_all(&key, KEY_TAG), REMOVAL_BYTES, &value,
 			    -ENOENT);
 
 	*index = rc == 0 ? get_le64(value.data + 8) : 0;
-	buffer_deinit(&value);
 	return rc == -ENOENT ? 0 : rc;
 }
 
 int fs_tag_get(struct kv_reader *r, const char *name, struct fs_tag *tag)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key;
 	int rc;
@@ -124,17 +123,13 @@ int fs_tag_get(struct kv_reader *r, const char *name, struct fs_tag *tag)
 	}
 	key = key_of(&memory, bytes_of_text(name));
 	rc = record_get(r, key, TAG_BYTES, &value, -ENOENT);
-	if (rc == 0) {
-		rc = decode(key, buffer_bytes(&value), tag);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc : decode(key, buffer_bytes(&value), tag);
 }
 
 bool fs_tag_was_below(struct kv_reader *r, const struct fs_tag *tag,
 		      uint64_t dir)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key key;
 
 	if (record_get(r, key_of(&key, bytes_of_text(tag->name)), TAG_BYTES,
@@ -240,17 +235,14 @@ int tag_record_decode_origin(struct bytes key, struct bytes value,
 int fs_tag_origin(struct kv_reader *r, uint64_t ino,
 		  struct fs_tag_origin *origin)
 {
-	struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	struct key memory;
 	struct bytes key = key_number(&memory, KEY_ORIGIN, ino);
 	int rc = record_get(r, key, ORIGIN_BYTES, &value, -ENOENT);
 
-	if (rc == 0) {
-		rc = tag_record_decode_origin(key, buffer_bytes(&value),
-					      origin);
-	}
-	buffer_deinit(&value);
-	return rc;
+	return rc != 0 ? rc
+		       : tag_record_decode_origin(key, buffer_bytes(&value),
+						  origin);
 }
 
 int fs_tag_getattr(struct kv_reader *r, uint64_t ino, struct fs_attr *attr)

@@ -92,7 +92,7 @@ static int measure(struct fs_tag_walk *w, const struct inode *inode)
 
 static int visit(struct step *s, uint64_t source, uint64_t copy)
 {
-	struct inode inode = {};
+	CLEANUP(inode_deinit) struct inode inode = {};
 	const struct fs_attr *a = &inode.attr;
 	int rc = inode_get(s->w->source, source, &inode);
 
@@ -105,7 +105,6 @@ static int visit(struct step *s, uint64_t source, uint64_t copy)
 						   a->birth_ns},
 				s->marks);
 	}
-	inode_deinit(&inode);
 	return rc;
 }
 

@@ -47,7 +47,7 @@ bool inode_set_get(const struct inode_set *f, size_t i, struct dentry *entry)
 static bool on_name(void *context, struct bytes key, struct bytes value)
 {
 	struct inode_set *f = context;
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct version version;
 	struct dentry entry;
 
@@ -62,7 +62,6 @@ static bool on_name(void *context, struct bytes key, struct bytes value)
 			inode_set_add(f, &entry);
 		}
 	}
-	buffer_deinit(&body);
 	return f->rc == 0;
 }
 

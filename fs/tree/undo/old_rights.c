@@ -25,7 +25,7 @@ static int require_search(const struct fs_old_rights *o, struct kv_reader *r,
 {
 	struct acl_rights rights = {dir->mode, dir->uid, dir->gid,
 				    .permissions = S_IXOTH};
-	struct buffer acl = {};
+	CLEANUP(buffer_deinit) struct buffer acl = {};
 	int rc = fs_getxattr(r, dir->ino, bytes_of_text(FS_ACL_ACCESS), &acl);
 
 	rights.acl = buffer_bytes(&acl);
@@ -36,7 +36,6 @@ static int require_search(const struct fs_old_rights *o, struct kv_reader *r,
 			     ? 0
 			     : require_owner(o, r, dir);
 	}
-	buffer_deinit(&acl);
 	return rc;
 }
 
@@ -301,14 +300,13 @@ static int ascend(const struct fs_old_rights *o, uint64_t dir,
 static int follow(const struct fs_old_rights *o, uint64_t dir,
 		  struct fs_attr *now)
 {
-	struct buffer gone = {};
+	CLEANUP(buffer_deinit) struct buffer gone = {};
 	int rc = ascend(o, dir, &gone, now);
 	const uint64_t *dirs = (const void *)gone.data;
 
 	for (size_t i = gone.size / sizeof dir; rc == 0 && i > 0; i--) {
 		rc = enter_successor(o, dirs[i - 1], now);
 	}
-	buffer_deinit(&gone);
 	return rc;
 }
 

@@ -100,7 +100,7 @@ static void add_from_journal(struct kv_reader *r, const char *path,
 {
 	uint64_t earliest_ns = UINT64_MAX;
 	struct fs_journal_span span = {};
-	struct buffer memory = {};
+	CLEANUP(buffer_deinit) struct buffer memory = {};
 	struct reach reach = {};
 	struct fs_event e;
 
@@ -122,7 +122,6 @@ static void add_from_journal(struct kv_reader *r, const char *path,
 							  .type = e.type});
 		}
 	}
-	buffer_deinit(&memory);
 }
 
 /* Find all that an absolute path has named, and all below that. -ENOENT in f->rc: nothing. */
@@ -236,7 +235,7 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 	struct bytes object = bytes_of(key.data + HISTORY_TABLE_BYTES,
 				       key.size - HISTORY_TABLE_BYTES);
 	struct inode_set *f = context;
-	struct buffer body = {};
+	CLEANUP(buffer_deinit) struct buffer body = {};
 	struct inode old = {};
 	struct version version;
 
@@ -248,7 +247,6 @@ static bool on_inode(void *context, struct bytes key, struct bytes value)
 				f, &(struct dentry){.ino = key_first(object)});
 		}
 	}
-	buffer_deinit(&body);
 	return f->rc == 0;
 }
 

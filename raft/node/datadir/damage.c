@@ -73,7 +73,7 @@ int damage_load(struct disk *disk, struct damage *d)
 int damage_save(struct disk *disk, const struct damage *d)
 {
 	raft_Repair message = {.begun = d->phase == REPAIR_BEGUN};
-	struct buffer data = {};
+	CLEANUP(buffer_deinit) struct buffer data = {};
 	size_t start;
 	int rc;
 
@@ -88,9 +88,7 @@ int damage_save(struct disk *disk, const struct damage *d)
 	start = frame_begin(&data);
 	codec_encode(&data, raft_Repair_fields, &message, raft_Repair_size);
 	frame_seal(&data, start, FILE_KIND, 0);
-	rc = disk_replace(disk, FILE_NAME, FILE_NEW, buffer_bytes(&data));
-	buffer_deinit(&data);
-	return rc;
+	return disk_replace(disk, FILE_NAME, FILE_NEW, buffer_bytes(&data));
 }
 
 /* --- Requesting a repair -------------------------------------------------- */
@@ -172,16 +170,14 @@ int damage_want(struct node *n, const char *what, struct buffer *problem)
  * It is not kept. */
 static int move_log(struct node *n, const char *directory)
 {
-	char *from = mem_printf("%s/log", n->files.path);
-	char *to = mem_printf("%s/log", directory);
+	CLEANUP(mem_release) char *from = mem_printf("%s/log", n->files.path);
+	CLEANUP(mem_release) char *to = mem_printf("%s/log", directory);
 	int rc = 0;
 
 	if (access(from, F_OK) == 0) {
 		rc = access(to, F_OK) == 0 ? directory_remove(from)
 					   : directory_move(from, to);
 	}
-	mem_free(from);
-	mem_free(to);
 	return rc;
 }
 

@@ -164,8 +164,8 @@ static int clear(void *context, const char *name)
 void data_directory_clear(const char *path,
 			  const struct data_directory *data_directory)
 {
-	char *identity = mem_printf("%s/identity", path);
-	char *lock = mem_printf("%s/lock", path);
+	CLEANUP(mem_release) char *identity = mem_printf("%s/identity", path);
+	CLEANUP(mem_release) char *lock = mem_printf("%s/lock", path);
 
 	CHECK(data_directory->fresh);
 	if (directory_list(path, clear, &path) != 0 ||
@@ -178,6 +178,4 @@ void data_directory_clear(const char *path,
 	if (data_directory->made) {
 		(void)rmdir(path); /* fails if a text log remains */
 	}
-	mem_free(lock);
-	mem_free(identity);
 }

@@ -42,13 +42,12 @@ int diverged_forget(struct node *n)
  * file, the next start would have to find the contradiction again. */
 static void record(struct node *n)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 	int rc;
 
 	buffer_printf(&text, "%s\n", NODE_DIVERGED_TEXT);
 	rc = disk_replace(n->files.disk, FILE_NAME, FILE_NEW,
 			  buffer_bytes(&text));
-	buffer_deinit(&text);
 	n->diverged.is_recorded = rc == 0;
 	n->diverged.record_due = n->now + RECORD_AGAIN_MS;
 	if (rc != 0) {
@@ -99,7 +98,7 @@ void diverged_hear(struct peer *p, const struct wire_hello *hello)
 static void announce(struct node *n)
 {
 	struct raft_event clock = {.kind = RAFT_EV_CLOCK};
-	struct buffer remedy = {};
+	CLEANUP(buffer_deinit) struct buffer remedy = {};
 
 	n->diverged.is_announced = true;
 	/* After a restart no other event comes, and only a step hands out the
@@ -107,7 +106,6 @@ static void announce(struct node *n)
 	(void)driver_step(n, &clock);
 	node_diverged_remedy(n->identity.name, &remedy);
 	log_error("%s; %s", NODE_DIVERGED_TEXT, buffer_text(&remedy));
-	buffer_deinit(&remedy);
 	for (size_t i = 0; i < n->links.peer_count; i++) {
 		peer_disconnect(n->links.peers[i], "this node has diverged");
 	}

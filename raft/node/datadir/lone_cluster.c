@@ -60,7 +60,7 @@ static bool is_only_voter(const char *data, struct disk *disk)
 
 bool node_is_lone(const char *data)
 {
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	struct identity id;
 	struct disk *disk;
 	bool is;
@@ -72,7 +72,6 @@ bool node_is_lone(const char *data)
 	     id.founded && !id.joined && id.founding.count == 1 &&
 	     is_only_voter(data, disk);
 	disk->ops->free(disk);
-	buffer_deinit(&ignored);
 	return is;
 }
 

@@ -116,7 +116,7 @@ static void describe_where(struct node *n, int rc, struct buffer *problem)
 
 static int try_log(struct node *n, struct buffer *problem)
 {
-	char *path = mem_printf("%s/log", n->files.path);
+	CLEANUP(mem_release) char *path = mem_printf("%s/log", n->files.path);
 	struct log_config config = {.segment_bytes = n->options.segment_bytes};
 	bool made = false;
 	int rc = options_directory(path, &made, problem);
@@ -138,7 +138,6 @@ static int try_log(struct node *n, struct buffer *problem)
 	if (rc != 0) {
 		describe_where(n, rc, problem);
 	}
-	mem_free(path);
 	return rc;
 }
 
@@ -181,7 +180,7 @@ static void found_alone(struct node *n)
 {
 	uint8_t cluster[WIRE_CLUSTER_BYTES];
 	struct wire_config founding;
-	struct buffer record = {};
+	CLEANUP(buffer_deinit) struct buffer record = {};
 
 	if (n->identity.founded || n->options.founder_count != 1 ||
 	    !founding_ready(&n->founding)) {
@@ -192,14 +191,13 @@ static void found_alone(struct node *n)
 	encryption_found(n, &founding);
 	wire_encode_config(&record, &founding);
 	identity_found(&n->identity, buffer_bytes(&record), &founding);
-	buffer_deinit(&record);
 }
 
 /* Refuse a directory that has a log but no identity, and one whose log is
  * missing. The node may have voted and acknowledged entries there. */
 static int check_new(struct node *n, struct buffer *problem)
 {
-	char *path = mem_printf("%s/log", n->files.path);
+	CLEANUP(mem_release) char *path = mem_printf("%s/log", n->files.path);
 	int rc = 0;
 
 	if (n->identity.boot == 0 && access(path, F_OK) == 0) {
@@ -218,7 +216,6 @@ static int check_new(struct node *n, struct buffer *problem)
 			buffer_reset(problem);
 		}
 	}
-	mem_free(path);
 	return rc;
 }
 

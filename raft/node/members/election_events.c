@@ -62,7 +62,7 @@ static void add_cause(const struct election_events *e, const char *winner,
 static void record_leader(struct election_events *e, const char *winner,
 			  raft_term term)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	buffer_printf(&text, "%s elected in term %" PRIu64, winner, term);
 	if (e->candidate_term == term) {
@@ -73,7 +73,6 @@ static void record_leader(struct election_events *e, const char *winner,
 	} else {
 		recent_saw(RECENT_ELECTION, term, "%s", buffer_text(&text));
 	}
-	buffer_deinit(&text);
 	name_copy(e->leader, sizeof e->leader, winner);
 	e->leader_term = term;
 }

@@ -25,7 +25,7 @@
 
 static void log_members(const struct wire_config *c)
 {
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	for (size_t i = 0; i < c->count; i++) {
 		buffer_printf(&text, " %s=%s%s", c->members[i].name,
@@ -36,13 +36,12 @@ static void log_members(const struct wire_config *c)
 	log_info("members change%s:%s level=%u%s", c->joint ? " jointly" : "",
 		 buffer_text(&text), (unsigned)c->level,
 		 c->held ? " held" : "");
-	buffer_deinit(&text);
 }
 
 static int propose(struct node *n, struct wire_config *draft)
 {
 	struct raft_members members;
-	struct buffer record = {};
+	CLEANUP(buffer_deinit) struct buffer record = {};
 	struct raft_event ev = {.kind = RAFT_EV_CHANGE};
 	int rc;
 
@@ -59,7 +58,6 @@ static int propose(struct node *n, struct wire_config *draft)
 	rc = driver_step(n, &ev);
 	entry_unref(n->scratch.change);
 	n->scratch.change = nullptr;
-	buffer_deinit(&record);
 	if (rc == 0) {
 		log_members(draft);
 	}
@@ -318,7 +316,7 @@ bool leader_members_keeps_up(const struct node *n, raft_id id)
 static bool promote_learners(struct node *n, bool *begun)
 {
 	const struct wire_config *now = &n->configs.now;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	bool changed = false;
 
 	for (size_t i = 0; i < now->count; i++) {
@@ -330,9 +328,7 @@ static bool promote_learners(struct node *n, bool *begun)
 			changed = true;
 		}
 	}
-	changed = changed && is_served(n, &n->scratch.draft, 0, &problem);
-	buffer_deinit(&problem);
-	return changed;
+	return changed && is_served(n, &n->scratch.draft, 0, &problem);
 }
 
 /* Tell removed nodes that they are removed, so that they exit instead of trying
@@ -507,7 +503,7 @@ static int refuse_silent(struct node *n, const struct leader_request *a,
 static void settle_transfer(struct node *n)
 {
 	const struct requested_transfer *h = &n->leader.requested_transfer;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	if (h->target == 0 || n->raft.transfer_target != 0) {
 		return;
@@ -519,7 +515,6 @@ static void settle_transfer(struct node *n)
 		answer(n, h->from, &h->change, STATUS_UNKNOWN,
 		       buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	n->leader.requested_transfer = (struct requested_transfer){};
 }
 
@@ -676,7 +671,7 @@ static const char *pending_text(const struct node *n)
 /* Try to carry out the oldest request. The others wait for it. */
 static void perform_oldest(struct node *n)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct leader_request first;
 	int rc;
 
@@ -697,7 +692,6 @@ static void perform_oldest(struct node *n)
 					    : buffer_text(&problem));
 		n->loop.dirty = true;
 	}
-	buffer_deinit(&problem);
 }
 
 static void do_due(struct node *n)

@@ -25,7 +25,7 @@
 
 static void fail(struct node *n, uint32_t level)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	buffer_printf(&line,
 		      "the cluster is at level %u, which this raftfs does not "
@@ -34,12 +34,11 @@ static void fail(struct node *n, uint32_t level)
 	level_needs(level, &line);
 	buffer_printf(&line, " on this node and start it again");
 	fail_node(n, buffer_text(&line));
-	buffer_deinit(&line);
 }
 
 bool level_raise_admits(struct node *n, uint32_t level)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	uint32_t before = n->identity.level;
 	int rc;
 
@@ -58,7 +57,6 @@ bool level_raise_admits(struct node *n, uint32_t level)
 		log_warn("cannot follow the cluster to level %u yet: %s",
 			 (unsigned)level, buffer_text(&problem));
 	}
-	buffer_deinit(&problem);
 	return rc == 0;
 }
 
@@ -170,7 +168,7 @@ void level_raise_publish(struct node *n, struct node_status *s)
 {
 	const struct wire_config *c = peers_config(n);
 	const struct level_raise *r = &n->raise;
-	struct buffer missing = {};
+	CLEANUP(buffer_deinit) struct buffer missing = {};
 	/* The time begins only at the next sweep. */
 	raft_ms waited =
 		r->known > n->configs.now.level ? clock_ms() - r->since : 0;
@@ -190,7 +188,6 @@ void level_raise_publish(struct node *n, struct node_status *s)
 	describe_missing(n, s->level + 1, &missing);
 	(void)snprintf(s->level_missing, sizeof s->level_missing, "%s",
 		       buffer_text(&missing));
-	buffer_deinit(&missing);
 }
 
 /* --- Requests ------------------------------------------------------------- */

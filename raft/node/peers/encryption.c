@@ -46,7 +46,7 @@ enum wire_encryption encryption_mode(const struct node *n)
 
 bool node_will_encrypt(const char *data, bool has_secret)
 {
-	struct buffer ignored = {};
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
 	struct identity id;
 	struct disk *disk;
 	int rc;
@@ -56,7 +56,6 @@ bool node_will_encrypt(const char *data, bool has_secret)
 	}
 	rc = identity_load(disk, LEVEL_NEWEST, &id, &ignored);
 	disk->ops->free(disk);
-	buffer_deinit(&ignored);
 	if (rc == STATUS_CORRUPT || rc == STATUS_VERSION) {
 		return true; /* node_open() refuses it with a better reason */
 	}
@@ -240,7 +239,7 @@ void encryption_complete(struct node *n, struct wire_config *draft)
 
 static void save_pins(struct node *n)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	n->encryption.save_due = 0;
 	(void)reserve_has(&n->files.reserve, IDENTITY_SAVE_BYTES);
@@ -249,7 +248,6 @@ static void save_pins(struct node *n)
 			 buffer_text(&problem));
 		n->encryption.save_due = clock_ms() + LOG_AGAIN_MS;
 	}
-	buffer_deinit(&problem);
 }
 
 static void take_pins(struct node *n, const struct wire_config *committed)
@@ -326,7 +324,7 @@ static void describe_missing(struct node *n, struct buffer *out)
 void encryption_publish(struct node *n, struct node_status *s)
 {
 	enum wire_encryption mode = encryption_mode(n);
-	struct buffer text = {};
+	CLEANUP(buffer_deinit) struct buffer text = {};
 
 	s->is_encrypted = mode == WIRE_TLS_REQUIRED;
 	s->untrusted_callers = n->encryption.refused;
@@ -346,5 +344,4 @@ void encryption_publish(struct node *n, struct node_status *s)
 				  sizeof(struct pin));
 		name_copy(s->pin, sizeof s->pin, buffer_text(&text));
 	}
-	buffer_deinit(&text);
 }

@@ -188,7 +188,7 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 {
 	struct founding_self self = peers_self(n);
 	struct wire_hello *hello = &n->scratch.message.hello;
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	bool copy;
 	int rc;
 
@@ -225,7 +225,6 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 	} else if (!c->closing) {
 		welcome(n, c, hello);
 	}
-	buffer_deinit(&problem);
 }
 
 /* --- Frames of a peer ----------------------------------------------------- */

@@ -161,13 +161,12 @@ void listener_describe_hidden(const struct node *n, struct buffer *out)
  * (127.0.1.1). Other nodes cannot connect to that. */
 static void warn_if_hidden(struct node *n)
 {
-	struct buffer line = {};
+	CLEANUP(buffer_deinit) struct buffer line = {};
 
 	if (n->listener.is_hidden) {
 		listener_describe_hidden(n, &line);
 		log_warn("%s", buffer_text(&line));
 	}
-	buffer_deinit(&line);
 }
 
 /* --- Binding -------------------------------------------------------------- */
@@ -327,7 +326,7 @@ int listener_bind_known(struct node *n, struct buffer *problem)
 
 void listener_on_encrypted(struct node *n)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	if (!n->listener.awaits_encryption || n->listener.bound[0] != 0) {
 		return;
@@ -338,7 +337,6 @@ void listener_on_encrypted(struct node *n)
 	} else if (n->listener.fd >= 0) {
 		inbound_listen(n);
 	}
-	buffer_deinit(&problem);
 }
 
 /* --- Trying again --------------------------------------------------------- */
@@ -354,7 +352,7 @@ static bool wants_to_move(const struct node *n)
  * node then keeps trying. */
 void listener_sweep(struct node *n)
 {
-	struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	if (!(is_late(n) || wants_to_move(n)) || n->ending.stopped ||
 	    n->ending.failed) {
@@ -370,7 +368,6 @@ void listener_sweep(struct node *n)
 		log_info("listening on %s", n->listener.bound);
 		listener_compare(n);
 	}
-	buffer_deinit(&problem);
 }
 
 /* --- Comparing with the cluster's address --------------------------------- */

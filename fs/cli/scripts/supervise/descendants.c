@@ -171,7 +171,7 @@ static void visit_in_order(void *context, pid_t pid)
 static void visit_children(struct pass *p, pid_t pid, pid_t thread,
 			   struct buffer *queue)
 {
-	struct buffer list = {};
+	CLEANUP(buffer_deinit) struct buffer list = {};
 	const pid_t *children;
 
 	proc_children(pid, thread, &list);
@@ -184,12 +184,12 @@ static void visit_children(struct pass *p, pid_t pid, pid_t thread,
 			buffer_append(queue, &children[i], sizeof children[i]);
 		}
 	}
-	buffer_deinit(&list);
 }
 
 static void walk(struct pass *p)
 {
-	struct buffer queue = {}; /* of pid_t, parents first */
+	CLEANUP(buffer_deinit) struct buffer queue =
+		{}; /* of pid_t, parents first */
 
 	p->seen = INT_MAX;
 	buffer_append(&queue, &p->d->root, sizeof(pid_t));
@@ -203,20 +203,18 @@ static void walk(struct pass *p)
 			visit_children(p, pid, threads.number, &queue);
 		}
 	}
-	buffer_deinit(&queue);
 }
 
 /* A walk looks only at the descendants, but it needs CONFIG_PROC_CHILDREN. */
 static void visit_all(struct pass *p)
 {
-	struct buffer children = {};
+	CLEANUP(buffer_deinit) struct buffer children = {};
 
 	if (proc_children(p->d->root, p->d->root, &children)) {
 		walk(p);
 	} else {
 		proc_chase_processes(visit_in_order, p);
 	}
-	buffer_deinit(&children);
 }
 
 /* Add what one pass finds. Return whether the set has grown. */
@@ -263,7 +261,7 @@ void descendants_signal(const struct descendants *d, const struct pid_set *set,
 {
 	/* The set does not change, because it has each ID that is visited. */
 	struct pass p = {d, number, .seen = INT_MAX, .members = *set};
-	struct pid_set done = {};
+	CLEANUP(pid_set_deinit) struct pid_set done = {};
 
 	for (int n = 1; done.count < set->count; n++) {
 		for (size_t i = 0; i < set->count; i++) {
@@ -277,7 +275,6 @@ void descendants_signal(const struct descendants *d, const struct pid_set *set,
 			}
 		}
 	}
-	pid_set_deinit(&done);
 }
 
 struct descendants_found descendants_kill(const struct descendants *d)

@@ -10,8 +10,8 @@
 static void assert_gives(const char *text, enum watch_setting setting,
 			 const char *value)
 {
-	[[gnu::cleanup(watch_file_deinit)]] struct watch_file f = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer problem = {};
+	CLEANUP(watch_file_deinit) struct watch_file f = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc = watch_file_parse(&f, "f", bytes_of_text(text), &problem);
 
 	assert_string_equal(buffer_text(&problem), "");
@@ -22,8 +22,8 @@ static void assert_gives(const char *text, enum watch_setting setting,
 
 static void assert_refused(struct bytes text, const char *beginning)
 {
-	[[gnu::cleanup(watch_file_deinit)]] struct watch_file f = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer problem = {};
+	CLEANUP(watch_file_deinit) struct watch_file f = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	assert_int_equal(watch_file_parse(&f, "f", text, &problem),
 			 STATUS_INVALID);
@@ -91,8 +91,8 @@ TEST(a_mistake_is_refused_with_its_line)
 
 TEST(the_file_overrides_the_environment_and_may_be_missing)
 {
-	[[gnu::cleanup(watch_file_deinit)]] struct watch_file f = {};
-	[[gnu::cleanup(buffer_deinit)]] struct buffer problem = {};
+	CLEANUP(watch_file_deinit) struct watch_file f = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 
 	assert_int_equal(setenv("WATCH", "/default", 1), 0);
 	assert_int_equal(setenv("COMMAND", "true", 1), 0);

@@ -25,7 +25,7 @@ static int apply(struct tree_fixture *k, const char *name, const char *node,
 static int store(struct tree_fixture *k, const char *name, const char *node,
 		 struct fs_reload report)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer data = {};
+	CLEANUP(buffer_deinit) struct buffer data = {};
 
 	report.path[0] = '/';
 	fs_reload_encode(&report, &data);
@@ -232,7 +232,7 @@ TREE_TEST(a_malformed_operation_is_refused)
 static void assert_damage_is_found(struct tree_fixture *k, struct bytes key,
 				   struct bytes value)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer problem = {};
+	CLEANUP(buffer_deinit) struct buffer problem = {};
 	struct kv_batch *b = k->store->ops->begin(k->store, nullptr, nullptr);
 	int rc;
 
@@ -245,7 +245,7 @@ static void assert_damage_is_found(struct tree_fixture *k, struct bytes key,
 
 TREE_TEST(fsck_finds_damaged_records)
 {
-	[[gnu::cleanup(buffer_deinit)]] struct buffer value = {};
+	CLEANUP(buffer_deinit) struct buffer value = {};
 	const struct bytes key = bytes_of("Rweb\0n1", 7);
 	struct tree_fixture *k = *state;
 
