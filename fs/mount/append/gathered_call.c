@@ -71,19 +71,22 @@ static ssize_t take(struct request *r, struct caller_memory *c,
 static void visit(void *context, struct caller_memory *c)
 {
 	struct request *r = context;
-	CLEANUP(buffer_deinit) struct buffer call = {};
-	ssize_t rest_bytes = take(r, c, &call);
+	struct buffer call = {};
 
-	r->write.taken(r, rest_bytes);
+	r->write.found_bytes = take(r, c, &call);
+	buffer_deinit(&call);
+	stages_resume(r, 0);
 }
 
-void gathered_call_take(struct request *r,
-			void (*taken)(struct request *r, ssize_t rest_bytes))
+int gathered_call_take(struct request *r)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
 
-	r->write.taken = taken;
+	if (!r->write.searches_call) {
+		return 0;
+	}
 	caller_memory_visit((struct caller_visit){caller->pid, caller->uid,
 						  &r->mount->common.stopping,
 						  visit, r});
+	return STAGE_WAITS;
 }

@@ -3,12 +3,11 @@
 #ifndef FS_MOUNT_APPEND_GATHERED_CALL_H
 #define FS_MOUNT_APPEND_GATHERED_CALL_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
-/* Call taken() with the number of bytes that follow r in its call, at once or on another thread.
- * It is negative if r is not known to be the first piece. If r->write.may_gather is set and the
- * whole call fits into one entry, that has become r->op.data. */
-void gathered_call_take(struct request *r,
-			void (*taken)(struct request *r, ssize_t rest_bytes));
+/* A stage, which does nothing without r->write.searches_call. Set r->write.found_bytes to the
+ * number of bytes that follow r in its call, or to -1 if r is not known to be the first piece. If
+ * r->write.may_gather is set and the whole call fits into one entry, that becomes r->op.data. */
+int gathered_call_take(struct request *r);
 
 #endif

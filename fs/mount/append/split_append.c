@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "fs/mount/append/gathered_call.h"
 #include "fs/mount/append/write_place.h"
 #include "fs/mount/kernel/kernel_format.h"
 
@@ -165,9 +164,8 @@ static void poll_soon(struct request *r, void (*run)(struct work *work))
 }
 
 /* A node that began its next call at once would always come before those that wait (SA2). */
-static void await_turn(struct work *work)
+static int await_turn(struct request *r)
 {
-	struct request *r = CONTAINER_OF(work, struct request, work);
 	struct append_state *s = lock_state(r);
 	uint64_t now_ms = clock_ms();
 	bool waits = now_ms < s->pause_end_ms && now_ms >= s->turn_ms + TURN_MS;
@@ -176,11 +174,7 @@ static void await_turn(struct work *work)
 		s->turn_ms = now_ms;
 	}
 	unlock_state(r);
-	if (waits) {
-		poll_soon(r, await_turn);
-	} else {
-		r->write.ready(r, 0);
-	}
+	return waits ? stages_poll(r, workers_submit_soon) : 0;
 }
 
 static void await_finish(struct work *work)
@@ -191,7 +185,7 @@ static void await_finish(struct work *work)
 
 	if (fs_tail(kv_newest(r->mount->kv), r->ino, &tail) != 0 ||
 	    !tail.is_unfinished) {
-		r->write.ready(r, 0);
+		stages_resume(r, 0);
 		return;
 	}
 	if (tail.version != r->write.awaited_version) {
@@ -204,58 +198,67 @@ static void await_finish(struct work *work)
 		return;
 	}
 	r->op.flags &= ~(uint32_t)FS_YIELDS;
-	r->write.ready(r, 0);
+	stages_resume(r, 0);
 }
 
 static void abandoned(struct request *r, int)
 {
-	r->write.ready(r, r->error);
+	stages_resume(r, r->error);
 }
 
-void split_append_refused(struct request *r, request_next ready)
+int split_append_refused(struct request *r)
 {
 	struct fs_op finish = {.kind = FS_OP_SETATTR,
 			       .flags = FS_AT_SIZE,
 			       .ino = r->ino,
 			       .size = r->op.size};
 
-	r->write.ready = ready;
 	r->error = r->result.error;
 	if (r->error == EBUSY) {
 		await_finish(&r->work);
-	} else if (r->error != ECANCELED && r->write.continues) {
-		request_propose(r, &finish, abandoned);
-	} else if (r->error != ECANCELED || r->write.must_adjoin) {
-		ready(r, r->error == ECANCELED ? EIO : r->error);
-	} else {
-		r->write.continues = false;
-		r->op.flags = (r->op.flags & ~(uint32_t)FS_AT_SIZE) | FS_YIELDS;
-		ready(r, 0);
+		return STAGE_WAITS;
 	}
+	if (r->error != ECANCELED && r->write.continues) {
+		request_propose(r, &finish, abandoned);
+		return STAGE_WAITS;
+	}
+	if (r->error != ECANCELED || r->write.must_adjoin) {
+		return r->error == ECANCELED ? EIO : r->error;
+	}
+	r->write.continues = false;
+	r->op.flags = (r->op.flags & ~(uint32_t)FS_AT_SIZE) | FS_YIELDS;
+	return 0;
 }
 
 /* --- Does more follow? ---------------------------------------------------- */
 
-static void decided(struct request *r, enum append_rest rest)
+static int decide(struct request *r, enum append_rest rest)
 {
 	r->write.rest = rest;
 	if (rest == APPEND_REST_GUESSED || rest == APPEND_REST_AWAITED) {
 		r->op.flags |= FS_UNFINISHED;
 	}
-	if ((r->op.flags & FS_UNFINISHED) != 0 && !r->write.continues) {
-		await_turn(&r->work);
-	} else {
-		r->write.ready(r, 0);
-	}
+	return 0;
 }
 
-static void gathered(struct request *r, ssize_t rest_bytes)
+static int decide_by_rest(struct request *r, ssize_t rest_bytes)
 {
 	r->write.rest_bytes = (uint32_t)MAX(rest_bytes, 0);
-	decided(r, rest_bytes < 0	       ? guess(r)
-		   : r->op.data.size > r->size ? APPEND_REST_WRITTEN
-		   : rest_bytes > 0	       ? APPEND_REST_AWAITED
-					       : APPEND_REST_NONE);
+	return decide(r, rest_bytes < 0		     ? guess(r)
+			 : r->op.data.size > r->size ? APPEND_REST_WRITTEN
+			 : rest_bytes > 0	     ? APPEND_REST_AWAITED
+						     : APPEND_REST_NONE);
+}
+
+int split_append_await_turn(struct request *r)
+{
+	if (r->write.searches_call) {
+		r->write.searches_call = false;
+		(void)decide_by_rest(r, r->write.found_bytes);
+	}
+	return (r->op.flags & FS_UNFINISHED) != 0 && !r->write.continues
+		       ? await_turn(r)
+		       : 0;
 }
 
 /* The kernel sends the pieces of an asynchronous call without waiting for replies. Older kernels
@@ -266,7 +269,7 @@ static void await_successor(struct work *work)
 	struct mount *m = r->mount;
 
 	if (has_successor(r)) {
-		decided(r, APPEND_REST_AWAITED);
+		stages_resume(r, decide(r, APPEND_REST_AWAITED));
 	} else if (clock_ms() < r->write.awaited_ms + ARRIVAL_MS &&
 		   mount_is_behind(m, clock_ms())) {
 		poll_soon(r, await_successor);
@@ -275,7 +278,8 @@ static void await_successor(struct work *work)
 			r->write.follows &&
 			r->write.caller.way == CALLER_WRITES_ASYNCHRONOUSLY;
 
-		decided(r, is_sure ? APPEND_REST_UNKNOWN : guess(r));
+		stages_resume(r, decide(r, is_sure ? APPEND_REST_UNKNOWN
+						   : guess(r)));
 	}
 }
 
@@ -291,7 +295,7 @@ static bool is_plain(const struct request *r, const struct append_state *s)
 		(r->size == s->plain_bytes && !r->handle->waits.is_shared_log));
 }
 
-static void examine(struct request *r, const struct append_state *s)
+static int examine(struct request *r, const struct append_state *s)
 {
 	const struct caller_write *caller = write_place_caller(r);
 	bool is_visible = caller->way == CALLER_WRITES_SYNCHRONOUSLY;
@@ -306,35 +310,36 @@ static void examine(struct request *r, const struct append_state *s)
 		lock_state(r)->plain_bytes =
 			caller->buffer_count > 0 ? 0 : r->size;
 		unlock_state(r);
-		decided(r, APPEND_REST_NONE);
-	} else if (is_visible && !r->order.carries) {
+		return decide(r, APPEND_REST_NONE);
+	}
+	if (is_visible && !r->order.carries) {
 		/* A page fault in the buffers would wait for a truncation that r carries. */
 		r->write.may_gather =
 			(s->slot != 0 ||
 			 r->mount->config.takeover_state == nullptr) &&
 			r->handle->inode->memory == nullptr;
 		r->write.may_be_later = may_continue(r, &s->call);
-		gathered_call_take(r, gathered);
-	} else if (caller->way == CALLER_WRITES_ASYNCHRONOUSLY ||
-		   r->write.follows || (r->fi.flags & O_DIRECT)) {
+		r->write.searches_call = true;
+		return 0;
+	}
+	if (caller->way == CALLER_WRITES_ASYNCHRONOUSLY || r->write.follows ||
+	    (r->fi.flags & O_DIRECT)) {
 		r->write.awaited_ms = clock_ms();
 		poll_soon(r, await_successor);
-	} else {
-		decided(r, has_successor(r) ? APPEND_REST_AWAITED : guess(r));
+		return STAGE_WAITS;
 	}
+	return decide(r, has_successor(r) ? APPEND_REST_AWAITED : guess(r));
 }
 
 /* Any append of this node ends its unfinished call, and so need not wait for it. */
-void split_append_prepare(struct request *r, request_next ready)
+int split_append_prepare(struct request *r)
 {
 	struct append_state s = state_of(r);
 	bool is_guess = s.call.rest == APPEND_REST_GUESSED;
 	bool is_unfinished = is_guess || s.call.rest == APPEND_REST_AWAITED;
 
-	r->write.ready = ready;
 	if (kv_level(r->mount->kv) < FS_LEVEL_UNDO) {
-		decided(r, APPEND_REST_UNKNOWN);
-		return;
+		return decide(r, APPEND_REST_UNKNOWN);
 	}
 	request_keep_data(r);
 	r->op.flags |= is_unfinished ? FS_AT_SIZE : FS_YIELDS;
@@ -344,14 +349,14 @@ void split_append_prepare(struct request *r, request_next ready)
 		r->write.continues &&
 		(!is_guess || count_guesses(r, &s) < GUESSES_MAX);
 	if (r->write.continues && s.call.rest_bytes > 0) {
-		gathered(r, MAX(s.call.rest_bytes - (ssize_t)r->size, 0));
-	} else if (r->size < PAGES_MIN) {
-		decided(r, APPEND_REST_NONE);
-	} else if (is_plain(r, &s)) {
-		decided(r, APPEND_REST_UNKNOWN);
-	} else {
-		examine(r, &s);
+		return decide_by_rest(
+			r, MAX(s.call.rest_bytes - (ssize_t)r->size, 0));
 	}
+	if (r->size < PAGES_MIN) {
+		return decide(r, APPEND_REST_NONE);
+	}
+	return is_plain(r, &s) ? decide(r, APPEND_REST_UNKNOWN)
+			       : examine(r, &s);
 }
 
 /* The entry may be one that the last daemon has proposed, so its result has the last word. */

@@ -20,15 +20,17 @@
 #ifndef FS_MOUNT_APPEND_SPLIT_APPEND_H
 #define FS_MOUNT_APPEND_SPLIT_APPEND_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 /* r is a new append. Return true if it is in the file already, and must only be answered (SA1). */
 [[nodiscard]] bool split_append_is_written(struct request *r);
-/* Complete r->op, which appends. Call ready(r, 0), at once or later. */
-void split_append_prepare(struct request *r, request_next ready);
-/* The tree has refused r with r->result.error. Call ready(r, 0) once r may be proposed again, or
- * else pass it the error for the caller. Other nodes then wait for its call no longer. */
-void split_append_refused(struct request *r, request_next ready);
+/* These stages complete r->op, which appends, and never fail. gathered_call_take() comes between
+ * them. The second lets the waiting appends of other nodes go first (SA2). */
+int split_append_prepare(struct request *r);
+int split_append_await_turn(struct request *r);
+/* A stage after the tree has refused r with r->result.error. It passes once r may be proposed
+ * again. If it fails, other nodes wait for the call no longer. */
+int split_append_refused(struct request *r);
 /* r has ended. Call this before write_place_end(), which saves the state. */
 void split_append_end(struct request *r, bool was_applied);
 

@@ -102,7 +102,7 @@ static void joined(struct request *r, int error)
 	if (error != 0 && r->call.error == 0) {
 		locker_release(r->mount->locker, r->ino, r->pending.unique);
 	}
-	r->admitted(r, error);
+	stages_resume(r, error);
 }
 
 /* The bit may be that of the last daemon for this very OPEN. A CREATE has used up its saved

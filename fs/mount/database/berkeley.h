@@ -18,12 +18,12 @@
 #ifndef FS_MOUNT_DATABASE_BERKELEY_H
 #define FS_MOUNT_DATABASE_BERKELEY_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 /* r->op creates a file (BD1). */
 void berkeley_mark_new(struct request *r);
-/* r opens a memory file for writing, and has got its lock unless there is an error. Call
- * r->admitted(r, error), at once or later. With an error, the lock is freed. */
+/* r opens a memory file for writing, and has got its lock unless there is an error. Resume its
+ * stages, at once or later. With an error, the lock is freed. */
 void berkeley_join(struct request *r, int error);
 /* If the RELEASE of this handle must first clear the bit, return true. Then a request is made of
  * it, and cleared(r, error) is called with r->handle, at once or later. */

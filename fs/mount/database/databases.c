@@ -183,22 +183,22 @@ static void admit_tested(struct locker_call *call)
 	bool is_used = call->lock.type != FS_UNLOCKED &&
 		       (call->lock.flags & FS_LOCK_ONE_NODE);
 
-	r->admitted(r, call->error != 0 ? call->error
-		       : is_used	? ETXTBSY
-					: judge_memory(r));
+	stages_resume(r, call->error != 0 ? call->error
+			 : is_used	  ? ETXTBSY
+					  : judge_memory(r));
 }
 
 /* Without a quorum, the changes that follow will fail. */
 static void admit_ready(struct request *r, int error)
 {
 	if (request_barrier_is_undecided(error)) {
-		r->admitted(r, error);
+		stages_resume(r, error);
 	} else {
 		locker_test(r->mount->locker, &r->call);
 	}
 }
 
-void databases_admit(struct request *r, request_next admitted)
+int databases_admit(struct request *r)
 {
 	struct mount *m = r->mount;
 	struct kernel_name name;
@@ -214,15 +214,14 @@ void databases_admit(struct request *r, request_next admitted)
 	}
 	if (memory == 0 ||
 	    memory_users_fence(&m->handles, m->locker, memory) != 0) {
-		admitted(r, memory == 0 ? 0 : judge_memory(r));
-		return;
+		return memory == 0 ? 0 : judge_memory(r);
 	}
-	r->admitted = admitted;
 	describe_lock(r, memory, admit_tested);
 	request_barrier(r, KV_READS_FRESH, admit_ready);
+	return STAGE_WAITS;
 }
 
-void databases_open(struct request *r, request_next opened)
+int databases_open(struct request *r)
 {
 	struct fs_lock *lock = &r->call.lock;
 	bool writes = (r->fi.flags & O_ACCMODE) != O_RDONLY;
@@ -231,7 +230,6 @@ void databases_open(struct request *r, request_next opened)
 		r->handle->kind = DATABASE_BERKELEY_DATA;
 	}
 	if (writes && needs_own_lock(request_database_file(r))) {
-		r->admitted = opened;
 		describe_lock(r, r->ino, open_locked);
 		lock->pid = request_locking_process(r->req);
 		memcpy(lock->node, r->mount->common.node_name,
@@ -242,30 +240,24 @@ void databases_open(struct request *r, request_next opened)
 			request_watch_call(r);
 		}
 		locker_set(r->mount->locker, &r->call);
-	} else if (writes && inherit_fence(r)) {
+		return STAGE_WAITS;
+	}
+	if (writes && inherit_fence(r)) {
 		int error = judge_memory(r);
 
 		if (error != 0) {
 			locker_release(r->mount->locker, r->ino,
 				       r->pending.unique);
 		}
-		opened(r, error);
-	} else if (!writes || r->dir != 0) {
-		opened(r, 0);
-	} else {
-		databases_admit(r, opened);
+		return error;
 	}
+	return writes && r->dir == 0 ? databases_admit(r) : 0;
 }
 
-void databases_unlink(struct request *r, request_next allowed)
+int databases_unlink(struct request *r)
 {
-	enum database_file kind = database_file_of(r->op.name);
-
-	if (needs_own_lock(kind)) {
-		databases_admit(r, allowed);
-	} else {
-		allowed(r, 0);
-	}
+	return needs_own_lock(database_file_of(r->op.name)) ? databases_admit(r)
+							    : 0;
 }
 
 /* --- The programs' locks (DB1) -------------------------------------------- */
@@ -472,42 +464,40 @@ static void rebuild_announced(struct request *r, int error)
 	if (error == 0) {
 		set_role(r, MEMORY_USER);
 	}
-	r->admitted(r, error);
+	stages_resume(r, error);
 }
 
 /* LMDB shares its lock when it has built the memory. Other programs use such names too,
  * but do not do that. The change is a truncation to the size that the file has. */
-static void announce_rebuild(struct request *r, request_next announced)
+static int announce_rebuild(struct request *r)
 {
 	struct fs_op op = {
 		.kind = FS_OP_SETATTR, .ino = r->ino, .valid = FS_SET_SIZE};
 	int error = -fs_getattr(kv_newest(r->mount->kv), r->ino, &r->attr);
 
 	if (error != 0) {
-		announced(r, error);
-		return;
+		return error;
 	}
 	op.size = r->attr.size;
 	handle_keep_memory(&r->mount->handles, r->handle);
-	r->admitted = announced;
 	request_propose(r, &op, rebuild_announced);
+	return STAGE_WAITS;
 }
 
 /* A joiner of SQLite that will be refused should not take the lock, which would make
  * others try to join, too. One of LMDB may be waiting for the builder. */
-static void prepare_use(struct request *r, request_next prepared)
+int databases_prepare_use(struct request *r)
 {
 	bool is_shared = keeps_memory(r) && r->call.lock.type == FS_SHARED;
 	bool is_lmdb = r->handle->is_fence_source;
 
 	if (is_shared && own_fence(r) == 0) {
 		set_role(r, MEMORY_JOINER);
-		prepared(r, is_lmdb || may_join(r) ? 0 : EAGAIN);
-	} else if (is_shared && is_lmdb && r->handle->role == MEMORY_BUILDER) {
-		announce_rebuild(r, prepared);
-	} else {
-		prepared(r, 0);
+		return is_lmdb || may_join(r) ? 0 : EAGAIN;
 	}
+	return is_shared && is_lmdb && r->handle->role == MEMORY_BUILDER
+		       ? announce_rebuild(r)
+		       : 0;
 }
 
 /* r has got the lock of DB1. SQLite builds blank memory under the shared lock, too. */
@@ -639,9 +629,9 @@ static void look_for_blocker(struct request *r, int error)
 
 	if (blocker == BLOCKER_NONE ||
 	    (blocker == BLOCKER_ALIVE && r->call.may_wait)) {
-		prepare_use(r, r->admitted);
+		stages_resume(r, 0);
 	} else if (blocker == BLOCKER_ALIVE) {
-		r->admitted(r, EAGAIN);
+		stages_resume(r, EAGAIN);
 	} else if (error == 0 && clock_ms() < r->arrived_ms + RELEASE_MS) {
 		request_pause(r, look_for_blocker);
 	} else {
@@ -655,14 +645,14 @@ static void look_for_blocker(struct request *r, int error)
 				"closes it: inode=%" PRIu64,
 				r->ino);
 		}
-		r->admitted(r, EAGAIN);
+		stages_resume(r, EAGAIN);
 	}
 }
 
-void databases_prepare_lock(struct request *r, request_next prepared)
+int databases_await_blocker(struct request *r)
 {
-	r->admitted = prepared;
 	look_for_blocker(r, 0);
+	return STAGE_WAITS;
 }
 
 /* --- Granted locks -------------------------------------------------------- */

@@ -15,7 +15,7 @@
 #ifndef FS_MOUNT_DATABASE_DATABASES_H
 #define FS_MOUNT_DATABASE_DATABASES_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 /* Is this open file served through the page cache? Before Linux 6.6, only such
  * a file can be mapped. flags: of open(2). */
@@ -25,22 +25,23 @@ bool databases_use_cache(const struct mount *m, enum database_file kind,
 /* r opens a file. If an earlier daemon has answered its LOOKUP, return its kind
  * by its name in the tree; otherwise DATABASE_NONE. */
 enum database_file databases_inherited_kind(const struct request *r);
-/* r->handle is new and not published. Call opened(r, error), at once or later.
+/* A stage of an open, whose r->handle is new and not published.
  * ETXTBSY: the database is in use on another node. EUCLEAN: see berkeley.h. */
-void databases_open(struct request *r, request_next opened);
-/* r is about to create a file. Call admitted(r, error), at once or later. If
- * Berkeley DB cannot open its memory files, it replaces them or does without.
- * So while another node uses those in a directory, no file there can be opened
- * for writing, and they cannot be removed: ETXTBSY. */
-void databases_admit(struct request *r, request_next admitted);
+int databases_open(struct request *r);
+/* A stage of a request that creates a file. If Berkeley DB cannot open its memory files, it
+ * replaces them or does without. So while another node uses those in a directory, no file there
+ * can be opened for writing, and they cannot be removed: ETXTBSY. */
+int databases_admit(struct request *r);
 /* The same for an unlink, which is r->op. */
-void databases_unlink(struct request *r, request_next allowed);
+int databases_unlink(struct request *r);
 
 /* r->call is a record lock or a test for one. Add what DB1 and DB2 need. Return
  * false if the lock must fail with EAGAIN. */
 bool databases_lock(struct request *r, bool is_test);
-/* Then call prepared(r, error), at once or later, unless it is a test (DB4). */
-void databases_prepare_lock(struct request *r, request_next prepared);
+/* These two stages follow, unless it is a test. They fail with EAGAIN while a program with a lost
+ * lock may still store (DB6), and if the memory cannot be joined (DB4). */
+int databases_await_blocker(struct request *r);
+int databases_prepare_use(struct request *r);
 /* The locker has answered. This may turn its answer into EAGAIN; the program then closes
  * the file, which frees the lock. It lets SQLite unlock what it has lost. */
 void databases_locked(struct request *r);

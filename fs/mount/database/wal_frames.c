@@ -276,6 +276,19 @@ static void examine(struct wal_transaction *t, struct request *r,
 	}
 }
 
+/* An earlier daemon may have proposed the change, and then no error can undo it. */
+static int result_of(const struct request *r, int error)
+{
+	enum kv_outcome outcome =
+		error != 0 && r->wal.access == WAL_CHANGE
+			? pending_outcome(r->pending.record, r->done_bytes)
+			: KV_NOT_APPLIED;
+
+	return outcome == KV_APPLIED   ? 0
+	       : outcome == KV_UNKNOWN ? ETIMEDOUT
+				       : error;
+}
+
 static void try_to_pass(struct request *r, int error);
 
 static void paused(struct request *r, int error)
@@ -317,20 +330,18 @@ static void try_to_pass(struct request *r, int error)
 		request_pause(r, paused);
 	} else {
 		r->error = r->wal.earlier_error;
-		r->wal.passed(r, o.error);
+		stages_resume(r, result_of(r, o.error));
 	}
 }
 
-void wal_frames_await(struct request *r, enum wal_access access,
-		      request_next passed)
+int wal_frames_await(struct request *r, enum wal_access access)
 {
 	if (r->mount->wal->count == 0) {
-		passed(r, 0);
-		return;
+		return 0;
 	}
 	r->wal.access = access;
 	r->wal.last_number = r->mount->wal->last_number;
-	r->wal.passed = passed;
 	r->wal.earlier_error = r->error;
 	try_to_pass(r, 0);
+	return STAGE_WAITS;
 }

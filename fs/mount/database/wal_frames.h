@@ -27,7 +27,7 @@
 #define FS_MOUNT_DATABASE_WAL_FRAMES_H
 
 #include "fs/mount/database/wal_transaction.h"
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 /* r->call has got the write lock for the WAL file `ino`. */
 void wal_frames_begin(const struct request *r, uint64_t ino);
@@ -51,8 +51,37 @@ enum wal_access : uint8_t {
 	WAL_CHANGE, /* it may copy from r->op.source */
 	WAL_UNLOCK, /* r->call may release a write lock */
 };
-/* WF2. Call passed(r, error), at once or later. This keeps r->error and r->op.data. */
-void wal_frames_await(struct request *r, enum wal_access access,
-		      request_next passed);
+/* The stages in which other requests wait for kept bytes (WF2). They keep r->error. */
+int wal_frames_await(struct request *r, enum wal_access access);
+
+static inline int wal_frames_before_read(struct request *r)
+{
+	return wal_frames_await(r, WAL_READ);
+}
+
+static inline int wal_frames_before_look(struct request *r)
+{
+	return wal_frames_await(r, WAL_LOOK);
+}
+
+static inline int wal_frames_before_close(struct request *r)
+{
+	return wal_frames_await(r, WAL_CLOSE);
+}
+
+static inline int wal_frames_before_sync(struct request *r)
+{
+	return wal_frames_await(r, WAL_SYNC);
+}
+
+static inline int wal_frames_before_change(struct request *r)
+{
+	return wal_frames_await(r, WAL_CHANGE);
+}
+
+static inline int wal_frames_before_unlock(struct request *r)
+{
+	return wal_frames_await(r, WAL_UNLOCK);
+}
 
 #endif

@@ -125,7 +125,7 @@ static void on_interrupt(fuse_req_t req, void *context)
 
 static void wait_done(struct registrar_wait *wait)
 {
-	struct request *r = CONTAINER_OF(wait, struct request, wait);
+	struct request *r = CONTAINER_OF(wait, struct request, registration);
 
 	fuse_req_interrupt_func(r->req, nullptr, nullptr);
 	holding_release(HOLDING_LOCK_WAITS, fuse_req_ctx(r->req)->uid, 1);
@@ -141,10 +141,10 @@ void registered_file_wait(struct request *r, const void *)
 	}
 	r->began_ns = 0; /* its wait does not count as latency */
 	pending_forget_replays(&r->pending);
-	r->wait.handle = r->handle->id;
-	r->wait.done = wait_done;
-	fuse_req_interrupt_func(r->req, on_interrupt, &r->wait);
-	registrar_wait(r->mount->registrar, &r->wait);
+	r->registration.handle = r->handle->id;
+	r->registration.done = wait_done;
+	fuse_req_interrupt_func(r->req, on_interrupt, &r->registration);
+	registrar_wait(r->mount->registrar, &r->registration);
 }
 
 /* --- RAFTFS_REGISTER_END -------------------------------------------------- */

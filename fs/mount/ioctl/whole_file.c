@@ -3,9 +3,11 @@
 
 #include <errno.h>
 
+#include "fs/mount/database/wal_frames.h"
 #include "fs/mount/handle/drafts.h"
 #include "fs/mount/ioctl/registered_file.h"
 #include "fs/mount/ops/ops.h"
+#include "fs/mount/request/path_check.h"
 #include "fs/mount/request/privileges.h"
 #include "fs/mount/truncate/truncate_order.h"
 
@@ -74,23 +76,21 @@ void whole_file_draft(struct request *r, const void *argument)
 
 /* --- RAFTFS_REPLACE ------------------------------------------------------- */
 
-static void replace_applied(struct request *r, int error)
+static int reply_stage(struct request *r)
 {
-	if (error != 0) {
-		reply(r, error);
-	} else {
-		request_drop_pages(r, r->ino, r->result.attr.version, reply);
-	}
+	reply(r, 0);
+	return STAGE_REPLIED;
 }
 
-static void replace_passed(struct request *r, int error)
-{
-	if (error != 0) {
-		reply(r, error);
-	} else {
-		request_propose(r, &r->op, replace_applied);
-	}
-}
+static const struct stage replace_stages[] = {
+	{.run = path_check_handle},
+	{.run = wal_frames_before_change},
+	{.run = truncate_order_change},
+	{.run = stage_propose},
+	{.run = stage_drop_pages},
+	{.run = reply_stage},
+	{},
+};
 
 /* A deferred truncation comes first, so the version is as good as gone. To wait for
  * it would have it sent alone, and `echo v >file` would show an empty file. */
@@ -129,7 +129,7 @@ void whole_file_replace(struct request *r, const void *argument)
 			       .if_version = replace.version};
 	r->op.flags |= privileges_flags(r, r->ino);
 	r->proposal.bypasses_kernel = true;
-	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, replace_passed);
+	stages_run(r, replace_stages);
 }
 
 /* --- RAFTFS_CREATE -------------------------------------------------------- */

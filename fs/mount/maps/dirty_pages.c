@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "fs/mount/database/wal_frames.h"
 #include "fs/mount/handle/handle_fence.h"
 #include "fs/mount/handle/handle_invariants.h"
 #include "fs/mount/maps/lost_stores.h"
@@ -191,7 +192,38 @@ static void advance(struct request *r)
 	}
 }
 
-static void passed(struct request *r, int error)
+/* --- Stages --------------------------------------------------------------- */
+
+static int refuse_fenced(struct request *r)
+{
+	pid_t process;
+
+	return map_fence_is_set(r->mount, r->handle, &process) ? EIO : 0;
+}
+
+/* The memory of a database takes what it keeps on this node. Patches are made of the rest. */
+static int keep_memory(struct request *r)
+{
+	struct database_memory *memory = r->handle->inode->memory;
+	size_t kept = 0;
+
+	if (memory != nullptr &&
+	    !database_memory_write(memory, r->offset, r->op.data, &kept)) {
+		return EIO;
+	}
+	r->done_bytes = MAX(kept, pending_done_bytes(&r->pending));
+	if (r->done_bytes == r->op.data.size) {
+		finish(r, 0);
+		return STAGE_REPLIED;
+	}
+	(void)caller_fence_of(r); /* the run may end while r waits */
+	request_keep_data(r);
+	r->write_back.pages = r->op.data;
+	r->op.kind = FS_OP_PATCH;
+	return 0;
+}
+
+static int propose_patches(struct request *r, int error)
 {
 	r->op.data = bytes_of(nullptr, 0);
 	if (error != 0) {
@@ -199,30 +231,22 @@ static void passed(struct request *r, int error)
 	} else {
 		advance(r);
 	}
+	return STAGE_REPLIED;
 }
+
+/* The kernel sends a write-back through any handle, so that tells nothing of its path. */
+static const struct stage write_back_stages[] = {
+	{.run = refuse_fenced},
+	{.run = keep_memory},
+	{.run = wal_frames_before_change},
+	{.run = truncate_order_change},
+	{.end = propose_patches},
+	{},
+};
 
 void dirty_pages_serve(struct request *r)
 {
-	struct database_memory *memory = r->handle->inode->memory;
-	size_t kept = 0;
-	pid_t process;
-
 	r->size = r->op.data.size;
 	caller_fence_begin_write_back(&r->mount->handles, r);
-	if (map_fence_is_set(r->mount, r->handle, &process) ||
-	    (memory != nullptr &&
-	     !database_memory_write(memory, r->offset, r->op.data, &kept))) {
-		finish(r, EIO);
-		return;
-	}
-	r->done_bytes = MAX(kept, pending_done_bytes(&r->pending));
-	if (r->done_bytes == r->op.data.size) {
-		finish(r, 0);
-		return;
-	}
-	(void)caller_fence_of(r); /* the run may end while r waits */
-	request_keep_data(r);
-	r->write_back.pages = r->op.data;
-	r->op.kind = FS_OP_PATCH;
-	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, passed);
+	stages_run(r, write_back_stages);
 }

@@ -457,7 +457,7 @@ static void step_run(struct work *work)
 	}
 	while ((r = STAILQ_FIRST(&s.passed)) != nullptr) {
 		STAILQ_REMOVE_HEAD(&s.passed, queue);
-		r->next(r, 0);
+		stages_resume(r, 0);
 	}
 	mount_done(&m->common);
 }
@@ -486,7 +486,7 @@ static bool enter(struct request *r, bool may_wait)
 	}
 	pthread_mutex_unlock(&all->lock);
 	if (holds) {
-		r->next(r, 0);
+		stages_resume(r, 0);
 	}
 	return holds || may_wait;
 }
@@ -524,13 +524,11 @@ static bool needs_turn(struct request *r)
 }
 
 /* The holder spares itself the look into /proc. */
-void map_turns_fill(struct request *r, request_next passed)
+int map_turns_fill(struct request *r)
 {
-	r->next = passed;
-	if (!needs_turn(r) ||
-	    (!enter(r, false) && !enter(r, !is_for_splice(r)))) {
-		passed(r, 0);
-	}
+	return needs_turn(r) && (enter(r, false) || enter(r, !is_for_splice(r)))
+		       ? STAGE_WAITS
+		       : 0;
 }
 
 /* A holder that is asked makes its own changes wait too, or they could follow its turn. */
@@ -545,34 +543,26 @@ static bool is_contended(const struct request *r)
 	return queue.count > (queue.has_session ? 1 : 0);
 }
 
-static void propose_change(struct request *r, int)
+int map_turns_before_change(struct request *r)
 {
-	request_propose(r, &r->op, r->turn_applied);
+	r->proposal.was_contended = is_contended(r);
+	if (!r->proposal.was_contended ||
+	    is_under_lock(r, (pid_t)request_locking_process(r->req))) {
+		return 0;
+	}
+	request_keep_data(r);
+	(void)enter(r, true);
+	return STAGE_WAITS;
 }
 
 /* Another node may have got the turn just before the change. Its pages lack that. */
-static void applied_without_turn(struct request *r, int error)
+int map_turns_after_change(struct request *r)
 {
-	r->next = r->turn_applied;
-	if (error != 0 || !is_contended(r)) {
-		r->next(r, error);
-	} else {
-		(void)enter(r, true);
+	if (r->proposal.was_contended || !is_contended(r)) {
+		return 0;
 	}
-}
-
-void map_turns_propose(struct request *r, request_next applied)
-{
-	r->turn_applied = applied;
-	if (!is_contended(r)) {
-		request_propose(r, &r->op, applied_without_turn);
-	} else if (is_under_lock(r, (pid_t)request_locking_process(r->req))) {
-		propose_change(r, 0);
-	} else {
-		request_keep_data(r);
-		r->next = propose_change;
-		(void)enter(r, true);
-	}
+	(void)enter(r, true);
+	return STAGE_WAITS;
 }
 
 void map_turns_close(struct map_turns *all, uint64_t ino)

@@ -26,7 +26,7 @@
 #ifndef FS_MOUNT_MAPS_MAP_TURNS_H
 #define FS_MOUNT_MAPS_MAP_TURNS_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 struct map_turns *map_turns_new(struct mount *m);
 /* Begin to follow the tree. The handles of the last daemon must have been restored. */
@@ -35,11 +35,12 @@ void map_turns_start(struct map_turns *all);
 void map_turns_stop(struct map_turns *all);
 void map_turns_free(struct map_turns *all); /* after the workers have stopped */
 
-/* r is a READ that fills pages. Call passed(r, 0), at once or later. It must not be counted by
- * handles_filling() before that, or each drop would wait for it. */
-void map_turns_fill(struct request *r, request_next passed);
-/* As request_propose() for r->op, which changes the content of r->ino (MT2). */
-void map_turns_propose(struct request *r, request_next applied);
+/* A stage of a READ that fills pages. It must not be counted by handles_filling() before that,
+ * or each drop would wait for it. */
+int map_turns_fill(struct request *r);
+/* The stages around a proposal that changes the content of r->ino (MT2). None of them fails. */
+int map_turns_before_change(struct request *r);
+int map_turns_after_change(struct request *r);
 /* n is nullptr if anything may have changed. */
 void map_turns_on_notification(struct map_turns *all,
 			       const struct fs_notification *n);

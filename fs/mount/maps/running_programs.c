@@ -254,7 +254,7 @@ static void start(struct request *r, int error)
 	int verdict;
 
 	if (error != 0 && error != ETIMEDOUT) {
-		r->next(r, error);
+		stages_resume(r, error);
 		return;
 	}
 	pthread_mutex_lock(&p->lock);
@@ -273,22 +273,25 @@ static void start(struct request *r, int error)
 	    (verdict != 0 && may_pause(r, error, LIMIT_PROGRAM_WAIT_MS))) {
 		request_pause(r, start);
 	} else {
-		r->next(r, verdict);
+		stages_resume(r, verdict);
 	}
 }
 
-void running_programs_start(struct request *r, request_next started)
+int running_programs_start(struct request *r)
 {
-	r->next = started;
 	r->program_wait_ms = clock_ms();
 	start(r, 0);
+	return STAGE_WAITS;
 }
 
-void running_programs_end(struct running_programs *p, uint64_t ino)
+void running_programs_close(struct running_programs *p,
+			    const struct handle *handle)
 {
-	pthread_mutex_lock(&p->lock);
-	find_locked(p, ino)->run_count--;
-	pthread_mutex_unlock(&p->lock);
+	if (handle->is_for_exec) {
+		pthread_mutex_lock(&p->lock);
+		find_locked(p, handle->inode->ino)->run_count--;
+		pthread_mutex_unlock(&p->lock);
+	}
 }
 
 bool running_programs_may_fill(struct running_programs *p,
@@ -318,22 +321,22 @@ bool running_programs_runs_elsewhere(struct mount *m, uint64_t ino)
 static void await_end(struct request *r, int error)
 {
 	if (error != 0 && error != ETIMEDOUT) {
-		r->next(r, error);
+		stages_resume(r, error);
 	} else if (!running_programs_runs_elsewhere(r->mount, r->ino) ||
 		   lacks_quorum(r)) {
-		r->next(r, 0);
+		stages_resume(r, 0);
 	} else if (may_pause(r, error, LIMIT_PROGRAM_WAIT_MS)) {
 		request_pause(r, await_end);
 	} else {
-		r->next(r, ETXTBSY);
+		stages_resume(r, ETXTBSY);
 	}
 }
 
-void running_programs_await_end(struct request *r, request_next passed)
+int running_programs_await_end(struct request *r)
 {
-	r->next = passed;
 	r->program_wait_ms = clock_ms();
 	await_end(r, 0);
+	return STAGE_WAITS;
 }
 
 /* --- Life cycle ----------------------------------------------------------- */

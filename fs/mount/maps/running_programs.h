@@ -18,7 +18,7 @@
 #ifndef FS_MOUNT_MAPS_RUNNING_PROGRAMS_H
 #define FS_MOUNT_MAPS_RUNNING_PROGRAMS_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 struct running_programs *running_programs_new(struct mount *m);
 /* Call it after the workers have stopped. */
@@ -26,17 +26,17 @@ void running_programs_free(struct running_programs *p);
 /* Continue with the programs and marks of the last daemon. Call it after handles_restore(). */
 void running_programs_resume(struct running_programs *p);
 
-/* r opens r->ino for execve(2), and has passed its barrier. Call started(r, error), at once or
- * later. Unless that is an error, running_programs_end() must follow. */
-void running_programs_start(struct request *r, request_next started);
-void running_programs_end(struct running_programs *p, uint64_t ino);
+/* A stage of an open for execve(2), after its barrier. Unless it fails, running_programs_close()
+ * must follow. That takes any handle. */
+int running_programs_start(struct request *r);
+void running_programs_close(struct running_programs *p,
+			    const struct handle *handle);
 /* RP4: may pages be filled with this version of the file? */
 bool running_programs_may_fill(struct running_programs *p,
 			       const struct fs_attr *attr);
 
 bool running_programs_runs_elsewhere(struct mount *m, uint64_t ino);
-/* r is about to open r->ino for writing, or to truncate it. Call passed(r, error), at once or
- * later (RP3). */
-void running_programs_await_end(struct request *r, request_next passed);
+/* A stage of a request that opens r->ino for writing, or truncates it (RP3). */
+int running_programs_await_end(struct request *r);
 
 #endif

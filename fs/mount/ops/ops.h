@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ops.h - the handlers of requests, with the signatures of libfuse.
  *
- * Each handler answers its request exactly once, possibly later. */
+ * A handler describes its request, and runs it through a list of stages (request/stages.h). That
+ * list stands above the handler. Each request is answered exactly once, possibly later. */
 #ifndef FS_MOUNT_OPS_OPS_H
 #define FS_MOUNT_OPS_OPS_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 /* Return 0, or a positive errno if this name in this directory cannot be
  * changed. */
@@ -27,11 +28,21 @@ uint64_t ops_fence(const struct request *r);
 /* Has r->handle lost a lock? A request that changes nothing asks this after its
  * barrier, and then fails. */
 bool ops_is_fenced(const struct request *r);
-/* r is fenced. If its lock may still come back, pause it until again(), and return
- * true. */
-bool ops_awaits_lock(struct request *r, request_next again);
-/* Free the record locks of the process of a FLUSH, then reply with error. */
-void ops_unlock_at_close(struct request *r, int error);
+/* r is fenced. Return as stages_pause() if its lock may still come back, or else EIO. */
+int ops_await_lock(struct request *r);
+
+/* --- Stages that several handlers have ------------------------------------ */
+
+/* ops_await_lock() if ops_is_fenced(), after the barrier of a request that changes nothing. */
+int ops_refuse_fenced(struct request *r);
+/* path_check.h for a write or a copy. */
+int ops_check_written_path(struct request *r);
+/* Wait while map_fence_delays_mapper() says so. */
+int ops_await_lost_mappers(struct request *r);
+/* Pass r->call to the locker, which leaves its answer in r->call.error. */
+int ops_call_locker(struct request *r);
+
+/* --- Handlers ------------------------------------------------------------- */
 
 extern const struct fuse_lowlevel_ops ops_table;
 

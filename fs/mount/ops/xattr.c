@@ -9,8 +9,10 @@
 #include <sys/xattr.h>
 
 #include "fs/mount/common/read_mode.h"
+#include "fs/mount/database/wal_frames.h"
 #include "fs/mount/ops/ops.h"
 #include "fs/mount/request/owner_check.h"
+#include "fs/mount/request/path_check.h"
 #include "fs/mount/request/privileges.h"
 #include "fs/mount/truncate/truncate_order.h"
 #include "fs/mount/tunnel/visitors.h"
@@ -23,17 +25,15 @@ static bool supports_xattrs(struct mount *m, uint64_t ino)
 }
 
 /* A node without its first state has no root yet. A request for the root then
- * waits for a barrier, and is checked by late_refusal(). */
+ * waits for a barrier, and is checked by refuse_unsupported(). */
 static bool may_support_xattrs(struct mount *m, uint64_t ino)
 {
 	return mount_has_root(m) ? supports_xattrs(m, ino) : ino == FS_ROOT;
 }
 
-/* error: that of the barrier. Return 0 or a positive errno. */
-static int late_refusal(const struct request *r, int error)
+static int refuse_unsupported(struct request *r)
 {
-	return error != 0 || supports_xattrs(r->mount, r->ino) ? error
-							       : EOPNOTSUPP;
+	return supports_xattrs(r->mount, r->ino) ? 0 : EOPNOTSUPP;
 }
 
 /* Return 0 or a positive errno. */
@@ -64,17 +64,16 @@ static int error_of_reading(const struct mount *m, const char *name, int error)
 }
 
 /* A caller that offers no buffer asks how much is needed. */
-static void reply(struct request *r, int error, const struct buffer *answer)
+static int reply(struct request *r, const struct buffer *answer)
 {
-	if (error != 0) {
-		request_reply_error(r, error);
-	} else if (r->size == 0) {
+	if (r->size == 0) {
 		request_reply_xattr_size(r, answer->size);
-	} else if (r->size < answer->size) {
-		request_reply_error(r, ERANGE);
-	} else {
+	} else if (r->size >= answer->size) {
 		request_reply_data(r, answer->data, answer->size);
+	} else {
+		return ERANGE;
 	}
+	return STAGE_REPLIED;
 }
 
 /* Copy the names in r->text that the caller may see. */
@@ -109,24 +108,37 @@ static void reply_from_history(fuse_req_t req, uint64_t node, const char *name,
 	} else {
 		error = error_of_reading(r->mount, name, error);
 	}
-	reply(r, error, &answer);
+	error = error != 0 ? error : reply(r, &answer);
+	if (error != STAGE_REPLIED) {
+		request_reply_error(r, error);
+	}
 }
 
-static void get_ready(struct request *r, int error)
+static int await_value(struct request *r)
+{
+	return mount_has_root(r->mount) ? stage_barrier(r)
+					: stage_barrier_for_all(r);
+}
+
+static int reply_value(struct request *r)
 {
 	CLEANUP(buffer_deinit) struct buffer value = {};
+	struct kv_view *view = kv_view_open(r->mount->kv);
+	int error = -fs_getxattr(&view->reader, r->ino, buffer_bytes(&r->text),
+				 &value);
 
-	error = late_refusal(r, error);
-	if (error == 0) {
-		struct kv_view *view = kv_view_open(r->mount->kv);
-
-		error = -fs_getxattr(&view->reader, r->ino,
-				     buffer_bytes(&r->text), &value);
-		kv_view_close(r->mount->kv, view);
-	}
-	reply(r, error_of_reading(r->mount, buffer_text(&r->text), error),
-	      &value);
+	kv_view_close(r->mount->kv, view);
+	return error != 0 ? error_of_reading(r->mount, buffer_text(&r->text),
+					     error)
+			  : reply(r, &value);
 }
+
+static const struct stage get_stages[] = {
+	{.run = await_value},
+	{.run = refuse_unsupported},
+	{.run = reply_value},
+	{},
+};
 
 /* The kernel itself asks for the ACL in a permission check, and for the
  * capabilities before a truncation, chown or exec. Their absence is answered
@@ -164,27 +176,37 @@ void ops_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	r->ino = ino;
 	r->size = size;
 	buffer_append_bytes(&r->text, bytes_of_text(name));
-	if (mount_has_root(m)) {
-		request_barrier_for_inode(r, get_ready);
-	} else {
-		request_barrier(r, m->config.reads, get_ready);
-	}
+	stages_run(r, get_stages);
 }
 
-static void list_ready(struct request *r, int error)
+static int await_names(struct request *r)
+{
+	struct mount *m = r->mount;
+
+	request_barrier(r,
+			mount_has_root(m) ? read_mode_of(&m->common, r->ino)
+					  : m->config.reads,
+			stages_resume);
+	return STAGE_WAITS;
+}
+
+static int reply_names(struct request *r)
 {
 	CLEANUP(buffer_deinit) struct buffer visible = {};
+	struct kv_view *view = kv_view_open(r->mount->kv);
+	int error = -fs_listxattr(&view->reader, r->ino, &r->text);
 
-	error = late_refusal(r, error);
-	if (error == 0) {
-		struct kv_view *view = kv_view_open(r->mount->kv);
-
-		error = -fs_listxattr(&view->reader, r->ino, &r->text);
-		kv_view_close(r->mount->kv, view);
-		keep_visible(r, &visible);
-	}
-	reply(r, error, &visible);
+	kv_view_close(r->mount->kv, view);
+	keep_visible(r, &visible);
+	return error != 0 ? error : reply(r, &visible);
 }
+
+static const struct stage list_stages[] = {
+	{.run = await_names},
+	{.run = refuse_unsupported},
+	{.run = reply_names},
+	{},
+};
 
 void ops_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 {
@@ -202,46 +224,41 @@ void ops_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 	r = request_new(req);
 	r->ino = ino;
 	r->size = size;
-	request_barrier(r,
-			mount_has_root(m) ? read_mode_of(&m->common, ino)
-					  : m->config.reads,
-			list_ready);
+	stages_run(r, list_stages);
 }
 
 /* --- Changing ------------------------------------------------------------- */
 
-static void change_allowed(struct request *r, int error)
+static int await_root(struct request *r)
 {
-	if (error != 0) {
-		request_reply_error(r, error);
-		return;
+	if (mount_has_root(r->mount)) {
+		return 0;
 	}
+	request_barrier(r, KV_READS_FRESH, stages_resume);
+	return STAGE_WAITS;
+}
+
+static int find_caller_group(struct request *r)
+{
 	if (r->op.flags & FS_KILLPRIV) {
 		r->op.caller_gid = privileges_caller_gid(r, r->ino);
 	}
-	request_propose(r, &r->op, request_reply_error);
+	return 0;
 }
 
-static void change_passed(struct request *r, int error)
-{
-	if (error != 0) {
-		request_reply_error(r, error);
-		return;
-	}
-	owner_check(r, change_allowed);
-}
-
-/* The change goes through truncate_order.h. Otherwise a deferred truncation
- * could remove the capabilities that were set after it. */
-static void change_ready(struct request *r, int error)
-{
-	error = late_refusal(r, error);
-	if (error != 0) {
-		request_reply_error(r, error);
-		return;
-	}
-	truncate_order_enter(r, TRUNCATE_ORDER_CHANGE, change_passed);
-}
+/* A deferred truncation comes first, or it could remove the capabilities that are set here. */
+static const struct stage change_stages[] = {
+	{.run = await_root},
+	{.run = refuse_unsupported},
+	{.run = path_check_change},
+	{.run = wal_frames_before_change},
+	{.run = truncate_order_change},
+	{.run = owner_check_catch_up, .when = owner_check_is_needed},
+	{.run = owner_check_judge, .when = owner_check_is_needed},
+	{.run = find_caller_group},
+	{.run = stage_propose},
+	{},
+};
 
 static void change(fuse_req_t req, const struct fs_op *op, const char *name)
 {
@@ -260,11 +277,7 @@ static void change(fuse_req_t req, const struct fs_op *op, const char *name)
 	buffer_append_bytes(&r->text, op->data);
 	r->op.name = bytes_of(r->text.data, name_size);
 	r->op.data = bytes_of(r->text.data + name_size, op->data.size);
-	if (mount_has_root(r->mount)) {
-		change_ready(r, 0);
-	} else {
-		request_barrier(r, KV_READS_FRESH, change_ready);
-	}
+	stages_run(r, change_stages);
 }
 
 void ops_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name,

@@ -61,8 +61,8 @@ static bool may_be_locked(struct mount *m, uint64_t ino)
 	const struct request *change;
 
 	pthread_mutex_lock(&m->lock);
-	LIST_FOREACH (change, &m->in_flight, stage.link) {
-		if (change->stage.kind == STAGE_PATIENT &&
+	LIST_FOREACH (change, &m->in_flight, wait.link) {
+		if (change->wait.kind == WAIT_PATIENT &&
 		    may_lock_inode(change, ino)) {
 			break;
 		}

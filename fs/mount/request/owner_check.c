@@ -83,45 +83,45 @@ static bool sets_foreign_setgid(const struct request *r,
 
 /* If the file is gone, the commit reports that. If only this node cannot read it,
  * the others would apply the change unchecked. */
-static void conclude(struct request *r, int error)
+int owner_check_judge(struct request *r)
 {
 	pid_t caller = fuse_req_ctx(r->req)->pid;
 	struct fs_attr attr;
-	int rc;
+	int rc = fs_getattr(kv_newest(r->mount->kv), r->ino, &attr);
+	int error;
 
-	if (error != 0) {
-		r->owner_checked(r, error);
-		return;
-	}
-	rc = fs_getattr(kv_newest(r->mount->kv), r->ino, &attr);
 	if (rc != 0) {
-		error = rc == -ESTALE ? 0 : EIO;
-	} else {
-		error = judge(r, &attr);
-		if (error != 0 && caller_is_hidden(caller) &&
-		    !attr_cache_has_former_owner(r->mount->attrs, &attr)) {
-			error = 0;
-		}
-		if (is_owner(r, &attr) && r->op.valid != TOUCH &&
-		    kv_level(r->mount->kv) >= FS_LEVEL_UNDO) {
-			r->op.flags |= FS_IF_OWNER;
-		}
-		if (sets_foreign_setgid(r, &attr) &&
-		    !caller_is_hidden(caller)) {
-			r->op.mode &= ~(uint32_t)S_ISGID;
-		}
+		return rc == -ESTALE ? 0 : EIO;
 	}
-	r->owner_checked(r, error);
+	error = judge(r, &attr);
+	if (error != 0 && caller_is_hidden(caller) &&
+	    !attr_cache_has_former_owner(r->mount->attrs, &attr)) {
+		error = 0;
+	}
+	if (is_owner(r, &attr) && r->op.valid != TOUCH &&
+	    kv_level(r->mount->kv) >= FS_LEVEL_UNDO) {
+		r->op.flags |= FS_IF_OWNER;
+	}
+	if (sets_foreign_setgid(r, &attr) && !caller_is_hidden(caller)) {
+		r->op.mode &= ~(uint32_t)S_ISGID;
+	}
+	return error;
 }
 
 /* A barrier gives up earlier than a change, which waits for an election. */
 static void barrier_passed(struct request *r, int error)
 {
-	if (error != EINTR && (error != 0 || r->fell_back)) {
-		path_check_catch_up(r, conclude);
-	} else {
-		conclude(r, error);
-	}
+	stages_resume(r, error != EINTR && (error != 0 || r->fell_back)
+				 ? path_check_catch_up(r, false)
+				 : error);
+}
+
+int owner_check_catch_up(struct request *r)
+{
+	/* Few programs repeat these calls after EINTR. */
+	r->interrupt.is_patient = true;
+	request_barrier(r, KV_READS_FRESH, barrier_passed);
+	return STAGE_WAITS;
 }
 
 static bool depends_on_owner(const struct fs_op *op)
@@ -134,17 +134,8 @@ static bool depends_on_owner(const struct fs_op *op)
 }
 
 /* What an earlier daemon has proposed, it has also checked. */
-void owner_check(struct request *r, request_next passed)
+bool owner_check_is_needed(const struct request *r)
 {
-	const struct fuse_ctx *caller = fuse_req_ctx(r->req);
-
-	if (caller->uid == 0 || !depends_on_owner(&r->op) ||
-	    pending_outcome(r->pending.record, 0) != KV_NOT_APPLIED) {
-		passed(r, 0);
-		return;
-	}
-	r->owner_checked = passed;
-	r->interrupt.is_patient =
-		true; /* Few programs repeat these calls after EINTR. */
-	request_barrier(r, KV_READS_FRESH, barrier_passed);
+	return fuse_req_ctx(r->req)->uid != 0 && depends_on_owner(&r->op) &&
+	       pending_outcome(r->pending.record, 0) == KV_NOT_APPLIED;
 }

@@ -10,14 +10,17 @@
  * capabilities, so it is refused only if the kernel has judged it by a former owner. From
  * FS_LEVEL_UNDO on, the change of an owner fails if a chown comes between the check and the commit.
  *
- * Only the thread that continues a request may pass it to this function. */
+ * Only the thread that continues a request may pass it to these functions. */
 #ifndef FS_MOUNT_REQUEST_OWNER_CHECK_H
 #define FS_MOUNT_REQUEST_OWNER_CHECK_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
-/* Call passed(r, error), at once or later. r->op sets attributes, and owns its data. It loses
- * a setgid bit that the caller may not set. Without a quorum, r waits as in path_check.h. */
-void owner_check(struct request *r, request_next passed);
+/* r->op sets attributes, and owns its data. Does it need the two stages below? */
+bool owner_check_is_needed(const struct request *r);
+/* Wait for a barrier or, without a quorum, as in path_check.h. */
+int owner_check_catch_up(struct request *r);
+/* EPERM, EACCES. r->op loses a setgid bit that the caller may not set. */
+int owner_check_judge(struct request *r);
 
 #endif

@@ -75,22 +75,18 @@ static void barrier_passed(struct request *r, int error)
 	if (waited_ms >= SLOW_BARRIER_MS) {
 		r->mount->skips_changes_ms = clock_ms() + PAUSE_MS;
 	}
-	if (has_failed || (error == 0 && may_skip(r))) {
-		r->proposal.applied(r, error);
-	} else {
-		request_propose(r, &r->op, r->proposal.applied);
-	}
+	r->proposal.is_redundant = error == 0 && may_skip(r);
+	stages_resume(r, has_failed ? error : 0);
 }
 
 /* The first look spares a real change the barrier. */
-void redundant_change_skip_or_propose(struct request *r, request_next applied)
+int redundant_change_find(struct request *r)
 {
-	if (fs_op_is_chown(&r->op) &&
-	    r->arrived_ms >= r->mount->skips_changes_ms &&
-	    !pending_is_replayed(&r->pending) && may_skip(r)) {
-		r->proposal.applied = applied;
-		request_barrier(r, KV_READS_STRICT, barrier_passed);
-	} else {
-		request_propose(r, &r->op, applied);
+	if (!fs_op_is_chown(&r->op) ||
+	    r->arrived_ms < r->mount->skips_changes_ms ||
+	    pending_is_replayed(&r->pending) || !may_skip(r)) {
+		return 0;
 	}
+	request_barrier(r, KV_READS_STRICT, barrier_passed);
+	return STAGE_WAITS;
 }

@@ -20,10 +20,10 @@
 #ifndef FS_MOUNT_REQUEST_REDUNDANT_CHANGE_H
 #define FS_MOUNT_REQUEST_REDUNDANT_CHANGE_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
-/* As request_propose() for r->op, which must own its data. */
-void redundant_change_skip_or_propose(struct request *r, request_next applied);
+/* A stage. If r->op needs no commit, set r->proposal.is_redundant and r->result. */
+int redundant_change_find(struct request *r);
 /* RD2. The proposal of r has succeeded. */
 void redundant_change_on_applied(const struct request *r);
 /* RD2. A reply may show ino to a stat: it is to a GETATTR, or the kernel may cache it. */

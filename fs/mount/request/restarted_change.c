@@ -123,21 +123,20 @@ static void look_again(struct request *r, int error)
 			error != 0 ? r->pending.unique : 0;
 	}
 	m->path_wait_count--;
-	r->path.passed(r, error == ETIMEDOUT ? EROFS : error);
+	stages_resume(r, error == ETIMEDOUT ? EROFS : error);
 }
 
-void restarted_change_await(struct request *r, request_next passed)
+int restarted_change_await(struct request *r)
 {
 	const struct saved_restart *s = find(r);
 	struct mount *m = r->mount;
 
 	if (s == nullptr || !s->must_wait) {
-		passed(r, 0);
-		return;
+		return 0;
 	}
 	r->path = (struct request_path){
-		.passed = passed,
 		.number = old_paths_last_number(m->paths, true)};
 	m->path_wait_count++;
 	request_pause(r, look_again);
+	return STAGE_WAITS;
 }

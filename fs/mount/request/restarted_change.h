@@ -15,7 +15,7 @@
 #ifndef FS_MOUNT_REQUEST_RESTARTED_CHANGE_H
 #define FS_MOUNT_REQUEST_RESTARTED_CHANGE_H
 
-#include "fs/mount/request/request.h"
+#include "fs/mount/request/stages.h"
 
 /* r is about to fail with ESTALE, for whatever reason (RC1). */
 void restarted_change_on_stale(const struct request *r);
@@ -23,7 +23,7 @@ void restarted_change_on_stale(const struct request *r);
 void restarted_change_on_arrival(struct request *r);
 /* The change r waits, and has not been proposed. True: it must fail with ESTALE now. */
 [[nodiscard]] bool restarted_change_begin(struct request *r);
-/* r is a GETATTR. Call passed(r, error), at once unless r waits in place of a change. */
-void restarted_change_await(struct request *r, request_next passed);
+/* A stage of GETATTR, which may wait in place of a change. */
+int restarted_change_await(struct request *r);
 
 #endif

@@ -5,8 +5,13 @@
 
 #include "fs/mount/request/request.h"
 
-/* Pass the request to its handler, unless the injector has made it
- * (inotify/inotify.h) or it must wait for a repair (serve/repair_wait.h). */
+/* Pass the request to its handler, through these gates:
+ *
+ *   inotify_serve()          answers the requests of the injector itself
+ *   repair_wait_takes()      holds all others while this node is repaired
+ *   directory_wait_serve()   holds or refuses a program whose directory lock another node has
+ *   shares_admit_open()      EMFILE: its user has too many open files
+ *   foreign_rights_judge()   EACCES: its number is that of another user here */
 void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending);
 /* Answer a request that no handler has with a positive errno, and remove its

@@ -47,7 +47,7 @@ static bool is_waiting(struct mount *m, const struct handle *handle,
 	bool waits = false;
 
 	pthread_mutex_lock(&m->lock);
-	LIST_FOREACH (r, &m->in_flight, stage.link) {
+	LIST_FOREACH (r, &m->in_flight, wait.link) {
 		bool is_slow = now_ms >= r->arrived_ms + SLOW_REQUEST_MS;
 
 		if (r->order.awaited_number != 0) {

@@ -85,8 +85,8 @@ static struct request *arrive(uint32_t opcode, uint64_t unique)
 /* An empty result is a success. */
 static void write_until(enum kv_outcome outcome)
 {
-	truncate_order_enter(arrive(FUSE_WRITE, 30), TRUNCATE_ORDER_WRITE,
-			     on_passed);
+	(void)truncate_order_enter(arrive(FUSE_WRITE, 30),
+				   TRUNCATE_ORDER_WRITE);
 	pending_new_saved_result(&request.pending, 0)->outcome = outcome;
 }
 

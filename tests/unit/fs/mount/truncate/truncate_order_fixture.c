@@ -10,9 +10,7 @@
 
 #include <cmocka.h>
 
-#include "fs/mount/database/wal_frames.h"
 #include "fs/mount/request/fences.h"
-#include "fs/mount/request/path_check.h"
 #include "fs/tree/records/inode.h"
 
 struct proposal proposed[PROPOSALS_MAX];
@@ -143,19 +141,11 @@ void request_pause(struct request *, request_next)
 	CHECK(false);
 }
 
-void wal_frames_await(struct request *r, enum wal_access, request_next passed)
+void stages_resume(struct request *r, int result)
 {
-	passed(r, 0);
-}
-
-void path_check_change(struct request *r, request_next passed)
-{
-	passed(r, 0);
-}
-
-void path_check_handle(struct request *r, bool, request_next passed)
-{
-	passed(r, 0);
+	if (result >= 0) {
+		r->error = result;
+	}
 }
 
 /* Each open and each request is that of another thread. */
@@ -203,11 +193,6 @@ void refuse(size_t nth, int error)
 
 /* --- Givens --------------------------------------------------------------- */
 
-void on_passed(struct request *r, int error)
-{
-	r->error = error;
-}
-
 void GIVEN_MOUNT(struct mount *m)
 {
 	memset(m, 0, sizeof *m);
@@ -238,5 +223,5 @@ void enter(struct request *r, struct mount *m, struct handle *handle,
 	r->handle = handle;
 	r->ino = ino;
 	r->error = NOT_PASSED;
-	truncate_order_enter(r, way, on_passed);
+	stages_resume(r, truncate_order_enter(r, way));
 }

@@ -27,10 +27,9 @@ void GIVEN_MOUNT(struct mount *m);
 /* Return a handle that was opened with O_TRUNC. */
 struct handle *GIVEN_TRUNCATING(struct mount *m, uint64_t ino);
 
-/* r->error is NOT_PASSED until on_passed() has been called. */
+/* r->error is NOT_PASSED until the stage has ended. */
 void enter(struct request *r, struct mount *m, struct handle *handle,
 	   uint64_t ino, enum truncate_order_way way);
-void on_passed(struct request *r, int error);
 /* The nth proposal (from 0) is applied, or ends with this status. */
 void answer(size_t nth, int status);
 /* The tree refuses it with this errno. */

@@ -69,7 +69,8 @@ TEST(a_second_write_waits_for_the_first_and_keeps_its_data)
 	second.error = NOT_PASSED;
 	second.op.data = bytes_of(data, 6);
 
-	truncate_order_enter(&second, TRUNCATE_ORDER_WRITE, on_passed);
+	stages_resume(&second,
+		      truncate_order_enter(&second, TRUNCATE_ORDER_WRITE));
 	assert_int_equal(second.error, NOT_PASSED);
 	memset(data, '-', 6);
 	truncate_order_leave(&first, true);
@@ -153,7 +154,7 @@ TEST(a_sync_waits_although_a_rollback_has_marked_it)
 	GIVEN_MOUNT(&m);
 	r.handle = GIVEN_TRUNCATING(&m, 7);
 
-	truncate_order_enter(&r, TRUNCATE_ORDER_SYNC, on_passed);
+	stages_resume(&r, truncate_order_enter(&r, TRUNCATE_ORDER_SYNC));
 	assert_int_equal(r.error, NOT_PASSED);
 	answer(0, 0);
 	assert_int_equal(r.error, 0);
@@ -222,7 +223,7 @@ TEST(a_refused_truncation_does_not_undo_an_allocation)
 	truncate_order_leave(&r, false);
 
 	r.op.kind = FS_OP_ALLOCATE;
-	truncate_order_enter(&r, TRUNCATE_ORDER_CHANGE, on_passed);
+	stages_resume(&r, truncate_order_enter(&r, TRUNCATE_ORDER_CHANGE));
 	assert_int_equal(proposed_count, 1);
 	answer(0, 0);
 
