@@ -68,7 +68,8 @@ enum {
 	LIMIT_CONTENDED_FILES_RESERVE = 1024,
 	LIMIT_LOCKS_FEW = 64,	   /* of a user who may use a reserve */
 	LIMIT_FILE_LOCKS_FEW = 16, /* the same on one file */
-	LIMIT_YIELD_MS = 1000,	   /* fs/tree/lock/lock_rules.h, LK3 */
+	/* The least time that a lock yields to older waiters (fs/tree/lock/lock_rules.h, LK3). */
+	LIMIT_YIELD_MS = 1000,
 };
 /* Runs (fs/tree/lock/run.h). */
 enum {
@@ -189,7 +190,8 @@ enum {
 	LIMIT_LEVEL_REST_MS = 3600 * 1000,
 	LIMIT_SESSION_MS = 10000, /* --session-timeout */
 	LIMIT_SESSION_MS_MIN = 2000,
-	LIMIT_KEPT_SESSION_MS = 24 * 3600 * 1000, /* kv/apply/session.h, SE5 */
+	/* An ended session is kept this long (kv/apply/session.h, SE5). */
+	LIMIT_KEPT_SESSION_MS = 24 * 3600 * 1000,
 	LIMIT_TRUNCATE_MS = 100, /* an O_TRUNC waits this long for a write */
 	/* A reader finishes a replaced content of up to this size, unless it pauses
 	 * for so long. All such copies share the total (fs/mount/cache/begun_value.h). */

@@ -43,7 +43,8 @@ void backlog_keys_list(struct kv *kv, uint64_t after, struct backlog_keys *keys)
 void backlog_keys_take(struct kv *kv, const struct backlog_keys *keys,
 		       struct barrier_list *answers)
 {
-	if (keys->through >= kv->backlog_keys.through) { /* BK3 */
+	/* `through` never falls (BK3). */
+	if (keys->through >= kv->backlog_keys.through) {
 		kv->backlog_keys = *keys;
 		barriers_know_keys(&kv->barriers, keys->through, answers);
 	}

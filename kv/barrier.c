@@ -30,7 +30,8 @@ struct barrier *barriers_add(struct barriers *b, bool strict, uint64_t index,
 	new = mem_zalloc(sizeof *new);
 	new->id = ++b->last_id;
 	new->strict = strict;
-	new->first_ticket = b->issued + 1; /* B1 */
+	/* It never joins a request in flight (B1). */
+	new->first_ticket = b->issued + 1;
 	new->index = index;
 	new->since_ms = now_ms;
 	new->due_ms = now_ms + b->timeout_ms;

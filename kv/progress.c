@@ -5,7 +5,8 @@
 
 #include "kv/kv_internal.h"
 
-enum { ROUTE_SETTLE_MS = 2 * KV_TICK_MS }; /* PG3 */
+/* A keep-alive counts only if it was sent this long after the route opened (PG3). */
+enum { ROUTE_SETTLE_MS = 2 * KV_TICK_MS };
 
 uint64_t kv_progress_interval_ms(const struct kv *kv)
 {
@@ -75,7 +76,7 @@ static void follow_parts(struct kv *kv, const struct node_status *status)
 	}
 }
 
-/* PG5 */
+/* Has this node lacked a route, a session, a result or overdue entries? See PG5. */
 static bool lacks_something(const struct kv *kv, uint64_t now_ms)
 {
 	return !kv->route.is_open || !kv->proposals.usable ||

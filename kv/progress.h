@@ -49,12 +49,12 @@ struct kv_progress {
 	struct backlog entries;	  /* to be applied */
 	struct backlog proposals; /* of this node */
 	uint64_t ticked_ms;
-	uint64_t applied_ms;	 /* when an entry was last applied */
-	uint64_t reported_ms;	 /* PG2 */
+	uint64_t applied_ms;  /* when an entry was last applied */
+	uint64_t reported_ms; /* when the leader last reported progress (PG2) */
 	uint64_t parts_since_ms; /* PG4; 0: none have moved since applied_ms */
 	uint64_t part_ms;	 /* when the last of them moved */
-	uint64_t moved_ms;	 /* PG1 */
-	uint64_t confirmed_ms;	 /* PG3 */
+	uint64_t moved_ms; /* when overdue entries last made progress (PG1) */
+	uint64_t confirmed_ms; /* the last keep-alive that was answered (PG3) */
 	uint64_t
 		behind_ms; /* when entries were last overdue, even without progress */
 	/* PG5: when the node last lacked nothing, or got a result. */

@@ -12,7 +12,8 @@
 enum {
 	/* How long an interrupted proposal waits for its outcome. */
 	INTERRUPT_MS = 1000,
-	LOST_ROUTES_MAX = 3, /* P8 */
+	LOST_ROUTES_MAX =
+		3, /* after that, the deadline is not postponed (P8) */
 };
 
 void proposals_init(struct proposals *p)
@@ -201,13 +202,14 @@ static struct entry *take_again(struct proposals *p, size_t bytes_max)
 
 static void enter_window(struct proposals *p, struct proposal *a)
 {
-	CHECK(a->session == 0 || a->session == p->session); /* P5 */
+	/* It is handed over only in its own session (P5). */
+	CHECK(a->session == 0 || a->session == p->session);
 	TAILQ_REMOVE(&p->waiting, a, link);
 	p->waiting_bytes -= a->entry->size;
 	p->handed_bytes += a->entry->size;
 	p->credit_bytes -= (int64_t)a->paced_bytes;
 	a->number = p->next++;
-	CHECK(*slot(p, a->number) == nullptr); /* P4 */
+	CHECK(*slot(p, a->number) == nullptr); /* it lies in the window (P4) */
 	*slot(p, a->number) = a;
 }
 
@@ -225,7 +227,8 @@ struct entry *proposals_take(struct proposals *p, size_t bytes_max)
 		return nullptr;
 	}
 	enter_window(p, first);
-	save_number(p, first); /* session_resume.h, SU1 */
+	/* It is saved before it is handed over (session_resume.h, SU1). */
+	save_number(p, first);
 	command_stamp(first->entry, p->session, first->number, p->low);
 	trace_change(TRACE_TAKEN, first->context);
 	return entry_ref(first->entry);
@@ -359,7 +362,8 @@ static void answer(struct proposals *p, struct proposal *a, int status,
 		   struct bytes result, struct proposal_list *answers)
 {
 	if (a->is_void && status != 0 && p->keeps_from != 0) {
-		proposals_suspend(p); /* P7 */
+		proposals_suspend(
+			p); /* or the state would forget its result (P7) */
 	}
 	if (a->number > 0) {
 		leave_window(p, a);
@@ -404,7 +408,8 @@ struct proposal *proposals_applied(struct proposals *p, uint64_t session,
 	if (number == p->low) {
 		p->applied_id = found->id;
 	}
-	save_result(found, result); /* session_resume.h, SU2 */
+	/* The state forgets it once `low` has passed (session_resume.h, SU2). */
+	save_result(found, result);
 	answer(p, found, 0, result, answers);
 	return found;
 }

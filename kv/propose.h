@@ -59,7 +59,7 @@ struct proposal {
 	bool interrupted;     /* that has set the deadline */
 	uint64_t session;     /* to which it is bound; 0: none */
 	uint64_t paced_bytes; /* the credit that it needs (P6); 0: not paced */
-	unsigned lost_routes; /* P8 */
+	unsigned lost_routes; /* up to LOST_ROUTES_MAX (P8) */
 	uint64_t due_ms;
 	uint64_t began_ns;   /* for the metrics */
 	struct entry *entry; /* as first handed over, or not stamped yet */

@@ -53,7 +53,8 @@ struct metrics {
 	struct metric_latency log_sync, commit, requests[METRIC_OPS];
 	_Atomic uint64_t failures[METRIC_FAILURES];
 	_Atomic uint64_t leader_changes;
-	/* See fs/mount/inotify/inotify.h, MI3. */
+	/* Changes that could not be replayed, and raised IN_ATTRIB instead
+	 * (fs/mount/inotify/inotify.h, MI3). */
 	_Atomic uint64_t inotify_approximations;
 	_Atomic uint64_t leader_commit; /* the highest that a leader has sent */
 	struct metric_transfer backup, snapshot;

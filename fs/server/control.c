@@ -48,7 +48,7 @@
 #include "fs/status/local/holdings.h"
 
 enum {
-	SPARE_CONNECTIONS = 64, /* CS5 */
+	SPARE_CONNECTIONS = 64, /* so that `health` always gets through (CS5) */
 	COMMAND_THREADS = 3,
 	IDLE_MS = 60000,
 	CROWDED_IDLE_MS = 200, /* while a peer waits for a connection */
@@ -71,9 +71,9 @@ struct pending_call {
 	struct command_call *call;
 	struct connection *connection; /* nullptr: closed (CS3) */
 	enum call_phase phase;
-	bool has_place;		     /* CS5 */
-	bool is_woken;		     /* before its step had returned */
-	struct work job;	     /* its next step */
+	bool has_place;	 /* it counts against the limit of its kind (CS5) */
+	bool is_woken;	 /* before its step had returned */
+	struct work job; /* its next step */
 	enum call_progress progress; /* the result of that */
 	LIST_ENTRY(pending_call) all;
 };
@@ -90,7 +90,7 @@ struct connection {
 	struct buffer out; /* the frame being sent */
 	uint64_t received; /* frames */
 	uint64_t sent;
-	struct pending_call *pending_call; /* CS2 */
+	struct pending_call *pending_call; /* at most one (CS2) */
 	bool more;			   /* another response follows `out` */
 	pid_t pid;
 	uint32_t uid;

@@ -43,7 +43,8 @@ void proposal_set_open(struct command_call *call)
 void proposal_set_close(struct command_call *call)
 {
 	if (call->proposals != nullptr) {
-		CHECK(call->proposals->count == 0); /* PS3 */
+		CHECK(call->proposals->count ==
+		      0); /* all were answered (PS3) */
 		pthread_mutex_destroy(&call->proposals->lock);
 		mem_free(call->proposals);
 		call->proposals = nullptr;

@@ -11,7 +11,8 @@ enum {
 	/* With this beside its paths, an event counts against both limits of the
 	 * journal. */
 	EVENT_BYTES = LIMIT_JOURNAL_BYTES / LIMIT_JOURNAL_EVENTS,
-	PASSED_BYTES_MAX = LIMIT_JOURNAL_BYTES / 8, /* WS2 */
+	PASSED_BYTES_MAX = LIMIT_JOURNAL_BYTES /
+			   8, /* then a watch is woken anyway (WS2) */
 };
 
 /* --- The sorted array ----------------------------------------------------- */

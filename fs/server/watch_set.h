@@ -21,9 +21,9 @@ enum { WATCH_SET_SCAN_EVENTS = 512 };
 
 struct waiting_watch {
 	const char *path;    /* as for event_text_concerns() */
-	uint64_t next_event; /* WS1 */
+	uint64_t next_event; /* no earlier event concerns it (WS1) */
 	bool is_named;
-	uint64_t last_question; /* WS3 */
+	uint64_t last_question; /* a newer one wakes a named watch (WS3) */
 	/* Private to the set. */
 	uint64_t passed_bytes;
 	bool is_due;

@@ -38,7 +38,8 @@ struct layout {
 /* Errors beside negative errnos. */
 enum {
 	LAYOUT_NOT_MOUNTED = -10000,
-	LAYOUT_UNSAFE = -10001, /* LY1, LY2 */
+	LAYOUT_UNSAFE =
+		-10001, /* someone other than root could redirect a volume (LY1, LY2) */
 };
 
 /* Open the directories, and make those that are missing. Return 0 or an error. Call

@@ -115,9 +115,9 @@ struct backlog_keys {
 struct heard {
 	uint64_t session;
 	uint64_t sent_ms;
-	bool full;	     /* propose nothing that adds to the state */
-	bool has_margin;     /* with `full`: except overwrites */
-	bool makes_progress; /* kv/progress.h, PG2 */
+	bool full;	 /* propose nothing that adds to the state */
+	bool has_margin; /* with `full`: except overwrites */
+	bool makes_progress; /* the leader's answer to a keep-alive (kv/progress.h, PG2) */
 	uint32_t session_ms; /* of the leader; 0: not included */
 	/* The leader's wall clock. 0: neither this nor the fields below are
 	 * included. */

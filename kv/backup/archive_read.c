@@ -380,7 +380,8 @@ int archive_load(const char *path, const char *into, struct archive *a,
 		rc = status_failed(problem, "write", into);
 	}
 	if (rc != 0 && into != nullptr) {
-		(void)directory_remove(into); /* AR3 */
+		(void)directory_remove(
+			into); /* nothing of a refused file stays (AR3) */
 	}
 	return rc;
 }

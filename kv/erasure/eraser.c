@@ -60,7 +60,8 @@ void eraser_on_applied(struct kv *kv)
 	}
 }
 
-/* EZ4 */
+/* Nothing is known about the tables of a snapshot, so they are rewritten if anything was ever
+ * forgotten (EZ4). */
 void eraser_on_installed(struct kv *kv)
 {
 	pthread_mutex_lock(&kv->lock);

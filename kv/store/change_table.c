@@ -29,7 +29,7 @@ void change_arena_init(struct change_arena *a)
 
 void change_arena_seal(struct change_arena *a)
 {
-	CHECK(a->overflow == nullptr); /* CT3 */
+	CHECK(a->overflow == nullptr); /* a sealed arena cannot grow (CT3) */
 	a->sealed_bytes = a->used_bytes;
 }
 

@@ -18,7 +18,7 @@ enum {
 };
 
 struct cached_key {
-	uint64_t generation; /* KC1 */
+	uint64_t generation; /* the slot is true from this one on (KC1) */
 	uint16_t key_size;
 	uint16_t value_size;
 	bool exists;

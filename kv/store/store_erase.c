@@ -31,7 +31,7 @@ enum {
 
 struct erasing {
 	struct rocks *r;
-	char path[32]; /* ST5 */
+	char path[32]; /* it names the directory by its descriptor (ST5) */
 	store_erase_pace pace;
 	void *context;
 	struct store_erasure progress;

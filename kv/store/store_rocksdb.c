@@ -258,7 +258,7 @@ static void rocks_close(struct store *s)
 static char *open_database(struct rocks *r)
 {
 	char *error = nullptr;
-	char name[32]; /* ST5 */
+	char name[32]; /* the directory, by its descriptor (ST5) */
 
 	snprintf(name, sizeof name, "%s%d", rocks_directory, r->directory);
 	r->db = rocksdb_open(r->options, name, &error);

@@ -48,7 +48,7 @@ static void *next(void *_Atomic *found, const char *name)
 /* ISO C does not allow this conversion to a function pointer; POSIX does. */
 #define NEXT(found, name) (__extension__(typeof(&(name))) next(found, #name))
 
-/* Y1 */
+/* Report an exceeded quota as a full disk, because RocksDB recovers only from that (Y1). */
 static long of_quota(long result)
 {
 	if (result < 0 && errno == EDQUOT) {

@@ -134,9 +134,11 @@ static char *write_table(struct write_back *w, const struct change_table *t)
 	char *error = nullptr;
 
 	(void)change_table_each(t, bytes_of("", 0), stage, w);
-	rocksdb_write(w->db, w->write, w->outgoing, &error); /* WB2 */
+	/* One atomic write, so RocksDB has a prefix of the commits (WB2). */
+	rocksdb_write(w->db, w->write, w->outgoing, &error);
 	clear_outgoing(w, t->bytes <= KEPT_BYTES);
-	if (error == nullptr) { /* WB3, WB6 */
+	/* A write that fails changes nothing (WB3, WB6). */
+	if (error == nullptr) {
 		publish(w,
 			begin_generation(w, read_cache_advance(&w->cache, t)));
 	}
@@ -153,8 +155,10 @@ static bool may_stay(const struct write_back *w,
 				  : WRITE_BACK_KEYS;
 
 	return batch->generation == w->newest.generation &&
-	       batch->changes.count <= keys_max &&	     /* WB4 */
-	       batch->generation->arena.overflow == nullptr; /* WB5 */
+	       batch->changes.count <=
+		       keys_max && /* it bounds the pause (WB4) */
+	       /* A version keeps only one arena alive (WB5). */
+	       batch->generation->arena.overflow == nullptr;
 }
 
 char *write_back_commit(struct write_back *w, struct store_version *batch)

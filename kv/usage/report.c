@@ -101,7 +101,7 @@ void report_send(struct report_sender *s, const struct report *newest,
 		return;
 	}
 	rest = id_count(r) - s->received;
-	a->many = true; /* UR2 */
+	a->many = true; /* some ids are still missing (UR2) */
 	a->part = (struct list_position){r->digest, (uint32_t)id_count(r),
 					 s->received};
 	a->held = bytes_of(r->ids.data + (size_t)s->received * ID_BYTES,

@@ -202,12 +202,13 @@ void usage_scan_run(struct kv *kv)
 	pthread_mutex_lock(&kv->lock);
 	is_resuming = kv->session.is_resuming;
 	pthread_mutex_unlock(&kv->lock);
-	if (!is_resuming) { /* US2 */
+	if (!is_resuming) { /* an earlier scan makes no report (US2) */
 		run.index = u->user != nullptr
 				    ? u->user->settled(u->user->context)
 				    : kv_applied(kv);
 		run.state_index = kv_applied(kv);
-		CHECK(run.index <= run.state_index); /* US1 */
+		CHECK(run.index <=
+		      run.state_index); /* the state was read after the index (US1) */
 		if (visit_objects(&run)) {
 			report_finish(&run.report, run.index);
 			publish(&run);

@@ -20,7 +20,7 @@
 struct state_marks {
 	bool is_suspect;
 	bool is_outvoted;
-	bool is_copy; /* verdict.h, VD2 */
+	bool is_copy; /* it came from a snapshot, and is no witness yet (verdict.h, VD2) */
 };
 
 struct state_marks state_marks_load(const char *data,

@@ -41,7 +41,7 @@ static struct tally tally_for(const struct round *r,
 	return t;
 }
 
-/* VD1 and VD2 */
+/* Do most voters have this state, with enough independent witnesses? See VD1 and VD2. */
 static bool prevails(const struct round *r, const struct round_member *m)
 {
 	struct tally own = tally_for(r, m);

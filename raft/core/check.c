@@ -44,16 +44,18 @@
  * entries. */
 #include "raft/core/raft_internal.h"
 
+/* The indexes are in order, and the runs are valid (R1, R2, R9). */
 static void check_log(const struct raft *r)
 {
-	CHECK(r->runs.base.index <= r->applied);			/* R1 */
-	CHECK(r->applied <= r->applying && r->applying <= r->commit);	/* R1 */
-	CHECK(r->commit <= runs_last(&r->runs));			/* R1 */
-	runs_check(&r->runs);						/* R2 */
-	CHECK(runs_last_pos(&r->runs).term <= r->hard.term);		/* R2 */
-	CHECK(r->settled <= r->commit && r->settled <= r->saves.index); /* R9 */
+	CHECK(r->runs.base.index <= r->applied);
+	CHECK(r->applied <= r->applying && r->applying <= r->commit);
+	CHECK(r->commit <= runs_last(&r->runs));
+	runs_check(&r->runs);
+	CHECK(runs_last_pos(&r->runs).term <= r->hard.term);
+	CHECK(r->settled <= r->commit && r->settled <= r->saves.index);
 }
 
+/* Each save covers at least as much as the one before it (R3). */
 static void check_saves(const struct raft *r)
 {
 	const struct saves *s = &r->saves;
@@ -61,17 +63,17 @@ static void check_saves(const struct raft *r)
 	raft_seq seq = s->durable;
 	uint32_t i;
 
-	CHECK(s->count <= SAVES_MAX); /* R3 */
+	CHECK(s->count <= SAVES_MAX);
 	for (i = 0; i < s->count; i++) {
 		const struct save *save = &s->ring[(s->head + i) % SAVES_MAX];
 
-		CHECK(save->seq > seq && save->last >= last); /* R3 */
+		CHECK(save->seq > seq && save->last >= last);
 		seq = save->seq;
 		last = save->last;
 	}
-	CHECK(seq == s->newest && last == runs_last(&r->runs)); /* R3 */
-	CHECK(s->hard <= s->newest);				/* R3 */
-	CHECK(!r->stage.used);					/* R3 */
+	CHECK(seq == s->newest && last == runs_last(&r->runs));
+	CHECK(s->hard <= s->newest);
+	CHECK(!r->stage.used);
 }
 
 /* Has a majority saved everything that is committed? `outgoing` chooses the
@@ -93,47 +95,49 @@ static bool is_durable(const struct raft *r, bool outgoing)
 	return have >= quorum_size(voters);
 }
 
+/* A leader's vote is durable, and so is what it has committed, on a majority (R4, R6 to R8). */
 static void check_leader(const struct raft *r)
 {
 	bool joint = r->members.outgoing_count > 0;
 	uint32_t i;
 
-	CHECK(r->hard.vote == r->config.self);			    /* R4 */
-	CHECK(r->leader == r->config.self && save_of_hard(r) == 0); /* R4 */
+	CHECK(r->hard.vote == r->config.self);
+	CHECK(r->leader == r->config.self && save_of_hard(r) == 0);
 	for (i = 0; i < r->peer_count; i++) {
 		const struct raft_progress *p = &r->peer[i];
 
 		if (members_is_self(r, p)) {
-			CHECK(p->match == r->saves.index); /* R4 */
+			CHECK(p->match == r->saves.index);
 		} else {
-			progress_check(p, runs_last(&r->runs)); /* R6 */
+			progress_check(p, runs_last(&r->runs));
 		}
 	}
 	if (r->commit >= r->noop) {
-		CHECK(is_durable(r, joint)); /* R7 */
+		CHECK(is_durable(r, joint));
 		CHECK(!joint || r->commit < r->members_index ||
-		      is_durable(r, false)); /* R7 */
+		      is_durable(r, false));
 	}
-	CHECK(r->commit < runs_last(&r->runs) || r->uncommitted == 0); /* R8 */
+	CHECK(r->commit < runs_last(&r->runs) || r->uncommitted == 0);
 }
 
+/* The vote, the known leader and the offers fit the role (R5, R8, R12, R20). */
 static void check_role(const struct raft *r)
 {
-	CHECK(r->role == RAFT_LEADER || r->uncommitted == 0); /* R8 */
+	CHECK(r->role == RAFT_LEADER || r->uncommitted == 0);
 	CHECK(r->early_commit.offered <=
 	      (r->role == RAFT_LEADER ? r->saves.index : 0));
 	CHECK(r->early_commit.offer.index == 0 ||
-	      (r->role == RAFT_FOLLOWER && r->leader != 0)); /* R20 */
+	      (r->role == RAFT_FOLLOWER && r->leader != 0));
 	switch (r->role) {
 	case RAFT_FOLLOWER:
-		CHECK(r->leader != r->config.self); /* R12 */
+		CHECK(r->leader != r->config.self);
 		break;
 	case RAFT_CANDIDATE:
-		CHECK(r->hard.vote == r->config.self); /* R5 */
-		CHECK(r->leader == 0);		       /* R5 */
+		CHECK(r->hard.vote == r->config.self);
+		CHECK(r->leader == 0);
 		break;
 	case RAFT_PRECANDIDATE:
-		CHECK(r->leader == 0); /* R5 */
+		CHECK(r->leader == 0);
 		break;
 	case RAFT_LEADER:
 		check_leader(r);
@@ -141,14 +145,15 @@ static void check_role(const struct raft *r)
 	}
 }
 
+/* Each read waits for something that will come (R10). */
 static void check_reads(const struct raft *r)
 {
 	const struct reads *reads = &r->reads;
 	uint32_t i;
 
-	CHECK(reads->count <= LIMIT_READS);		   /* R10 */
-	CHECK(reads->count == 0 || r->leader != 0);	   /* R10 */
-	CHECK(!reads->asking || r->role == RAFT_FOLLOWER); /* R10 */
+	CHECK(reads->count <= LIMIT_READS);
+	CHECK(reads->count == 0 || r->leader != 0);
+	CHECK(!reads->asking || r->role == RAFT_FOLLOWER);
 	for (i = 0; i < reads->count; i++) {
 		const struct read_ticket *t = &reads->ticket[i];
 
@@ -158,7 +163,7 @@ static void check_reads(const struct raft *r)
 		} else {
 			CHECK(t->round == 0 || t->round == reads->number);
 		}
-	} /* R10 */
+	}
 }
 
 static bool is_none(const struct raft_change *change)
@@ -166,16 +171,17 @@ static bool is_none(const struct raft_change *change)
 	return change->index == 0 && change->members.voter_count == 0;
 }
 
+/* The peers are the members of a valid configuration (R11, R13, R14). */
 static void check_members(const struct raft *r)
 {
 	const struct raft_members *m = &r->members;
 	uint32_t i, voters = 0, outgoing = 0, learners = 0;
 
-	CHECK(r->members_index <= runs_last(&r->runs));	   /* R13 */
-	CHECK(r->peer_count == 0 || members_are_valid(m)); /* R13 */
+	CHECK(r->members_index <= runs_last(&r->runs));
+	CHECK(r->peer_count == 0 || members_are_valid(m));
 	if (!is_none(&r->before)) {
-		CHECK(members_are_valid(&r->before.members)); /* R13 */
-		CHECK(r->before.index < r->members_index);    /* R13 */
+		CHECK(members_are_valid(&r->before.members));
+		CHECK(r->before.index < r->members_index);
 	}
 	for (i = 0; i < r->peer_count; i++) {
 		const struct raft_progress *p = &r->peer[i];
@@ -185,12 +191,13 @@ static void check_members(const struct raft *r)
 		learners += !p->voter && !p->outgoing;
 		CHECK(r->role == RAFT_PRECANDIDATE ||
 		      r->role == RAFT_CANDIDATE ||
-		      p->answer == PROGRESS_SILENT); /* R11 */
+		      p->answer == PROGRESS_SILENT);
 	}
 	CHECK(voters == m->voter_count && outgoing == m->outgoing_count &&
-	      learners == m->learner_count); /* R14 */
+	      learners == m->learner_count);
 }
 
+/* Only a leader transfers, to another voter, and for a limited time (R15). */
 static void check_transfer(const struct raft *r)
 {
 	const struct transfer *t = &r->transfer;
@@ -198,42 +205,43 @@ static void check_transfer(const struct raft *r)
 	uint32_t i;
 
 	if (r->role != RAFT_LEADER) {
-		CHECK(t->target == 0 && !r->leader_lease_over); /* R15 */
+		CHECK(t->target == 0 && !r->leader_lease_over);
 		return;
 	}
 	CHECK(t->target != 0 || members_is_voter(r) ||
-	      r->members_index > r->commit); /* R15 */
+	      r->members_index > r->commit);
 	if (t->target == 0) {
 		return;
 	}
 	for (i = 0; i < r->peer_count; i++) {
 		found |= r->peer[i].id == t->target && r->peer[i].voter;
 	}
-	CHECK(found && t->target != r->config.self); /* R15 */
-	CHECK(r->now < t->until);		     /* R15 */
-	CHECK(!t->told || r->leader_lease_over);     /* R15 */
+	CHECK(found && t->target != r->config.self);
+	CHECK(r->now < t->until);
+	CHECK(!t->told || r->leader_lease_over);
 }
 
+/* A snapshot that is being loaded is ahead of the commit index (R16). */
 static void check_snapshot(const struct raft *r)
 {
 	if (!snapshot_is_loading(r)) {
 		return;
 	}
-	CHECK(r->role == RAFT_FOLLOWER && r->leader != 0);    /* R16 */
-	CHECK(r->loading.index > r->commit);		      /* R16 */
-	CHECK(r->loading.term <= r->hard.term);		      /* R16 */
-	CHECK(r->loading_change.index <= r->loading.index);   /* R16 */
-	CHECK(members_are_valid(&r->loading_change.members)); /* R16 */
+	CHECK(r->role == RAFT_FOLLOWER && r->leader != 0);
+	CHECK(r->loading.index > r->commit);
+	CHECK(r->loading.term <= r->hard.term);
+	CHECK(r->loading_change.index <= r->loading.index);
+	CHECK(members_are_valid(&r->loading_change.members));
 }
 
+/* A node that lacks entries or has diverged does not lead (R17 to R19). */
 static void check_repair(const struct raft *r)
 {
-	CHECK(r->repair.number == 0 || r->role == RAFT_FOLLOWER); /* R17 */
-	CHECK(r->repair.number != 0 || r->repair.target == 0);	  /* R17 */
-	CHECK(r->role != RAFT_LEADER ||
-	      acked_index_lost(r).index == 0); /* R18 */
+	CHECK(r->repair.number == 0 || r->role == RAFT_FOLLOWER);
+	CHECK(r->repair.number != 0 || r->repair.target == 0);
+	CHECK(r->role != RAFT_LEADER || acked_index_lost(r).index == 0);
 	CHECK(!r->divergence.is_certain ||
-	      (r->role == RAFT_FOLLOWER && r->leader == 0)); /* R19 */
+	      (r->role == RAFT_FOLLOWER && r->leader == 0));
 }
 
 void raft_check(const struct raft *r)

@@ -77,7 +77,7 @@ void progress_accept(struct raft_progress *p, raft_index match, raft_index held)
 	CHECK(match <= held);
 
 	if (match > p->match) {
-		p->match = match; /* PR2 */
+		p->match = match; /* it only rises (PR2) */
 	}
 	if (match > p->had) {
 		p->had = match;
@@ -169,8 +169,10 @@ void progress_check(const struct raft_progress *p, raft_index last)
 	uint64_t bytes = 0;
 	uint32_t i;
 
-	CHECK(p->match < p->next && p->next <= last + 1);	/* PR1 */
-	CHECK(w->count == 0 || p->state == PROGRESS_REPLICATE); /* PR3 */
+	/* `next` is in the log or just after it (PR1). */
+	CHECK(p->match < p->next && p->next <= last + 1);
+	/* Only replication has messages in flight (PR3). */
+	CHECK(w->count == 0 || p->state == PROGRESS_REPLICATE);
 	CHECK(w->count <= LIMIT_INFLIGHT_MESSAGES);
 	for (i = 0; i < w->count; i++) {
 		uint32_t slot = (w->head + i) % LIMIT_INFLIGHT_MESSAGES;
@@ -179,5 +181,6 @@ void progress_check(const struct raft_progress *p, raft_index last)
 		end = w->message[slot].last;
 		bytes += w->message[slot].bytes;
 	}
-	CHECK(end < p->next && bytes == w->bytes); /* PR3 */
+	CHECK(end < p->next &&
+	      bytes == w->bytes); /* the window adds up (PR3) */
 }

@@ -81,8 +81,9 @@ bool runs_has_space(const struct runs *t, raft_term term)
 
 bool runs_append(struct runs *t, raft_term term, raft_index last)
 {
-	CHECK(last > runs_last(t));			  /* RU1 */
-	CHECK(term > 0 && term >= runs_last_pos(t).term); /* RU2 */
+	CHECK(last > runs_last(t)); /* indexes rise (RU1) */
+	CHECK(term > 0 &&
+	      term >= runs_last_pos(t).term); /* terms never fall (RU2) */
 
 	if (!runs_has_space(t, term)) {
 		return false;
@@ -136,9 +137,10 @@ void runs_check(const struct runs *t)
 	CHECK(t->count <= RUNS_MAX);
 	CHECK((t->base.index == 0) == (t->base.term == 0));
 	for (i = 0; i < t->count; i++) {
-		CHECK(t->run[i].last > last.index); /* RU1 */
+		CHECK(t->run[i].last > last.index); /* indexes rise (RU1) */
 		CHECK(t->run[i].term > last.term ||
-		      (i == 0 && t->run[i].term == last.term)); /* RU2 */
+		      (i == 0 &&
+		       t->run[i].term == last.term)); /* terms rise (RU2) */
 		last.index = t->run[i].last;
 		last.term = t->run[i].term;
 	}

@@ -62,7 +62,7 @@ bool retention_due(const struct retention *r, raft_index applied, raft_ms now)
 	       now >= r->looked_ms + RETENTION_LOOK_MS;
 }
 
-/* RT4. */
+/* Keep the entries after each pin, unless the pin has expired or costs too much (RT4). */
 static raft_index below_pins(struct retention *r,
 			     const struct retention_view *v, raft_index to)
 {
@@ -82,13 +82,18 @@ static raft_index below_pins(struct retention *r,
 
 raft_index retention_look(struct retention *r, const struct retention_view *v)
 {
-	raft_index safe = MIN(v->flushed, v->applied); /* RT1 */
+	raft_index safe =
+		MIN(v->flushed,
+		    v->applied); /* the state holds these durably (RT1) */
 	raft_index tail = MAX(less(safe, v->tail), v->excess.tail);
-	raft_index settled = MIN(v->settled, tail); /* RT2 */
-	raft_index limit = MAX(v->excess.limit,
-			       less(v->last, LIMIT_LOG_ENTRIES)); /* RT3 */
+	raft_index settled =
+		MIN(v->settled, tail); /* a tail stays for slow members (RT2) */
+	/* Entries that a member lacks stay until the log is too large (RT3). */
+	raft_index limit =
+		MAX(v->excess.limit, less(v->last, LIMIT_LOG_ENTRIES));
 
-	limit = MAX(limit, r->released); /* RT5 */
+	limit = MAX(limit,
+		    r->released); /* released entries must be erased (RT5) */
 	r->looked_at = v->applied;
 	r->looked_ms = v->now;
 	return below_pins(r, v, MIN(MAX(settled, limit), safe));

@@ -40,7 +40,7 @@ struct retention {
 		unsigned number; /* 0: free, or lost */
 	} pins[RETENTION_PINS];
 	unsigned last_pin;
-	raft_index released;  /* RT5 */
+	raft_index released;  /* the entries up to it must be erased (RT5) */
 	raft_index looked_at; /* applied index at the last look */
 	raft_ms looked_ms;
 };

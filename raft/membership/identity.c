@@ -238,7 +238,8 @@ static void encode(struct buffer *out, const struct identity *id)
 	struct bytes pinned_bytes;
 	size_t start;
 
-	if (id->pinned.serial > 0) { /* I5 */
+	/* A file with pins is refused by builds without TLS (I5). */
+	if (id->pinned.serial > 0) {
 		buffer_printf(out, NEEDS);
 		level_needs(id->level > LEVEL_TLS ? id->level : LEVEL_TLS, out);
 		buffer_printf(out, " with TLS\n");
@@ -246,7 +247,8 @@ static void encode(struct buffer *out, const struct identity *id)
 		wire_encode_config(&pinned, &id->pinned);
 		pinned_bytes = buffer_bytes(&pinned);
 		codec_give(&message.pinned, &pinned_bytes);
-	} else if (id->level > LEVEL_FIRST) { /* I4 */
+	} else if (id->level > LEVEL_FIRST) {
+		/* The first line names the release that is needed (I4). */
 		buffer_printf(out, NEEDS);
 		level_needs(id->level, out);
 		buffer_printf(out, "\n");

@@ -104,7 +104,8 @@ bool trust_check(const struct trust_self *self, const struct tls *tls,
 	const struct wire_invitation *invitation;
 	struct pin pin = tls_peer(tls);
 
-	if (self->pinned == nullptr) { /* TR4 */
+	/* Until it has pins, a secret or an invitation counts (TR4). */
+	if (self->pinned == nullptr) {
 		return trust_shares_secret(self, tls, hello) ||
 		       (self->invitation.size > 0 &&
 			tls_verify(tls, FOR_INVITER, self->invitation,

@@ -74,8 +74,11 @@ static void allow_cut(struct node *n, raft_index end)
 		if (n->delivery.applied >= end) {
 			n->client->flush(n->context);
 		}
-	} else if (n->raft.settled >= end ||
-		   n->now >= e->ended_ms + ERASURE_GRACE_MS) { /* NE1 */
+	} else if (
+		n->raft.settled >= end ||
+		n->now >=
+			e->ended_ms +
+				ERASURE_GRACE_MS) { /* the grace is over (NE1) */
 		retention_release(&n->retention, end);
 	}
 }

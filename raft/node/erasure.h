@@ -40,7 +40,7 @@ struct erasure {
 	raft_ms due;	  /* of the next look */
 	atomic_bool is_queued;	     /* the saver has yet to answer */
 	_Atomic raft_index log_done; /* its last answer */
-	bool has_newcomer;	     /* NE3 */
+	bool has_newcomer;	     /* it gets a snapshot instead (NE3) */
 };
 
 void erasure_iterate(struct node *n);

@@ -142,11 +142,11 @@ int node_open(const struct node_config *config, struct node **node,
 /* An attempt to join that has come to nothing must not be in the way of the next. */
 void node_close(struct node *n)
 {
+	/* It has never voted or acknowledged anything (data_directory.h, DD3). */
 	n->files.clear_on_close =
 		n->files.clear_on_close ||
 		((n->ending.denied || n->options.join[0] != 0) &&
-		 n->files.data_directory.fresh && /* data_directory.h, DD3 */
-		 !n->identity.founded);
+		 n->files.data_directory.fresh && !n->identity.founded);
 	free_node(n);
 }
 

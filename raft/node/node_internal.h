@@ -190,7 +190,7 @@ struct node {
 
 	/* The core. */
 	struct raft *core; /* nullptr: not founded */
-	bool stepping;	   /* N1 */
+	bool stepping;	   /* the core is being stepped (N1) */
 	struct raft_out out;
 	struct raft_size_ring size_ring; /* lent to the core */
 	struct raft_status raft;	 /* after the last step */

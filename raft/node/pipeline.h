@@ -19,7 +19,8 @@ enum {
 	TAIL_ENTRIES = 1 << 16,
 	/* Bytes forwarded to the leader and not delivered here yet. */
 	FORWARD_BYTES_MAX = 8 << 20,
-	GATHER_MS = 5, /* propose.c, NP6 */
+	GATHER_MS =
+		5, /* the longest that a group waits for a save (propose.c, NP6) */
 	GATHER_BYTES = 64 << 10,
 	NOTICE_MS = 3,	  /* raft/core/extensions/commit_notice.c */
 	SLOW_SAVE_MS = 2, /* even a fast save can span one tick of the clock */

@@ -239,7 +239,8 @@ void propose_receive(struct node *n, struct peer *p)
 	struct proposal_batch *batch = &n->batch;
 
 	if (!node_leads(n)) {
-		refuse(n, p, STATUS_NOT_LEADER); /* NP1 */
+		refuse(n, p,
+		       STATUS_NOT_LEADER); /* it is not forwarded again (NP1) */
 		return;
 	}
 	if (batch->count + m->count > LIMIT_MESSAGE_ENTRIES ||
@@ -300,7 +301,7 @@ static size_t batch_free_bytes(const struct node *n)
 	return free < most ? (size_t)free : most;
 }
 
-/* NP6 */
+/* While the leader saves a small group of entries, the next group gathers (NP6). */
 static bool is_gathering(struct node *n)
 {
 	bool is =
@@ -362,8 +363,9 @@ static void forward(struct node *n)
 
 	for (size_t i = 0; i < EVENTS_MAX; i++) {
 		conn = leader_conn(n);
+		/* Too much is forwarded and not yet committed (NP5). */
 		if (conn == nullptr || conn_is_full(conn) ||
-		    n->route.ahead >= FORWARD_BYTES_MAX || /* NP5 */
+		    n->route.ahead >= FORWARD_BYTES_MAX ||
 		    !atomic_exchange(&n->inbox.proposals, false)) {
 			return;
 		}

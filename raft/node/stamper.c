@@ -21,7 +21,8 @@ void stamper_lead(struct stamper *s, uint64_t last_ns,
 		  const struct stamper_time *time)
 {
 	s->stamp_ns = last_ns;
-	if (last_ns == 0) { /* SP3 */
+	/* The previous entry is gone, so nothing is counted (SP3). */
+	if (last_ns == 0) {
 		s->stamp_ns = 1 + time->wall_ns % UNKNOWN_NS_MAX;
 		s->appended_ns = time->now_ns;
 	}

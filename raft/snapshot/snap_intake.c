@@ -25,7 +25,7 @@ struct snap_intake {
 	/* Snapshot thread only, while there is an unanswered job. */
 	struct disk *disk;
 	struct snap_stage *stage;
-	bool failed; /* IN2 */
+	bool failed; /* all further work gets STATUS_ENDED (IN2) */
 
 	struct snap_job job; /* scan, finish */
 	int rc;

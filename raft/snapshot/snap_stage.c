@@ -13,7 +13,7 @@ enum { READ_BYTES = 256 << 10 };
 /* The state of one file. The index is the file's number in the offer. */
 struct staged {
 	uint64_t size; /* bytes that are in the directory */
-	bool good;     /* G1 */
+	bool good;     /* its hash was checked (G1) */
 };
 
 struct snap_stage {
@@ -260,7 +260,8 @@ static bool fits(const struct snap_stage *s, const struct snap_chunk *chunk)
 	if (s->open != nullptr && chunk->file == s->number) {
 		return chunk->at == to->size;
 	}
-	if (s->begun && chunk->file <= s->number) { /* G4 */
+	/* Files come in order, each once (G4). */
+	if (s->begun && chunk->file <= s->number) {
 		return false;
 	}
 	return chunk->at == 0 || (chunk->at == to->size && !to->good);
@@ -293,7 +294,8 @@ int snap_stage_write(struct snap_stage *s, const struct snap_chunk *chunk)
 	if (to->size == s->files[chunk->file].size) {
 		return end_file(s, chunk->hash);
 	}
-	if (s->unsynced >= STAGE_SYNC_BYTES) { /* G3 */
+	/* That bounds the time of one sync (G3). */
+	if (s->unsynced >= STAGE_SYNC_BYTES) {
 		rc = s->disk->ops->sync(s->open);
 		s->unsynced = 0;
 	}

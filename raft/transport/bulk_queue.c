@@ -113,7 +113,8 @@ static bool is_mark_due(const struct bulk_queue *q, raft_ms now)
 {
 	uint64_t unmarked = q->sent - q->marked;
 
-	return (unmarked > 0 && q->first != nullptr) || /* BQ2 */
+	/* While data waits, a mark must be on its way (BQ2). */
+	return (unmarked > 0 && q->first != nullptr) ||
 	       unmarked >= flight_limit(&q->flight, now) / 2;
 }
 

@@ -66,7 +66,7 @@ struct conn {
 	struct tls_context *(*handshake)(struct conn *c);
 	void (*ready)(struct conn *c); /* see conn_call() */
 	struct tls *tls;	       /* nullptr: not encrypted */
-	size_t handshake_bytes;	       /* C5 */
+	size_t handshake_bytes; /* received before the first frame (C5) */
 	/* For the owner alone, like the next five fields. */
 	void *owner;
 	void *peer;

@@ -9,7 +9,8 @@
 
 static_assert(WIRE_DIGEST_BYTES == SHA256_DIGEST_LENGTH, "RF1");
 
-/* RF4 */
+/* If an entry returns sooner than 1 Gbit/s allows, digests cost more than they save, and pause
+ * (RF4). */
 enum { GIGABIT_NS_PER_BYTE = 8 };
 constexpr uint64_t PAUSE_NS = 10000000000;
 
@@ -144,7 +145,8 @@ const uint8_t *references_take(struct references *r, const struct entry *e,
 {
 	for (struct reference *at = r->at; at < r->at + r->count; at++) {
 		if (at->entry == e && at->proposer == to && !at->is_used) {
-			at->is_used = true; /* RF2 */
+			at->is_used =
+				true; /* an entry is referred to only once (RF2) */
 			return at->digest;
 		}
 	}

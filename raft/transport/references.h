@@ -42,7 +42,7 @@ struct reference {
 	raft_id proposer; /* 0: this node */
 	bool is_used;
 	bool is_expected;	/* it was forwarded on the present route */
-	uint64_t fast_until_ns; /* RF4 */
+	uint64_t fast_until_ns; /* a return before it shows a fast link (RF4) */
 	uint8_t digest[WIRE_DIGEST_BYTES];
 };
 
@@ -51,7 +51,7 @@ struct reference {
 struct references {
 	uint64_t (*clock_ns)(void);
 	uint32_t bytes_min;	  /* of a payload */
-	uint64_t paused_until_ns; /* RF4 */
+	uint64_t paused_until_ns; /* no digests are computed until then (RF4) */
 	size_t count;
 	struct reference at[REFERENCES_MAX];
 };

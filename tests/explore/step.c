@@ -235,7 +235,8 @@ static void deliver_reply(struct model *m, struct raft_event ev)
 
 	sender->heard--;
 	event(m, ev);
-	CHECK(sender->heard < m->now || sender->round > 0); /* E3 */
+	/* Only a confirmed round keeps a leader in office (E3). */
+	CHECK(sender->heard < m->now || sender->round > 0);
 }
 
 static bool deliver(struct model *m, uint32_t choice)

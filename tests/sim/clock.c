@@ -39,7 +39,8 @@ uint64_t clock_boot_ns(int node)
 	return h->boot_ns + scaled(h, sim.now);
 }
 
-/* kv/apply/cluster_clock.h, CC1 and CC2 */
+/* The cluster's clock has a fixed start, never goes back, and is no faster than the leaders' clocks
+ * (kv/apply/cluster_clock.h, CC1 and CC2). */
 void clock_check_cluster_time(int node, const struct kv_at *at)
 {
 	uint64_t fastest_ns = 0;

@@ -112,7 +112,7 @@ static struct kernel_inode *hold_inode(struct kernel *k, uint64_t ino)
 	return inode;
 }
 
-/* KM4 */
+/* An inode is forgotten when no name refers to it any more (KM4). */
 static void release_inode(struct kernel *k, struct kernel_inode *inode)
 {
 	if (inode != nullptr && --inode->names == 0) {
@@ -296,8 +296,8 @@ bool kernel_stat(struct kernel_caller *c, const char *name,
 		 struct fs_attr *attr)
 {
 	c->has_asked = c->fell_back = false;
-	if (c->file == nullptr &&
-	    get_attr(c, c->kernel->root, attr)) { /* KM1 */
+	/* A walk needs valid attributes of the root (KM1). */
+	if (c->file == nullptr && get_attr(c, c->kernel->root, attr)) {
 		c->file = walk(c, name);
 	}
 	*attr = (struct fs_attr){};

@@ -13,8 +13,9 @@ enum { LOOK_MS = 20, HAND_OVER_LIMIT_MS = 2000, UNABLE_MS = 3000 };
 
 /* A leader and a voter that might succeed it. A time of 0 means: not so. */
 struct pair {
-	uint64_t due_ns;	  /* ML1 */
-	uint64_t unable_since_ns; /* ML3 */
+	uint64_t
+		due_ns; /* when the marked leader must have stepped down (ML1) */
+	uint64_t unable_since_ns; /* since then it must get no handover (ML3) */
 	unsigned attempts;	  /* since the voter was last seen to lead */
 	uint64_t pause_until_ns;  /* after the last of those */
 	raft_index earlier_last;  /* of the leader, at the previous look */

@@ -31,7 +31,8 @@ static struct {
 	struct end *ends;
 	uint64_t numbers;
 	uint64_t connections;
-	uint64_t busy_until[SIM_NODES_MAX][SIM_NODES_MAX]; /* N5 */
+	/* The connections of a link share its bandwidth (N5). */
+	uint64_t busy_until[SIM_NODES_MAX][SIM_NODES_MAX];
 	uint64_t parts_sent;
 } net;
 

@@ -60,7 +60,7 @@ struct end {
 	struct packets held; /* incoming packets that wait behind a cut */
 	uint64_t ranks_sent, ranks_arrived; /* frames that keep their order */
 	struct packet *early;		    /* these wait for an earlier one */
-	/* N6. */
+	/* With slow lines, a frame arrives in pieces (N6). */
 	struct flow *flow;
 	struct packets in_transit;
 	size_t in_transit_start; /* bytes of the first that have arrived */

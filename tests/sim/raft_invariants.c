@@ -257,7 +257,8 @@ static bool has_entry(const void *core, raft_index index, raft_term term)
 	return raft_term_at(core, index) == term;
 }
 
-/* RP1, RP4. */
+/* A term has one leader, which a majority has elected and which has every committed entry (RP1,
+ * RP4). */
 static void check_new_leader(int node, const struct raft *core, raft_term term)
 {
 	const struct candidate c = {node, cluster.member[node].log.id, term};
@@ -401,7 +402,7 @@ static void note_vote(const struct raft_msg *m)
 	}
 }
 
-/* RI4. */
+/* A loaded snapshot holds only committed entries, and is newer than the commit index (RI4). */
 static void note_load(int node, const struct raft_action *action)
 {
 	struct member *m = &cluster.member[node];
@@ -427,7 +428,7 @@ static void note_members(int node, const struct raft *core, raft_index index)
 			    raft_members(core));
 }
 
-/* RI1. */
+/* In one life, the term and the indexes never fall, and a vote never changes (RI1). */
 static void check_own(int node, const struct raft_status *was,
 		      const struct raft_status *s)
 {
@@ -546,7 +547,8 @@ void invariants_stepped(int node, const struct raft *core,
 		}
 	}
 	raft_status(core, &s);
-	if (s.suspect != 0 || s.has_diverged) { /* RI8 */
+	/* No node contradicts committed entries (RI8). */
+	if (s.suspect != 0 || s.has_diverged) {
 		sim_fail("%s raises a false alarm of divergence",
 			 sim_name(node));
 	}

@@ -38,7 +38,8 @@ void registration_history_close(uint64_t handle);
 bool registration_history_is_open(uint64_t handle);
 /* Does the file of the handle have the name that it was made with? */
 bool registration_history_is_in_place(uint64_t handle);
-void registration_history_wait_ended(uint64_t handle); /* RH4 */
+/* Its file must have left its name (RH4). */
+void registration_history_wait_ended(uint64_t handle);
 /* Return a handle that still has a registration, or 0. */
 uint64_t registration_history_leftover(void);
 

@@ -40,7 +40,7 @@ static struct {
 	unsigned delay_ms_max;
 	unsigned abandon; /* a chance, in percent */
 	struct command last;
-	bool has_recovered; /* RC4 */
+	bool has_recovered; /* it has begun a run after the healing (RC4) */
 	struct run_client clients[SIM_NODES_MAX];
 } runs;
 

@@ -122,7 +122,7 @@ static struct judgment judgment_of(const struct round *r,
 	return j;
 }
 
-/* VS1 */
+/* No round raises an alarm without a wrong state or rot (VS1). */
 static void check_alarm(int node, const struct round *r,
 			const struct verdict *v)
 {
@@ -166,7 +166,7 @@ static void check_blame(int node, const struct round *r,
 	}
 }
 
-/* VS5 */
+/* If enough voters are healthy, each wrong member is found (VS5). */
 static void check_found(int node, const struct round *r,
 			const struct verdict *v, const struct census *c)
 {
@@ -230,7 +230,7 @@ void verdict_safety_judged(int node, const struct round *r,
 
 /* --- Repairs -------------------------------------------------------------- */
 
-/* VS2 */
+/* A healthy state is outvoted only if most voters are wrong by themselves (VS2). */
 static void check_outvoted(int node, const struct judgment *j)
 {
 	if (j->is_healthy && !may_outvote(&j->census)) {
@@ -239,7 +239,7 @@ static void check_outvoted(int node, const struct judgment *j)
 	}
 }
 
-/* VS3 */
+/* A node discards its state only if all other voters took part, and only one at a time (VS3). */
 static void check_alone(int node, const struct judgment *j)
 {
 	if (!j->has_digest ||
@@ -315,7 +315,7 @@ static bool is_suspect(int node)
 	       safety.of[node].suspect == sim_database(node);
 }
 
-/* VS4 */
+/* A suspect state, or one with rot, is never offered as a snapshot (VS4). */
 void verdict_safety_offers(int node, bool has_rot)
 {
 	if (has_rot || is_suspect(node)) {
@@ -428,7 +428,7 @@ static bool is_final(const struct judgment *j, bool is_withholding)
 		(is_withholding || 2 * j->census.wrong > j->census.voters));
 }
 
-/* VS6 */
+/* Is each wrong replica repaired, or does a round show why not? See VS6. */
 bool verdict_safety_is_done(struct buffer *problem)
 {
 	for (int n = 0; n < (int)sim_nodes(); n++) {

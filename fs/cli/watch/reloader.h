@@ -23,7 +23,8 @@ struct reloader {
 	uint64_t changed_index, handled_index;
 	bool has_run;
 	unsigned status;
-	uint64_t repeat_ms, pause_ms; /* RE2 */
+	uint64_t repeat_ms,
+		pause_ms; /* when a failed command is repeated (RE2) */
 	uint64_t answered;
 
 	struct client *client;

@@ -95,7 +95,8 @@ void watchdog_disarm(void)
 
 void watchdog_report_ready(void)
 {
-	watchdog_disarm(); /* WD3 */
+	/* Disarm first, because sd_notify() may block (WD3). */
+	watchdog_disarm();
 	(void)sd_notify(0, "READY=1");
 	watchdog_feed();
 }

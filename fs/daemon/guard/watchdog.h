@@ -9,8 +9,8 @@
  *   WD1  The sentry acts only on a unit with WatchdogSec=, and later than systemd would.
  *   WD2  It counts its own turns and not the time, so a machine that was paused or
  *        starved has lost one turn.
- *   WD3  Nothing between two feedings waits for systemd. So a process 1 that hangs for
- *        another reason does not cost a healthy daemon its life.
+ *   WD3  Nothing between two feedings waits for systemd. So if PID 1 hangs for another
+ *        reason, that does not get a healthy daemon killed.
  *
  * Without systemd these functions do nothing. One thread at a time. */
 #ifndef FS_DAEMON_GUARD_WATCHDOG_H

@@ -26,8 +26,8 @@ struct call {
 	int error;
 	bool is_inherited; /* a daemon may have begun to serve it */
 	/* These are set only on a hard mount. */
-	bool is_hard;	 /* it may outlast due_ms */
-	bool will_close; /* absence.h, AB5 */
+	bool is_hard; /* it may outlast due_ms */
+	bool will_close; /* its caller is about to close the file (absence.h, AB5) */
 	bool may_be_killed;
 	uint64_t mapped_ino; /* of a write-back; otherwise 0 */
 	pid_t caller;	     /* 0: it is hidden */

@@ -151,11 +151,13 @@ bool write_place_insists(struct request *r)
 		kernel_inodes_settle(&r->mount->inodes, r->ino);
 		return true;
 	}
-	if (tail.size < r->offset && !tail.is_appended && /* WP4 */
+	/* A writer at its own position may write beyond the true end (WP4). */
+	if (tail.size < r->offset && !tail.is_appended &&
 	    r->write.caller.way != CALLER_WRITES_ASYNCHRONOUSLY) {
 		return true;
 	}
-	return (r->write.was_emptied || r->op.fence != 0) && /* WP2 */
+	/* Whoever has emptied or locked the file writes at its own position (WP2). */
+	return (r->write.was_emptied || r->op.fence != 0) &&
 	       (r->offset == 0 || r->offset >= tail.size || !tail.is_appended);
 }
 

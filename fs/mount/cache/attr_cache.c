@@ -27,8 +27,9 @@ struct known {
 	uint64_t ino;
 	uint64_t lookups;
 	struct sent_attr sent;
-	uint64_t settled_ms;   /* AC4, AC8 */
-	bool acl_may_be_stale; /* AC5 */
+	uint64_t
+		settled_ms; /* no timeout is given before this time (AC4, AC8) */
+	bool acl_may_be_stale; /* only a GETATTR may get a timeout (AC5) */
 	bool has_changed;      /* it never becomes false again */
 	uint32_t told_uid;
 	/* The name by which the kernel last found it. */
@@ -38,8 +39,8 @@ struct known {
 	/* The end of the cache timeout; 0: there is none. */
 	uint64_t until_ms;
 	uint64_t cache_key;	  /* of the name on which it depends */
-	bool is_missed;		  /* AC3 */
-	bool depends_on_sessions; /* AC7 */
+	bool is_missed;		  /* the revocation must be repeated (AC3) */
+	bool depends_on_sessions; /* the end of a session may change it (AC7) */
 	LIST_ENTRY(known) missed_link;
 	UT_hash_handle by_ino, by_cache_key;
 };
@@ -51,7 +52,7 @@ struct attr_cache {
 	void *context;
 	pthread_mutex_t lock; /* protects all below; held during revoke() */
 	struct dentry_cache *names; /* or nullptr */
-	bool is_inherited;	    /* AC6 */
+	bool is_inherited; /* the kernel may know inodes from an earlier daemon (AC6) */
 	struct known *known;
 	struct known *cached;
 	LIST_HEAD(, known) missed;
@@ -105,7 +106,7 @@ static void revoke_known(struct attr_cache *c, struct known *k)
 	}
 }
 
-/* dentry_cache.h, NC4 */
+/* New rights need a new LOOKUP, so the cached name becomes stale (dentry_cache.h, NC4). */
 static void mark_name_stale(struct attr_cache *c, const struct known *k)
 {
 	if (k != nullptr && k->name != nullptr && c->names != nullptr &&
@@ -115,7 +116,7 @@ static void mark_name_stale(struct attr_cache *c, const struct known *k)
 	}
 }
 
-/* AC7 */
+/* The end of a session may change any directory and any registered file (AC7). */
 static void revoke_for_session_end(struct attr_cache *c)
 {
 	struct known *next;
@@ -128,7 +129,7 @@ static void revoke_for_session_end(struct attr_cache *c)
 	}
 }
 
-/* AC9 */
+/* The entry may change anything, including the rights of every inode (AC9). */
 static void revoke_for_anything(struct attr_cache *c)
 {
 	struct known *next;
@@ -243,7 +244,8 @@ void attr_cache_learn(struct attr_cache *c, const struct fs_attr *attr,
 	}
 	k->lookups++;
 	if (name.size > 0) {
-		if (has_other_name(k, dir, name)) { /* AC8 */
+		/* The first reply under another name gets no timeout (AC8). */
+		if (has_other_name(k, dir, name)) {
 			k->settled_ms = clock_ms() + ATTR_SETTLE_MS;
 		}
 		mem_free(k->name);

@@ -19,7 +19,8 @@ struct begun_value {
 	uint64_t read_ms;      /* running_ms() at the last read */
 	uint64_t lock_count;   /* of all values, at the last read */
 	size_t asked;	       /* by the last read */
-	bool is_sized_by_stat, has_records; /* BV5 */
+	/* These tell a buffer's boundaries from those of records (BV5). */
+	bool is_sized_by_stat, has_records;
 	TAILQ_ENTRY(begun_value) link;
 };
 

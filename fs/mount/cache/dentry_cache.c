@@ -54,7 +54,7 @@ struct dentry_cache {
 	name_progress progress;
 	pthread_mutex_t lock; /* protects all below */
 	uint64_t paused_until_ms;
-	uint64_t inherited_until_ms; /* NC6 */
+	uint64_t inherited_until_ms; /* the last daemon's timeouts end (NC6) */
 	uint64_t last_grant;
 	atomic_bool wants_looks; /* some grant does */
 	LIST_HEAD(, name) stale;
@@ -191,7 +191,7 @@ static struct name *find(struct dentry_cache *c, uint64_t cache_key)
 	return nullptr;
 }
 
-/* NC5 */
+/* The name of a directory rarely changes, so it gets longer timeouts, except in a pause (NC5). */
 static bool is_favored(const struct dentry_cache *c, const struct name *n)
 {
 	return n->is_directory && clock_ms() >= c->paused_until_ms;

@@ -21,7 +21,7 @@ struct read_piece {
 	uint64_t offset;
 	uint64_t wanted_ms;
 	bool is_loading;  /* the loader owns `content` */
-	bool may_be_kept; /* RA4 */
+	bool may_be_kept; /* it is read for the second time (RA4) */
 	bool is_kept;
 	unsigned users; /* loans, and readers that wait for the load */
 	/* An empty piece keeps its memory until RA6, because new memory is
@@ -165,7 +165,8 @@ struct read_ahead *read_ahead_new(read_ahead_load load, void *context,
 	a->kept_max = MIN(memory_bytes / READ_AHEAD_KEPT_SHARE /
 				  READ_AHEAD_PIECE_BYTES,
 			  READ_AHEAD_KEPT_MAX);
-	a->piece_count = a->kept_max + READ_AHEAD_PIECES; /* RA5 */
+	/* Some pieces are never kept, so that reading ahead goes on (RA5). */
+	a->piece_count = a->kept_max + READ_AHEAD_PIECES;
 	pthread_mutex_init(&a->lock, nullptr);
 	pthread_cond_init(&a->loaded, nullptr);
 	wait_init(&a->expiry_wake);
@@ -309,8 +310,9 @@ void read_ahead_advise(struct read_ahead *a, struct read_run *run,
 	if (run->version != attr->version || run->end != offset) {
 		*run = (struct read_run){attr->version, offset, offset};
 	}
-	count = MIN((run->end - run->start) / READ_AHEAD_PIECE_BYTES,
-		    READ_AHEAD_WINDOW); /* RA2 */
+	count = MIN(
+		(run->end - run->start) / READ_AHEAD_PIECE_BYTES,
+		READ_AHEAD_WINDOW); /* no more than was read in sequence (RA2) */
 	run->end += size;
 	for (; count > 0 && next < attr->size; count--) {
 		want(a, attr, next, now_ms);

@@ -517,7 +517,8 @@ static void begin_use(struct request *r)
 		handle_keep_memory(h, handle);
 	}
 	if (is_exclusive) {
-		handles_set_stores_lost(h, r->ino, false); /* DB3 */
+		/* It rebuilds the memory, so pages may be filled again (DB3). */
+		handles_set_stores_lost(h, r->ino, false);
 	}
 	if (is_exclusive && handle->inode->memory != nullptr) {
 		database_memory_set_version(handle->inode->memory, 0);

@@ -54,9 +54,9 @@ struct open_directory {
 	bool is_granted; /* perhaps, if `held` does not say so */
 	enum fs_lock_type held;
 	struct locker_call call;
-	int error;	     /* of the last call, until a use has seen it */
-	int refusal;	     /* DK2 */
-	uint64_t passes;     /* DK3 */
+	int error;	 /* of the last call, until a use has seen it */
+	int refusal;	 /* the errno for the family, until it unlocks (DK2) */
+	uint64_t passes; /* counts uses, to notice one during a look (DK3) */
 	struct moment free;  /* DK4: when it last had no lock here */
 	uint64_t used_index; /* DK4: when its locks last changed */
 	UT_hash_handle hh;

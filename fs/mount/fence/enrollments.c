@@ -371,7 +371,8 @@ void enrollments_fence(struct enrollments *e, pid_t thread, uint32_t uid,
 	if (ancestry_find(&e->ancestry, thread, &lineage)) {
 		add_locks_of(e, &lineage, uid, fence);
 	} else {
-		add_locks_of_user(e, uid, fence); /* EN3 */
+		/* The ancestors are unknown, so all locks of its user cover it (EN3). */
+		add_locks_of_user(e, uid, fence);
 	}
 }
 

@@ -27,7 +27,7 @@ static enum heir_verdict judge_heir(struct heir_query q,
 	q.opening_ino = 0;
 	return q.thread != 1 && lock_heirs_judge(&q) == HEIR_YES
 		       ? HEIR_YES
-		       : HEIR_NO; /* LF2 */
+		       : HEIR_NO; /* hidden descriptors do not count (LF2) */
 }
 
 struct lock_family_verdict lock_family_judge(const struct heir_query *q,

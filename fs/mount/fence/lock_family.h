@@ -21,7 +21,7 @@
 enum lock_family_role {
 	LOCK_FAMILY_NONE,
 	LOCK_FAMILY_MEMBER,
-	LOCK_FAMILY_HIDDEN, /* LF1 */
+	LOCK_FAMILY_HIDDEN, /* /proc hides it, so it counts as a member (LF1) */
 };
 
 struct lock_family_verdict {

@@ -169,12 +169,14 @@ static const struct clue *find_by_program(const struct round *r,
 static const struct clue *find_loser(const struct round *r,
 				     const struct handle *handle)
 {
-	const struct clue *c = find_sharer(r->losers, handle); /* LM2 */
+	/* The process has shared the handle (LM2). */
+	const struct clue *c = find_sharer(r->losers, handle);
 
 	if (c != nullptr || handle->inode->filled == 0) {
 		return c;
 	}
-	c = find_sharer(r->ancestors, handle); /* LM3 */
+	/* It may have inherited a map from a sharer (LM3). */
+	c = find_sharer(r->ancestors, handle);
 	if (c != nullptr || !may_have_unknown_sharers(r, handle)) {
 		return c;
 	}

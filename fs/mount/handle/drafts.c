@@ -25,7 +25,7 @@ static_assert(PREFIX_BYTES + TOKEN_DIGITS < RAFTFS_TOKEN_BYTES, "and a NUL");
 struct draft {
 	uint64_t handle;
 	uint32_t uid;
-	uint64_t held_bytes; /* DR3 */
+	uint64_t held_bytes; /* what its user is charged for it (DR3) */
 	char token[RAFTFS_TOKEN_BYTES];
 	struct buffer content;
 	struct draft_permit permit; /* dir 0: there is none */

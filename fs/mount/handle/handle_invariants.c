@@ -29,9 +29,12 @@ static void check_transition(const struct handle *handle)
 	enum truncate_state state = handle->trunc.state;
 
 	if (state != before.state) {
-		CHECK(next_states[before.state] & (1U << state)); /* TO3 */
+		/* The table allows this step (TO3). */
+		CHECK(next_states[before.state] & (1U << state));
 		CHECK(!truncate_state_is_busy(&before) ||
-		      STAILQ_EMPTY(&handle->inode->waiters)); /* TO2 */
+		      STAILQ_EMPTY(
+			      &handle->inode
+				       ->waiters)); /* its end wakes all waiters (TO2) */
 	}
 }
 
@@ -45,27 +48,32 @@ static void check_truncations(const struct open_inode *inode, unsigned count)
 	LIST_FOREACH (t, &inode->truncs, deferred.link) {
 		enum truncate_state state = t->trunc.state;
 
-		CHECK(t->inode == inode && state != TRUNC_NONE); /* H5 */
-		CHECK(t->timer.is_set || (state != TRUNC_PENDING &&
-					  state != TRUNC_AGAIN)); /* TO4 */
+		/* It is listed exactly while it has a truncation (H5). */
+		CHECK(t->inode == inode && state != TRUNC_NONE);
+		CHECK(t->timer.is_set ||
+		      (state != TRUNC_PENDING &&
+		       state != TRUNC_AGAIN)); /* the timer ends these (TO4) */
 		CHECK(state != TRUNC_SERVED ||
 		      t->deferred.served_by->trunc.state ==
-			      TRUNC_CARRIED); /* TS1 */
+			      TRUNC_CARRIED); /* one entry carries it (TS1) */
 		carried += state == TRUNC_CARRIED ? 1 : 0;
 		is_busy = is_busy || truncate_state_is_busy(&t->trunc);
 		count--;
 	}
-	CHECK(count == 0);				 /* H5 */
-	CHECK(carried <= 1);				 /* TS2 */
-	CHECK(is_busy || STAILQ_EMPTY(&inode->waiters)); /* TO2 */
+	CHECK(count == 0);   /* every truncation is listed (H5) */
+	CHECK(carried <= 1); /* at most one is in flight (TS2) */
+	CHECK(is_busy ||
+	      STAILQ_EMPTY(&inode->waiters)); /* nobody waits in vain (TO2) */
 }
 
 /* handles_distrust_pages() sets the version to 0. */
 static void check_pages(const struct handles *h, struct open_inode *inode)
 {
 	CHECK(!h->was_checked || inode->pages_version == 0 ||
-	      inode->pages_version >= inode->checked_version);		/* H2 */
-	CHECK(inode->filled <= h->fills && inode->dropped <= h->fills); /* H4 */
+	      inode->pages_version >=
+		      inode->checked_version); /* it only rises (H2) */
+	/* No count of an inode is ahead of the table's (H4). */
+	CHECK(inode->filled <= h->fills && inode->dropped <= h->fills);
 	inode->checked_version = inode->pages_version;
 }
 
@@ -76,11 +84,14 @@ static unsigned check_inode(const struct handles *h, struct open_inode *inode)
 	unsigned opens = 0, truncs = 0;
 
 	LIST_FOREACH (handle, &inode->handles, inode_link) {
-		CHECK(handle->inode == inode && handle->users > 0); /* H1 */
+		/* A listed handle is in use (H1). */
+		CHECK(handle->inode == inode && handle->users > 0);
 		CHECK(handle->is_dir || !handle->opening.is_fresh ||
-		      handle->opening.is_listed); /* H5 */
+		      handle->opening
+			      .is_listed); /* a fresh handle is listed (H5) */
+		/* Its opener is a sharer (SH1). */
 		CHECK(!handle->may_map || handle->sharers == nullptr ||
-		      handle_has_sharer(handle, handle->process)); /* SH1 */
+		      handle_has_sharer(handle, handle->process));
 		if (h->was_checked) {
 			check_transition(handle);
 		}
@@ -88,7 +99,8 @@ static unsigned check_inode(const struct handles *h, struct open_inode *inode)
 		truncs += handle->trunc.state != TRUNC_NONE ? 1 : 0;
 		opens++;
 	}
-	CHECK(opens > 0 && opens == inode->opens); /* H1 */
+	CHECK(opens > 0 &&
+	      opens == inode->opens); /* a listed inode has a handle (H1) */
 	check_truncations(inode, truncs);
 	check_pages(h, inode);
 	return opens;
@@ -110,7 +122,7 @@ void handle_invariants_check(struct handles *h)
 	     inode = inode->hh.next) {
 		count -= check_inode(h, inode);
 	}
-	CHECK(count == 0); /* H1 */
+	CHECK(count == 0); /* every handle has a listed inode (H1) */
 	h->was_checked = true;
 }
 
@@ -125,9 +137,12 @@ void handle_invariants_check_change(const struct open_inode *inode,
 					       t->deferred.served_by == own));
 
 		CHECK(goes_along ||
-		      !truncate_state_is_busy(&t->trunc)); /* TS2 */
-		CHECK(t->trunc.state != TRUNC_PENDING);	   /* TO1 */
+		      !truncate_state_is_busy(
+			      &t->trunc)); /* nothing passes one in flight (TS2) */
+		CHECK(t->trunc.state !=
+		      TRUNC_PENDING); /* it has ended before (TO1) */
 		CHECK(carries || t == own ||
-		      t->trunc.state == TRUNC_FAILED); /* TO5 */
+		      t->trunc.state ==
+			      TRUNC_FAILED); /* none is repeated later (TO5) */
 	}
 }

@@ -323,7 +323,8 @@ static void restore(struct handles *h, const struct handle_record *record,
 	handle->is_shared = record->truncator != 0;
 	handle->trunc = trunc_of(h->takeover_state, record);
 	handle->deferred.error = EIO;
-	(void)handles_filling(h, record->ino, 0); /* handle.h, H4 */
+	/* The kernel may have pages from the last daemon (handle.h, H4). */
+	(void)handles_filling(h, record->ino, 0);
 	handle_publish(h, handle, record->id, record->kind,
 		       HOLDING_UID_UNKNOWN);
 }

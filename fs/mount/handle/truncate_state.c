@@ -22,7 +22,8 @@ bool truncate_state_is_undecided(const struct truncation *t)
 
 bool truncate_state_carry(struct truncation *t)
 {
-	CHECK(!truncate_state_is_busy(t)); /* TS1 */
+	CHECK(!truncate_state_is_busy(
+		t)); /* only one entry may have it (TS1) */
 	CHECK(t->state != TRUNC_FAILED);
 	if (t->state == TRUNC_NONE) {
 		return false;
@@ -39,7 +40,7 @@ void truncate_state_insist(struct truncation *t)
 
 void truncate_state_send(struct truncation *t)
 {
-	CHECK(t->state == TRUNC_PENDING); /* TS1 */
+	CHECK(t->state == TRUNC_PENDING); /* no entry has it yet (TS1) */
 	t->state = TRUNC_SENDING;
 }
 

@@ -91,7 +91,7 @@ static bool is_inherited(const struct absence *a, struct pending p)
 	return p.record != nullptr && a->is_inherited[p.slot];
 }
 
-/* AB4 */
+/* Does this failure leave locks in the session that no program will free? See AB4. */
 static bool costs_session(const struct absence *a, struct pending p,
 			  struct bytes request)
 {
@@ -163,7 +163,7 @@ static bool keep_memory(struct absence *a, struct pending p,
 	return true;
 }
 
-/* AB7 */
+/* After a failed unlock, SQLite would trust its cache. So that one is reported as done (AB7). */
 static bool is_unlock_of_sqlite(struct bytes request)
 {
 	struct fuse_lk_in in;

@@ -220,7 +220,8 @@ static int run_until_answered(struct inotify *inotify,
 	return error;
 }
 
-/* inotify.h, MI9 */
+/* A read-only superblock raises no events. So it becomes writable, and the daemon refuses changes
+ * (inotify.h, MI9). */
 static int allow_writes(struct inotify *inotify)
 {
 	inotify->saved->is_read_only = true;

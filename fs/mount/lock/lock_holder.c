@@ -130,10 +130,13 @@ void holder_check(const struct holder *h)
 	bool has_fence = h->state != HOLDER_IDLE && h->state != HOLDER_LISTED;
 
 	CHECK(h->state < HOLDER_STATES && h->pid == h->process->pid);
-	CHECK(has_fence == (h->fence != 0));		   /* HO1 */
-	CHECK(has_fence || h->freed_ms == 0);		   /* HO2 */
-	CHECK(!h->is_released || h->closed_ms != 0);	   /* HO4 */
-	CHECK((h->local.exclusive & ~h->local.held) == 0); /* HO5 */
+	CHECK(has_fence ==
+	      (h->fence != 0)); /* IDLE and LISTED have none (HO1) */
+	CHECK(has_fence || h->freed_ms == 0); /* only a fence is freed (HO2) */
+	CHECK(!h->is_released ||
+	      h->closed_ms != 0); /* a release follows a close (HO4) */
+	/* An exclusive lock is also held (HO5). */
+	CHECK((h->local.exclusive & ~h->local.held) == 0);
 }
 
 void holder_step(struct holder *h, enum holder_event event, uint64_t session)
@@ -149,7 +152,8 @@ void holder_step(struct holder *h, enum holder_event event, uint64_t session)
 		h->freed_ms = 0;
 	}
 	count_loss(h);
-	CHECK(holder_is_lost(h) || !must_stay_lost); /* HO3 */
+	CHECK(holder_is_lost(h) ||
+	      !must_stay_lost); /* a lost lock stays lost (HO3) */
 	holder_check(h);
 }
 

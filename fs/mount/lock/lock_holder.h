@@ -106,9 +106,9 @@ struct holder {
 	uint64_t handle;
 	uint64_t owner;
 	bool is_flock;
-	uint32_t pid;	     /* of the last grant; holder_set_process() */
-	bool fences_process; /* locker.h, LC7 */
-	bool is_read_only;   /* its handle is (locker.h, LC14) */
+	uint32_t pid; /* of the last grant; holder_set_process() */
+	bool fences_process; /* its loss fences all handles of the process (locker.h, LC7) */
+	bool is_read_only;		  /* its handle is (locker.h, LC14) */
 	bool is_repeated, has_whole_file; /* locker_guards_maps() */
 
 	enum holder_state state;

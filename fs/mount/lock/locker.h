@@ -32,8 +32,9 @@
  *        is proposed, and no local lock (LC11) is granted.
  *   LC9  A lost lock never comes back. It counts as lost for as long as LC5 keeps
  *        its fence.
- *   LC10 A change is judged anew for each session, and takes effect only in the
- *        one for which it was judged. Those that wait go before all unlocks.
+ *   LC10 Before a change is retried in a new session, the caller's locks are checked
+ *        again. It takes effect only in that session. Changes that wait for this go
+ *        before all unlocks.
  *   LC13 What a process has unlocked, closed or downgraded before the reclaim need
  *        not come back. If it is lost, that fences only the changes that began
  *        earlier. A grant that the process was never told of fences nothing.

@@ -147,7 +147,7 @@ static void grant(struct lock_file *f, struct lock_command *c)
 
 struct obstacles {
 	struct fs_lock blocker; /* FS_UNLOCKED: no held lock conflicts */
-	bool must_defeat;	/* locker.h, LC15 */
+	bool must_defeat; /* dormant locks are in its range (locker.h, LC15) */
 	int error;
 };
 
@@ -364,7 +364,7 @@ static bool propose_next(struct lock_file *f)
 	if (f->session == 0 || l->parked_count > 0 ||
 	    (l->processes.loss_count > 0 && l->new_count > 0 &&
 	     has_losses(f))) {
-		return false; /* locker.h, LC8 and LC10 */
+		return false; /* reclaims and waiting changes go first (locker.h, LC8 and LC10) */
 	}
 	if (c->kind == COMMAND_TEST && !find_obstacles(f, c).must_defeat) {
 		move(c, &f->lingering); /* it has only waited for its turn */
@@ -425,7 +425,8 @@ void command_done(struct lock_file *f, int status, struct bytes encoded)
 	struct lock_command *c = f->proposed;
 	struct fs_result result;
 
-	CHECK(c != nullptr && c == TAILQ_FIRST(&f->queue)); /* locker.h, LC1 */
+	/* Calls on a file are served in order (locker.h, LC1). */
+	CHECK(c != nullptr && c == TAILQ_FIRST(&f->queue));
 	f->proposed = nullptr;
 	if (status == 0 && fs_result_decode(encoded, &result) != 0) {
 		status = STATUS_UNKNOWN;

@@ -66,7 +66,7 @@ struct lock_file {
 	bool has_failed;    /* nothing is proposed until a tick */
 	bool has_changed;   /* `waiting` must be compared with the state */
 	bool is_ticking;
-	bool needs_no_name;	    /* locker.h, LC14 */
+	bool needs_no_name; /* its locks come back even without a name (locker.h, LC14) */
 	bool may_have_local;	    /* it has had a local lock (LC11) */
 	bool may_be_nameless;	    /* that has to be looked up */
 	struct claim_file *claimed; /* only while reclaims are being planned */

@@ -270,7 +270,7 @@ static bool is_exclusive(const struct fs_lock *lock)
 	return lock->type == FS_EXCLUSIVE;
 }
 
-/* locker.h, LC14 */
+/* Do these locks come back only if the file still has a name? See locker.h, LC14. */
 static bool needs_name(struct claimant c, const struct claim *claim)
 {
 	return !c.file->needs_no_name &&

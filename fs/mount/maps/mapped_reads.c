@@ -141,7 +141,7 @@ static void visit(void *context, struct caller_memory *c)
 		if (rc == 0 && !b->is_write && overlaps(b, &maps)) {
 			rc = store(r, c, b);
 		} else if (rc == -ESRCH) {
-			rc = 0; /* MR3 */
+			rc = 0; /* the buffers of a hidden caller are unknown (MR3) */
 		}
 	}
 	if (rc != 0) {

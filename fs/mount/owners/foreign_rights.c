@@ -79,7 +79,7 @@ static bool may_have(struct judgement *j, fs_owner_id id)
 			return true;
 		}
 	}
-	return j->has_hidden_groups; /* FR2 */
+	return j->has_hidden_groups; /* it may be in any foreign group (FR2) */
 }
 
 static void on_id(void *context, fs_owner_id id)

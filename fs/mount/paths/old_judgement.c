@@ -141,8 +141,9 @@ static void mark(struct judgement *j, const struct fs_attr *file,
 	struct old_doubt doubt = {j->program->since_index, j->index};
 	struct fs_name name;
 
+	/* This node's own change does not count (OJ3). */
 	if ((known != nullptr && known->version == file->version) ||
-	    (c != nullptr && !c->is_foreign) || /* OJ3 */
+	    (c != nullptr && !c->is_foreign) ||
 	    (c != nullptr && c->has_replaced && knowledge == KNOWS_LISTING)) {
 		return;
 	}
@@ -307,7 +308,8 @@ static void judge_note(struct judgement *j, const struct old_note *n,
 	}
 }
 
-/* OJ2 */
+/* A name leads to another directory now, so the names used in the old one are judged in the new one
+ * (OJ2). */
 static void judge_directory(struct judgement *j, uint64_t old, uint64_t now,
 			    unsigned depth)
 {
@@ -329,7 +331,7 @@ static void judge_directory(struct judgement *j, uint64_t old, uint64_t now,
 
 /* --- Programs ------------------------------------------------------------- */
 
-/* OJ3 and OJ4 */
+/* Notes were lost, so any change by another node may concern the program (OJ3 and OJ4). */
 static void add_doubt(struct judgement *j)
 {
 	struct old_program *p = j->program;

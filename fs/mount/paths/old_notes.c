@@ -82,7 +82,8 @@ struct old_note *old_notes_add(struct old_notes *all, struct old_program *p,
 			       struct note_key key,
 			       const struct old_note *fields)
 {
-	uint32_t shares = key.kind >= NOTE_STALE_FILE ? 3 : 1; /* ON2 */
+	/* Results get a larger share than inputs (ON2). */
+	uint32_t shares = key.kind >= NOTE_STALE_FILE ? 3 : 1;
 	struct old_note *n = old_notes_find(all, p, key);
 
 	if (n != nullptr ||

@@ -89,7 +89,7 @@ struct old_program {
 	uint32_t note_count;
 	bool is_unjudged;
 	bool has_lost_notes; /* since the last judgement */
-	bool has_draft;	     /* old_reads.h, RS5 */
+	bool has_draft; /* its new file has waited through the outage (old_reads.h, RS5) */
 	enum knowledge lost_knowledge;
 	uint64_t since_index; /* of the old copy that it has seen first */
 	uint64_t judged_ms;

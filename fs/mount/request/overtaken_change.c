@@ -143,7 +143,8 @@ static void log_refusal(const struct request *r, pid_t process)
 		(int)process, name, rc == 0 ? buffer_text(&path) : "?");
 }
 
-/* OC3 and OC4 */
+/* An overtaken descriptor stays refused. A write that replaces the whole content is exempt (OC3 and
+ * OC4). */
 static bool may_write(const struct request *r, const struct handle *handle)
 {
 	if (handle->waits.is_overtaken) {
@@ -168,7 +169,7 @@ bool overtaken_change_prepare(struct request *r, struct fs_op *proposed)
 	r->start.is_checked =
 		(is_of_content || destroys_name(r)) && !is_exempt(r);
 	if (r->start.is_checked) {
-		request_keep_data(r); /* OC2 */
+		request_keep_data(r); /* it may be proposed again (OC2) */
 		proposed->wait.since = start->index;
 		if (start->ms != 0) {
 			proposed->wait.due_ns = kv_cluster_time_at(
@@ -230,7 +231,7 @@ static bool was_changed_by_others(const struct request *r,
 	return rc != 0;
 }
 
-/* call_start.h, CS4 */
+/* The program's other descriptors of the overtaken file fail, too (call_start.h, CS4). */
 static void stop_writers(const struct request *r)
 {
 	struct handles *h = &r->mount->handles;

@@ -22,7 +22,7 @@ struct lone_reader {
 		lock; /* protects all below, and the changes of `chosen` */
 	pthread_cond_t ended;
 	atomic_size_t chosen;
-	bool is_watched; /* LR3 */
+	bool is_watched; /* another thread ends a streak that is stuck (LR3) */
 	bool is_stopped;
 };
 

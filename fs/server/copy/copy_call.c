@@ -270,9 +270,10 @@ static bool must_plan_again(const struct copy_call *c)
 	bool may_have_rival = c->rival_index > c->planned_index ||
 			      c->staged_index > c->planned_index;
 
+	/* The directory may have to keep its rights (PL6). */
 	return (i->has_change && c->plan_count < COPY_CALL_PLANS) ||
 	       (i->has_command && may_have_rival) ||
-	       (i->has_directory_rights && c->plan->staying.size > 0); /* PL6 */
+	       (i->has_directory_rights && c->plan->staying.size > 0);
 }
 
 /* An EDIT names inodes. After `mv app app.old` it would change app.old. */

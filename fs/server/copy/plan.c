@@ -583,7 +583,8 @@ static int begin_directory(struct plan *p, struct plan_level *l,
 	struct plan_node *n = plan_node_at(p, l->node);
 	bool has_limits = step->source != nullptr && step->source->is_quota_top;
 
-	if (has_limits && !l->old.is_quota_top) { /* PL2 */
+	/* Only an empty directory can get its first limits (PL2). */
+	if (has_limits && !l->old.is_quota_top) {
 		if (S_ISDIR(l->old.mode)) {
 			plan_list(p, &p->renewed);
 		}

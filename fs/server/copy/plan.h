@@ -57,7 +57,7 @@ struct plan_node {
 	bool is_linked : 1; /* it is copied by a link */
 	bool is_pinned
 		: 1; /* it cannot be rebuilt: limits or excepted files are below */
-	bool is_rebuilt : 1; /* PL4 */
+	bool is_rebuilt : 1; /* it is replaced as one item (PL4) */
 	bool is_wanted : 1;  /* it is an item that has yet to be staged */
 };
 constexpr uint64_t PLAN_NEW_QUOTA = 1ULL << 63;
@@ -133,7 +133,7 @@ struct plan {
 	size_t counts[COPY_EFFECTS];
 	struct buffer listing;	 /* copy_step.h */
 	struct path_list losses; /* what the history cannot hold */
-	struct path_list closed; /* PL6 */
+	struct path_list closed; /* directories that keep their rights (PL6) */
 	struct path_list
 		renewed; /* directories that get new inodes (PL2, PL4) */
 	struct path_list relimited; /* directories that get other limits */

@@ -139,10 +139,12 @@ static bool is_ready(const struct step_queue *q, const struct queued_step *s)
 	    (s->step.twin != nullptr && s->step.linked == 0)) {
 		return false;
 	}
-	if (s->step.kind == COPY_MAKE) { /* SQ1 */
+	/* It does not wait for other new names (SQ1). */
+	if (s->step.kind == COPY_MAKE) {
 		return s->step.depth == 0 || !inode[-1].has_own_steps;
 	}
-	return !inode->has_own_steps && !inode->has_new_names; /* SQ2 */
+	/* Any other step waits for all earlier ones (SQ2). */
+	return !inode->has_own_steps && !inode->has_new_names;
 }
 
 static void move_cursor(struct step_queue *q, const struct queued_step *s)

@@ -316,7 +316,7 @@ static bool await_round(void)
 	return goes_on;
 }
 
-/* OS3 */
+/* Record this node's names once the level has risen (OS3). */
 static void record(struct surveyor *s)
 {
 	bool is_due, is_over;

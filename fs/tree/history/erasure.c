@@ -119,7 +119,8 @@ int erasure_on_purged(struct change *c, uint64_t deleted)
 		return -EUCLEAN;
 	}
 	put(c, &e);
-	return deleted <= e.freed ? erasure_request(c) : 0; /* ER2 */
+	/* If the orphan was in use during an erasure, request another one (ER2). */
+	return deleted <= e.freed ? erasure_request(c) : 0;
 }
 
 /* --- Freeing -------------------------------------------------------------- */

@@ -25,7 +25,7 @@ enum {
 struct link {
 	struct fs_name name;
 	struct dentry entry;
-	bool is_minor; /* FN5 */
+	bool is_minor; /* a minor version has the name (FN5) */
 };
 
 static bool is_in_force(const struct history *h)
@@ -299,7 +299,7 @@ struct bytes former_name_revision_body(const struct history *h)
 
 /* --- Reading -------------------------------------------------------------- */
 
-/* FN4. */
+/* Are former names recorded from this revision on? See FN4. */
 static int is_marked(struct kv_reader *r, uint64_t revision, bool *is)
 {
 	CLEANUP(buffer_deinit) struct buffer body = {};

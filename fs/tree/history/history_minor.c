@@ -152,8 +152,8 @@ static int save_name(struct history *h, struct bytes object,
 		rc = dentry_of_name(buffer_bytes(&body), &entry);
 	}
 	rc = rc == -ENOENT ? 0 : rc;
-	if (rc == 0 &&
-	    (chain->count > 0 || entry.ino < h->summary.first_ino)) { /* MI4 */
+	/* A name in a directory of this minute needs no version (MI4). */
+	if (rc == 0 && (chain->count > 0 || entry.ino < h->summary.first_ino)) {
 		rc = history_minor_add(h, object, version, buffer_bytes(&body));
 	}
 	return rc;
@@ -180,7 +180,8 @@ static int save_inode(struct history *h, struct bytes object,
 	int rc = history_get_inode(h, key_first(object), &inode);
 	bool is_bare = false;
 
-	if (chain->count == 0) { /* MI3 */
+	/* A file of this minute that loses its name is skipped (MI3). */
+	if (chain->count == 0) {
 		skips = inode.attr.ino == h->skipped_ino &&
 			inode.attr.nlink == 1;
 	}
@@ -211,7 +212,8 @@ int history_minor_keep(struct history *h, struct bytes object,
 	struct version version = {.revision = s->newest,
 				  .previous = history_chain_changed(chain)};
 	bool skips = history_minor_is_busy(s, chain) &&
-		     history_minor_is_over_budget(s); /* MI2 */
+		     history_minor_is_over_budget(
+			     s); /* the chain records the loss (MI2) */
 	int rc = -ENOENT;
 
 	if (s->newest < s->minor_first) {

@@ -29,8 +29,9 @@ struct change;
 			      struct buffer *inos);
 
 /* These leave a failure of the store in c->failure. */
-void closes_before(struct change *c); /* CL1 */
-void closes_after(struct change *c);  /* CL2; the operation has succeeded */
+/* It closes the files in `closed`, whatever the result (CL1). */
+void closes_before(struct change *c);
+void closes_after(struct change *c); /* CL2; the operation has succeeded */
 /* There is no c->op. */
 [[nodiscard]] int closes_end_session(struct change *c);
 

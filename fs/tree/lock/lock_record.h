@@ -58,7 +58,8 @@ struct lock_summary {
 	uint64_t *contended; /* inode numbers */
 	size_t contended_count;
 	size_t contended_capacity;
-	struct ledger accounts; /* lock_limits.h, LL3 */
+	struct ledger
+		accounts; /* each user's locks and waiting requests (lock_limits.h, LL3) */
 };
 
 void lock_summary_deinit(struct lock_summary *s);

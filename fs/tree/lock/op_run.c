@@ -43,7 +43,7 @@ static bool is_cooling(const struct change *c, struct run_time began)
 		(now_ns - began.time_ns) / 1000000 < c->op->cooldown_ms);
 }
 
-/* RU5 */
+/* Does the cooldown of the last run apply? That of a reader holds back only other readers (RU5). */
 static bool holds_back(const struct change *c, struct run_begin last)
 {
 	if (last.reader.time_ns != 0 && (c->op->flags & FS_BY_READER)) {

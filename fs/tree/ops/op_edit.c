@@ -109,7 +109,8 @@ static int take_rights(struct editor *e)
 		       : 0;
 }
 
-/* staging.h, SD4 */
+/* The staging directory must have the quota of the directories into which its entries move
+ * (staging.h, SD4). */
 static int check_staging(struct editor *e)
 {
 	struct fs_attr attr = {};
@@ -284,7 +285,8 @@ static int retire(struct editor *e, struct bytes old_name, struct dentry old)
 	return attach(e, &e->staging, name, &old);
 }
 
-/* ED2 */
+/* The first files that lose their names are unlinked. The rest move to the staging directory
+ * (ED2). */
 static int dispose(struct editor *e, struct bytes name, struct dentry old)
 {
 	CLEANUP(inode_deinit) struct inode file = {};
@@ -440,7 +442,8 @@ static int apply_directory(struct editor *e, struct bytes *list)
 	return rc;
 }
 
-/* ED3, ED4 */
+/* End the staging directories of this edit, and tell all others that they have a rival (ED3,
+ * ED4). */
 static int settle_staging(struct editor *e, struct staging *record)
 {
 	struct change *c = e->c;

@@ -221,7 +221,7 @@ int op_link(struct change *c)
 		rc = -ENOENT; /* an orphan never gets a name again */
 	}
 	if (rc == 0 && inode.attr.quota != dir.attr.quota) {
-		rc = -EXDEV; /* quota.h, QU1 */
+		rc = -EXDEV; /* all its names are in one quota (quota.h, QU1) */
 	}
 	if (rc == 0 && inode.attr.nlink >= LIMIT_LINKS) {
 		rc = -EMLINK;

@@ -153,7 +153,7 @@ static int check_kinds(struct change *c, const struct rename *m)
 								 : 0;
 }
 
-/* quota.h, QU1. */
+/* An inode cannot move into another quota (quota.h, QU1). */
 static int check_quotas(struct change *c, const struct rename *m)
 {
 	return fs_quota_charged(&m->moved.attr) != m->to->attr.quota ||

@@ -63,7 +63,7 @@ static int get_dirs(struct change *c, struct replace *p)
 	int rc = staging_get(c->r, op->staging_dir, &p->record);
 
 	if (rc == 0 && p->record.state != STAGING_FILLING) {
-		rc = -ECANCELED; /* staging.h, SD2 */
+		rc = -ECANCELED; /* its content may be incomplete (staging.h, SD2) */
 	}
 	if (rc == 0) {
 		rc = change_dir(c, op->staging_dir, no_name, &p->staging.dir);
@@ -80,7 +80,8 @@ static int get_dirs(struct change *c, struct replace *p)
 	return rc == 0 && top != FS_ROOT ? -ENOENT : rc;
 }
 
-/* staging.h, SD4. */
+/* The staging directory must have the quota of the target, or hand its own over (staging.h,
+ * SD4). */
 static int check_quotas(struct change *c, struct replace *p)
 {
 	const struct fs_attr *from = &p->staging.dir.attr;

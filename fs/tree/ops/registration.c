@@ -309,7 +309,8 @@ int registration_end_session(struct change *c)
 	int rc =
 		fs_registration_registrants(c->r, c->at->session, &registrants);
 
-	c->path_depth_max = LIMIT_REGISTRATION_DEPTH; /* RG5 */
+	/* Each name costs the entry a read (RG5). */
+	c->path_depth_max = LIMIT_REGISTRATION_DEPTH;
 	if (rc == 0 && registrants.size > 0) {
 		rc = ledger_get(c->r, LEDGER_REGISTRATIONS, &accounts);
 	}

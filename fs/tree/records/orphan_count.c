@@ -57,7 +57,7 @@ struct usage_part orphan_count_in_tree(const struct orphan_count *count)
 	};
 }
 
-/* OC3 */
+/* What does not fit into its quota is excess, and takes no room from the rest of the tree (OC3). */
 static uint8_t excess_of(struct change *c, const struct inode *inode)
 {
 	struct usage_part content = {

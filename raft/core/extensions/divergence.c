@@ -163,7 +163,7 @@ void divergence_on_objection(struct raft *r, raft_id from)
 	members_find(r, from)->divergence.objects = true;
 	r->divergence = (struct divergence){.suspect = from};
 	if (members_agree(r, may_accept) == 0) {
-		diverge(r); /* DV4 */
+		diverge(r); /* the rest is no majority (DV4) */
 	}
 }
 
@@ -196,7 +196,7 @@ bool divergence_takes(struct raft *r, const struct raft_event *ev)
 		object(r);
 	}
 	if (r->leader == 0 && divergence_is_answer(r, m) && !m->reject) {
-		diverge(r); /* DV3 */
+		diverge(r); /* a majority follows the other log (DV3) */
 	}
 	return m->kind == RAFT_APPEND || m->kind == RAFT_READ_REPLY;
 }

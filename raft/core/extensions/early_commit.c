@@ -78,7 +78,8 @@ void early_commit_on_reply(struct raft_progress *p, const struct raft_msg *m)
 	p->early_commit.has_slow_link = m->has_slow_link;
 }
 
-/* EC6 */
+/* A member behind a slow link gets no offer, because all reads would wait for its transfer
+ * (EC6). */
 static bool is_far_behind(const struct raft *r, const struct raft_progress *p)
 {
 	enum { BYTES_MAX = 32 << 10 }; /* a quarter of a second at 1 Mbit/s */
@@ -115,7 +116,7 @@ static raft_index saved_with(const struct raft *r,
 	return smaller(quorum_value(saved, count), p->next - 1);
 }
 
-/* EC1 */
+/* An offer is durable on the leader, and on a majority if the member has it too (EC1). */
 static raft_index offerable(const struct raft *r, const struct raft_progress *p)
 {
 	raft_index index = smaller(saved_with(r, p), r->saves.index);
@@ -134,10 +135,11 @@ bool early_commit_offer(struct raft *r, struct raft_progress *p)
 		return false;
 	}
 	p->early_commit.offer.index = index;
-	p->early_commit.offer.start =
-		read_lease_grant_start_of(r, p->id); /* EC3 */
+	p->early_commit.offer.start = read_lease_grant_start_of(
+		r, p->id); /* only that start takes it (EC3) */
 	if (index > r->early_commit.offered) {
-		r->early_commit.offered = index; /* EC4 */
+		r->early_commit.offered =
+			index; /* later read indexes cover it (EC4) */
 	}
 	return true;
 }
@@ -173,8 +175,8 @@ void early_commit_on_append(struct raft *r, const struct raft_msg *m)
 
 void early_commit_flush(struct raft *r)
 {
-	raft_index index =
-		smaller(r->early_commit.offer.index, r->saves.index); /* EC2 */
+	/* The member commits only what it has saved (EC2). */
+	raft_index index = smaller(r->early_commit.offer.index, r->saves.index);
 
 	/* EC3. This start has reported to this leader, so what it has revoked is
 	 * of the leader's log. */

@@ -109,7 +109,7 @@ void flight_arrived(struct flight *f, uint32_t slack_ms, raft_ms now)
 		return; /* too little was sent to show what the link can do */
 	}
 	f->limit_bytes = larger(larger(carried, limit / 2),
-				FLIGHT_LEAST_BYTES); /* FL2 */
+				FLIGHT_LEAST_BYTES); /* by at most half (FL2) */
 	f->used = now;
 }
 

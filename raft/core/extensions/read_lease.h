@@ -64,7 +64,7 @@ struct read_lease_wait {
 
 struct read_lease_holder {
 	raft_id id;
-	uint64_t start; /* RL4 */
+	uint64_t start; /* a lease belongs to one start of a node (RL4) */
 	raft_ms until;
 	raft_index revoked;
 	/* The highest offer from before this lease (early_commit.c). The holder
@@ -110,7 +110,7 @@ void read_lease_grant_check(const struct raft *r);
 /* --- The holder's side (read_lease_hold.c) -------------------------------- */
 
 struct read_lease_held {
-	uint64_t start; /* RL4 */
+	uint64_t start; /* the start of this node that holds it (RL4) */
 	bool wanted;
 	raft_ms until;
 	raft_ms binds_until; /* the leader may wait for reports until then */

@@ -240,7 +240,8 @@ void read_lease_grant_check(const struct raft *r)
 	for (uint32_t i = 0; i < r->grants.count; i++) {
 		const struct read_lease_holder *h = &r->grants.holder[i];
 
-		CHECK(!holds(r, h) || r->commit <= h->revoked); /* RL1 */
+		/* Nothing is committed that a holder has not revoked (RL1). */
+		CHECK(!holds(r, h) || r->commit <= h->revoked);
 		CHECK(h->until <= r->grants.until);
 	}
 }
@@ -277,12 +278,13 @@ static struct read_lease_holder *sender_of(struct raft *r,
 		return h;
 	}
 	if (holds(r, h)) {
-		return nullptr; /* RL4 */
+		return nullptr; /* another start of that node holds it (RL4) */
 	}
 	*h = (struct read_lease_holder){
 		.id = m->from,
 		.start = m->round,
-		.debt_ns = h->id == m->from ? h->debt_ns : 0, /* RL5 */
+		/* The debt of a node outlasts its start (RL5). */
+		.debt_ns = h->id == m->from ? h->debt_ns : 0,
 	};
 	return h;
 }
@@ -295,10 +297,12 @@ static enum raft_refusal refusal_of(const struct raft *r,
 	if (owes_too_much(r, h) || end_of_waits(r, h) <= r->now) {
 		return RAFT_REFUSAL_DELAY;
 	}
-	if (until <= r->now || transfer_is_on(r)) { /* RL3 */
+	/* No read lease outlasts the leader lease (RL3). */
+	if (until <= r->now || transfer_is_on(r)) {
 		return RAFT_REFUSAL_LEADER;
 	}
-	if (h->revoked < r->commit) { /* RL1 */
+	/* It must first revoke what is committed (RL1). */
+	if (h->revoked < r->commit) {
 		return RAFT_REFUSAL_BEHIND;
 	}
 	return RAFT_REFUSAL_NONE;
@@ -309,7 +313,8 @@ static raft_ms end_of_lease(const struct raft *r,
 {
 	raft_ms until = r->now + r->config.lease_ms;
 
-	until = smaller(until, read_leader_lease_until(r)); /* RL3 */
+	/* It ends with the leader lease at the latest (RL3). */
+	until = smaller(until, read_leader_lease_until(r));
 	return smaller(until, end_of_waits(r, h));
 }
 
@@ -340,11 +345,13 @@ static void answer(struct raft *r, struct read_lease_holder *h, raft_ms asked)
 	 * stream of offers would stay ahead of all requests. */
 	if (m.refusal == RAFT_REFUSAL_NONE) {
 		begin_or_prolong(r, h, until);
-		if (h->revoked < h->offered) { /* early_commit.c, EC4 */
+		/* Any offer may have been taken (early_commit.c, EC4). */
+		if (h->revoked < h->offered) {
 			m.refusal = RAFT_REFUSAL_BEHIND;
 		}
 	}
-	if (m.refusal == RAFT_REFUSAL_NONE) { /* RL2 */
+	/* The lease ends earlier for its holder (RL2). */
+	if (m.refusal == RAFT_REFUSAL_NONE) {
 		m.time =
 			asked + (until - r->now) * c->lease_ms / c->election_ms;
 	}

@@ -67,7 +67,8 @@ uint64_t raft_voters_digest(const struct raft *r)
 	return sum;
 }
 
-/* VW7 */
+/* Has a voter named a later configuration? A voter that has joined since may be the only one with a
+ * write (VW7). */
 static bool may_have_unknown_voters(const struct raft *r)
 {
 	for (uint32_t i = 0; r->voter_wait.is_copy && i < r->peer_count; i++) {
@@ -124,7 +125,7 @@ void voter_wait_init(struct raft *r, const struct raft_boot *boot)
 	voter_wait_on_acked_index(r);
 }
 
-/* VW8 */
+/* This node has heard of a successor of its own disk. So it steps down, and waits again (VW8). */
 static void become_copy(struct raft *r)
 {
 	r->voter_wait.is_copy = true;

@@ -233,7 +233,8 @@ static int open_repair(struct node *n, struct buffer *problem)
 		rc = diverged_load(n);
 	}
 	if (node_has_diverged(n) && n->repair.damage.phase == REPAIR_WANTED) {
-		n->repair.damage.phase = REPAIR_NONE; /* damage.h, DM4 */
+		n->repair.damage.phase =
+			REPAIR_NONE; /* it is never repaired (damage.h, DM4) */
 	}
 	if (rc == STATUS_VERSION) {
 		buffer_printf(problem,

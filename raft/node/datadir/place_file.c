@@ -33,7 +33,7 @@ struct inode_facts {
 union record {
 	struct {
 		uint64_t self, machine;
-		uint64_t verdict; /* PF2 */
+		uint64_t verdict; /* a copy stays one over restarts (PF2) */
 		struct inode_facts own, committed;
 		uint64_t generation;
 		struct place_peer peers[LIMIT_PEERS];
@@ -122,7 +122,8 @@ static struct inode_facts facts_in(int directory_fd, const char *name)
 	return facts;
 }
 
-static bool differs(uint64_t then, uint64_t now) /* PF3 */
+/* A fact counts only if it is known both then and now (PF3). */
+static bool differs(uint64_t then, uint64_t now)
 {
 	return then != 0 && now != 0 && then != now;
 }
@@ -154,7 +155,8 @@ static bool is_other_inode(int directory_fd, const char *name,
 		now.change_ns > then.change_ns + SLACK_NS);
 }
 
-/* PF5 */
+/* Without the file, the directory is a copy if `identity` was born after its last modification
+ * (PF5). */
 static bool is_identity_copied(int directory_fd)
 {
 	struct statx st;

@@ -32,7 +32,7 @@ enum place_verdict {
 	PLACE_OTHER_FILES,
 	PLACE_OTHER_MACHINE,
 	PLACE_SUPERSEDED, /* a peer knows a higher generation */
-	PLACE_DAMAGED,	  /* PF6 */
+	PLACE_DAMAGED,	  /* it counts as a copy (PF6) */
 };
 
 /* What the node keeps in the file. */

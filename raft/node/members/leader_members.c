@@ -632,7 +632,7 @@ static int perform(struct node *n, const struct leader_request *a,
 		return STATUS_PENDING;
 	}
 	if (change->asked > 0 && config_shows(now, change)) {
-		return 0; /* member_request.c, MR2 */
+		return 0; /* a repeated request is already done (member_request.c, MR2) */
 	}
 	rc = marks_check(n, change, problem);
 	if (rc != 0) {

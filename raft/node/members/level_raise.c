@@ -119,7 +119,8 @@ bool level_raise_due(struct node *n, struct wire_config *draft)
 	const struct wire_config *c = &n->configs.now;
 	const struct level_raise *r = &n->raise;
 
-	if (c->level < LEVEL_SERVED) { /* V3 */
+	/* Every node that may connect knows that level (V3). */
+	if (c->level < LEVEL_SERVED) {
 		*draft = *c;
 		draft->level = LEVEL_SERVED;
 		return true;

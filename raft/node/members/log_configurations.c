@@ -200,7 +200,8 @@ void log_configurations_loaded(struct node *n, raft_index index,
 
 void log_configurations_enforced(struct node *n, raft_index index)
 {
-	CHECK(index == n->configs.index); /* M1 */
+	/* It is the core's configuration (M1). */
+	CHECK(index == n->configs.index);
 	n->links.outdated = true;
 	save_has_other_voters(n); /* after a snapshot was loaded */
 }

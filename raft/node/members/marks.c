@@ -100,7 +100,7 @@ int marks_check(struct node *n, const struct wire_change *change,
 			      "%s runs with --avoid-leading: restart it "
 			      "without that option first",
 			      m->name);
-		return STATUS_INVALID; /* MK1 */
+		return STATUS_INVALID; /* the member asks for its mark (MK1) */
 	}
 	return 0;
 }

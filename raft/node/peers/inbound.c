@@ -215,7 +215,8 @@ static void on_hello(struct node *n, struct conn *c, const struct frame *frame)
 	}
 	if (rc != 0) {
 		refuse(n, c, rc, buffer_text(&problem));
-	} else if (node_has_diverged(n)) { /* diverged.h, DG3 */
+	} else if (node_has_diverged(n)) {
+		/* It says so, and hangs up (diverged.h, DG3). */
 		conn_close(c, STATUS_ENDED, "this node has diverged");
 	} else if (copy) {
 		refuse_send_denial(n, c, hello, WIRE_DENIED_COPY);

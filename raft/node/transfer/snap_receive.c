@@ -355,7 +355,8 @@ static void on_finished(void *context, int rc)
 	} else if (rc != 0) {
 		refuse(r, rc);
 	} else if (r->snap->node->client->verify != nullptr) {
-		r->is_verifying = true; /* snap.h, S6 */
+		r->is_verifying =
+			true; /* the core learns of it afterwards (snap.h, S6) */
 		r->verify = (struct snap_job){.run = run_verify,
 					      .done = verify_done};
 		snap_work_add(r->snap->work, &r->verify);

@@ -27,8 +27,9 @@ void core_cluster_check_new_leader(struct core_cluster *w,
 	bool is_only = record_leader(&w->record, term, n->id);
 	raft_index missing = record_missing(&w->record, term, 1, has_entry, &v);
 
-	CHECK(is_only);			     /* RP1 */
-	CHECK(missing == 0 || w->is_forked); /* RP4 */
+	CHECK(is_only); /* one leader a term (RP1) */
+	CHECK(missing == 0 ||
+	      w->is_forked); /* it has all committed entries (RP4) */
 }
 
 void core_cluster_check_read(struct core_cluster *w,
@@ -37,15 +38,16 @@ void core_cluster_check_read(struct core_cluster *w,
 {
 	struct core_cluster_ticket *t = &w->ticket[action->read.ticket];
 
-	CHECK(t->node == n->id); /* W2 */
+	CHECK(t->node == n->id); /* a read is answered once (W2) */
 	t->node = 0;
 	if (action->read.status != 0) {
 		w->reads_failed++;
 		return;
 	}
-	CHECK(action->read.index >= t->least || w->is_forked); /* RP8 */
+	/* The read index is not stale (RP8). */
+	CHECK(action->read.index >= t->least || w->is_forked);
 	CHECK(action->read.index <= w->record.committed ||
-	      w->is_forked); /* RP8 */
+	      w->is_forked); /* and it is committed (RP8) */
 	w->reads_done++;
 }
 
@@ -60,7 +62,9 @@ void core_cluster_record_committed(struct core_cluster *w, raft_index index,
 		w->entry[index] = *entry;
 	}
 	CHECK(record_commit(&w->record, index, entry->term, committed_in) &&
-	      core_cluster_is_same(&w->entry[index], entry)); /* RP5 */
+	      core_cluster_is_same(
+		      &w->entry[index],
+		      entry)); /* all commit the same entry (RP5) */
 }
 
 static bool has_durably(const void *context, raft_id voter)
@@ -84,11 +88,13 @@ static void check_early_commit(const struct core_cluster *w,
 	const struct view v = {.w = w, .n = n, .commit = s->commit};
 
 	CHECK(has_majority(&change.members, has_durably, &v, nullptr,
-			   nullptr));			/* RP6 */
-	CHECK(n->log.entry[s->commit].term == s->term); /* RP9 */
-	CHECK(s->saved >= s->commit);			/* RP9 */
-	CHECK(change.index <= w->record.committed);	/* RP9 */
-	CHECK(change.members.outgoing_count == 0);	/* RP9 */
+			   nullptr)); /* a majority has it (RP6) */
+	/* It commits an entry of its own term (RP9). */
+	CHECK(n->log.entry[s->commit].term == s->term);
+	CHECK(s->saved >= s->commit); /* which it has saved (RP9) */
+	CHECK(change.index <=
+	      w->record.committed); /* under a committed configuration (RP9) */
+	CHECK(change.members.outgoing_count == 0); /* that is not joint (RP9) */
 }
 
 void core_cluster_check_commit(struct core_cluster *w,
@@ -104,7 +110,7 @@ void core_cluster_check_commit(struct core_cluster *w,
 		const struct view v = {.w = w, .n = n, .commit = s->commit};
 
 		CHECK(has_majority(&change.members, has_durably, &v, nullptr,
-				   nullptr)); /* RP6 */
+				   nullptr)); /* a majority has it (RP6) */
 	}
 	/* A leader may step down in the step in which it commits. */
 	if (s->commit > w->record.committed && !w->is_forked &&
@@ -142,8 +148,9 @@ void core_cluster_check_leases(struct core_cluster *w,
 	for (raft_id id = 1; id <= w->node_count; id++) {
 		const struct core_cluster_node *holder = &w->node[id];
 
-		CHECK(is_kept(w, holder, &holder->lease));	  /* RP10 */
-		CHECK(is_kept(w, holder, &holder->former_lease)); /* RP10 */
+		/* It has revoked all that is committed (RP10). */
+		CHECK(is_kept(w, holder, &holder->lease));
+		CHECK(is_kept(w, holder, &holder->former_lease));
 	}
 }
 
@@ -159,11 +166,11 @@ void core_cluster_check_leader(const struct core_cluster *w,
 		return;
 	}
 	if (n->now < s->read_at_commit_until) {
-		CHECK(s->commit == w->record.committed); /* RP8 */
+		/* A read without a message is not stale (RP8). */
+		CHECK(s->commit == w->record.committed);
 	}
 	if (n->now < s->leader_lease_until) {
-		CHECK(record_term(&w->record, w->record.committed) ==
-		      s->term); /* RP8 */
+		CHECK(record_term(&w->record, w->record.committed) == s->term);
 	}
 	for (id = 1; id <= w->node_count; id++) {
 		const struct core_cluster_log *d = &w->node[id].disk;
@@ -173,10 +180,11 @@ void core_cluster_check_leader(const struct core_cluster *w,
 		    w->node[id].restored_end.index != 0) {
 			continue;
 		}
-		CHECK(peer.match <= d->last); /* RP7 */
+		CHECK(peer.match <=
+		      d->last); /* what is matched is durable there (RP7) */
 		for (i = peer.match; i > 0 && i + 8 > peer.match; i--) {
 			CHECK(core_cluster_is_same(&d->entry[i],
-						   &n->log.entry[i])); /* RP7 */
+						   &n->log.entry[i]));
 		}
 		CHECK(s->settled <= n->settled || s->settled <= d->last);
 	}

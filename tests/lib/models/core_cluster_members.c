@@ -83,9 +83,9 @@ void core_cluster_check_members(const struct core_cluster *w,
 	if (n->change > n->log.base.index) {
 		want = &w->changes[n->log.entry[n->change].change];
 	}
-	CHECK(s->members_index == n->change);	     /* core_cluster.h, W3 */
-	CHECK(is_same(raft_members(n->core), want)); /* core_cluster.h, W3 */
-	CHECK(s->members_committed ==
-	      (n->change <= s->commit));	       /* core_cluster.h, W3 */
-	CHECK(s->joint == (want->outgoing_count > 0)); /* core_cluster.h, W3 */
+	/* The newest configuration is in force (core_cluster.h, W3). */
+	CHECK(s->members_index == n->change);
+	CHECK(is_same(raft_members(n->core), want));
+	CHECK(s->members_committed == (n->change <= s->commit));
+	CHECK(s->joint == (want->outgoing_count > 0));
 }

@@ -64,7 +64,8 @@ void core_cluster_snap_send(struct core_cluster *w, struct core_cluster_node *n,
 	if (n->sending[to]) {
 		return;
 	}
-	CHECK(s.first > 1); /* core_cluster.h, W4 */
+	CHECK(s.first >
+	      1); /* only a cut log needs a snapshot (core_cluster.h, W4) */
 	n->sending[to] = true;
 	snapshot = mem_zalloc(sizeof(*snapshot));
 	snapshot->from = n->id;
@@ -158,7 +159,9 @@ void core_cluster_load(struct core_cluster *w, raft_id node, bool crash)
 	struct core_cluster_snapshot *snapshot = n->loading;
 	struct raft_event ev = {.kind = RAFT_EV_SNAP_LOADED};
 
-	CHECK(n->load_due && n->save_count == 0); /* core_cluster.h, W4 */
+	CHECK(n->load_due &&
+	      n->save_count ==
+		      0); /* all saves are durable (core_cluster.h, W4) */
 	put(w, &n->disk, snapshot);
 	w->loads++;
 	if (crash) {

@@ -26,13 +26,14 @@ static void release(struct core_cluster *w, struct core_cluster_node *n,
 		break;
 	case RAFT_DO_APPLY:
 		CHECK(action->apply.first ==
-		      n->applied + 1); /* core_cluster.h, W1 */
+		      n->applied +
+			      1); /* each index once, in order (core_cluster.h, W1) */
 		for (i = action->apply.first; i <= action->apply.last; i++) {
-			CHECK(i <= n->disk.last); /* core_cluster.h, W1 */
+			CHECK(i <=
+			      n->disk.last); /* it is durable here (core_cluster.h, W1) */
 			CHECK(w->is_forked ||
-			      core_cluster_is_same(
-				      &n->disk.entry[i],
-				      &w->entry[i])); /* core_cluster.h, W1 */
+			      core_cluster_is_same(&n->disk.entry[i],
+						   &w->entry[i]));
 		}
 		n->applied = action->apply.last;
 		break;
@@ -46,7 +47,7 @@ static void release(struct core_cluster *w, struct core_cluster_node *n,
 		break;
 	case RAFT_DO_MEMBERS:
 		CHECK(action->members.index ==
-		      n->change); /* core_cluster.h, W3 */
+		      n->change); /* the newest is in force (core_cluster.h, W3) */
 		break;
 	case RAFT_DO_SEND_SNAP:
 		core_cluster_snap_send(w, n, action->send_snap.to);
@@ -106,7 +107,7 @@ static void stage_save(struct core_cluster *w, struct core_cluster_node *n,
 	n->log.last = action->save.last;
 	core_cluster_members_moved(w, n, action->save.keep);
 	CHECK(n->loading == nullptr || ev->kind == RAFT_EV_SNAP_RECEIVED);
-	/* core_cluster.h, W4 */
+	/* No save is made while a snapshot is loaded (core_cluster.h, W4). */
 
 	CHECK(n->save_count < CORE_CLUSTER_SAVES);
 	save = &n->save[n->save_count++];

@@ -27,7 +27,7 @@ struct supervision {
 	struct supervisor_task task;
 	pid_t supervisor;
 	pid_t manager; /* systemd, if the supervisor is its main process; or 0 */
-	bool shares_group; /* supervisor.h, SV4 */
+	bool shares_group; /* there is a terminal, so job control must work (supervisor.h, SV4) */
 	sigset_t inherited_mask;
 	bool inherited_ignores_sigchld;
 

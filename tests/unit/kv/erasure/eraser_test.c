@@ -171,7 +171,6 @@ KV_FIXTURE_TEST(a_pass_that_fails_stops_copies_and_survives_a_restart)
 	await_phase(fixture, index, KV_ERASURE_DONE);
 }
 
-/* eraser.h, EZ3 */
 KV_FIXTURE_TEST(a_request_that_is_not_freed_delays_copies_for_30_s)
 {
 	struct kv_fixture *fixture = *state;
@@ -193,7 +192,6 @@ KV_FIXTURE_TEST(a_request_that_is_not_freed_delays_copies_for_30_s)
 	assert_int_equal(phase(fixture, index), KV_ERASURE_OVERDUE);
 }
 
-/* eraser.h, EZ4 */
 KV_FIXTURE_TEST(the_tables_of_a_snapshot_are_rewritten)
 {
 	struct kv_fixture *fixture = *state;

@@ -229,7 +229,6 @@ SWAP_TEST(a_scan_stays_with_the_old_one)
 	assert_false(there(s.p, 1));
 }
 
-/* swappable_store.h, SS4 */
 SWAP_TEST(it_is_reopened_when_nobody_uses_it)
 {
 	struct place *p = *state;

@@ -104,10 +104,11 @@ FIXTURE_TEST(a_flush_may_come_between_begin_and_commit)
 	assert_int_equal(store->ops->flush(store), 0);
 	assert_value(&store->reader, "result", "1");
 	assert_int_equal(store->ops->commit(store, b), 0);
-	assert_int_equal(rocks_property(rocks_of(store),
-					"rocksdb.oldest-snapshot-sequence"),
-			 rocksdb_get_latest_sequence_number(
-				 rocks_of(store)->db)); /* WB6 */
+	assert_int_equal(
+		rocks_property(rocks_of(store),
+			       "rocksdb.oldest-snapshot-sequence"),
+		rocksdb_get_latest_sequence_number(
+			rocks_of(store)->db)); /* no old value is kept (WB6) */
 	assert_int_equal(store->ops->reopen(store), 0);
 	assert_value(&store->reader, "result", nullptr);
 }

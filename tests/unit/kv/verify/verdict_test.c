@@ -167,23 +167,23 @@ TEST(every_node_draws_the_same_verdict)
 		{"aa-", "==-", "", KV_VERDICT_INCOMPLETE},
 		{"aab", "==x", "3", KV_VERDICT_DIFFERENT},
 		{"baa", "x==", "1", KV_VERDICT_DIFFERENT},
-		/* VD1 */
+		/* No state has a majority (VD1). */
 		{"ab", "!!", "", KV_VERDICT_UNDECIDED},
 		{"ab-", "!!-", "", KV_VERDICT_UNDECIDED},
 		{"abc", "!!!", "", KV_VERDICT_UNDECIDED},
 		{"aabb", "!!!!", "", KV_VERDICT_UNDECIDED},
 		{"ab+aa", "!!!!", "", KV_VERDICT_UNDECIDED},
 		{"a+bb", "=xx", "2", KV_VERDICT_DIFFERENT},
-		/* VD2 */
+		/* Copies are no independent witnesses (VD2). */
 		{"aAb", "!!!", "", KV_VERDICT_UNDECIDED},
 		{"aAB", "!!!", "", KV_VERDICT_UNDECIDED},
 		{"aaB", "==x", "3", KV_VERDICT_DIFFERENT},
 		{"aaAb", "===x", "4", KV_VERDICT_DIFFERENT},
 		{"AAA", "===", "", KV_VERDICT_EQUAL},
-		/* VD3 */
+		/* A repair needs all other voters (VD3). */
 		{"aaab-", "===x-", "", KV_VERDICT_DIFFERENT},
 		{"aab+-", "==x-", "3", KV_VERDICT_DIFFERENT},
-		/* VD4 */
+		/* Only the lowest id is repaired (VD4). */
 		{"abaca", "=x=x=", "2", KV_VERDICT_DIFFERENT},
 		{"aab+b", "==xx", "3", KV_VERDICT_DIFFERENT},
 	};

@@ -486,7 +486,8 @@ static void gets_on(struct run *run)
 	calm(run, 500);
 	CHECK(w->reads_done == done);
 	for (i = 1; i <= w->tickets; i++) {
-		CHECK(w->ticket[i].node == 0); /* W2 */
+		CHECK(w->ticket[i].node ==
+		      0); /* every read was answered (W2) */
 	}
 	core_cluster_check_logs(w);
 }

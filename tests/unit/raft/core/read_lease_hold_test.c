@@ -75,7 +75,6 @@ FIXTURE_TEST(it_asks_twice_a_heartbeat_while_it_wants_a_lease)
 	assert_null(report());
 }
 
-/* RL2 */
 FIXTURE_TEST(a_late_grant_neither_prolongs_nor_shortens_the_lease)
 {
 	uint64_t start = ask();
@@ -114,7 +113,6 @@ FIXTURE_TEST(a_refusal_is_shown_while_a_lease_is_wanted)
 	assert_false(single_core_status(&s).read_lease_refusal);
 }
 
-/* RL4 */
 FIXTURE_TEST(a_grant_for_another_start_is_ignored)
 {
 	assert_int_equal(grant(2, ask() + 1, 1400), 0);
@@ -132,7 +130,6 @@ FIXTURE_TEST(a_new_term_ends_the_lease_and_needs_an_entry)
 	assert_int_equal(report()->pos.term, 3);
 }
 
-/* RL1 */
 FIXTURE_TEST(an_entry_is_not_reported_before_it_is_revoked)
 {
 	ask();

@@ -41,7 +41,6 @@ TEST(a_tail_stays)
 	assert_int_equal(look(&v), 0);
 }
 
-/* retention.h, RT1 */
 TEST(only_entries_in_the_state_are_compacted)
 {
 	struct retention_view v = all_well();
@@ -53,7 +52,6 @@ TEST(only_entries_in_the_state_are_compacted)
 	assert_int_equal(look(&v), TAIL);
 }
 
-/* retention.h, RT2 */
 TEST(a_tail_of_large_entries_is_shorter)
 {
 	struct retention_view v = all_well();
@@ -62,7 +60,6 @@ TEST(a_tail_of_large_entries_is_shorter)
 	assert_int_equal(look(&v), MANY - 30);
 }
 
-/* retention.h, RT3 */
 TEST(row_51_retention_for_an_absent_member_is_bounded)
 {
 	struct retention_view v = all_well();
@@ -78,7 +75,6 @@ TEST(row_51_retention_for_an_absent_member_is_bounded)
 	assert_int_equal(look(&v), 700);
 }
 
-/* retention.h, RT4 */
 TEST(row_51_what_follows_a_pin_stays)
 {
 	struct retention c = {.last_pin = 0};
@@ -205,7 +201,6 @@ TEST(the_excess_of_a_log_is_in_whole_segments)
 	mem_free(m);
 }
 
-/* retention.h, RT5 */
 TEST(released_entries_go_unless_unflushed_or_pinned)
 {
 	struct retention c = {.last_pin = 0};

@@ -86,7 +86,7 @@ static void on_commit(void *context, struct entry **entries, size_t count)
 	bool holding;
 
 	pthread_mutex_lock(&k->mutex);
-	CHECK(!k->in_load); /* raft/node/transfer/snap.h, S3 */
+	CHECK(!k->in_load); /* nothing is delivered during a load (raft/node/transfer/snap.h, S3) */
 	for (size_t i = 0; i < count; i++) {
 		apply(k, entries[i]);
 		entry_unref(entries[i]);

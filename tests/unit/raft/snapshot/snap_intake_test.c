@@ -209,7 +209,6 @@ FIXTURE_TEST(more_chunks_than_files_can_be_are_not_taken)
 	collect(taken);
 }
 
-/* snap_intake.h, IN2 */
 FIXTURE_TEST(after_a_failure_nothing_is_done)
 {
 	GIVEN_SCANNED();

@@ -192,7 +192,7 @@ TEST(an_answer_to_a_change_is_within_bounds_and_printable)
 	assert_memory_equal(&message.changed, &changed, sizeof changed);
 
 	buffer_reset(&body);
-	changed.index++; /* raft/transport/wire.h, W3 */
+	changed.index++; /* it reaches WIRE_NUMBER_MAX (raft/transport/wire.h, W3) */
 	wire_encode_changed(&body, &changed);
 	assert_int_equal(wire_decode(buffer_bytes(&body), WIRE_CHANGED,
 				     &message),

@@ -119,7 +119,6 @@ static bool has_revoked(void)
 
 #define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
 
-/* AC1 */
 FIXTURE_TEST(a_timeout_ends_before_the_lease)
 {
 	assert_int_equal(lookup(), 400 - ATTR_MARGIN_MS);
@@ -140,7 +139,6 @@ FIXTURE_TEST(a_reply_that_was_written_late_is_revoked)
 	assert_int_equal(revoked, file.ino);
 }
 
-/* AC6 */
 FIXTURE_TEST(after_a_takeover_the_kernel_may_know_any_inode)
 {
 	attr_cache_forget(cache, file.ino, 1);
@@ -154,7 +152,6 @@ FIXTURE_TEST(after_a_takeover_the_kernel_may_know_any_inode)
 	assert_int_equal(revoked, file.ino);
 }
 
-/* AC2 */
 FIXTURE_TEST(the_inode_and_its_name_each_revoke_once)
 {
 	assert_true(lookup());
@@ -212,7 +209,7 @@ FIXTURE_TEST(two_timeouts_never_depend_on_one_name)
 	assert_true(lookup());
 }
 
-/* AC3 */
+/* The kernel has discarded a revocation, because the inode was about to be created (AC3). */
 static void GIVEN_A_MISSED_REVOCATION(void)
 {
 	assert_true(lookup());
@@ -249,7 +246,7 @@ FIXTURE_TEST(a_revocation_is_repeated_until_the_lease_ends)
 	assert_true(has_revoked());
 }
 
-/* AC4 */
+/* Changed attributes get a timeout only after ATTR_SETTLE_MS (AC4). */
 static void assert_settles(void)
 {
 	assert_false(lookup());
@@ -271,7 +268,6 @@ FIXTURE_TEST(changed_attributes_settle_first)
 	assert_settles();
 }
 
-/* AC8 */
 FIXTURE_TEST(the_first_reply_under_another_name_has_no_timeout)
 {
 	learn();
@@ -282,7 +278,7 @@ FIXTURE_TEST(the_first_reply_under_another_name_has_no_timeout)
 	assert_settles();
 }
 
-/* AC5 */
+/* After this change, only the reply to a GETATTR gets a timeout (AC5). */
 static void assert_needs_getattr(const struct fs_notification *notification)
 {
 	attr_cache_on_notification(cache, notification);
@@ -305,7 +301,6 @@ static uint64_t sleeps(pid_t)
 	return UINT64_MAX;
 }
 
-/* dentry_cache.h, NC4 */
 FIXTURE_TEST(new_rights_revoke_the_directory_of_a_cached_name)
 {
 	struct dentry_cache *names = dentry_cache_new(nullptr, sleeps);
@@ -338,7 +333,6 @@ FIXTURE_TEST(no_timeout_outlives_the_cache)
 	assert_null(callbacks);
 }
 
-/* AC7 */
 FIXTURE_TEST(the_end_of_a_session_revokes_what_it_can_change)
 {
 	struct fs_attr root = fixture_attr(&tree, FS_ROOT);
@@ -356,7 +350,6 @@ FIXTURE_TEST(the_end_of_a_session_revokes_what_it_can_change)
 	assert_int_equal(append(KV_CACHE_KEY_SESSION_END), FS_ROOT);
 }
 
-/* AC9 */
 FIXTURE_TEST(an_entry_that_may_change_anything_revokes_a_plain_file)
 {
 	assert_true(lookup());

@@ -122,7 +122,6 @@ static uint64_t closed_ms(void)
 
 #define FIXTURE_TEST(name) TEST_WITH(name, set_up, tear_down)
 
-/* NC3 */
 FIXTURE_TEST(only_a_name_in_constant_use_is_cached)
 {
 	assert_int_equal(use(name, NAME_USES - 1), 0);
@@ -142,7 +141,6 @@ FIXTURE_TEST(a_timeout_needs_the_lease_and_a_visible_caller)
 	assert_false(use(name, 1));
 }
 
-/* NC1 */
 FIXTURE_TEST(a_stale_name_closes_what_has_changed_since)
 {
 	struct fs_attr file = {.ino = 9, .mode = S_IFREG, .version = CHANGE};
@@ -192,7 +190,6 @@ FIXTURE_TEST(a_listing_caches_every_name)
 	assert_int_equal(closed_ms(), NAME_LISTING_MS + NAME_TICKS_MS);
 }
 
-/* NC2 */
 FIXTURE_TEST(the_timeout_does_not_count_before_the_reply)
 {
 	use(name, NAME_USES - 1);
@@ -294,7 +291,6 @@ FIXTURE_TEST(no_name_is_cached_for_a_while_after_a_wait)
 	assert_true(use(name, NAME_USES));
 }
 
-/* NC4 */
 FIXTURE_TEST(new_rights_close_only_the_directory_of_the_name)
 {
 	assert_true(use(name, NAME_USES));
@@ -329,7 +325,6 @@ static uint32_t use_slowly(uint64_t duration_ms)
 	return timeout_ms;
 }
 
-/* NC5 */
 FIXTURE_TEST(the_timeout_of_a_directory_grows_with_its_use)
 {
 	is_directory = true;
@@ -370,7 +365,6 @@ FIXTURE_TEST(a_wait_shortens_the_timeouts_of_all_directories)
 	assert_int_equal(use_slowly(400), 25);
 }
 
-/* NC6 */
 FIXTURE_TEST(a_takeover_closes_every_directory)
 {
 	dentry_cache_inherit(cache);

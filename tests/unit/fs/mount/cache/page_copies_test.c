@@ -52,7 +52,7 @@ FIXTURE_TEST(only_stored_bytes_are_written)
 
 	pages[1] = 'L';
 	page_copies_changed(c, INO, 12, false);
-	page_copies_dropped(c, INO, 12); /* PC4 */
+	page_copies_dropped(c, INO, 12); /* a copy outlives a drop (PC4) */
 
 	assert_int_equal(compare(1).version, 0);
 	assert_int_equal(data.size, MASK_BYTES + 1);
