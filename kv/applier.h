@@ -41,10 +41,4 @@ void *kv_apply_main(void *kv);
 /* node_client.commit; context is kv. */
 void kv_on_commit(void *context, struct entry **entries, size_t count);
 
-/* The applied state has changed. Called by the applier, or before the start. */
-void kv_publish_clock(struct kv *kv);
-/* Estimate the cluster clock (kv/apply/cluster_clock.h). 0: it has not started. Any
- * thread. */
-uint64_t kv_cluster_time_ns(struct kv *kv);
-
 #endif

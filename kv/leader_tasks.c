@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kv/apply/command.h"
+#include "kv/cluster_time.h"
 #include "kv/kv_internal.h"
 #include "kv/state/damaged_state.h"
 

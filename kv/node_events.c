@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/metrics/metric.h"
 #include "kv/apply/command.h"
+#include "kv/cluster_time.h"
 #include "kv/kv_internal.h"
 #include "kv/state/snapshot.h"
 

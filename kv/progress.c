@@ -13,6 +13,19 @@ uint64_t kv_progress_interval_ms(const struct kv *kv)
 	return MAX(kv->timeout_ms / 5, 2 * KV_TICK_MS);
 }
 
+uint64_t kv_leader_deadline(const struct kv *kv)
+{
+	uint64_t since = kv->route.lost_ms;
+
+	if (kv->route.is_open) {
+		return UINT64_MAX;
+	}
+	if (kv->barriers.cut_off && kv->barriers.cut_off_ms < since) {
+		since = kv->barriers.cut_off_ms;
+	}
+	return since + kv->timeout_ms;
+}
+
 static bool is_overdue(const struct kv *kv, const struct backlog *b,
 		       uint64_t now_ms)
 {

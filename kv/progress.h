@@ -71,6 +71,11 @@ void kv_progress_hear(struct kv *kv, uint64_t sent_ms, uint64_t leader_applied);
 bool kv_progress_is_recent(const struct kv *kv, uint64_t now_ms);
 /* After this time an entry is overdue. While calls wait, keep-alives must be as frequent. */
 uint64_t kv_progress_interval_ms(const struct kv *kv);
+/* Return when calls that wait for a leader give up: timeout_ms after the leader
+ * was lost, or after this node began to wait for one. So a path walk and the
+ * open that follows share one timeout. UINT64_MAX: there is a leader. Lock
+ * held. */
+uint64_t kv_leader_deadline(const struct kv *kv);
 /* Return deadline_ms, or a later time because of progress, or an earlier one because there is
  * no leader. */
 uint64_t kv_progress_deadline(const struct kv *kv, uint64_t deadline_ms);

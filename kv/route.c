@@ -82,19 +82,6 @@ size_t kv_route_on_take(void *context, struct entry **entries, size_t count_max,
 	return count;
 }
 
-uint64_t kv_leader_deadline(const struct kv *kv)
-{
-	uint64_t since = kv->route.lost_ms;
-
-	if (kv->route.is_open) {
-		return UINT64_MAX;
-	}
-	if (kv->barriers.cut_off && kv->barriers.cut_off_ms < since) {
-		since = kv->barriers.cut_off_ms;
-	}
-	return since + kv->timeout_ms;
-}
-
 void kv_route_on_change(void *context, bool open)
 {
 	struct kv *kv = context;

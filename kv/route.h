@@ -30,11 +30,6 @@ void kv_route_deinit(struct kv_route *r);
 void kv_route_push(struct kv *kv, struct entry *e);
 /* Would the node get an entry if it asked now? Lock held. */
 bool kv_route_has_entry(const struct kv *kv, uint64_t now);
-/* Return when calls that wait for a leader give up: timeout_ms after the leader
- * was lost, or after this node began to wait for one. So a path walk and the
- * open that follows share one timeout. UINT64_MAX: there is a leader. Lock
- * held. */
-uint64_t kv_leader_deadline(const struct kv *kv);
 /* Ask for a read index if barriers need one. hurry: see barriers_ask(). */
 void kv_request_read_index(struct kv *kv, bool hurry);
 /* Is this node the leader, and has a majority answered it lately? */

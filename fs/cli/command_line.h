@@ -15,9 +15,5 @@
  * arguments_deinit() in either case. */
 [[nodiscard]] int command_line_parse(struct arguments *a, int argc, char **argv,
 				     struct buffer *problem);
-/* Name the daemon by this file, as --config does. Errors as above. */
-[[nodiscard]] int command_line_take_config(struct arguments *a,
-					   const char *path,
-					   struct buffer *problem);
 
 #endif

@@ -14,7 +14,7 @@
 #include "fs/control/default_data.h"
 #include "fs/daemon/guard/watchdog.h"
 #include "fs/daemon/shutdown.h"
-#include "fs/status/health/health_check.h"
+#include "fs/status/health/reachability.h"
 #include "fs/status/node/advice.h"
 #include "fs/tree/tree.h"
 #include "kv/status/status.h"

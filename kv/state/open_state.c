@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "kv/cluster_time.h"
 #include "kv/kv_internal.h"
 #include "kv/state/damaged_state.h"
 #include "kv/state/members_check.h"

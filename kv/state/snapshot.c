@@ -8,6 +8,7 @@
 #include "base/directory.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "kv/cluster_time.h"
 #include "kv/kv_internal.h"
 #include "kv/state/damaged_state.h"
 #include "kv/store/swappable_store.h"

@@ -8,7 +8,6 @@
 
 #include "fs/mount/paths/old_reads.h"
 #include "fs/mount/request/call_start.h"
-#include "fs/mount/request/path_check.h"
 #include "fs/tree/records/backlink.h"
 
 static struct old_reads *reads_of(const struct request *r)
@@ -79,7 +78,7 @@ void read_check_look_up(const struct request *r, bool is_found,
 
 void read_check_open(const struct request *r)
 {
-	if (path_check_reads_old_copy(r) &&
+	if (request_reads_old_copy(r) &&
 	    (r->fi.flags & O_ACCMODE) == O_RDONLY && !has_database_handle(r)) {
 		old_reads_open(reads_of(r), reader_of(r), &r->attr);
 	}
@@ -87,7 +86,7 @@ void read_check_open(const struct request *r)
 
 void read_check_read(const struct request *r)
 {
-	bool is_old = path_check_reads_old_copy(r);
+	bool is_old = request_reads_old_copy(r);
 	struct fs_attr attr;
 
 	if ((is_old || !old_reads_is_empty(reads_of(r))) &&
@@ -111,7 +110,7 @@ void read_check_copy(const struct request *r)
 
 void read_check_list(const struct request *r)
 {
-	if (path_check_reads_old_copy(r)) {
+	if (request_reads_old_copy(r)) {
 		old_reads_list(reads_of(r), reader_of(r), r->ino,
 			       r->handle->listing.end);
 	}

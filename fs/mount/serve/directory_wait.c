@@ -10,7 +10,7 @@
 #include "fs/mount/kernel/caller.h"
 #include "fs/mount/kernel/kernel_format.h"
 #include "fs/mount/saved/kernel_request.h"
-#include "fs/mount/serve/request_serve.h"
+#include "fs/mount/serve/refusal.h"
 #include "fs/mount/virtual/status_files.h"
 
 enum use { USE_NONE, USE_LOOK, USE_READ, USE_CHANGE };

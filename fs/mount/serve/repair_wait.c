@@ -12,7 +12,7 @@
 #include "fs/mount/hard/absence.h"
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/saved/kernel_request.h"
-#include "fs/mount/serve/request_serve.h"
+#include "fs/mount/serve/refusal.h"
 #include "fs/mount/virtual/event_file.h"
 #include "fs/mount/virtual/history_directory.h"
 
@@ -30,6 +30,7 @@ TAILQ_HEAD(waiter_list, waiter);
 
 struct repair_wait {
 	struct mount *mount;
+	repair_wait_serve serve;
 	pthread_t thread;
 	uint64_t began_ms;
 	atomic_bool has_old_pages;
@@ -195,10 +196,10 @@ static void release(struct mount *m, const struct waiter *waiter, int error)
 		request_refuse(m, p, buffer_bytes(&request),
 			       m->common.stopping ? ENOTCONN : error);
 	} else {
-		request_serve(m,
-			      &(struct fuse_buf){.mem = request.data,
-						 .size = request.size},
-			      p);
+		m->repair_wait->serve(m,
+				      &(struct fuse_buf){.mem = request.data,
+							 .size = request.size},
+				      p);
 	}
 	if (error == 0 && waiter->is_interrupted) { /* tell the handler */
 		(void)kernel_request_is_awaited(mount_device(m), p.unique);
@@ -285,7 +286,7 @@ static void distrust_results(const struct takeover_state *state)
 	}
 }
 
-struct repair_wait *repair_wait_new(struct mount *m)
+struct repair_wait *repair_wait_new(struct mount *m, repair_wait_serve serve)
 {
 	struct takeover_state_head *head =
 		takeover_state_head(m->config.takeover_state);
@@ -298,6 +299,7 @@ struct repair_wait *repair_wait_new(struct mount *m)
 	distrust_results(m->config.takeover_state);
 	w = mem_zalloc(sizeof *w);
 	w->mount = m;
+	w->serve = serve;
 	w->began_ms = clock_ms();
 	m->awaits_repair = true;
 	w->has_old_pages = true;

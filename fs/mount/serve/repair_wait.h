@@ -23,12 +23,17 @@
 
 #include "fs/mount/saved/pending.h"
 
+struct fuse_buf;
 struct mount;
+
+/* Serves a request whose wait is over. */
+typedef void (*repair_wait_serve)(struct mount *m, const struct fuse_buf *buf,
+				  struct pending p);
 
 /* Return nullptr unless the mount is taken over during a repair. The functions
  * below accept that. Call it after kv_await_saved_results(), and before the
  * saved results are used. */
-struct repair_wait *repair_wait_new(struct mount *m);
+struct repair_wait *repair_wait_new(struct mount *m, repair_wait_serve serve);
 /* Call it after the FUSE threads have started. inotify_start() is called now,
  * or at the end of the wait. */
 void repair_wait_start(struct mount *m);

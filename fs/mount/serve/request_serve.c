@@ -7,13 +7,13 @@
 #include "fs/mount/inotify/inotify.h"
 #include "fs/mount/kernel/copy_process.h"
 #include "fs/mount/kernel/statx_request.h"
-#include "fs/mount/maps/lost_stores.h"
 #include "fs/mount/maps/mapped_files.h"
 #include "fs/mount/owners/foreign_rights.h"
 #include "fs/mount/request/shares.h"
 #include "fs/mount/saved/kernel_request.h"
 #include "fs/mount/serve/directory_wait.h"
 #include "fs/mount/serve/init.h"
+#include "fs/mount/serve/refusal.h"
 #include "fs/mount/serve/repair_wait.h"
 #include "fs/status/local/mount_health.h"
 
@@ -64,27 +64,4 @@ void request_serve(struct mount *m, const struct fuse_buf *buf,
 	} else {
 		directory_wait_serve(m, buf, pending, admit);
 	}
-}
-
-void request_record_failure(struct mount *m, struct bytes request)
-{
-	struct fuse_write_in in;
-
-	if (kernel_request_is_direct_write(request, &in)) {
-		handles_refuse_write(&m->handles, in.fh, in.offset + in.size);
-	} else if (kernel_request_is_write_back(request, &in)) {
-		lost_stores_record(m, kernel_request_header(request).nodeid,
-				   handles_get(&m->handles, in.fh), EIO);
-	}
-}
-
-void request_refuse(struct mount *m, struct pending pending,
-		    struct bytes request, int error)
-{
-	request_record_failure(m, request);
-	if (!mount_has_left(&m->common)) {
-		(void)kernel_request_reply(mount_device(m), pending.unique,
-					   error);
-	}
-	pending_end(m->config.takeover_state, &pending);
 }

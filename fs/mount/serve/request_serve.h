@@ -14,11 +14,5 @@
  *   foreign_rights_judge()   EACCES: its number is that of another user here */
 void request_serve(struct mount *m, const struct fuse_buf *buf,
 		   struct pending pending);
-/* Answer a request that no handler has with a positive errno, and remove its
- * record. */
-void request_refuse(struct mount *m, struct pending pending,
-		    struct bytes request, int error);
-/* Only record what such a failure means for its file. The holder may have answered. */
-void request_record_failure(struct mount *m, struct bytes request);
 
 #endif

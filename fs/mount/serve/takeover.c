@@ -21,6 +21,7 @@
 #include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/paths/old_paths.h"
 #include "fs/mount/saved/kernel_request.h"
+#include "fs/mount/serve/refusal.h"
 #include "fs/mount/serve/repair_wait.h"
 #include "fs/mount/serve/request_serve.h"
 #include "fs/mount/truncate/truncate_order.h"
@@ -386,7 +387,7 @@ void takeover_resume(struct mount *m)
 	if (head->must_end_session || head->was_stopped) {
 		kv_give_up_continued_session(m->kv);
 	}
-	m->repair_wait = repair_wait_new(m);
+	m->repair_wait = repair_wait_new(m, request_serve);
 	kernel_requests_reconcile(state, mount_device(m));
 	attr_cache_inherit(m->attrs);
 	dentry_cache_inherit(m->names);

@@ -14,6 +14,7 @@
 #include "fs/status/health/lost_locks.h"
 #include "fs/status/health/owner_report.h"
 #include "fs/status/health/progress_report.h"
+#include "fs/status/health/reachability.h"
 #include "fs/status/health/reload_report.h"
 #include "fs/status/health/tree_report.h"
 #include "fs/status/health/unfinished_report.h"
@@ -31,12 +32,6 @@ enum {
 };
 
 /* --- The cluster ---------------------------------------------------------- */
-
-bool health_awaits_address(const struct kv_status *status)
-{
-	return status->node.listens[0] == '\0' &&
-	       status->node.advertised_address[0] != '\0';
-}
 
 static void check_quorum(const struct kv_status *s, struct health *h)
 {
@@ -56,13 +51,6 @@ static void check_quorum(const struct kv_status *s, struct health *h)
 			   "writes wait: this node has no session "
 			   "with its cluster yet");
 	}
-}
-
-bool health_is_down(const struct kv_status *status, const struct node_member *m)
-{
-	return !kv_status_is_self(status, m) && m->standing != WIRE_INVITED &&
-	       (!m->connected ||
-		kv_status_ms_since(status, m->heard) >= HEALTH_SILENT_MS);
 }
 
 #define DIVERGED_REMEDY                                                        \

@@ -23,10 +23,4 @@ void health_set_guard(int socket);
  * until the next call; nullptr: there is none. Call this while the daemon does not serve. */
 void health_set_data_danger(const char *what);
 
-/* Has the member joined, but does not answer? Pure. */
-bool health_is_down(const struct kv_status *status,
-		    const struct node_member *m);
-/* Does the node listen nowhere, because its address or its name is missing? */
-bool health_awaits_address(const struct kv_status *status);
-
 #endif

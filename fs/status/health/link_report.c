@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/address.h"
-#include "fs/status/health/health_check.h"
 #include "fs/status/health/progress_report.h"
+#include "fs/status/health/reachability.h"
 
 /* Why a member is down. A later cause tells more, and decides the advice for the
  * quorum. */

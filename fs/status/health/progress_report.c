@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "fs/status/health/progress_report.h"
 
-#include "fs/status/health/health_check.h"
+#include "fs/status/health/reachability.h"
 
 static const struct {
 	const char *what;

@@ -25,7 +25,7 @@ static enum kv_outcome outcome_after_repair(enum kv_outcome before, int error)
 	saved->outcome = before;
 	takeover_state_head(state)->awaits_repair = true;
 
-	repair_wait_free(repair_wait_new(&m));
+	repair_wait_free(repair_wait_new(&m, nullptr));
 
 	after = pending_outcome(p.record, 0);
 	buffer_deinit(&result);
