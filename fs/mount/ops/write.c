@@ -290,7 +290,8 @@ static int invalidate_cache(struct request *r)
 
 /* --- The request ---------------------------------------------------------- */
 
-/* All that can delay or refuse a write, after the gates in serve/request_serve.h. */
+/* What can delay or refuse a write(2), after the gates in serve/request_serve.h. A stage that
+ * waits for a commit fails if that does. The pages of a map have a list in maps/dirty_pages.c. */
 /* clang-format off */
 static const struct stage write_stages[] = {
 	{.run = find_place},                               /* EIO if it may not be an append */
@@ -299,7 +300,7 @@ static const struct stage write_stages[] = {
 	{.run = await_earlier_piece},                      /* of an asynchronous write, or EIO */
 	{.run = keep_frame, .when = is_uncounted},         /* SQLite's WAL is answered early */
 	{.run = count_write, .when = is_uncounted},
-	{.run = ops_check_written_path},                   /* ESTALE, after an outage */
+	{.run = ops_check_written_path},                   /* in an outage: EROFS, EAGAIN, ESTALE */
 	{.run = wal_frames_before_change},                 /* kept frames come first */
 	{.run = truncate_order_write},                     /* so do deferred truncations */
 	{.run = complete_operation},
@@ -307,12 +308,12 @@ static const struct stage write_stages[] = {
 	{.run = gathered_call_take},                       /* reads the caller's memory */
 	{.run = split_append_await_turn, .when = appends}, /* other nodes append first */
 	{.run = map_turns_before_change},                  /* another node maps the file */
-	{.run = stage_propose},                            /* see request_propose() */
-	{.run = map_turns_after_change},
+	{.run = stage_propose},                            /* see request.h, request_propose() */
+	{.run = map_turns_after_change},                   /* it was mapped elsewhere meanwhile */
 	{.end = judge_refusal},                            /* waits for another's long append */
 	{.run = repeat_refused},
 	{.end = note_failure},
-	{.run = note_applied},
+	{.run = note_applied},                             /* EIO if an append missed its place */
 	{.run = invalidate_cache},                         /* the kernel drops its pages */
 	{.run = reply},
 	{},

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* stages.h - runs a request through the list of stages of its operation.
  *
- * A handler describes the request and starts its list. A stage has one job, and knows nothing of
- * the others. It returns one of these:
+ * A handler describes the request and starts its list. A stage has one job, and does not call the
+ * next one. It returns one of these:
  *
  *   0              The request goes on.
  *   an errno       The request has failed. Only the rows with an `end` still run.
@@ -13,7 +13,9 @@
  *
  *   SG1  A wait may end on any thread, even before the stage has returned. So nobody touches the
  *        request once a stage has returned STAGE_WAITS (request.h, Q2).
- *   SG2  A stage that waits must first copy what the request has borrowed (request_keep_data()). */
+ *   SG2  A stage that waits must first copy what the request has borrowed (request_keep_data()).
+ *   SG3  After a takeover, a request runs through its list again, although its proposal may have
+ *        been applied (saved/pending.h, pending_outcome()). A stage must not refuse it then. */
 #ifndef FS_MOUNT_REQUEST_STAGES_H
 #define FS_MOUNT_REQUEST_STAGES_H
 
