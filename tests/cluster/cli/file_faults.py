@@ -143,7 +143,8 @@ def a_command_restarts_if_its_path_has_changed_since_the_proofs(d):
     """Otherwise `get --default` would call a file missing that never was."""
     for removal in "rm -r old", "rm old/f":
         shell(N1 / d, "rm -rf now old; mkdir now; touch now/f")
-        tunnel = Tunnel(N1 / d).reach(N1 / d / "now").reach(N1 / d / "now/f")
+        now = N1 / d / "now"
+        tunnel = Tunnel(N1 / d).reach(now).reach(now / "f").search(now)
         shell(N1 / d, f"mv now old; mkdir now; touch now/f; {removal}")
         answer = tunnel.ask("get-default", "/f")
         os.close(tunnel.fd)
