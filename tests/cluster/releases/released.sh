@@ -111,6 +111,7 @@ must in_time "$RAFTFSCTL" set "${MNT[1]}/key" root
 [[ $(set_by_user 2>&1) = *'needs level 8'* && $(<"${MNT[1]}/key") = root ]] ||
 	fail "at level 7, a user's set may write to a file that has just lost its name"
 must rm "${MNT[1]}/key"
+must change
 must ctl 1 level now
 must test "$(status_of 1 level)" = 8
 holds "the data folder at level 8" "$CLUSTER_DIR/tree"
