@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* refusal.h - fails a request that no handler has. */
+/* refusal.h - fails a request that has not reached a handler. */
 #ifndef FS_MOUNT_SERVE_REFUSAL_H
 #define FS_MOUNT_SERVE_REFUSAL_H
 
 #include "fs/mount/request/request.h"
 
-/* Answer a request that no handler has with a positive errno, and remove its
+/* Fail a request that has not reached a handler with a positive errno, and remove its
  * record. */
 void request_refuse(struct mount *m, struct pending pending,
 		    struct bytes request, int error);
