@@ -380,6 +380,18 @@ static struct append_call call_after(const struct request *r)
 	return c;
 }
 
+/* Has the call that was guessed to go on done so? The next piece of an asynchronous one can
+ * arrive while r is proposed. */
+static bool confirms_guess(const struct request *r,
+			   const struct append_state *s,
+			   const struct append_call *c)
+{
+	return c->rest != APPEND_REST_GUESSED &&
+	       (r->write.rest == APPEND_REST_GUESSED ||
+		(r->write.continues && s->call.rest == APPEND_REST_GUESSED &&
+		 count_guesses(r, s) < GUESSES_MAX));
+}
+
 void split_append_end(struct request *r, bool was_applied)
 {
 	enum { PAUSE_MIN_MS = 10, PAUSE_MAX_MS = 100 };
@@ -392,9 +404,7 @@ void split_append_end(struct request *r, bool was_applied)
 	} else if (s->call.unique != c.unique) {
 		if (r->write.continues && c.rest == APPEND_REST_GUESSED) {
 			c.guess_count = count_guesses(r, s);
-		} else if (r->write.continues &&
-			   s->call.rest == APPEND_REST_GUESSED &&
-			   count_guesses(r, s) < GUESSES_MAX) {
+		} else if (confirms_guess(r, s, &c)) {
 			*guess_of(r) = (struct guess){};
 		}
 		s->call = c;
