@@ -76,6 +76,14 @@ static bool changes_rights_of_ino(const struct fs_op *op, unsigned changes)
 		(op->valid & (FS_SET_MODE | FS_SET_UID | FS_SET_GID)));
 }
 
+/* An open for writing must find a running program (ops/program_marks.h), and a node that has the
+ * pages of a map (ops/op_empty.h). */
+static bool concerns_writers(const struct fs_op *op)
+{
+	return op->kind == FS_OP_ASK_TURN ||
+	       (op->kind == FS_OP_EXECUTE && (op->flags & FS_UNUSED) == 0);
+}
+
 struct kv_cache_keys fs_cache_keys_of_op(const struct fs_op *op)
 {
 	unsigned changes = op_table_row(op)->changes;
@@ -94,8 +102,7 @@ struct kv_cache_keys fs_cache_keys_of_op(const struct fs_op *op)
 		       OP_CHANGES_LINKS)) {
 		add(&keys, op->ino);
 	}
-	/* An open for writing must find the mark (ops/program_marks.h). */
-	if (op->kind == FS_OP_EXECUTE && (op->flags & FS_UNUSED) == 0) {
+	if (concerns_writers(op)) {
 		add(&keys, op->ino);
 	}
 	if (changes_rights_of_ino(op, changes)) {

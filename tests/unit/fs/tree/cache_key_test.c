@@ -268,6 +268,14 @@ TEST(a_write_has_only_the_key_of_its_file)
 	assert_int_equal(fs_cache_keys_of_op(&op).count, 1);
 }
 
+/* Otherwise a node that lags could defer a truncation, which a write-back then defeats. */
+TEST(an_open_does_not_miss_a_turn)
+{
+	struct fs_op op = {.kind = FS_OP_ASK_TURN, .ino = 7};
+
+	assert_true(has(&op, 7));
+}
+
 TEST(a_link_counts_as_a_change_of_rights)
 {
 	struct fs_op op = {.kind = FS_OP_LINK,
