@@ -232,10 +232,6 @@ static int note_applied(struct request *r)
 
 	wal_frames_written(r, 0);
 	r->error = write_place_has_missed(r) ? EIO : 0;
-	r->write.has_stale_cache =
-		handle_write_end(&m->handles, r->handle, true, is_from_pages(r),
-				 end) ||
-		r->result.offset + r->result.written != end;
 	if (r->error == 0) {
 		kernel_inodes_raise_size(&m->inodes, r->ino, end);
 	}
@@ -243,6 +239,11 @@ static int note_applied(struct request *r)
 		split_append_end(r, true);
 	}
 	write_place_end(r, true);
+	/* This lets the next piece begin, which must find all of the above. */
+	r->write.has_stale_cache =
+		handle_write_end(&m->handles, r->handle, true, is_from_pages(r),
+				 end) ||
+		r->result.offset + r->result.written != end;
 	if (r->text.size > 0 && r->handle->inode->memory != nullptr) {
 		database_memory_update(r->handle->inode->memory,
 				       r->result.offset, r->op.data);
