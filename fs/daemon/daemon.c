@@ -78,8 +78,7 @@ static void on_fatal(void *context, const char *line)
 {
 	struct daemon *d = context;
 
-	if (!d->daemonize.has_reported &&
-	    d->fd_store.keeping.origin == ORIGIN_SELF) {
+	if (!d->daemonize.has_reported && !d->fd_store.takes_over) {
 		struct timespec until = wait_until(MOUNTING_MS);
 
 		(void)pthread_mutex_clocklock(&mounting, CLOCK_MONOTONIC,
@@ -217,16 +216,10 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	}
 	if (rc == 0) {
 		/* A shutdown may cut the replay of the log short, but not for
-		 * the restoration above. A takeover needs the whole log too,
-		 * because it continues requests that have passed their
-		 * barrier. With a holder, the shutdown prevents the takeover. */
-		config.is_shutting_down =
-			d->fd_store.keeping.origin == ORIGIN_PREDECESSOR
-				? nullptr
-				: is_shutting_down;
+		 * the restoration above. It then prevents a takeover. */
+		config.is_shutting_down = is_shutting_down;
 		rc = open_kv(d, &config, problem);
 	}
-	fd_store_node_opened(&d->fd_store);
 	if (rc == STATUS_FOREIGN) {
 		advise_on_owner(&d->options, problem);
 	} else if (rc == STATUS_NO_SPACE ||
@@ -395,7 +388,7 @@ static int open_mount(struct daemon *d, struct buffer *problem)
 			: &unshared;
 	int rc;
 
-	if (d->fd_store.keeping.origin == ORIGIN_SELF) {
+	if (!d->fd_store.takes_over) {
 		covered_dir_measure(o->mountpoint, covered,
 				    &d->readiness.covered);
 	} else if (mount_facts_have_other_pids(
@@ -433,8 +426,8 @@ static void warn_if_in_memory(const char *data)
 
 static int start(struct daemon *d, struct buffer *problem)
 {
-	bool uses_holder = d->fd_store.keeping.origin == ORIGIN_HOLDER;
-	int rc = uses_holder ? kept_mount_claim(&d->fd_store, problem) : 0;
+	bool takes_over = d->fd_store.takes_over;
+	int rc = takes_over ? kept_mount_claim(&d->fd_store, problem) : 0;
 
 	if (rc == 0) {
 		rc = open_node(d, problem);
@@ -444,23 +437,19 @@ static int start(struct daemon *d, struct buffer *problem)
 		warn_if_in_memory(d->options.data);
 		d->readiness.kv = d->kv;
 		owner_survey_start(d->kv);
-		mount_health_set(MOUNT_HEALTH_NOT_SERVED, uses_holder);
+		mount_health_set(MOUNT_HEALTH_NOT_SERVED, takes_over);
 		mount_health_set_kept(d->options.keeps_mount);
 		rc = open_control(d, problem);
 	}
-	if (rc == 0 && d->fd_store.keeping.origin != ORIGIN_SELF) {
+	if (rc == 0 && takes_over) {
 		readiness_start_early(&d->readiness);
-	}
-	if (rc == 0 && uses_holder) {
 		rc = await_kept_mount(d, problem);
 	}
 	if (rc == 0 && !d->options.no_mount) {
-		fd_store_take_device(&d->fd_store, d->kv);
 		pthread_mutex_lock(&mounting);
 		rc = open_mount(d, problem);
 		pthread_mutex_unlock(&mounting);
 	}
-	fd_store_started(&d->fd_store);
 	return rc;
 }
 
@@ -505,8 +494,10 @@ static int serve(struct daemon *d)
 {
 	int rc = 0;
 
-	fd_store_put(&d->fd_store,
-		     d->mount != nullptr ? mount_device(d->mount) : 0);
+	if (d->mount != nullptr) {
+		kept_mount_serve(&d->fd_store, mount_device(d->mount));
+	}
+	fd_store_put(&d->fd_store);
 	readiness_start(&d->readiness);
 	if (d->mount == nullptr) {
 		while (!shutdown_wait(-1)) {
@@ -544,7 +535,8 @@ int daemon_run(struct daemon *d)
 		buffer_reset(&problem);
 		buffer_printf(&problem, "%s", d->failure);
 	}
-	if (rc != 0 && d->fd_store.link != nullptr && d->mount == nullptr) {
+	if (rc != 0 && d->fd_store.link != nullptr && d->mount == nullptr &&
+	    !d->fd_store.has_inherited) {
 		log_info("the holder keeps its mount");
 	}
 	stop(d);
@@ -612,7 +604,7 @@ static int wait_for_resources(struct daemon *d, struct buffer *problem)
 	const struct options *o = &d->options;
 	struct mount_config mount = mount_config_of(d);
 	CLEANUP(buffer_deinit) struct buffer ignored = {};
-	int rc = o->no_mount || d->fd_store.keeping.origin == ORIGIN_HOLDER
+	int rc = o->no_mount || d->fd_store.takes_over
 			 ? 0
 			 : mount_prepare(&mount, problem);
 

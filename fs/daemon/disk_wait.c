@@ -112,11 +112,12 @@ static int start_again(const struct daemon *d)
 	struct reexec next = d->reexec;
 
 	log_info("the data disk is mounted: starting again");
-	if (d->fd_store.keeping.restarter == RESTARTER_SYSTEMD) {
+	if (d->fd_store.restarter == RESTARTER_SYSTEMD) {
 		return EXIT_DISK_HAS_COME;
 	}
 	/* After a restart, a kept mount that is missing counts as unmounted. */
 	next.cause = d->options.no_mount ? REEXEC_UPGRADE : REEXEC_RESTART;
+	next.stored = fd_store_passed_on(&d->fd_store);
 	log_flush();
 	shutdown_hand_over_signals();
 	if (shutdown_wait(0)) {

@@ -31,7 +31,6 @@
 #include "fs/daemon/recover.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/inotify/injector.h"
-#include "fs/mount/mountpoint/auto_unmount.h"
 #include "fs/status/health/health_check.h"
 #include "fs/status/node/advice.h"
 
@@ -125,9 +124,6 @@ static int daemonize_and_run(struct daemon *d)
 	metrics_start();
 	if (!o->no_mount) {
 		injector_start(o->mountpoint);
-	}
-	if (!o->no_mount && o->auto_unmount) {
-		auto_unmount_start(o->mountpoint);
 	}
 	shutdown_catch_signals();
 	return daemon_run(d);

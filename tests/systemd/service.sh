@@ -101,6 +101,9 @@ a_crash_keeps_mount_open_file_and_lock() {
 		writer_goes_on
 	done
 	eventually n1 'pgrep --count raftfs-sentry | grep -x 1'
+	pid=$(daemon)
+	run 'systemctl kill --signal KILL raftfs' # the holder too
+	is_succeeded "$pid"
 	writer_goes_on
 }
 
@@ -174,10 +177,10 @@ no_call_hangs_if_the_service_cannot_come_back() {
 	run "install -b -S .good /root/spoilt /usr/bin/raftfs && kill -KILL $(daemon)"
 	eventually n1 'systemctl is-failed raftfs'
 	gives n1 'systemctl show --value --property NRestarts raftfs' 1
-	gives n1 'touch /mnt/raftfs/key' 'touch: *connect*'
-	eventually n1 '! pgrep raftfs'
+	gives n1 'touch /mnt/raftfs/key' 'touch: *timed out'
 	run "mv /usr/bin/raftfs.good /usr/bin/raftfs"
 	run "systemctl start raftfs && touch /mnt/raftfs/key"
+	eventually n1 'pgrep --count raftfs-holder | grep -x 1'
 }
 
 users_of_the_tree_start_after_it_and_stop_before() {

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,18 +44,10 @@ static void load(void)
 /* The node locks its data directory. */
 int flock(int fd, int operation)
 {
-	hold("node", SLEEP_MS);
-	return (int)syscall(SYS_flock, fd, operation);
-}
-
-/* raftfs-vacancy begins by blocking all signals. */
-int sigprocmask(int how, const sigset_t *set, sigset_t *oset)
-{
-	if (how == SIG_SETMASK && set != nullptr && sigismember(set, SIGSEGV)) {
-		hold("vacancy", SLEEP_MS);
+	if (operation & LOCK_EX) {
+		hold("node", SLEEP_MS);
 	}
-	errno = pthread_sigmask(how, set, oset);
-	return errno == 0 ? 0 : -1;
+	return (int)syscall(SYS_flock, fd, operation);
 }
 
 /* The control socket follows the node. This step never ends. */

@@ -2,6 +2,7 @@
 #include "fs/daemon/guard/fd_store.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,85 +15,64 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "base/thread.h"
-#include "base/wait.h"
+#include "base/mem.h"
 #include "fs/daemon/guard/config_copy.h"
 #include "fs/daemon/guard/guard.h"
 #include "fs/daemon/guard/sentry.h"
 #include "fs/daemon/holder/holder_link.h"
 #include "fs/daemon/holder/mount_facts.h"
+#include "fs/daemon/holder/presence.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/cache/invalidate_process.h"
-#include "fs/mount/hard/absence.h"
 #include "fs/mount/kernel/copy_process.h"
 #include "fs/mount/mountpoint/fuse_connection.h"
 #include "fs/mount/serve/takeover.h"
 #include "fs/status/local/mount_health.h"
-
-#define DEVICE_IS_BUSY "the process that answers its calls is frozen"
-
-enum { ALARM_POLL_MS = 100 };
-
-/* --- Who keeps the mount -------------------------------------------------- */
-
-struct keeping fd_store_derive(struct keeping_facts facts)
-{
-	struct keeping k = {RESTARTER_NOBODY, KEEPER_NOBODY, ORIGIN_SELF};
-
-	if (facts.has_guard) {
-		k.restarter = RESTARTER_GUARD;
-		k.keeper = KEEPER_GUARD;
-	} else if (facts.has_systemd) {
-		k.restarter = RESTARTER_SYSTEMD;
-		k.keeper = KEEPER_SYSTEMD;
-	}
-	k.keeper = facts.keeps_mount ? KEEPER_HOLDER : k.keeper;
-	if (facts.keeps_mount || facts.finds_holder) {
-		k.origin = ORIGIN_HOLDER;
-	} else if (facts.has_inherited) {
-		k.origin = ORIGIN_PREDECESSOR;
-	}
-	return k;
-}
-
-static void derive(struct fd_store *s, bool finds_holder)
-{
-	s->keeping = fd_store_derive((struct keeping_facts){
-		.has_guard = s->reexec->guard >= 0,
-		.has_systemd = getenv("NOTIFY_SOCKET") != nullptr,
-		.keeps_mount = s->options->keeps_mount,
-		.has_inherited = s->takeover_state != nullptr,
-		.finds_holder = finds_holder});
-}
 
 static struct takeover_state_head *head_of(const struct fd_store *s)
 {
 	return takeover_state_head(s->takeover_state);
 }
 
-void fd_store_forked(struct fd_store *s)
+/* Did its last daemon or this one get it from a holder that keeps it over a stop? */
+static bool is_kept(const struct fd_store *s)
 {
-	derive(s, s->keeping.origin == ORIGIN_HOLDER);
-	if (s->keeping.origin != ORIGIN_PREDECESSOR || head_of(s)->is_hard ||
-	    s->options->lacks_disk) {
-		return;
-	}
-	vacancy_mark(s->takeover_state, head_of(s)->serving_generation);
-	s->deadline_ms = head_of(s)->vacant_ms + s->options->timeout_ms;
-	s->vacancy = (struct vacancy){.state = s->takeover_state,
-				      .device = s->device,
-				      .guard = s->reexec->guard,
-				      .timeout_ms = s->options->timeout_ms,
-				      .is_upgrade = s->reexec->cause ==
-						    REEXEC_UPGRADE};
-	vacancy_start(&s->vacancy);
+	return s->takeover_state != nullptr && head_of(s)->holder[0] != '\0' &&
+	       !holder_socket_is_unkept(head_of(s)->holder);
 }
 
 /* --- The guard and systemd ------------------------------------------------ */
 
+static enum restarter find_restarter(const struct reexec *r)
+{
+	if (r->guard >= 0) {
+		return RESTARTER_GUARD;
+	}
+	return getenv("NOTIFY_SOCKET") != nullptr ? RESTARTER_SYSTEMD
+						  : RESTARTER_NOBODY;
+}
+
+void fd_store_forked(struct fd_store *s)
+{
+	s->restarter = find_restarter(s->reexec);
+}
+
+static bool has_lost_guard(const struct fd_store *s)
+{
+	struct pollfd guard = {.fd = s->reexec->guard};
+
+	return poll(&guard, 1, 0) == 1 && (guard.revents & POLLHUP) != 0;
+}
+
+bool fd_store_allows_successor(const struct fd_store *s)
+{
+	return s->options->keeps_mount ||
+	       (s->restarter != RESTARTER_NOBODY && !has_lost_guard(s));
+}
+
 struct descriptors fd_store_descriptors(const struct fd_store *s)
 {
-	if (s->link != nullptr && s->keeping.keeper == KEEPER_HOLDER) {
+	if (s->link != nullptr && s->options->keeps_mount) {
 		return holder_link_descriptors(s->link);
 	}
 	if (s->takeover_state == nullptr) {
@@ -103,9 +83,14 @@ struct descriptors fd_store_descriptors(const struct fd_store *s)
 				     takeover_state_fd(s->takeover_state)}};
 }
 
+struct descriptors fd_store_passed_on(const struct fd_store *s)
+{
+	return is_kept(s) ? (struct descriptors){} : fd_store_descriptors(s);
+}
+
 static void remove_stored(const struct fd_store *s, char message)
 {
-	if (s->keeping.restarter == RESTARTER_GUARD) {
+	if (s->restarter == RESTARTER_GUARD) {
 		(void)descriptors_send(s->reexec->guard, bytes_of(&message, 1),
 				       &(struct descriptors){});
 	} else {
@@ -117,25 +102,23 @@ static void remove_stored(const struct fd_store *s, char message)
 	}
 }
 
-/* The guard may be of an older release, so it is only told a time. Under a holder,
- * that time does not limit the mount. */
-static uint32_t successor_ms(const struct fd_store *s)
+/* This is the time for the start of an upgrade. A guard of 1.0.0 also applies it after a crash,
+ * and then gives up a mount that is not kept. */
+static uint32_t successor_ms(const struct fd_store *s, bool upgrades)
 {
 	const struct options *o = s->options;
 
-	return o->is_hard && s->keeping.keeper != KEEPER_HOLDER
+	return !o->keeps_mount && (o->is_hard || !upgrades)
 		       ? MAX(o->timeout_ms, LIMIT_HARD_ABSENCE_MS)
 		       : o->timeout_ms;
 }
 
-static void send_to_guard(const struct fd_store *s, char message)
+static void send_to_guard(const struct fd_store *s, char message, bool upgrades)
 {
-	bool is_held = s->keeping.keeper == KEEPER_HOLDER || !s->is_stored;
-	struct descriptors stored =
-		is_held ? (struct descriptors){} : fd_store_descriptors(s);
+	struct descriptors stored = fd_store_passed_on(s);
 	CLEANUP(buffer_deinit) struct buffer text = {};
 
-	buffer_printf(&text, "%c%u %s", message, successor_ms(s),
+	buffer_printf(&text, "%c%u %s", message, successor_ms(s, upgrades),
 		      s->reexec->program);
 	if (!descriptors_send(s->reexec->guard, buffer_bytes(&text), &stored)) {
 		log_warn("the guard has exited: nothing restarts this daemon");
@@ -148,7 +131,7 @@ static void send_to_systemd(const struct fd_store *s)
 {
 	struct descriptors stored = fd_store_descriptors(s);
 
-	remove_stored(s, GUARD_GIVEN_UP);
+	remove_stored(s, GUARD_STARTED);
 	(void)sd_pid_notify_with_fds(
 		0, 0, "FDSTORE=1\nFDPOLL=0\nFDNAME=" REEXEC_TAKEOVER_STATE_NAME,
 		&stored.at[REEXEC_TAKEOVER_STATE], 1);
@@ -170,13 +153,12 @@ static void store_config_copy(const struct fd_store *s)
 	struct bytes text = buffer_bytes(&s->options->config_text);
 	int fd;
 
-	if (s->keeping.restarter == RESTARTER_GUARD) {
+	if (s->restarter == RESTARTER_GUARD) {
 		config_copy_write(s->reexec->config, text);
 		return;
 	}
 	remove_config_copy();
-	if (s->keeping.keeper == KEEPER_HOLDER &&
-	    (fd = config_copy_create()) >= 0) {
+	if (s->options->keeps_mount && (fd = config_copy_create()) >= 0) {
 		config_copy_write(fd, text);
 		(void)sd_pid_notify_with_fds(
 			0, 0, "FDSTORE=1\nFDPOLL=0\nFDNAME=" REEXEC_CONFIG_NAME,
@@ -230,21 +212,36 @@ void fd_store_load_config(const struct reexec *r, struct options *o)
 
 /* --- The mount of the previous daemon ------------------------------------- */
 
-static const char *find_obstacle(struct fd_store *s)
+/* A guard or a sentry of 1.0.0 answers the kernel while a successor is slow to load. It has a
+ * record lock meanwhile, and stops when unserved_ms is set. */
+static bool await_device(const struct fd_store *s)
+{
+	uint64_t until_ms = clock_ms() + s->options->timeout_ms;
+	struct flock found = {.l_type = F_WRLCK};
+
+	if (head_of(s)->unserved_ms == 0) {
+		head_of(s)->unserved_ms = clock_ms();
+	}
+	while (fcntl(takeover_state_fd(s->takeover_state), F_GETLK, &found) ==
+		       0 &&
+	       found.l_type != F_UNLCK && clock_ms() < until_ms) {
+		(void)poll(nullptr, 0, 1);
+	}
+	head_of(s)->unrecorded &= ~TAKEOVER_STATE_HAS_READER;
+	return found.l_type == F_UNLCK;
+}
+
+static const char *find_obstacle(const struct fd_store *s)
 {
 	const struct options *o = s->options;
-	struct takeover_state_head *head = head_of(s);
+	const struct takeover_state_head *head = head_of(s);
 
 	if (o->no_mount || strcmp(head->mountpoint, o->mountpoint) != 0 ||
 	    strcmp(head->data, o->data) != 0) {
 		return "the mount point or the data directory has changed";
 	}
-	if (head->unserved_ms == 0) {
-		head->unserved_ms = clock_ms();
-	}
-	s->deadline_ms = head->unserved_ms + o->timeout_ms;
-	if (!vacancy_await_device(s->takeover_state, o->timeout_ms)) {
-		return DEVICE_IS_BUSY;
+	if (!await_device(s)) {
+		return "the process that answers its calls is frozen";
 	}
 	return takeover_obstacle(s->takeover_state, s->device);
 }
@@ -256,16 +253,25 @@ static void give_up(const struct fd_store *s, const char *why)
 		  why);
 	if (s->takeover_state != nullptr) {
 		takeover_abort(s->takeover_state, s->device);
+		(void)!presence_end(takeover_state_fd(s->takeover_state));
 	}
-	remove_stored(s, GUARD_GIVEN_UP);
+	remove_stored(s, GUARD_STARTED);
 }
 
-static bool is_mounted(const struct options *o)
+/* A successor continues it, although a failed start has cost the descriptors. A daemon that
+ * a user or systemd starts anew may have other options, so it wants a mount of its own. */
+static bool finds_unkept_mount(struct fd_store *s,
+			       const struct mount_table_mount *top)
 {
-	struct mount_table_mount top;
+	CLEANUP(mem_release) char *path = holder_socket_unkept(top);
 
-	return !o->no_mount && mount_table_at(o->mountpoint, &top) &&
-	       top.is_own;
+	if (s->reexec->cause == REEXEC_FIRST) {
+		holder_link_evict(path);
+	} else if (holder_link_is_possible(path)) {
+		snprintf(s->found_holder, sizeof s->found_holder, "%s", path);
+		s->takes_over = true;
+	}
+	return s->found_holder[0] != '\0';
 }
 
 /* Without descriptors, only a holder can have a mount for this daemon. False: a
@@ -274,16 +280,22 @@ static bool inherit_nothing(struct fd_store *s)
 {
 	const struct reexec *r = s->reexec;
 	const struct options *o = s->options;
+	struct mount_table_mount top;
+	bool is_mounted = !o->no_mount && mount_table_at(o->mountpoint, &top) &&
+			  top.is_own;
 
 	/* No caller waits in a mount, so the guard needs no deadline for this
 	 * start. */
-	if (r->cause == REEXEC_UPGRADE &&
-	    s->keeping.restarter == RESTARTER_GUARD) {
-		remove_stored(s, GUARD_GIVEN_UP);
+	if (r->cause == REEXEC_UPGRADE && s->restarter == RESTARTER_GUARD) {
+		remove_stored(s, GUARD_STARTED);
 	}
-	if (s->keeping.keeper != KEEPER_HOLDER) {
-		derive(s, is_mounted(o) && holder_link_is_possible(o->holder));
-	} else if (r->cause == REEXEC_RESTART && !is_mounted(o) &&
+	if (is_mounted && finds_unkept_mount(s, &top)) {
+		return true;
+	}
+	if (!o->keeps_mount) {
+		s->takes_over =
+			is_mounted && holder_link_is_possible(o->holder);
+	} else if (r->cause == REEXEC_RESTART && !is_mounted &&
 		   !holder_link_is_possible(o->holder)) {
 		remove_stored(s, GUARD_EXITING);
 		return false;
@@ -296,8 +308,10 @@ bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 {
 	const char *obstacle;
 
-	*s = (struct fd_store){.reexec = r, .options = o};
-	derive(s, false);
+	*s = (struct fd_store){.reexec = r,
+			       .options = o,
+			       .restarter = find_restarter(r),
+			       .takes_over = o->keeps_mount};
 	if (r->stored.count == 0) {
 		return inherit_nothing(s);
 	}
@@ -315,73 +329,32 @@ bool fd_store_inherit(struct fd_store *s, struct reexec *r,
 		remove_stored(s, GUARD_EXITING);
 		return false;
 	}
-	if (head_of(s)->holder[0] != '\0') {
-		derive(s, true);
-		return true;
-	}
-	obstacle = find_obstacle(s);
+	obstacle = is_kept(s) ? nullptr : find_obstacle(s);
 	if (obstacle != nullptr) {
 		give_up(s, obstacle);
 		takeover_state_close(s->takeover_state);
 		close(s->device);
 		s->takeover_state = nullptr;
 		s->device = 0;
+		return true;
 	}
-	derive(s, false);
+	s->takes_over = true;
+	s->has_inherited = !is_kept(s);
 	return true;
 }
 
 /* The flag of a daemon that was stopped is not for one that a user starts. */
 void fd_store_yield_to_holder(const struct fd_store *s)
 {
-	if (s->reexec->cause == REEXEC_FIRST) {
+	if (s->reexec->cause == REEXEC_FIRST && !s->has_inherited) {
 		head_of(s)->is_told_to_end = false;
 	}
-	sentry_arm(0, s->takeover_state, s->device);
-	remove_stored(s, GUARD_GIVEN_UP);
-}
-
-/* The start that is in progress would resume the session, and with it the locks of
- * the mount. So the program is executed again. */
-[[noreturn]] static void give_up_and_restart(const struct fd_store *s,
-					     const char *why)
-{
-	struct reexec restart = *s->reexec;
-
-	(void)!vacancy_stop(&s->vacancy);
-	give_up(s, why);
-	log_flush();
-	restart.cause = REEXEC_RESTART;
-	log_fatal("cannot start %s again: %s", restart.program,
-		  strerror(reexec_exec(&restart)));
-}
-
-static void *await_deadline(void *context)
-{
-	struct fd_store *s = context;
-	struct absence_watch watch = {s->takeover_state, s->options->timeout_ms,
-				      0};
-
-	do {
-		struct timespec until = wait_until(ALARM_POLL_MS);
-
-		if (TEMP_FAILURE_RETRY(sem_clockwait(
-			    &s->is_in_time, CLOCK_MONOTONIC, &until)) == 0) {
-			return nullptr;
-		}
-	} while (absence_lets_wait(&watch, clock_ms()) ||
-		 clock_ms() < head_of(s)->unserved_ms + s->options->timeout_ms);
-	give_up_and_restart(s, "the start takes too long");
-}
-
-static void stop_alarm(struct fd_store *s)
-{
-	if (s->has_alarm) {
-		sem_post(&s->is_in_time);
-		pthread_join(s->alarm, nullptr);
-		sem_destroy(&s->is_in_time);
+	head_of(s)->serving_generation++;
+	if (s->restarter == RESTARTER_GUARD) {
+		send_to_guard(s, GUARD_STARTED, false);
+	} else if (is_kept(s)) {
+		remove_stored(s, GUARD_STARTED);
 	}
-	s->has_alarm = false;
 }
 
 /* --- Start and end -------------------------------------------------------- */
@@ -406,110 +379,69 @@ static void create_takeover_state(struct fd_store *s)
 /* The kernel sends no signal for a guard that has exited already. */
 static void end_with_guard(const struct fd_store *s)
 {
-	struct pollfd guard = {.fd = s->reexec->guard};
-
 	(void)prctl(PR_SET_PDEATHSIG, SHUTDOWN_SIGNAL);
-	if (poll(&guard, 1, 0) == 1 && (guard.revents & POLLHUP) != 0) {
+	if (has_lost_guard(s)) {
 		(void)kill(getpid(), SHUTDOWN_SIGNAL);
 	}
+}
+
+/* Even without a quorum, the mount should be served before the holder fails its calls. But a
+ * late successor needs time to learn what has become of the interrupted changes. */
+static uint64_t resume_deadline_ms(const struct fd_store *s)
+{
+	uint64_t timeout_ms = s->options->timeout_ms;
+	uint64_t since_ms = head_of(s)->unserved_ms;
+
+	if (clock_ms() > since_ms + timeout_ms / 2) {
+		since_ms = clock_ms();
+	}
+	return since_ms + timeout_ms - timeout_ms / 10;
 }
 
 struct kv_session_resume fd_store_begin(struct fd_store *s)
 {
 	struct kv_session_resume resume = {};
-	const struct keeping k = s->keeping;
+	const struct options *o = s->options;
 
-	if (k.restarter == RESTARTER_GUARD && s->options->foreground) {
+	if (s->restarter == RESTARTER_GUARD && o->foreground) {
 		/* The caller knows only the process id of the guard. */
 		end_with_guard(s);
 	}
-	if (k.keeper != KEEPER_NOBODY && k.origin == ORIGIN_SELF &&
-	    !s->options->no_mount) {
+	if (!s->takes_over && !o->no_mount &&
+	    (s->restarter != RESTARTER_NOBODY || o->auto_unmount)) {
 		create_takeover_state(s);
 	}
 	if (s->takeover_state != nullptr) {
 		resume.resume_point = &head_of(s)->resume_point;
 		shutdown_set_signal_flag(&head_of(s)->is_told_to_end);
 	}
-	if (!s->options->no_mount) {
-		invalidate_process_start(s->options->mountpoint);
+	if (!o->no_mount) {
+		invalidate_process_start(o->mountpoint);
 		copy_process_start(FUSE_CONNECTION_WAITER);
-		s->sentry =
-			sentry_start(s->options->mountpoint, s->takeover_state,
-				     s->options->timeout_ms);
+		s->sentry = sentry_start(o->mountpoint);
 		mount_health_watch(MOUNT_HEALTH_NO_SENTRY, s->sentry);
 	}
-	if (k.origin == ORIGIN_HOLDER) {
+	if (s->takes_over) {
 		holder_link_start(s->link);
-		s->deadline_ms = clock_ms() + s->options->timeout_ms;
-	} else if (s->vacancy.child.pid != 0) {
-		/* Even a late successor needs time to settle interrupted changes. */
-		uint64_t settled_ms = clock_ms() + s->options->timeout_ms / 2;
-
-		s->deadline_ms = MAX(s->deadline_ms, settled_ms);
-	}
-	if (k.origin != ORIGIN_SELF) {
-		/* The mount must be served in time even without a quorum. */
-		resume.deadline_ms =
-			s->deadline_ms - s->options->timeout_ms / 10;
+		resume.deadline_ms = resume_deadline_ms(s);
 		takeover_list_saved_results(s->takeover_state, &resume,
 					    &s->saved_results);
 		resume.kept_session = head_of(s)->kept_session;
 	}
-	if (k.origin == ORIGIN_PREDECESSOR) {
-		s->has_alarm = true;
-		sem_init(&s->is_in_time, 0, 0);
-		thread_start(&s->alarm, "raftfs-alarm", await_deadline, s);
-		vacancy_allow_sleep(&s->vacancy, true);
-	}
 	return resume;
-}
-
-void fd_store_node_opened(struct fd_store *s)
-{
-	vacancy_allow_sleep(&s->vacancy, false);
-	stop_alarm(s);
-	buffer_deinit(&s->saved_results);
-}
-
-void fd_store_take_device(const struct fd_store *s, struct kv *kv)
-{
-	if (s->vacancy.state == nullptr) {
-		return;
-	}
-	vacancy_allow_sleep(&s->vacancy, true);
-	kv_await_saved_results(kv);
-	if (!vacancy_hand_over(&s->vacancy)) {
-		give_up_and_restart(s, DEVICE_IS_BUSY);
-	}
-	if (head_of(s)->has_failed_requests) {
-		log_warn("calls have failed, because the start has taken "
-			 "longer than --timeout");
-	}
-}
-
-void fd_store_started(struct fd_store *s)
-{
-	stop_alarm(s);
-	vacancy_end(&s->vacancy);
 }
 
 void fd_store_announce(struct fd_store *s)
 {
-	if (s->keeping.restarter == RESTARTER_GUARD && !s->is_announced) {
-		send_to_guard(s, GUARD_SERVING);
+	if (s->restarter == RESTARTER_GUARD && !s->is_announced) {
+		send_to_guard(s, GUARD_SERVING, false);
 	}
 	s->is_announced = true;
 }
 
-void fd_store_put(struct fd_store *s, int device)
+void fd_store_put(struct fd_store *s)
 {
-	const struct keeping k = s->keeping;
-
-	s->device = device;
 	if (s->takeover_state != nullptr) {
-		sentry_arm(k.keeper == KEEPER_SYSTEMD ? s->sentry : 0,
-			   s->takeover_state, device);
 		record_config(s);
 		store_config_copy(s);
 		head_of(s)->unserved_ms = 0;
@@ -518,26 +450,26 @@ void fd_store_put(struct fd_store *s, int device)
 		}
 	}
 	s->is_stored = true;
-	if (k.restarter == RESTARTER_GUARD) {
-		send_to_guard(s, GUARD_SERVING);
-	} else if (s->takeover_state != nullptr && k.keeper == KEEPER_SYSTEMD &&
-		   k.origin != ORIGIN_PREDECESSOR) {
+	if (s->restarter == RESTARTER_GUARD) {
+		send_to_guard(s, GUARD_SERVING, false);
+	} else if (s->restarter == RESTARTER_SYSTEMD && !s->has_inherited &&
+		   fd_store_passed_on(s).count > 0) {
 		send_to_systemd(s);
 	}
-	while (k.keeper != KEEPER_NOBODY && waitpid(-1, nullptr, WNOHANG) > 0) {
+	while (fd_store_allows_successor(s) &&
+	       waitpid(-1, nullptr, WNOHANG) > 0) {
 		/* Reap the children that the program had before an upgrade. */
 	}
 }
 
 void fd_store_expect_successor(const struct fd_store *s, bool expects)
 {
-	if (s->takeover_state != nullptr && expects) {
-		vacancy_mark(s->takeover_state, head_of(s)->serving_generation);
-	} else if (s->takeover_state != nullptr) {
-		head_of(s)->vacant_generation = 0;
+	if (s->restarter != RESTARTER_GUARD) {
+		return;
 	}
-	if (s->keeping.restarter == RESTARTER_GUARD) {
-		send_to_guard(s, expects ? GUARD_UPGRADING : GUARD_SERVING);
+	send_to_guard(s, GUARD_SERVING, expects); /* only this sets the time */
+	if (expects) {
+		send_to_guard(s, GUARD_UPGRADING, true);
 	}
 }
 
@@ -545,7 +477,9 @@ void fd_store_remove(const struct fd_store *s)
 {
 	remove_stored(s, GUARD_EXITING);
 	remove_config_copy();
-	sentry_cancel(s->sentry);
+	if (s->link != nullptr) {
+		holder_link_expect_nobody(s->link);
+	}
 	(void)sd_notify(0, "STOPPING=1");
 }
 
@@ -554,6 +488,7 @@ void fd_store_end(struct fd_store *s)
 	if (s->reexec != nullptr && s->reexec->config >= 0) {
 		remove_config_copy(); /* a start that has failed is no crash */
 	}
+	buffer_deinit(&s->saved_results);
 	holder_link_close(s->link);
 	copy_process_stop();
 	if (invalidate_process_stop()) {

@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -16,16 +15,11 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/os/process_title.h"
-#include "fs/daemon/guard/activity.h"
 #include "fs/daemon/guard/config_copy.h"
-#include "fs/daemon/guard/vacancy.h"
 #include "fs/daemon/shutdown.h"
-#include "fs/mount/serve/takeover.h"
 
 enum {
-	/* A successor that is able to run gives the mount up itself after
-	 * --timeout. Allow it this much longer. */
-	GRACE_MS = 500,
+	GRACE_MS = 500, /* beyond --timeout, for the start of a new program */
 	/* The guard stops after this many daemons in a row have crashed within
 	 * EARLY_CRASH_MS of their start. */
 	EARLY_CRASHES_MAX = 20,
@@ -39,42 +33,15 @@ struct guard {
 	int socket, signals;
 	pid_t daemon;
 	bool restarts;
+	bool is_restarting; /* that daemon has sent no message yet */
 	bool is_upgrading;
 	bool is_told_to_exit;
 	uint32_t timeout_ms;
-	uint32_t generation; /* of the last daemon that has died */
 	uint64_t started_ms;
 	unsigned early_crashes;
-	uint64_t give_up_ms; /* 0: there is no deadline */
+	uint64_t give_up_ms; /* of an upgrade; 0: there is no deadline */
 	int exit_code;
 };
-
-/* Closing the device is not enough, because a successor that hangs keeps it
- * open. */
-static void give_up_mount(struct guard *g)
-{
-	struct descriptors *stored = &g->next->stored;
-	struct takeover_state *state =
-		stored->count > 0
-			? takeover_state_open(stored->at[REEXEC_TAKEOVER_STATE])
-			: nullptr;
-
-	if (state != nullptr) {
-		takeover_abort(state, stored->at[REEXEC_DEVICE]);
-		takeover_state_close(state);
-		stored->count--;
-	}
-	descriptors_close(stored);
-	g->give_up_ms = 0;
-}
-
-static void expect_successor(struct guard *g)
-{
-	if (g->give_up_ms == 0 &&
-	    (g->next->stored.count > 0 || g->is_upgrading)) {
-		g->give_up_ms = clock_ms() + g->timeout_ms + GRACE_MS;
-	}
-}
 
 static void on_serving(struct guard *g, const char *text)
 {
@@ -101,46 +68,26 @@ static void read_messages(struct guard *g)
 		descriptors_close(&g->next->stored);
 		g->next->stored = stored;
 		g->give_up_ms = 0;
-		if (text[0] != GUARD_GIVEN_UP) { /* that start may still fail */
+		g->is_restarting = false;
+		if (text[0] != GUARD_STARTED) { /* that start may still fail */
 			g->is_upgrading = text[0] == GUARD_UPGRADING;
 		}
 		if (text[0] == GUARD_SERVING) {
 			on_serving(g, text + 1);
-		} else if (text[0] == GUARD_UPGRADING ||
-			   text[0] == GUARD_STARTING) {
-			expect_successor(g);
+		} else if (text[0] == GUARD_UPGRADING) {
+			g->give_up_ms = clock_ms() + g->timeout_ms + GRACE_MS;
 		} else if (text[0] == GUARD_EXITING) {
 			g->restarts = false;
 		}
 	}
 }
 
-static void mark_vacancy(struct guard *g)
-{
-	int fd = dup(g->next->stored.at[REEXEC_TAKEOVER_STATE]);
-	struct takeover_state *state = takeover_state_open(fd);
-
-	if (state == nullptr) {
-		close(fd);
-		return;
-	}
-	g->generation = takeover_state_head(state)->serving_generation;
-	vacancy_mark(state, g->generation);
-	takeover_state_close(state);
-}
-
 static void restart(struct guard *g)
 {
 	g->started_ms = clock_ms();
 	g->is_upgrading = false;
-	/* Without a mount no caller waits, and there is no older program to go
-	 * back to. So no deadline is needed. */
-	if (g->next->stored.count == 0) {
-		g->give_up_ms = 0;
-	} else {
-		mark_vacancy(g);
-	}
-	expect_successor(g);
+	g->is_restarting = true;
+	g->give_up_ms = 0;
 	g->next->cause = REEXEC_RESTART;
 	g->daemon = fork();
 	if (g->daemon == 0) {
@@ -180,7 +127,7 @@ static void on_exit_code(struct guard *g, int exit_code)
 		restart(g);
 		return;
 	}
-	if (g->give_up_ms != 0) {
+	if (g->is_restarting) {
 		log_error("%s does not start again", g->next->program);
 	}
 	g->exit_code = exit_code;
@@ -222,28 +169,6 @@ static void read_signal(struct guard *g)
 	}
 }
 
-/* The program of an upgrade has just been loaded in time, for its check. And until
- * execve(2) has succeeded, the old program reads the device. */
-static void on_deadline(struct guard *g)
-{
-	const struct vacancy_load load = {.stored = &g->next->stored,
-					  .generation = g->generation,
-					  .timeout_ms = g->timeout_ms,
-					  .is_active = activity_in_tree,
-					  .process = g->daemon,
-					  .wake_fd = g->signals};
-
-	g->give_up_ms = g->is_upgrading || g->is_told_to_exit
-				? 0
-				: vacancy_await_load(&load);
-	if (g->give_up_ms != 0) {
-		return;
-	}
-	log_error("no daemon has taken over in time");
-	give_up_mount(g);
-	(void)kill(g->daemon, SIGKILL); /* the next daemon mounts again */
-}
-
 static int watch(struct guard *g)
 {
 	struct pollfd wait[] = {{.fd = g->socket, .events = POLLIN},
@@ -253,18 +178,16 @@ static int watch(struct guard *g)
 		uint64_t now_ms = clock_ms();
 
 		if (g->give_up_ms != 0 && now_ms >= g->give_up_ms) {
-			on_deadline(g);
-			now_ms = clock_ms();
+			log_error("the new program has not started in time");
+			(void)kill(g->daemon, SIGKILL);
+			g->give_up_ms = 0;
 		}
-		(void)poll(
-			wait, COUNT_OF(wait),
-			g->give_up_ms == 0
-				? -1
-				: (int)(MAX(g->give_up_ms, now_ms) - now_ms));
+		(void)poll(wait, COUNT_OF(wait),
+			   g->give_up_ms == 0 ? -1
+					      : (int)(g->give_up_ms - now_ms));
 		read_messages(g);
 		read_signal(g);
 	}
-	give_up_mount(g);
 	return g->exit_code;
 }
 

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* guard.h - the parent process that keeps the mount where systemd does not.
+/* guard.h - the parent process that restarts the daemon where systemd does not.
  *
- * It holds the descriptors of /dev/fuse and of the takeover state. If a daemon
- * that has served dies of a signal, the guard starts its successor. If the
- * daemon exits by itself, the guard exits with the same exit code. It passes
- * TERM, INT and HUP on, and it can be process 1 of a container.
+ * If a daemon that has served dies of a signal, the guard starts its successor,
+ * with the descriptors that it was given (fd_store.h). If the daemon exits by itself,
+ * the guard exits with the same exit code. It passes TERM, INT and HUP on, and it
+ * can be process 1 of a container.
  *
- * If the new program of an upgrade does not take over in time, the guard starts
+ * If the new program of an upgrade fails or does not start in time, the guard starts
  * the daemon again from the path that it had before.
  *
  * An upgrade does not replace the guard. So its messages are an interface
- * between releases. Each is a text that begins with one of the letters below. */
+ * between releases. Each is a text that begins with one of the letters below.
+ * The descriptors that come with it, if any, replace the earlier ones. */
 #ifndef FS_DAEMON_GUARD_GUARD_H
 #define FS_DAEMON_GUARD_GUARD_H
 
@@ -19,13 +20,10 @@
 #include "fs/daemon/guard/reexec.h"
 
 enum guard_message {
-	/* "TIMEOUT_MS PROGRAM" follows. The descriptors come with it. */
-	GUARD_SERVING = 'S',
+	GUARD_SERVING = 'S',   /* "TIMEOUT_MS PROGRAM" follows */
 	GUARD_UPGRADING = 'U', /* the same, but a successor must follow */
-	/* The deadline begins again (vacancy.h). Only the descriptors come with it. */
-	GUARD_STARTING = 'W',
-	GUARD_GIVEN_UP = 'G', /* close the descriptors, and set no deadline */
-	GUARD_EXITING = 'E',  /* close them, and start no successor */
+	GUARD_STARTED = 'G',   /* it has, and may now take any time */
+	GUARD_EXITING = 'E',   /* start no successor */
 };
 
 /* Fork; call it before any thread is started. In the guard, return true when no

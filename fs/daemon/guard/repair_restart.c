@@ -29,9 +29,8 @@ static void restart(const struct fd_store *s, const char *what, bool is_counted)
 	}
 	next.repaired_ms = now_ms;
 	next.cause = REEXEC_RESTART;
-	next.stored = s->keeping.origin != ORIGIN_SELF || s->is_stored
-			      ? fd_store_descriptors(s)
-			      : (struct descriptors){};
+	next.stored = s->takes_over || s->is_stored ? fd_store_descriptors(s)
+						    : (struct descriptors){};
 	log_error("%s: the daemon starts again, to be repaired from its peers",
 		  what);
 	log_flush();
@@ -46,7 +45,7 @@ void repair_restart(const struct fd_store *s, struct daemonize *daemonize,
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
-	if (s->keeping.keeper == KEEPER_NOBODY || shutdown_wait(0)) {
+	if (!fd_store_allows_successor(s) || shutdown_wait(0)) {
 		return;
 	}
 	pthread_mutex_lock(&lock);

@@ -35,7 +35,7 @@ static const char *find_obstacle(const struct fd_store *s, const char *program)
 	if (!s->is_stored) {
 		return "the daemon does not serve its mount yet";
 	}
-	if (s->keeping.keeper == KEEPER_NOBODY) {
+	if (!fd_store_allows_successor(s)) {
 		return "the daemon runs without systemd and without "
 		       "--supervise";
 	}
@@ -109,7 +109,7 @@ static void try_upgrade(struct upgrade *u, const char *program,
 static int confirm(const struct fd_store *s, struct buffer *line)
 {
 	if (s->reexec->cause != REEXEC_UPGRADE || s->has_renewed ||
-	    (s->keeping.origin == ORIGIN_SELF && !s->options->no_mount)) {
+	    (!s->takes_over && !s->options->no_mount)) {
 		buffer_printf(line,
 			      "the daemon was restarted instead; see its log");
 		return STATUS_ENDED;

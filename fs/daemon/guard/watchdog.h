@@ -3,7 +3,7 @@
  * daemon if systemd does not.
  *
  * Process 1 reads files of the tree for its units, so it may be waiting for the very
- * daemon that it should kill. After the kill, the holder or the sentry ends that wait,
+ * daemon that it should kill. After the kill, the holder ends that wait,
  * and systemd starts the next daemon.
  *
  *   WD1  The sentry acts only on a unit with WatchdogSec=, and later than systemd would.

@@ -16,6 +16,7 @@
 #include "fs/control/holder_question.h"
 #include "fs/daemon/holder/held_mount.h"
 #include "fs/daemon/holder/holder_socket.h"
+#include "fs/daemon/holder/presence.h"
 #include "fs/daemon/holder/protocol.h"
 #include "fs/daemon/holder/waiting_calls.h"
 #include "fs/mount/saved/kernel_request.h"
@@ -25,18 +26,24 @@ enum {
 	CLIENTS_MAX = 8, /* that have not sent a request yet */
 	TICK_MS = 1000,
 	REPLACE_MS = 5000,
+	CLAIM_MS = 30000, /* for the daemon that has started it */
 	RETRY_MS = 20,
 };
 
 struct holder {
 	const struct options *options;
-	bool is_stand_in;
+	struct holder_role role;
+	bool is_kept;
+	bool unmounts;	     /* a mount that has ended */
+	bool expects_nobody; /* after the present daemon */
+	uint64_t alone_ms;   /* since when it has had no daemon */
 	uint32_t timeout_ms; /* that of the last daemon */
 	struct holder_socket socket;
 	struct held_mount mount;
 	struct waiting_calls *calls; /* nullptr: this process does not answer */
 	/* These descriptors are -1 while there is none. */
 	int probe;
+	int presence;
 	int daemon;
 	int clients[CLIENTS_MAX];
 	size_t next_client;
@@ -125,15 +132,25 @@ static void read_probe(struct holder *h)
 	start_answering(h);
 }
 
-/* Closing the device may not end a hard mount. The last daemon's raftfs-pages has it
- * open too, for as long as that waits for a write-back (serve/leave.h). */
+/* Closing the device may not end the mount. systemd has that of a mount that is not kept. The last
+ * daemon's raftfs-pages has that of a hard one, while it waits for a write-back (serve/leave.h). */
 static void remove_mount(struct holder *h)
 {
 	if (h->mount.state != nullptr && h->daemon < 0 &&
-	    takeover_state_head(h->mount.state)->is_hard) {
+	    (takeover_state_head(h->mount.state)->is_hard || !h->is_kept)) {
 		takeover_abort(h->mount.state, h->mount.device);
 	}
-	held_mount_remove(&h->mount, h->options);
+	if (h->unmounts) {
+		held_mount_remove(&h->mount, h->options);
+	}
+	held_mount_close(&h->mount);
+}
+
+static void end_mount(struct holder *h)
+{
+	stop_answering(h);
+	remove_mount(h);
+	h->is_done = true;
 }
 
 static void check_mount(struct holder *h)
@@ -142,12 +159,24 @@ static void check_mount(struct holder *h)
 		return;
 	}
 	log_info("the mount has ended");
-	stop_answering(h);
-	remove_mount(h);
+	end_mount(h);
 	if (h->daemon >= 0) {
 		(void)holder_send(h->daemon, HOLDER_UNMOUNTED, "", nullptr);
 	}
-	h->is_done = true;
+}
+
+/* Is the mount not kept, and will no daemon continue it? */
+static bool is_forsaken(const struct holder *h)
+{
+	if (h->is_kept || h->daemon >= 0) {
+		return false;
+	}
+	if (h->mount.state == nullptr) {
+		return clock_ms() >= h->alone_ms + CLAIM_MS;
+	}
+	return h->expects_nobody ||
+	       clock_ms() >=
+		       h->alone_ms + MAX(LIMIT_HARD_ABSENCE_MS, h->timeout_ms);
 }
 
 /* Exit, but leave the mount to the others that have it. */
@@ -166,6 +195,18 @@ static void reply_done(const struct holder *h, int client)
 
 	(void)holder_send(client, HOLDER_DONE, HOLDER_KNOWS_HARD_MOUNTS,
 			  &mount);
+}
+
+static int show_presence(struct holder *h, struct buffer *problem)
+{
+	close_and_clear(&h->presence);
+	if (h->is_kept ||
+	    (h->presence = presence_show(h->mount.state, h->options->holder)) >=
+		    0) {
+		return 0;
+	}
+	leave(h);
+	return status_invalid(problem, "it cannot lock the takeover state");
 }
 
 /* Make sure that the holder has a mount, and that it is the daemon's. */
@@ -192,7 +233,7 @@ static int agree_on_mount(struct holder *h, struct holder_message *m,
 	if (rc == 0) {
 		close_and_clear(&h->probe);
 	}
-	return rc;
+	return rc != 0 ? rc : show_presence(h, problem);
 }
 
 static int on_claim(struct holder *h, int client, struct holder_message *m,
@@ -231,6 +272,9 @@ static int on_renew(struct holder *h, struct buffer *problem)
 		h->is_done = true;
 		return status_invalid(problem, "%s", buffer_text(&h->failure));
 	}
+	if (show_presence(h, problem) != 0) {
+		return STATUS_INVALID;
+	}
 	start_answering(h);
 	reply_done(h, h->daemon);
 	return 0;
@@ -240,7 +284,7 @@ static int on_renew(struct holder *h, struct buffer *problem)
  * next holder gets the mount from it. */
 static int on_replace(struct holder *h, int client, struct buffer *problem)
 {
-	if (!h->is_stand_in) {
+	if (!h->role.is_stand_in) {
 		return status_invalid(problem, "it is not a stand-in");
 	}
 	log_info("another holder replaces this one");
@@ -251,6 +295,17 @@ static int on_replace(struct holder *h, int client, struct buffer *problem)
 		reply_done(h, client);
 	}
 	leave(h);
+	return 0;
+}
+
+/* A guard starts its successor at once. systemd would have passed the mount on. */
+static int on_evict(struct holder *h, int client, struct buffer *problem)
+{
+	if (h->daemon >= 0 || h->role.guard >= 0) {
+		return status_invalid(problem, "its mount goes on");
+	}
+	end_mount(h);
+	reply_done(h, client);
 	return 0;
 }
 
@@ -271,6 +326,14 @@ static int serve(struct holder *h, int client, struct holder_message *m,
 		leave(h);
 		reply_done(h, client);
 		return 0;
+	}
+	if (m->letter == HOLDER_LAST && client == h->daemon) {
+		h->expects_nobody = h->unmounts = true;
+		reply_done(h, client);
+		return 0;
+	}
+	if (m->letter == HOLDER_EVICT && !h->is_kept) {
+		return on_evict(h, client, problem);
 	}
 	return status_invalid(problem, "it does not know this request");
 }
@@ -301,6 +364,8 @@ static void read_daemon(struct holder *h)
 	if (h->daemon >= 0 && read_client(h, h->daemon) == STATUS_ENDED) {
 		log_info("the daemon has gone");
 		close_and_clear(&h->daemon);
+		h->alone_ms = clock_ms();
+		h->tick_ms = 0; /* the next one must find the socket */
 		start_answering(h);
 	}
 }
@@ -352,7 +417,7 @@ static void check_socket(struct holder *h)
 	}
 }
 
-enum { STOP, DEVICE, TABLE, PROBE, DAEMON, LISTENER, CLIENTS };
+enum { STOP, GUARD, DEVICE, TABLE, PROBE, DAEMON, LISTENER, CLIENTS };
 
 static void await_events(struct holder *h, int stop_fd, struct pollfd *wait)
 {
@@ -366,6 +431,7 @@ static void await_events(struct holder *h, int stop_fd, struct pollfd *wait)
 		due_ms = MIN(due_ms, next_ms);
 	}
 	wait[STOP] = (struct pollfd){stop_fd, POLLIN, 0};
+	wait[GUARD] = (struct pollfd){h->role.guard, 0, 0};
 	/* While a daemon serves, each of its requests would wake the holder. */
 	wait[DEVICE] = (struct pollfd){
 		h->calls != nullptr ? h->mount.device : -1, POLLIN, 0};
@@ -384,7 +450,11 @@ static void await_events(struct holder *h, int stop_fd, struct pollfd *wait)
 /* The end of a daemon comes before the claim of the next. */
 static void handle_events(struct holder *h, const struct pollfd *wait)
 {
-	if (wait[DEVICE].revents == POLLIN) {
+	if (wait[GUARD].revents != 0) {
+		close_and_clear(&h->role.guard);
+		h->expects_nobody = true;
+	}
+	if (wait[DEVICE].revents == POLLIN && !is_forsaken(h)) {
 		take_request(h, waiting_calls_read(h->calls));
 	}
 	if (wait[TABLE].revents != 0 || (wait[DEVICE].revents & POLLERR) != 0) {
@@ -407,6 +477,9 @@ static void handle_events(struct holder *h, const struct pollfd *wait)
 	if (clock_ms() >= h->tick_ms && !h->is_done) {
 		h->tick_ms = clock_ms() + TICK_MS;
 		check_socket(h);
+	}
+	if (is_forsaken(h)) {
+		end_mount(h);
 	}
 }
 
@@ -455,8 +528,8 @@ static int open_socket(struct holder *h, struct buffer *problem)
 	uint64_t until_ms = clock_ms() + REPLACE_MS;
 	int rc = holder_socket_open(&h->socket, h->options->holder, problem);
 
-	while (rc == STATUS_BUSY && !h->is_stand_in && clock_ms() < until_ms &&
-	       replace_stand_in(h)) {
+	while (rc == STATUS_BUSY && !h->role.is_stand_in &&
+	       clock_ms() < until_ms && replace_stand_in(h)) {
 		(void)poll(nullptr, 0, RETRY_MS);
 		buffer_reset(problem);
 		rc = holder_socket_open(&h->socket, h->options->holder,
@@ -465,21 +538,25 @@ static int open_socket(struct holder *h, struct buffer *problem)
 	return rc;
 }
 
-int holder_open(const struct options *o, bool is_stand_in,
+int holder_open(const struct options *o, struct holder_role role,
 		struct holder **holder, struct buffer *problem)
 {
 	struct holder *h = mem_zalloc(sizeof *h);
 	int rc;
 
 	h->options = o;
-	h->is_stand_in = is_stand_in;
+	h->role = role;
+	h->is_kept = !holder_socket_is_unkept(o->holder);
+	h->expects_nobody = !role.has_restarter;
+	h->unmounts = h->is_kept || role.auto_unmount;
+	h->alone_ms = clock_ms();
 	h->timeout_ms = o->timeout_ms;
-	h->probe = h->daemon = -1;
+	h->probe = h->presence = h->daemon = -1;
 	for (size_t i = 0; i < CLIENTS_MAX; i++) {
 		h->clients[i] = -1;
 	}
 	rc = open_socket(h, problem);
-	if (rc == 0 && h->mount.state == nullptr) {
+	if (rc == 0 && h->is_kept && h->mount.state == nullptr) {
 		h->probe = held_mount_probe(o->mountpoint);
 		rc = h->probe < 0 ? held_mount_make(&h->mount, o, problem) : 0;
 	}
@@ -498,14 +575,17 @@ int holder_open(const struct options *o, bool is_stand_in,
 void holder_close(struct holder *h)
 {
 	stop_answering(h);
-	if (h->daemon >= 0) {
+	if (h->daemon >= 0 || !h->is_kept) {
 		held_mount_close(&h->mount);
+	}
+	if (h->daemon >= 0) {
 		(void)holder_send(h->daemon, HOLDER_LEAVING, "", nullptr);
 	}
 	remove_mount(h);
 	holder_socket_close(&h->socket);
 	close_and_clear(&h->daemon);
 	close_and_clear(&h->probe);
+	close_and_clear(&h->presence);
 	for (size_t i = 0; i < CLIENTS_MAX; i++) {
 		close_and_clear(&h->clients[i]);
 	}

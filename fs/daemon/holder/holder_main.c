@@ -20,12 +20,14 @@
 #include "base/os/process_title.h"
 #include "base/status.h"
 #include "fs/daemon/daemonize.h"
-#include "fs/daemon/holder/holder.h"
 #include "fs/daemon/holder/protocol.h"
 #include "fs/daemon/options/path.h"
 
 #define TITLE "raftfs-holder"
 #define LINE_PREFIX "raftfs: "
+/* Words in the value of HOLDER_STAND_IN. */
+#define AUTO_UNMOUNT " auto_unmount"
+#define HAS_RESTARTER " restarter"
 
 /* --- The holder ----------------------------------------------------------- */
 
@@ -42,7 +44,7 @@ static int catch_signals(void)
 	return signalfd(-1, &set, SFD_CLOEXEC);
 }
 
-static int hold(const struct options *o, bool is_stand_in,
+static int hold(const struct options *o, struct holder_role role,
 		struct daemonize *daemonize, struct buffer *problem)
 {
 	int signals = catch_signals();
@@ -55,14 +57,14 @@ static int hold(const struct options *o, bool is_stand_in,
 		log_fatal("no signalfd: %s", strerror(errno));
 	}
 	if (rc == 0) {
-		rc = holder_open(o, is_stand_in, &h, problem);
+		rc = holder_open(o, role, &h, problem);
 	}
 	if (rc == 0) {
 		daemonize_ready(daemonize, nullptr);
 		(void)sd_notify(0, "READY=1");
 		rc = holder_run(h, signals, problem);
 		holder_close(h);
-	} else if (rc == STATUS_BUSY && is_stand_in) {
+	} else if (rc == STATUS_BUSY && role.is_stand_in) {
 		daemonize_ready(daemonize, nullptr); /* another was faster */
 		rc = 0;
 	}
@@ -70,9 +72,23 @@ static int hold(const struct options *o, bool is_stand_in,
 	return rc;
 }
 
+static struct holder_role role_of(const struct reexec *r)
+{
+	const char *words = getenv(HOLDER_STAND_IN);
+
+	if (words == nullptr) {
+		return (struct holder_role){.guard = -1};
+	}
+	return (struct holder_role){
+		.is_stand_in = true,
+		.auto_unmount = strstr(words, AUTO_UNMOUNT) != nullptr,
+		.has_restarter = strstr(words, HAS_RESTARTER) != nullptr,
+		.guard = r->guard};
+}
+
 int holder_main(const struct options *o, const struct reexec *r)
 {
-	bool is_stand_in = getenv(HOLDER_STAND_IN) != nullptr;
+	const struct holder_role role = role_of(r);
 	struct daemonize daemonize = {};
 	CLEANUP(buffer_deinit) struct buffer problem = {};
 	int rc;
@@ -82,7 +98,7 @@ int holder_main(const struct options *o, const struct reexec *r)
 	if (!o->foreground && daemonize_begin(&daemonize, &rc)) {
 		return rc;
 	}
-	if (is_stand_in) {
+	if (role.is_stand_in) {
 		process_title_set(TITLE);
 	} else { /* the caller knows this process by its arguments */
 		(void)prctl(PR_SET_NAME, TITLE);
@@ -92,7 +108,7 @@ int holder_main(const struct options *o, const struct reexec *r)
 		log_warn("cannot leave the working directory: %s",
 			 strerror(errno));
 	}
-	rc = hold(o, is_stand_in, &daemonize, &problem);
+	rc = hold(o, role, &daemonize, &problem);
 	if (rc != 0) {
 		daemonize_failed(&daemonize, buffer_text(&problem));
 	}
@@ -116,14 +132,20 @@ static bool is_from_systemd(const char *variable)
 }
 
 /* The path of the program may lead to another release by now, or to none. */
-static int spawn(char **argv, int output, pid_t *pid)
+static int spawn(char **argv, struct holder_role role, int output, pid_t *pid)
 {
+	CLEANUP(mem_release) char *words =
+		mem_printf(HOLDER_STAND_IN "=1%s%s",
+			   role.auto_unmount ? AUTO_UNMOUNT : "",
+			   role.has_restarter ? HAS_RESTARTER : "");
+	char **inherited = reexec_environment_new(&(struct reexec){
+		.directory = (char[]){"/"}, .guard = role.guard, .config = -1});
 	CLEANUP(buffer_deinit) struct buffer environment = {};
 	posix_spawn_file_actions_t actions;
 	int error;
 
-	add_text(&environment, HOLDER_STAND_IN "=1");
-	for (char **variable = environ; *variable != nullptr; variable++) {
+	add_text(&environment, words);
+	for (char **variable = inherited; *variable != nullptr; variable++) {
 		if (!is_from_systemd(*variable)) {
 			add_text(&environment, *variable);
 		}
@@ -131,9 +153,14 @@ static int spawn(char **argv, int output, pid_t *pid)
 	add_text(&environment, nullptr);
 	posix_spawn_file_actions_init(&actions);
 	posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
+	if (role.guard >= 0) {
+		posix_spawn_file_actions_adddup2(&actions, role.guard,
+						 role.guard);
+	}
 	error = posix_spawn(pid, proc_path(PROC_SELF, "exe").text, &actions,
 			    nullptr, argv, (void *)environment.data);
 	posix_spawn_file_actions_destroy(&actions);
+	reexec_environment_free(inherited);
 	return error;
 }
 
@@ -157,7 +184,7 @@ static void read_report(int from, struct buffer *problem)
 }
 
 /* Return 0 or an errno. */
-static int run(char **argv, struct buffer *problem)
+static int run(char **argv, struct holder_role role, struct buffer *problem)
 {
 	int ends[2];
 	pid_t pid;
@@ -166,7 +193,7 @@ static int run(char **argv, struct buffer *problem)
 	if (pipe2(ends, O_CLOEXEC) != 0) {
 		return errno;
 	}
-	error = spawn(argv, ends[1], &pid);
+	error = spawn(argv, role, ends[1], &pid);
 	close(ends[1]);
 	if (error == 0) {
 		read_report(ends[0], problem);
@@ -178,15 +205,16 @@ static int run(char **argv, struct buffer *problem)
 	return error;
 }
 
-void holder_main_start_stand_in(const struct options *o, struct buffer *problem)
+void holder_main_start_stand_in(const struct options *o, const char *socket,
+				struct holder_role role, struct buffer *problem)
 {
 	CLEANUP(mem_release) char *timeout = mem_printf(
 		"%u.%03u", o->timeout_ms / 1000, o->timeout_ms % 1000);
 	const char *options = o->fuse_options != nullptr ? o->fuse_options : "";
-	const char *argv[] = {TITLE,	   "--hold",  "--holder",    o->holder,
+	const char *argv[] = {TITLE,	   "--hold",  "--holder",    socket,
 			      "--timeout", timeout,   "-o",	     options,
 			      "--",	   o->source, o->mountpoint, nullptr};
-	int error = run((void *)argv, problem);
+	int error = run((void *)argv, role, problem);
 
 	if (error != 0) {
 		buffer_printf(problem, "cannot start a holder: %s",

@@ -16,6 +16,8 @@
 #include "base/mem.h"
 #include "base/status.h"
 
+#define UNKEPT_PREFIX "/unkept-mount-"
+
 enum { BACKLOG = 16, DIRECTORY_BYTES_MAX = 64 };
 
 /* --- The default path ----------------------------------------------------- */
@@ -52,6 +54,21 @@ char *holder_socket_default(const char *mountpoint)
 	}
 	return mem_printf("/tmp/raftfs-%u/holder-%016" PRIx64, geteuid(),
 			  hash_of(mountpoint));
+}
+
+/* A container may have a read-only /run, and XDG_RUNTIME_DIR ends with the last login. */
+char *holder_socket_unkept(const struct mount_table_mount *mount)
+{
+	return access("/run", W_OK) == 0
+		       ? mem_printf("/run/raftfs" UNKEPT_PREFIX "%s",
+				    mount->device)
+		       : mem_printf("/dev/shm/raftfs-%u" UNKEPT_PREFIX "%s",
+				    geteuid(), mount->device);
+}
+
+bool holder_socket_is_unkept(const char *path)
+{
+	return strstr(path, UNKEPT_PREFIX) != nullptr;
 }
 
 /* --- Both sides ----------------------------------------------------------- */

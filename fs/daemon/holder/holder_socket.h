@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/os/mount_table.h"
 
 enum { HOLDER_SOCKET_BYTES = 108 }; /* the longest path, with its NUL */
 
@@ -24,6 +25,9 @@ struct holder_socket {
 
 /* Return the path for an absolute mount point; mem_free() it. */
 char *holder_socket_default(const char *mountpoint);
+/* The same for a mount that is not kept. No other mount that is alive has this path. */
+char *holder_socket_unkept(const struct mount_table_mount *mount);
+bool holder_socket_is_unkept(const char *path);
 
 /* Listen at path, in place of a socket that a holder has left there. Its
  * directory is made if it is missing. STATUS_BUSY: a holder runs there.

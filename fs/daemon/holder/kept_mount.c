@@ -8,9 +8,11 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/status.h"
 #include "fs/daemon/hard_mount.h"
 #include "fs/daemon/holder/holder_link.h"
+#include "fs/daemon/holder/holder_socket.h"
 #include "fs/daemon/holder/mount_facts.h"
 #include "fs/daemon/shutdown.h"
 #include "fs/mount/serve/takeover.h"
@@ -66,7 +68,7 @@ static int find_mount(const struct fd_store *s, struct buffer *problem)
 	if (mount_table_at(s->options->mountpoint, &top) &&
 	    strcmp(top.device, head->mount.device) == 0) {
 		head->mount.id = top.id;
-	} else if (s->reexec->cause == REEXEC_FIRST ||
+	} else if ((s->reexec->cause == REEXEC_FIRST && !s->has_inherited) ||
 		   takeover_is_unmounted(s->takeover_state)) {
 		return status_invalid(
 			problem,
@@ -87,6 +89,7 @@ static int renew(struct fd_store *s, struct kv *kv, const char *why,
 		 "errors, and its bind mounts must be made again",
 		 why);
 	s->has_renewed = true;
+	s->has_inherited = false;
 	rc = holder_link_renew(s->link, problem);
 	if (rc == 0) {
 		rc = open_descriptors(s, kv, problem);
@@ -95,16 +98,34 @@ static int renew(struct fd_store *s, struct kv *kv, const char *why,
 	return rc == 0 ? find_mount(s, problem) : rc;
 }
 
-/* That holder answers, even if an upgrade has changed the options. nullptr: the
- * daemon has inherited no mount that had one. */
-static const char *previous_holder(const struct fd_store *s)
+/* Return the socket of the holder that the options ask for; mem_free() it. */
+static char *wanted_holder(const struct fd_store *s)
 {
-	const char *recorded =
+	return s->options->keeps_mount || s->takeover_state == nullptr
+		       ? mem_strdup(s->options->holder)
+		       : holder_socket_unkept(
+				 &takeover_state_head(s->takeover_state)
+					  ->mount);
+}
+
+/* The last daemon's holder answers, even if an upgrade has changed the options. */
+static void make_link(struct fd_store *s)
+{
+	CLEANUP(mem_release) char *wanted = wanted_holder(s);
+	const char *previous =
 		s->takeover_state != nullptr
 			? takeover_state_head(s->takeover_state)->holder
-			: "";
+			: s->found_holder;
 
-	return recorded[0] != '\0' ? recorded : nullptr;
+	s->link = holder_link_new(&(struct holder_link_config){
+		.options = s->options,
+		.socket = previous[0] != '\0' ? previous : wanted,
+		.had_holder = previous[0] != '\0',
+		.mount = fd_store_descriptors(s),
+		.role = {.auto_unmount = s->options->auto_unmount,
+			 .has_restarter = s->restarter != RESTARTER_NOBODY,
+			 .guard = s->reexec->guard},
+		.serves = !s->takes_over && !s->options->lacks_disk});
 }
 
 static int refuse_obstacle(const struct fd_store *s, struct buffer *problem)
@@ -121,11 +142,15 @@ static int refuse_obstacle(const struct fd_store *s, struct buffer *problem)
 
 int kept_mount_claim(struct fd_store *s, struct buffer *problem)
 {
-	struct descriptors inherited = fd_store_descriptors(s);
-	int rc = holder_link_open(previous_holder(s), s->options, &inherited,
-				  &s->link, problem);
 	const char *obstacle;
+	int rc;
 
+	make_link(s);
+	rc = holder_link_await(s->link, problem);
+	if (rc != 0) {
+		holder_link_close(s->link);
+		s->link = nullptr;
+	}
 	if (rc == 0 && s->takeover_state == nullptr) {
 		rc = open_descriptors(s, nullptr, problem);
 	}
@@ -170,14 +195,25 @@ int kept_mount_take(struct fd_store *s, struct kv *kv, struct buffer *problem)
 	const struct options *o = s->options;
 	struct takeover_state_head *head =
 		takeover_state_head(s->takeover_state);
+	CLEANUP(mem_release) char *wanted = wanted_holder(s);
 	int rc;
 
 	kv_await_saved_results(kv);
-	rc = holder_link_take_device(s->link, problem);
+	rc = holder_link_take_device(s->link, wanted, problem);
 	if (rc != 0) {
 		return rc;
 	}
-	record_holder(s, o->keeps_mount ? o->holder : "");
+	/* The holder of a mount that is not kept records itself, if it runs (presence.h). */
+	if (o->keeps_mount || strcmp(head->holder, wanted) != 0) {
+		record_holder(s, o->keeps_mount ? wanted : "");
+	}
+	if (o->keeps_mount) {
+		holder_link_start(s->link);
+	}
+	if (head->has_failed_requests && s->has_inherited) {
+		log_warn("calls have failed, because the start has taken "
+			 "longer than --timeout");
+	}
 	snprintf(head->mountpoint, sizeof head->mountpoint, "%s",
 		 o->mountpoint);
 	snprintf(head->data, sizeof head->data, "%s", o->data);
@@ -185,6 +221,22 @@ int kept_mount_take(struct fd_store *s, struct kv *kv, struct buffer *problem)
 		mount_health_warn(MOUNT_HEALTH_OTHER_OPTIONS);
 	}
 	return 0;
+}
+
+/* The thread goes on trying if there is no holder, and logs why. */
+void kept_mount_serve(struct fd_store *s, int device)
+{
+	CLEANUP(buffer_deinit) struct buffer ignored = {};
+
+	s->device = device;
+	if (s->takeover_state == nullptr || s->options->keeps_mount) {
+		return;
+	}
+	if (s->link == nullptr) {
+		make_link(s);
+	}
+	(void)!holder_link_await(s->link, &ignored);
+	holder_link_start(s->link);
 }
 
 /* If the mount is gone only from this mount namespace, the holder keeps it. */

@@ -5,7 +5,7 @@
  * state tells which session to continue. It takes the device as late as it can.
  * Until then the holder answers the kernel, so the start may take any time.
  *
- * The main thread calls these functions in this order, for ORIGIN_HOLDER. Their
+ * The main thread calls these functions in this order, if s->takes_over. Their
  * errors are those of holder_link.h. */
 #ifndef FS_DAEMON_HOLDER_KEPT_MOUNT_H
 #define FS_DAEMON_HOLDER_KEPT_MOUNT_H
@@ -26,8 +26,11 @@ void kept_mount_postpone(const struct fd_store *s);
 [[nodiscard]] int kept_mount_take(struct fd_store *s, struct kv *kv,
 				  struct buffer *problem);
 
-/* These two may be called for any daemon. */
+/* These may be called for any daemon. */
 
+/* The daemon serves this device. A mount that is not kept gets its holder now, unless it has
+ * no takeover state because nothing follows this daemon's exit. */
+void kept_mount_serve(struct fd_store *s, int device);
 /* The daemon stops. Does a holder keep the mount? If not, it must be removed. */
 bool kept_mount_stays(const struct fd_store *s);
 /* No thread reads the device any more, so the holder may. */

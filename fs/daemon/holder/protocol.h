@@ -33,6 +33,10 @@ enum holder_letter {
 	HOLDER_SERVE = 'S',   /* be my holder, and leave the device to me */
 	HOLDER_RENEW = 'R',   /* give the mount up, and make a new one */
 	HOLDER_DISMISS = 'D', /* exit, and leave the mount to me */
+	/* The next two are only for the holder of a mount that is not kept. */
+	HOLDER_LAST = 'E', /* no daemon follows me, so unmount after my exit */
+	HOLDER_EVICT =
+		'V', /* I want its place: end it if nobody will continue it */
 	/* The request of another holder to a stand-in: exit. The reply is
 	 * HOLDER_LEAVING if a daemon will bring the mount. */
 	HOLDER_REPLACE = 'P',

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* waiting_calls.h - how the holder answers the kernel while no daemon does.
- * Without a holder, fs/daemon/guard/vacancy.h does the same.
  *
  * A request is recorded in the takeover state, so a daemon that comes in time
  * serves it. It fails at the deadline, and so does what the last daemon has left

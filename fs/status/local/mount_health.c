@@ -20,7 +20,8 @@ static const struct {
 		 "let it reach the other members"},
 	[MOUNT_HEALTH_NO_HOLDER] =
 		{HEALTH_WARNING, "holder",
-		 "no holder keeps the mount, so it would end with this daemon",
+		 "no holder keeps the mount, so it could end or hang when "
+		 "this daemon exits",
 		 "start the holder again before you stop this node; see the "
 		 "log"},
 	[MOUNT_HEALTH_OTHER_OPTIONS] =
@@ -41,10 +42,6 @@ static const struct {
 		 "raftfs-sentry does not run, so calls in the mount may hang "
 		 "after a crash",
 		 "run raftfsctl upgrade, or restart raftfs when convenient"},
-	[MOUNT_HEALTH_NO_UNMOUNTER] =
-		{HEALTH_WARNING, "mount",
-		 "raftfs-unmount does not run, so auto_unmount has no effect",
-		 "restart raftfs when convenient"},
 	[MOUNT_HEALTH_REQUEST_TIMEOUT] =
 		{HEALTH_WARNING, "mount",
 		 "the kernel aborts the whole mount if one call waits too "

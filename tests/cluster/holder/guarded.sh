@@ -68,7 +68,6 @@ an_upgrade_turns_it_off() {
 	daemon_upgrade 1
 }
 
-# Without the option, the guard would give the mount up after --timeout.
 a_slow_restart_keeps_the_mount() {
 	local gate=$CLUSTER_DIR/gate
 	does container try flock un
@@ -79,7 +78,6 @@ a_slow_restart_keeps_the_mount() {
 	program_install "$RAFTFS" "$CLUSTER_DIR/slow"
 	daemon_kill9 1
 	fails_with 'timed out' ls "${BOUND[1]}"
-	sleep 1 # twice the grace period of the guard
 	echo >"$gate"
 	daemon_returns 1
 	container_works 1
@@ -97,6 +95,20 @@ a_start_without_it_ends_the_holder() {
 	! node_is_mounted 1 || fail "the mount is left"
 }
 
+without_it_the_mount_ends_after_two_minutes() {
+	local began=$SECONDS
+	start
+	puppet writer 1 file
+	node_freeze 1
+	daemon_kill9 1
+	DEADLINE=$((120 + DEADLINE)) must wait_for has_lost_the_mount writer
+	((SECONDS >= began + 120)) || fail "the mount has ended too early"
+	puppet_kill writer
+	node_thaw 1
+	daemon_returns 1
+	must node_stop 1
+}
+
 guard_begin 1
 holder_begin
 configure
@@ -105,4 +117,5 @@ container_begin 1
 does container wait flock ex
 run_parts an_upgrade_turns_it_on a_crash_and_an_upgrade_keep_locks \
 	an_edit_does_not_count_after_a_crash an_upgrade_names_another_holder \
-	an_upgrade_turns_it_off a_slow_restart_keeps_the_mount a_start_without_it_ends_the_holder
+	an_upgrade_turns_it_off a_slow_restart_keeps_the_mount a_start_without_it_ends_the_holder \
+	without_it_the_mount_ends_after_two_minutes

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # alone
 # long
-# absence_time.sh - calls on a soft mount wait about --timeout for the next daemon. Then the guard
-# gives the mount up (CRASHES in raftfs(8)), or the holder fails them, and later ones immediately
-# (WITHOUT A DAEMON in raftfs-outages(7)). PARTS=NAME runs one part.
+# absence_time.sh - calls on a soft mount wait about --timeout for the next daemon. Then the
+# holder fails them, and later ones immediately (WITHOUT A DAEMON in raftfs-outages(7)). The
+# mount ends with its guard (CRASHES in raftfs(8)). PARTS=NAME runs one part.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -47,22 +47,22 @@ the_holder_fails_calls() {
 	kept_umount 1
 }
 
-a_crash_ends_the_mount() {
+a_crash_gives() { # ERROR
 	daemon_kill9 1
-	meets_the_limit gets writer 'ENOTCONN|ECONNABORTED' write lost
+	meets_the_limit gets writer "$1" write lost
 	puppets_end
 }
 the_next_program_is_missing() {
 	start
 	must rm "$RAFTFS"
-	a_crash_ends_the_mount
+	a_crash_gives 'ENOTCONN|ECONNABORTED'
 	must wait_for node_is_gone 1
 }
 the_next_program_hangs() {
 	start
 	printf '%s\n' '#!/bin/bash' 'exec -a "$0" sleep 1d' >"$CLUSTER_DIR/hanging"
 	program_install "$RAFTFS" "$CLUSTER_DIR/hanging"
-	a_crash_ends_the_mount
+	a_crash_gives ETIMEDOUT
 }
 
 guard_begin 1

@@ -121,25 +121,21 @@ daemon_ends_if_its_guard_dies_during_its_start() {
 }
 
 # absence_time.sh measures how long they wait.
-calls_fail_after() { # COMMAND: it spoils the program
+crashes_after() { # COMMAND: it spoils the program
 	start --timeout $((1 + SLOW))
 	must "$1" "$RAFTFS"
 	daemon_kill9 1
-	must wait_for has_lost_the_mount holder
-	puppet_kill holder
 }
 calls_fail_without_a_daemon() {
-	calls_fail_after rm
+	crashes_after rm
+	must wait_for has_lost_the_mount holder
+	puppet_kill holder
 	! all_end || fail "the guard exited with code 0"
-	calls_fail_after hanging_once_install
-	mounts_anew
-}
-mounts_anew() {
+	node_is_mounted 1 || fail "the directory below the mount is uncovered"
+	crashes_after hanging_once_install
+	gets holder ETIMEDOUT write lost
+	must kill -KILL "$(pgrep --parent "${PID[1]}" --exact sleep)"
 	daemon_returns 1
-	must wait_for cluster_is_one
-	must in_time test -e "${MNT[1]}/file"
-	puppet holder 1 file
-	does holder try flock ex
 	ends_by SIGTERM
 }
 
@@ -187,8 +183,7 @@ old_program_returns() {
 	ends_by SIGTERM
 	start --timeout $((1 + SLOW))
 	upgrade_to_liar 'exec -a "$0" sleep 1d'
-	puppet_kill holder
-	KILLED=none mounts_anew
+	ends_by SIGTERM
 }
 
 has_status() { ctl 1 status >/dev/null 2>&1; }
@@ -212,7 +207,7 @@ old_program_returns_without_a_mount() {
 	PID[1]=$!
 	must wait_for has_status
 	upgrade_to_liar 'exit 1'
-	# This one first tells the guard that it has given the mount up (guard.h).
+	# This one first tells the guard that it has started (guard.h).
 	upgrade_to_liar '{ set -- $RAFTFS_SUCCESSOR; printf G >&$2; exit 1; }'
 	upgrade_to_liar 'exec -a "$0" sleep 1d'
 	must wait_for has_status
@@ -240,19 +235,14 @@ auto_unmount_has_no_guard() {
 	must wait_for is_unmounted
 }
 
-# A daemon may close /dev/fuse a while after its other descriptors. Here the
-# frozen guard keeps it open until something probes the mount.
-is_probed() {
-	ps -C raftfs-probe,fusermount3 -o wchan:40= | grep -qE 'request_wait|fuse'
-}
-auto_unmount_waits_for_the_device() { # also after an upgrade
+auto_unmount_waits_for_the_guard() { # also after an upgrade
 	start -o auto_unmount
 	daemon_upgrade 1
 	does holder write more
 	puppet_kill holder
 	node_freeze 1
 	daemon_kill9 1
-	must wait_for is_probed
+	node_is_mounted 1 || fail "the guard gets no chance"
 	must kill -KILL "${PID[1]}"
 	must wait_for is_unmounted
 	! all_end || fail "the guard exited with code 0"
@@ -265,7 +255,7 @@ for part in ${PARTS:-bad_programs_are_refused plain_daemon_is_not_upgraded both_
 	calls_fail_without_a_daemon \
 	signal_ends_an_inherited_wait relative_paths_stay old_program_returns \
 	old_program_returns_without_a_mount start_after_a_kill_succeeds \
-	auto_unmount_has_no_guard auto_unmount_waits_for_the_device}; do
+	auto_unmount_has_no_guard auto_unmount_waits_for_the_guard}; do
 	note "$part"
 	"$part"
 done

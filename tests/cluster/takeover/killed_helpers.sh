@@ -40,8 +40,8 @@ pages_are_replaced() {
 
 health_names_the_others() {
 	local name
-	start -o auto_unmount
-	for name in sentry unmount guard; do
+	start
+	for name in sentry guard; do
 		must wait_for is_healthy
 		must wait_for count_is 1 "raftfs-$name"
 		kill_all "raftfs-$name"
@@ -49,6 +49,7 @@ health_names_the_others() {
 		must touch "${MNT[1]}/file"
 		[ "$name" = guard ] || must ctl 1 upgrade
 	done
+	fails_with supervise "$RAFTFSCTL" --data "${DATA[1]}" upgrade
 	stop
 }
 
@@ -62,10 +63,56 @@ frozen_sentry_holds_up_no_stop() {
 }
 
 holder_is_replaced() {
-	start --keep-mount --holder "${SOCKET[1]}"
-	is_replaced raftfs-holder
+	local option
+	for option in --keep-mount --hard; do
+		start "$option" --holder "${SOCKET[1]}"
+		is_replaced raftfs-holder
+		must wait_for is_healthy
+		stop
+	done
+}
+
+survives_a_crash() {
+	puppet writer 1 file
+	is_replaced raftfs does writer write more
+	puppet_kill writer
+}
+# As in a container with a read-only root.
+read_only_directories_cost_no_takeover() {
+	must mount -t tmpfs -o ro none /run
+	start
 	must wait_for is_healthy
+	survives_a_crash
 	stop
+	must mount -t tmpfs -o ro none /dev/shm
+	start
+	must health_says 1 'no holder'
+	survives_a_crash
+	must ctl 1 upgrade
+	stop
+	must umount /run /dev/shm
+}
+
+# It would read the device beside the next daemon.
+holder_that_cannot_be_asked_is_ended() {
+	start
+	freeze "$(processes raftfs-holder)"
+	survives_a_crash
+	must wait_for is_healthy
+	must mount -t tmpfs -o ro none /run/raftfs
+	survives_a_crash
+	must count_is 0 raftfs-holder
+	stop
+	must umount /run/raftfs
+}
+
+# The calls of a hard mount would wait for two minutes.
+mount_ends_with_guard_and_daemon() {
+	start --hard
+	kill_all 'raftfs(-guard)?'
+	fails_with connect stat --file-system "${MNT[1]}"
+	must wait_for count_is 0 'raftfs.*'
+	must umount --no-canonicalize "${MNT[1]}"
 }
 
 # A holder has probes while another process has the mount. They wait while that is frozen.
@@ -102,4 +149,6 @@ cluster_begin 1
 holder_begin
 cluster_state "processes ${DATA[1]}"
 run_parts pages_are_replaced health_names_the_others holder_is_replaced probe_is_replaced \
-	frozen_sentry_holds_up_no_stop request_timeout_is_reported
+	read_only_directories_cost_no_takeover mount_ends_with_guard_and_daemon \
+	holder_that_cannot_be_asked_is_ended frozen_sentry_holds_up_no_stop \
+	request_timeout_is_reported

@@ -2,9 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # long
 # alone
-# slow_successor.sh - a soft mount without a holder stays while the next daemon is slow, and
-# calls fail after --timeout meanwhile. It ends if that daemon hangs, or if none comes
-# (CRASHES in raftfs(8)). PARTS=NAME runs one part.
+# slow_successor.sh - a soft mount that is not kept stays while the next daemon is slow or late,
+# and calls fail after --timeout meanwhile (CRASHES in raftfs(8)). PARTS=NAME runs one part.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 . tests/lib/sh/cluster.sh
@@ -66,10 +65,6 @@ mount_works() {
 	must wait_for node_is_up 1
 	container_works 1
 }
-mount_ends() {
-	must wait_for has_lost_the_mount container
-	! is_late || fail "the mount has lasted for over $LIMIT_MS ms"
-}
 survives() { # STEP COMMAND...
 	hold "$@"
 	mount_stays
@@ -103,20 +98,18 @@ they_do_after_the_last_release() {
 		"$start" "$old/raftfs"
 		survives node upgrade
 		survives node crash
+		survives load crash
 		finish
 	done
 }
 the_last_release_continues_after_failed_calls() {
-	local vacancy
 	renew_by_the_last_release
 	under_guard
 	hold node crash
 	calls_time_out
-	vacancy=$(processes raftfs-vacancy)
 	program_install "$RAFTFS" "$old/raftfs"
 	node_freeze 1
 	crash
-	must wait_for is_dead "$vacancy"
 	release
 	node_thaw 1
 	mount_works
@@ -156,57 +149,53 @@ a_stopped_successor_keeps_the_mount() {
 	mount_works
 	finish
 }
-a_frozen_vacancy_holds_nobody_up() {
-	under_guard
-	hold node crash
-	calls_time_out
-	freeze "$(processes raftfs-vacancy)"
-	release
-	mount_works
-	hold node crash
-	freeze "$(processes raftfs-vacancy)"
-	mount_ends
-	release
-	finish
-}
-the_vacancy_of_a_dead_successor_does_nothing() {
-	under_guard
-	must touch "$CLUSTER_DIR/vacancy"
-	hold node crash
-	must wait_for test ! -e "$CLUSTER_DIR/vacancy" -a ! -e "$CLUSTER_DIR/node"
-	crash
-	mount_works
-	release
-	BEGAN=$(milliseconds)
-	must wait_for is_late
-	mount_works
-	finish
-}
-a_hung_upgrade_is_undone() {
-	under_guard
+a_failed_upgrade_of_the_last_release_is_undone() {
+	renew_by_the_last_release
+	under_guard "$old/raftfs"
+	program_install "$RAFTFS" "$old/raftfs"
 	program_install "$PROGRAMS/next/raftfs"
 	hold control upgrade "$PROGRAMS/next/raftfs"
-	mount_ends
+	mount_stays
+	crash
 	! wait $! || fail "the upgrade has succeeded"
 	must daemon_runs 1 "$RAFTFS"
 	release
+	mount_works
 	finish
 }
-a_hung_restart_ends_the_mount() {
-	under_guard "$old/raftfs"
-	hold control crash
-	mount_ends
+a_failed_way_back_is_undone() {
+	renew_by_the_last_release
+	under_guard
+	program_install "$PROGRAMS/next/raftfs" "$old/raftfs"
+	hold control upgrade "$PROGRAMS/next/raftfs"
+	crash
+	! wait $! || fail "the upgrade has succeeded"
 	release
+	mount_works
 	finish
 }
-the_mount_ends_if_systemd_starts_nobody() {
+systemd_may_be_late() {
 	under_systemd "$BUILT"
 	node_freeze 1
 	crash
 	BEGAN=$(milliseconds)
-	mount_ends
+	mount_stays
 	node_thaw 1
+	mount_works
 	finish
+}
+the_holder_may_be_killed_too() {
+	local start
+	for start in under_guard under_systemd; do
+		"$start"
+		does container wait flock ex
+		hold node kill_all 'raftfs(-holder)?'
+		mount_stays
+		release
+		mount_works
+		! no_locks 1 || fail "the lock is lost"
+		finish
+	done
 }
 
 guard_begin 1
@@ -214,6 +203,6 @@ holder_begin
 build_preload held_start "$CLUSTER_DIR/held_start.so"
 run_parts slow_starts_keep_the_mount they_do_after_the_last_release \
 	the_last_release_continues_after_failed_calls a_stopped_successor_keeps_the_mount \
-	a_frozen_vacancy_holds_nobody_up a_hung_upgrade_is_undone a_hung_restart_ends_the_mount \
-	the_mount_ends_if_systemd_starts_nobody interrupted_changes_land_at_most_once \
-	the_vacancy_of_a_dead_successor_does_nothing
+	a_failed_upgrade_of_the_last_release_is_undone systemd_may_be_late \
+	a_failed_way_back_is_undone the_holder_may_be_killed_too \
+	interrupted_changes_land_at_most_once

@@ -129,10 +129,16 @@ static void *run(void *context)
 	return nullptr;
 }
 
+static int open_holder(bool is_stand_in, struct holder **holder)
+{
+	struct holder_role role = {.is_stand_in = is_stand_in, .guard = -1};
+
+	return holder_open(&options, role, holder, &problem);
+}
+
 static void start_holder(struct running *r, bool is_stand_in)
 {
-	assert_int_equal(
-		holder_open(&options, is_stand_in, &r->holder, &problem), 0);
+	assert_int_equal(open_holder(is_stand_in, &r->holder), 0);
 	r->stop_fd = eventfd(0, 0);
 	assert_int_equal(pthread_create(&r->thread, nullptr, run, r), 0);
 }
@@ -361,10 +367,8 @@ FIXTURE_TEST(a_second_holder_is_refused)
 	struct running r;
 
 	start_holder(&r, false);
-	assert_int_equal(holder_open(&options, false, &second, &problem),
-			 STATUS_BUSY);
-	assert_int_equal(holder_open(&options, true, &second, &problem),
-			 STATUS_BUSY);
+	assert_int_equal(open_holder(false, &second), STATUS_BUSY);
+	assert_int_equal(open_holder(true, &second), STATUS_BUSY);
 	assert_int_equal(ask_once("C1", 0), HOLDER_DONE);
 	stop_holder(&r);
 	assert_int_equal(made_count, 1);
@@ -424,8 +428,7 @@ FIXTURE_TEST(another_file_is_not_taken_for_its_socket)
 	struct holder *h;
 
 	assert_int_equal(mkdir(options.holder, 0700), 0);
-	assert_int_equal(holder_open(&options, false, &h, &problem),
-			 STATUS_INVALID);
+	assert_int_equal(open_holder(false, &h), STATUS_INVALID);
 	assert_int_equal(rmdir(options.holder), 0);
 	assert_int_equal(made_count, 0);
 }
