@@ -286,8 +286,45 @@ static void append_own_path(struct scope *s, const char *path,
 	}
 }
 
+/* Root reads all names in `.raftfs/events` anyway, if it has the whole tree. */
+static bool may_have_unknown_covers(struct scope *s)
+{
+	if (s->visitor->top == FS_ROOT && s->visitor->uid == 0) {
+		return false;
+	}
+	read_covers(s);
+	return s->covers_state == COVERS_HIDDEN;
+}
+
+/* The caller has passed the directories in the path of its request, so no cover hides the names
+ * in them. Replace whatever lies deeper by "...". */
+static void append_uncovered(struct scope *s, const char *path,
+			     struct buffer *out)
+{
+	CLEANUP(buffer_deinit) struct buffer passed = {};
+	const char *rest = path;
+
+	buffer_printf(&passed, "%s%s", buffer_text(&s->base),
+		      buffer_text(&s->rest));
+	while (rest[0] != '\0' &&
+	       path_text_below(buffer_text(&passed), buffer_text(out)) !=
+		       nullptr) {
+		size_t size = 1 + strcspn(rest + 1, "/");
+
+		buffer_append(out, rest, size);
+		rest += size;
+	}
+	buffer_printf(out, "%s", rest[0] != '\0' ? "/..." : "");
+}
+
 void scope_show(struct scope *s, const char *path, struct buffer *out)
 {
+	CLEANUP(buffer_deinit) struct buffer uncovered = {};
+
+	if (!scope_is_boundless(s) && may_have_unknown_covers(s)) {
+		append_uncovered(s, path, &uncovered);
+		path = buffer_text(&uncovered);
+	}
 	if (s == nullptr || s->visitor->top == FS_ROOT) {
 		buffer_append_bytes(out, bytes_of_text(path));
 	} else {

@@ -7,7 +7,8 @@
  *   SC1  The kernel judges the file that a path names. The command uses it only with a proof.
  *   SC2  What is below that file is judged here, by the modes and ACLs in the tree.
  *   SC3  A mount on a name below that file hides what the tree has there. The caller's table of
- *        mounts tells of such covers. If that is hidden, directories are not copied or replaced.
+ *        mounts tells of such covers. If that is hidden, directories are not copied or replaced,
+ *        and no name inside a subdirectory is shown.
  *   SC4  No answer has a name that the caller could not list. If the top is not the root, the
  *        caller's own paths take the place of those in the tree.
  *
