@@ -19,8 +19,8 @@
  * if that exists, needs a proof too. If the tree has changed so that a proof is missing, the
  * command changes nothing and fails with ERESTART. Other paths of a request begin at the top.
  *
- * Unlike ioctl.h, this is only for raftfsctl, and may change. ECONNRESET from any call means that
- * the tunnel is gone, as after a takeover. */
+ * Unlike ioctl.h, this is only for raftfs's own programs, and may change. ECONNRESET from any call
+ * means that the tunnel is gone, as after a takeover. */
 #ifndef FS_CONTROL_TUNNEL_H
 #define FS_CONTROL_TUNNEL_H
 

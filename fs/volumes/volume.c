@@ -16,6 +16,7 @@
 #include "base/os/descriptors.h"
 #include "base/text/format.h"
 #include "fs/control/client/draft.h"
+#include "fs/control/client/limits_call.h"
 #include "fs/volumes/handle_store.h"
 #include "fs/volumes/listing.h"
 #include "fs/volumes/removed.h"
@@ -111,15 +112,14 @@ static int set_size(const struct layout *l, int fd, uint64_t size)
 {
 	struct raftfs_limits limits = {.bytes_max = size};
 	struct statvfs tree;
+	int rc;
 
 	if (fstatvfs(l->volumes, &tree) != 0) {
 		return -errno;
 	}
 	limits.inodes_max = inodes_for(size, &tree);
-	if (ioctl(fd, RAFTFS_LIMITS_SET, &limits) != 0) {
-		return errno == EXDEV ? VOLUME_SIZE_IS_NESTED : -errno;
-	}
-	return 0;
+	rc = limits_call_set(fd, &limits);
+	return rc == -EXDEV ? VOLUME_SIZE_IS_NESTED : rc;
 }
 
 /* --- Creation ------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "fs/mount/kernel/caller.h"
+#include "fs/mount/tunnel/tunnels.h"
 #include "fs/tree/records/quota.h"
 
 static int refusal(const struct request *r)
@@ -63,8 +64,11 @@ void directory_limits_set(struct request *r, const void *argument)
 	if (error == 0 && caller->uid != 0 && caller->uid != geteuid()) {
 		error = EPERM;
 	}
-	if (error == 0 && caller_controls_read_only(caller->pid)) {
-		error = EROFS;
+	if (error == 0 &&
+	    !tunnels_has_proof(r->mount->tunnels, r->handle->id,
+			       (struct visitor_proof){
+				       r->ino, VISITOR_HAS_WRITABLE_MOUNT})) {
+		error = caller_check_writable_mount(caller->pid);
 	}
 	if (error == 0 && (limits.bytes_max == FS_QUOTA_KEEP ||
 			   limits.inodes_max == FS_QUOTA_KEEP)) {

@@ -399,6 +399,21 @@ int tunnels_amend(struct tunnels *all, const char *token, uint32_t uid,
 	return error;
 }
 
+bool tunnels_has_proof(struct tunnels *all, uint64_t handle,
+		       struct visitor_proof proof)
+{
+	const struct tunnel *t;
+	bool has;
+
+	pthread_mutex_lock(&all->lock);
+	t = find(all, handle);
+	has = t != nullptr && t->visitor != nullptr &&
+	      t->visitor->proofs[0].ino == proof.ino &&
+	      (t->visitor->proofs[0].rights & proof.rights) != 0;
+	pthread_mutex_unlock(&all->lock);
+	return has;
+}
+
 struct tunnels *tunnels_new(void)
 {
 	struct tunnels *all = mem_alloc(sizeof *all);

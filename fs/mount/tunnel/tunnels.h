@@ -34,6 +34,10 @@ tunnels_amend(struct tunnels *all, const char *token, uint32_t uid,
 	      int (*change)(struct visitor *v, const void *argument),
 	      const void *argument);
 
+/* Is this the first proof of the handle's visitor, which the server does not have yet? */
+bool tunnels_has_proof(struct tunnels *all, uint64_t handle,
+		       struct visitor_proof proof);
+
 /* The handlers of these ioctls (fs/mount/ioctl/dispatch.h). */
 void tunnels_send(struct request *r, const void *argument);
 void tunnels_receive(struct request *r, const void *argument);

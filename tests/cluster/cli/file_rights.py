@@ -15,6 +15,7 @@ import ioctls
 from callers import (ALICE, BOB, CONTAINER_ROOT, NESTED_ROOT, RAFTFSCTL, ROOT, WEAK_ROOT, bound,
                      expect, shell)
 from cases import CLUSTER, NODES, Wrong, error_of, fork, join, play_all, wait_for
+from takeover_client import opened
 from tunnel_client import BEGIN, COMMIT, MAKE, Tunnel, step
 
 N1, N2, N3 = NODES
@@ -373,6 +374,13 @@ def a_mount_on_a_subdirectory_hides_it(d):
             ALICE, v, lambda: shell(top, "touch v/sub/secret2 v/the-end"))))
 
 
+def error_of_limits(directory):
+    fd = os.open(directory, os.O_RDONLY)
+    error = error_of(ioctls.call, fd, "w", 65, struct.pack("4Q", 1 << 20, 0, 0, 0))
+    os.close(fd)
+    return error
+
+
 def a_read_only_mount_changes_nothing(d):
     top = N1 / d
     shell(top, "mkdir -p v/empty; echo old >v/f; chown -R 1234 v")
@@ -393,10 +401,7 @@ def a_read_only_mount_changes_nothing(d):
                     caller.ctl(*words, code=1, says="Read-only")
             ALICE.ctl(v, "tag", "remove", "kept", code=1, says="Read-only")
             ROOT.ctl("forget", v / "f", code=1)
-            fd = os.open(v / "empty", os.O_RDONLY)
-            error = error_of(ioctls.call, fd, "w", 65, struct.pack("4Q", 1 << 20, 0, 0, 0))
-            os.close(fd)
-            expect("RAFTFS_LIMITS_SET", error, "EROFS")
+            expect("RAFTFS_LIMITS_SET", error_of_limits(v / "empty"), "EROFS")
         ROOT.ctl("apply", "--yes", local, outer, code=1, says="another mount hides")
         ROOT.ctl("restore", f"{outer}@{version}", code=1, says="another mount hides")
     expect_state(top, before)
@@ -431,7 +436,23 @@ def a_hidden_caller_gets_no_more(d):
     ALICE.ctl("restore", f"{top}/own/f@{version}")
     ALICE.ctl("restore", f"{top}/own@{version}", code=1, says="cannot see your mounts")
     ALICE.ctl("tag", top / "own", "refused", code=1, says="cannot see your mounts")
-    discreet(ALICE.ctl("log", top, says="own/f"))
+    discreet(ALICE.ctl("log", top / "own", says="own/f"))
+    shell(top, "mkdir -p v/sub v/empty; touch v/sub/secret; chown -R 1234 v")
+    with bound(top / "v", "ro") as v, bound(source_of(d, ":"), place=v / "sub"), \
+            opened(top / "v/sub/secret") as secret:
+        fcntl.flock(secret, fcntl.LOCK_EX)
+        for caller in ALICE, ROOT:
+            for command in "log", "locks":
+                discreet(caller.ctl(command, v, says=r"sub/\.\.\."))
+        discreet("".join(events_until_the_end(
+            ALICE, v, lambda: shell(top, "touch v/sub/secret2 v/the-end"))))
+        expect("RAFTFS_LIMITS_SET", error_of_limits(v / "empty"), "EPERM")
+    ROOT.ctl("limits", top / "v/empty", "--bytes", "1M")
+    (top / "proven").mkdir()
+    tunnel = Tunnel(top / "proven")
+    tunnel.prove(os.setxattr, tunnel.fd, "system." + tunnel.token, b"")
+    ioctls.call(tunnel.fd, "w", 65, struct.pack("4Q", 1 << 20, 0, 0, 0))
+    os.close(tunnel.fd)
 
 
 def the_daemon_demands_the_proofs(d, node):
