@@ -25,6 +25,7 @@ enum {
 	OTHER_COST_MS = 2,
 	STRANGER_MS = 1000,
 	THREADS = 256,
+	CROWD = 32, /* open directories */
 };
 
 struct moment {
@@ -203,12 +204,18 @@ static void set_refusal(struct open_directory *o, int error)
 }
 
 /* /proc does not tell the handles of one process apart, so the lock may be another one's. */
+static bool is_twin(const struct open_directory *t,
+		    const struct open_directory *o)
+{
+	return t != o && !t->is_closed && t->search.ino == o->search.ino &&
+	       t->search.process == o->search.process;
+}
+
 static bool has_twin(const struct open_directory *o)
 {
 	for (const struct open_directory *t = o->all->by_id; t != nullptr;
 	     t = t->hh.next) {
-		if (t != o && !t->is_closed && t->search.ino == o->search.ino &&
-		    t->search.process == o->search.process) {
+		if (is_twin(t, o)) {
 			return true;
 		}
 	}
@@ -373,23 +380,33 @@ static bool may_be_inherited(struct inquiry *q, const struct open_directory *o)
 		 clock_ms() < o->search.since_ms + DAEMONIZING_MS));
 }
 
+/* The look for a newer twin finds the same descriptors. The volume plugin has one for each use. */
+static bool is_redundant(const struct open_directory *o)
+{
+	return o->all->count > CROWD && o->hh.next != nullptr &&
+	       is_twin(o->hh.next, o) && !is_active(o) && !o->was_locked &&
+	       !o->search.lock.is_held;
+}
+
 static void add_sighting(struct inquiry *q, const struct open_directory *o)
 {
-	struct sighting s = sighting_of(o, q->began);
+	bool is_of_family = o->search.process == q->process ||
+			    descends_from(&q->lineage, o->search.process);
 
-	s.is_of_family = o->search.process == q->process ||
-			 descends_from(&q->lineage, o->search.process);
-	if (!s.is_of_family && !may_be_inherited(q, o)) {
+	if (!is_of_family && !may_be_inherited(q, o)) {
 		return;
 	}
-	if (s.is_of_family && (o->was_locked || !o->is_listing)) {
+	if (is_of_family && (o->was_locked || !o->is_listing)) {
 		q->cost_ms = MIN(q->cost_ms, o->was_locked ? 0 : OTHER_COST_MS);
 	}
-	q->sightings =
-		mem_grow(q->sightings, &q->capacity, q->count + 1, sizeof s);
-	q->sightings[q->count++] = s;
-	flock_scan_expect(&q->of_openers, &s.search);
-	flock_scan_expect(&q->of_heir, &s.search);
+	flock_scan_expect(&q->of_openers, &o->search);
+	flock_scan_expect(&q->of_heir, &o->search);
+	if (!is_redundant(o)) {
+		q->sightings = mem_grow(q->sightings, &q->capacity,
+					q->count + 1, sizeof *q->sightings);
+		q->sightings[q->count] = sighting_of(o, q->began);
+		q->sightings[q->count++].is_of_family = is_of_family;
+	}
 }
 
 /* If the process has the lock, it takes the opener's place. */

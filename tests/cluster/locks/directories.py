@@ -327,6 +327,24 @@ def a_lock_is_found_among_many_directories(directory: Path) -> None:
         await_unlock(directory)
 
 
+def open_twins() -> None:
+    for _ in range(40):
+        os.open(".", os.O_RDONLY)
+
+
+def a_lock_is_found_among_many_twins(directory: Path) -> None:
+    with Program(HARD / directory) as program:
+        program.does(open_twins)
+        program.does(open_directory)
+        program.does(open_twins)
+        program.does(write)
+        program.does(flock, fcntl.LOCK_EX)
+        program.does(write)
+        expect("the holders", locks(directory), [HARD.name])
+        program.does(close)
+        await_unlock(directory)
+
+
 COUNT = "n=$(cat n); echo $((n + 1)) >n"
 play_all([
     (scripts_count_without_a_loss, f"flock . sh -ec '{COUNT}'"),
@@ -336,5 +354,5 @@ play_all([
     an_inherited_descriptor_keeps_no_lock_of_others, a_lock_that_is_found_late_loses_no_update,
     (a_session_ends, HARD, True), (a_session_ends, HARD, False), grep_costs_no_looks,
     a_lock_is_found_among_many_directories, a_late_lock_of_another_thread_loses_no_update,
-    the_child_of_an_heir_takes_the_lock,
+    the_child_of_an_heir_takes_the_lock, a_lock_is_found_among_many_twins,
 ])
