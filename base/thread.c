@@ -3,9 +3,7 @@
 
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 
-#include "base/log.h"
 #include "base/mem.h"
 
 struct start {
@@ -46,14 +44,4 @@ int thread_try_start(pthread_t *thread, const char *name, void *(*run)(void *),
 		mem_free(start);
 	}
 	return error;
-}
-
-void thread_start(pthread_t *thread, const char *name, void *(*run)(void *),
-		  void *context)
-{
-	int error = thread_try_start(thread, name, run, context);
-
-	if (error != 0) {
-		log_fatal("cannot start a thread: %s", strerror(error));
-	}
 }
