@@ -34,7 +34,6 @@ VOLUME /var/lib/raftfs
 # a node may first wait a minute for missing voters.
 HEALTHCHECK --interval=5s --timeout=5s --start-period=2m --retries=3 \
     CMD raftfsctl status | grep -q '^quorum: yes$'
-# Process 1 is the guard, which keeps the mount and restarts a daemon that has
-# crashed. SIGTERM unmounts.
+# Process 1 is the guard, which restarts a daemon that has crashed. SIGTERM unmounts.
 ENTRYPOINT ["raftfs", "-f", "--supervise"]
 CMD ["/mnt/raftfs"]
