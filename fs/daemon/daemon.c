@@ -216,8 +216,10 @@ static int open_node(struct daemon *d, struct buffer *problem)
 	}
 	if (rc == 0) {
 		/* A shutdown may cut the replay of the log short, but not for
-		 * the restoration above. It then prevents a takeover. */
-		config.is_shutting_down = is_shutting_down;
+		 * the restoration above. It then prevents a takeover, so the
+		 * calls in a mount that is not kept would get no answer. */
+		config.is_shutting_down =
+			d->fd_store.has_inherited ? nullptr : is_shutting_down;
 		rc = open_kv(d, &config, problem);
 	}
 	if (rc == STATUS_FOREIGN) {

@@ -7,8 +7,8 @@
  * shutdown begins. A mount that is not kept goes on even if no holder can be started.
  *
  * For the main thread. The functions that return int block until the holder has
- * replied. STATUS_ENDED: the shutdown has begun. After any other error, problem
- * has one line. */
+ * replied. STATUS_ENDED: the mount has ended, or is kept and the shutdown has begun.
+ * After any other error, problem has one line. */
 #ifndef FS_DAEMON_HOLDER_HOLDER_LINK_H
 #define FS_DAEMON_HOLDER_HOLDER_LINK_H
 

@@ -44,7 +44,7 @@ next_start_has() { # VALUE
 }
 
 guard_begin 1
-NODE_OPTIONS+=" --timeout 1h" # the guard must not give up on the waiting daemon
+NODE_OPTIONS+=" --timeout 1h"
 cluster_start
 
 note "a new mount"
