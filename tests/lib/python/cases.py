@@ -13,6 +13,7 @@ import mmap
 import multiprocessing
 import os
 import signal
+import socket
 import subprocess
 import sys
 import time
@@ -166,11 +167,20 @@ class Node:
         os.rename(os.environ["RAFTFS"] + ".new", os.environ["RAFTFS"])
         self.ctl("upgrade", os.environ["RAFTFS"])
 
+    def unkept_holders(self):
+        """The list is empty if the mount is kept. The socket's peer is known in any namespace."""
+        mounts = [line.split() for line in Path("/proc/self/mountinfo").read_text().splitlines()]
+        devices = [fields[2] for fields in mounts if fields[4] == str(self.mount)]
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as holder:
+            if not devices or holder.connect_ex(f"/run/raftfs/unkept-mount-{devices[-1]}") != 0:
+                return []
+            return [holder.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED)]
+
     @contextmanager
     def killed(self):
-        """The guard is frozen, so the block runs between two daemons."""
+        """The block runs between two daemons. Without keep-mount, no call fails meanwhile."""
         daemon = self.daemon()
-        with frozen(self.parent):
+        with frozen(self.parent, *self.unkept_holders()):
             os.kill(daemon, signal.SIGKILL)
             wait_for("the daemon is dead", lambda: states_of(daemon) <= {"Z"})
             yield
