@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* hard_mount.h - decides whether the mount is hard, and tells the mount and the
- * status. It is if --hard is given, unless a holder that does not know that option
- * keeps the mount. The holder may be replaced at any time. Any thread. */
+/* hard_mount.h - tells the mount and the status whether --hard is given. Any thread. */
 #ifndef FS_DAEMON_HARD_MOUNT_H
 #define FS_DAEMON_HARD_MOUNT_H
 

@@ -24,9 +24,9 @@ struct fd_store {
 	const struct options *options;
 	enum restarter restarter; /* constant after fd_store_forked() */
 	bool takes_over; /* the mount comes from a holder, and is not made here */
-	bool has_inherited; /* a mount that is not kept */
-	char found_holder
-		[HOLDER_SOCKET_BYTES]; /* of such a mount, without descriptors */
+	bool has_inherited; /* the descriptors of a mount that is not kept */
+	/* The socket of such a mount's holder, if the descriptors were lost. */
+	char found_holder[HOLDER_SOCKET_BYTES];
 	struct takeover_state *takeover_state; /* nullptr: no mount is stored */
 	/* Of the mount; 0: there is none yet. A repair reads it on any thread, also
 	 * during the start. */

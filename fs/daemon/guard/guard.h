@@ -11,7 +11,7 @@
  *
  * An upgrade does not replace the guard. So its messages are an interface
  * between releases. Each is a text that begins with one of the letters below.
- * The descriptors that come with it, if any, replace the earlier ones. */
+ * The guard keeps only the descriptors that have come with the last message. */
 #ifndef FS_DAEMON_GUARD_GUARD_H
 #define FS_DAEMON_GUARD_GUARD_H
 
